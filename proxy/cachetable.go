@@ -11,6 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/proxy/internal/cachebuffer"
+	"postraft/proxy/internal/nonblock"
 	"postraft/proxy/internal/wire"
 )
 
@@ -67,6 +68,19 @@ func (t *cacheTable) open(r *request) (wire.Reply, error) {
 	return t.raftTable.open(r)
 }
 
+// tryUpdate is update for the event loop, which must not log. It leaves an update that fails to the connection's goroutine.
+func (t *cacheTable) tryUpdate(r *request) (wire.Reply, error) {
+	if !r.IsValidText(r.Key) || !r.IsValidText(r.Value) {
+		return wire.Reply{}, nonblock.ErrWouldBlock
+	}
+	key := t.Key(&r.Request)
+	t.session.server.cursors.forget(t.cursorKey(), key)
+	if err := t.buffered.Update(context.Background(), key, r.Value); err != nil {
+		return wire.Reply{}, nonblock.ErrWouldBlock
+	}
+	return wire.Reply{Status: wire.OK}, nil
+}
+
 // forget removes the key of another client's deletion from the buffer, where a daemon would otherwise still find it.
 func (t *cacheTable) forget(r *request) {
 	t.buffered.buffer.Forget(t.buffered.name, t.Key(&r.Request))
@@ -79,10 +93,17 @@ type bufferedTable struct {
 	committed Table
 }
 
-var _ dict.Folder = bufferedTable{}
+var (
+	_ dict.Folder      = bufferedTable{}
+	_ dict.QuickReader = bufferedTable{}
+)
 
 func (t bufferedTable) Lookup(key []byte) (value []byte, found bool, err error) {
 	return t.buffer.Lookup(t.name, key)
+}
+
+func (t bufferedTable) LookupQuickly(key []byte, _ dict.Flags) (value []byte, found bool, err error) {
+	return t.Lookup(key)
 }
 
 func (t bufferedTable) Next(after []byte) (key, value []byte, found bool, err error) {

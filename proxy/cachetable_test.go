@@ -5,6 +5,7 @@ package proxy_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"postraft/dict"
@@ -49,6 +50,15 @@ func TestCache_Postfix311(t *testing.T) {
 	c, _ := serveCache(t, nil)
 	c.send("request|update|table|raft:c|instance_flags|65920|flags|400|key|k|value|v||")
 	c.want("status|0|flags|400||")
+}
+
+// TestCache_InvalidEntry ensures that an entry which no raft table can hold gets the status CONFIG, also in a table that is already open.
+func TestCache_InvalidEntry(t *testing.T) {
+	c, _ := serveCache(t, nil)
+	for range 2 {
+		c.send("request|update|table|raft:c|flags|65920|key|" + strings.Repeat("k", dict.MaxKeyLen+1) + "|value|v||")
+		c.want("status|5||")
+	}
 }
 
 // TestCache_ReadService ensures that the flags change nothing at the read-only service.

@@ -46,7 +46,7 @@ type request struct {
 
 // answer returns the reply to a well-formed request. Its errors are nonblock.ErrWouldBlock, and those that end the connection.
 func (s *session) answer(r *request, mode nonblock.Mode) (wire.Reply, error) {
-	// Nearly all requests are lookups in a table that is already open. Any other one may have to wait, if only for the log.
+	// Nearly all requests are lookups or cache updates, in a table that is already open. Any other one may have to wait, if only for the log.
 	if r.table == nil {
 		r.table = s.tables.find(r.Table)
 	}
@@ -54,6 +54,9 @@ func (s *session) answer(r *request, mode nonblock.Mode) (wire.Reply, error) {
 		return s.lookup(r, mode)
 	}
 	if mode == nonblock.NoWait {
+		if r.table != nil && r.Op == wire.Update && r.usesCache() {
+			return r.table.cache.tryUpdate(r)
+		}
 		return wire.Reply{}, nonblock.ErrWouldBlock
 	}
 

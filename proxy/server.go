@@ -92,7 +92,10 @@ type Server struct {
 	denials  denials
 	failing  failingTables
 	failover failover.Site
-	loop     eventloop.Shared
+
+	// The write services have their own event loop. It takes the lock of Config.Caches, for which no lookup of a recipient should wait.
+	readLoop  eventloop.Shared
+	writeLoop eventloop.Shared
 
 	headerBuffers sync.Pool // of *[headerBufferSize]byte
 }
@@ -137,7 +140,7 @@ const (
 func (s *Server) Serve(ctx context.Context, ln net.Listener, svc *Service) error {
 	loop := s.acquireLoop(svc)
 	if loop != nil {
-		defer s.loop.Release()
+		defer s.loopFor(svc).Release()
 	}
 	forwarding, stopForwarding := context.WithCancel(context.Background())
 	defer stopForwarding()
@@ -161,11 +164,18 @@ func (s *Server) acquireLoop(svc *Service) *eventloop.Loop {
 	if s.cfg.NoEventLoop || svc.RetryAll {
 		return nil
 	}
-	loop, err := s.loop.Acquire()
+	loop, err := s.loopFor(svc).Acquire()
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		s.cfg.Logger.Warn("cannot start the event loop, so lookups take more CPU time", "err", err)
 	}
 	return loop
+}
+
+func (s *Server) loopFor(svc *Service) *eventloop.Shared {
+	if svc.Write {
+		return &s.writeLoop
+	}
+	return &s.readLoop
 }
 
 // A listener has what the connections of one call of Serve share.

@@ -54,6 +54,7 @@ proxywrite unix - - n - 1 %s
 const (
 	screenedSessions = 500 // postscreen(8) makes each new client wait for a second, so it needs many at a time
 	verifySessions   = 8
+	offerPause       = 20 * time.Millisecond // before a deferred recipient is offered again; smtpd(8) itself would wait for seconds
 	sessionTimeout   = 5 * time.Minute
 )
 
@@ -116,17 +117,32 @@ func (g *gateway) offerRecipients(numbers []int) error {
 	if err := client.Mail("sender@example.org"); err != nil {
 		return err
 	}
-	for len(numbers) > 0 {
-		number := numbers[0]
-		numbers = numbers[1:]
-		err := client.Rcpt(fmt.Sprintf("user%d@example.net", number))
-		if reply, isReply := errors.AsType[*textproto.Error](err); isReply && reply.Code == 450 {
-			numbers = append(numbers, number)
-		} else if err != nil {
+	for _, number := range numbers {
+		if _, err := offer(client, number); err != nil {
 			return err
 		}
 	}
+	for len(numbers) > 0 {
+		isAccepted, err := offer(client, numbers[0])
+		if err != nil {
+			return err
+		}
+		if isAccepted {
+			numbers = numbers[1:]
+		} else {
+			time.Sleep(offerPause)
+		}
+	}
 	return nil
+}
+
+// offer sends one RCPT command. The reply 450 is no error.
+func offer(client *smtp.Client, number int) (isAccepted bool, err error) {
+	err = client.Rcpt(fmt.Sprintf("user%d@example.net", number))
+	if reply, isReply := errors.AsType[*textproto.Error](err); isReply && reply.Code == 450 {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // dialSMTP connects from a local address, and waits for the greeting.
