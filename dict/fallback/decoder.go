@@ -11,8 +11,9 @@ import (
 // maxIdleDecoders is how many concurrent lookups in one copy can do without parsing its rule.
 const maxIdleDecoders = 4
 
-// WithCache returns a Copy that gives the same answers, and is faster if it is used for many lookups. It is safe for concurrent use. The
-// results of two calls are not equal.
+// WithCache returns a Copy that gives the same answers, and is faster if it is used for many lookups. It is safe for concurrent use.
+//
+// Each call creates another cache, and the operator == treats copies with different caches as different.
 func (c Copy) WithCache() Copy {
 	c.idleCh = make(chan *decoder, maxIdleDecoders)
 	return c
@@ -20,27 +21,48 @@ func (c Copy) WithCache() Copy {
 
 // A decoder reads the raft table of a copy for one caller at a time.
 type decoder struct {
-	*copytable.Copy
+	content *copytable.Copy // has the parsed rule and the buffers, and reads its entries with the method get
+
+	// These say where the entries are for the current caller.
 	tables    stale.Tables
 	raftTable string
 }
 
+func newDecoder() *decoder {
+	d := &decoder{}
+	d.content = copytable.New(d.get)
+	return d
+}
+
 // open returns a decoder for the copy in one version of the raft tables. It never blocks. The caller must release the decoder.
 func (c Copy) open(tables stale.Tables) *decoder {
-	var d *decoder
-	select {
-	case d = <-c.idleCh:
-	default:
-		d = &decoder{}
-		d.Copy = copytable.New(d.get)
-	}
+	d := c.idleOrNewDecoder()
 	d.tables = tables
 	d.raftTable = c.Table
 	return d
 }
 
+func (c Copy) hasCache() bool {
+	return c.idleCh != nil
+}
+
+func (c Copy) idleOrNewDecoder() *decoder {
+	if !c.hasCache() {
+		return newDecoder()
+	}
+	select {
+	case d := <-c.idleCh:
+		return d
+	default:
+		return newDecoder()
+	}
+}
+
 // release keeps a decoder for another lookup, if the copy has a cache with room for it.
 func (c Copy) release(d *decoder) {
+	if !c.hasCache() {
+		return
+	}
 	d.tables = nil // An idle decoder must not keep an old version of all tables in memory.
 	select {
 	case c.idleCh <- d:
@@ -49,6 +71,6 @@ func (c Copy) release(d *decoder) {
 }
 
 func (d *decoder) get(key []byte) []byte {
-	value, _, _ := d.tables.Lookup(d.raftTable, key) // A table that is missing has no definition, and so gives no answer.
+	value, _, _ := d.tables.Lookup(d.raftTable, key) // A missing table then looks like a copy that was never filled, which gives no answer.
 	return value
 }

@@ -81,10 +81,10 @@ func (c Copy) Lookup(tables stale.Tables, key []byte) (Answer, error) {
 	}
 	opened := c.open(tables)
 	defer c.release(opened)
-	if !opened.HasDefinition(c.Definition) {
+	if !opened.content.HasDefinition(c.Definition) {
 		return Answer{}, errNotFilled
 	}
-	answer := opened.Lookup(string(key))
+	answer := opened.content.Lookup(string(key))
 	if answer.Status == copytable.Unknown || !utf8.ValidString(answer.Value) {
 		return Answer{}, errUnknownKey
 	}
@@ -102,7 +102,7 @@ type State struct {
 func (c Copy) State(tables stale.Tables) State {
 	opened := c.open(tables)
 	defer c.release(opened)
-	header := opened.Header()
+	header := opened.content.Header()
 	if header.Definition == "" || header.Definition != c.Definition {
 		return State{}
 	}
@@ -124,10 +124,10 @@ func (c Copy) MaxAge(tables stale.Tables) time.Duration {
 func (c Copy) report(tables stale.Tables) copytable.Report {
 	opened := c.open(tables)
 	defer c.release(opened)
-	if !opened.HasDefinition(c.Definition) {
+	if !opened.content.HasDefinition(c.Definition) {
 		return copytable.Report{}
 	}
-	return opened.Report()
+	return opened.content.Report()
 }
 
 // Copies are the fallback copies of a relay, by the maptype:mapname of their Postfix tables. They must not change once they are in use.

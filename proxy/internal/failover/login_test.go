@@ -9,8 +9,8 @@ import (
 
 // refuseLogin changes the password on the server, and lets one lookup fail.
 func (r *testRelay) refuseLogin() {
-	r.isLoginRefused = true
-	r.isFailing.Store(true)
+	r.catalog.isLoginRefused = true
+	r.database.isFailing.Store(true)
 	r.want("aliases", knownKey, FromStandIn)
 	r.wantFailures(1)
 }
@@ -18,7 +18,7 @@ func (r *testRelay) refuseLogin() {
 // sendMail makes concurrent lookups in all tables that have the refused login.
 func (r *testRelay) sendMail() {
 	var clients sync.WaitGroup
-	for _, table := range r.sameLogin {
+	for _, table := range r.catalog.sameLogin {
 		for _, key := range []string{"a.test", "nobody@a.test", knownKey} {
 			clients.Go(func() { r.lookUp(table, key) })
 		}
@@ -30,7 +30,7 @@ func (r *testRelay) sendMail() {
 // wantFailures checks the number of failed logins since its last call.
 func (r *testRelay) wantFailures(want int64) {
 	r.t.Helper()
-	if got := r.failures.Swap(0); got != want {
+	if got := r.database.failures.Swap(0); got != want {
 		r.t.Errorf("%d logins have failed, want %d", got, want)
 	}
 }
@@ -46,7 +46,7 @@ func TestLoginPause_OneTrialEachMinute(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			r.sendMail()
 			r.wantFailures(1)
-			r.isLoginRefused = false // Only the reader's relay has got the new password.
+			r.catalog.isLoginRefused = false // Only the reader's relay has got the new password.
 		}
 		r.want("other", knownKey, FromStock)
 		if r.useOf("boxes").FailingSince.IsZero() {
@@ -58,11 +58,11 @@ func TestLoginPause_OneTrialEachMinute(t *testing.T) {
 // TestLoginPause_NeedsBothFailures ensures that neither a refused reader nor a failed lookup alone keeps lookups from the server.
 func TestLoginPause_NeedsBothFailures(t *testing.T) {
 	withRelay(t, func(r *testRelay) {
-		r.isLoginRefused = true
+		r.catalog.isLoginRefused = true
 		r.want("aliases", knownKey, FromStock)
 
-		r.isLoginRefused = false
-		r.isFailing.Store(true)
+		r.catalog.isLoginRefused = false
+		r.database.isFailing.Store(true)
 		r.want("aliases", knownKey, FromStandIn)
 		r.want("boxes", knownKey, FromStandIn)
 		r.wantFailures(2)
@@ -81,9 +81,9 @@ func TestLoginPause_Reload(t *testing.T) {
 		r.sendMail()
 		r.wantFailures(1)
 
-		r.isFailing.Store(false)
+		r.database.isFailing.Store(false)
 		r.reloadPostfix()
-		for _, table := range r.sameLogin {
+		for _, table := range r.catalog.sameLogin {
 			r.want(table, "nobody@a.test", FromStock)
 		}
 	})
@@ -92,9 +92,9 @@ func TestLoginPause_Reload(t *testing.T) {
 // TestLoginPause_ForgottenFile ensures that one file with the old password does not keep the corrected tables paused.
 func TestLoginPause_ForgottenFile(t *testing.T) {
 	withRelay(t, func(r *testRelay) {
-		r.sameLogin = []string{"aliases", "other"}
+		r.catalog.sameLogin = []string{"aliases", "other"}
 		r.refuseLogin()
-		r.sameLogin = []string{"aliases"}
+		r.catalog.sameLogin = []string{"aliases"}
 		r.want("other", knownKey, FromStandIn) // Postfix has not read the edited file yet.
 		r.reloadPostfix()
 		r.want("aliases", knownKey, FromStandIn)
@@ -105,9 +105,9 @@ func TestLoginPause_ForgottenFile(t *testing.T) {
 // TestLoginPause_EmptyTables ensures that a miss which Postfix may have answered by itself neither ends the pause nor uses up its trial.
 func TestLoginPause_EmptyTables(t *testing.T) {
 	withRelay(t, func(r *testRelay) {
-		r.lacksKnownKey = true
+		r.catalog.content.listsNoKey = true
 		r.refuseLogin()
-		r.isLoginRefused = false
+		r.catalog.isLoginRefused = false
 		r.reloadPostfix()
 		r.want("boxes", "a.test", FromStock)
 		r.want("boxes", "nobody@a.test", FromStandIn)

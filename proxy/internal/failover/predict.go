@@ -3,8 +3,12 @@ package failover
 // This file tells a simulation, such as "postraft route", whether Postfix would get an answer or a deferral while a database is down.
 //
 // Suppose that the server of mysql:/etc/postfix/boxes.cf fails. The simulation then reads the stand-in of that table, which is the
-// replicated table that answers in its place. But Postfix gets that answer only if there is no reason to doubt it. So the simulation passes
-// it to Predict, which calls the same two functions as a real lookup: decide, and for "not found" also decisiveTables.
+// replicated table that answers in its place. It passes that answer to Predict, which asks two questions:
+//
+//  1. Is there a reason to doubt the answer? The server may have given another one just before it failed, for example.
+//  2. If the answer is "not found", would Postfix reject the recipient? That mailbox may be newer than the stand-in.
+//
+// If either is so, the mail is deferred. The functions decide and decisiveTables answer these questions, for real lookups too.
 //
 // A prediction contacts no server and records nothing, so it has no effect on mail.
 
@@ -21,9 +25,13 @@ import (
 
 // A SimulatedLookup is one lookup that Postfix would make for a message. Its table may be of any type.
 type SimulatedLookup struct {
-	Instance string          // the Postfix instance
-	Query    stale.Miss      // the table and the key, whether or not that was found
-	Answer   fallback.Answer // from the stand-in if the table has failed, and otherwise from the table itself
+	Instance string // the Postfix instance
+
+	// Query has the table and the key. Despite the name of its type, the key may have been found: only Answer says whether it was.
+	Query stale.Miss
+
+	// Answer comes from the stand-in if the table has failed, and otherwise from the table itself.
+	Answer fallback.Answer
 
 	// FailedTables has the maptype:mapname of each SQL or LDAP table whose stand-in has answered for this message so far.
 	FailedTables []string
@@ -50,22 +58,24 @@ func (s *Site) Predict(lookup SimulatedLookup, findTargets TargetFinder) Predict
 		return Prediction{Deferral: inOutage(errDeletedDomain), IsDueToChange: true}
 	case deferUncheckedMiss:
 		return Prediction{Deferral: inOutage(errUncheckedMiss)}
+	default:
+		// All other actions use the answer. The action deferUnanswered cannot occur, because the simulation has supplied one.
+		if lookup.Answer.Found {
+			return Prediction{}
+		}
+		return Prediction{Deferral: s.checkSimulatedMiss(lookup, findTargets)}
 	}
-	if lookup.Answer.Found {
-		return Prediction{}
-	}
-	return Prediction{Deferral: s.checkSimulatedMiss(lookup, findTargets)}
 }
 
 func inOutage(reason error) error {
 	return fmt.Errorf("its server is down, and %w: %w", reason, dict.ErrRetry)
 }
 
-// decideSimulated gathers the facts as a Query does, and returns the action that ends the lookup.
+// decideSimulated answers the first question. It gathers what is known about the key, and returns the action that ends the lookup.
 func (s *Site) decideSimulated(lookup SimulatedLookup) action {
 	table, kind, hasStandIn := s.serverTableOf(lookup.Query)
 	if !hasStandIn || !slices.Contains(lookup.FailedTables, table.name) {
-		return useServer
+		return useServer // This table works, so its answer is current.
 	}
 	key := dict.Fold(lookup.Query.Key)
 	known := facts{
@@ -79,7 +89,8 @@ func (s *Site) decideSimulated(lookup SimulatedLookup) action {
 	return decide(known)
 }
 
-// serverTableOf returns the SQL or LDAP table to which a query goes while its server works.
+// serverTableOf returns the SQL or LDAP table to which a query goes while its server works. Postfix either names the stand-in, as in
+// raft:boxes, which is then a migrated table. Or it names the server's table, whose stand-in is then a fallback copy.
 func (s *Site) serverTableOf(query stale.Miss) (table serverTable, kind standInKind, hasStandIn bool) {
 	if original, isMigrated := s.Catalog.Originals()[query.RaftTable]; isMigrated {
 		return s.newServerTable(original.Name, original.StandIn(query.RaftTable)), migratedTable, true
@@ -90,7 +101,8 @@ func (s *Site) serverTableOf(query stale.Miss) (table serverTable, kind standInK
 	return serverTable{}, 0, false
 }
 
-// checkSimulatedMiss returns an error if "not found" would reject a recipient who may be too new for the stand-in of a failed table.
+// checkSimulatedMiss answers the second question. A table is decisive if a new entry in it would keep Postfix from rejecting the recipient.
+// The result is an error if such a table has failed.
 func (s *Site) checkSimulatedMiss(lookup SimulatedLookup, findTargets TargetFinder) error {
 	decisive, err := s.decisiveTables(lookup.Instance, lookup.Query, findTargets)
 	if err != nil {

@@ -108,7 +108,7 @@ func (u *update) hadWitnesses() bool {
 // lacksReport reports whether the stored copy has no Report.Sample, although the sample has addresses or domains for one. Copies that were
 // written by release 1.5 have none.
 func (u *update) lacksReport() bool {
-	return copytable.Open(u.entries.getStored).Report().Sample == "" && namesForRehearsal(u.job.Sample) != ""
+	return copytable.NewFromStrings(u.entries.getStored).Report().Sample == "" && namesForRehearsal(u.job.Sample) != ""
 }
 
 // inferredKeys returns those of some keys that the copy would answer from a template. Any other key is its own probe,

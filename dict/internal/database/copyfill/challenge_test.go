@@ -128,7 +128,7 @@ func TestUpdate_Report(t *testing.T) {
 	s := newSite(t, mixedDatabase(), tables()["whole key"])
 	s.overlooked = "source"
 	s.round(unlimited, s.withSample)
-	report := copytable.Open(func(key string) string { return s.stored[key] }).Report()
+	report := copytable.NewFromStrings(func(key string) string { return s.stored[key] }).Report()
 	if !strings.Contains(report.Sample, "sales@d0.berlin") || strings.Contains(report.Sample, "first.last") || report.MaxAge == 0 {
 		t.Errorf("got %+v", report)
 	}

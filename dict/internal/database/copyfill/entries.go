@@ -26,7 +26,7 @@ type entries struct {
 // openEntries continues a stored copy if that has the same query and proofs. A copy whose values have turned out to be secret must not.
 func openEntries(stored Stored, query Query) *entries {
 	e := &entries{stored: stored, edits: map[string]string{}, buckets: map[string][]string{}}
-	e.previous = copytable.Open(e.getStored).Header()
+	e.previous = copytable.NewFromStrings(e.getStored).Header()
 	if e.previous.Definition == "" {
 		e.stored = nil
 		return e

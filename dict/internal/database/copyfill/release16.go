@@ -58,7 +58,7 @@ func findPrivateNames(stored *entries, job Job) privateNames {
 		return nil
 	}
 	private := privateNames{}
-	for _, name := range strings.Fields(copytable.Open(stored.getStored).Report().Sample + " " + stored.previous.Witnesses) {
+	for _, name := range strings.Fields(copytable.NewFromStrings(stored.getStored).Report().Sample + " " + stored.previous.Witnesses) {
 		for _, part := range partsOf(name) {
 			private[part] = true
 		}

@@ -222,7 +222,7 @@ func (s *site) round(budget int, change ...func(*Job)) Result {
 }
 
 func (s *site) lookUp(key string) copytable.Answer {
-	return copytable.Open(func(key string) string { return s.stored[key] }).Lookup(key)
+	return copytable.NewFromStrings(func(key string) string { return s.stored[key] }).Lookup(key)
 }
 
 // wantAnswers ensures that the copy has the server's answer for each key.

@@ -380,7 +380,7 @@ func TestUpdate_WitnessWithChangingRows(t *testing.T) {
 	s.round(unlimited)
 
 	later := newSite(t, database{"alias": slices.Clone(s.db["alias"])}, honest)
-	for _, witness := range strings.Fields(copytable.Open(func(key string) string { return s.stored[key] }).Header().Witnesses) {
+	for _, witness := range strings.Fields(copytable.NewFromStrings(func(key string) string { return s.stored[key] }).Header().Witnesses) {
 		later.db["alias"] = append(later.db["alias"], row{"source": witness, "target": "y"})
 	}
 	s.laterRows = later.read(later.query())

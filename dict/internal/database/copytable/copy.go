@@ -1,7 +1,16 @@
 package copytable
 
-// This file reads a stored fallback copy, in the three steps that the package comment describes. A relay compares each answer of its
-// database with the copy, so a lookup must be cheap: it parses the rule only if that has changed, and decodes into buffers that it reuses.
+// This file looks keys up in a fallback copy: a table that answers for an SQL or LDAP server while that is down. A copy cannot have an entry
+// for every address in the world. If the database contains only ann@example.com, a lookup of zoe@example.com therefore works like this:
+//
+//  1. The copy has the set of words in the database, here "ann" and "example.com". It lacks "zoe", so the server treats zoe like any other
+//     unknown user. All those share the entry {user}@example.com. A key with such a placeholder is called a template.
+//  2. The key of the entry to read is called the probe. It is that template for zoe, and the address itself for ann.
+//  3. The entry is valid only if the copy also has its proof: a hash of the probe, the answer, and the rows that can affect the answer.
+//     When one of those rows changes, the proof no longer matches, and the answer is unknown until the server has been asked again.
+//
+// The copy's rule says how to split a key into words. A relay compares each answer of its database with the copy, so a lookup must be
+// cheap: it parses the rule only if that has changed, and reuses its buffers.
 
 import (
 	"encoding/json"
@@ -31,8 +40,8 @@ func New(get func(key []byte) []byte) *Copy {
 	}
 }
 
-// Open is New for entries that are strings.
-func Open(get func(key string) string) *Copy {
+// NewFromStrings is like New for entries that are strings. It is slower, because it copies each key and value.
+func NewFromStrings(get func(key string) string) *Copy {
 	return New(func(key []byte) []byte { return []byte(get(string(key))) })
 }
 
@@ -87,42 +96,56 @@ func (c *Copy) Report() Report {
 	return Report{Sample: c.text(sampleKey), MaxAge: maxAge}
 }
 
-// Lookup returns the answer that the server would have given for a key.
+// Lookup returns the answer that the server would have given for a key. Its status is Unknown if the copy cannot be certain.
 func (c *Copy) Lookup(key string) Answer {
 	if key == "" || len(key) > MaxKeyLen || HasMarker(key) {
-		return Answer{}
+		return Answer{Status: Unknown} // The server is never asked for such a key.
 	}
 	rule, err := c.readRule()
 	if err != nil {
-		return Answer{}
+		return Answer{Status: Unknown} // A later release may have written the rule.
 	}
 	if rule == nil {
 		return c.lookUpAsRelease14(key)
 	}
 
 	probe := rule.ProbeFor(key, &c.words)
-	stored := notFoundValue
-	if value := c.value(probe.Key); len(value) > 0 && string(value) != notFoundValue {
-		stored = string(value)
+	stored := c.storedAnswer(probe)
+	if !c.hasProof(probe, stored) {
+		return Answer{Status: Unknown} // The server was never asked for this probe, or its rows have changed since.
 	}
-	if proof := probe.Proof(stored); !c.proofs.Near(proof).Contains(proof) {
-		return Answer{}
-	}
-
 	answer := Decode(stored)
 	if probe.Key == key {
 		return answer
 	}
+
+	// The probe is a template. Its value may have placeholders too: for zoe, {user}@example.net becomes zoe@example.net.
 	parts := Split(key, rule.Delimiters)
-	if c.isWithdrawn(parts, Split(probe.Key, rule.Delimiters)) {
-		return Answer{}
+	template := Split(probe.Key, rule.Delimiters)
+	if c.isWithdrawn(parts, template) {
+		return Answer{Status: Unknown}
 	}
 	answer.Value = parts.Fill(answer.Value)
 	return answer
 }
 
-// isWithdrawn reports whether a key is known to be newer than the words of the copy, so that its template does not apply. The template
-// {user}@{domain} does not apply to zoe@new.example, for example, if that key or {user}@new.example has been withdrawn.
+// storedAnswer returns the encoded answer for a probe. Most probes that the server has not found have only a proof, and no entry.
+func (c *Copy) storedAnswer(probe Probe) string {
+	value := c.value(probe.Key)
+	if len(value) == 0 || string(value) == notFoundValue {
+		return notFoundValue // Returning the constant saves an allocation.
+	}
+	return string(value)
+}
+
+// hasProof reports whether the server has given an encoded answer for a probe while the rows were as they are now.
+func (c *Copy) hasProof(probe Probe, answer string) bool {
+	proof := probe.Proof(answer)
+	return c.proofs.Near(proof).Contains(proof)
+}
+
+// isWithdrawn reports whether a key is marked as newer than the words of the copy, so that its template does not apply. The template
+// {user}@{domain} does not apply to zoe@new.example, for example, if that key or {user}@new.example has the WithdrawnValue.
 func (c *Copy) isWithdrawn(key, template Key) bool {
 	for form := range key.forms {
 		if !form.hasPartOf(template) {

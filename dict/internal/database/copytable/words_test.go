@@ -54,7 +54,7 @@ func TestCopy_Lookup(t *testing.T) {
 	maps.Insert(entries, words.Buckets(copytable.WordsPrefix))
 	maps.Insert(entries, copytable.Set{rule.ProbeFor("ann@example.com", words).Proof("OK box")}.Buckets(copytable.ProofsPrefix))
 	lookUp := func(entries map[string]string, key string) copytable.Answer {
-		return copytable.Open(func(key string) string { return entries[key] }).Lookup(key)
+		return copytable.NewFromStrings(func(key string) string { return entries[key] }).Lookup(key)
 	}
 
 	if got := lookUp(entries, "ann@example.com"); got != (copytable.Answer{Status: copytable.Found, Value: "box"}) {
@@ -73,7 +73,7 @@ func TestCopy_Lookup(t *testing.T) {
 	} {
 		changed := maps.Clone(entries)
 		maps.Copy(changed, change)
-		opened := copytable.Open(func(key string) string { return changed[key] })
+		opened := copytable.NewFromStrings(func(key string) string { return changed[key] })
 		if got := opened.Lookup("ann@example.com"); got.Status != copytable.Unknown {
 			t.Errorf("after %s, the key has %+v", name, got)
 		}

@@ -182,7 +182,7 @@ func (s *site) answer(name, key string) string {
 		}
 		return notFound
 	}
-	answer := copytable.Open(func(key string) string { return stored[key] }).Lookup(key)
+	answer := copytable.NewFromStrings(func(key string) string { return stored[key] }).Lookup(key)
 	switch answer.Status {
 	case copytable.Found:
 		return answer.Value

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"postraft/ops/tables"
 )
 
+// popular is the address to which every alias delivers.
 const popular = "ann@example.com"
 
 // A shape describes a table of aliases whose entries all have the same value.
@@ -27,15 +29,21 @@ type shape struct {
 	value     string
 }
 
+// nicknames is the shape in which each entry is another address of the same person.
+func nicknames() shape {
+	return shape{name: "nicknames", keyFormat: "alias%06d@example.com", value: popular}
+}
+
 func shapes() []shape {
 	return []shape{
-		{name: "nicknames", keyFormat: "alias%06d@example.com", value: popular},
+		nicknames(),
 		{name: "lists", keyFormat: "list%06d@example.com", value: popular + ", bob@example.com"},
 		{name: "domains", keyFormat: "postmaster@d%06d.example", value: popular},
 	}
 }
 
-func (s shape) newDesk(t testing.TB, entries int) *Desk {
+// deskWithAliases returns a Desk whose table "aliases" has a number of entries in one shape.
+func deskWithAliases(t testing.TB, s shape, entries int) *Desk {
 	desk, svc := newDesk(t)
 	opstest.Import(t, svc.Node(), "aliases", func(yield func(key, value []byte) bool) {
 		for i := range entries {
@@ -47,7 +55,8 @@ func (s shape) newDesk(t testing.TB, entries int) *Desk {
 	return desk
 }
 
-// onEachScan makes a directory call a function whenever it begins to read a whole table.
+// onEachScan makes a directory call a function whenever it begins to read a whole table. A directory has two function fields
+// that can do so: Containing searches all entries for a text, and WithPrefix lists all of them if its prefix is empty.
 func onEachScan(directory *people.Directory, notify func()) {
 	containing := directory.Containing
 	directory.Containing = func(table, text string) iter.Seq2[[]byte, dict.Item] {
@@ -68,7 +77,7 @@ func TestFindMentions_Scans(t *testing.T) {
 	t.Parallel()
 	for _, shape := range shapes() {
 		countScans := func(entries int) (scans int) {
-			err := shape.newDesk(t, entries).WithPeople(t.Context(), func(directory *people.Directory) error {
+			err := deskWithAliases(t, shape, entries).WithPeople(t.Context(), func(directory *people.Directory) error {
 				onEachScan(directory, func() { scans++ })
 				if found := len(directory.FindMentions(popular).Entries); found != entries {
 					return fmt.Errorf("found %d of %d entries", found, entries)
@@ -89,7 +98,8 @@ func TestFindMentions_Scans(t *testing.T) {
 // TestFindMentions_Nicknames ensures that a nickname is recognized in a list, however many unused ones the person has.
 func TestFindMentions_Nicknames(t *testing.T) {
 	t.Parallel()
-	desk := shapes()[0].newDesk(t, 50)
+	const count = 50
+	desk := deskWithAliases(t, nicknames(), count)
 	list := tables.Edit{Table: "aliases", Key: []byte("team@example.com"), Value: []byte("alias000007@example.com, bob@example.com")}
 	opstest.Execute(t, desk.node, &tables.EditEntries{Edits: []tables.Edit{list}})
 	removal := tables.Replacement{Old: popular, Remove: true, Force: true}
@@ -97,8 +107,15 @@ func TestFindMentions_Nicknames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if changes := result.Replaced.Changes; len(changes) != 51 || changes[50].Value != "bob@example.com" {
-		t.Errorf("the changes are %+v", changes)
+	changes := result.Replaced.Changes
+	if len(changes) != count+1 {
+		t.Errorf("there are %d changes, want one for each of %d nicknames, and one for the list", len(changes), count)
+	}
+	leavesOnlyBob := func(change tables.ReplacedEntry) bool {
+		return change.Key == "team@example.com" && change.Value == "bob@example.com"
+	}
+	if !slices.ContainsFunc(changes, leavesOnlyBob) {
+		t.Errorf("the nickname is not removed from the list: %+v", changes)
 	}
 }
 
@@ -108,7 +125,7 @@ func TestWithPeople_Cancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var person people.Person
-	err := shapes()[0].newDesk(t, 100).WithPeople(ctx, func(directory *people.Directory) error {
+	err := deskWithAliases(t, nicknames(), 100).WithPeople(ctx, func(directory *people.Directory) error {
 		onEachScan(directory, cancel)
 		person = directory.Find(popular)
 		return nil
@@ -160,7 +177,7 @@ func BenchmarkTasks(b *testing.B) {
 		for _, shape := range shapes() {
 			for _, entries := range []int{10_000, 100_000} {
 				b.Run(fmt.Sprintf("%s/%s/%d", task.name, shape.name, entries), func(b *testing.B) {
-					desk := shape.newDesk(b, entries)
+					desk := deskWithAliases(b, shape, entries)
 					before := cpuNanoseconds(b)
 					for b.Loop() {
 						if err := task.run(b.Context(), desk); err != nil {

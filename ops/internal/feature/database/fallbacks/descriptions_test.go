@@ -9,18 +9,30 @@ import (
 
 	"postraft/dict/fallback"
 	"postraft/dict/source"
+	"postraft/ops/internal/feature/database/fallbacks"
 )
 
-// TestKeeper_Refresh ensures that unchanged settings keep their description, and that an edit of a file changes which tables share a login.
-func TestKeeper_Refresh(t *testing.T) {
-	dir := t.TempDir()
-	sources := map[string]source.Source{}
-	write := func(name, password string) {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte("password = "+password+"\nquery = SELECT 1 FROM "+name+" WHERE k = '%s'\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		sources[name], _ = source.Parse("fallback:mysql:" + path) // The text is valid.
+// writeTableFile writes Postfix's settings for an SQL table, and returns the source of its fallback copy.
+func writeTableFile(t *testing.T, dir, table, password string) source.Source {
+	t.Helper()
+	path := filepath.Join(dir, table)
+	settings := "password = " + password + "\nquery = SELECT 1 FROM " + table + " WHERE k = '%s'\n"
+	if err := os.WriteFile(path, []byte(settings), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	parsed, err := source.Parse("fallback:mysql:" + path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parsed
+}
+
+// newKeeperWithFiles returns a Keeper that has read the files of the tables aliases and boxes in dir. Both have the same password, which
+// the server has refused for boxes.
+func newKeeperWithFiles(t *testing.T, dir string) *fallbacks.Keeper {
+	sources := map[string]source.Source{
+		"aliases": writeTableFile(t, dir, "aliases", "old"),
+		"boxes":   writeTableFile(t, dir, "boxes", "old"),
 	}
 	keeper := newKeeper(&fakeParts{
 		fallbackSources: func() map[string]source.Source { return sources },
@@ -30,24 +42,41 @@ func TestKeeper_Refresh(t *testing.T) {
 		isEmptied:       func(string) bool { return false },
 		isLoginRefused:  func(raftTable string) bool { return raftTable == "boxes" },
 	})
-	wantSameLogin := func(want ...string) {
-		t.Helper()
-		keeper.Refresh()
-		got := keeper.TablesWithSameLogin("aliases")
-		if isRefused := keeper.IsLoginRefused("aliases"); !slices.Equal(got, want) || isRefused != slices.Contains(want, "boxes") {
-			t.Errorf("the tables are %q, want %q; the login is refused: %v", got, want, isRefused)
-		}
-	}
+	keeper.Refresh()
+	return keeper
+}
 
-	write("aliases", "old")
-	write("boxes", "old")
-	wantSameLogin("aliases", "boxes")
+// TestRefresh_UnchangedSettings ensures that a file is parsed only once. Parsing gives a fallback.Copy a new cache, which makes it unequal
+// to the previous one.
+func TestRefresh_UnchangedSettings(t *testing.T) {
+	keeper := newKeeperWithFiles(t, t.TempDir())
 	first := keeper.Copies()
+
+	// A refresh evicts what the previous one has not used, so a wrong eviction shows only in the second.
 	keeper.Refresh()
 	keeper.Refresh()
 	if !maps.Equal(keeper.Copies(), first) {
 		t.Error("unchanged settings were parsed again")
 	}
-	write("aliases", "renewed")
-	wantSameLogin("aliases")
+}
+
+// TestRefresh_EditedPassword ensures that a table shares the refused login of another only until its file gets a new password.
+func TestRefresh_EditedPassword(t *testing.T) {
+	dir := t.TempDir()
+	keeper := newKeeperWithFiles(t, dir)
+	if got := keeper.TablesWithSameLogin("aliases"); !slices.Equal(got, []string{"aliases", "boxes"}) {
+		t.Errorf("before the edit, the login is that of %q, want both tables", got)
+	}
+	if !keeper.IsLoginRefused("aliases") {
+		t.Error("the old password does not count as refused")
+	}
+
+	writeTableFile(t, dir, "aliases", "renewed")
+	keeper.Refresh()
+	if got := keeper.TablesWithSameLogin("aliases"); !slices.Equal(got, []string{"aliases"}) {
+		t.Errorf("after the edit, the login is that of %q, want only aliases", got)
+	}
+	if keeper.IsLoginRefused("aliases") {
+		t.Error("the new password counts as refused")
+	}
 }
