@@ -37,11 +37,15 @@ func TestFolding_SharpS(t *testing.T) {
 	const (
 		forSource = "SELECT target FROM forward WHERE address = '%s'"
 		forCopy   = forSource + " LIMIT 1" // A limit for each key has no equivalent in a query for all rows.
+
+		// This table lacks the address, so its copy has to say "not found" before Postfix continues with the next table.
+		forEmptyCopy = "SELECT address FROM blocked WHERE address = '%s' LIMIT 1"
 	)
 	for name, test := range map[string]foldingCase{
 		"source":          {smtputf8: "no", queries: []string{forSource}, wantTarget: sharpSTarget},
 		"source-smtputf8": {smtputf8: "yes", queries: []string{forSource}, wantTarget: catchAllTarget},
 		"copy":            {smtputf8: "no", queries: []string{forCopy}, wantCopies: 1, wantTarget: sharpSTarget},
+		"two-copies":      {smtputf8: "no", queries: []string{forEmptyCopy, forCopy}, wantCopies: 2, wantTarget: sharpSTarget},
 	} {
 		t.Run(name, test.run)
 	}

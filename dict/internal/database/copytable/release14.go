@@ -42,6 +42,9 @@ func (c *Copy) lookUpAsRelease14(text string) Answer {
 	if c.text(incompleteKey) != "" || !rule.isRegular(key) {
 		return Answer{}
 	}
+	if strings.Contains(text, "ß") {
+		return Answer{} // Release 1.4 has asked only for keys with ss in its place, so the server may have a row for this one.
+	}
 	answer := c.mostSpecific(key)
 	answer.Value = key.Fill(answer.Value)
 	return answer

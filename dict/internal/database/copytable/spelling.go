@@ -69,9 +69,12 @@ func isBasic(r rune) bool {
 	return !isOutsideASCII(r) || isGreek || isRussian || isChinese
 }
 
-// hasKnownSpelling reports whether Spellings accounts for a character outside ASCII. That excludes symbols, capitals and compatibility
-// forms, and the rare letters that a collation may equate with a basic one.
+// hasKnownSpelling reports whether LooseSpellings accounts for a character outside ASCII. That excludes symbols, capitals and
+// compatibility forms, and the rare letters that a collation may equate with a basic one.
 func hasKnownSpelling(r rune) bool {
+	if r == 'ß' {
+		return true // Its spellings are ss and s. Postfix leaves this letter in a key if it has smtputf8_enable = no.
+	}
 	text := string(r)
 	if !unicode.In(r, unicode.Ll, unicode.Lo, unicode.Mn, unicode.Mc) || !norm.NFKC.IsNormalString(text) {
 		return false

@@ -45,6 +45,35 @@ func TestRule_ProbeFor(t *testing.T) {
 	}
 }
 
+// TestRule_SharpS ensures that a key with ß, which Postfix sends without SMTPUTF8, counts as absent unless a collation could find it.
+func TestRule_SharpS(t *testing.T) {
+	const key = "straße@example.com"
+	rule := &copytable.Rule{}
+	for cell, want := range map[string]string{
+		"ann@example.com":       "{user}@{domain}",
+		"straße@example.com":    key,
+		"STRAẞE@example.com":    key,
+		"stra\xdfe@example.com": key,
+		"strasse@example.com":   key,
+		"strase@example.com":    key,
+	} {
+		if got := rule.ProbeFor(key, wordsOf(rule, cell)).Key; got != want {
+			t.Errorf("with a row for %q: got %s, want %s", cell, got, want)
+		}
+	}
+}
+
+// TestCopy_SharpSInRelease14 ensures that a copy without words, which cannot rule out a row for a key with ß, gives no answer for it.
+func TestCopy_SharpSInRelease14(t *testing.T) {
+	entries := map[string]string{"{spellings}": "yes", "{user}@{domain}": "NOKEY", "strasse@example.com": "OK box"}
+	opened := copytable.NewFromStrings(func(key string) string { return entries[key] })
+	for key, want := range map[string]copytable.Status{"zoë@example.com": copytable.NotFound, "straße@example.com": copytable.Unknown} {
+		if got := opened.Lookup(key).Status; got != want {
+			t.Errorf("%s: the status is %v, want %v", key, got, want)
+		}
+	}
+}
+
 // TestCopy_Lookup ensures that an answer needs a proof for its value and for the present rows.
 func TestCopy_Lookup(t *testing.T) {
 	rule := &copytable.Rule{}
