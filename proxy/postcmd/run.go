@@ -61,7 +61,12 @@ func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, ou
 		}
 	}
 	cmd := exec.CommandContext(ctx, PostfixCommand(command), args...)
-	cmd.WaitDelay = time.Second
+	// On a busy host, reading the rest of the output can take a while after the command has exited. A caller that has given up needs none of it.
+	cmd.WaitDelay = 10 * time.Second
+	cmd.Cancel = func() error {
+		cmd.WaitDelay = time.Second
+		return cmd.Process.Kill()
+	}
 	var stderr strings.Builder
 	cmd.Stdin = in
 	cmd.Stdout = out
