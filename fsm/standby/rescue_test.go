@@ -19,17 +19,18 @@ func TestCopy_Supplement(t *testing.T) {
 		"dropped":       {},
 		"blocked":       {ExpireAfter: time.Hour},
 		"elsewhere":     {ExpireAfter: time.Hour},
-		"verify":        {WriteDeadline: dict.CacheWriteDeadline},
+		"postmap":       {WriteDeadline: dict.CacheWriteDeadline},
+		"verify":        {WriteDeadline: dict.CacheWriteDeadline, MaxEntries: 1000},
 		dict.TokenTable: {},
 	} {
 		older[name] = table.New(&packed.Table{}, dict.TypeHash, 1, settings)
 	}
 	got := newCopy().Supplement(state.New(3, 2, older))
 
-	if !slices.Equal(got.Added, []string{"elsewhere"}) || !slices.Equal(got.Vanished, []string{"dropped"}) {
+	if !slices.Equal(got.Added, []string{"elsewhere", "postmap"}) || !slices.Equal(got.Vanished, []string{"dropped"}) {
 		t.Errorf("added %q, vanished %q", got.Added, got.Vanished)
 	}
-	if tables := got.State.Tables(); len(tables) != 3 || got.State.Index != 7 {
+	if tables := got.State.Tables(); len(tables) != 4 || got.State.Index != 7 {
 		t.Errorf("index %d, tables %+v", got.State.Index, tables)
 	}
 	for _, name := range []string{"virtual", "blocked"} {

@@ -68,8 +68,9 @@ func (r *rescuedDir) standbyWarnings() []string {
 		warnings = append(warnings, fmt.Sprintf("these tables are left out, because they were dropped, renamed or turned into caches "+
 			"after index %d: %s", standby.LogIndex, strings.Join(standby.Vanished, ", ")))
 	}
-	return append(warnings, "the snapshot lacks the API tokens, any cache or table with expiring entries that it does not list, "+
-		`and the bases with which "postraft apply" detects changes by others; after a restore, create the tokens again`)
+	return append(warnings, `the snapshot lacks the API tokens, the bases with which "postraft apply" detects changes by others, `+
+		"and any table that it does not list, such as a cache, a table with expiring entries, or one that postmap(1) has created; "+
+		"after a restore, create the tokens again")
 }
 
 // logWarnings describes a snapshot that comes from Raft's own files.
