@@ -3,6 +3,7 @@ package sourcesync
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"postraft/dict"
@@ -49,8 +50,11 @@ func (b *batch) readDatabase(ctx context.Context) {
 		StatementLimit: b.database.lane.statementLimit(),
 		UnreadSources:  b.unreadSources(),
 	}
+	// The answer may take seconds while Postfix's configuration is being read, so all tables share it.
+	foldsUTF8 := sync.OnceValue(func() bool { return b.service.AllRelaysFoldUTF8(ctx) })
 	for _, t := range b.tables {
 		table := b.roundTable(ctx, t)
+		table.Source.FoldsUTF8 = !t.isFallback() && foldsUTF8()
 		defer table.Source.Memory.Release()
 		request.Tables = append(request.Tables, table)
 	}
@@ -96,7 +100,6 @@ func (b *batch) roundTable(ctx context.Context, t *tableSync) source.RoundTable 
 	table := source.RoundTable{Name: t.name(), Source: t.src.table.Source, Type: t.options.Type, Rows: t.rows}
 	table.Source.Memory = b.syncer.config.Budget.NewReservation("")
 	if !t.isFallback() {
-		table.Source.FoldsUTF8 = b.service.AllRelaysFoldUTF8(ctx)
 		return table
 	}
 
