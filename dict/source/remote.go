@@ -77,7 +77,7 @@ func (r *Remote) set(line dict.LogicalLine) error {
 	case "fingerprint":
 		for _, word := range dict.Words(value) {
 			if !fingerprintForm.MatchString(word) {
-				return errors.New("fingerprint: want 64 hexadecimal digits for each relay, as postraft status shows them there")
+				return errors.New("fingerprint: want 64 hexadecimal digits for each relay, as postraft status --verbose shows them there")
 			}
 			r.Fingerprints = append(r.Fingerprints, word)
 		}

@@ -92,7 +92,7 @@ func explainRemoteError(err error) *api.Error {
 	configErr := api.Errorf(api.Config, "%s", remoteErr.Text)
 	switch remoteErr.Kind {
 	case api.Config:
-		return configErr.Advise("add the fingerprint that postraft status shows there to the source's file")
+		return configErr.Advise("add the fingerprint that postraft status --verbose shows there to the source's file")
 	case api.NoToken, api.Denied:
 		return configErr.Advise("put another token of that cluster into the source's file")
 	case api.NotFound:
