@@ -40,9 +40,10 @@ func (m message) body() []byte {
 	return append([]byte(m.Text), m.Bytes...)
 }
 
-// varyingInExchanges are the fields whose values differ from run to run, and the sentences for people.
+// varyingInExchanges are the fields whose values differ from run to run or from host to host, and the sentences for people.
 var varyingInExchanges = slices.Concat(varying,
-	strings.Fields("earliest from until created age_ms uses accepts in_file file detail refused"))
+	strings.Fields("earliest from until created age_ms uses accepts in_file file detail refused summary"),
+	strings.Fields("postfix max_table_bytes tables_memory_bytes"))
 
 // TestUpgrade_OldCommand ensures that the commands of earlier releases work with this agent.
 func TestUpgrade_OldCommand(t *testing.T) {

@@ -111,9 +111,13 @@ func (s surface) addRuns(t *testing.T) {
 		}
 		s.add("run %s: exit %d", name, r.Code)
 		var document any
-		if json.Unmarshal([]byte(r.Out), &document) == nil {
-			s.addJSON("run "+name+": $", document)
+		if json.Unmarshal([]byte(r.Out), &document) != nil {
+			continue
 		}
+		if object, isObject := document.(map[string]any); isObject {
+			delete(object, "postfix") // This list is empty on a host without Postfix. addSource records the names of its fields.
+		}
+		s.addJSON("run "+name+": $", document)
 	}
 }
 
