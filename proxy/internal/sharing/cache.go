@@ -119,10 +119,12 @@ func (c *Cache) NoteExisting(subject []byte, askedAt time.Time) {
 func (c *Cache) reserveLocked(size int) {
 	if c.current.bytes+size > generationBytes || time.Since(c.current.started) >= MaxAge {
 		c.previous = c.current
+
+		// Under a steady load, each generation has about the same size, so its maps need not grow step by step.
 		c.current = generation{
 			started:  time.Now(),
-			entries:  map[string]*entry{},
-			existing: map[string]time.Time{},
+			entries:  make(map[string]*entry, len(c.previous.entries)),
+			existing: make(map[string]time.Time, len(c.previous.existing)),
 		}
 	}
 	c.current.bytes += size
