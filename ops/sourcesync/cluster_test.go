@@ -72,7 +72,8 @@ func newSite(t *testing.T, size int) *site {
 	s.write("script", script)
 	s.write("a", "k a\n")
 	s.write("b", "k b\n")
-	s.Cluster = clustertest.New(t, size, func(cfg *cluster.Config) {
+	// A single node gets the usual heartbeat too, because a fast one costs processor time in each simulated minute.
+	s.Cluster = clustertest.New(t, size, clustertest.Growing, func(cfg *cluster.Config) {
 		name := cfg.Name
 		cfg.Handlers = map[cluster.Topic]cluster.Handler{}
 		for _, topic := range []cluster.Topic{cluster.TopicBoard, cluster.TopicSources, cluster.TopicLeader} {
