@@ -56,6 +56,9 @@ func TestDamage_WithoutSnapshots(t *testing.T) {
 	for seed := range testkit.Size(3, 30) {
 		for _, kind := range damageKinds() {
 			t.Run(fmt.Sprint(kind, " ", seed), func(t *testing.T) {
+				if seed > 0 {
+					testkit.Long(t)
+				}
 				testkit.Simulate(t, func(t *testing.T) {
 					c := newUsedCluster(t, 1)
 					n := c.Nodes[0]

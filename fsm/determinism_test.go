@@ -242,7 +242,7 @@ func overflowHistory(m *machine, way Way) {
 
 // overflowVersions keeps replacing whole tables, whose previous versions stay in the history.
 func overflowVersions(m *machine) {
-	testkit.Slow(m.t)
+	testkit.Long(m.t)
 	m.untilHistoryShrinks(func(name string, round int) {
 		m.chunk(reusedStage, 1, hashPart(name, largeEntries(1, 'a'+byte(round%26))))
 		m.do(Command{Origin: Origin{Token: name}, Body: &StageCommit{ID: reusedStage}})

@@ -46,30 +46,38 @@ func TestScheduler_OneChange(t *testing.T) {
 // TestScheduler_OwnInterval ensures that a table keeps its source_interval, alone and beside another table of its database, and even when
 // that one is synchronized by hand.
 func TestScheduler_OwnInterval(t *testing.T) {
-	for _, file := range []string{mailboxDump, mailboxQuery} {
-		for _, hasNeighbour := range []bool{false, true} {
-			simulateDatabase(t, 1, func(s *site) {
-				s.define("big", "db1", file)
-				s.setInterval("big", 5*time.Minute)
-				if hasNeighbour {
-					s.define("small", "db1", aliasDump)
-				}
-				s.startAll()
-				s.awaitNoneStale()
-				s.server.TakeUsage()
+	testOwnInterval(t, mailboxDump)
+}
 
-				s.server.Put("mailbox", "eve@example.com example.com eve/")
-				if hasNeighbour && file == mailboxDump {
-					s.syncNow("small", tables.ImportOptions{})
-				}
-				time.Sleep(4 * time.Minute)
-				usage := s.server.TakeUsage()
-				if usage.Count("mailbox") > 0 || hasNeighbour && usage.Count("alias") < 100 {
-					s.Errorf("%s: in 4 minutes, big was read %d times, and small %d times", file, usage.Count("mailbox"), usage.Count("alias"))
-				}
-				s.within(time.Minute+5*time.Second, "big", "eve@example.com", "eve/")
-			})
-		}
+// TestScheduler_OwnIntervalOfCopy is TestScheduler_OwnInterval for a fallback copy.
+func TestScheduler_OwnIntervalOfCopy(t *testing.T) {
+	testkit.Long(t)
+	testOwnInterval(t, mailboxQuery)
+}
+
+func testOwnInterval(t *testing.T, file string) {
+	for _, hasNeighbour := range []bool{false, true} {
+		simulateDatabase(t, 1, func(s *site) {
+			s.define("big", "db1", file)
+			s.setInterval("big", 5*time.Minute)
+			if hasNeighbour {
+				s.define("small", "db1", aliasDump)
+			}
+			s.startAll()
+			s.awaitNoneStale()
+			s.server.TakeUsage()
+
+			s.server.Put("mailbox", "eve@example.com example.com eve/")
+			if hasNeighbour && file == mailboxDump {
+				s.syncNow("small", tables.ImportOptions{})
+			}
+			time.Sleep(4 * time.Minute)
+			usage := s.server.TakeUsage()
+			if usage.Count("mailbox") > 0 || hasNeighbour && usage.Count("alias") < 100 {
+				s.Errorf("%s: in 4 minutes, big was read %d times, and small %d times", file, usage.Count("mailbox"), usage.Count("alias"))
+			}
+			s.within(time.Minute+5*time.Second, "big", "eve@example.com", "eve/")
+		})
 	}
 }
 

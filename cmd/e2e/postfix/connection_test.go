@@ -171,6 +171,7 @@ func (r *relay) wantReported(link brokenLink) {
 
 // TestConnection_WrongRunDir ensures that the status follows a relay through each step of a mistake and its repair.
 func TestConnection_WrongRunDir(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	metrics := testkit.FreePort(t)
 	r := newHandmadeRelayWith(t, "--http", metrics)

@@ -165,6 +165,7 @@ func TestFrontEnd_AgentAway(t *testing.T) {
 // TestFrontEnd_Restarts ensures that no lookup turns into "not found" while Postfix is reloaded, stopped
 // and started under traffic, that approval follows main.cf without a reload, and that the processes go.
 func TestFrontEnd_Restarts(t *testing.T) {
+	testkit.Long(t)
 	f := newFixture(t, func(f *fixture) {
 		f.collectLog()
 		for i := range 100 {

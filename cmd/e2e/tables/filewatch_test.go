@@ -16,6 +16,7 @@ import (
 // TestAgent_WatchFile ensures that an agent imports the files of its settings, again when they have changed, and not when
 // too much is gone or a rule is bad; that the command does the same; and that the history tells.
 func TestAgent_WatchFile(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "our virtual, and {more}")
 	write := func(text string) {

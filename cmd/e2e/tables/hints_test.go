@@ -8,6 +8,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/dict/testkit"
 )
 
 // firstDayHints has, for each exit code, mistaken command lines and a part of the hint that each must get.
@@ -144,6 +145,7 @@ func TestFirstDay_History(t *testing.T) {
 
 // TestFirstDay_UndoOfEviction ensures that undo does not deny an eviction that the history lists, but says what to undo instead.
 func TestFirstDay_UndoOfEviction(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	n := clitest.StartAgent(t)
 	n.OK("table", "create", "cache", "--expire-after", "1s")

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/mta"
@@ -262,6 +263,7 @@ func TestConsole_DomainPage(t *testing.T) {
 
 // TestConsole_Unchecked ensures that what could not be checked is shown, and needs no confirmation.
 func TestConsole_Unchecked(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	_, r := newSiteDeskWith(t, "virtual_mailbox_domains = boxes.example\nvirtual_mailbox_maps = hash:/nonexistent/boxes\n"+
 		"virtual_transport = relay")
