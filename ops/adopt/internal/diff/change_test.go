@@ -1,11 +1,15 @@
 package diff
 
 import (
+	"net"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/postfix/frontend"
 )
 
 // These tests cover the edits of main.cf and master.cf, which they spell as the postconf(1) commands that the operator sees.
@@ -104,4 +108,31 @@ func TestChange_WrongFrontEnd(t *testing.T) {
 		wantCommands(t, change.Connect[:1], []string{corrected + " --standby'"})
 		wantCommands(t, change.Trial[:1], []string{corrected + "'"})
 	}
+}
+
+// TestChange_OtherAgent ensures that an instance is not taken away from another agent, whose cluster may have other entries.
+func TestChange_OtherAgent(t *testing.T) {
+	otherRunDir := t.TempDir()
+	listener, err := net.Listen("unix", filepath.Join(otherRunDir, frontend.HandoffSocket))
+	adopttest.Must(t, err)
+	defer listener.Close()
+
+	observed := adopttest.Settings(t, "service proxymap unix - - n - 1 postraft_proxymap -n proxymap --run-dir "+otherRunDir)
+	change := &Change{Record: &adopted.Record{}}
+	err = change.addFrontEnd(observed, &plan.FrontEnd{ConfirmedDataDir: "/var/lib/postraft"}, "/agent")
+	if err == nil || !strings.Contains(err.Error(), otherRunDir) {
+		t.Errorf("got %v, want an error that names %s", err, otherRunDir)
+	}
+}
+
+// TestChange_WrongPassthrough ensures that a corrected passthrough service keeps its options -o and its process limit.
+func TestChange_WrongPassthrough(t *testing.T) {
+	observed := adopttest.Settings(t,
+		"service proxymap unix - - n - 1 postraft_proxymap --run-dir /agent -n proxymap --passthrough proxymap-local",
+		"service proxymap-local unix - - n - 7 proxymap -o max_idle=9s")
+	change := &Change{Record: &adopted.Record{}}
+	adopttest.Must(t, change.addFrontEnd(observed, &plan.FrontEnd{ConfirmedDataDir: "/var/lib/postraft"}, "/agent"))
+	wantCommands(t, change.Connect[:1], []string{
+		"postconf -Me 'proxymap-local/unix=proxymap-local unix - - n - 7 proxymap -o max_idle=9s -n proxymap'",
+	})
 }

@@ -35,6 +35,9 @@ import (
 // stockSuffix turns the name of a proxymap service into that of its passthrough service.
 const stockSuffix = "-local"
 
+// processLimitColumn is the index of the process limit among the fields of a service.
+const processLimitColumn = observe.CommandColumn - 1
+
 // unixService returns the name/type by which postconf(1) and observe.Settings identify a service of the type unix.
 func unixService(name string) string {
 	return name + "/unix"
@@ -79,7 +82,9 @@ func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, 
 	for _, name := range observed.ProxymapServices() {
 		service, _ := observed.Service(unixService(name))
 		if service.IsFrontEnd() {
-			c.correctFrontEnd(observed, service, wanted, cmp.Or(runDir, api.DefaultRunDir))
+			if err := c.correctFrontEnd(observed, service, wanted, cmp.Or(runDir, api.DefaultRunDir)); err != nil {
+				return err
+			}
 			continue
 		}
 
@@ -96,7 +101,9 @@ func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, 
 
 // correctFrontEnd adds the edits for a service that already runs the front end. A line that does not lead to the agent in runDir is
 // replaced, and keeps only its options -o. Like a new one, an edited line is first tested without --standby.
-func (c *Change) correctFrontEnd(observed *observe.Settings, service observe.Service, wanted *plan.FrontEnd, runDir string) {
+//
+// A line that leads to another running agent is an error, because that agent's cluster may have other entries in tables of the same names.
+func (c *Change) correctFrontEnd(observed *observe.Settings, service observe.Service, wanted *plan.FrontEnd, runDir string) error {
 	name := service.Fields[0]
 	files := frontEndInstance(observed)
 	need := frontend.Need{Service: name, IsWrite: name == observed.Value("proxywrite_service_name"), HasOtherTables: true}
@@ -105,21 +112,42 @@ func (c *Change) correctFrontEnd(observed *observe.Settings, service observe.Ser
 
 	// Only an agent that has answered proves that runDir is right. The operator may have forgotten --run-dir on this command.
 	isConfirmed := wanted.ConfirmedDataDir != ""
-	if !isConfirmed || frontend.Trace(files, need, frontend.Agent{RunDir: runDir}).Outcome == frontend.ThisAgent {
+	path := frontend.Trace(files, need, frontend.Agent{RunDir: runDir})
+	if !isConfirmed || path.Outcome == frontend.ThisAgent {
 		if wanted.HasStandby && !present.WorkWith(wanted.ConfirmedDataDir) {
 			c.Connect = append(c.Connect, deriveService(name, service, replacingStandby(standby)))
 			c.Trial = append(c.Trial, deriveService(name, service, replacingStandby(nil)))
 		}
-		return
+		return nil
+	}
+	if path.Outcome == frontend.OtherAgent {
+		return api.Errorf(api.Config, "the service %s in master.cf uses another agent, which runs in %s", name, path.RunDir).
+			Advise("repeat the command with --run-dir %s; to move this Postfix to the agent in %s, first change --run-dir in master.cf",
+				tablefile.ShellQuote(path.RunDir), runDir)
 	}
 
 	entries := frontend.WorkingEntries(files, need, runDir)
 	if entries.Stock != nil {
-		c.Connect = append(c.Connect, setService(withOverrides(entries.Stock, files, service)))
+		c.Connect = append(c.Connect, setService(withSiteSettings(entries.Stock, observed, service)))
 	}
 	frontEnd := withOverrides(entries.FrontEnd, files, service)
 	c.Connect = append(c.Connect, setService(slices.Concat(frontEnd, standby)))
 	c.Trial = append(c.Trial, setService(frontEnd))
+	return nil
+}
+
+// withSiteSettings returns the fields of a new passthrough line with the settings of the line that it replaces: the options -o, and the
+// process limit, which caps the connections to a database. If there is no such line, it takes the options of the front end.
+func withSiteSettings(fields []string, observed *observe.Settings, frontEnd observe.Service) []string {
+	files := frontEndInstance(observed)
+	replaced, exists := observed.Service(unixService(fields[0]))
+	if !exists {
+		return withOverrides(fields, files, frontEnd)
+	}
+	if fields[processLimitColumn] == "-" { // The service for writes must keep its limit of one.
+		fields[processLimitColumn] = replaced.Fields[processLimitColumn]
+	}
+	return withOverrides(fields, files, replaced)
 }
 
 // frontEndInstance returns the observed configuration in the form that package frontend judges.
@@ -168,10 +196,7 @@ func (c *Change) ensurePassthrough(observed *observe.Settings, name string, stoc
 
 // frontEndFields returns the fields of the line that replaces a stock service. The front end keeps the -o options of that service.
 func frontEndFields(observed *observe.Settings, name string, stock observe.Service, runDir string) []string {
-	const (
-		processLimitColumn = observe.CommandColumn - 1
-		processLimit       = "1"
-	)
+	const processLimit = "1"
 	fields := slices.Concat(stock.Fields[:processLimitColumn], []string{processLimit, observed.FrontEndProgram()})
 
 	// The order of the options matters to postconf(1). It recognizes -o only before the others. It would also read the "o" in
