@@ -212,3 +212,14 @@ func TestMonitor_OwnSocket(t *testing.T) {
 	r.lookups[""] = 1
 	r.want("connected; 1 lookup since the agent started", noWarning)
 }
+
+// TestMonitor_UnusedCache ensures that the cache of postscreen(8) needs no connection unless master.cf runs that daemon.
+func TestMonitor_UnusedCache(t *testing.T) {
+	const (
+		mainCF     = raftTable + "postscreen_cache_map = proxy:raft:screen\n"
+		masterCF   = goodEntry + "proxywrite unix - - n - 1 proxymap\n"
+		postscreen = "2525 inet n - n - 1 postscreen\nsmtpd pass - - n - - smtpd\n"
+	)
+	newRelay(t, mainCF, masterCF).want("configured", noWarning)
+	newRelay(t, mainCF, masterCF+postscreen).want("not connected", api.ImpactUnknown)
+}

@@ -31,11 +31,25 @@ func findLinks(setup Setup) []Link {
 	}
 	// The model of the daemons does not cover every parameter. The others are assumed to use the services that main.cf names.
 	for _, use := range setup.Uses() {
-		if !isOpened[use.Parameter] && setup.RaftTable(use.Table) != "" {
+		if !isOpened[use.Parameter] && setup.RaftTable(use.Table) != "" && !isForAbsentPostscreen(setup, use) {
 			links = addUse(links, setup, use, setup.Config.Value)
 		}
 	}
 	return links
+}
+
+// isForAbsentPostscreen reports whether only postscreen(8) would open a table, and master.cf does not run it. That daemon is off by
+// default, and hosts that share one main.cf need not all enable it.
+func isForAbsentPostscreen(setup Setup, use catalog.Use) bool {
+	if !strings.HasPrefix(use.Parameter, "postscreen_") || !setup.Config.HasMasterCF() {
+		return false
+	}
+	for _, daemon := range setup.Config.UsedServices() {
+		if daemon.Command() == "postscreen" {
+			return false
+		}
+	}
+	return true
 }
 
 // addUse adds a table with "proxy:" to the link of its service. valueOf returns the parameters of the daemon that opens the table.
