@@ -79,6 +79,9 @@ type Warning struct {
 	// For WarnDeferred, WarnDeniedTable and WarnDisconnected: the configuration directory of the Postfix instance.
 	ConfigDir string
 
+	// For WarnDisconnected: raft tables work, but the lookups in Postfix's other proxy: tables are denied or fail.
+	LacksPassthrough bool
+
 	// For WarnMissingTable: the new name of a renamed table, or the last version of a dropped one.
 	RenamedTo string
 	Version   uint64

@@ -39,6 +39,8 @@ type fault struct {
 	advice    string
 	isPending bool // it takes effect only when Postfix is reloaded
 
+	lacksPassthrough bool // only the tables besides raft tables fail
+
 	impact api.Impact
 	mail   string // a clause that describes the impact
 }
@@ -149,6 +151,7 @@ func (o observation) faultOf(link mta.Link) fault {
 	case link.Outcome == frontend.NoPassthrough:
 		// The front end attaches all the same, so that does not show whether Postfix has loaded this master.cf.
 		found.mail = "with this master.cf, mail that needs one of those other tables is deferred"
+		found.lacksPassthrough = true
 	case slices.Contains(o.attached, link.Service):
 		found.isPending = true
 		found.mail = "Postfix still has its previous connection, but lookups will fail after the next reload"
@@ -206,5 +209,7 @@ func (o observation) warningFor(f fault, since time.Time) api.Warning {
 		Advice:    f.advice,
 		Impact:    f.impact,
 		Mail:      f.mail,
+
+		LacksPassthrough: f.lacksPassthrough,
 	}
 }

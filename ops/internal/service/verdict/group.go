@@ -145,8 +145,7 @@ func (g *group) explains(warning api.Warning) bool {
 	case warning.Kind == api.WarnTask && len(warning.Nodes) > 0 && warning.Origin.Kind != api.OriginDatabase:
 		return g.origin == api.Origin{Kind: api.OriginDisk, Name: warning.Nodes[0]} // A node that cannot write cannot synchronize a table.
 	case warning.Kind == api.WarnDeniedTable, warning.Kind == api.WarnFallback && warning.Impact == api.ImpactDeferred:
-		// Without a working --passthrough in master.cf, Postfix's other tables are denied or fail.
-		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnDisconnected })
+		return g.has(func(w api.Warning) bool { return w.LacksPassthrough })
 	case isLostMigration(warning):
 		return g.has(func(w api.Warning) bool {
 			return w.Kind == api.WarnDisconnected && slices.Equal(w.Nodes, warning.Nodes)

@@ -70,8 +70,18 @@ func TestIncidents_NoPassthrough(t *testing.T) {
 	got := verdict.Incidents(statusOfMX1(
 		api.Warning{Kind: api.WarnDeniedTable},
 		api.Warning{Kind: api.WarnFallback, Table: "unix:passwd.byname", Impact: api.ImpactDeferred},
-		api.Warning{Kind: api.WarnDisconnected, Advice: "edit", Impact: api.ImpactUnknown}))
+		api.Warning{Kind: api.WarnDisconnected, LacksPassthrough: true, Advice: "edit", Impact: api.ImpactUnknown}))
 	if len(got) != 1 || got[0].Action != "edit" || got[0].Impact != api.ImpactDeferred {
 		t.Errorf("got %+v", got)
+	}
+}
+
+// TestIncidents_UnrelatedToConnection ensures that a fault in master.cf does not hide failing lookups that it cannot have caused.
+func TestIncidents_UnrelatedToConnection(t *testing.T) {
+	got := verdict.Incidents(statusOfMX1(
+		api.Warning{Kind: api.WarnFallback, Table: "hash:/missing", Impact: api.ImpactDeferred},
+		api.Warning{Kind: api.WarnDisconnected, Advice: "edit", Impact: api.ImpactUnknown}))
+	if len(got) != 2 {
+		t.Errorf("got %+v, want two incidents", got)
 	}
 }
