@@ -23,6 +23,8 @@ func _() {
 	_ = cluster.Condition{Advice: new(cluster.Condition).Advice}
 	var _ *bool = &new(cluster.Condition).DefersMail
 	_ = cluster.Condition{DefersMail: new(cluster.Condition).DefersMail}
+	var _ *bool = &new(cluster.Condition).MayAffectMail
+	_ = cluster.Condition{MayAffectMail: new(cluster.Condition).MayAffectMail}
 	var _ *bool = &new(cluster.Condition).NeedsLeader
 	_ = cluster.Condition{NeedsLeader: new(cluster.Condition).NeedsLeader}
 	var _ *string = &new(cluster.Condition).Text
@@ -177,6 +179,7 @@ func _() {
 	var _ cluster.Node
 	var _ map[cluster.Node]bool
 	var _ func(ctx context.Context, c *fsm.Command) (fsm.Result, error) = (*cluster.Node)(nil).Apply
+	var _ func(ctx context.Context, body fsm.Body) (fsm.Result, error) = (*cluster.Node)(nil).ApplyCache
 	var _ func(ctx context.Context, id string, topic cluster.Topic, question []byte) ([]byte, error) = (*cluster.Node)(nil).Ask
 	var _ func(ctx context.Context, question []byte) ([]byte, error) = (*cluster.Node)(nil).AskLeader
 	var _ func(ctx context.Context, topic cluster.Topic, question []byte) (replies []cluster.Reply) = (*cluster.Node)(nil).AskMembers
@@ -184,6 +187,7 @@ func _() {
 	var _ func(ctx context.Context) error = (*cluster.Node)(nil).CatchUp
 	var _ func() error = (*cluster.Node)(nil).CheckComplete
 	var _ func(table string) error = (*cluster.Node)(nil).CheckServing
+	var _ func(name string) error = (*cluster.Node)(nil).CheckServingCache
 	var _ func(table string) error = (*cluster.Node)(nil).CheckServingStale
 	var _ func() = (*cluster.Node)(nil).Close
 	var _ func() string = (*cluster.Node)(nil).ClusterID
@@ -301,6 +305,8 @@ func _() {
 	_ = cluster.Status{DiskBusy: new(cluster.Status).DiskBusy}
 	var _ *time.Duration = &new(cluster.Status).DiskSlowest
 	_ = cluster.Status{DiskSlowest: new(cluster.Status).DiskSlowest}
+	var _ *[]string = &new(cluster.Status).DivergedFiles
+	_ = cluster.Status{DivergedFiles: new(cluster.Status).DivergedFiles}
 	var _ *map[string]uint64 = &new(cluster.Status).Events
 	_ = cluster.Status{Events: new(cluster.Status).Events}
 	var _ *[]string = &new(cluster.Status).Failed
@@ -359,10 +365,4 @@ func _() {
 	_ = cluster.Status{VoterIDs: new(cluster.Status).VoterIDs}
 	var _ *[]string = &new(cluster.Status).Voters
 	_ = cluster.Status{Voters: new(cluster.Status).Voters}
-	var _ *int = &new(cluster.Status).VotersWanted
-	_ = cluster.Status{VotersWanted: new(cluster.Status).VotersWanted}
-	var _ *cluster.Condition = &new(cluster.Status).Waiting
-	_ = cluster.Status{Waiting: new(cluster.Status).Waiting}
-	var _ *[]string = &new(cluster.Status).Warnings
-	_ = cluster.Status{Warnings: new(cluster.Status).Warnings}
 }

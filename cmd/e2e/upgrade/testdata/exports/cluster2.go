@@ -8,6 +8,12 @@ import (
 )
 
 func _() {
+	var _ *int = &new(cluster.Status).VotersWanted
+	_ = cluster.Status{VotersWanted: new(cluster.Status).VotersWanted}
+	var _ *cluster.Condition = &new(cluster.Status).Waiting
+	_ = cluster.Status{Waiting: new(cluster.Status).Waiting}
+	var _ *[]string = &new(cluster.Status).Warnings
+	_ = cluster.Status{Warnings: new(cluster.Status).Warnings}
 	var _ cluster.StoredState
 	var _ map[cluster.StoredState]bool
 	var _ *error = &new(cluster.StoredState).Damage
@@ -16,6 +22,8 @@ func _() {
 	_ = cluster.StoredState{EndsAtInvalidEntry: new(cluster.StoredState).EndsAtInvalidEntry}
 	var _ *uint64 = &new(cluster.StoredState).Index
 	_ = cluster.StoredState{Index: new(cluster.StoredState).Index}
+	var _ *bool = &new(cluster.StoredState).MayReachFurther
+	_ = cluster.StoredState{MayReachFurther: new(cluster.StoredState).MayReachFurther}
 	var _ *string = &new(cluster.StoredState).Node
 	_ = cluster.StoredState{Node: new(cluster.StoredState).Node}
 	var _ *uint64 = &new(cluster.StoredState).Reached

@@ -33,6 +33,7 @@ func _() {
 	var _ **cluster.Node = &new(cluster_clustertest.Node).Node
 	_ = cluster_clustertest.Node{Node: new(cluster_clustertest.Node).Node}
 	var _ func(ctx context.Context, c *fsm.Command) (fsm.Result, error) = (*cluster_clustertest.Node)(nil).Apply
+	var _ func(ctx context.Context, body fsm.Body) (fsm.Result, error) = (*cluster_clustertest.Node)(nil).ApplyCache
 	var _ func(ctx context.Context, id string, topic cluster.Topic, question []byte) ([]byte, error) = (*cluster_clustertest.Node)(nil).Ask
 	var _ func(ctx context.Context, question []byte) ([]byte, error) = (*cluster_clustertest.Node)(nil).AskLeader
 	var _ func(ctx context.Context, topic cluster.Topic, question []byte) (replies []cluster.Reply) = (*cluster_clustertest.Node)(nil).AskMembers
@@ -40,6 +41,7 @@ func _() {
 	var _ func(ctx context.Context) error = (*cluster_clustertest.Node)(nil).CatchUp
 	var _ func() error = (*cluster_clustertest.Node)(nil).CheckComplete
 	var _ func(table string) error = (*cluster_clustertest.Node)(nil).CheckServing
+	var _ func(name string) error = (*cluster_clustertest.Node)(nil).CheckServingCache
 	var _ func(table string) error = (*cluster_clustertest.Node)(nil).CheckServingStale
 	var _ func() = (*cluster_clustertest.Node)(nil).Close
 	var _ func() string = (*cluster_clustertest.Node)(nil).ClusterID

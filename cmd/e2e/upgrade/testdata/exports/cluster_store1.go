@@ -111,4 +111,5 @@ func _() {
 	var _ map[cluster_store.Watermark]bool
 	var _ func() uint64 = (*cluster_store.Watermark)(nil).Index
 	var _ func(index uint64) error = (*cluster_store.Watermark)(nil).Raise
+	const _ = cluster_store.WatermarkFile
 }

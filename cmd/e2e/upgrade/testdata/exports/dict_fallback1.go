@@ -39,6 +39,7 @@ func _() {
 	var _ func(tables dict_stale.Tables) time.Duration = (*dict_fallback.Copy)(nil).MaxAge
 	var _ func(tables dict_stale.Tables) []string = (*dict_fallback.Copy)(nil).SampleNames
 	var _ func(tables dict_stale.Tables) dict_fallback.State = (*dict_fallback.Copy)(nil).State
+	var _ func() dict_fallback.Copy = (*dict_fallback.Copy)(nil).WithCache
 	var _ dict_fallback.DeletedDomains
 	var _ func(raftTable string, key []byte) bool = (*dict_fallback.DeletedDomains)(nil).Has
 	var _ func(name string, item func(key []byte) dict.Item) bool = dict_fallback.IsCopy

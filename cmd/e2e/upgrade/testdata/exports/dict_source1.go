@@ -212,6 +212,8 @@ func _() {
 	var _ map[dict_source.Source]bool
 	_ = &new(dict_source.Source).Driver
 	_ = dict_source.Source{Driver: new(dict_source.Source).Driver}
+	var _ *bool = &new(dict_source.Source).FoldsUTF8
+	_ = dict_source.Source{FoldsUTF8: new(dict_source.Source).FoldsUTF8}
 	var _ *bool = &new(dict_source.Source).HasSecretValues
 	_ = dict_source.Source{HasSecretValues: new(dict_source.Source).HasSecretValues}
 	var _ **dict_budget.Reservation = &new(dict_source.Source).Memory

@@ -122,7 +122,9 @@ func _() {
 	_ = fsm.Entry{ValueBase64: new(fsm.Entry).ValueBase64}
 	var _ *error = &fsm.ErrBadSnapshot
 	var _ *error = &fsm.ErrConflict
+	var _ *error = &fsm.ErrCorruptMemory
 	var _ *error = &fsm.ErrExists
+	var _ *error = &fsm.ErrNewerSnapshot
 	var _ *error = &fsm.ErrTooMuch
 	var _ *error = &fsm.ErrUnreadable
 	var _ *error = &fsm.ErrVersionMismatch
@@ -147,6 +149,7 @@ func _() {
 	var _ func() bool = (*fsm.FSM)(nil).BaseUsed
 	var _ func() []fsm.Checkpoint = (*fsm.FSM)(nil).Checkpoints
 	var _ func() bool = (*fsm.FSM)(nil).CommitUsed
+	var _ func() error = (*fsm.FSM)(nil).Corruption
 	var _ func() error = (*fsm.FSM)(nil).Err
 	var _ func(body fsm.Body, waiting int64, limit int64) bool = (*fsm.FSM)(nil).Fits
 	var _ func() *fsm.History = (*fsm.FSM)(nil).History
@@ -363,7 +366,4 @@ func _() {
 	var _ *string = &new(fsm.SnapshotHeader).Node
 	_ = fsm.SnapshotHeader{Node: new(fsm.SnapshotHeader).Node}
 	var _ *string = &new(fsm.SnapshotHeader).Program
-	_ = fsm.SnapshotHeader{Program: new(fsm.SnapshotHeader).Program}
-	var _ *uint64 = &new(fsm.SnapshotHeader).Term
-	_ = fsm.SnapshotHeader{Term: new(fsm.SnapshotHeader).Term}
 }

@@ -14,6 +14,9 @@ import (
 )
 
 func _() {
+	_ = fsm.SnapshotHeader{Program: new(fsm.SnapshotHeader).Program}
+	var _ *uint64 = &new(fsm.SnapshotHeader).Term
+	_ = fsm.SnapshotHeader{Term: new(fsm.SnapshotHeader).Term}
 	var _ fsm.SortedEditor
 	var _ map[fsm.SortedEditor]bool
 	var _ func(key []byte) dict.Item = (*fsm.SortedEditor)(nil).Item

@@ -56,4 +56,8 @@ func _() {
 	var _ func(after []byte) (key []byte, value []byte, ok bool) = (*fsm_packed.Table)(nil).Next
 	var _ func(prefix []byte) iter.Seq2[[]byte, []byte] = (*fsm_packed.Table)(nil).Prefix
 	var _ func(after []byte, wanted func(prefix []byte, suffix []byte, rest []byte) bool) iter.Seq2[[]byte, []byte] = (*fsm_packed.Table)(nil).Search
+	var _ fsm_packed.Tally
+	var _ func(block []byte) error = (*fsm_packed.Tally)(nil).Append
+	var _ func() fsm_packed.Digest = (*fsm_packed.Tally)(nil).Digest
+	var _ func() int = (*fsm_packed.Tally)(nil).Len
 }

@@ -27,6 +27,7 @@ func _() {
 	_ = fsm_standby.Copy{State: new(fsm_standby.Copy).State}
 	var _ func() string = (*fsm_standby.Copy)(nil).Fingerprint
 	var _ func(dataDir string) error = (*fsm_standby.Copy)(nil).Save
+	var _ func(older *fsm.State) fsm_standby.Supplemented = (*fsm_standby.Copy)(nil).Supplement
 	var _ fsm_standby.File
 	var _ map[fsm_standby.File]bool
 	var _ *time.Time = &new(fsm_standby.File).Confirmed
@@ -66,6 +67,13 @@ func _() {
 	_ = fsm_standby.Summary{Settings: new(fsm_standby.Summary).Settings}
 	var _ *map[string]bool = &new(fsm_standby.Summary).Tables
 	_ = fsm_standby.Summary{Tables: new(fsm_standby.Summary).Tables}
+	var _ fsm_standby.Supplemented
+	var _ *[]string = &new(fsm_standby.Supplemented).Added
+	_ = fsm_standby.Supplemented{Added: new(fsm_standby.Supplemented).Added}
+	var _ **fsm.State = &new(fsm_standby.Supplemented).State
+	_ = fsm_standby.Supplemented{State: new(fsm_standby.Supplemented).State}
+	var _ *[]string = &new(fsm_standby.Supplemented).Vanished
+	_ = fsm_standby.Supplemented{Vanished: new(fsm_standby.Supplemented).Vanished}
 	var _ fsm_standby.Writer
 	var _ map[fsm_standby.Writer]bool
 	var _ func() error = (*fsm_standby.Writer)(nil).Compact

@@ -17,7 +17,6 @@ import (
 	dict_source "postraft/dict/source"
 	dict_tablefile "postraft/dict/tablefile"
 	fsm "postraft/fsm"
-	fsm_packed "postraft/fsm/packed"
 	ops "postraft/ops"
 	ops_api "postraft/ops/api"
 	ops_client "postraft/ops/client"
@@ -169,6 +168,7 @@ func _() {
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*ops.Client)(nil).Members
 	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*ops.Client)(nil).MembersAt
 	var _ func(ctx context.Context) *ops_client.InputLimit = (*ops.Client)(nil).NewInputLimit
+	var _ func(ctx context.Context) ([]ops_api.TablePurpose, error) = (*ops.Client)(nil).Purposes
 	var _ func(ctx context.Context, table string, key []byte, value []byte, force bool) error = (*ops.Client)(nil).Put
 	var _ func(ctx context.Context, table string, key []byte, value []byte, details ops_api.EntryDetails, force bool) error = (*ops.Client)(nil).PutWithDetails
 	var _ func(ctx context.Context, files []ops_api.AdoptedFile) (map[string]string, error) = (*ops.Client)(nil).RecordAdoptedFiles
@@ -223,16 +223,20 @@ func _() {
 	_ = ops.Error{Review: new(ops.Error).Review}
 	var _ *ops_api.Subject = &new(ops.Error).Subject
 	_ = ops.Error{Subject: new(ops.Error).Subject}
+	var _ *ops_api.Summary = &new(ops.Error).Summary
+	_ = ops.Error{Summary: new(ops.Error).Summary}
 	var _ *string = &new(ops.Error).Text
 	_ = ops.Error{Text: new(ops.Error).Text}
 	var _ *int = &new(ops.Error).Unchecked
 	var _ *[]string = &new(ops.Error).UnknownBase
 	var _ func(subject ops_api.Subject) *ops_api.Error = (*ops.Error)(nil).About
 	var _ func(format string, args ...any) *ops_api.Error = (*ops.Error)(nil).Advise
+	var _ func(format string, args ...any) *ops_api.Error = (*ops.Error)(nil).AdviseUnchanged
 	var _ func(reason ops_api.Reason) *ops_api.Error = (*ops.Error)(nil).Because
 	var _ func() string = (*ops.Error)(nil).Error
 	var _ func() bool = (*ops.Error)(nil).IsEmpty
 	var _ func() int = (*ops.Error)(nil).Len
+	var _ func(format string, args ...any) *ops_api.Error = (*ops.Error)(nil).WithCause
 	var _ func(kind ops.Kind, format string, args ...any) *ops.Error = ops.Errorf
 	const _ ops_api.Kind = ops.Exists
 	var _ ops.FileWatch
@@ -322,6 +326,7 @@ func _() {
 	var _ *string = &new(ops.MirrorNode).Token
 	var _ *string = &new(ops.MirrorNode).User
 	var _ func(ctx context.Context, command *fsm.Command) (fsm.Result, error) = (*ops.MirrorNode)(nil).Apply
+	var _ func(ctx context.Context, body fsm.Body) (fsm.Result, error) = (*ops.MirrorNode)(nil).ApplyCache
 	var _ func(ctx context.Context, id string, topic cluster.Topic, question []byte) ([]byte, error) = (*ops.MirrorNode)(nil).Ask
 	var _ func(ctx context.Context, question []byte) ([]byte, error) = (*ops.MirrorNode)(nil).AskLeader
 	var _ func(ctx context.Context, topic cluster.Topic, question []byte) (replies []cluster.Reply) = (*ops.MirrorNode)(nil).AskMembers
@@ -333,6 +338,7 @@ func _() {
 	var _ func(plan *ops_tables.Plan) error = (*ops.MirrorNode)(nil).CheckLimits
 	var _ func(plan *ops_tables.Plan) error = (*ops.MirrorNode)(nil).CheckRuleMemory
 	var _ func(table string) error = (*ops.MirrorNode)(nil).CheckServing
+	var _ func(name string) error = (*ops.MirrorNode)(nil).CheckServingCache
 	var _ func(table string) error = (*ops.MirrorNode)(nil).CheckServingStale
 	var _ func() = (*ops.MirrorNode)(nil).Close
 	var _ func() string = (*ops.MirrorNode)(nil).ClusterID
@@ -374,11 +380,4 @@ func _() {
 	var _ func() (cluster.Outage, bool) = (*ops.MirrorNode)(nil).Outage
 	var _ func() uint64 = (*ops.MirrorNode)(nil).Outages
 	var _ func(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).OwnEntries
-	var _ func(table string) func(key []byte) bool = (*ops.MirrorNode)(nil).Owner
-	var _ func(name string, prefix []byte, after []byte, limit int) (_ []fsm.Entry, _ error) = (*ops.MirrorNode)(nil).Page
-	var _ func(name string, table *fsm.Table) *fsm.Table = (*ops.MirrorNode)(nil).Part
-	var _ func(name string, table *fsm.Table) fsm_packed.Digest = (*ops.MirrorNode)(nil).PartDigest
-	var _ func(name string, table *fsm.Table) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).PartEntries
-	var _ func(state *fsm.State, info fsm.TableInfo) fsm.TableInfo = (*ops.MirrorNode)(nil).PartInfo
-	var _ func(name string, isCovered func(table string) bool) *ops_tables.Table = (*ops.MirrorNode)(nil).PostfixTable
 }

@@ -5,6 +5,7 @@ package main
 import (
 	context "context"
 	io "io"
+	iter "iter"
 	log_slog "log/slog"
 	net "net"
 	cluster "postraft/cluster"
@@ -12,6 +13,7 @@ import (
 	dict "postraft/dict"
 	dict_source "postraft/dict/source"
 	fsm "postraft/fsm"
+	fsm_packed "postraft/fsm/packed"
 	ops "postraft/ops"
 	ops_api "postraft/ops/api"
 	ops_route_conf "postraft/ops/route/conf"
@@ -24,6 +26,13 @@ import (
 )
 
 func _() {
+	var _ func(table string) func(key []byte) bool = (*ops.MirrorNode)(nil).Owner
+	var _ func(name string, prefix []byte, after []byte, limit int) (_ []fsm.Entry, _ error) = (*ops.MirrorNode)(nil).Page
+	var _ func(name string, table *fsm.Table) *fsm.Table = (*ops.MirrorNode)(nil).Part
+	var _ func(name string, table *fsm.Table) fsm_packed.Digest = (*ops.MirrorNode)(nil).PartDigest
+	var _ func(name string, table *fsm.Table) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).PartEntries
+	var _ func(state *fsm.State, info fsm.TableInfo) fsm.TableInfo = (*ops.MirrorNode)(nil).PartInfo
+	var _ func(name string, isCovered func(table string) bool) *ops_tables.Table = (*ops.MirrorNode)(nil).PostfixTable
 	var _ func(name string, key []byte, flags dict.Flags) (ops_tables.Explanation, error) = (*ops.MirrorNode)(nil).Probe
 	var _ func(name string) *ops_tables.Table = (*ops.MirrorNode)(nil).ProxymapTable
 	var _ func(ctx context.Context, name string) error = (*ops.MirrorNode)(nil).Remove
@@ -100,6 +109,7 @@ func _() {
 	var _ func(ctx context.Context, mirror string) (dirs []string, isComplete bool) = (*ops.Postfix)(nil).InstancesToReload
 	_ = (*ops.Postfix)(nil).LastGood
 	_ = (*ops.Postfix)(nil).LastGoodIn
+	_ = (*ops.Postfix)(nil).Links
 	var _ func(ctx context.Context, mirrors map[string]string) (loaded time.Time, isKnown bool) = (*ops.Postfix)(nil).LoadedAt
 	_ = (*ops.Postfix)(nil).Open
 	_ = (*ops.Postfix)(nil).OpenDir
@@ -110,6 +120,8 @@ func _() {
 	var _ func(ctx context.Context, table string) ([]ops_route_conf.TableUse, error) = (*ops.Postfix)(nil).UsesOf
 	var _ func(ctx context.Context, update func()) = (*ops.Postfix)(nil).Watch
 	var _ ops.PostfixSettings
+	_ = &new(ops.PostfixSettings).Agent
+	_ = ops.PostfixSettings{Agent: new(ops.PostfixSettings).Agent}
 	var _ *proxy.Aliases = &new(ops.PostfixSettings).Aliases
 	_ = ops.PostfixSettings{Aliases: new(ops.PostfixSettings).Aliases}
 	var _ *string = &new(ops.PostfixSettings).ConfigDir
@@ -273,12 +285,15 @@ func _() {
 	var _ *time.Duration = &new(ops.Status).ClockOffset
 	var _ *uint64 = &new(ops.Status).CommitIndex
 	var _ *[]cluster.Condition = &new(ops.Status).Conditions
+	var _ *string = &new(ops.Status).ConsoleURL
+	_ = ops.Status{ConsoleURL: new(ops.Status).ConsoleURL}
 	var _ *[]ops_api.Dependency = &new(ops.Status).Dependencies
 	_ = ops.Status{Dependencies: new(ops.Status).Dependencies}
 	var _ *string = &new(ops.Status).Discarded
 	var _ *error = &new(ops.Status).Disk
 	var _ *time.Duration = &new(ops.Status).DiskBusy
 	var _ *time.Duration = &new(ops.Status).DiskSlowest
+	var _ *[]string = &new(ops.Status).DivergedFiles
 	var _ *map[string]uint64 = &new(ops.Status).Events
 	var _ *[]string = &new(ops.Status).Failed
 	var _ *[]string = &new(ops.Status).FailedIDs
@@ -291,6 +306,8 @@ func _() {
 	var _ *string = &new(ops.Status).ID
 	var _ *[]ops_api.Incident = &new(ops.Status).Incidents
 	_ = ops.Status{Incidents: new(ops.Status).Incidents}
+	var _ *string = &new(ops.Status).Killed
+	_ = ops.Status{Killed: new(ops.Status).Killed}
 	var _ *int64 = &new(ops.Status).LastContactMS
 	_ = ops.Status{LastContactMS: new(ops.Status).LastContactMS}
 	var _ *float64 = &new(ops.Status).LastContactSeconds
@@ -298,6 +315,8 @@ func _() {
 	var _ *uint64 = &new(ops.Status).LastLogIndex
 	var _ *string = &new(ops.Status).Leader
 	var _ *[]fsm.LimitedRule = &new(ops.Status).LimitedRules
+	var _ *int64 = &new(ops.Status).MaxTableBytes
+	_ = ops.Status{MaxTableBytes: new(ops.Status).MaxTableBytes}
 	var _ *[]ops_api.MirrorState = &new(ops.Status).Mirrors
 	_ = ops.Status{Mirrors: new(ops.Status).Mirrors}
 	var _ *[]string = &new(ops.Status).Missing
@@ -305,6 +324,8 @@ func _() {
 	var _ *string = &new(ops.Status).Name
 	var _ *string = &new(ops.Status).NotReady
 	var _ *[]string = &new(ops.Status).Notes
+	var _ *[]ops_api.PostfixState = &new(ops.Status).Postfix
+	_ = ops.Status{Postfix: new(ops.Status).Postfix}
 	var _ *proxy.Counts = &new(ops.Status).Proxymap
 	_ = ops.Status{Proxymap: new(ops.Status).Proxymap}
 	var _ *bool = &new(ops.Status).Ready
@@ -331,6 +352,8 @@ func _() {
 	var _ *[]fsm.TableInfo = &new(ops.Status).Tables
 	var _ *uint64 = &new(ops.Status).TablesIndex
 	_ = ops.Status{TablesIndex: new(ops.Status).TablesIndex}
+	var _ *int64 = &new(ops.Status).TablesMemoryBytes
+	_ = ops.Status{TablesMemoryBytes: new(ops.Status).TablesMemoryBytes}
 	var _ *uint64 = &new(ops.Status).Term
 	var _ *[]cluster.TableMemory = &new(ops.Status).TooSmall
 	var _ *[]ops_api.Warning = &new(ops.Status).TypedWarnings
@@ -359,25 +382,4 @@ func _() {
 	var _ *[]ops_api.TableUse = &new(ops.TableUses).Uses
 	_ = ops.TableUses{Uses: new(ops.TableUses).Uses}
 	var _ ops.Token
-	var _ *bool = &new(ops.Token).Admin
-	_ = ops.Token{Admin: new(ops.Token).Admin}
-	var _ *string = &new(ops.Token).By
-	_ = ops.Token{By: new(ops.Token).By}
-	var _ *time.Time = &new(ops.Token).Created
-	_ = ops.Token{Created: new(ops.Token).Created}
-	var _ *[]string = &new(ops.Token).Domains
-	_ = ops.Token{Domains: new(ops.Token).Domains}
-	var _ *time.Time = &new(ops.Token).Expires
-	_ = ops.Token{Expires: new(ops.Token).Expires}
-	var _ *[]byte = &new(ops.Token).Hash
-	_ = ops.Token{Hash: new(ops.Token).Hash}
-	var _ *time.Time = &new(ops.Token).LastUsed
-	_ = ops.Token{LastUsed: new(ops.Token).LastUsed}
-	var _ *bool = &new(ops.Token).Manage
-	_ = ops.Token{Manage: new(ops.Token).Manage}
-	var _ *string = &new(ops.Token).Name
-	_ = ops.Token{Name: new(ops.Token).Name}
-	var _ *[]string = &new(ops.Token).Tables
-	_ = ops.Token{Tables: new(ops.Token).Tables}
-	var _ *bool = &new(ops.Token).Write
 }

@@ -7,9 +7,31 @@ import (
 	ops "postraft/ops"
 	ops_api "postraft/ops/api"
 	proxy "postraft/proxy"
+	time "time"
 )
 
 func _() {
+	var _ *bool = &new(ops.Token).Admin
+	_ = ops.Token{Admin: new(ops.Token).Admin}
+	var _ *string = &new(ops.Token).By
+	_ = ops.Token{By: new(ops.Token).By}
+	var _ *time.Time = &new(ops.Token).Created
+	_ = ops.Token{Created: new(ops.Token).Created}
+	var _ *[]string = &new(ops.Token).Domains
+	_ = ops.Token{Domains: new(ops.Token).Domains}
+	var _ *time.Time = &new(ops.Token).Expires
+	_ = ops.Token{Expires: new(ops.Token).Expires}
+	var _ *[]byte = &new(ops.Token).Hash
+	_ = ops.Token{Hash: new(ops.Token).Hash}
+	var _ *time.Time = &new(ops.Token).LastUsed
+	_ = ops.Token{LastUsed: new(ops.Token).LastUsed}
+	var _ *bool = &new(ops.Token).Manage
+	_ = ops.Token{Manage: new(ops.Token).Manage}
+	var _ *string = &new(ops.Token).Name
+	_ = ops.Token{Name: new(ops.Token).Name}
+	var _ *[]string = &new(ops.Token).Tables
+	_ = ops.Token{Tables: new(ops.Token).Tables}
+	var _ *bool = &new(ops.Token).Write
 	_ = ops.Token{Write: new(ops.Token).Write}
 	const _ ops_api.Kind = ops.UnknownOutcome
 	const _ ops_api.Kind = ops.Usage

@@ -188,6 +188,8 @@ func _() {
 	var _ func(percent float64, entries int, changed int, removed int) error = ops_api.CheckChangeLimit
 	var _ func(err error) *ops_api.Error = ops_api.Classify
 	const _ ops_api.Kind = ops_api.Config
+	var _ ops_api.Connection
+	var _ map[ops_api.Connection]bool
 	var _ ops_api.Coverage
 	var _ map[ops_api.Coverage]bool
 	var _ *int = &new(ops_api.Coverage).Domains
@@ -289,16 +291,20 @@ func _() {
 	_ = ops_api.Error{Review: new(ops_api.Error).Review}
 	var _ *ops_api.Subject = &new(ops_api.Error).Subject
 	_ = ops_api.Error{Subject: new(ops_api.Error).Subject}
+	var _ *ops_api.Summary = &new(ops_api.Error).Summary
+	_ = ops_api.Error{Summary: new(ops_api.Error).Summary}
 	var _ *string = &new(ops_api.Error).Text
 	_ = ops_api.Error{Text: new(ops_api.Error).Text}
 	var _ *int = &new(ops_api.Error).Unchecked
 	var _ *[]string = &new(ops_api.Error).UnknownBase
 	var _ func(subject ops_api.Subject) *ops_api.Error = (*ops_api.Error)(nil).About
 	var _ func(format string, args ...any) *ops_api.Error = (*ops_api.Error)(nil).Advise
+	var _ func(format string, args ...any) *ops_api.Error = (*ops_api.Error)(nil).AdviseUnchanged
 	var _ func(reason ops_api.Reason) *ops_api.Error = (*ops_api.Error)(nil).Because
 	var _ func() string = (*ops_api.Error)(nil).Error
 	var _ func() bool = (*ops_api.Error)(nil).IsEmpty
 	var _ func() int = (*ops_api.Error)(nil).Len
+	var _ func(format string, args ...any) *ops_api.Error = (*ops_api.Error)(nil).WithCause
 	var _ func(kind ops_api.Kind, format string, args ...any) *ops_api.Error = ops_api.Errorf
 	const _ ops_api.Kind = ops_api.Exists
 	const _ ops_api.ProblemKind = ops_api.FailingSource
@@ -354,10 +360,4 @@ func _() {
 	var _ *[]string = &new(ops_api.ImportReply).Notices
 	var _ **ops_api.Preview = &new(ops_api.ImportReply).Preview
 	var _ *ops_api.Problems = &new(ops_api.ImportReply).Problems
-	var _ *ops_api.Reading = &new(ops_api.ImportReply).Reading
-	_ = ops_api.ImportReply{Reading: new(ops_api.ImportReply).Reading}
-	var _ *string = &new(ops_api.ImportReply).Refused
-	var _ *ops_api.Problems = &new(ops_api.ImportReply).Remarks
-	var _ *int = &new(ops_api.ImportReply).Removed
-	var _ *ops_api.Review = &new(ops_api.ImportReply).Review
 }

@@ -17,6 +17,12 @@ import (
 )
 
 func _() {
+	var _ *ops_api.Reading = &new(ops_api.ImportReply).Reading
+	_ = ops_api.ImportReply{Reading: new(ops_api.ImportReply).Reading}
+	var _ *string = &new(ops_api.ImportReply).Refused
+	var _ *ops_api.Problems = &new(ops_api.ImportReply).Remarks
+	var _ *int = &new(ops_api.ImportReply).Removed
+	var _ *ops_api.Review = &new(ops_api.ImportReply).Review
 	_ = ops_api.ImportReply{Review: new(ops_api.ImportReply).Review}
 	var _ *[]string = &new(ops_api.ImportReply).Summary
 	var _ *string = &new(ops_api.ImportReply).Table
@@ -184,6 +190,28 @@ func _() {
 	_ = ops_api.Place{Key: new(ops_api.Place).Key}
 	var _ *string = &new(ops_api.Place).Table
 	_ = ops_api.Place{Table: new(ops_api.Place).Table}
+	const _ ops_api.Connection = ops_api.PostfixConfigured
+	const _ ops_api.Connection = ops_api.PostfixConnected
+	const _ ops_api.Connection = ops_api.PostfixDisconnected
+	const _ ops_api.Connection = ops_api.PostfixNotKnown
+	const _ ops_api.Connection = ops_api.PostfixOtherAgent
+	var _ ops_api.PostfixState
+	var _ map[ops_api.PostfixState]bool
+	var _ *bool = &new(ops_api.PostfixState).Attached
+	_ = ops_api.PostfixState{Attached: new(ops_api.PostfixState).Attached}
+	var _ *string = &new(ops_api.PostfixState).ConfigDir
+	_ = ops_api.PostfixState{ConfigDir: new(ops_api.PostfixState).ConfigDir}
+	var _ *ops_api.Connection = &new(ops_api.PostfixState).Connection
+	_ = ops_api.PostfixState{Connection: new(ops_api.PostfixState).Connection}
+	var _ *string = &new(ops_api.PostfixState).Detail
+	_ = ops_api.PostfixState{Detail: new(ops_api.PostfixState).Detail}
+	var _ *uint64 = &new(ops_api.PostfixState).Lookups
+	_ = ops_api.PostfixState{Lookups: new(ops_api.PostfixState).Lookups}
+	var _ func() bool = (*ops_api.PostfixState)(nil).NeedsRepair
+	var _ func() string = (*ops_api.PostfixState)(nil).String
+	const _ ops_api.Connection = ops_api.PostfixStopped
+	const _ ops_api.Connection = ops_api.PostfixUntilReload
+	const _ ops_api.Connection = ops_api.PostfixUnused
 	var _ ops_api.Preview
 	var _ *bool = &new(ops_api.Preview).AffectsMail
 	_ = ops_api.Preview{AffectsMail: new(ops_api.Preview).AffectsMail}
@@ -342,32 +370,4 @@ func _() {
 	_ = ops_api.RelayGroup{ConfigDirs: new(ops_api.RelayGroup).ConfigDirs}
 	var _ *[]string = &new(ops_api.RelayGroup).Nodes
 	_ = ops_api.RelayGroup{Nodes: new(ops_api.RelayGroup).Nodes}
-	var _ *[]string = &new(ops_api.RelayGroup).Tables
-	_ = ops_api.RelayGroup{Tables: new(ops_api.RelayGroup).Tables}
-	var _ *string = &new(ops_api.RelayGroup).Version
-	_ = ops_api.RelayGroup{Version: new(ops_api.RelayGroup).Version}
-	var _ ops_api.Relays
-	var _ *[]ops_api.RelayDifference = &new(ops_api.Relays).Differences
-	_ = ops_api.Relays{Differences: new(ops_api.Relays).Differences}
-	var _ *[]ops_api.RelayGroup = &new(ops_api.Relays).Groups
-	_ = ops_api.Relays{Groups: new(ops_api.Relays).Groups}
-	var _ *map[string]string = &new(ops_api.Relays).Unknown
-	_ = ops_api.Relays{Unknown: new(ops_api.Relays).Unknown}
-	var _ *[]string = &new(ops_api.Relays).WithoutPostfix
-	_ = ops_api.Relays{WithoutPostfix: new(ops_api.Relays).WithoutPostfix}
-	const _ = ops_api.ResetMarkPrefix
-	var _ ops_api.RestoreReport
-	var _ *[]ops_tables.RestoredTable = &new(ops_api.RestoreReport).Changes
-	_ = ops_api.RestoreReport{Changes: new(ops_api.RestoreReport).Changes}
-	var _ **ops_api.Coverage = &new(ops_api.RestoreReport).Checked
-	var _ *bool = &new(ops_api.RestoreReport).DryRun
-	_ = ops_api.RestoreReport{DryRun: new(ops_api.RestoreReport).DryRun}
-	var _ *uint64 = &new(ops_api.RestoreReport).Index
-	_ = ops_api.RestoreReport{Index: new(ops_api.RestoreReport).Index}
-	var _ *[]string = &new(ops_api.RestoreReport).Notices
-	var _ **ops_api.Preview = &new(ops_api.RestoreReport).Preview
-	var _ *ops_api.Problems = &new(ops_api.RestoreReport).Problems
-	var _ *ops_api.Problems = &new(ops_api.RestoreReport).Remarks
-	var _ *ops_api.Review = &new(ops_api.RestoreReport).Review
-	_ = ops_api.RestoreReport{Review: new(ops_api.RestoreReport).Review}
 }

@@ -15,6 +15,34 @@ import (
 )
 
 func _() {
+	var _ *[]string = &new(ops_api.RelayGroup).Tables
+	_ = ops_api.RelayGroup{Tables: new(ops_api.RelayGroup).Tables}
+	var _ *string = &new(ops_api.RelayGroup).Version
+	_ = ops_api.RelayGroup{Version: new(ops_api.RelayGroup).Version}
+	var _ ops_api.Relays
+	var _ *[]ops_api.RelayDifference = &new(ops_api.Relays).Differences
+	_ = ops_api.Relays{Differences: new(ops_api.Relays).Differences}
+	var _ *[]ops_api.RelayGroup = &new(ops_api.Relays).Groups
+	_ = ops_api.Relays{Groups: new(ops_api.Relays).Groups}
+	var _ *map[string]string = &new(ops_api.Relays).Unknown
+	_ = ops_api.Relays{Unknown: new(ops_api.Relays).Unknown}
+	var _ *[]string = &new(ops_api.Relays).WithoutPostfix
+	_ = ops_api.Relays{WithoutPostfix: new(ops_api.Relays).WithoutPostfix}
+	const _ = ops_api.ResetMarkPrefix
+	var _ ops_api.RestoreReport
+	var _ *[]ops_tables.RestoredTable = &new(ops_api.RestoreReport).Changes
+	_ = ops_api.RestoreReport{Changes: new(ops_api.RestoreReport).Changes}
+	var _ **ops_api.Coverage = &new(ops_api.RestoreReport).Checked
+	var _ *bool = &new(ops_api.RestoreReport).DryRun
+	_ = ops_api.RestoreReport{DryRun: new(ops_api.RestoreReport).DryRun}
+	var _ *uint64 = &new(ops_api.RestoreReport).Index
+	_ = ops_api.RestoreReport{Index: new(ops_api.RestoreReport).Index}
+	var _ *[]string = &new(ops_api.RestoreReport).Notices
+	var _ **ops_api.Preview = &new(ops_api.RestoreReport).Preview
+	var _ *ops_api.Problems = &new(ops_api.RestoreReport).Problems
+	var _ *ops_api.Problems = &new(ops_api.RestoreReport).Remarks
+	var _ *ops_api.Review = &new(ops_api.RestoreReport).Review
+	_ = ops_api.RestoreReport{Review: new(ops_api.RestoreReport).Review}
 	var _ *[]string = &new(ops_api.RestoreReport).Tables
 	_ = ops_api.RestoreReport{Tables: new(ops_api.RestoreReport).Tables}
 	var _ *int = &new(ops_api.RestoreReport).Unchecked
@@ -123,12 +151,15 @@ func _() {
 	var _ *time.Duration = &new(ops_api.Status).ClockOffset
 	var _ *uint64 = &new(ops_api.Status).CommitIndex
 	var _ *[]cluster.Condition = &new(ops_api.Status).Conditions
+	var _ *string = &new(ops_api.Status).ConsoleURL
+	_ = ops_api.Status{ConsoleURL: new(ops_api.Status).ConsoleURL}
 	var _ *[]ops_api.Dependency = &new(ops_api.Status).Dependencies
 	_ = ops_api.Status{Dependencies: new(ops_api.Status).Dependencies}
 	var _ *string = &new(ops_api.Status).Discarded
 	var _ *error = &new(ops_api.Status).Disk
 	var _ *time.Duration = &new(ops_api.Status).DiskBusy
 	var _ *time.Duration = &new(ops_api.Status).DiskSlowest
+	var _ *[]string = &new(ops_api.Status).DivergedFiles
 	var _ *map[string]uint64 = &new(ops_api.Status).Events
 	var _ *[]string = &new(ops_api.Status).Failed
 	var _ *[]string = &new(ops_api.Status).FailedIDs
@@ -141,6 +172,8 @@ func _() {
 	var _ *string = &new(ops_api.Status).ID
 	var _ *[]ops_api.Incident = &new(ops_api.Status).Incidents
 	_ = ops_api.Status{Incidents: new(ops_api.Status).Incidents}
+	var _ *string = &new(ops_api.Status).Killed
+	_ = ops_api.Status{Killed: new(ops_api.Status).Killed}
 	var _ *int64 = &new(ops_api.Status).LastContactMS
 	_ = ops_api.Status{LastContactMS: new(ops_api.Status).LastContactMS}
 	var _ *float64 = &new(ops_api.Status).LastContactSeconds
@@ -148,6 +181,8 @@ func _() {
 	var _ *uint64 = &new(ops_api.Status).LastLogIndex
 	var _ *string = &new(ops_api.Status).Leader
 	var _ *[]fsm.LimitedRule = &new(ops_api.Status).LimitedRules
+	var _ *int64 = &new(ops_api.Status).MaxTableBytes
+	_ = ops_api.Status{MaxTableBytes: new(ops_api.Status).MaxTableBytes}
 	var _ *[]ops_api.MirrorState = &new(ops_api.Status).Mirrors
 	_ = ops_api.Status{Mirrors: new(ops_api.Status).Mirrors}
 	var _ *[]string = &new(ops_api.Status).Missing
@@ -155,6 +190,8 @@ func _() {
 	var _ *string = &new(ops_api.Status).Name
 	var _ *string = &new(ops_api.Status).NotReady
 	var _ *[]string = &new(ops_api.Status).Notes
+	var _ *[]ops_api.PostfixState = &new(ops_api.Status).Postfix
+	_ = ops_api.Status{Postfix: new(ops_api.Status).Postfix}
 	var _ *proxy.Counts = &new(ops_api.Status).Proxymap
 	_ = ops_api.Status{Proxymap: new(ops_api.Status).Proxymap}
 	var _ *bool = &new(ops_api.Status).Ready
@@ -181,6 +218,8 @@ func _() {
 	var _ *[]fsm.TableInfo = &new(ops_api.Status).Tables
 	var _ *uint64 = &new(ops_api.Status).TablesIndex
 	_ = ops_api.Status{TablesIndex: new(ops_api.Status).TablesIndex}
+	var _ *int64 = &new(ops_api.Status).TablesMemoryBytes
+	_ = ops_api.Status{TablesMemoryBytes: new(ops_api.Status).TablesMemoryBytes}
 	var _ *uint64 = &new(ops_api.Status).Term
 	var _ *[]cluster.TableMemory = &new(ops_api.Status).TooSmall
 	var _ *[]ops_api.Warning = &new(ops_api.Status).TypedWarnings
@@ -217,6 +256,12 @@ func _() {
 	_ = ops_api.Subject{Token: new(ops_api.Subject).Token}
 	var _ *string = &new(ops_api.Subject).Type
 	_ = ops_api.Subject{Type: new(ops_api.Subject).Type}
+	var _ ops_api.Summary
+	var _ map[ops_api.Summary]bool
+	var _ *string = &new(ops_api.Summary).Cause
+	_ = ops_api.Summary{Cause: new(ops_api.Summary).Cause}
+	var _ *string = &new(ops_api.Summary).Hint
+	_ = ops_api.Summary{Hint: new(ops_api.Summary).Hint}
 	var _ ops_api.SyncLine
 	var _ map[ops_api.SyncLine]bool
 	var _ **ops_api.Error = &new(ops_api.SyncLine).Error
@@ -227,6 +272,13 @@ func _() {
 	_ = ops_api.SyncLine{Review: new(ops_api.SyncLine).Review}
 	var _ *int64 = &new(ops_api.SyncLine).Rows
 	_ = ops_api.SyncLine{Rows: new(ops_api.SyncLine).Rows}
+	var _ ops_api.TablePurpose
+	var _ *string = &new(ops_api.TablePurpose).Source
+	_ = ops_api.TablePurpose{Source: new(ops_api.TablePurpose).Source}
+	var _ *string = &new(ops_api.TablePurpose).Table
+	_ = ops_api.TablePurpose{Table: new(ops_api.TablePurpose).Table}
+	var _ *[]string = &new(ops_api.TablePurpose).UsedBy
+	_ = ops_api.TablePurpose{UsedBy: new(ops_api.TablePurpose).UsedBy}
 	var _ ops_api.TableUse
 	var _ map[ops_api.TableUse]bool
 	var _ *int64 = &new(ops_api.TableUse).Ago
@@ -310,59 +362,7 @@ func _() {
 	const _ ops_api.WarningKind = ops_api.WarnDeferred
 	const _ ops_api.WarningKind = ops_api.WarnDeniedTable
 	const _ ops_api.WarningKind = ops_api.WarnDiscarded
+	const _ ops_api.WarningKind = ops_api.WarnDisconnected
 	const _ ops_api.WarningKind = ops_api.WarnDisk
 	const _ ops_api.WarningKind = ops_api.WarnEvenVoters
-	const _ ops_api.WarningKind = ops_api.WarnEviction
-	const _ ops_api.WarningKind = ops_api.WarnFallback
-	const _ ops_api.WarningKind = ops_api.WarnFault
-	const _ ops_api.WarningKind = ops_api.WarnFewVoters
-	const _ ops_api.WarningKind = ops_api.WarnFlawedEntry
-	const _ ops_api.WarningKind = ops_api.WarnFrontEnd
-	const _ ops_api.WarningKind = ops_api.WarnMemory
-	const _ ops_api.WarningKind = ops_api.WarnMirrorNotLoaded
-	const _ ops_api.WarningKind = ops_api.WarnMissingTable
-	const _ ops_api.WarningKind = ops_api.WarnNoCluster
-	const _ ops_api.WarningKind = ops_api.WarnNoLeader
-	const _ ops_api.WarningKind = ops_api.WarnNotOnlyAliases
-	const _ ops_api.WarningKind = ops_api.WarnQuorumAtRisk
-	const _ ops_api.WarningKind = ops_api.WarnRecipientStays
-	const _ ops_api.WarningKind = ops_api.WarnRefused
-	const _ ops_api.WarningKind = ops_api.WarnRejectedPeer
-	const _ ops_api.WarningKind = ops_api.WarnRejoining
-	const _ ops_api.WarningKind = ops_api.WarnReloadNeeded
-	const _ ops_api.WarningKind = ops_api.WarnSecretFile
-	const _ ops_api.WarningKind = ops_api.WarnSettings
-	const _ ops_api.WarningKind = ops_api.WarnSourceOwned
-	const _ ops_api.WarningKind = ops_api.WarnStale
-	const _ ops_api.WarningKind = ops_api.WarnStaleRejects
-	const _ ops_api.WarningKind = ops_api.WarnStaleTable
-	const _ ops_api.WarningKind = ops_api.WarnTables
-	const _ ops_api.WarningKind = ops_api.WarnTask
-	const _ ops_api.WarningKind = ops_api.WarnTooManyRequests
-	const _ ops_api.WarningKind = ops_api.WarnUnknownParameter
-	const _ ops_api.WarningKind = ops_api.WarnUnreachable
-	const _ ops_api.WarningKind = ops_api.WarnWatchedFile
-	var _ ops_api.Warning
-	var _ *string = &new(ops_api.Warning).Advice
-	_ = ops_api.Warning{Advice: new(ops_api.Warning).Advice}
-	var _ *string = &new(ops_api.Warning).Cause
-	_ = ops_api.Warning{Cause: new(ops_api.Warning).Cause}
-	var _ *string = &new(ops_api.Warning).ConfigDir
-	_ = ops_api.Warning{ConfigDir: new(ops_api.Warning).ConfigDir}
-	var _ *ops_api.Impact = &new(ops_api.Warning).Impact
-	_ = ops_api.Warning{Impact: new(ops_api.Warning).Impact}
-	var _ *ops_api.WarningKind = &new(ops_api.Warning).Kind
-	_ = ops_api.Warning{Kind: new(ops_api.Warning).Kind}
-	var _ *[]string = &new(ops_api.Warning).Nodes
-	_ = ops_api.Warning{Nodes: new(ops_api.Warning).Nodes}
-	var _ *ops_api.Origin = &new(ops_api.Warning).Origin
-	_ = ops_api.Warning{Origin: new(ops_api.Warning).Origin}
-	var _ *string = &new(ops_api.Warning).RenamedTo
-	_ = ops_api.Warning{RenamedTo: new(ops_api.Warning).RenamedTo}
-	var _ *string = &new(ops_api.Warning).Setting
-	_ = ops_api.Warning{Setting: new(ops_api.Warning).Setting}
-	var _ *time.Time = &new(ops_api.Warning).Since
-	_ = ops_api.Warning{Since: new(ops_api.Warning).Since}
-	var _ *string = &new(ops_api.Warning).Table
-	_ = ops_api.Warning{Table: new(ops_api.Warning).Table}
 }

@@ -9,9 +9,67 @@ import (
 	fsm_packed "postraft/fsm/packed"
 	ops_api "postraft/ops/api"
 	ops_tables "postraft/ops/tables"
+	time "time"
 )
 
 func _() {
+	const _ ops_api.WarningKind = ops_api.WarnEviction
+	const _ ops_api.WarningKind = ops_api.WarnFallback
+	const _ ops_api.WarningKind = ops_api.WarnFault
+	const _ ops_api.WarningKind = ops_api.WarnFewVoters
+	const _ ops_api.WarningKind = ops_api.WarnFlawedEntry
+	const _ ops_api.WarningKind = ops_api.WarnFrontEnd
+	const _ ops_api.WarningKind = ops_api.WarnMemory
+	const _ ops_api.WarningKind = ops_api.WarnMirrorNotLoaded
+	const _ ops_api.WarningKind = ops_api.WarnMissingTable
+	const _ ops_api.WarningKind = ops_api.WarnNoCluster
+	const _ ops_api.WarningKind = ops_api.WarnNoLeader
+	const _ ops_api.WarningKind = ops_api.WarnNotOnlyAliases
+	const _ ops_api.WarningKind = ops_api.WarnQuorumAtRisk
+	const _ ops_api.WarningKind = ops_api.WarnRecipientStays
+	const _ ops_api.WarningKind = ops_api.WarnRefused
+	const _ ops_api.WarningKind = ops_api.WarnRejectedPeer
+	const _ ops_api.WarningKind = ops_api.WarnRejoining
+	const _ ops_api.WarningKind = ops_api.WarnReloadNeeded
+	const _ ops_api.WarningKind = ops_api.WarnSecretFile
+	const _ ops_api.WarningKind = ops_api.WarnSettings
+	const _ ops_api.WarningKind = ops_api.WarnSourceOwned
+	const _ ops_api.WarningKind = ops_api.WarnStale
+	const _ ops_api.WarningKind = ops_api.WarnStaleRejects
+	const _ ops_api.WarningKind = ops_api.WarnStaleTable
+	const _ ops_api.WarningKind = ops_api.WarnTables
+	const _ ops_api.WarningKind = ops_api.WarnTask
+	const _ ops_api.WarningKind = ops_api.WarnTooManyRequests
+	const _ ops_api.WarningKind = ops_api.WarnUnknownParameter
+	const _ ops_api.WarningKind = ops_api.WarnUnreachable
+	const _ ops_api.WarningKind = ops_api.WarnWatchedFile
+	var _ ops_api.Warning
+	var _ *string = &new(ops_api.Warning).Advice
+	_ = ops_api.Warning{Advice: new(ops_api.Warning).Advice}
+	var _ *string = &new(ops_api.Warning).Cause
+	_ = ops_api.Warning{Cause: new(ops_api.Warning).Cause}
+	var _ *string = &new(ops_api.Warning).ConfigDir
+	_ = ops_api.Warning{ConfigDir: new(ops_api.Warning).ConfigDir}
+	var _ *ops_api.Impact = &new(ops_api.Warning).Impact
+	_ = ops_api.Warning{Impact: new(ops_api.Warning).Impact}
+	var _ *ops_api.WarningKind = &new(ops_api.Warning).Kind
+	_ = ops_api.Warning{Kind: new(ops_api.Warning).Kind}
+	var _ *bool = &new(ops_api.Warning).LacksPassthrough
+	_ = ops_api.Warning{LacksPassthrough: new(ops_api.Warning).LacksPassthrough}
+	var _ *string = &new(ops_api.Warning).Mail
+	_ = ops_api.Warning{Mail: new(ops_api.Warning).Mail}
+	var _ *[]string = &new(ops_api.Warning).Nodes
+	_ = ops_api.Warning{Nodes: new(ops_api.Warning).Nodes}
+	var _ *ops_api.Origin = &new(ops_api.Warning).Origin
+	_ = ops_api.Warning{Origin: new(ops_api.Warning).Origin}
+	var _ *string = &new(ops_api.Warning).RenamedTo
+	_ = ops_api.Warning{RenamedTo: new(ops_api.Warning).RenamedTo}
+	var _ *string = &new(ops_api.Warning).Setting
+	_ = ops_api.Warning{Setting: new(ops_api.Warning).Setting}
+	var _ *time.Time = &new(ops_api.Warning).Since
+	_ = ops_api.Warning{Since: new(ops_api.Warning).Since}
+	var _ *string = &new(ops_api.Warning).Table
+	_ = ops_api.Warning{Table: new(ops_api.Warning).Table}
 	var _ *string = &new(ops_api.Warning).Text
 	_ = ops_api.Warning{Text: new(ops_api.Warning).Text}
 	var _ *uint64 = &new(ops_api.Warning).Version

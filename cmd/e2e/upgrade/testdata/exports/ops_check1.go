@@ -93,6 +93,7 @@ func _() {
 	var _ func(ctx context.Context, change ops_check.Change) ops_check.Report = (*ops_check.Site)(nil).Review
 	var _ func(ctx context.Context, change ops_check.Change) ops_check.Report = (*ops_check.Site)(nil).ReviewFully
 	var _ func(tables ops_check.Tables, names []string) []string = (*ops_check.Site)(nil).SlowTables
+	var _ func(tables ops_check.Tables, names []string, suggested int64) []string = (*ops_check.Site)(nil).UnlimitedCaches
 	var _ ops_check.Source
 	var _ *string = &new(ops_check.Source).Path
 	_ = ops_check.Source{Path: new(ops_check.Source).Path}

@@ -99,6 +99,17 @@ func _() {
 	var _ *[]string = &new(ops_route_conf.Profile).TableTypes
 	_ = ops_route_conf.Profile{TableTypes: new(ops_route_conf.Profile).TableTypes}
 	var _ func() *ops_route_conf.Config = (*ops_route_conf.Profile)(nil).Config
+	var _ ops_route_conf.ProxyFault
+	var _ *string = &new(ops_route_conf.ProxyFault).Hint
+	_ = ops_route_conf.ProxyFault{Hint: new(ops_route_conf.ProxyFault).Hint}
+	var _ *bool = &new(ops_route_conf.ProxyFault).IsFatal
+	_ = ops_route_conf.ProxyFault{IsFatal: new(ops_route_conf.ProxyFault).IsFatal}
+	var _ *string = &new(ops_route_conf.ProxyFault).Reason
+	_ = ops_route_conf.ProxyFault{Reason: new(ops_route_conf.ProxyFault).Reason}
+	var _ *string = &new(ops_route_conf.ProxyFault).Service
+	_ = ops_route_conf.ProxyFault{Service: new(ops_route_conf.ProxyFault).Service}
+	var _ *[]string = &new(ops_route_conf.ProxyFault).Tables
+	_ = ops_route_conf.ProxyFault{Tables: new(ops_route_conf.ProxyFault).Tables}
 	var _ ops_route_conf.Reinjection
 	var _ map[ops_route_conf.Reinjection]bool
 	var _ *net_netip.Addr = &new(ops_route_conf.Reinjection).Client
@@ -153,6 +164,8 @@ func _() {
 	_ = ops_route_conf.Source{OwnSockets: new(ops_route_conf.Source).OwnSockets}
 	var _ *map[string]string = &new(ops_route_conf.Source).Parameters
 	_ = ops_route_conf.Source{Parameters: new(ops_route_conf.Source).Parameters}
+	var _ *[]ops_route_conf.ProxyFault = &new(ops_route_conf.Source).ProxyFaults
+	_ = ops_route_conf.Source{ProxyFaults: new(ops_route_conf.Source).ProxyFaults}
 	var _ **proxy.Approval = &new(ops_route_conf.Source).SocketApproval
 	_ = ops_route_conf.Source{SocketApproval: new(ops_route_conf.Source).SocketApproval}
 	var _ *[]string = &new(ops_route_conf.Source).TableTypes

@@ -74,6 +74,7 @@ func _() {
 	var _ *bool = &new(ops_sourcesync.Stall).Transient
 	_ = ops_sourcesync.Stall{Transient: new(ops_sourcesync.Stall).Transient}
 	var _ func() string = (*ops_sourcesync.Stall)(nil).String
+	var _ func(dataDir string) (map[string]string, error) = ops_sourcesync.StoredSources
 	var _ ops_sourcesync.Syncer
 	var _ func(_ *cluster.Node, from string, settings []byte) []byte = (*ops_sourcesync.Syncer)(nil).Answer
 	_ = (*ops_sourcesync.Syncer)(nil).BeginFilePoll

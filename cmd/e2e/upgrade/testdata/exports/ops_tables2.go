@@ -103,6 +103,7 @@ func _() {
 	var _ *string = &new(ops_tables.Node).User
 	_ = ops_tables.Node{User: new(ops_tables.Node).User}
 	var _ func(ctx context.Context, command *fsm.Command) (fsm.Result, error) = (*ops_tables.Node)(nil).Apply
+	var _ func(ctx context.Context, body fsm.Body) (fsm.Result, error) = (*ops_tables.Node)(nil).ApplyCache
 	var _ func(ctx context.Context, id string, topic cluster.Topic, question []byte) ([]byte, error) = (*ops_tables.Node)(nil).Ask
 	var _ func(ctx context.Context, question []byte) ([]byte, error) = (*ops_tables.Node)(nil).AskLeader
 	var _ func(ctx context.Context, topic cluster.Topic, question []byte) (replies []cluster.Reply) = (*ops_tables.Node)(nil).AskMembers
@@ -114,6 +115,7 @@ func _() {
 	var _ func(plan *ops_tables.Plan) error = (*ops_tables.Node)(nil).CheckLimits
 	var _ func(plan *ops_tables.Plan) error = (*ops_tables.Node)(nil).CheckRuleMemory
 	var _ func(table string) error = (*ops_tables.Node)(nil).CheckServing
+	var _ func(name string) error = (*ops_tables.Node)(nil).CheckServingCache
 	var _ func(table string) error = (*ops_tables.Node)(nil).CheckServingStale
 	var _ func() = (*ops_tables.Node)(nil).Close
 	var _ func() string = (*ops_tables.Node)(nil).ClusterID
@@ -342,6 +344,8 @@ func _() {
 	_ = ops_tables.Result{Overwritable: new(ops_tables.Result).Overwritable}
 	var _ *ops_tables.Replaced = &new(ops_tables.Result).Replaced
 	_ = ops_tables.Result{Replaced: new(ops_tables.Result).Replaced}
+	var _ *uint64 = &new(ops_tables.Result).ReplyIndex
+	_ = ops_tables.Result{ReplyIndex: new(ops_tables.Result).ReplyIndex}
 	var _ *[]ops_tables.RestoredTable = &new(ops_tables.Result).Restored
 	_ = ops_tables.Result{Restored: new(ops_tables.Result).Restored}
 	var _ *ops_tables.Event = &new(ops_tables.Result).Reverted
@@ -362,8 +366,4 @@ func _() {
 	_ = ops_tables.Reversal{Key: new(ops_tables.Reversal).Key}
 	var _ *string = &new(ops_tables.Reversal).Node
 	_ = ops_tables.Reversal{Node: new(ops_tables.Reversal).Node}
-	var _ **string = &new(ops_tables.Reversal).Now
-	_ = ops_tables.Reversal{Now: new(ops_tables.Reversal).Now}
-	var _ *string = &new(ops_tables.Reversal).Table
-	_ = ops_tables.Reversal{Table: new(ops_tables.Reversal).Table}
 }

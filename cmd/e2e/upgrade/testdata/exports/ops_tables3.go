@@ -15,6 +15,10 @@ import (
 )
 
 func _() {
+	var _ **string = &new(ops_tables.Reversal).Now
+	_ = ops_tables.Reversal{Now: new(ops_tables.Reversal).Now}
+	var _ *string = &new(ops_tables.Reversal).Table
+	_ = ops_tables.Reversal{Table: new(ops_tables.Reversal).Table}
 	var _ *time.Time = &new(ops_tables.Reversal).Time
 	_ = ops_tables.Reversal{Time: new(ops_tables.Reversal).Time}
 	var _ *string = &new(ops_tables.Reversal).Token
@@ -107,6 +111,7 @@ func _() {
 	var _ func() (_ bool) = (*ops_tables.TableChange)(nil).KeepsPermanentValues
 	var _ func() iter.Seq[fsm.Change] = (*ops_tables.TableChange)(nil).PeekChanges
 	var _ func() iter.Seq[fsm.Change] = (*ops_tables.TableChange)(nil).PeekCoveredChanges
+	var _ func() iter.Seq[[]byte] = (*ops_tables.TableChange)(nil).RequestedDeletions
 	var _ func() iter.Seq2[[]byte, []byte] = (*ops_tables.TableChange)(nil).Writes
 	var _ ops_tables.TableUse
 	var _ map[ops_tables.TableUse]bool

@@ -31,10 +31,58 @@ func _() {
 	var _ func(ctx context.Context, command string) (map[string]string, error) = proxy.AskDefaults
 	var _ func(ctx context.Context, command string, configDir string, overrides []string) (proxy_postcmd.Instance, error) = proxy.AskPostfix
 	var _ func(version string, major int, minor int) bool = proxy.AtLeast
+	var _ proxy.CacheBuffer
+	var _ func() = (*proxy.CacheBuffer)(nil).Acknowledge
+	var _ func() []proxy.CacheWrite = (*proxy.CacheBuffer)(nil).BeginDeletions
+	var _ func() []proxy.CacheWrite = (*proxy.CacheBuffer)(nil).BeginUpdates
+	var _ func() <-chan struct{} = (*proxy.CacheBuffer)(nil).Changed
+	var _ func() proxy.CacheCounts = (*proxy.CacheBuffer)(nil).Counts
+	var _ func(table string, key []byte) (found bool, err error) = (*proxy.CacheBuffer)(nil).Delete
+	var _ func(table string, key []byte, seen []byte) (found bool, err error) = (*proxy.CacheBuffer)(nil).DeleteIf
+	var _ func(table string, key []byte) = (*proxy.CacheBuffer)(nil).Forget
+	var _ func(table string, key []byte) (value []byte, found bool, err error) = (*proxy.CacheBuffer)(nil).Lookup
+	var _ func(table string) = (*proxy.CacheBuffer)(nil).Need
+	var _ func(table string, after []byte) (key []byte, value []byte, found bool, err error) = (*proxy.CacheBuffer)(nil).Next
+	var _ func() = (*proxy.CacheBuffer)(nil).Retry
+	var _ func() []string = (*proxy.CacheBuffer)(nil).TakeNeeded
+	var _ func(table string, key []byte, value []byte) error = (*proxy.CacheBuffer)(nil).Update
+	var _ proxy.CacheCounts
+	var _ map[proxy.CacheCounts]bool
+	var _ *uint64 = &new(proxy.CacheCounts).Buffered
+	_ = proxy.CacheCounts{Buffered: new(proxy.CacheCounts).Buffered}
+	var _ *int = &new(proxy.CacheCounts).Bytes
+	_ = proxy.CacheCounts{Bytes: new(proxy.CacheCounts).Bytes}
+	var _ *uint64 = &new(proxy.CacheCounts).Dropped
+	_ = proxy.CacheCounts{Dropped: new(proxy.CacheCounts).Dropped}
+	var _ *int = &new(proxy.CacheCounts).Waiting
+	_ = proxy.CacheCounts{Waiting: new(proxy.CacheCounts).Waiting}
+	var _ proxy.CacheTables
+	var _ proxy.CacheTables = (interface {
+		CheckRead(table string) error
+		CheckWrite(table string) error
+		Get(table string, key string) (value []byte, found bool, generation uint64)
+		Next(table string, after []byte) (key []byte, value []byte, found bool)
+	})(nil)
+	var _ func(table string) error = (proxy.CacheTables)(nil).CheckRead
+	var _ func(table string) error = (proxy.CacheTables)(nil).CheckWrite
+	var _ func(table string, key string) (value []byte, found bool, generation uint64) = (proxy.CacheTables)(nil).Get
+	var _ func(table string, after []byte) (key []byte, value []byte, found bool) = (proxy.CacheTables)(nil).Next
+	var _ proxy.CacheWrite
+	var _ map[proxy.CacheWrite]bool
+	var _ *string = &new(proxy.CacheWrite).Key
+	_ = proxy.CacheWrite{Key: new(proxy.CacheWrite).Key}
+	var _ *string = &new(proxy.CacheWrite).Table
+	_ = proxy.CacheWrite{Table: new(proxy.CacheWrite).Table}
+	var _ *string = &new(proxy.CacheWrite).Value
+	_ = proxy.CacheWrite{Value: new(proxy.CacheWrite).Value}
 	var _ func(command string, said string, err error) error = proxy.CommandError
 	var _ func(configDir string) proxy_postcmd.Postfix = proxy.Commands
 	var _ proxy.Config
 	var _ map[proxy.Config]bool
+	var _ **proxy.CacheBuffer = &new(proxy.Config).Caches
+	_ = proxy.Config{Caches: new(proxy.Config).Caches}
+	_ = &new(proxy.Config).Catalog
+	_ = proxy.Config{Catalog: new(proxy.Config).Catalog}
 	var _ *proxy.Fallbacks = &new(proxy.Config).Fallbacks
 	_ = proxy.Config{Fallbacks: new(proxy.Config).Fallbacks}
 	var _ **log_slog.Logger = &new(proxy.Config).Logger
@@ -79,6 +127,8 @@ func _() {
 	var _ *time.Time = &new(proxy.CopyUse).LastUsed
 	_ = proxy.CopyUse{LastUsed: new(proxy.CopyUse).LastUsed}
 	var _ proxy.Counts
+	var _ *proxy.CacheCounts = &new(proxy.Counts).Caches
+	_ = proxy.Counts{Caches: new(proxy.Counts).Caches}
 	var _ *[]proxy.Denial = &new(proxy.Counts).Denials
 	_ = proxy.Counts{Denials: new(proxy.Counts).Denials}
 	var _ *proxy.Latency = &new(proxy.Counts).Lookup
@@ -87,6 +137,7 @@ func _() {
 	_ = proxy.Counts{Services: new(proxy.Counts).Services}
 	var _ *proxy.Latency = &new(proxy.Counts).Write
 	_ = proxy.Counts{Write: new(proxy.Counts).Write}
+	const _ = proxy.DefaultCacheBufferBytes
 	var _ proxy.Denial
 	var _ map[proxy.Denial]bool
 	var _ *time.Time = &new(proxy.Denial).First
@@ -172,6 +223,7 @@ func _() {
 	})(nil)
 	var _ func(instance string, miss dict_stale.Miss) error = (proxy.MissChecker)(nil).CheckMiss
 	var _ func(cfg proxy.Config) *proxy.Server = proxy.New
+	var _ func(tables proxy.CacheTables, maxBytes int) *proxy.CacheBuffer = proxy.NewCacheBuffer
 	var _ func(value func(parameter string) string) proxy_postcmd.Instance = proxy.NewInstance
 	var _ func(hello *proxy_master.Hello) *proxy.Service = proxy.NewService
 	var _ proxy.Overrider
@@ -194,6 +246,12 @@ func _() {
 	var _ func(ctx context.Context, query proxy_postcmd.Query) (proxy_postcmd.QueryResult, error) = (*proxy.Postfix)(nil).Query
 	var _ func(name string) string = proxy.PostfixCommand
 	var _ func(ctx context.Context, configDir string, table string, key string) (value string, found bool, err error) = proxy.Postmap
+	var _ proxy.Prediction
+	var _ map[proxy.Prediction]bool
+	var _ *error = &new(proxy.Prediction).Deferral
+	_ = proxy.Prediction{Deferral: new(proxy.Prediction).Deferral}
+	var _ *bool = &new(proxy.Prediction).IsDueToChange
+	_ = proxy.Prediction{IsDueToChange: new(proxy.Prediction).IsDueToChange}
 	var _ proxy.Query
 	var _ *bool = &new(proxy.Query).KeepCase
 	_ = proxy.Query{KeepCase: new(proxy.Query).KeepCase}
@@ -222,11 +280,13 @@ func _() {
 	var _ func() proxy.Aliases = (*proxy.Server)(nil).Aliases
 	var _ func() proxy.Counts = (*proxy.Server)(nil).Counts
 	var _ func() []proxy.FailingTable = (*proxy.Server)(nil).FailingTables
+	var _ func() map[string]uint64 = (*proxy.Server)(nil).LookupsByInstance
+	var _ func(lookup proxy.SimulatedLookup, findTargets proxy.TargetFinder) proxy.Prediction = (*proxy.Server)(nil).Predict
 	var _ func(ctx context.Context, ln net.Listener, svc *proxy.Service) error = (*proxy.Server)(nil).Serve
 	var _ func(ctx context.Context, front *proxy_master.FrontEnd) = (*proxy.Server)(nil).ServeFrontEnd
 	var _ func(a proxy.Aliases) = (*proxy.Server)(nil).SetAliases
 	var _ func() map[string]time.Time = (*proxy.Server)(nil).UnconfirmedTables
-	var _ func(c dict_fallback.Copy) proxy.CopyUse = (*proxy.Server)(nil).UseOf
+	var _ func(fallbackCopy dict_fallback.Copy) proxy.CopyUse = (*proxy.Server)(nil).UseOf
 	var _ proxy.Service
 	var _ *bool = &new(proxy.Service).Announce
 	_ = proxy.Service{Announce: new(proxy.Service).Announce}
@@ -271,6 +331,15 @@ func _() {
 	_ = proxy.ServiceCounts{Passed: new(proxy.ServiceCounts).Passed}
 	var _ *[]proxy.TableCounts = &new(proxy.ServiceCounts).Tables
 	_ = proxy.ServiceCounts{Tables: new(proxy.ServiceCounts).Tables}
+	var _ proxy.SimulatedLookup
+	var _ *dict_fallback.Answer = &new(proxy.SimulatedLookup).Answer
+	_ = proxy.SimulatedLookup{Answer: new(proxy.SimulatedLookup).Answer}
+	var _ *[]string = &new(proxy.SimulatedLookup).FailedTables
+	_ = proxy.SimulatedLookup{FailedTables: new(proxy.SimulatedLookup).FailedTables}
+	var _ *string = &new(proxy.SimulatedLookup).Instance
+	_ = proxy.SimulatedLookup{Instance: new(proxy.SimulatedLookup).Instance}
+	var _ *dict_stale.Miss = &new(proxy.SimulatedLookup).Query
+	_ = proxy.SimulatedLookup{Query: new(proxy.SimulatedLookup).Query}
 	var _ proxy.Stock
 	var _ *bool = &new(proxy.Stock).Announce
 	_ = proxy.Stock{Announce: new(proxy.Stock).Announce}
@@ -313,4 +382,5 @@ func _() {
 	var _ proxy.Tables
 	var _ proxy.Tables = (interface{ Table(name string) proxy.Table })(nil)
 	var _ func(name string) proxy.Table = (proxy.Tables)(nil).Table
+	var _ proxy.TargetFinder
 }

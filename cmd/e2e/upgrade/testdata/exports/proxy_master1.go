@@ -4,6 +4,7 @@ package main
 
 import (
 	context "context"
+	io "io"
 	log_slog "log/slog"
 	net "net"
 	proxy_master "postraft/proxy/master"
@@ -38,6 +39,13 @@ func _() {
 	var _ func() = (*proxy_master.DeferralFile)(nil).Close
 	var _ func() time.Time = (*proxy_master.DeferralFile)(nil).First
 	var _ func(at time.Time) error = (*proxy_master.DeferralFile)(nil).Record
+	var _ proxy_master.Detached
+	var _ map[proxy_master.Detached]bool
+	var _ *bool = &new(proxy_master.Detached).HasStandby
+	_ = proxy_master.Detached{HasStandby: new(proxy_master.Detached).HasStandby}
+	var _ *string = &new(proxy_master.Detached).RunDir
+	_ = proxy_master.Detached{RunDir: new(proxy_master.Detached).RunDir}
+	var _ func(queueDir string, service string) (io.Closer, error) = (*proxy_master.Detached)(nil).Announce
 	var _ proxy_master.Dialer
 	var _ proxy_master.Dialer = (interface{ Dial() (net.Conn, error) })(nil)
 	var _ func() (net.Conn, error) = (proxy_master.Dialer)(nil).Dial
@@ -202,6 +210,7 @@ func _() {
 	var _ func(argv []string, own ...string) (proxy_master.Options, error) = proxy_master.ParseArgs
 	var _ func(conn net.Conn) (uid int, pid int, err error) = proxy_master.Peer
 	const _ = proxy_master.Program
+	var _ func(queueDir string, service string) (d proxy_master.Detached, isDetached bool) = proxy_master.ReadDetached
 	var _ func(getenv func(string) string) (proxy_master.Environment, error) = proxy_master.ReadEnvironment
 	var _ func(runDir string) (outage proxy_master.Outage, ok bool) = proxy_master.ReadOutage
 	var _ func(configDir string, program string) string = proxy_master.RenameAdvice
