@@ -298,7 +298,7 @@ func TestWriter_Proportion(t *testing.T) {
 
 // TestLoad_Version13 ensures that a copy which version 1.3.0 has written still answers.
 func TestLoad_Version13(t *testing.T) {
-	const dir = "../../cmd/e2e/upgrade/testdata/45824022/data"
+	const dir = "../../cmd/e2e/upgrade/testdata/1.3.0/data"
 	file, err := standby.Open(dir)
 	if err != nil {
 		t.Fatal(err)

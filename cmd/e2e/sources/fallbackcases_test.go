@@ -209,7 +209,7 @@ func TestFallback_Upgrade(t *testing.T) {
 		"--source", "domains=fallback:mysql:"+s.file("domains"), "--source", "boxes=fallback:mysql:"+s.file("boxes"))
 	s.server.stop()
 	kit.Must(t, os.RemoveAll(r.agent.Path("data")))
-	kit.Must(t, os.CopyFS(r.agent.Path("data"), os.DirFS("testdata/e15fb4bc")))
+	kit.Must(t, os.CopyFS(r.agent.Path("data"), os.DirFS("testdata/1.4.0")))
 	r.agent.Start()
 	r.agent.AwaitReady(1)
 	r.awaitFrontEnd()
