@@ -22,6 +22,8 @@ func ContinueOrder(t, previous *Table) {
 		return
 	case previous == nil || previous.order == nil:
 		t.order = writeorder.New(t.Table)
+	case t.Table.Len() == 0:
+		t.order = previous.order.Cleared()
 	default:
 		e := previous.order.Edit()
 		for change := range diff.Entries(previous.Table, t.Table) {

@@ -71,6 +71,12 @@ func New(entries *packed.Table) *Order {
 	return o
 }
 
+// Cleared returns the order after the deletion of all entries, in constant time. It keeps the counters, as an Editor would. Earlier releases
+// use an Editor for this, and a node with another clock or other marks would expire later entries differently.
+func (o *Order) Cleared() *Order {
+	return &Order{byNumber: &packed.Table{}, byKey: &packed.Table{}, Counters: o.Counters}
+}
+
 // Load returns the order for which a snapshot has these Numbers and counters. It fails unless they suit the entries.
 func Load(entries, numbers *packed.Table, counters Counters) (*Order, error) {
 	for pair := range diff.Join(entries, numbers) {

@@ -2,6 +2,7 @@ package writeorder
 
 import (
 	"bytes"
+	"reflect"
 	"testing"
 	"time"
 
@@ -66,6 +67,24 @@ func TestEditor_ExpireAfter(t *testing.T) {
 	}
 	if got := e.Order().Counters; got.Expired != 2 || len(got.Marks) > 0 {
 		t.Errorf("got %+v", got)
+	}
+}
+
+// TestOrder_Cleared ensures that the shortcut has the same result as deleting each entry.
+func TestOrder_Cleared(t *testing.T) {
+	e := New(packedtest.Table(map[string]string{"a": "", "b": "", "c": ""})).Edit()
+	e.AdvanceClock(time.Second, time.Minute)
+	removeDue(e, dict.Settings{MaxEntries: 2}, 1)
+	full := e.Order()
+
+	e = full.Edit()
+	for key := range full.Oldest() {
+		e.Record(diff.Change{Key: key})
+	}
+	want := e.Order().Counters
+	got := full.Cleared()
+	if len(got.Keys()) > 0 || got.Numbers().Len() > 0 || !reflect.DeepEqual(got.Counters, want) {
+		t.Errorf("got the keys %q and %+v, want none and %+v", got.Keys(), got.Counters, want)
 	}
 }
 
