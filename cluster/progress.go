@@ -33,8 +33,7 @@ func (g *lookupGuard) progress() freshness.Progress {
 		p.Leader = g.raft.leaderID()
 	}
 	for _, table := range g.raft.fsm.State().Each() {
-		isCache := table.Settings.ExpireAfter > 0 || table.Settings.MaxEntries > 0
-		if !isCache {
+		if !table.Settings.IsCache() {
 			p.Changed = max(p.Changed, table.Version)
 		}
 	}

@@ -20,6 +20,7 @@ const (
 	TopicBoard   Topic = 19
 	TopicRelay   Topic = 20
 	TopicSources Topic = 21
+	TopicCaches  Topic = 22
 )
 
 // An Answerer returns the answer of the node n to a question, in JSON. from is the name of the node that asks.

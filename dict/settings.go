@@ -68,6 +68,19 @@ type SettingsChange struct {
 // IsCache reports whether entries are removed automatically, because the table has max-entries or expire-after.
 func (s Settings) IsCache() bool { return s.MaxEntries > 0 || s.ExpireAfter > 0 }
 
+// IsPostfixCache reports whether the settings are those of a table that verify(8) or postscreen(8) has created: a limit, together with
+// CacheWriteDeadline. Postfix can fill such a table again. It is false for an operator's table whose entries expire, and therefore also
+// for a cache that an operator has created, which only the configuration of the relays identifies.
+func (s Settings) IsPostfixCache() bool {
+	return s.IsCache() && s.WriteDeadline == CacheWriteDeadline
+}
+
+// MayBePostfixCache reports whether the settings have either sign of IsPostfixCache. It is also true for a block list whose entries
+// expire, and for a table that postmap(1) has created.
+func (s Settings) MayBePostfixCache() bool {
+	return s.IsCache() || s.WriteDeadline == CacheWriteDeadline
+}
+
 // WriteWithin returns the time limit for the answer to an update or delete.
 func (s Settings) WriteWithin() time.Duration {
 	if s.WriteDeadline == 0 && s.IsCache() {

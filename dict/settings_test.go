@@ -74,3 +74,24 @@ func TestSettings(t *testing.T) {
 		}
 	}
 }
+
+// TestSettings_PostfixCache ensures that one sign makes a table a possible cache of Postfix, and that only both make it a certain one.
+func TestSettings_PostfixCache(t *testing.T) {
+	for name, want := range map[string]struct {
+		settings Settings
+		mayBe    bool
+		is       bool
+	}{
+		"aliases":            {settings: Settings{WriteDeadline: time.Second}},
+		"block list":         {settings: Settings{ExpireAfter: Day}, mayBe: true},
+		"created by postmap": {settings: Settings{WriteDeadline: CacheWriteDeadline}, mayBe: true},
+		"created by verify":  {settings: Settings{MaxEntries: 1, WriteDeadline: CacheWriteDeadline}, mayBe: true, is: true},
+	} {
+		if got := want.settings.MayBePostfixCache(); got != want.mayBe {
+			t.Errorf("%s: MayBePostfixCache is %v", name, got)
+		}
+		if got := want.settings.IsPostfixCache(); got != want.is {
+			t.Errorf("%s: IsPostfixCache is %v", name, got)
+		}
+	}
+}

@@ -5,8 +5,7 @@ package standby
 // A copy omits three kinds of table. The readable start of the log has older versions of them, but only one kind is worth restoring:
 //
 //   - The API tokens stay out, because an old version would revive revoked ones.
-//   - A cache that Postfix has created stays out, because Postfix creates and fills it again. Such a table has both
-//     dict.CacheWriteDeadline and a limit.
+//   - A cache that Postfix has created stays out, because Postfix creates and fills it again.
 //   - Any other table is added, such as a block list with expire-after, or one that postmap(1) has created. That includes a cache which
 //     "postraft adopt" has created. Its old entries are harmless, because Postfix stores their times in them.
 
@@ -36,8 +35,7 @@ func (c *Copy) Supplement(older *state.State) Supplemented {
 	var result Supplemented
 	for name, t := range state.Sorted(older) {
 		_, isInCopy := tables[name]
-		isPostfixCache := t.Settings.IsCache() && t.Settings.WriteDeadline == dict.CacheWriteDeadline
-		if isInCopy || isPostfixCache || dict.IsReserved(name) {
+		if isInCopy || t.Settings.IsPostfixCache() || dict.IsReserved(name) {
 			continue
 		}
 		if _, isOrdinary := ordinary.Table(name); isOrdinary {

@@ -71,9 +71,7 @@ func Select(all *state.State, isLookupTable func(name string) bool) *state.State
 		if dict.IsReserved(name) {
 			continue
 		}
-		// A table that Postfix has created through proxywrite has this write deadline.
-		looksLikeCache := t.Settings.IsCache() || t.Settings.WriteDeadline == dict.CacheWriteDeadline
-		if !looksLikeCache || isLookupTable(name) {
+		if !t.Settings.MayBePostfixCache() || isLookupTable(name) {
 			selected[name] = t
 		}
 	}

@@ -23,7 +23,7 @@ func BackupContentOf(tables []fsm.TableInfo) BackupContent {
 		if table.Entries == 0 || dict.IsReserved(table.Name) {
 			continue
 		}
-		if table.Entries > table.Temporary && !IsCache(table) {
+		if table.Entries > table.Temporary && !table.Settings.MayBePostfixCache() {
 			return PermanentEntries
 		}
 		content = TransientEntries
@@ -32,6 +32,8 @@ func BackupContentOf(tables []fsm.TableInfo) BackupContent {
 }
 
 // IsCache reports whether the settings of a table show that Postfix, not a person, maintains its entries.
+//
+// Deprecated: Use dict.Settings.MayBePostfixCache.
 func IsCache(table fsm.TableInfo) bool {
-	return table.Settings.IsCache() || table.Settings.WriteDeadline == dict.CacheWriteDeadline
+	return table.Settings.MayBePostfixCache()
 }

@@ -108,12 +108,7 @@ func (c content) changesFolding() bool {
 // entry differs, because it makes the relays discard the writes that they have buffered for the cache.
 func (p *Plan) replacesPostfixCache(c content) bool {
 	isByOperator := p.way == fsm.WayImport || p.way == fsm.WayRestore
-	if !isByOperator || !isCache(c.before) || !p.mayReplaceWhole(c) {
-		return false
-	}
-	settings := c.before.Settings
-	isCreatedByDaemon := settings.IsCache() && settings.WriteDeadline == dict.CacheWriteDeadline
-	return isCreatedByDaemon || p.useOf != nil && p.useOf(c.table) == CacheUse
+	return isByOperator && p.mayReplaceWhole(c) && p.isPostfixCache(c.table)
 }
 
 // mayReplaceWhole reports whether a content may be sent as a whole. The history of a replacement does not list its entries, which a caller

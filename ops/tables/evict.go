@@ -42,9 +42,14 @@ func (p *Plan) isProtected(name string) bool {
 	return table.Settings.MaxRemoval != 0 || table.Settings.OnProblem == dict.RefuseProblems || table.Base() != nil
 }
 
-// isCache reports whether a table evicts entries, or has the write deadline that Table.Create gives to the caches of Postfix.
-func isCache(table *fsm.Table) bool {
-	return table.Settings.IsCache() || table.Settings.WriteDeadline == dict.CacheWriteDeadline
+// isPostfixCache reports whether a daemon of Postfix keeps its cache in a table, according to the table's settings or the configuration of
+// the relays. It is false for an operator's table whose entries expire, and for a table that does not exist.
+func (p *Plan) isPostfixCache(name string) bool {
+	table := p.Peek(name)
+	if table == nil {
+		return false
+	}
+	return table.Settings.IsPostfixCache() || p.useOf != nil && p.useOf(name) == CacheUse
 }
 
 // addSettings adds the change that gives a table other settings, with the entries that those delete.
@@ -52,7 +57,7 @@ func (p *Plan) addSettings(name string, settings dict.Settings) error {
 	current := p.Peek(name)
 	table := p.addReplacement(name, fsm.ActionRestore, current)
 	isProtected := tightensLimits(settings, current.Settings) && p.isProtected(name)
-	if isCache(current) && !isProtected {
+	if current.Settings.MayBePostfixCache() && !isProtected {
 		table.changes = evictions(current, surplusOf(current.Len(), settings), nil)
 		return nil
 	}
