@@ -5,6 +5,35 @@
 // A lookup has one of three results: found, not found, or an error. An error is an ErrRetry or ErrConfig for errors.Is.
 // "Not found" always means that the key does not exist: Postfix may bounce mail because of it.
 //
+// # Packages below this one
+//
+// Table types and file formats:
+//
+//	pattern     cidr, regexp and pcre tables
+//	csvtable    tables as CSV
+//	tablefile   reads a table from a file in any of these formats
+//	maincf      the parser of main.cf and master.cf
+//	mailaddr    the syntax of addresses and host names
+//	stale       recognizes the lookup whose "not found" would reject a recipient
+//
+// Databases, which a site with files does not need:
+//
+//	source      reads a whole table from an SQL or LDAP server, or from a command
+//	fallback    answers lookups from a copy while such a server is down
+//	internal    the clients for those servers, and the analysis of their queries
+//
+// Helpers for all other packages:
+//
+//	budget      keeps the memory of a process below a limit
+//	private     files with secrets
+//	safefile    replaces a file atomically
+//	plural      makes a noun agree with a number
+//	spelling    recognizes typing errors
+//	textsearch  searches keys and values
+//	throttle    drops repeated warnings
+//	wait        locks and pauses that end with a context
+//	testkit     ports, certificates and waiting, for tests
+//
 // # Words
 //
 // An entry is what Postfix sees: a key with one value. An Item is all that a raft table holds for a key, and consists of up to two
