@@ -181,20 +181,27 @@ func withoutBraces(text string, argument Words) (content Words, ok bool) {
 
 // parseOptions returns the assignments of the options -o. Like getopt(3), it stops at the first argument that is neither an option nor
 // the value of one, so "-oi" in the command of a pipe(8) service does not count.
+//
+// "postconf -P" does not know that other options have values too, and writes "-n -o name=value proxymap". Like postconf(1) and the front
+// end, parseOptions finds the option -o in that place.
 func parseOptions(text string, arguments []Words) []Assignment {
 	var options []Assignment
+	awaitsValue := false // The next argument without a hyphen is the value of an earlier option.
 	for len(arguments) > 0 {
 		flags := arguments[0]
 		arguments = arguments[1:]
 		written := flags.join(text)
-		if !strings.HasPrefix(written, "-") || written == "--" {
+		isOption := strings.HasPrefix(written, "-")
+		if !isOption && awaitsValue {
+			awaitsValue = false
+			continue
+		}
+		if !isOption || written == "--" {
 			break
 		}
-		if strings.HasPrefix(written, "--") {
-			// Only the front end has long options. It takes no operands, so an argument without a hyphen is the value.
-			if len(arguments) > 0 && text[arguments[0].Extent().From] != '-' {
-				arguments = arguments[1:]
-			}
+		// Only the front end has long options. It takes no operands, so any of them may be assumed to have a value.
+		if written == "-n" || strings.HasPrefix(written, "--") {
+			awaitsValue = true
 			continue
 		}
 

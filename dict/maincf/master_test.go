@@ -211,3 +211,18 @@ func FuzzParseMaster(f *testing.F) {
 		}
 	})
 }
+
+// TestParseMaster_InsertedOptions ensures that options count where "postconf -P" inserts them, which is before the value of another option.
+func TestParseMaster_InsertedOptions(t *testing.T) {
+	for _, arguments := range []string{
+		"-n -o a=1 -o b=2 proxymap --standby",
+		"-n -o a=1 proxymap -o b=2 operand -o c=3",
+		"--run-dir -o a=1 {/my run} -n proxymap -o b=2",
+	} {
+		master := ParseMaster("master.cf", "proxymap unix - - n - 1 postraft_proxymap "+arguments)
+		want := []string{"proxymap/unix/a = 1", "proxymap/unix/b = 2"}
+		if got := optionsInEffect(master); !slices.Equal(got, want) {
+			t.Errorf("%s: options %q, want %q", arguments, got, want)
+		}
+	}
+}

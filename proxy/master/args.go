@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -43,7 +44,7 @@ func (o *Options) Process() string { return path.Base(o.Program) }
 const maxSockets = 64
 
 // ParseArgs parses argv as it comes from master(8). own are the names of the program's long options that take a
-// value.
+// value. Unlike Postfix's daemons, it accepts options -o between -n or a long option and its value.
 func ParseArgs(argv []string, own ...string) (Options, error) {
 	if len(argv) == 0 {
 		return Options{}, fmt.Errorf("parse arguments: no program name")
@@ -68,7 +69,7 @@ func ParseArgs(argv []string, own ...string) (Options, error) {
 	for _, name := range own {
 		flags.String(name, "", "")
 	}
-	if err := flags.Parse(argv[1:]); err != nil {
+	if err := flags.Parse(rejoinValues(argv[1:], own)); err != nil {
 		return o, fmt.Errorf("parse arguments: %w", err)
 	}
 	if flags.NArg() > 0 {
@@ -94,4 +95,18 @@ func ParseArgs(argv []string, own ...string) (Options, error) {
 		}
 	}
 	return o, nil
+}
+
+// rejoinValues moves -n and the given long options next to their values again. "postconf -P" inserts its option before the first argument
+// without a hyphen, and so turns "-n proxymap" into "-n -o name=value proxymap". The result for that is "-o name=value -n proxymap".
+func rejoinValues(args, longOptions []string) []string {
+	args = slices.Clone(args)
+	for i := 0; i+2 < len(args); i++ {
+		name, isLong := strings.CutPrefix(args[i], "--")
+		needsValue := args[i] == "-n" || isLong && slices.Contains(longOptions, name)
+		if needsValue && args[i+1] == "-o" {
+			copy(args[i:], []string{"-o", args[i+2], args[i]})
+		}
+	}
+	return args
 }

@@ -32,6 +32,15 @@ func TestParseArgs(t *testing.T) {
 		{"-t|unix|--run-dir|/run/x|-o|a=b,c=d", base(func(o *Options) {
 			o.LongOptions["run-dir"], o.Parameters = "/run/x", []Parameter{{"a", "b,c=d"}}
 		})},
+		// "postconf -P" writes the next two forms.
+		{"-n|-o|a=1|-o|a=2|proxymap|-oa=3", base(func(o *Options) {
+			o.Name = "proxymap"
+			o.Parameters = []Parameter{{"a", "1"}, {"a", "2"}, {"a", "3"}}
+		})},
+		{"--run-dir|-o|a=1|/run/x", base(func(o *Options) {
+			o.LongOptions["run-dir"] = "/run/x"
+			o.Parameters = []Parameter{{"a", "1"}}
+		})},
 		{"--run-dir=/run/y|--", base(func(o *Options) { o.LongOptions["run-dir"] = "/run/y" })},
 	}
 	for _, tt := range tests {
@@ -46,7 +55,7 @@ func TestParseArgs(t *testing.T) {
 	}
 	for _, bad := range []string{
 		"-x", "-n", "-o|novalue", "-o|=x", "-o|a b=c", "-i|soon", "-m|-1", "-s|0", "-s|100000",
-		"-t|pass", "-t|tcp", "--run-dir", "--other|x", "-ui", "word", "-S",
+		"-t|pass", "-t|tcp", "--run-dir", "--other|x", "-ui", "word", "-S", "-n|-o|a=1", "--standby|-o|a=1|word",
 	} {
 		if got, err := ParseArgs(append([]string{"p"}, strings.Split(bad, "|")...), "run-dir"); err == nil {
 			t.Errorf("%s: accepted as %+v", bad, got)

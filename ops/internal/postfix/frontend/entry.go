@@ -89,22 +89,38 @@ func (in Instance) passthroughFault(options master.Options, need Need) string {
 	if name == "" {
 		return fmt.Sprintf("the service %s in master.cf lacks --passthrough, which Postfix's other proxy: tables need", need.Service)
 	}
-	if !in.isStockService(name, need) {
+	if entry, _ := in.service(name); hasSplitName(entry) {
+		return fmt.Sprintf("the service %s in master.cf has an option -o between -n and its value, which %s(8) refuses", name, stockProgram)
+	}
+	if !in.IsStockService(name, need) {
 		return fmt.Sprintf(`the service %s passes Postfix's other proxy: tables to %s, but master.cf has no such service that runs "%s -n %s"`,
 			need.Service, name, stockProgram, need.usualName())
 	}
 	return ""
 }
 
-// isStockService reports whether a service runs the stock proxymap(8) for a need. That program exits unless its name, or the one after
+// IsStockService reports whether a service runs the stock proxymap(8) for a need. That program exits unless its name, or the one after
 // the option -n, says whether it reads or writes.
-func (in Instance) isStockService(name string, need Need) bool {
+func (in Instance) IsStockService(name string, need Need) bool {
 	entry, exists := in.service(name)
 	if !exists || entry.Private == "n" || path.Base(entry.Command) != stockProgram {
 		return false
 	}
 	options, err := master.ParseArgs(slices.Concat([]string{entry.Command, "-n", name}, entry.Arguments))
-	return err == nil && (options.Name == need.usualName() || options.Name == in.Value(need.Parameter()))
+	if err != nil || options.Standby || hasSplitName(entry) { // ParseArgs accepts these two, but the stock program does not.
+		return false
+	}
+	return options.Name == need.usualName() || options.Name == in.Value(need.Parameter())
+}
+
+// hasSplitName reports whether an entry has "-n -o name=value proxymap", which is what "postconf -P" makes of "-n proxymap".
+func hasSplitName(entry maincf.Service) bool {
+	for i := 1; i < len(entry.Arguments); i++ {
+		if entry.Arguments[i-1] == "-n" && entry.Arguments[i] == "-o" {
+			return true
+		}
+	}
+	return false
 }
 
 // runDirOf returns the directory in which a front end looks for the agent, or "" if that is not known.

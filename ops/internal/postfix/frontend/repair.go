@@ -30,7 +30,7 @@ func WorkingEntries(in Instance, need Need, runDir string) Entries {
 	options, _ := ParseEntry(present) // An invalid entry has no options to keep.
 	usualStock := need.Service + "-local"
 	for _, stock := range []string{options.LongOptions["passthrough"], usualStock} {
-		if in.isStockService(stock, need) {
+		if in.IsStockService(stock, need) {
 			return Entries{FrontEnd: frontEndEntry(in, need, runDir, stock)}
 		}
 	}
@@ -74,11 +74,19 @@ func Quote(text string) string {
 
 // Advice tells the operator how to correct a service for which Trace has found a fault.
 func Advice(in Instance, need Need, agent Agent) string {
-	return correction(in, need, agent) + "; then run: " + in.Command("postfix") + " reload"
+	reload := "; then run: " + in.Command("postfix") + " reload"
+	if edit := describeEdit(in, need, agent); edit != "" {
+		return edit + reload
+	}
+	return correctEntries(in, need, agent) + reload + "; " + ThrottleNote
 }
 
-// correction returns the edits for Advice.
-func correction(in Instance, need Need, agent Agent) string {
+// ThrottleNote explains why a corrected entry may not work at once.
+const ThrottleNote = "if a service has failed to start, Postfix waits for service_throttle_time before it tries again, even after a reload, " +
+	"but a restart of Postfix ends this wait"
+
+// describeEdit returns the correction for a fault in main.cf, or in files that the agent cannot see. It returns "" for any other fault.
+func describeEdit(in Instance, need Need, agent Agent) string {
 	present, exists := in.service(need.Service)
 	hasFrontEnd := exists && IsProgram(present.Command)
 	usual := Need{Service: need.usualName(), IsWrite: need.IsWrite}
@@ -92,8 +100,13 @@ func correction(in Instance, need Need, agent Agent) string {
 			need.Parameter(), usual.Service)
 	case !agent.SharesFiles():
 		return "correct master.cf as this command shows: postraft help postfix"
+	default:
+		return ""
 	}
+}
 
+// correctEntries returns the steps that put working entries into master.cf.
+func correctEntries(in Instance, need Need, agent Agent) string {
 	entries := WorkingEntries(in, need, agent.RunDir)
 	frontEnd := slices.Concat(entries.FrontEnd, []string{"--standby"})
 	dirWithoutOption := in.dataDirOf(master.Options{})
@@ -107,9 +120,12 @@ func correction(in Instance, need Need, agent Agent) string {
 	}
 	if entries.Stock != nil {
 		steps = append(steps, "to serve the other proxy: tables, run: "+in.editCommand(entries.Stock))
+		if present, _ := in.service(entries.Stock[0]); len(present.Options) > 0 {
+			steps = append(steps, "add the -o options of that service again, before -n")
+		}
 	}
 	steps = append(steps, "to put the correct line into master.cf, run: "+in.editCommand(frontEnd))
-	if len(present.Options) > 0 {
+	if present, _ := in.service(need.Service); len(present.Options) > 0 {
 		// Their values may contain passwords, so the advice does not repeat them.
 		steps = append(steps, "add the -o options of the present line again")
 	}

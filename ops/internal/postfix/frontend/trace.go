@@ -115,6 +115,22 @@ func Trace(in Instance, need Need, agent Agent) Path {
 	return found
 }
 
+// IsBroken reports whether a service certainly fails to do what the stock proxymap(8) does, wherever the agent is. Its entry or that of
+// its passthrough service is then missing, or cannot start.
+func IsBroken(in Instance, need Need) bool {
+	if entry, exists := in.service(need.Service); exists && in.lacksProgram(entry.Command) {
+		return true
+	}
+	switch Trace(in, need, Agent{}).Outcome {
+	case NoService, BadEntry, NoPassthrough:
+		return true
+	case Stock:
+		return !in.IsStockService(need.Service, need)
+	default:
+		return false
+	}
+}
+
 // traceSocket is Trace for a service that master(8) does not provide.
 func traceSocket(in Instance, need Need, agent Agent) Path {
 	if in.isDisabled(need.Service) && len(agent.Sockets) == 0 {

@@ -25,6 +25,8 @@ proxywrite_service_name = proxywrite
 	stockEntry = "proxymap-local unix - - n - - proxymap -n proxymap\n"
 	entryStart = "proxymap unix - - n - 1 postraft_proxymap --passthrough proxymap-local "
 	goodEntry  = entryStart + "--run-dir DIR/run"
+
+	splitStockEntry = "proxymap-local unix - - n - - proxymap -n -o syslog_name=x proxymap"
 )
 
 // A host has Postfix's programs, this agent in DIR/run, and another one in DIR/other.
@@ -39,7 +41,7 @@ func newHost(t *testing.T) host {
 	for _, name := range []string{"sbin", "run", "other", "empty", "queue/private"} {
 		errs = append(errs, os.MkdirAll(filepath.Join(dir, name), 0o755))
 	}
-	for name, mode := range map[string]os.FileMode{"postraft_proxymap": 0o755, "wrapper": 0o755, "postraft-proxymap": 0o644} {
+	for name, mode := range map[string]os.FileMode{"postraft_proxymap": 0o755, "proxymap": 0o755, "wrapper": 0o755, "postraft-proxymap": 0o644} {
 		errs = append(errs, os.WriteFile(filepath.Join(dir, "sbin", name), []byte("#!/bin/sh\n"), mode))
 	}
 	errs = append(errs, os.Symlink("run", dir+"/link"))
@@ -89,6 +91,7 @@ func TestTrace(t *testing.T) {
 		"inherited variable":   {mainCF: "import_environment = POSTRAFT_RUN_DIR", masterCF: entryStart, want: frontend.NotKnown},
 		"wrapper":              {masterCF: edited("postraft_proxymap", "wrapper"), want: frontend.NotKnown},
 		"another agent":        {masterCF: entryStart + "--run-dir DIR/other", want: frontend.OtherAgent},
+		"postconf -P":          {masterCF: goodEntry + " -n -o syslog_name=x proxymap", want: frontend.ThisAgent},
 
 		"no entry":            {want: frontend.NoService},
 		"other type":          {masterCF: edited("unix", "pass"), want: frontend.NoService},
@@ -106,6 +109,7 @@ func TestTrace(t *testing.T) {
 		"standby, no copy":    {masterCF: entryStart + "--run-dir DIR/empty --standby", want: frontend.NoAgent},
 		"no passthrough":      {masterCF: edited("--passthrough proxymap-local", ""), want: frontend.NoPassthrough},
 		"wrong passthrough":   {masterCF: edited("proxymap-local", "typo"), want: frontend.NoPassthrough},
+		"stock, postconf -P":  {masterCF: goodEntry + "\n" + splitStockEntry, want: frontend.NoPassthrough},
 		"stock without -n":    {masterCF: goodEntry + "\nproxymap-local unix - - n - - proxymap", want: frontend.NoPassthrough},
 	} {
 		in := h.instance(test.mainCF, test.masterCF)
@@ -117,6 +121,9 @@ func TestTrace(t *testing.T) {
 		}
 
 		advice := frontend.Advice(in, need, h.agent)
+		if !strings.Contains(advice, "a restart of Postfix ends this wait") {
+			t.Errorf("%s: the advice %q does not mention a restart", name, advice)
+		}
 		repaired := test.masterCF
 		for _, match := range advisedEntry.FindAllStringSubmatch(advice, -1) {
 			repaired += "\n" + match[1]
@@ -168,6 +175,30 @@ func TestAdvice_MainCF(t *testing.T) {
 		path := frontend.Trace(in, need, h.agent)
 		if advice := frontend.Advice(in, need, h.agent); !path.Outcome.IsFault() || !strings.HasPrefix(advice, want) {
 			t.Errorf("%s: got %+v with the advice %q", mainCF, path, advice)
+		}
+	}
+}
+
+// TestIsBroken ensures that only the entries decide whether a service is broken, and not the agent to which they lead.
+func TestIsBroken(t *testing.T) {
+	h := newHost(t)
+	for name, test := range map[string]struct {
+		masterCF string
+		want     bool
+	}{
+		"correct":            {masterCF: goodEntry},
+		"no agent":           {masterCF: entryStart + "--run-dir DIR/empty"},
+		"stock":              {masterCF: "proxymap unix - - n - - proxymap"},
+		"wrapper":            {masterCF: "proxymap unix - - n - - wrapper"},
+		"no entry":           {want: true},
+		"no program":         {masterCF: "proxymap unix - - n - - typo", want: true},
+		"unknown option":     {masterCF: goodEntry + " --standy", want: true},
+		"stock with standby": {masterCF: "proxymap unix - - n - - proxymap --standby", want: true},
+		"bad passthrough":    {masterCF: entryStart + "--run-dir DIR/empty\n" + splitStockEntry, want: true},
+	} {
+		need := frontend.Need{Service: "proxymap", HasOtherTables: true}
+		if got := frontend.IsBroken(h.instance("", test.masterCF), need); got != test.want {
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}
 }
