@@ -1,0 +1,132 @@
+package adopt
+
+// These tests compare whole plans with the files in testdata/plans. Each file has what "adopt --json" and "adopt --lines" print for one
+// relay, and the record that the run would write. After a deliberate change, run the tests with UPDATE_GOLDEN=1, and read the difference.
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/diff"
+)
+
+// TestRelay_RecordedMigrations ensures that first migrations and repairs are planned as recorded.
+func TestRelay_RecordedMigrations(t *testing.T) {
+	agent := adopttest.Agent(t) // It has no tables. Only --watch asks it for one.
+	for name, test := range map[string]struct {
+		site    site
+		options Options
+	}{
+		"first":       {site: plainSite()},
+		"first-alias": {site: plainSite(), options: Options{Alias: true, NoMirrors: true}},
+		"first-watch": {site: plainSite(), options: Options{Watch: []string{"virtual"}, Except: []string{"alias_maps"}}},
+		"drift":       {site: driftedSite(), options: Options{Repair: true}},
+		"lost-record": {site: driftedSite().withoutRecord()},
+		"retyped":     {site: retypedSite(), options: Options{Repair: true}},
+		"later-watch": {site: migratedSite(), options: Options{Watch: []string{"nets"}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			relay := test.site.inspect(t)
+			relay.config.Agent = agent
+			p, err := relay.NewPlan(test.options)
+			adopttest.Must(t, err)
+			adopttest.Must(t, p.Load(t.Context(), silentPostfix()))
+			steps, err := relay.Steps(t.Context(), p)
+			adopttest.Must(t, err)
+			wantRecorded(t, name, describePlan(t, p, steps))
+		})
+	}
+}
+
+// TestRelay_RecordedByHand ensures that the commands for a migration by hand are as recorded.
+func TestRelay_RecordedByHand(t *testing.T) {
+	for name, site := range map[string]site{"by-hand": plainSite(), "by-hand-drift": driftedSite()} {
+		t.Run(name, func(t *testing.T) {
+			relay := site.inspect(t)
+			p, err := relay.NewPlanByHand(Options{Only: []string{"virtual_alias_maps", "mynetworks"}})
+			adopttest.Must(t, err)
+			adopttest.Must(t, p.Load(t.Context(), silentPostfix()))
+			steps, err := p.Steps(t.Context(), p.Verified(), relay.config.Steps)
+			adopttest.Must(t, err)
+			wantRecorded(t, name, describePlan(t, p, steps))
+		})
+	}
+}
+
+// TestRelay_RecordedReverts ensures that reverts are planned as recorded.
+func TestRelay_RecordedReverts(t *testing.T) {
+	for name, test := range map[string]struct {
+		site  site
+		names map[string]string
+	}{
+		"leave":         {site: migratedSite()},
+		"leave-drift":   {site: driftedSite()},
+		"leave-retyped": {site: retypedSite()},
+		"leave-lost-record": {
+			site:  driftedSite().withoutRecord(),
+			names: map[string]string{"hash:/new/aliases": "aliases", "mysql:/new/routes.cf": "routes"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			relay := test.site.inspect(t)
+			p, err := relay.NewLeave(test.names)
+			adopttest.Must(t, err)
+			wantRecorded(t, name, describePlan(t, p, p.LeaveSteps(relay.config.Steps)))
+		})
+	}
+}
+
+// describePlan returns all that a plan shows to the operator or changes on the host.
+func describePlan(t *testing.T, p *Plan, steps *Steps) string {
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+
+	fmt.Fprintf(&text, "== mirrors\nnew ones in %q\n", p.Options.MirrorDir)
+	for _, mirror := range p.Options.Mirrors {
+		fmt.Fprintf(&text, "%s=%s\n", mirror.Table, mirror.Target)
+	}
+	fmt.Fprintln(&text, "== tables")
+	for _, table := range p.Tables {
+		adopttest.Must(t, encoder.Encode(table))
+	}
+	fmt.Fprintln(&text, "== steps")
+	encoder.SetIndent("", "  ")
+	adopttest.Must(t, encoder.Encode(steps))
+	fmt.Fprintf(&text, "== template\n%s\n", strings.Join(p.TemplateLines(steps), "\n"))
+
+	if change := diff.ChangeOf(steps); change != nil {
+		fmt.Fprintln(&text, "== settings that the agent loses")
+		for _, setting := range change.RemovedSettings {
+			fmt.Fprintf(&text, "%s = %s\n", setting.Name, setting.Value)
+		}
+		fmt.Fprintf(&text, "== record\n%s", change.Record.Bytes())
+	}
+	return withoutDir(text.String(), p.Settings.Value("config_directory"))
+}
+
+// wantRecorded fails a test at the first line in which a text differs from its recording.
+func wantRecorded(t *testing.T, name, text string) {
+	t.Helper()
+	path := filepath.Join("testdata", "plans", name+".txt")
+	if os.Getenv("UPDATE_GOLDEN") != "" {
+		adopttest.Must(t, os.WriteFile(path, []byte(text), 0o644))
+	}
+	recorded, err := os.ReadFile(path)
+	adopttest.Must(t, err)
+
+	got := strings.Split(text, "\n")
+	want := strings.Split(string(recorded), "\n")
+	for i := range min(len(got), len(want)) {
+		if got[i] != want[i] {
+			t.Fatalf("%s:%d:\n got %s\nwant %s", path, i+1, got[i], want[i])
+		}
+	}
+	adopttest.WantEqual(t, "the number of lines", len(got), len(want))
+}
