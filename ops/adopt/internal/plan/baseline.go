@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/cfedit"
@@ -34,7 +35,6 @@ func newBaseline(host *observe.Host, options Options) *Plan {
 		Options:  options,
 		Baseline: host.Settings.Clone(),
 		Record:   host.Record.Clone(),
-		byName:   map[string]*Table{},
 	}
 }
 
@@ -77,23 +77,23 @@ func (p *Plan) undoAssignments() {
 
 // A Drift is a use of an original table in a parameter that should have its raft table.
 type Drift struct {
-	Table     *Table // the original table
+	Table     *usage.Found // the original table
 	Use       *Use
 	raftTable string // the name of the raft table that it has displaced
 }
 
 // findDrifts returns the drifts of the baseline. If several raft tables have replaced one use over time, the latest counts.
 func (p *Plan) findDrifts(live adopted.Live) []Drift {
-	tablesByName := p.scanTables(p.Baseline)
+	tables := p.Scan()
 	var found []Drift
 	isFound := map[*Use]bool{}
 	for _, replacement := range slices.Backward(p.Record.ActiveReplacements()) {
-		original := tablesByName[live.RevertedTo(p.Record, replacement)]
+		original := tables.Named(live.RevertedTo(p.Record, replacement))
 		if original == nil {
 			continue
 		}
 		for _, use := range original.Uses {
-			isInParameter := use.Parameter.String() == replacement.Parameter && !use.isInExpression()
+			isInParameter := use.Parameter.String() == replacement.Parameter && !use.IsInExpression()
 			if isInParameter && !isFound[use] {
 				isFound[use] = true
 				found = append(found, Drift{Table: original, Use: use, raftTable: replacement.RaftTable})
@@ -103,24 +103,23 @@ func (p *Plan) findDrifts(live adopted.Live) []Drift {
 	return found
 }
 
-// scanTables returns the tables that some settings name, by type:name, without adding them to the plan.
-func (p *Plan) scanTables(settings *observe.Settings) map[string]*Table {
-	// findAllTables writes only to Tables and byName, so the scratch plan can share the other fields.
-	scratch := *p
-	scratch.Baseline = settings
-	scratch.Tables = nil
-	scratch.byName = map[string]*Table{}
-	scratch.findAllTables()
-	return scratch.byName
+// Scanner returns a scanner that allows mirrors if there is a directory for them.
+func (p *Plan) Scanner() usage.Scanner {
+	return usage.Scanner{Host: p.Observed, AllowMirrors: p.Options.MirrorDir != "", WhyNoMirrors: p.whyNoMirrors}
+}
+
+// Scan returns the tables that the baseline names.
+func (p *Plan) Scan() usage.Tables {
+	return p.Scanner().Scan(p.Baseline)
 }
 
 // undoDrifts puts the raft tables back in the baseline, and updates the plan's record to the originals as they are spelled now.
 func (p *Plan) undoDrifts(drifts []Drift) {
 	renames := renames{}
 	for _, drift := range drifts {
-		renames.add(drift.Use.Parameter, drift.Use.word, p.migratedName(drift))
+		renames.add(drift.Use.Parameter, drift.Use.Word, p.migratedName(drift))
 		// A later --leave should restore the original as the template spells it.
-		p.Record.AddReplacement(drift.Use.replacedBy(drift.raftTable))
+		p.Record.AddReplacement(drift.Use.ReplacedBy(drift.raftTable))
 	}
 	for parameter, value := range renames.editedValues() {
 		p.Baseline.Set(parameter, value)
@@ -131,20 +130,11 @@ func (p *Plan) undoDrifts(drifts []Drift) {
 // migratedName returns the table that a parameter had before its drift. The record does not say whether that was proxy:raft: or a mirror,
 // so the migration's choice is repeated.
 func (p *Plan) migratedName(drift Drift) string {
-	cannotUseProxy := drift.Use.requiresMirror && !drift.Use.MirrorFitsInOverride
-	isLookedUpOften := drift.Use.lookups > 0
+	cannotUseProxy := drift.Use.RequiresMirror && !drift.Use.MirrorFitsInOverride
+	isLookedUpOften := drift.Use.Lookups > 0
 	prefersMirror := cannotUseProxy || isLookedUpOften
 	if mirror := p.recordedMirror(drift.raftTable); mirror != "" && prefersMirror {
 		return mirror
 	}
 	return observe.RaftPrefix + drift.raftTable
-}
-
-// replacedBy returns the entry for the record which says that a raft table has replaced this use.
-func (u *Use) replacedBy(raftTable string) adopted.Replacement {
-	return adopted.Replacement{
-		Parameter: u.Parameter.String(),
-		Original:  u.Parameter.Raw[u.word.From:u.word.To],
-		RaftTable: raftTable,
-	}
 }

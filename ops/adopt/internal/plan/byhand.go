@@ -7,6 +7,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/usage"
 )
 
 // An operator can carry out a plan by hand, with the postconf(1) commands that adopt prints. Those commands only switch Postfix from the
@@ -23,12 +24,12 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 	// The commands edit the files as they are (p.Observed). Starting from p.Baseline would undo a part of earlier migrations, because it
 	// omits the options in master.cf and the "proxy:" prefixes that those have added.
 	b := p.newBuilder(p.Observed.Record)
-	observed := p.scanTables(p.Observed.Settings)
+	observed := p.Scanner().Scan(p.Observed.Settings)
 	for _, t := range p.withRestoredOriginals(tables) {
 		if p.IsToBeWatched(t) || p.Record.PublishedAs(t.Name.String()) != "" {
 			continue
 		}
-		for _, u := range observed[t.Name.String()].usesWithoutMirror() {
+		for _, u := range usesWithoutMirror(observed.Named(t.Name.String())) {
 			b.replace(t, u)
 		}
 	}
@@ -49,7 +50,7 @@ func (b *builder) adviseOfUnsharedFiles() {
 	var files []string
 	for _, t := range b.plan.Tables {
 		isLocalFile := t.MigratedTo == "" && t.PublishedAs == "" && filepath.IsAbs(t.Name.Map) && !load.IsServerTable(t.Name)
-		requiresMirror := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.requiresMirror })
+		requiresMirror := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.RequiresMirror })
 		if isLocalFile && requiresMirror && b.plan.clusterHasTableFor(t) {
 			files = append(files, t.Name.String())
 		}
@@ -74,18 +75,18 @@ func (p *Plan) withRestoredOriginals(tables []*Table) []*Table {
 	for _, drift := range p.Drifts {
 		isListed := slices.ContainsFunc(all, func(t *Table) bool { return t.Name == drift.Table.Name })
 		if !isListed {
-			original := *drift.Table
+			original := newTable(drift.Table.Name, drift.Table.Uses...)
 			original.RaftTable = drift.raftTable
-			all = append(all, &original)
+			all = append(all, original)
 		}
 	}
 	return all
 }
 
 // usesWithoutMirror returns the uses in which proxy:raft:NAME alone can replace a table. A nil table has none.
-func (t *Table) usesWithoutMirror() []*Use {
+func usesWithoutMirror(t *usage.Found) []*Use {
 	if t == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(t.Uses), func(u *Use) bool { return u.StaysBecause != "" || u.requiresMirror })
+	return slices.DeleteFunc(slices.Clone(t.Uses), func(u *Use) bool { return u.StaysBecause != "" || u.RequiresMirror })
 }

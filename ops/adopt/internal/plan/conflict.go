@@ -127,7 +127,7 @@ func (p *Plan) CheckConflicts() error {
 // ExcludeDifferingAliasFiles lets Postfix continue to read each alias file that has an unsettled conflict. Every host has such a file,
 // often with its own entries, so a difference must not keep a new relay from being migrated.
 func (p *Plan) ExcludeDifferingAliasFiles() {
-	isReplacedElsewhere := func(u *Use) bool { return !u.isInAliasMaps && u.StaysBecause == "" }
+	isReplacedElsewhere := func(u *Use) bool { return !u.IsInAliasMaps && u.StaysBecause == "" }
 	for _, t := range p.Shared() {
 		if !p.isUnsettled(t) || t.PublishedAs != "" || slices.ContainsFunc(t.Uses, isReplacedElsewhere) {
 			continue

@@ -49,8 +49,8 @@ func TestPlan_ConflictAdvice(t *testing.T) {
 func TestPlan_ExcludeDifferingAliasFiles(t *testing.T) {
 	host := migratedHost(t, "", "alias_maps = hash:/own hash:/equal hash:/both", "virtual_alias_maps = hash:/both")
 	p := mustPlanForApply(t, host, Options{})
-	p.byName["hash:/own"].Conflict = &Conflict{Entries: 1}
-	p.byName["hash:/both"].Conflict = &Conflict{Entries: 1}
+	findTable(p.Tables, "hash:/own").Conflict = &Conflict{Entries: 1}
+	findTable(p.Tables, "hash:/both").Conflict = &Conflict{Entries: 1}
 	p.ExcludeDifferingAliasFiles()
 	adopttest.WantLines(t, "outcomes", outcomes(p), "differs from the raft table own", "becomes equal", "becomes both")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -196,4 +197,16 @@ func resolveLinks(path string) string {
 		return path
 	}
 	return resolved
+}
+
+// gainsRules reports whether Postfix skips rules of a loaded table that it would use behind "proxy:", as it does before 3.11.
+func (p *Plan) gainsRules(t *Table) bool {
+	hasSubstitutions := t.Source.Rules != nil && t.Source.Rules.Substitutes()
+	if !hasSubstitutions || postcmd.AtLeast(p.Baseline.Value("mail_version"), 3, 11) {
+		return false
+	}
+	return slices.ContainsFunc(t.Uses, func(u *Use) bool {
+		becomesProxied := !u.Proxied && u.StaysBecause == "" && !u.NamesMirror()
+		return u.SkipsSubstitutions && becomesProxied
+	})
 }

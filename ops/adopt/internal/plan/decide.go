@@ -12,6 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/internal/postfix/stamp"
@@ -27,6 +28,34 @@ import (
 //
 // It is also excluded if none of its uses, which are its occurrences in main.cf and master.cf, can be replaced.
 
+const (
+	inConfiguration = "defined inline: nothing to share"
+	onServer        = "queried from a server, which hosts can already share"
+	helpPassthrough = "the stock proxymap(8) still serves it, if it is proxied"
+)
+
+// unshared says why tables of these types cannot become raft tables.
+var unshared = map[string]string{
+	"static": inConfiguration, "inline": inConfiguration, "randmap": inConfiguration, "fail": inConfiguration,
+	"internal": "in the memory of one process",
+	"environ":  "the environment of one process",
+	"unix":     "the accounts of this host",
+	"sqlite":   "an unsupported database type",
+}
+
+// whyStays returns why a table cannot become a raft table, and what the operator can do about that. Both are empty if it can.
+func whyStays(t dict.Name) (why, help string) {
+	switch {
+	case strings.HasPrefix(t.Map, "{"): // the name contains the entries or rules, as in regexp:{{/a/ b}}
+		return inConfiguration, ""
+	case unshared[t.Type] != "":
+		return unshared[t.Type], ""
+	case dict.DatabaseSuffix(t.Type) != "" || t.Type == "texthash" || dict.IsPattern(t.Type):
+		return "", ""
+	}
+	return onServer, helpPassthrough
+}
+
 // decide excludes a table that cannot become a raft table.
 func (p *Plan) decide(t *Table) {
 	if p.excludeMigrated(t) {
@@ -41,25 +70,25 @@ func (p *Plan) decide(t *Table) {
 		t.exclude(whyUnsupported, help)
 		return
 	}
-	lacksOnlyMirror := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.requiresMirror })
+	lacksOnlyMirror := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.RequiresMirror })
 	canBePublished := lacksOnlyMirror && p.IsToBeWatched(t) // A published file needs no mirror.
 	if !isReplaceable && !canBePublished {
-		t.exclude(t.Uses[0].StaysBecause, t.Uses[0].help)
+		t.exclude(t.Uses[0].StaysBecause, t.Uses[0].Help)
 		return
 	}
 
 	isCache := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.IsCache })
 	t.SkipsEntries = isCache
 	if isCache && !p.Options.Caches {
-		t.exclude(hostCache, "--caches shares it, starting empty")
+		t.exclude(usage.HostCache, "--caches shares it, starting empty")
 	}
 }
 
 // addNotesOfUses adds the advice for each use of a table that is migrated, and names the uses that keep the original.
 func (t *Table) addNotesOfUses() {
 	for _, u := range t.Uses {
-		if u.note != "" {
-			t.AddAdvice(u.note)
+		if u.Note != "" {
+			t.AddAdvice(u.Note)
 		}
 		if u.StaysBecause != "" {
 			t.AddNote(fmt.Sprintf("stays in %s: %s", u.Parameter, u.StaysBecause))
@@ -128,7 +157,7 @@ func (p *Plan) runningMirrorOf(table string) string {
 func (p *Plan) expectedMirrorOf(table dict.Name) string {
 	raftTable := strings.TrimSuffix(filepath.Base(table.Map), p.Baseline.InstanceSuffix())
 	hasPathOfMirror := p.mirrorPath(raftTable) == table.Map && dict.CheckTableName(raftTable) == nil
-	if !hasPathOfMirror || !p.canMirror(table) {
+	if !hasPathOfMirror || !p.Scanner().CanMirror(p.Baseline, table) {
 		return ""
 	}
 	if _, err := os.Stat(table.Map); !errors.Is(err, fs.ErrNotExist) {
@@ -140,10 +169,10 @@ func (p *Plan) expectedMirrorOf(table dict.Name) string {
 // noteUnusableUses warns of the parameters of main.cf that name a raft table although a program that reads them cannot use it.
 func (p *Plan) noteUnusableUses(t *Table) {
 	for _, u := range t.Uses {
-		isWrittenInMainCF := u.Parameter.Service == "" && u.word != nil
+		isWrittenInMainCF := u.Parameter.Service == "" && u.Word != nil
 		isUnusable := isWrittenInMainCF && u.StaysBecause != ""
 		if isUnusable && !p.isSolvedByMirror(t, u) {
-			t.AddAdvice(fmt.Sprintf("should not be in %s: %s; %s", u.Parameter, u.StaysBecause, cmp.Or(u.help, "use a file")))
+			t.AddAdvice(fmt.Sprintf("should not be in %s: %s; %s", u.Parameter, u.StaysBecause, cmp.Or(u.Help, "use a file")))
 		}
 	}
 }
@@ -151,7 +180,7 @@ func (p *Plan) noteUnusableUses(t *Table) {
 // isSolvedByMirror reports whether the program that cannot use a raft table reads its mirror instead, now or after --apply. If --apply
 // cannot add the mirror, planUpgrades warns.
 func (p *Plan) isSolvedByMirror(t *Table, u *Use) bool {
-	willGetMirror := u.requiresMirror && p.Options.Apply
+	willGetMirror := u.RequiresMirror && p.Options.Apply
 	hasMirror := u.MirrorFitsInOverride && p.presentMirror(t.MigratedTo) != ""
 	return willGetMirror || hasMirror
 }
@@ -160,7 +189,7 @@ func (p *Plan) isSolvedByMirror(t *Table, u *Use) bool {
 // affects only lookups through proxymap(8), so a table that Postfix also opens directly is still migrated.
 func (p *Plan) ExcludeAliased(aliases []api.Alias) {
 	for _, alias := range aliases {
-		t := p.byName[alias.Name]
+		t := findTable(p.Tables, alias.Name)
 		if t == nil || t.RaftTable == "" {
 			continue
 		}

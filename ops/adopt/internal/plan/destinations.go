@@ -9,6 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/dict/tablefile"
+	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
 )
 
@@ -23,7 +24,8 @@ import (
 func (p *Plan) checkDestinations() error {
 	options := map[string]string{} // by raft table
 	isBlocked := false
-	for name, t := range p.scanTables(p.Baseline) {
+	for _, t := range p.Scan() {
+		name := t.Name.String()
 		raftTable, isRaft := strings.CutPrefix(name, dict.RaftType+":")
 		if !isRaft {
 			raftTable = p.Record.Mirrors[name]
@@ -62,7 +64,7 @@ func (p *Plan) proposeType(raftTable string) string {
 }
 
 // proposePath returns the file from which a raft table most likely came. t is that table or its mirror.
-func (p *Plan) proposePath(t *Table, raftTable string) string {
+func (p *Plan) proposePath(t *usage.Found, raftTable string) string {
 	if t.Uses[0].IsCache {
 		return filepath.Join(p.Baseline.Value("data_directory"), raftTable)
 	}

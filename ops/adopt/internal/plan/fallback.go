@@ -237,7 +237,7 @@ func (p *Plan) ObsoleteFallbacks() []Fallback {
 	var obsolete []Fallback
 	for _, table := range slices.Sorted(maps.Keys(p.Record.Fallbacks)) {
 		recorded, isValid := p.recordedFallback(table)
-		t := p.byName[table]
+		t := findTable(p.Tables, table)
 		isKept := t != nil && t.Fallback != nil && t.Fallback.RaftTable == recorded.RaftTable
 		if isValid && !isKept && !p.isFallbackOfOtherInstance(table, recorded.RaftTable) {
 			obsolete = append(obsolete, recorded)

@@ -58,7 +58,7 @@ func TestForApply_CopyBesideSource(t *testing.T) {
 	} {
 		host := adopttest.Host(t, "", "virtual_mailbox_maps = proxy:"+table, "virtual_alias_maps = "+test.aliasMaps)
 		adopttest.AddAgent(t, host)
-		if mustPlanForApply(t, host, test.options).byName[table].Fallback == nil {
+		if findTable(mustPlanForApply(t, host, test.options).Tables, table).Fallback == nil {
 			t.Errorf("%s: the table gets no copy", name)
 		}
 	}

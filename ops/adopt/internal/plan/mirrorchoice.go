@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/internal/postfix/cost"
 	"postraft/ops/internal/postfix/localtarget"
 )
@@ -30,12 +31,12 @@ func (p *Plan) chooseMirror(t *Table) {
 		return // All its uses required a mirror.
 	}
 	for _, u := range t.Uses {
-		isUndecided := u.StaysBecause == "" && !u.isMirrored()
-		if isUndecided && u.lookups > 0 {
+		isUndecided := u.StaysBecause == "" && !u.IsMirrored()
+		if isUndecided && u.Lookups > 0 {
 			p.chooseByCost(t, u, obstacle)
 		}
-		if u.isMirrored() {
-			t.Mirror = dict.Name{Type: withAvailableType(p.Baseline, t.Name).Type, Map: p.mirrorPath(t.RaftTable)}.String()
+		if u.IsMirrored() {
+			t.Mirror = dict.Name{Type: usage.WithAvailableType(p.Baseline, t.Name).Type, Map: p.mirrorPath(t.RaftTable)}.String()
 			t.addMirrorNotes(u)
 		}
 	}
@@ -48,16 +49,16 @@ func (t *Table) addMirrorNotes(u *Use) {
 		note += "; smtpd(8) gets proxy:raft:"
 	}
 	t.AddNote(note)
-	if u.isInAliasMaps {
+	if u.IsInAliasMaps {
 		t.AddNote("local(8) will run the commands in aliases as the agent's user, so let only trusted tokens change " + t.RaftTable)
 	}
 }
 
 // chooseByCost gives a mirror to a use with many lookups per message, if that is faster and nothing is in the way.
 func (p *Plan) chooseByCost(t *Table, u *Use, obstacle string) {
-	estimate := cost.Estimate{Lookups: u.lookups, Type: t.Source.Type, Rules: t.Source.Entries}
+	estimate := cost.Estimate{Lookups: u.Lookups, Type: t.Source.Type, Rules: t.Source.Entries}
 	keepsItsName := p.Options.Alias && u.Proxied
-	canHaveMirror := obstacle == "" && p.canMirror(t.Name) && !keepsItsName
+	canHaveMirror := obstacle == "" && p.Scanner().CanMirror(p.Baseline, t.Name) && !keepsItsName
 	switch {
 	case !estimate.PrefersMirror():
 		t.AddNote(fmt.Sprintf("proxy:raft: in %s, because %s", u.Parameter, estimate))
@@ -81,13 +82,13 @@ func (p *Plan) mirrorObstacle(t *Table) string {
 func (t *Table) dropRequiredMirror(why string) {
 	var notes []string
 	for _, u := range t.Uses {
-		if u.requiresMirror && u.StaysBecause == "" {
+		if u.RequiresMirror && u.StaysBecause == "" {
 			u.StaysBecause = fmt.Sprintf("%s, and it gets no mirror: %s", u.MirrorBecause, why)
 			u.MirrorBecause = ""
 			notes = append(notes, fmt.Sprintf("stays in %s: %s", u.Parameter, u.StaysBecause))
 		}
 	}
-	if !slices.ContainsFunc(t.Uses, (*Use).isMirrored) {
+	if !slices.ContainsFunc(t.Uses, (*Use).IsMirrored) {
 		t.Mirror = ""
 	}
 	if t.hasReplaceableUse() {

@@ -25,7 +25,7 @@ func (m aliasMigration) plan(t *testing.T) *Plan {
 	t.Helper()
 	host := testRelay{config: []string{"alias_maps = hash:/lists"}}.host(t)
 	p := mustPlanForApply(t, host, Options{Only: m.only})
-	table := p.byName["hash:/lists"]
+	table := findTable(p.Tables, "hash:/lists")
 	table.Source = &load.Source{All: opstest.Pairs("list", m.deliversTo), Aliases: true, Private: m.isPrivate}
 	p.chooseMirror(table)
 	return p

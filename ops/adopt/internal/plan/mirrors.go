@@ -10,7 +10,6 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/mirror"
 )
 
 // A mirror is a local file that the agent keeps equal to a raft table. This file says where the mirrors of an instance are, and which
@@ -64,26 +63,10 @@ func (p *Plan) recordedMirror(raft string) string {
 	return ""
 }
 
-// withAvailableType returns the name of a table, with another type if Postfix no longer has its type of database.
-func withAvailableType(s *observe.Settings, name dict.Name) dict.Name {
-	// Postfix 3.11 can open hash and btree tables as another type.
-	level := strings.ToLower(s.Value("non_bdb_migration_level"))
-	isRedirected := (name.Type == "hash" || name.Type == "btree") && level != "" && level != "disable"
-	if s.LacksType(name.Type) && !isRedirected {
-		name.Type = s.DatabaseType()
-	}
-	return name
-}
-
 // mirrorPath returns the text file of a raft table's mirror. Each Postfix instance of a host has its own file, so that reverting the
 // migration of one instance does not delete the mirror of another.
 func (p *Plan) mirrorPath(raft string) string {
 	return filepath.Join(p.Options.MirrorDir, raft+p.Baseline.InstanceSuffix())
-}
-
-// canMirror reports whether the agent could write a table like this one.
-func (p *Plan) canMirror(name dict.Name) bool {
-	return p.Options.MirrorDir != "" && mirror.CheckTarget(withAvailableType(p.Baseline, name)) == nil
 }
 
 // mirrorSetting returns the agent's setting for the mirror of a table. Its prefix "aliases:" selects the format of aliases(5).

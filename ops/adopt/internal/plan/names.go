@@ -43,7 +43,7 @@ func (p *Plan) nameRaftTables() error {
 // checkChosenNames returns an error if --name is given for a table that has no use for a name.
 func (p *Plan) checkChosenNames() error {
 	for table := range p.Options.Names {
-		t := p.byName[table]
+		t := findTable(p.Tables, table)
 		needsName := t != nil && (t.RaftTable != "" || t.PublishedAs != "" || p.mayGetFallback(t))
 		isRepeated := p.Options.Apply && p.isMigrated(table)
 		if !needsName && !isRepeated {

@@ -42,7 +42,7 @@ func (p *Plan) verificationNotes() []string {
 func (p *Plan) syncsDomains() bool {
 	for _, param := range []string{"mydestination", "relay_domains", "virtual_alias_domains", "virtual_mailbox_domains"} {
 		for _, word := range dict.Words(p.expanded(param)) {
-			if t := p.byName[dict.TrimProxy(word)]; t != nil && (t.Fallback != nil || t.NeedsSource()) {
+			if t := findTable(p.Tables, dict.TrimProxy(word)); t != nil && (t.Fallback != nil || t.NeedsSource()) {
 				return true
 			}
 		}

@@ -23,7 +23,7 @@ func TestPlan_NewDomainNotes(t *testing.T) {
 		{lines: []string{"relay_domains = mysql:/other", "transport_maps = mysql:/copied", rejects}},
 	} {
 		p := mustPlan(t, Options{}, test.lines...)
-		p.byName["mysql:/copied"].Fallback = &Fallback{RaftTable: "copy"}
+		findTable(p.Tables, "mysql:/copied").Fallback = &Fallback{RaftTable: "copy"}
 		got := strings.Join(p.newDomainNotes(), "\n")
 		if (got == "") != (test.want == "") || !strings.HasSuffix(got, test.want) {
 			t.Errorf("%q: got %q, want a note on %q", test.lines, got, test.want)

@@ -9,6 +9,7 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/postfix/stamp"
@@ -172,7 +173,7 @@ func (p *Plan) originalFor(parameter, raftTable string) string {
 func (p *Plan) replaceByOriginal(o occurrence, original, raftTable string) error {
 	expanded, _ := p.Baseline.Expand(original)          // A text that cannot be expanded is returned unchanged.
 	name, _ := dict.ParseName(dict.TrimProxy(expanded)) // addExport reports an invalid name.
-	available := withAvailableType(p.Baseline, name)
+	available := usage.WithAvailableType(p.Baseline, name)
 	changesType := available != name
 	if changesType {
 		proxyPrefix := strings.TrimSuffix(expanded, name.String())
@@ -196,17 +197,22 @@ func (p *Plan) addExport(o occurrence, original, raftTable string) (*Table, erro
 	if err != nil {
 		return nil, err
 	}
-	t := p.tableNamed(name)
+	t := findTable(p.Tables, name.String())
+	if t == nil {
+		t = newTable(name)
+		p.Tables = append(p.Tables, t)
+	}
 	if t.RaftTable != "" && t.RaftTable != raftTable {
 		return nil, api.Errorf(api.Usage, "the raft tables %s and %s would both be exported to %s", t.RaftTable, raftTable, name).
 			Advise("choose another table for one of them with --name")
 	}
 	t.RaftTable = raftTable
 
-	use := p.addUse(t, o.parameter, o.word, nil)
+	use := p.Scanner().UseAt(p.Baseline, name, o.parameter, o.word)
 	use.Proxied = isProxied
+	t.Uses = append(t.Uses, use)
 	isDatabase := dict.DatabaseSuffix(name.Type) != ""
-	if use.isInAliasMaps && isDatabase {
+	if use.IsInAliasMaps && isDatabase {
 		t.IsAliasFile = true
 	}
 

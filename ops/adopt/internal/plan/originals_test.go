@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"maps"
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
@@ -84,9 +83,7 @@ func TestPlan_Redirect(t *testing.T) {
 
 	adopttest.WantEqual(t, "virtual_alias_maps", p.WantedAfterRevert().Values["virtual_alias_maps"], "hash:/exported")
 	adopttest.WantEqual(t, "counts as proxied", table.IsProxied(), false)
-	if want := map[string]*Table{"hash:/exported": table}; !maps.Equal(p.byName, want) {
-		t.Errorf("the tables by name are %v, want %v", p.byName, want)
-	}
+	adopttest.WantEqual(t, "the table with the new name", findTable(p.Tables, "hash:/exported"), table)
 }
 
 // TestPlan_FailedOriginal ensures that an original which fails its verification stops a revert, and with --force causes a warning.
@@ -100,7 +97,7 @@ func TestPlan_FailedOriginal(t *testing.T) {
 	}.host(t)
 	p, err := ForRevert(host, Options{})
 	adopttest.Must(t, err)
-	p.byName["hash:/bad"].Check = &verify.Check{Error: "it cannot be read"}
+	findTable(p.Tables, "hash:/bad").Check = &verify.Check{Error: "it cannot be read"}
 
 	adopttest.WantFailure(t, p.CheckOriginals(), "hash:/bad does not work in place of the raft table second: it cannot be read; "+
 		"Postfix still uses the raft tables; correct the table, or in an emergency switch anyway with --force")

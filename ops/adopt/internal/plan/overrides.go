@@ -40,19 +40,6 @@ type override struct {
 // inMainCF stands in for the name of a service where a parameter of main.cf is meant.
 const inMainCF = ""
 
-// canOverride reports whether an override can give a mirror to one program, while the table itself becomes proxy:raft:. origin is the
-// parameter that names the table. reader is the parameter that the program reads, which is origin or refers to it by $name.
-func canOverride(reader, origin *observe.Parameter) bool {
-	switch reader.Name {
-	case "alias_maps", "virtual_mailbox_maps":
-		return origin.Service == "" // An option in master.cf already is the daemon's own.
-	case "fast_flush_domains":
-		return reader != origin
-	default:
-		return false
-	}
-}
-
 // An overrider derives the overrides that the mirrors need.
 type overrider struct {
 	plan     *Plan

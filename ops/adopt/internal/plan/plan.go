@@ -3,7 +3,7 @@
 // A Plan is made from the observed host in these steps:
 //
 //  1. The record of earlier migrations is completed (recognize.go), and gives the baseline (baseline.go).
-//  2. The tables of the baseline are found (find.go). Their types and parameters decide which can be migrated (policy.go, decide.go).
+//  2. The tables of the baseline are found (package usage). Their types and parameters decide which can be migrated (decide.go).
 //  3. Those get names (names.go), and the operator's choice applies (selection.go).
 //  4. Load reads their content, which decides about privacy and mirrors (content.go, mirrorchoice.go).
 //  5. The tables that stay on an SQL or LDAP server get fallback copies (fallback.go).
@@ -69,8 +69,7 @@ type Plan struct {
 	// Revert is nil unless the plan restores the original tables.
 	Revert *Revert
 
-	byName       map[string]*Table // by type:name
-	whyNoMirrors string            // why the agent cannot be given new mirrors
+	whyNoMirrors string // why the agent cannot be given new mirrors
 
 	recoveredSources []string // the raft tables whose sources this relay gets from the cluster; see templatesources.go
 }
@@ -159,7 +158,9 @@ func New(host *observe.Host, options Options) (*Plan, error) {
 
 // chooseTables finds the tables of the baseline, and names the raft tables of those that are migrated.
 func (p *Plan) chooseTables() error {
-	p.findAllTables()
+	for _, found := range p.Scan() {
+		p.Tables = append(p.Tables, newTable(found.Name, found.Uses...))
+	}
 	for _, t := range p.Tables {
 		p.decide(t)
 	}

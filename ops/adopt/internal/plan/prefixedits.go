@@ -43,7 +43,7 @@ func (b *builder) addProxyPrefixes() {
 	for _, t := range b.plan.Tables {
 		name := t.Name.String()
 		for _, u := range b.plan.prefixedUses(t) {
-			b.renames.add(u.Parameter, u.word, "proxy:"+u.Parameter.Raw[u.word.From:u.word.To])
+			b.renames.add(u.Parameter, u.Word, "proxy:"+u.Parameter.Raw[u.Word.From:u.Word.To])
 			record.AddPrefix(adopted.Prefix{Parameter: u.Parameter.String(), Table: name})
 			b.approve(name)
 		}
@@ -97,7 +97,7 @@ func (p *Plan) recordedEntry(parameter *observe.Parameter, word *maincf.TableWor
 // keep looking that table up through proxymap(8) until they exit.
 func (p *Plan) LosesPrefix() bool {
 	return slices.ContainsFunc(p.Record.Prefixes, func(entry adopted.Prefix) bool {
-		t := p.byName[entry.Table]
+		t := findTable(p.Tables, entry.Table)
 		return !isApproval(entry) && t != nil && !p.GainsPrefix(t)
 	})
 }
@@ -106,7 +106,7 @@ func (p *Plan) LosesPrefix() bool {
 func (p *Plan) withoutPrefixes(value string) string {
 	var replacements []maincf.Replacement
 	for _, word := range maincf.TableWords(value) {
-		if t := p.byName[word.Text]; t != nil && p.GainsPrefix(t) {
+		if t := findTable(p.Tables, word.Text); t != nil && p.GainsPrefix(t) {
 			replacements = append(replacements, maincf.Replacement{From: word.From, To: word.To, Text: dict.TrimProxy(word.Text)})
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/catalog"
 )
@@ -34,7 +35,7 @@ func (p *Plan) usesOfFallback(t *Table) (uses []*Use, obstacles []string) {
 		if !p.needsFallback(t, u) {
 			continue
 		}
-		if u.hasProxyPrefix(t) {
+		if hasProxyPrefix(t, u) {
 			uses = append(uses, u)
 		} else if why := p.prefixObstacle(t, u); why != "" {
 			obstacles = append(obstacles, fmt.Sprintf("no fallback copy in %s: %s", u.Parameter, why))
@@ -50,11 +51,11 @@ func (p *Plan) usesOfFallback(t *Table) (uses []*Use, obstacles []string) {
 func (p *Plan) needsFallback(t *Table, u *Use) bool {
 	isReplaced := t.RaftTable != "" && u.StaysBecause == ""
 	// Postfix's own proxymap(8) opens the members of proxy:unionmap:{...}, so their lookups never reach the copy.
-	isInProxiedCompound := u.word != nil && u.word.Compound != nil && u.word.Compound.Proxied
+	isInProxiedCompound := u.Word != nil && u.Word.Compound != nil && u.Word.Compound.Proxied
 	if isReplaced || isInProxiedCompound || u.IsCache {
 		return false
 	}
-	return slices.ContainsFunc(u.readThrough, func(parameter *observe.Parameter) bool { return usesProxymap(parameter.Name) })
+	return slices.ContainsFunc(u.ReadThrough, func(parameter *observe.Parameter) bool { return usesProxymap(parameter.Name) })
 }
 
 // usesProxymap reports whether some daemon honours "proxy:" in a parameter. virtual(8), for example, ignores it and opens the table itself.
@@ -74,22 +75,22 @@ func failsWithProxy(program catalog.Reader) bool {
 }
 
 // hasProxyPrefix reports whether a use has "proxy:" already, either as it is written or once its parameter is expanded.
-func (u *Use) hasProxyPrefix(t *Table) bool {
-	return u.Proxied || (u.isInExpression() && strings.Contains(u.Parameter.Expanded, "proxy:"+t.Name.String()))
+func hasProxyPrefix(t *Table, u *Use) bool {
+	return u.Proxied || (u.IsInExpression() && strings.Contains(u.Parameter.Expanded, "proxy:"+t.Name.String()))
 }
 
 // prefixObstacle returns the first reason why a use cannot get "proxy:", with the remedy. It returns "" if there is none.
 func (p *Plan) prefixObstacle(t *Table, u *Use) string {
-	if why, _ := u.syntaxObstacle(); why != "" {
+	if why, _ := u.SyntaxObstacle(); why != "" {
 		return why + "; write proxy: before the table yourself, and repeat this command"
 	}
-	if program, fails := u.programFailingWithProxy(); fails {
+	if program, fails := programFailingWithProxy(u); fails {
 		return fmt.Sprintf("proxy: would break %s; if nobody needs that, write proxy:%s there, and repeat this command", program, t.Name)
 	}
 	if why := p.fileObstacle(t.Name); why != "" {
 		return why
 	}
-	if why := p.proxymapServiceObstacle(u); why != "" {
+	if why := u.ProxymapServiceObstacle(p.Baseline); why != "" {
 		return why
 	}
 	return t.chrootObstacle // tryServers has set it if the server may be out of reach for proxymap(8).
@@ -113,11 +114,11 @@ func (p *Plan) mailOwner() string {
 
 // programFailingWithProxy returns a program that "proxy:" would break in this use. A program is safe if it can be given a setting of its
 // own without the prefix (overrides.go).
-func (u *Use) programFailingWithProxy() (program string, fails bool) {
-	for _, readParameter := range u.readThrough { // These are u.Parameter, and those that refer to it by $name.
+func programFailingWithProxy(u *Use) (program string, fails bool) {
+	for _, readParameter := range u.ReadThrough { // These are u.Parameter, and those that refer to it by $name.
 		programs := catalog.Named(readParameter.Name).Readers
 		i := slices.IndexFunc(programs, failsWithProxy)
-		if i >= 0 && !canOverride(readParameter, u.Parameter) {
+		if i >= 0 && !usage.CanOverride(readParameter, u.Parameter) {
 			return programs[i].Program, true
 		}
 	}
@@ -157,7 +158,7 @@ func (p *Plan) prefixedUses(t *Table) []*Use {
 		return nil
 	}
 	uses, _ := p.usesOfFallback(t)
-	return slices.DeleteFunc(uses, func(u *Use) bool { return u.Proxied || u.isInExpression() })
+	return slices.DeleteFunc(uses, func(u *Use) bool { return u.Proxied || u.IsInExpression() })
 }
 
 // HasRecordedPrefix reports whether an earlier run has put "proxy:" before a table.

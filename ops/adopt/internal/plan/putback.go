@@ -41,8 +41,8 @@ func (p *Plan) putBackWatched() {
 // watchedOriginals returns the type:path of each replaced file that Options.Watch names, by the raft table that has replaced it.
 func (p *Plan) watchedOriginals() map[string]string {
 	originals := map[string]string{}
-	for name := range p.scanTables(p.Baseline) {
-		raftTable, original := p.replacedOriginal(name)
+	for _, t := range p.Scan() {
+		raftTable, original := p.replacedOriginal(t.Name.String())
 		isNamed := slices.ContainsFunc(p.Options.Watch, func(word string) bool {
 			return word == raftTable || dict.TrimProxy(word) == original.String()
 		})

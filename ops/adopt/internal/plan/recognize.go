@@ -9,6 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/lagfilter"
 )
@@ -82,7 +83,8 @@ func (p *Plan) recognizeMissingMirrors() {
 		isWritten[m.Target] = true
 	}
 	dir := filepath.Clean(cmp.Or(p.Options.MirrorDir, p.Observed.Agent.MirrorDir()))
-	for target, t := range p.scanTables(p.Baseline) {
+	for _, t := range p.Scan() {
+		target := t.Name.String()
 		if isWritten[target] || filepath.Dir(t.Name.Map) != dir {
 			continue
 		}
@@ -158,11 +160,12 @@ func (p *Plan) recordAssignment(found adopted.Assignment) {
 // recognizeOriginals records the files that Postfix reads although a raft table was migrated from them. One that the agent watches is
 // published, and any other has returned by accident.
 func (p *Plan) recognizeOriginals() {
-	tables := p.scanTables(p.Baseline)
+	tables := p.Scan()
 	originals, _ := adopted.Store(p.Observed.Agent.DataDir).Originals() // Steps warns if the list cannot be read.
 	for _, original := range originals {
 		_, isWatched := p.watchSettingOf(original.Table)
-		for name, t := range tables {
+		for _, t := range tables {
+			name := t.Name.String()
 			isSameFile := original.Path == t.Name.Map || original.Database == name
 			if isSameFile && isWatched {
 				p.Record.Published[original.Table] = name
@@ -177,14 +180,14 @@ func (p *Plan) recognizeOriginals() {
 //
 // The uses that can take proxy:raft: always count. Those that require a mirror may have been left out of the migration. They count if
 // the raft table has a mirror, or if the table has no other use for which it could have been migrated.
-func (p *Plan) recordUses(t *Table, raftTable string) {
-	canUseProxy := func(u *Use) bool { return u.StaysBecause == "" && !u.requiresMirror }
+func (p *Plan) recordUses(t *usage.Found, raftTable string) {
+	canUseProxy := func(u *Use) bool { return u.StaysBecause == "" && !u.RequiresMirror }
 	hasProxyUse := slices.ContainsFunc(t.Uses, canUseProxy)
 	wasMirrored := p.recordedMirror(raftTable) != "" || !hasProxyUse
 	for _, u := range t.Uses {
-		hadMirror := u.requiresMirror && wasMirrored
+		hadMirror := u.RequiresMirror && wasMirrored
 		if canUseProxy(u) || hadMirror {
-			p.Record.AddReplacement(u.replacedBy(raftTable))
+			p.Record.AddReplacement(u.ReplacedBy(raftTable))
 		}
 	}
 }

@@ -65,7 +65,7 @@ func (drift Drift) isOverruledBy(options Options, referrers map[string][]*observ
 		return true
 	}
 	return slices.ContainsFunc(options.Except, func(word string) bool {
-		return word == drift.raftTable || drift.Table.matches(word, referrers)
+		return word == drift.raftTable || drift.Table.Matches(word, referrers)
 	})
 }
 

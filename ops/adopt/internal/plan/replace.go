@@ -16,12 +16,12 @@ import (
 //	proxy:hash:/etc/postfix/virtual          its present name, which an alias in the agent maps to the raft table (--alias)
 //
 // The mirror is for programs that cannot use proxymap(8). If such a program can get it through an override of its own, the use still
-// gets proxy:raft:. It then is mirrored (Use.isMirrored), but does not name the mirror (Use.namesMirror).
+// gets proxy:raft:. It then is mirrored (Use.IsMirrored), but does not name the mirror (Use.NamesMirror).
 
 // NameIn returns the name by which Postfix finds the raft table of t in the parameter of a use.
 func (p *Plan) NameIn(t *Table, u *Use) string {
 	switch {
-	case u.namesMirror():
+	case u.NamesMirror():
 		return t.Mirror
 	case p.usesAlias(t, u):
 		return "proxy:" + t.Name.String()
@@ -32,16 +32,11 @@ func (p *Plan) NameIn(t *Table, u *Use) string {
 
 // usesAlias reports whether a use keeps its name, and gets the raft table through an alias.
 func (p *Plan) usesAlias(t *Table, u *Use) bool {
-	if !p.Options.Alias || !u.Proxied || u.isMirrored() {
+	if !p.Options.Alias || !u.Proxied || u.IsMirrored() {
 		return false
 	}
 	// An alias captures all proxied lookups of the name, including those in an expression whose purpose is unknown.
-	return !slices.ContainsFunc(t.Uses, (*Use).isInExpression)
-}
-
-// isInExpression reports whether the name of the table results from an expression such as ${stress?...}, and so cannot be edited.
-func (u *Use) isInExpression() bool {
-	return u.word == nil
+	return !slices.ContainsFunc(t.Uses, (*Use).IsInExpression)
 }
 
 // addReplacements switches each replaceable use of the given tables to its raft table.
@@ -67,11 +62,11 @@ func (b *builder) replace(t *Table, u *Use) {
 	}
 
 	text := name
-	if u.namesMirror() {
+	if u.NamesMirror() {
 		text = b.plan.mirrorIn(t, u) // This may add a stamp, which makes Postfix notice changes of the mirror.
 	}
 	b.rename(u, text)
-	b.wanted.Replacements = append(b.wanted.Replacements, u.replacedBy(t.RaftTable))
+	b.wanted.Replacements = append(b.wanted.Replacements, u.ReplacedBy(t.RaftTable))
 }
 
 // addAlias makes the agent answer for the present name of a table from its raft table.

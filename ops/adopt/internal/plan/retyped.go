@@ -16,6 +16,7 @@ import (
 	"slices"
 
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/dbfile"
 )
@@ -35,7 +36,7 @@ func (c typeChange) apply(text string) string {
 // each, it first completes the operator's edit in the baseline, and then updates the record to match that baseline.
 func (p *Plan) followRetypedMirrors() {
 	for _, oldName := range slices.Sorted(maps.Keys(p.Record.Mirrors)) {
-		tables := p.scanTables(p.Baseline) // An edit of the baseline outdates the previous scan.
+		tables := p.Scan() // An edit of the baseline outdates the previous scan.
 		change, isRetyped := findTypeChange(oldName, tables)
 		if !isRetyped {
 			continue
@@ -45,7 +46,7 @@ func (p *Plan) followRetypedMirrors() {
 		p.RetypedMirrors = append(p.RetypedMirrors, api.MirrorState{Table: raftTable, Target: oldName})
 
 		// The operator may have overlooked some uses of the mirror. They must follow, because the agent writes only one type for a path.
-		if overlooked := tables[oldName]; overlooked != nil {
+		if overlooked := tables.Named(oldName); overlooked != nil {
 			p.renameInBaseline(overlooked, newName)
 		}
 
@@ -57,12 +58,12 @@ func (p *Plan) followRetypedMirrors() {
 }
 
 // findTypeChange looks for a database among tables that has the path of a mirror, but another type.
-func findTypeChange(target string, tables map[string]*Table) (change typeChange, isRetyped bool) {
+func findTypeChange(target string, tables usage.Tables) (change typeChange, isRetyped bool) {
 	mirror, isDatabase := dbfile.ParseName(target)
 	if !isDatabase {
 		return typeChange{}, false
 	}
-	for _, table := range slices.Sorted(maps.Keys(tables)) {
+	for _, table := range tables.SortedNames() {
 		name, isDatabase := dbfile.ParseName(table)
 		if isDatabase && name.Map == mirror.Map && name.Type != mirror.Type {
 			return typeChange{from: mirror.Type, to: name.Type}, true
@@ -72,11 +73,11 @@ func findTypeChange(target string, tables map[string]*Table) (change typeChange,
 }
 
 // renameInBaseline gives all uses of a table another name.
-func (p *Plan) renameInBaseline(t *Table, name string) {
+func (p *Plan) renameInBaseline(t *usage.Found, name string) {
 	renames := renames{}
 	for _, u := range t.Uses {
-		if !u.isInExpression() {
-			renames.add(u.Parameter, u.word, name)
+		if !u.IsInExpression() {
+			renames.add(u.Parameter, u.Word, name)
 		}
 	}
 	for parameter, value := range renames.editedValues() {
@@ -104,7 +105,7 @@ func (p *Plan) retypeAssignments(change typeChange) {
 // retypeOriginals changes the type of the tables that a raft table has replaced, and that a revert would restore. If the site no longer
 // uses the previous type at all, Postfix may be unable to read it, so the originals of all other raft tables change too.
 func (p *Plan) retypeOriginals(change typeChange, raftTable string) {
-	isTypeGivenUp := !usesType(p.scanTables(p.Baseline), change.from)
+	isTypeGivenUp := !usesType(p.Scan(), change.from)
 	for i, replacement := range p.Record.Replacements {
 		if replacement.RaftTable == raftTable || isTypeGivenUp {
 			p.Record.Replacements[i].Original = change.apply(replacement.Original)
@@ -114,7 +115,7 @@ func (p *Plan) retypeOriginals(change typeChange, raftTable string) {
 
 // usesType reports whether the site has chosen a type for one of the tables. Postfix's own defaults, such as hash:/etc/aliases in
 // alias_database, do not count.
-func usesType(tables map[string]*Table, tableType string) bool {
+func usesType(tables usage.Tables, tableType string) bool {
 	isChosenBySite := func(u *Use) bool { return u.Parameter.Raw != u.Parameter.Default }
 	for _, t := range tables {
 		if t.Name.Type == tableType && slices.ContainsFunc(t.Uses, isChosenBySite) {

@@ -117,14 +117,12 @@ func (p *Plan) addObsoleteMirrors(wanted *Wanted) {
 // Redirect makes a revert restore a table under another path. Postfix opens that file directly, even if the original had
 // "proxy:", because proxy_read_maps may not approve the new name.
 func (p *Plan) Redirect(t *Table, path string) {
-	delete(p.byName, t.Name.String())
 	t.Name.Map = path
-	p.byName[t.Name.String()] = t
 
 	renames := p.Revert.renames
 	for _, u := range t.Uses {
-		renames[u.Parameter] = slices.DeleteFunc(renames[u.Parameter], func(r maincf.Replacement) bool { return r.From == u.word.From })
-		renames.add(u.Parameter, u.word, t.Name.String())
+		renames[u.Parameter] = slices.DeleteFunc(renames[u.Parameter], func(r maincf.Replacement) bool { return r.From == u.Word.From })
+		renames.add(u.Parameter, u.Word, t.Name.String())
 		u.Proxied = false
 	}
 }

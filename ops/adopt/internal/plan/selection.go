@@ -6,6 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
 )
@@ -21,10 +22,8 @@ func (t *Table) isNamedBy(word string) bool {
 
 // matches reports whether a word selects a table. referrers is the result of Settings.Referrers.
 func (t *Table) matches(word string, referrers map[string][]*observe.Parameter) bool {
-	isParameter := func(parameter *observe.Parameter) bool { return word == parameter.String() || word == parameter.Name }
-	return t.isNamedBy(word) || slices.ContainsFunc(t.Uses, func(u *Use) bool {
-		return isParameter(u.Parameter) || slices.ContainsFunc(referrers[u.Parameter.Name], isParameter)
-	})
+	found := usage.Found{Name: t.Name, Uses: t.Uses}
+	return t.isNamedBy(word) || found.Matches(word, referrers)
 }
 
 // matching returns the tables that a word selects.
@@ -40,7 +39,7 @@ func (p *Plan) applySelection() error {
 	if err != nil {
 		return err
 	}
-	p.Record.Excepted = slices.DeleteFunc(p.Record.Excepted, func(name string) bool { return chosen[p.byName[name]] })
+	p.Record.Excepted = slices.DeleteFunc(p.Record.Excepted, func(name string) bool { return chosen[findTable(p.Tables, name)] })
 	for _, word := range p.Options.Except {
 		if err := p.recordException(word); err != nil {
 			return err

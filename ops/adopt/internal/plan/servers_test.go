@@ -160,7 +160,7 @@ func TestPlan_TryServers(t *testing.T) {
 	p := mustPlanForApply(t, host, Options{})
 	p.tryServers(t.Context())
 	for name, want := range wantAnswers {
-		adopttest.WantEqual(t, "the server answers for "+name, p.byName[name].ServerAnswers, want)
+		adopttest.WantEqual(t, "the server answers for "+name, findTable(p.Tables, name).ServerAnswers, want)
 	}
 	refusals, err := os.ReadFile(daemon + ".log")
 	adopttest.Must(t, err)

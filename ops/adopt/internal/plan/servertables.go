@@ -99,7 +99,7 @@ func (p *Plan) obstacleToOriginal(original dict.Name) string {
 
 // wasProxied reports whether Postfix has used a table through proxymap(8) until its migration.
 func (p *Plan) wasProxied(original dict.Name) bool {
-	if t := p.byName[original.String()]; t != nil && t.IsProxied() {
+	if t := findTable(p.Tables, original.String()); t != nil && t.IsProxied() {
 		return true
 	}
 	return slices.ContainsFunc(p.Record.ActiveReplacements(), func(replacement adopted.Replacement) bool {

@@ -14,15 +14,15 @@ func TestPlan_FollowsCopyOfCluster(t *testing.T) {
 	table := sqlTable(t)
 	host := unmigratedHost(t, "virtual_alias_maps = proxy:"+table)
 	first := mustPlanForApply(t, host, Options{})
-	adopttest.WantEqual(t, "the first relay keeps a copy", first.keepsFallback(first.byName[table]), false)
+	adopttest.WantEqual(t, "the first relay keeps a copy", first.keepsFallback(findTable(first.Tables, table)), false)
 
-	planned, err := first.newFallback(first.byName[table])
+	planned, err := first.newFallback(findTable(first.Tables, table))
 	adopttest.Must(t, err)
 	host.Agent.Status.Tables = append(host.Agent.Status.Tables, fsm.TableInfo{Name: planned.RaftTable})
 	second := mustPlanForApply(t, host, Options{})
-	adopttest.WantEqual(t, "the second relay keeps a copy", second.keepsFallback(second.byName[table]), true)
+	adopttest.WantEqual(t, "the second relay keeps a copy", second.keepsFallback(findTable(second.Tables, table)), true)
 	insisting := mustPlanForApply(t, host, Options{Only: []string{table}})
-	adopttest.WantEqual(t, "--only keeps a copy", insisting.keepsFallback(insisting.byName[table]), false)
+	adopttest.WantEqual(t, "--only keeps a copy", insisting.keepsFallback(findTable(insisting.Tables, table)), false)
 }
 
 // TestPlan_DifferingSource ensures that a table whose source would differ gets a copy, unless --only has requested the source. After
@@ -43,9 +43,9 @@ func TestPlan_DifferingSource(t *testing.T) {
 		adopttest.AddAgent(t, host)
 		p := mustPlanForApply(t, host, Options{Only: test.only})
 
-		p.chooseSource(p.byName[table], &verify.Check{Error: "the answers differ"})
+		p.chooseSource(findTable(p.Tables, table), &verify.Check{Error: "the answers differ"})
 		p.planFallbacks()
-		adopttest.WantEqual(t, name+": has a copy", p.byName[table].Fallback != nil, test.wantCopy)
+		adopttest.WantEqual(t, name+": has a copy", findTable(p.Tables, table).Fallback != nil, test.wantCopy)
 		adopttest.WantEqual(t, name+": is imported", len(p.Shared()) > 0, !test.wantCopy)
 	}
 }

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -33,7 +32,7 @@ func (p *Plan) StampOf(t *Table) string {
 	if err != nil || !stamp.IsNeeded(t.Mirror) {
 		return ""
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.scanTables(p.Observed.Settings))) {
+	for _, name := range p.Scanner().Scan(p.Observed.Settings).SortedNames() {
 		if stamp.IsFor(name, t.Mirror) {
 			return name
 		}
@@ -70,7 +69,7 @@ func (p *Plan) mirrorIn(t *Table, u *Use) string {
 // parameters that refer to it by $name.
 func (p *Plan) hasRoomForStamp(t *Table, u *Use) bool {
 	referrers := p.Baseline.Referrers()
-	for _, reader := range u.readers(t.Name, referrers[u.Parameter.Name]) {
+	for _, reader := range u.ReadThrough {
 		// A helper such as my_networks in "mynetworks = $my_networks" is unknown to Postfix, and has no syntax of its own.
 		isHelper := !catalog.Lists(reader.Name) && len(referrers[reader.Name]) > 0
 		takesList := isHelper || stamp.FitsIn(reader.Name)

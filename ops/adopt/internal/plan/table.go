@@ -5,9 +5,8 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/tables"
 )
@@ -93,6 +92,24 @@ type Table struct {
 	wasExcepted    bool   // an earlier run has kept it local with --except
 }
 
+// A Use is one occurrence of a table in the configuration.
+type Use = usage.Use
+
+// newTable returns a table about which nothing has been decided. Its notes are not nil, so that JSON shows them as [].
+func newTable(name dict.Name, uses ...*Use) *Table {
+	return &Table{Name: name, Uses: uses, Notes: []string{}}
+}
+
+// findTable returns the table with a type:name, or nil.
+func findTable(tables []*Table, name string) *Table {
+	for _, t := range tables {
+		if t.Name.String() == name {
+			return t
+		}
+	}
+	return nil
+}
+
 // AnsweredBy returns the raft table whose entries Postfix gets for this table after the migration, or "".
 func (t *Table) AnsweredBy() string {
 	return cmp.Or(t.RaftTable, t.MigratedTo)
@@ -100,7 +117,7 @@ func (t *Table) AnsweredBy() string {
 
 // IsAliasTable reports whether local(8) looks up aliases in the table.
 func (t *Table) IsAliasTable() bool {
-	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.isInAliasMaps })
+	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.IsInAliasMaps })
 }
 
 // IsOnServer reports whether the content was loaded from an SQL or LDAP server.
@@ -145,60 +162,6 @@ func (t *Table) IsProxied() bool {
 	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Proxied })
 }
 
-// A Use is one occurrence of a table in the configuration.
-type Use struct {
-	Parameter *observe.Parameter
-	Proxied   bool   // the name has "proxy:" before it
-	Inside    string // the pipemap or unionmap that contains it, or empty
-	IsCache   bool   // Postfix writes to the table here
-
-	// Services are those whose daemons open the table for this use.
-	Services []observe.Service
-
-	StaysBecause  string // why the table has to stay in this parameter; empty if it can be replaced
-	MirrorBecause string // why some program reads a mirror here; empty if all use proxy:raft:
-
-	// MirrorFitsInOverride is true if each program that needs a mirror can get it through a setting of its own, so that the parameter
-	// itself can have proxy:raft:; see overrides.go.
-	MirrorFitsInOverride bool
-
-	// UpgradedName is the new name of a table that was migrated earlier, or empty; see upgrade.go.
-	UpgradedName string
-
-	// word locates the name in the unexpanded value. It is nil if an expression yields the name, which then cannot be replaced.
-	word *maincf.TableWord
-
-	// readThrough has the parameters through which Postfix reads the use: its own, and those that refer to that by $name.
-	readThrough []*observe.Parameter
-
-	// These follow from the policies of the parameters through which the table is read.
-	requiresMirror     bool   // some program cannot use proxy:raft: here, but could use a mirror
-	isInAliasMaps      bool   // local(8) looks up aliases in it
-	hasPasswords       bool   // its values are passwords
-	skipsSubstitutions bool   // Postfix skips its rules with $number
-	lookups            int    // the number of lookups per message, if they are many; see cost.Lookups
-	help               string // what the operator can do about StaysBecause
-	note               string // advice in case the table is migrated
-}
-
-// ApprovalParam returns the parameter that must approve a proxied table for this use.
-func (u *Use) ApprovalParam() string {
-	if u.IsCache && (u.word == nil || u.word.Compound == nil) {
-		return "proxy_write_maps"
-	}
-	return "proxy_read_maps"
-}
-
-// namesMirror reports whether the parameter itself gets the mirror instead of proxy:raft:.
-func (u *Use) namesMirror() bool {
-	return u.isMirrored() && !u.MirrorFitsInOverride
-}
-
-// isMirrored reports whether some program reads a mirror for this use.
-func (u *Use) isMirrored() bool {
-	return u.MirrorBecause != ""
-}
-
 // hasReplaceableUse reports whether the table can be replaced in at least one parameter.
 func (t *Table) hasReplaceableUse() bool {
 	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.StaysBecause == "" })
@@ -206,5 +169,5 @@ func (t *Table) hasReplaceableUse() bool {
 
 // HasPasswords reports whether the values of the table are secret in any of its uses.
 func (t *Table) HasPasswords() bool {
-	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.hasPasswords })
+	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.HasPasswords })
 }

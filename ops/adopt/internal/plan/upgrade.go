@@ -7,6 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/internal/postfix/stamp"
 )
 
@@ -47,7 +48,7 @@ func (p *Plan) isManagedMirror(t *Table) bool {
 func (p *Plan) upgradeMirror(t *Table) {
 	t.Mirror = t.Name.String()
 	for _, u := range t.Uses {
-		if u.isInExpression() {
+		if u.IsInExpression() {
 			continue
 		}
 		if p.shouldUseProxy(t, u) {
@@ -70,14 +71,14 @@ func (p *Plan) shouldUseProxy(mirror *Table, u *Use) bool {
 		return true // The one program that needs the mirror gets it through an override.
 	}
 	wasSetByMigration := p.Record.OriginalIn(u.Parameter.String(), mirror.MigratedTo) != ""
-	needsFile := u.requiresMirror || u.StaysBecause != ""
-	isLookedUpOften := u.lookups > 0
+	needsFile := u.RequiresMirror || u.StaysBecause != ""
+	isLookedUpOften := u.Lookups > 0
 	return wasSetByMigration && !needsFile && !isLookedUpOften
 }
 
 // upgradeRaftTable gives a mirror to the uses of proxy:raft:NAME that require one (case 2), or warns if there can be none.
 func (p *Plan) upgradeRaftTable(t *Table, raftType string) {
-	uses := slices.DeleteFunc(slices.Clone(t.Uses), func(u *Use) bool { return !u.requiresMirror })
+	uses := slices.DeleteFunc(slices.Clone(t.Uses), func(u *Use) bool { return !u.RequiresMirror })
 	if len(uses) == 0 {
 		return
 	}
@@ -116,10 +117,10 @@ func (p *Plan) newMirror(raftTable, raftType string) string {
 	if !dict.IsPattern(raftType) {
 		mirror.Type = p.Baseline.DatabaseType()
 	}
-	if !p.canMirror(mirror) {
+	if !p.Scanner().CanMirror(p.Baseline, mirror) {
 		return ""
 	}
-	return withAvailableType(p.Baseline, mirror).String()
+	return usage.WithAvailableType(p.Baseline, mirror).String()
 }
 
 // addUpgrades gives the upgraded uses their new names. It also has the other raft tables approved in proxy_read_maps or

@@ -141,7 +141,7 @@ func (b *builder) recordUnchangedTables() {
 
 // rename gives one use of a table another name. A proxied table also needs an approval under that name.
 func (b *builder) rename(u *Use, name string) {
-	b.renames.add(u.Parameter, u.word, name)
+	b.renames.add(u.Parameter, u.Word, name)
 	if name != dict.TrimProxy(name) {
 		b.wanted.Proxied.Add(u.ApprovalParam(), name)
 	}

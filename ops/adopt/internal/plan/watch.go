@@ -137,7 +137,7 @@ func (p *Plan) AddWatches(ctx context.Context, postfix postcmd.Postfix, wanted *
 
 // hasNamesakeInRecord reports whether Postfix reads the file of a table under a second type too, under which it is already published.
 func (p *Plan) hasNamesakeInRecord(t *Table) bool {
-	recorded := p.byName[p.Record.Published[t.PublishedAs]]
+	recorded := findTable(p.Tables, p.Record.Published[t.PublishedAs])
 	return recorded != nil && recorded != t
 }
 

@@ -1,4 +1,4 @@
-package plan
+package usage
 
 import (
 	"slices"
@@ -8,39 +8,12 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/proxy/postcmd"
 )
 
 // Not every program of Postfix can use proxy:raft:. Some refuse proxy:, some run as the calling user, and some misbehave when a lookup
 // fails. Package catalog has these facts. This file turns them into a policy for each parameter.
-
-const (
-	inConfiguration = "defined inline: nothing to share"
-	onServer        = "queried from a server, which hosts can already share"
-	helpPassthrough = "the stock proxymap(8) still serves it, if it is proxied"
-)
-
-// unshared says why tables of these types cannot become raft tables.
-var unshared = map[string]string{
-	"static": inConfiguration, "inline": inConfiguration, "randmap": inConfiguration, "fail": inConfiguration,
-	"internal": "in the memory of one process",
-	"environ":  "the environment of one process",
-	"unix":     "the accounts of this host",
-	"sqlite":   "an unsupported database type",
-}
-
-// whyStays returns why a table cannot become a raft table, and what the operator can do about that. Both are empty if it can.
-func whyStays(t dict.Name) (why, help string) {
-	switch {
-	case strings.HasPrefix(t.Map, "{"): // the name contains the entries or rules, as in regexp:{{/a/ b}}
-		return inConfiguration, ""
-	case unshared[t.Type] != "":
-		return unshared[t.Type], ""
-	case dict.DatabaseSuffix(t.Type) != "" || t.Type == "texthash" || dict.IsPattern(t.Type):
-		return "", ""
-	}
-	return onServer, helpPassthrough
-}
+//
+// Most of those programs can read a mirror instead, which is a local file that the agent keeps equal to the raft table.
 
 // A policy says whether the tables in a parameter can become raft tables.
 type policy struct {
@@ -52,10 +25,12 @@ type policy struct {
 	hasPasswords  bool   // the values are secret, whatever the permissions of the file
 }
 
+// HostCache is the reason why a cache stays as it is.
+const HostCache = "a per-host cache"
+
 const (
 	helpMirror      = "a mirror can keep the file in sync with a raft table; see --apply, and MIRRORS in postraft-proxymap(8)"
 	helpCommands    = "with a mirror, anyone who can change the raft table could run commands on this host"
-	hostCache       = "a per-host cache"
 	admitsOnFailure = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"
 )
 
@@ -78,7 +53,7 @@ func catalogPolicy(param string) policy {
 	entry := catalog.Named(param)
 	switch entry.Values {
 	case catalog.HostCache:
-		return policy{staysBecause: hostCache}
+		return policy{staysBecause: HostCache}
 	case catalog.SharedCache:
 		return policy{isCache: true, note: cacheNotes[param]}
 	case catalog.PrivateKeys:
@@ -120,23 +95,23 @@ func whyNoProxy(reader catalog.Reader) string {
 
 // policyIn returns the policy for a parameter of the service name/type, or of main.cf if service is empty. Commands and other daemons
 // never see the options of a service, so only its own daemon can need a mirror there.
-func (p *Plan) policyIn(service, param string) policy {
-	general := p.policy(param)
-	s, isService := p.Baseline.Service(service)
+func (s Scanner) policyIn(settings *observe.Settings, service, param string) policy {
+	general := s.policy(settings, param)
+	daemon, isService := settings.Service(service)
 	if !isService || !general.acceptsMirror {
 		return general
 	}
 	needsFile := slices.ContainsFunc(catalog.Named(param).Readers, func(reader catalog.Reader) bool {
-		return reader.Program == s.Command() && reader.Proxy != catalog.AcceptsProxy
+		return reader.Program == daemon.Command() && reader.Proxy != catalog.AcceptsProxy
 	})
-	if needsFile || param == "mynetworks" && s.Command() == "postscreen" {
+	if needsFile || param == "mynetworks" && daemon.Command() == "postscreen" {
 		return general
 	}
 	return policy{}
 }
 
 // policy returns the policy for a parameter, which may depend on other settings.
-func (p *Plan) policy(param string) policy {
+func (s Scanner) policy(settings *observe.Settings, param string) policy {
 	if param == "fast_flush_domains" {
 		return policy{
 			staysBecause:  "postqueue -s reads it as the calling user, who cannot connect to proxymap(8)",
@@ -144,13 +119,13 @@ func (p *Plan) policy(param string) policy {
 			acceptsMirror: true,
 		}
 	}
-	if param == "virtual_mailbox_maps" && !p.needsVirtualDaemon() {
-		if p.Observed.Virtual == observe.NotExamined {
+	if param == "virtual_mailbox_maps" && !s.needsVirtualDaemon(settings) {
+		if s.Host.Virtual == observe.NotExamined {
 			return policy{note: "virtual(8) refuses proxy: here. It is not the virtual_transport, but the transport tables were not read"}
 		}
 		return policy{}
 	}
-	if param == "mynetworks" && screensAfterMynetworks(p.Baseline) {
+	if param == "mynetworks" && screensAfterMynetworks(settings) {
 		return policy{staysBecause: "permit_mynetworks uses it: " + admitsOnFailure, help: helpMirror, acceptsMirror: true}
 	}
 	return catalogPolicy(param)
@@ -158,14 +133,16 @@ func (p *Plan) policy(param string) policy {
 
 // needsVirtualDaemon reports whether virtual(8) must be able to read its mailboxes. Once it has a mirror, it keeps that, because the queue
 // may still have mail for it.
-func (p *Plan) needsVirtualDaemon() bool {
-	name, _, _ := strings.Cut(p.Baseline.Value("virtual_transport"), ":")
-	service, exists := p.Baseline.Service(name + "/unix")
+func (s Scanner) needsVirtualDaemon(settings *observe.Settings) bool {
+	name, _, _ := strings.Cut(settings.Value("virtual_transport"), ":")
+	service, exists := settings.Service(name + "/unix")
 	isDefault := !exists || service.Command() == "virtual"
-	hasMirror := slices.ContainsFunc(p.Observed.Record.Assignments, func(assigned adopted.Assignment) bool {
+
+	// The scanned settings may lack the options that a migration has added, so the host's own record has to tell.
+	hasMirror := slices.ContainsFunc(s.Host.Record.Assignments, func(assigned adopted.Assignment) bool {
 		return strings.HasSuffix(assigned.Parameter, "/virtual_mailbox_maps")
 	})
-	return isDefault || hasMirror || p.Observed.Virtual == observe.InUse
+	return isDefault || hasMirror || s.Host.Virtual == observe.InUse
 }
 
 // screensAfterMynetworks reports whether a postscreen_access_list continues after permit_mynetworks.
@@ -176,17 +153,5 @@ func screensAfterMynetworks(s *observe.Settings) bool {
 		}
 		words := dict.Words(strings.ToLower(parameter.Expanded))
 		return len(words) > 1 && slices.Contains(words[:len(words)-1], "permit_mynetworks")
-	})
-}
-
-// gainsRules reports whether Postfix skips rules of a loaded table that it would use behind "proxy:", as it does before 3.11.
-func (p *Plan) gainsRules(t *Table) bool {
-	hasSubstitutions := t.Source.Rules != nil && t.Source.Rules.Substitutes()
-	if !hasSubstitutions || postcmd.AtLeast(p.Baseline.Value("mail_version"), 3, 11) {
-		return false
-	}
-	return slices.ContainsFunc(t.Uses, func(u *Use) bool {
-		becomesProxied := !u.Proxied && u.StaysBecause == "" && !u.namesMirror()
-		return u.skipsSubstitutions && becomesProxied
 	})
 }
