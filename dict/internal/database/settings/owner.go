@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 )
 
@@ -25,63 +26,63 @@ func IsTrustedFile(path string) bool {
 }
 
 // isTrustedPath reports whether only trusted users can make a path lead to another file.
+//
+// It resolves one name after the other, as the kernel does. The path must not be cleaned first, because link/.. is the parent of the
+// link's target, and not the directory of the link.
 func isTrustedPath(path string) bool {
-	return isTrustedPathWithin(filepath.Clean(path), maxLinks)
+	resolved := "." // This path never contains a link.
+	if filepath.IsAbs(path) {
+		resolved = "/"
+	}
+	remaining := splitPath(path)
+	links := 0
+	for len(remaining) > 0 {
+		next := filepath.Join(resolved, remaining[0])
+		remaining = remaining[1:]
+		entry, err := os.Lstat(next)
+		if err != nil || !isProtectedIn(resolved, entry) {
+			return false
+		}
+		if entry.Mode()&fs.ModeSymlink == 0 {
+			resolved = next
+			continue
+		}
+
+		links++
+		target, err := os.Readlink(next)
+		if err != nil || links > maxLinks {
+			return false
+		}
+		if filepath.IsAbs(target) {
+			resolved = "/"
+		}
+		remaining = append(splitPath(target), remaining...)
+	}
+	return true
 }
 
-func isTrustedPathWithin(path string, linksLeft int) bool {
-	dir := filepath.Dir(path)
-	if dir == path {
-		return true
-	}
-	if !isTrustedPathWithin(dir, linksLeft) {
-		return false
-	}
+func splitPath(path string) []string {
+	return strings.FieldsFunc(path, func(r rune) bool { return r == '/' })
+}
+
+// isProtectedIn reports whether only trusted users can replace an entry of a directory.
+func isProtectedIn(dir string, entry fs.FileInfo) bool {
 	dirInfo, err := os.Stat(dir)
-	if err != nil {
+	if err != nil || !hasTrustedOwner(dirInfo) {
 		return false
 	}
-	entry, err := os.Lstat(path)
-	if err != nil {
-		return false
-	}
-
-	// In a sticky directory, such as /tmp, only the owner of an entry can replace it.
-	isProtected := dirInfo.Mode()&fs.ModeSticky != 0 && hasTrustedOwner(entry)
-	if !hasTrustedOwner(dirInfo) || isWritableByOthers(dirInfo) && !isProtected {
-		return false
-	}
-	if entry.Mode()&fs.ModeSymlink == 0 {
+	if !isWritableByOthers(dirInfo) {
 		return true
 	}
-
-	target, err := linkTarget(path)
-	if err != nil || linksLeft == 0 {
-		return false
-	}
-	return isTrustedPathWithin(target, linksLeft-1)
-}
-
-// linkTarget returns the absolute path to which a symbolic link points.
-func linkTarget(link string) (string, error) {
-	target, err := os.Readlink(link)
-	if err != nil {
-		return "", err
-	}
-	if filepath.IsAbs(target) {
-		return filepath.Clean(target), nil
-	}
-	dir, err := filepath.EvalSymlinks(filepath.Dir(link))
-	if err != nil {
-		return "", err
-	}
-	return filepath.Join(dir, target), nil
+	// In a sticky directory, such as /tmp, only the owner of an entry can replace it.
+	return dirInfo.Mode()&fs.ModeSticky != 0 && hasTrustedOwner(entry)
 }
 
 // belongsToDirectoryOwner reports whether the file that was opened at a path belongs to the untrusted user who owns that directory. That user
 // can make the path lead to any file, but has then only chosen one of its own.
 func belongsToDirectoryOwner(path string, file fs.FileInfo) bool {
-	dir, err := os.Stat(filepath.Dir(path))
+	dirPath, _ := filepath.Split(path) // filepath.Dir would clean the path.
+	dir, err := os.Stat(dirPath + ".")
 	if err != nil || hasTrustedOwner(dir) {
 		return false
 	}

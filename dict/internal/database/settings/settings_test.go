@@ -127,6 +127,39 @@ func TestIsTrustedFile(t *testing.T) {
 	}
 }
 
+// TestIsTrustedFile_ParentOfLink ensures that link/.. means the parent of the link's target, as it does when the file is opened.
+func TestIsTrustedFile_ParentOfLink(t *testing.T) {
+	closed := makeDir(t, 0o755)
+	otherClosed := makeDir(t, 0o755)
+	open := makeDir(t, 0o777)
+	for _, path := range []string{closed + "/list", open + "/list", otherClosed + "/other-list"} {
+		writeFile(t, path, "", 0o644)
+	}
+	err := errors.Join(
+		os.Mkdir(open+"/sub", 0o755),
+		os.Mkdir(otherClosed+"/sub", 0o755),
+		os.Symlink(open+"/sub", closed+"/to-open"),
+		os.Symlink(otherClosed+"/sub", closed+"/to-closed"),
+		os.Symlink("to-open/../list", closed+"/relative"),
+		os.Symlink(closed+"/to-open/../list", closed+"/absolute"),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for path, want := range map[string]bool{
+		"to-open/../list":                   false,
+		"relative":                          false,
+		"absolute":                          false,
+		"to-closed/../other-list":           true,
+		"to-closed/..//sub/./../other-list": true,
+	} {
+		if got := settings.IsTrustedFile(closed + "/" + path); got != want {
+			t.Errorf("%s: got %v, want %v", path, got, want)
+		}
+	}
+}
+
 // TestParseDomains_PrivateFiles ensures that no other user can make the agent read a private file or a table as a list of domains.
 func TestParseDomains_PrivateFiles(t *testing.T) {
 	closed := makeDir(t, 0o755)
