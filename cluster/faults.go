@@ -32,6 +32,9 @@ type report struct {
 
 	FailingDisks []string `json:"failing_disks,omitempty"` // ids of the servers that cannot write
 
+	// TwoClusters is set while the leader admits no new node, because another cluster has the same secret.
+	TwoClusters Condition `json:"two_clusters,omitzero"`
+
 	AllWatched []WatchedFile            `json:"all_watched,omitempty"` // of all servers
 	Silent     map[string]time.Duration `json:"silent,omitempty"`      // for how long the other servers have not answered, by id
 }
@@ -43,8 +46,9 @@ func (l *leader) publishFaults(found map[string]string) {
 		return // The survey fetches the report of this node's successor.
 	}
 	r := &report{
-		Faults: map[string]string{},
-		Silent: map[string]time.Duration{},
+		Faults:      map[string]string{},
+		Silent:      map[string]time.Duration{},
+		TwoClusters: l.twoClusters,
 	}
 	l.faulty.set(slices.Collect(maps.Keys(found)))
 	for _, id := range l.faulty.longerThan(faultAfter) {

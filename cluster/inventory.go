@@ -57,25 +57,54 @@ func largestInventory(inventories []*Inventory) *Inventory {
 	return slices.MaxFunc(inventories, func(a, b *Inventory) int { return a.Entries - b.Entries })
 }
 
+const (
+	resetAdvice  = "and start each once with: postraft agent --reset"
+	chooseAdvice = "run \"postraft snapshot save FILE\" on both, decide which to keep, stop all agents of the other one, " + resetAdvice
+)
+
 // compareClusters says what this node's cluster and another one with the same secret contain, and how to end up with one cluster.
 // other is nil if its agents are too old to tell.
 func compareClusters(own Inventory, other *Inventory) (contents, advice string) {
-	const reset = "and start each once with: postraft agent --reset"
-	const choose = "run \"postraft snapshot save FILE\" on both, decide which to keep, stop all agents of the other one, " + reset
 	if other == nil {
-		return fmt.Sprintf("this cluster has %v, and that one has tables of its own", own), choose
+		return fmt.Sprintf("this cluster has %v, and that one has tables of its own", own), chooseAdvice
 	}
 
 	if own.Tables == 0 && other.Tables == 0 {
-		return "neither has any tables", "decide which to keep, stop all agents of the other one, " + reset
+		return "neither has any tables", "decide which to keep, stop all agents of the other one, " + resetAdvice
 	}
 	contents = fmt.Sprintf("this cluster has %v, and that one has %v", own, *other)
 	switch {
 	case own.IsEmpty() == other.IsEmpty():
-		return contents, choose
+		return contents, chooseAdvice
 	case own.IsEmpty():
-		return contents, "to join it, stop all agents of this cluster, " + reset
+		return contents, "to join it, stop all agents of this cluster, " + resetAdvice
 	default:
-		return contents, "keep this node's data; to make the empty cluster join, stop all of its agents, " + reset
+		return contents, "keep this node's data; to make the empty cluster join, stop all of its agents, " + resetAdvice
 	}
+}
+
+// A namedCluster is a cluster as a node outside it knows it: by the name of a member.
+type namedCluster struct {
+	member    string
+	inventory *Inventory // nil if its agents are too old to tell
+}
+
+// String returns a clause such as "that of mx1 has 2 tables with 40 entries".
+func (c namedCluster) String() string {
+	if c.inventory == nil {
+		return fmt.Sprintf("that of %s has tables of its own", c.member)
+	}
+	return fmt.Sprintf("that of %s has %v", c.member, *c.inventory)
+}
+
+// chooseCluster returns the advice of compareClusters, in words that are valid on any host.
+func chooseCluster(a, b namedCluster) string {
+	if a.inventory == nil || b.inventory == nil || a.inventory.IsEmpty() == b.inventory.IsEmpty() {
+		return chooseAdvice
+	}
+	empty := a
+	if b.inventory.IsEmpty() {
+		empty = b
+	}
+	return fmt.Sprintf("stop all agents of the empty cluster of %s, %s", empty.member, resetAdvice)
 }

@@ -32,10 +32,12 @@ type leader struct {
 	raft         *raftNode
 	peers        *peers
 	lookups      *lookupGuard
+	survey       *survey
 	term         uint64
 	faulty       lasting                  // ids of the members with a fault
 	silentBefore map[string]time.Duration // report.Silent of the former leader
 	differing    map[string]uint64        // see noteDifferences; only the goroutine of run uses it
+	twoClusters  Condition                // see report.TwoClusters; only the goroutine of run uses it
 
 	mu     sync.Mutex
 	health map[string]*serverHealth // of the servers, by id; guarded by mu
@@ -60,6 +62,7 @@ func (n *Node) lead(ctx context.Context) {
 		raft:         n.raft,
 		peers:        n.peers,
 		lookups:      n.lookups,
+		survey:       n.survey,
 		term:         n.raft.CurrentTerm(),
 		health:       map[string]*serverHealth{},
 		differing:    map[string]uint64{},
@@ -168,6 +171,7 @@ func (l *leader) changeMembership(ctx context.Context, found map[string]string) 
 
 // admitMembers admits the members that are not servers yet. It adds to found why a member cannot be admitted.
 func (l *leader) admitMembers(ctx context.Context, v *membership.View, found map[string]string) {
+	l.twoClusters = Condition{}
 	candidates := slices.DeleteFunc(slices.Collect(maps.Keys(v.Alive)), l.raft.isServer)
 	answers := askAll[peerStatus](ctx, l.peers, candidates, askStatus, nil)
 	answered, otherCluster := time.Now(), sync.OnceValue(func() string { return l.peers.otherLedCluster(ctx) })
@@ -184,8 +188,9 @@ func (l *leader) admitMembers(ctx context.Context, v *membership.View, found map
 		applicant := membership.Applicant{ID: m.ID, Address: m.Address, HasConfiguration: a.value.Formed}
 		c, err := v.Admit(applicant, func(id string) bool { return l.peers.isAlive(ctx, id) })
 		if err == nil && otherCluster() != "" {
-			err = fmt.Errorf("%w: %s belongs to another cluster: a new node can join once only one of the clusters has a leader", ErrRefused,
-				otherCluster())
+			l.twoClusters = l.survey.describeTwoClusters()
+			refusal := Condition{Text: otherCluster() + " belongs to another cluster", Advice: l.twoClusters.Advice}
+			err = fmt.Errorf("%w: %v", ErrRefused, refusal)
 		}
 		if err == nil {
 			err = l.makeChange(ctx, c, v.Servers)

@@ -87,7 +87,7 @@ func (s *survey) run() {
 // cluster, the TLS handshakes alone would take all their time.
 //
 // A node without a leader searches for it. In a large cluster, it waits for an election first, and then asks about one random
-// member, which names the leader. A new node searches only after a long wait, because the leader may know the reason.
+// member, which names the leader. A new node searches only after a while, because the leader may know the reason.
 // A node that cannot write searches too: its raft waits for the disk, and learns of no new leader.
 func (s *survey) shouldAsk(id string, members int) bool {
 	if nameOf(id) == nameOf(s.id) {
@@ -105,7 +105,11 @@ func (s *survey) shouldAsk(id string, members int) bool {
 			return true
 		}
 	}
-	needsLeader := leader == "" && (s.raft.formed() || m.Formed && s.uptime() > faultAfter)
+	patience := faultAfter
+	if small {
+		patience = otherClusterAfter // The reason must arrive before "postraft join" gives up.
+	}
+	needsLeader := leader == "" && (s.raft.formed() || m.Formed && s.uptime() > patience)
 	searches := needsLeader || s.raft.disk.Err() != nil
 	sampled := small || chosen && s.timeWithoutLeader() > silentAfter
 	return searches && (id == s.reporter || sampled || s.mayBeLockedOut() && s.raft.isVoter(id))
@@ -291,6 +295,21 @@ func (s *survey) warnings() []Condition {
 		Text:   fmt.Sprintf("another cluster with the same secret is running on %s and shares no data with this one: %s", strings.Join(names, ", "), contents),
 		Advice: advice,
 	}}
+}
+
+// describeTwoClusters is the counterpart of warnings for a new node, which belongs to neither cluster. It returns the zero value if no other
+// cluster is known.
+func (s *survey) describeTwoClusters() Condition {
+	foreign := s.foreignMembers()
+	if len(foreign) == 0 {
+		return Condition{}
+	}
+	own := namedCluster{member: nameOf(s.id), inventory: new(s.ownInventory())}
+	other := namedCluster{member: nameOf(foreign[0]), inventory: s.foreignInventory.Load()}
+	return Condition{
+		Text:   fmt.Sprintf("no node can join while two clusters with the same secret are running: %v, and %v", own, other),
+		Advice: chooseCluster(own, other),
+	}
 }
 
 // logWarnings logs what is wrong in every round. The logger drops repeated warnings.

@@ -4,7 +4,7 @@ package cluster
 //
 // A node gets a cluster in one of two ways: the leader of an existing cluster adds it, or N nodes that were all started with
 // --bootstrap-expect N find each other and form one. Gossip tells each node which of the others have a cluster, and which N they expect.
-// That is enough to name the missing step.
+// That is usually enough to name the missing step. Only a leader can tell that a second cluster keeps it from adding the node.
 //
 // A node cannot know whether a cluster exists that it has not reached. The advice to form one is therefore always conditional: following it
 // beside an existing cluster would create a second, empty one.
@@ -33,8 +33,11 @@ func (n *Node) describeWaiting() Condition {
 	alive := n.members.Alive()
 	inCluster := memberNames(alive, func(m gossip.Member) bool { return m.Formed })
 	founders := foundersByExpectedSize(alive)
+	twoClusters := n.report.Load().TwoClusters
 
 	switch {
+	case twoClusters.Text != "":
+		return twoClusters
 	case len(inCluster) > 0:
 		return Condition{
 			Text: fmt.Sprintf("it has found the cluster of %s, whose leader has not added it", inCluster[0]),

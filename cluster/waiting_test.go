@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
@@ -67,6 +68,43 @@ func TestWaiting_ExistingCluster(t *testing.T) {
 		if waiting := n.Status().Waiting; waiting != (cluster.Condition{}) {
 			t.Errorf("a member is waiting: %v", waiting)
 		}
+	})
+}
+
+// TestWaiting_TwoClusters ensures that a node which a second cluster keeps out soon names both, and gives up only an empty one.
+func TestWaiting_TwoClusters(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, clustertest.Growing)
+		first := c.Nodes[0]
+		first.Create("t")
+		first.Put("t", "key", "value")
+		other := c.Add(withoutJoin, func(cfg *cluster.Config) { cfg.BootstrapExpect = 1 })
+		other.WaitReady()
+		other.Create("t")
+		if err := other.Join(t.Context(), []string{first.Status().Gossip}); !errors.Is(err, cluster.ErrRefused) {
+			t.Fatalf("the join of the second cluster: %v", err)
+		}
+
+		start := time.Now()
+		n := c.Add(func(cfg *cluster.Config) { cfg.BootstrapExpect = 0 })
+		awaitReason(c, n, "that of n1 has 1 table with 1 entry")
+		if took := time.Since(start); took >= 10*time.Second {
+			t.Errorf("the reason has taken %v, which exceeds the default timeout of postraft join", took)
+		}
+		awaitReason(c, n, "stop all agents of the empty cluster of n2")
+		c.Eventually("both leaders give that advice", func() error {
+			for _, leader := range []*clustertest.Node{first, other} {
+				if fault := leader.Status().Faults[n.ID()]; !strings.Contains(fault, "the empty cluster of n2") {
+					return fmt.Errorf("%s says %q", leader.Name(), fault)
+				}
+			}
+			return nil
+		})
+		other.Put("t", "key", "value")
+		awaitReason(c, n, "decide which to keep")
+
+		other.Kill()
+		n.WaitReady()
 	})
 }
 

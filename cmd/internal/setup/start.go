@@ -155,14 +155,10 @@ func (p *Plan) explainDelay(ctx context.Context, began time.Time, status api.Sta
 			Advise("rejoin with --join and an invitation; only if no node has its data any more, " +
 				"see \"Rebuild from a backup\" in postraft-operations(7)")
 	}
-	if status.Role == "" && isJoining {
-		reasons = append(reasons, fmt.Sprintf("the leader has not added it, which needs a quorum, and access from the other nodes to "+
-			"%s (TCP) and %s (TCP and UDP)", status.Address, status.Gossip))
-	} else {
-		reasons = append(reasons, status.Warnings...)
-	}
+	reasons = append(reasons, status.Warnings...)
 	return api.Errorf(api.Retry, "%s has not caught up with its cluster: %s", p.node.Name, strings.Join(reasons, "; ")).
-		Advise("the agent keeps trying; check the firewall and the advertise setting, and repeat this command")
+		Advise("the agent keeps trying; correct the cause, and repeat this command; if none is shown, check that the cluster has a quorum, "+
+			"and that the firewall and the advertise setting let it reach %s (TCP) and %s (TCP and UDP)", status.Address, status.Gossip)
 }
 
 // checkCluster checks that the node is in the cluster of the invitation. Two clusters may have the same secret.
