@@ -20,6 +20,11 @@ import (
 // case, in which the error also wraps syscall.EIO.
 var ErrDamaged = diskread.ErrDamaged
 
+// IsIOError reports whether an error comes from a failing disk or a damaged file system. That is EIO, and on Linux also EBADMSG and EUCLEAN.
+func IsIOError(err error) bool {
+	return diskread.IsIOError(err)
+}
+
 var errClosed = errors.New("store is closed")
 
 // SlowestWindow is for how long Health reports a slow write.

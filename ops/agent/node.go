@@ -138,7 +138,7 @@ func isDiskError(err error) bool {
 	if errors.Is(err, fsm.ErrUnreadable) {
 		return false
 	}
-	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+	return store.IsIOError(err) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // answerTableUses tells another node which Postfix services on this relay use a table.

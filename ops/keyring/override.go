@@ -7,9 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"syscall"
 
 	"postraft/cluster"
+	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict/private"
 )
@@ -69,7 +69,7 @@ func (r *Ring) readOverride() (override, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return override{}, nil
 	}
-	if errors.Is(err, syscall.EIO) {
+	if store.IsIOError(err) {
 		return override{}, r.damagedStateError(err)
 	}
 	if err != nil {

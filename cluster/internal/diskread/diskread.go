@@ -4,7 +4,9 @@
 // storage network causes the same error. So a read is repeated a few times, and only an error that persists counts as damage. Such an
 // error may still end later, so callers never delete an unreadable file.
 //
-// Only the read itself can make this decision. Further up, EIO may just as well come from a write.
+// ext4 and XFS report damaged metadata, such as an inode, with EBADMSG or EUCLEAN. This package treats both like EIO.
+//
+// Only the read itself can make this decision. Further up, these errors may just as well come from a write.
 package diskread
 
 import (
@@ -23,22 +25,34 @@ const (
 // ErrDamaged says that a file does not yield what was written to it. Package store exports it, and also uses it for wrong content.
 var ErrDamaged = errors.New("damaged")
 
-// ErrUnreadable is the ErrDamaged of a file that has failed with EIO in every attempt. It wraps both.
+// ErrUnreadable is the ErrDamaged of a file that has failed with an I/O error in every attempt. It also wraps EIO.
 var ErrUnreadable = fmt.Errorf("%w: reading it keeps failing: %w", ErrDamaged, syscall.EIO)
 
-// Retry calls read, which is a function such as os.ReadFile, until it no longer fails with EIO. If that error persists, the result wraps
+// IsIOError reports whether an error comes from a failing disk or a damaged file system.
+func IsIOError(err error) bool {
+	return errors.Is(err, syscall.EIO) || isDamagedMetadata(err)
+}
+
+// Retry calls read, which is a function such as os.ReadFile, until it no longer fails with an I/O error. If that persists, the result wraps
 // ErrUnreadable. Any other error is returned at once.
 func Retry[T any](read func(path string) (T, error), path string) (T, error) {
 	for attempt := 1; ; attempt++ {
 		result, err := read(path)
-		if !errors.Is(err, syscall.EIO) {
+		if !IsIOError(err) {
 			return result, err
 		}
 		if attempt == attempts {
-			return result, fmt.Errorf("%s is %w", path, ErrUnreadable)
+			return result, unreadableError(path, err)
 		}
 		time.Sleep(retryPause)
 	}
+}
+
+func unreadableError(path string, cause error) error {
+	if isDamagedMetadata(cause) {
+		return fmt.Errorf("%s is %w (the file system reports damaged metadata, and needs fsck)", path, ErrUnreadable)
+	}
+	return fmt.Errorf("%s is %w", path, ErrUnreadable)
 }
 
 // A File is open for reading. Its reads behave as described for Retry.

@@ -10,9 +10,9 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"syscall"
 	"time"
 
+	"postraft/cluster/store"
 	"postraft/fsm"
 )
 
@@ -46,7 +46,7 @@ func newVerifier(maxAge time.Duration, logger *slog.Logger) *verifier {
 func (v *verifier) isDamaged(path string) bool {
 	info, err := os.Stat(path)
 	if err != nil {
-		return false
+		return store.IsIOError(err)
 	}
 	cached, isCached := v.results[path]
 	if isCached && isUnmodified(cached.file, info) && time.Since(cached.readAt) < v.maxAge {
@@ -54,7 +54,7 @@ func (v *verifier) isDamaged(path string) bool {
 	}
 
 	err = verifyFile(path)
-	isDamaged := errors.Is(err, fsm.ErrBadSnapshot) || errors.Is(err, syscall.EIO)
+	isDamaged := errors.Is(err, fsm.ErrBadSnapshot) || store.IsIOError(err)
 	if isDamaged && !cached.isDamaged {
 		v.logger.Warn("automatic snapshot is damaged and no longer counts as a backup; check the disk", "file", path, "err", err)
 	}
