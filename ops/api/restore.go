@@ -11,5 +11,14 @@ type RestoreReport struct {
 	// Changes also includes the tables that are dropped. An agent of version 1.1 does not report it.
 	Changes []tables.RestoredTable `json:"changes"`
 
+	// Tokens lists the tokens that change. An agent of version 1.9 or earlier does not report it.
+	Tokens []RestoredToken `json:"tokens,omitempty"`
+
 	Review
+}
+
+// A RestoredToken describes the effect of a restore on one token. If both fields are set, the token keeps its secret and gets other rights.
+type RestoredToken struct {
+	Before *Token `json:"before"` // nil if the restore makes the token valid
+	After  *Token `json:"after"`  // nil if the restore revokes the token
 }

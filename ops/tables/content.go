@@ -108,7 +108,7 @@ func (c content) changesFolding() bool {
 // entry differs, because it makes the relays discard the writes that they have buffered for the cache.
 func (p *Plan) replacesPostfixCache(c content) bool {
 	isByOperator := p.way == fsm.WayImport || p.way == fsm.WayRestore
-	return isByOperator && p.mayReplaceWhole(c) && p.isPostfixCache(c.table)
+	return isByOperator && p.mayReplaceWhole(c) && p.isPostfixCache(c.table, c.before)
 }
 
 // mayReplaceWhole reports whether a content may be sent as a whole. The history of a replacement does not list its entries, which a caller

@@ -43,9 +43,8 @@ func (p *Plan) isProtected(name string) bool {
 }
 
 // isPostfixCache reports whether a daemon of Postfix keeps its cache in a table, according to the table's settings or the configuration of
-// the relays. It is false for an operator's table whose entries expire, and for a table that does not exist.
-func (p *Plan) isPostfixCache(name string) bool {
-	table := p.Peek(name)
+// the relays. It is false for an operator's table whose entries expire, and if table is nil.
+func (p *Plan) isPostfixCache(name string, table *fsm.Table) bool {
 	if table == nil {
 		return false
 	}

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -54,6 +55,8 @@ type LoadSnapshot struct {
 	sources     map[string]string     // of the restored tables that had one
 	content     map[string]*fsm.Table // verified, by table name
 	writeOrders map[string][][]byte   // keys of each cache, least recently written first
+
+	tokenChanges []fsm.Change
 }
 
 // Targets implements Operation.
@@ -69,6 +72,11 @@ func (op *LoadSnapshot) Restored() []string {
 // Sources returns the sources that the restored tables had when the snapshot was saved, by table.
 func (op *LoadSnapshot) Sources() map[string]string {
 	return op.sources
+}
+
+// TokenChanges returns what the executed operation does to the table of tokens. The values contain the hashes of their secrets.
+func (op *LoadSnapshot) TokenChanges() []fsm.Change {
+	return op.tokenChanges
 }
 
 func (op *LoadSnapshot) request() Request {
@@ -126,6 +134,7 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 			p.addRestoredTable(info.Name, fallbacks[info.Name])
 		}
 	}
+	op.tokenChanges = p.copyTokenChanges()
 
 	p.hooks.releaseEntries = func() { op.content = nil }
 	p.hooks.afterCommit = func(ctx context.Context) error {
@@ -138,6 +147,20 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 		return nil
 	}
 	return nil
+}
+
+// copyTokenChanges returns the plan's changes of the table of tokens. They are copies, because the commit consumes the entries of a plan.
+func (p *Plan) copyTokenChanges() []fsm.Change {
+	var changes []fsm.Change
+	for _, table := range p.Tables {
+		if table.Name != dict.TokenTable {
+			continue
+		}
+		for change := range table.PeekChanges() {
+			changes = append(changes, fsm.Change{Key: bytes.Clone(change.Key), Old: bytes.Clone(change.Old), New: bytes.Clone(change.New)})
+		}
+	}
+	return changes
 }
 
 // withoutExpired returns a table without the temporary values that have expired. A restore does not bring those back, so neither
@@ -183,6 +206,17 @@ type RestoredTable struct {
 
 	// PreviousVersion is the version that the counts are based on. It is 0 for a new table.
 	PreviousVersion uint64 `json:"previous_version"`
+
+	// These describe the table before and after the restore. They are zero where it does not exist.
+	PreviousType     string            `json:"previous_type,omitempty"`
+	PreviousSettings fsm.TableSettings `json:"previous_settings,omitzero"`
+	Type             string            `json:"type,omitempty"`
+	Settings         fsm.TableSettings `json:"settings,omitzero"`
+
+	// These say which program writes the table, and so decide how the restore can be undone.
+	Cache        bool `json:"cache,omitempty"`        // a daemon of Postfix keeps its cache in it
+	Fallback     bool `json:"fallback,omitempty"`     // it is a fallback copy, which has no history
+	Synchronized bool `json:"synchronized,omitempty"` // it has a source or a watched file; only an agent sets this
 }
 
 // addRestoredTable adds a table to the plan of a LoadSnapshot. content is nil for a table that is dropped.
@@ -195,7 +229,8 @@ func (p *Plan) addRestoredTable(name string, content *fsm.Table) {
 		p.bases[name] = content.Base()
 	}
 	changed := changeset.Count(table.changes)
-	p.result.Restored = append(p.result.Restored, RestoredTable{
+	before := p.Peek(name)
+	restored := RestoredTable{
 		Table:   name,
 		Added:   changed.Added,
 		Changed: changed.Changed,
@@ -203,8 +238,20 @@ func (p *Plan) addRestoredTable(name string, content *fsm.Table) {
 		Created: table.Creates,
 		Dropped: content == nil,
 
-		PreviousVersion: commit.VersionOf(p.Peek(name)),
-	})
+		PreviousVersion: commit.VersionOf(before),
+
+		Cache:    p.restoresPostfixCache(name, before, content),
+		Fallback: fallback.IsCopy(name, before.Item) || fallback.IsCopy(name, content.Item),
+	}
+	if before != nil {
+		restored.PreviousType = before.Type
+		restored.PreviousSettings.Settings = before.Settings
+	}
+	if content != nil {
+		restored.Type = content.Type
+		restored.Settings.Settings = content.Settings
+	}
+	p.result.Restored = append(p.result.Restored, restored)
 }
 
 // restoreWriteOrder rewrites entries of a cache with their current values in the given order, so

@@ -18,6 +18,15 @@ type Undone struct {
 	Kept int `json:"kept,omitempty"`
 
 	KeptSample []Target `json:"-"` // the first of those entries
+
+	Sample []UndoneEntry `json:"sample,omitempty"` // the first entries that were reverted
+
+	// RestoredLimits is true if the change was a new max-entries or expire-after. Undoing this undo would not set that limit again.
+	RestoredLimits bool `json:"restored_limits,omitempty"`
+
+	// These name the tables whose entries, and those whose settings, the undo of a snapshot restore has not reverted.
+	Skipped      []string `json:"skipped,omitempty"`
+	KeptSettings []string `json:"kept_settings,omitempty"`
 }
 
 // maxKeptSample limits Undone.KeptSample.
@@ -39,7 +48,8 @@ type Guard struct {
 }
 
 // UndoChange is the Operation that atomically reverts everything that one log entry has changed: a
-// batch, a replacement, an import, an apply or a single entry. Changes of caches are left out.
+// batch, a replacement, an import, an apply, a restore or a single entry. Writes of Postfix are left out, and
+// so are some tables of a snapshot restore; see undosnapshot.go.
 //
 // If an entry has changed again since, the operation fails with an ErrChanged that says who
 // changed it, unless KeepModified is set. If the history lacks a part of the change, it fails with ErrForgotten.
@@ -73,10 +83,29 @@ func (op *UndoChange) plan(p *Plan) error {
 	if err != nil {
 		return err
 	}
+	reverted, err := op.selectParts(p, parts)
+	if err != nil {
+		return err
+	}
 	if parts[0].kind == limitedTable {
-		return op.planLimitUndo(p, parts[0])
+		err = op.planLimitUndo(p, parts[0])
+	} else {
+		err = op.planParts(p, reverted)
+	}
+	if err != nil {
+		return err
 	}
 
+	p.result.Undone.Sample = p.sampleOfUndo()
+	if parts[0].isFromSnapshot() {
+		isHidden := func(table string) bool { return op.Guard.Table(table) != nil }
+		p.result.Undone.KeptSettings = slices.DeleteFunc(p.tablesWithOtherSettings(parts), isHidden)
+	}
+	return nil
+}
+
+// planParts adds the undo of each part to the plan, or returns why one of them cannot be undone.
+func (op *UndoChange) planParts(p *Plan, parts []tablePart) error {
 	undone := &p.result.Undone
 	var undos []tableUndo
 	for _, part := range parts {
@@ -119,52 +148,78 @@ func (op *UndoChange) refuse(reason error, table, why string) error {
 	}
 }
 
-// findParts returns what the log entry has done to each table that it has modified, or why that cannot be undone.
+// findParts returns what the log entry has done to each table that it has written. There is at least one.
 func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 	history := n.FSM().History()
 	var parts []tablePart
 	for _, name := range history.Names() {
-		part, ok := findPart(history, state, name, op.Index)
-		if !ok {
-			continue
+		if part, ok := findPart(history, state, name, op.Index); ok {
+			parts = append(parts, part)
 		}
-		if !part.isEmpty() {
-			if err := op.Guard.Table(name); err != nil {
-				return nil, err
-			}
-		}
-		parts = append(parts, part)
 	}
-	if len(parts) == 0 && isCacheChange(history, state, op.Index) {
+	if len(parts) > 0 {
+		return parts, nil
+	}
+
+	if isCacheChange(history, state, op.Index) {
 		return nil, refusedError(fmt.Sprintf("change %d is an eviction or a write by Postfix, which cannot be undone", op.Index),
 			`to revert a new limit, undo the "table set" itself`)
 	}
-	if err := op.checkHistory(parts, history.CompleteSince()); err != nil {
+	subject := fmt.Sprintf("there was no change at index %d, or it is", op.Index)
+	if completeAfter := history.CompleteSince(); op.Index <= completeAfter {
+		return nil, incompleteHistoryError(subject, completeAfter)
+	}
+	return nil, summarizedError{
+		error: fmt.Errorf("%s %w", subject, ErrForgotten),
+		cause: fmt.Sprintf("this node's history has no change %d", op.Index),
+		hint:  "see: postraft history",
+	}
+}
+
+// selectParts returns the parts to revert, or why the change cannot be undone. It sets Undone.Skipped.
+func (op *UndoChange) selectParts(p *Plan, all []tablePart) ([]tablePart, error) {
+	modified := slices.DeleteFunc(slices.Clone(all), tablePart.isEmpty)
+	reverted := modified
+	var skipped []string
+	if all[0].isFromSnapshot() {
+		reverted, skipped = p.selectRestoredParts(modified)
+	}
+	if err := op.authorize(reverted, skipped); err != nil {
 		return nil, err
 	}
-
-	parts = slices.DeleteFunc(parts, tablePart.isEmpty)
-	if len(parts) == 0 {
+	if err := op.checkHistory(all, p.node.FSM().History().CompleteSince()); err != nil {
+		return nil, err
+	}
+	if len(modified) == 0 {
 		return nil, refusedError(fmt.Sprintf("change %d did not modify any entry, so there is nothing to undo", op.Index), "")
 	}
-	return parts, nil
+	for _, part := range reverted {
+		if part.kind == evictedResult {
+			return nil, op.resultEvictedError(part)
+		}
+	}
+	p.result.Undone.Skipped = skipped
+	return reverted, nil
+}
+
+// authorize returns an error unless the caller may change the reverted tables, and may learn of the skipped ones.
+func (op *UndoChange) authorize(reverted []tablePart, skipped []string) error {
+	for _, part := range reverted {
+		if err := op.Guard.Table(part.name); err != nil {
+			return err
+		}
+	}
+	for _, name := range skipped {
+		if err := op.Guard.Key(name, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkHistory returns an error unless the parts are the whole of one change, of a kind that can be undone. The history is complete
 // after the given index.
 func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) error {
-	if len(parts) == 0 {
-		subject := fmt.Sprintf("there was no change at index %d, or it is", op.Index)
-		if op.Index > completeAfter {
-			return summarizedError{
-				error: fmt.Errorf("%s %w", subject, ErrForgotten),
-				cause: fmt.Sprintf("this node's history has no change %d", op.Index),
-				hint:  "see: postraft history",
-			}
-		}
-		return incompleteHistoryError(subject, completeAfter)
-	}
-
 	first := parts[0].records[0]
 	if first.Way == fsm.WayRename {
 		return op.refuse(ErrUndoRename, "", "it renamed a table")
@@ -174,11 +229,6 @@ func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) erro
 	}
 	if len(parts) < int(first.Together) {
 		return incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), max(completeAfter, op.Index))
-	}
-	for _, part := range parts {
-		if part.kind == evictedResult {
-			return op.resultEvictedError(part)
-		}
 	}
 	// Independent single writes can be replicated in the same log entry.
 	severalRecords := len(parts) > 1 || len(parts[0].records) > 1
@@ -224,7 +274,7 @@ func (op *UndoChange) checkPart(p *Plan, part tablePart) (Undone, error) {
 	}
 	for change := range part.changes() {
 		items := undoItems(change, part.current.Item(change.Key), p.now)
-		if items.Conflicts() {
+		if items.Conflicts() && !part.yieldsToLaterChanges {
 			if err := op.keepModified(p, Target{Table: part.name, Key: bytes.Clone(change.Key)}, &outcome); err != nil {
 				return Undone{}, err
 			}
@@ -258,7 +308,7 @@ func (op *UndoChange) checkStructuralPart(part tablePart) error {
 	if err := op.Guard.Key(part.name, nil); err != nil {
 		return err
 	}
-	if part.kind == createdTable && !part.isApplyOrUndo() {
+	if part.kind == createdTable && !part.promisesOneUndo() {
 		// Postfix would defer mail without the table, and bounce it with an empty one.
 		return op.refuse(ErrUndoCreate, part.name, "it created table "+part.name)
 	}

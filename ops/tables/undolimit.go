@@ -30,7 +30,7 @@ func (op *UndoChange) planLimitUndo(p *Plan, part tablePart) error {
 
 	// The history may lack some changes, so only missing entries are taken from the replay.
 	editor := part.current.EditSorted()
-	undone := Undone{Tables: []string{part.name}}
+	undone := Undone{Tables: []string{part.name}, RestoredLimits: true}
 	for change := range fsm.DiffItems(part.current, replay.Table()) {
 		if evicted := change.NewItem().At(p.now); change.Old == nil && evicted.Current().Value != nil {
 			editor.Set(change.Key, evicted)

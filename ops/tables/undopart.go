@@ -48,6 +48,9 @@ type tablePart struct {
 	current *fsm.Table // nil if the table does not exist now
 
 	completeAfter uint64 // the index after which the history of the table has no gaps
+
+	// yieldsToLaterChanges is true if an entry that was modified again keeps its value, and does not prevent the undo.
+	yieldsToLaterChanges bool
 }
 
 // isCacheChange reports whether the log entry at index has records that findPart leaves out.
@@ -91,7 +94,7 @@ func findPart(history *fsm.History, state *fsm.State, name string, index uint64)
 	}
 	part.after = after
 	part.kind = kindOfReplacement(part.before, after)
-	if part.kind == createdTable && part.isApplyOrUndo() && !part.isModifiedSince() && part.hasLaterTemporary() {
+	if part.kind == createdTable && part.promisesOneUndo() && !part.isModifiedSince() && part.hasLaterTemporary() {
 		// Dropping the table would lift the bans of others, so the undo only takes the entries out of it.
 		part.before = fsm.DraftTable(&packed.Table{}, after.Type, after.Settings)
 		part.kind = kindOfReplacement(part.before, after)
@@ -132,10 +135,15 @@ func (part tablePart) isEmpty() bool {
 	}
 }
 
-// isApplyOrUndo reports whether the log entry was an apply or an undo. Their tables depend on each other, so both promise that one undo
-// takes them back, even if they are large or have created a table.
-func (part tablePart) isApplyOrUndo() bool {
-	return slices.Contains([]fsm.Way{fsm.WayApply, fsm.WayUndo}, part.records[0].Way)
+// promisesOneUndo reports whether the log entry was an apply, the restore of a snapshot or an undo. Their tables depend on each other, so
+// they promise that one undo reverts them, even if they are large or have created a table.
+func (part tablePart) promisesOneUndo() bool {
+	return slices.Contains([]fsm.Way{fsm.WayApply, fsm.WaySnapshot, fsm.WayUndo}, part.records[0].Way)
+}
+
+// isFromSnapshot reports whether the log entry was the restore of a snapshot file.
+func (part tablePart) isFromSnapshot() bool {
+	return part.records[0].Way == fsm.WaySnapshot
 }
 
 // isModifiedSince reports whether undoing a structural part would lose a later change of its table.

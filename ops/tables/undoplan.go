@@ -33,7 +33,7 @@ func (op *UndoChange) planUndos(plan *Plan, undos []tableUndo, entries int) erro
 	mixesStructure := hasSeveralTables && slices.ContainsFunc(undos, tableUndo.isStructural)
 	canRestoreAll := !slices.ContainsFunc(undos, func(undo tableUndo) bool { return !undo.canRestore })
 
-	if exceedsBatch && !canRestoreAll && !undos[0].isApplyOrUndo() {
+	if exceedsBatch && !canRestoreAll && !undos[0].promisesOneUndo() {
 		return op.refuse(ErrUndoRestore, "", fmt.Sprintf("it has more than %d entries in several tables, which have changed since", MaxEdits))
 	}
 	// Restoring all tables takes one command that every release can apply, whatever their size.
@@ -86,6 +86,9 @@ func (undo tableUndo) revert(plan *Plan) {
 		plan.addRules(undo.name, undo.reverted, fsm.DiffMetadata(undo.current, undo.reverted))
 
 	case createdTable:
+		if undo.isFromSnapshot() {
+			plan.privilege = ManagesTables // Unlike an apply, a restore is nothing that any writer could have done.
+		}
 		undo.replaceWith(plan, fsm.ActionDrop, nil)
 
 	case droppedTable, convertedTable:

@@ -29,6 +29,8 @@ func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names
 	}
 
 	result.Tables = op.Restored()
+	result.Tokens = describeTokenChanges(op.TokenChanges())
+	s.service.markSynchronized(result.Restored)
 	// The usual warnings speak of the next sync or the next change of the file, but these do not wait after a restore.
 	result.Warnings = slices.DeleteFunc(result.Warnings, func(warning api.Warning) bool { return warning.Kind == api.WarnWatchedFile })
 	result.Warnings = append(result.Warnings, s.service.reimportWarnings(result.Tables)...)

@@ -65,6 +65,9 @@ type Result struct {
 
 	// Preview is set only after a dry run; see tables.Plan.Preview.
 	Preview iter.Seq2[string, fsm.Change]
+
+	// Tokens is set only by RestoreSnapshot. It lists the tokens that change.
+	Tokens []api.RestoredToken
 }
 
 // A Validation has the flaws in the entries that a change writes.

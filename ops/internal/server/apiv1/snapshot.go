@@ -48,6 +48,7 @@ func submitSnapshot(r *gate.Request, dryRun bool) (api.RestoreReport, error) {
 		DryRun:  dryRun,
 		Tables:  result.Tables,
 		Changes: result.Restored,
+		Tokens:  result.Tokens,
 		Review:  result.Review,
 	}, nil
 }

@@ -1,0 +1,49 @@
+package service
+
+// This file adds to the report of a restore what package tables cannot know: what the stored tokens mean, and which tables have a source.
+
+import (
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/tables"
+)
+
+// markSynchronized sets RestoredTable.Synchronized.
+func (s *Service) markSynchronized(restored []tables.RestoredTable) {
+	for i, table := range restored {
+		_, hasSource := s.sources.SourceOf(table.Table)
+		restored[i].Synchronized = hasSource || s.watchedFilesOf(table.Table) != ""
+	}
+}
+
+// describeTokenChanges decodes changes of the table of tokens. The result has no hashes.
+func describeTokenChanges(changes []fsm.Change) []api.RestoredToken {
+	var tokens []api.RestoredToken
+	for _, change := range changes {
+		name := string(change.Key)
+		before := describeStoredToken(name, change.Old)
+		after := describeStoredToken(name, change.New)
+		hasOtherSecret := before != nil && after != nil && auth.IDOfToken(change.Old) != auth.IDOfToken(change.New)
+		if hasOtherSecret {
+			// The token was revoked and created again, perhaps because its secret had leaked. These are two tokens with one name.
+			tokens = append(tokens, api.RestoredToken{Before: before}, api.RestoredToken{After: after})
+		} else {
+			tokens = append(tokens, api.RestoredToken{Before: before, After: after})
+		}
+	}
+	return tokens
+}
+
+// describeStoredToken returns nil if stored is nil. A damaged token is only named, because the restore may be meant to repair it.
+func describeStoredToken(name string, stored []byte) *api.Token {
+	if stored == nil {
+		return nil
+	}
+	token, err := auth.DecodeToken(stored)
+	if err != nil {
+		return &api.Token{Name: name}
+	}
+	token.Name = name // Authentication looks a token up by its key.
+	return &token
+}
