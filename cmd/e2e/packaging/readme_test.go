@@ -29,16 +29,18 @@ const (
 	installation = "ops/docs/installation.md"
 	packages     = "ops/docs/packages.md"
 	disasters    = "ops/docs/disasters.md"
+	backup       = "ops/docs/backup.md"
+	monitoring   = "ops/docs/metrics.md"
 )
 
 // makeInSentence matches a command of the README that is not in a block.
 var makeInSentence = regexp.MustCompile("`(make [^`]+)`")
 
-// readCommands returns the commands in the shell blocks of these pages, without their comments. Of the page on disasters, it
-// returns only the rebuild from a backup, which continues the installation.
+// readCommands returns the commands in the shell blocks of these pages, without their comments. Of the pages on backups and
+// disasters, it returns only the sections that continue the installation.
 func readCommands(t *testing.T) map[section][]string {
 	commands := map[section][]string{}
-	for _, page := range []string{readme, installation, packages, disasters} {
+	for _, page := range []string{readme, installation, packages, monitoring, backup, disasters} {
 		current := section{page: page}
 		fence := "" // the line that has opened the current block
 		for line := range strings.Lines(string(clitest.ReadFile(t, filepath.Join(moduleRoot, page)))) {
@@ -50,7 +52,7 @@ func readCommands(t *testing.T) map[section][]string {
 				fence = ""
 			case fence == "" && strings.HasPrefix(line, "#"):
 				current.heading = strings.TrimLeft(line, "# ")
-			case page == disasters && relaySections[current] == "":
+			case (page == backup || page == disasters) && relaySections[current] == "":
 				continue
 			case page == readme && fence == "":
 				for _, match := range makeInSentence.FindAllStringSubmatch(line, -1) {
@@ -78,7 +80,6 @@ const (
 	twoRelays   place = "make test-all: TestReadme_Deploy, on two relays"
 	threeRelays place = "make site"
 	thisRun     place = "this run"
-	freeBSD     place = "nowhere, as the page says"
 	untested    place = ""
 )
 
@@ -91,8 +92,8 @@ var relaySections = map[section]string{
 	{page: installation, heading: "Defer mail for new domains"}: "relay_restrictions",
 	{page: installation, heading: "Test an outage"}:             "outage",
 	{page: installation, heading: "Set up backups"}:             "backups",
-	{page: installation, heading: "Restore a backup"}:           "restore",
-	{page: installation, heading: "Set up monitoring"}:          "monitoring",
+	{page: backup, heading: "Practise a restore"}:               "restore",
+	{page: monitoring, heading: "Set up Prometheus"}:            "monitoring",
 	{page: disasters, heading: "Rebuild from a backup"}:         "discard_data",
 	{page: disasters, heading: "If you have the configuration"}: "rebuild",
 	{page: packages, heading: "Install the programs"}:           "install_programs",
@@ -142,8 +143,6 @@ func placeOf(where section, command string) place {
 		return noSystemd
 	case strings.HasPrefix(command, "postraft invite | ssh ") && strings.HasSuffix(command, " postraft init --join -"):
 		return threeRelays
-	case program == "pw" || program == "sysrc":
-		return freeBSD
 	case relaySections[where] != "" && slices.Contains(relayPrograms, program):
 		return relay
 	default:
@@ -170,7 +169,13 @@ func commandFor(t *testing.T, wanted place) string {
 
 // TestReadme_AllCommandsTested ensures that nobody adds a command that no test runs. With -v it says where each one runs.
 func TestReadme_AllCommandsTested(t *testing.T) {
-	for where, commands := range readCommands(t) {
+	sections := readCommands(t)
+	for where := range relaySections {
+		if len(sections[where]) == 0 {
+			t.Errorf("%s has no commands under %q; if they have moved, update relaySections", where.page, where.heading)
+		}
+	}
+	for where, commands := range sections {
 		for _, command := range commands {
 			if place := placeOf(where, command); place == untested {
 				t.Errorf("%s, %q: no test runs %q; see placeOf", where.page, where.heading, command)

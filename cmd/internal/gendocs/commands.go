@@ -40,8 +40,7 @@ func updateCommands(page string) (string, error) {
 	out.WriteString("\n## Overview\n\n| Command | Purpose |\n|---|---|\n")
 	for _, group := range root.Groups() {
 		for _, cmd := range commandsInGroup(root, group) {
-			name := commandName(cmd)
-			fmt.Fprintf(&out, "| [%s](#%s) | %s |\n", name, strings.ReplaceAll(name, " ", "-"), tableCell(helpToMarkdown(cmd.Short)))
+			fmt.Fprintf(&out, "| %s | %s |\n", commandLink(cmd), tableCell(helpToMarkdown(cmd.Short)))
 		}
 	}
 	out.WriteString("\n## Global flags\n\n")
@@ -87,6 +86,12 @@ func commandName(cmd *cobra.Command) string {
 	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
 }
 
+// commandLink returns a Markdown link to the entry of a command.
+func commandLink(cmd *cobra.Command) string {
+	name := commandName(cmd)
+	return fmt.Sprintf("[%s](#%s)", name, strings.ReplaceAll(name, " ", "-"))
+}
+
 func writeCommand(out *strings.Builder, cmd *cobra.Command) {
 	usage := strings.TrimSuffix(cmd.UseLine(), " [flags]")
 	if cmd.HasSubCommands() {
@@ -101,9 +106,14 @@ func writeCommand(out *strings.Builder, cmd *cobra.Command) {
 		settings := settingFlags()
 		flags = slices.DeleteFunc(flags, func(flag *pflag.Flag) bool { return settings[settingName(flag)] != nil })
 	}
-	writeFlags(out, flags)
+	own, references := referToModels(cmd, flags)
+	writeFlags(out, own)
+	if len(references) > 0 {
+		fmt.Fprintf(out, "%s\n\n", strings.Join(references, "\n"))
+	}
 
-	if cmd.HasExample() {
+	repeatsUsage := strings.TrimSpace(cmd.Example) == usage
+	if cmd.HasExample() && !repeatsUsage {
 		fmt.Fprintf(out, "Example:\n\n```sh\n%s```\n\n", unindent(cmd.Example))
 	}
 }

@@ -62,7 +62,7 @@ var manPages = []manPage{
 		name:    "postraft-metrics",
 		section: 7,
 		volume:  "Miscellaneous",
-		whatis:  "postraft-metrics - metrics of the postraft agent",
+		whatis:  "postraft-metrics - monitoring, alerts and metrics of the postraft agent",
 		pages:   []string{"metrics.md"},
 	},
 	{
@@ -70,7 +70,7 @@ var manPages = []manPage{
 		section: 8,
 		volume:  "System Administration",
 		whatis:  "postraft_proxymap, postraft-proxymap - Postfix proxymap service for replicated tables",
-		pages:   []string{"postfix.md"},
+		pages:   []string{"postfix.md", "caches.md"},
 	},
 }
 

@@ -249,12 +249,12 @@ func TestAPI_Endpoints(t *testing.T) {
 	}
 }
 
-// TestFailures_ListsAlerts ensures that failures.md has a row for each alert rule, and none for an alert that does not exist.
-func TestFailures_ListsAlerts(t *testing.T) {
+// TestMonitoring_ListsAlerts ensures that metrics.md has a row for each alert rule, and none for an alert that does not exist.
+func TestMonitoring_ListsAlerts(t *testing.T) {
 	defined := sortedCaptures(`- alert: (\w+)`, readFile(t, "ops/dist/prometheus/postraft.rules.yml"))
-	listed := sortedCaptures("(?m)^\\| `(Postraft\\w+)` \\| [^|]", mustReadPages(t)["failures.md"])
+	listed := sortedCaptures("(?m)^\\| `(Postraft\\w+)` \\| [^|]", mustReadPages(t)["metrics.md"])
 	if len(defined) == 0 || !slices.Equal(listed, defined) {
-		t.Errorf("failures.md lists the alerts\n%v\nbut the rules define\n%v", listed, defined)
+		t.Errorf("metrics.md lists the alerts\n%v\nbut the rules define\n%v", listed, defined)
 	}
 }
 

@@ -1,5 +1,5 @@
-# Alerts on the metrics of postraft agents, see postraft-metrics(7). For the remedies, see FAILURES AND ALERTS in
-# postraft-operations(7). The rules expect each agent as an instance of the job "postraft":
+# Alerts on the metrics of postraft agents. For the remedies, see ALERTS in postraft-metrics(7).
+# The rules expect each agent as an instance of the job "postraft":
 #
 #   scrape_configs:
 #     - job_name: postraft
