@@ -215,6 +215,30 @@ func TestImports_AdoptSteps(t *testing.T) {
 	}
 }
 
+// TestImports_Commands ensures that no group of commands imports another, that each shared package imports only those before it, and that
+// package screen knows nothing of commands.
+func TestImports_Commands(t *testing.T) {
+	const cli = "postraft/cmd/internal/cli"
+	shared := []string{"hint", "screen", "cmderr", "describe", "app", "tableexport"}
+	for _, file := range parseSources(t, "cmd/internal/cli") {
+		if file.isTest || file.pkg == cli {
+			continue
+		}
+		allowed := shared
+		if position := slices.Index(shared, filepath.Base(file.pkg)); position >= 0 {
+			allowed = shared[:position]
+		}
+		for _, name := range file.imports {
+			if under(name, cli) && !slices.Contains(allowed, filepath.Base(name)) {
+				t.Errorf("%s imports %s, but of the packages below cli it may import only %v", file.path, name, allowed)
+			}
+			if file.pkg == cli+"/screen" && under(name, "github.com/spf13", "postraft/ops/client", cli) {
+				t.Errorf("%s imports %s, but the screen knows nothing of commands", file.path, name)
+			}
+		}
+	}
+}
+
 // TestImports_Deprecated ensures that the project does not use the deprecated packages itself.
 func TestImports_Deprecated(t *testing.T) {
 	for _, file := range parseSources(t, "cmd", "ops") {

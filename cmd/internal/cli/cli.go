@@ -1,43 +1,44 @@
-// Package cli implements the commands of postraft.
+// Package cli is the command line of postraft. It has the list of commands (root.go), their help, and Run.
 //
-// Each command is a struct that holds its flags, with a constructor that describes it to cobra and
-// a run method. Results go to standard output, as text or with --json as one JSON document; both
-// are stable interfaces for scripts. Warnings and errors go to standard error, one line each.
+// The commands are in the packages whose names end in "cmd", with one file for each: "postraft table import" is in tablecmd/import.go.
+// A command is a struct that holds its flags, with a constructor that describes it to cobra, and a run method. These packages do not
+// import each other. What they share is in the following ones, each of which imports only those above it:
 //
-// A terminal gets forms that are easier to read, from a few helpers that all commands share: tables (grid.go), questions (question.go),
-// confirmations (confirmation.go), times (formatWhen) and errors (failure.go).
+//	hint         guesses what a mistyped command line has meant
+//	screen       writes to the terminal: tables, wrapping, escaping and questions
+//	cmderr       turns errors into messages and exit codes
+//	describe     words the entries, tables and members that several commands print
+//	app          has the global flags, the client of the agent, and the checks of arguments
+//	tableexport  writes tables to files, for "table export" and "snapshot export"
+//
+// Results go to standard output, as text or with --json as one JSON document. Both are stable interfaces for scripts. Warnings and errors
+// go to standard error, one line each. A terminal gets forms that are easier to read.
 package cli
 
 import (
-	"cmp"
 	"context"
-	"io"
-	"path/filepath"
-	"strings"
-	"sync"
-	"time"
 
+	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/cmderr"
+	"postraft/cmd/internal/cli/screen"
 	"postraft/ops/agent"
-	"postraft/ops/api"
-	"postraft/ops/client"
 )
 
 // Config is the environment in which a command runs.
-type Config struct {
-	Stdin   io.Reader
-	Stdout  io.Writer
-	Stderr  io.Writer
-	Environ []string // as from os.Environ
+type Config = app.Config
 
-	Version string
-	Commit  string
-
-	// WatchPoll overrides the intervals of periodic checks. Only tests set it.
-	WatchPoll time.Duration
-
-	// RestartWait overrides how long a command waits for a local agent that is being restarted. Only tests set it.
-	RestartWait time.Duration
-}
+// These are the exit codes that Run returns.
+const (
+	ExitOK       = cmderr.ExitOK
+	ExitNotFound = cmderr.ExitNotFound
+	ExitUsage    = cmderr.ExitUsage
+	ExitData     = cmderr.ExitData
+	ExitNoAgent  = cmderr.ExitNoAgent
+	ExitSoftware = cmderr.ExitSoftware
+	ExitTempFail = cmderr.ExitTempFail
+	ExitNoPerm   = cmderr.ExitNoPerm
+	ExitConfig   = cmderr.ExitConfig
+)
 
 // Run runs one command line and returns its exit code. When ctx ends, long-running commands shut
 // down gracefully and the others stop waiting.
@@ -48,95 +49,14 @@ func Run(ctx context.Context, args []string, config Config) int {
 	if err == nil {
 		return ExitOK
 	}
-	message, code := describeError(cmd, err)
+	message, code := cmderr.Describe(cmd, err)
 	switch {
-	case isSilent(err):
-	case isTerminal(config.Stderr) && !isSwitchedOn(cmd, "json"):
-		sentence, hint := explainError(cmd, err)
-		printSentence(config.Stderr, sentence, hint)
+	case cmderr.IsSilent(err):
+	case screen.IsTerminal(config.Stderr) && !app.IsSwitchedOn(cmd, "json"):
+		sentence, hint := cmderr.Explain(cmd, err)
+		screen.PrintSentence(config.Stderr, sentence, hint)
 	default:
-		printMessage(config.Stderr, agent.ErrorPrefix(config.Stderr, config.Environ)+message)
+		screen.PrintMessage(config.Stderr, agent.ErrorPrefix(config.Stderr, config.Environ)+message)
 	}
 	return code
-}
-
-// An app is the state that all commands share during one call of Run.
-type app struct {
-	config Config
-	stdin  io.Reader // config.Stdin, until a signal arrives
-	stdout *stickyWriter
-
-	// These are the global flags.
-	runDir       string
-	apiURL       string
-	tokenFile    string
-	fingerprint  string
-	timeout      time.Duration
-	timeoutGiven bool
-	json         bool
-
-	// These are flags that several commands have.
-	local     bool
-	waitAll   bool
-	isVerbose bool
-
-	token string // the content of tokenFile
-
-	write  writeState // of the command's change; see printConfirmation
-	review api.Review // of the command's change; see reviewed
-
-	// agentWarning limits the agent's warnings to those of one reply, although a command may send many requests.
-	agentWarning sync.Once
-}
-
-// getenv returns the value of an environment variable, or "" if it is not set.
-func (a *app) getenv(name string) string {
-	for _, entry := range a.config.Environ {
-		if value, ok := strings.CutPrefix(entry, name+"="); ok {
-			return value
-		}
-	}
-	return ""
-}
-
-// client returns a new client for the agent that the global flags select.
-func (a *app) client() *client.Client {
-	var agent *client.Client
-	if a.apiURL != "" {
-		agent = client.NewRemote(a.apiURL, a.token, a.fingerprint, a.timeout)
-	} else {
-		agent = client.New(filepath.Join(a.runDir, api.AdminSocket), a.timeout)
-		agent.RestartWait = a.config.RestartWait
-	}
-	agent.Local = a.local
-	agent.SudoUser = cmp.Or(a.getenv("SUDO_USER"), a.getenv("DOAS_USER"))
-	agent.Warn = func(text string) {
-		a.agentWarning.Do(func() {
-			for warning := range strings.SplitSeq(text, api.WarningSeparator) {
-				a.warnf("%s", warning)
-			}
-		})
-	}
-	return agent
-}
-
-// detailsClient returns a client for the details of a confirmation or a hint. Those need no leader, and add no warning.
-func (a *app) detailsClient() *client.Client {
-	agent := a.client()
-	agent.Local = true
-	agent.Warn = nil
-	return agent
-}
-
-// bulkClient returns a client for a request that transfers about size bytes.
-func (a *app) bulkClient(size int64) *client.Client {
-	return a.client().WithTimeout(a.bulkTimeout(size))
-}
-
-// bulkTimeout adds one second per MiB to the default timeout. An explicit --timeout is not extended.
-func (a *app) bulkTimeout(size int64) time.Duration {
-	if a.timeoutGiven {
-		return a.timeout
-	}
-	return a.timeout + time.Duration(size>>20)*time.Second
 }

@@ -8,6 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"postraft/cmd/internal/cli/adoptcmd"
+	"postraft/cmd/internal/cli/agentcmd"
+	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/cmderr"
 )
 
 // The layout of the help, in columns.
@@ -103,15 +108,15 @@ func printCommands(out io.Writer, parent *cobra.Command, group *cobra.Group) {
 }
 
 // printGroupedFlags lists the flags of each group under its title, and then those that belong to no group.
-func printGroupedFlags(out io.Writer, flags *pflag.FlagSet, groups []flagGroup) {
+func printGroupedFlags(out io.Writer, flags *pflag.FlagSet, groups []app.FlagGroup) {
 	isGrouped := map[string]bool{}
 	for _, group := range groups {
 		section := &pflag.FlagSet{SortFlags: false}
-		for _, name := range group.names {
+		for _, name := range group.Names {
 			section.AddFlag(flags.Lookup(name))
 			isGrouped[name] = true
 		}
-		printFlags(out, group.title, section)
+		printFlags(out, group.Title, section)
 	}
 
 	others := &pflag.FlagSet{}
@@ -173,4 +178,16 @@ func wrap(text string, width int) []string {
 		}
 	}
 	return lines
+}
+
+// flagGroups returns the sections for the flags of a command. Most have too few flags to need any.
+func flagGroups(cmd *cobra.Command) []app.FlagGroup {
+	switch cmderr.CommandName(cmd) {
+	case "agent":
+		return agentcmd.FlagGroups()
+	case "adopt":
+		return adoptcmd.FlagGroups()
+	default:
+		return nil
+	}
 }

@@ -8,11 +8,17 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"postraft/cmd/internal/cli/cmderr"
 )
 
 // allCommands returns a command and all its descendants.
 func allCommands(cmd *cobra.Command) []*cobra.Command {
-	return append(descendants(cmd), cmd)
+	all := []*cobra.Command{cmd}
+	for _, sub := range cmd.Commands() {
+		all = append(all, allCommands(sub)...)
+	}
+	return all
 }
 
 // TestHelp ensures that the help of every command has an example and all flags, and names no Go types.
@@ -20,7 +26,7 @@ func TestHelp(t *testing.T) {
 	noise := regexp.MustCompile(`(?im)\[=|^  (-\w, )?--[\w-]+ (string\w*|u?int\w*|bool\w*|func)\b`)
 	for _, cmd := range allCommands(NewRootCommand(Config{})) {
 		var out bytes.Buffer
-		args := append(strings.Fields(commandName(cmd)), "--help")
+		args := append(strings.Fields(cmderr.CommandName(cmd)), "--help")
 		if code := Run(t.Context(), args, Config{Stdout: &out, Stderr: &out}); code != ExitOK {
 			t.Fatalf("%v: exit %d: %s", args, code, &out)
 		}

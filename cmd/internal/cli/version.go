@@ -5,6 +5,8 @@ import (
 	"runtime"
 
 	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
 )
 
 // A versionResult is the JSON result of "postraft version".
@@ -15,22 +17,28 @@ type versionResult struct {
 	Platform string `json:"platform"`
 }
 
-func newVersionCommand(a *app) *cobra.Command {
+// versionCommand implements "postraft version".
+type versionCommand struct {
+	*app.App
+}
+
+func newVersionCommand(a *app.App) *cobra.Command {
+	c := &versionCommand{App: a}
 	return &cobra.Command{
 		Use:     "version",
 		Short:   "Print the version of this program",
 		Example: "  postraft version",
-		Args:    exactArgs(0),
-		RunE:    a.runE(a.runVersion),
+		Args:    app.ExactArgs(0),
+		RunE:    a.RunE(c.run),
 	}
 }
 
-func (a *app) runVersion(context.Context, []string) error {
+func (c *versionCommand) run(context.Context, []string) error {
 	result := versionResult{
-		Version:  a.config.Version,
-		Commit:   a.config.Commit,
+		Version:  c.Config.Version,
+		Commit:   c.Config.Commit,
 		Go:       runtime.Version(),
 		Platform: runtime.GOOS + "/" + runtime.GOARCH,
 	}
-	return a.printResult(result, "postraft %s (commit %s, %s, %s)", result.Version, result.Commit, result.Go, result.Platform)
+	return c.PrintResult(result, "postraft %s (commit %s, %s, %s)", result.Version, result.Commit, result.Go, result.Platform)
 }

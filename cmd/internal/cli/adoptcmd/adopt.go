@@ -1,0 +1,392 @@
+// Package adoptcmd implements "postraft adopt", which migrates the tables of a Postfix instance to raft tables, or back. Package adopt plans
+// and makes the changes. This package selects the mode from the flags, asks for confirmation, and prints the plan and the result.
+package adoptcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/cmderr"
+	"postraft/ops/adopt"
+	"postraft/ops/agent"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/proxy"
+	"postraft/proxy/postcmd"
+)
+
+// The values of --lines.
+const (
+	linesChange   = "change"
+	linesBack     = "back"
+	linesTemplate = "template"
+)
+
+// adoptCommand implements "postraft adopt".
+type adoptCommand struct {
+	*app.App
+
+	// These are the flags.
+	configDir string
+	options   adopt.Options
+	names     []string
+	yes       bool
+	leave     bool
+	apply     bool
+	wait      time.Duration
+	verify    bool
+	verbose   bool
+	lines     string // linesChange, linesBack, linesTemplate, or empty to print the whole plan
+
+	// These are derived from the flags by prepare.
+	postfix     postcmd.Postfix
+	stepsConfig adopt.StepsConfig
+}
+
+// A migration is the outcome of "adopt" or "adopt --leave".
+type migration struct {
+	plan  *adopt.Plan
+	steps *adopt.Steps // what the operator has to do next
+
+	status   *api.Status // nil if the agent was not reached
+	agentErr error       // why status is nil
+
+	// copied is true if the tables were imported, or with --leave written to files.
+	copied bool
+
+	otherInstances []string // those that still use the agent after --leave
+}
+
+// setAgent records the result of asking the agent for its status.
+func (m *migration) setAgent(status api.Status, err error) {
+	m.agentErr = err
+	if err == nil {
+		m.status = &status
+	}
+}
+
+// New returns the command "postraft adopt".
+func New(a *app.App) *cobra.Command {
+	c := &adoptCommand{App: a}
+	cmd := &cobra.Command{
+		Use:   "adopt [--leave] [--apply] [--yes] | adopt --verify TABLE=NAME...",
+		Short: "Migrate the tables of a Postfix instance to raft tables, or back",
+		Long: `The three common forms are:
+
+  postraft adopt                   show the plan, and change nothing
+  postraft adopt --apply           migrate this relay's tables to postraft
+  postraft adopt --leave --apply   return Postfix to its original tables
+
+The plan lists the tables that main.cf and master.cf use, and what --apply would do with them.
+On a terminal, it lists only the tables that change, unless --verbose is given.
+
+--apply shows the plan, asks for confirmation, and migrates this relay while mail flows. It imports and verifies the tables, and sets
+up mirrors (local files that the agent keeps in sync) where Postfix needs them or is faster with them. It then edits and reloads the
+configurations of Postfix and the agent. If a step fails, it restores both configurations. On a relay without tables to migrate, it
+only connects Postfix to the agent.
+
+If another program generates a table, such as a mailing list manager or a hosting control panel, specify it with --watch. Postfix
+then keeps reading the file on this host, and the agent publishes each change for the other relays. On a terminal, --apply offers to
+watch the files that seem to be generated.
+
+Repeating --apply repairs the relay: it restores the settings that a configuration management tool has overwritten in main.cf,
+master.cf or postraft.cf. If an original table file was edited, it applies only that edit to the raft table. --lines template prints
+the settings that the tool's templates need.
+
+--leave reverts the migration. It writes the current entries and their notes into the original files, and keeps their previous content
+under another name. Temporary entries are left out. Without a quorum or an agent, it uses the last copy on this host, and reports the
+age of that copy. Every original table, including those on SQL and LDAP servers, must answer correctly before Postfix is switched to
+it, unless --force is given.
+
+To migrate by hand, omit --apply. The command then edits no configuration, and prints shell commands for you to run. With --yes, it
+imports the tables (or, with --leave, writes the files), and exits 1 if a lookup gives a different result. After you have reconfigured
+Postfix, --verify compares the original tables with the results that Postfix gets through proxymap.`,
+		Example: `  postraft adopt --apply --only virtual_alias_maps
+  postraft adopt --yes --lines change >change.sh`,
+		Args: c.checkArgs,
+		RunE: a.RunE(c.run),
+	}
+	c.addFlags(cmd)
+	return cmd
+}
+
+func (c *adoptCommand) addFlags(cmd *cobra.Command) {
+	app.AddConfigDirFlag(cmd, &c.configDir)
+	flags := cmd.Flags()
+	flags.StringArrayVar(&c.options.Only, "only", nil, "migrate only this `parameter`, table or raft table (repeatable)")
+	flags.StringArrayVar(&c.options.Except, "except", nil, "keep this `table` or parameter local; --apply remembers that (repeatable)")
+	flags.StringArrayVar(&c.options.Watch, "watch", nil, "with --apply, keep this `table` in use here, and publish its changes (repeatable)")
+	flags.StringVar(&c.options.Prefix, "prefix", "", "`prefix` for the names of the raft tables")
+	flags.StringArrayVar(&c.names, "name", nil, "`TABLE=NAME` names a raft table, which by default is named after the file (repeatable)")
+	flags.BoolVar(&c.options.Alias, "alias", false, "keep the names of proxied tables in main.cf, and print aliases for postraft.cf")
+	flags.BoolVar(&c.options.Caches, "caches", false, "also share the caches of verify(8), postscreen(8) and smtp(8); they start empty")
+	flags.BoolVar(&c.options.NoNotes, "no-notes", false, "do not import the comments above entries as notes")
+	flags.BoolVar(&c.options.Replace, "replace", false, "overwrite existing raft tables whose entries differ, on all relays")
+	flags.BoolVar(&c.options.Keep, "keep", false, "use existing raft tables as they are, even if they lack entries of this host")
+	flags.BoolVar(&c.apply, "apply", false, "migrate this relay completely: also edit and reload the configurations")
+	flags.BoolVar(&c.options.Repair, "repair", false, "with --apply, only repair the earlier migration, and migrate no further tables")
+	flags.StringVar(&c.options.MirrorDir, "mirror-dir", "", "with --apply, the `directory` for mirrors (default /var/lib/postraft-mirrors)")
+	flags.BoolVar(&c.options.NoMirrors, "no-mirrors", false, "with --apply, set up no mirrors")
+	flags.DurationVar(&c.wait, "wait", time.Minute, "with --apply, how long to wait for sessions that use the previous tables")
+	flags.BoolVar(&c.yes, "yes", false, "with --apply, do not ask; otherwise only import the tables, or with --leave write the files")
+	flags.BoolVar(&c.leave, "leave", false, "migrate back to the original tables, with the current entries")
+	flags.BoolVar(&c.options.Force, "force", false, "with --leave, switch Postfix even to tables that fail their verification")
+	flags.BoolVar(&c.verify, "verify", false, "only compare the given tables with what proxymap answers for their raft tables")
+	flags.BoolVarP(&c.verbose, "verbose", "v", false, "list every table and note, and show a diff of main.cf and master.cf")
+	flags.StringVar(&c.lines, "lines", "",
+		"print only these `lines`: \"change\" (commands to migrate), \"back\" (commands to revert) or \"template\" (settings)")
+
+	cmd.MarkFlagsMutuallyExclusive("keep", "replace")
+	cmd.MarkFlagsMutuallyExclusive("apply", "lines")
+	cmd.MarkFlagsMutuallyExclusive("mirror-dir", "no-mirrors")
+	for _, name := range []string{"yes", "lines", "alias", "leave", "apply"} {
+		cmd.MarkFlagsMutuallyExclusive("verify", name)
+	}
+	for _, name := range []string{
+		"only", "except", "watch", "repair", "prefix", "alias", "caches", "replace", "keep", "no-notes", "mirror-dir", "no-mirrors",
+	} {
+		cmd.MarkFlagsMutuallyExclusive("leave", name)
+	}
+}
+
+func (c *adoptCommand) checkArgs(cmd *cobra.Command, args []string) error {
+	isByHand := !c.apply && (c.yes || c.verify || c.leave || c.lines != "")
+	for _, name := range []string{"mirror-dir", "no-mirrors", "wait", "repair", "watch"} {
+		if cmd.Flags().Changed(name) && isByHand {
+			return fmt.Errorf("--%s needs --apply", name)
+		}
+	}
+	if c.options.Force && !c.leave {
+		return errors.New("--force needs --leave")
+	}
+	if c.verify {
+		return app.RangeArgs(1, app.MaxCheckArgs)(cmd, args)
+	}
+	return app.ExactArgs(0)(cmd, args)
+}
+
+func (c *adoptCommand) run(ctx context.Context, args []string) error {
+	if err := c.checkLines(); err != nil {
+		return err
+	}
+	if err := c.prepare(); err != nil {
+		return err
+	}
+	switch {
+	case c.verify:
+		return c.runVerify(ctx, args)
+	case c.lines == linesTemplate:
+		return c.printTemplate(ctx)
+	case c.apply:
+		return c.runApply(ctx)
+	case c.leave:
+		return c.runLeave(ctx)
+	case c.yes || c.lines != "":
+		return c.runByHand(ctx)
+	default:
+		return c.runPreview(ctx)
+	}
+}
+
+func (c *adoptCommand) checkLines() error {
+	if !slices.Contains([]string{"", linesChange, linesBack, linesTemplate}, c.lines) {
+		return api.Errorf(api.Usage, "--lines %s: want change, back or template", c.lines)
+	}
+	if c.lines == linesTemplate && (c.leave || c.yes) {
+		return api.Errorf(api.Usage, "--lines template cannot be used with --leave or --yes")
+	}
+	if c.leave && c.lines == linesBack {
+		return api.Errorf(api.Usage, "--lines back cannot be used with --leave").Advise("to return to the raft tables, run: postraft adopt")
+	}
+	return nil
+}
+
+// prepare derives the remaining fields from the flags. Paths become absolute, because they end up
+// in shell commands.
+func (c *adoptCommand) prepare() error {
+	if c.configDir != "" {
+		dir, err := filepath.Abs(c.configDir)
+		if err != nil {
+			return err
+		}
+		if _, err := os.Stat(filepath.Join(dir, "main.cf")); err != nil {
+			return api.Errorf(api.Usage, "--config-dir: %v", err)
+		}
+		c.configDir = dir
+	}
+	c.postfix = postcmd.Commands(c.configDir)
+	if c.options.MirrorDir != "" {
+		dir, err := filepath.Abs(c.options.MirrorDir)
+		if err != nil {
+			return err
+		}
+		c.options.MirrorDir = dir
+	}
+
+	c.options.Names = map[string]string{}
+	for _, pair := range c.names {
+		alias, err := agent.ParseAlias(pair)
+		if err != nil {
+			return api.Errorf(api.Usage, "--name %s: %v", pair, err)
+		}
+		c.options.Names[alias.Name] = alias.Table
+	}
+
+	c.stepsConfig = adopt.StepsConfig{ConfigDir: c.configDir, Approved: c.approvedTables}
+	if c.RunDir != api.DefaultRunDir {
+		dir, err := filepath.Abs(c.RunDir)
+		if err != nil {
+			return err
+		}
+		c.stepsConfig.RunDir = dir
+	}
+	return nil
+}
+
+// approvedTables asks Postfix which tables proxymap and proxywrite would approve if main.cf had
+// the given overrides.
+func (c *adoptCommand) approvedTables(ctx context.Context, overrides []string) (read, write func(string) bool, err error) {
+	instance, err := postcmd.AskPostfix(ctx, postcmd.PostfixCommand("postconf"), c.configDir, overrides)
+	if err != nil {
+		return nil, nil, api.Errorf(api.Config, "%v", err)
+	}
+	return proxy.ParseApproval(instance.ReadMaps).Allows, proxy.ParseApproval(instance.WriteMaps).Allows, nil
+}
+
+// readPostfixSettings reads main.cf and master.cf.
+func (c *adoptCommand) readPostfixSettings(ctx context.Context) (*adopt.Settings, error) {
+	settings, err := adopt.ReadInstance(ctx, c.configDir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, api.Errorf(api.Config, "%v", err).Advise("this command needs Postfix on this host")
+	}
+	if err != nil {
+		return nil, api.Errorf(api.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
+	}
+	return settings, nil
+}
+
+// runByHand plans a migration by hand, and with --yes imports them.
+func (c *adoptCommand) runByHand(ctx context.Context) error {
+	m, err := c.planAdoption(ctx)
+	if err != nil {
+		return err
+	}
+	if m.status != nil {
+		c.stepsConfig.Aliases = m.status.Aliases
+		if err := c.importAndVerify(ctx, m); err != nil {
+			return err
+		}
+	}
+
+	verified := m.plan.Verified()
+	m.steps, err = m.plan.Steps(ctx, verified, c.stepsConfig)
+	if err != nil {
+		return err
+	}
+	if err := c.printMigration(m); err != nil {
+		return err
+	}
+	if c.needsAgent() && len(verified) < len(m.plan.Shared()) {
+		return cmderr.ErrDifferent
+	}
+	return nil
+}
+
+// needsAgent reports whether the output will be acted on, and must therefore rest on verified raft
+// tables. Otherwise a plan can be printed without an agent.
+func (c *adoptCommand) needsAgent() bool {
+	return c.yes || c.apply || c.lines == linesChange
+}
+
+// planAdoption loads Postfix's tables, and compares them with the raft tables.
+func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
+	relay, err := adopt.InspectRelay(ctx, c.relayConfig())
+	if err != nil {
+		return nil, err
+	}
+	plan, err := relay.NewPlanByHand(c.options)
+	if err != nil {
+		return nil, err
+	}
+	m, err := c.loadAndCompare(ctx, relay, plan)
+	if err != nil {
+		return nil, err
+	}
+	if c.lines == linesChange && !c.yes {
+		if err := checkAlreadyImported(plan); err != nil {
+			return nil, err
+		}
+	}
+	return m, nil
+}
+
+// loadAndCompare reads the tables of a plan, and records how each compares with its raft table. An agent that cannot answer is an error
+// only if needsAgent says so.
+func (c *adoptCommand) loadAndCompare(ctx context.Context, relay *adopt.Relay, plan *adopt.Plan) (*migration, error) {
+	if err := plan.Load(ctx, c.postfix); err != nil {
+		return nil, err
+	}
+	agentErr := relay.AgentError()
+	if agentErr == nil {
+		plan.ExcludeAliased(relay.Status.Aliases)
+		agentErr = plan.Compare(ctx, c.BulkClient(plan.TotalBytes()))
+	}
+	if agentErr != nil && c.needsAgent() {
+		return nil, agentErr
+	}
+	m := &migration{plan: plan}
+	m.setAgent(relay.Status, agentErr)
+	return m, nil
+}
+
+// checkAlreadyImported returns an error unless every raft table has the entries that it should.
+func checkAlreadyImported(plan *adopt.Plan) error {
+	for _, table := range plan.Shared() {
+		if table.State == adopt.Equal || table.IsKept() {
+			continue
+		}
+		if err := plan.CheckConflicts(); err != nil {
+			return err
+		}
+		return api.Errorf(api.BadData, "the raft table %s does not have the expected entries", table.Raft).
+			Advise("import the tables first, with --yes")
+	}
+	return nil
+}
+
+// importAndVerify imports the tables if --yes was given. It compares the answers in any case,
+// because equal entries do not prove equal answers.
+func (c *adoptCommand) importAndVerify(ctx context.Context, m *migration) error {
+	agent := c.BulkClient(m.plan.TotalBytes())
+	m.copied = (c.yes || c.apply) && len(m.plan.Shared()) > 0
+	if m.copied {
+		if err := m.plan.Import(ctx, agent); err != nil {
+			return err
+		}
+	}
+	if err := c.verifyPlan(ctx, m.plan, agent); err != nil {
+		return err
+	}
+	if !m.copied {
+		return nil
+	}
+	m.plan.RecordFiles(ctx, agent)
+	return m.plan.WriteCopies(c.RunDir)
+}
+
+// verifyPlan records in the plan whether each table answers like its raft table.
+func (c *adoptCommand) verifyPlan(ctx context.Context, plan *adopt.Plan, agent *client.Client) error {
+	if err := plan.Verify(ctx, c.postfix, agent); err != nil {
+		return api.Errorf(api.Classify(err).Kind, "the tables could not be verified: %v", err).
+			Advise("Postfix is not affected; try again")
+	}
+	return nil
+}

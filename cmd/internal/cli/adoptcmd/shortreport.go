@@ -1,0 +1,197 @@
+package adoptcmd
+
+// This file has the short form of adopt, which a person at a terminal gets without --verbose. It says what changes, what was tested, and
+// what to do next. Tables that stay as they are get a count, and notes appear only if the operator can act on them.
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"postraft/cmd/internal/cli/describe"
+	"postraft/cmd/internal/cli/screen"
+	"postraft/dict/source"
+	"postraft/ops/adopt"
+	"postraft/ops/api"
+)
+
+// maxShortAdvice limits the lists that grow with the number of tables.
+const maxShortAdvice = 3
+
+// isShort reports whether to print the short form.
+func (c *adoptCommand) isShort() bool {
+	return screen.IsTerminal(c.Stdout) && !c.verbose && !c.JSON
+}
+
+// shortName returns the name of a table without the directory of main.cf, such as hash:virtual for hash:/etc/postfix/virtual.
+func (c *adoptCommand) shortName(m *migration, table *adopt.Table) string {
+	return table.Name.Type + ":" + strings.TrimPrefix(table.Name.Map, c.postfixInfo(m).ConfigDirectory+"/")
+}
+
+// printShortTables prints the tables that change, and what the operator should do about any table.
+func (c *adoptCommand) printShortTables(m *migration) {
+	if c.leave {
+		c.printShortLeaveTables(m)
+		return
+	}
+	var changing []*adopt.Table
+	byDatabase := map[string]int{} // the number of tables that it keeps answering
+	covered := 0
+	for _, table := range m.plan.Tables {
+		if isCoveredOnServer(table) {
+			byDatabase[databaseOf(table)]++
+			covered++
+		} else if table.Raft != "" {
+			changing = append(changing, table)
+		}
+	}
+	counts := fmt.Sprintf("%d to migrate", len(changing))
+	if covered > 0 {
+		counts += fmt.Sprintf(", %d in a database", covered)
+	}
+	unchanged := len(m.plan.Tables) - len(changing) - covered
+	c.PrintWrapped(fmt.Sprintf("Tables in %s: %s, %d unchanged.", c.postfixInfo(m).ConfigDirectory, counts, unchanged))
+	for _, database := range slices.Sorted(maps.Keys(byDatabase)) {
+		c.PrintWrapped(describe.TablesOn(database, byDatabase[database]) + describe.AnswersWhileDown + ".")
+	}
+	if m.status == nil {
+		c.PrintWrapped("The raft tables were not checked: " + api.Classify(m.agentErr).Text)
+	}
+
+	if len(changing) > 0 {
+		g := screen.NewGrid("TABLE", "ENTRIES", "BECOMES")
+		for _, table := range changing {
+			entries := screen.Dash
+			if table.Source != nil {
+				entries = fmt.Sprint(table.Source.Entries)
+			}
+			g.Add(c.shortName(m, table), entries, describeShortly(table))
+		}
+		c.PrintBlankLine()
+		c.PrintFittedGrid(g)
+	}
+	c.PrintBlankLine()
+
+	var advice []string
+	for _, table := range m.plan.Tables {
+		for _, sentence := range table.Advice {
+			advice = append(advice, c.shortName(m, table)+": "+sentence)
+		}
+	}
+	c.printShortAdvice(advice)
+}
+
+// isCoveredOnServer reports whether Postfix keeps getting the answers for a table from its server, and postraft's while that is down.
+// Whether a source or a fallback copy provides those makes no difference to the operator.
+func isCoveredOnServer(table *adopt.Table) bool {
+	if table.Raft == "" {
+		return hasFallback(table)
+	}
+	hasConflict := !table.IsKept() && (table.State == adopt.Differs || table.State == adopt.OtherType)
+	return source.IsServerType(table.Name.Type) && table.Mirror == "" && table.Check.Equal() && !hasConflict
+}
+
+// databaseOf describes the database of an SQL or LDAP table.
+func databaseOf(table *adopt.Table) string {
+	from, _ := source.Parse("fallback:" + table.Name.String()) // Without a file, the source describes no database.
+	return cmp.Or(from.Database(), "a "+table.Name.Type+" server")
+}
+
+// describeShortly says what becomes of a table that changes.
+func describeShortly(table *adopt.Table) string {
+	switch {
+	case !table.Check.Equal():
+		return "nothing, because its answers differ"
+	case table.IsKept():
+		return describeForm(table) + ", as the cluster has it"
+	case onlyAddsEntries(table):
+		return describeForm(table) + ", with additional entries"
+	case table.State == adopt.Differs || table.State == adopt.OtherType:
+		return describeForm(table) + ": CONFLICT"
+	default:
+		return describeForm(table)
+	}
+}
+
+// printShortAdvice prints the first few of some notes, and counts the others.
+func (c *adoptCommand) printShortAdvice(notes []string) {
+	for _, note := range notes[:min(len(notes), maxShortAdvice)] {
+		c.PrintWrapped("Note: " + note)
+	}
+	if len(notes) > maxShortAdvice {
+		c.Printf("There are %d more notes; see: postraft adopt --verbose", len(notes)-maxShortAdvice)
+	}
+}
+
+// printShortChanges names the files that the steps change. Warnings and edits that are carried over are never left out.
+func (c *adoptCommand) printShortChanges(m *migration, steps *adopt.Steps) {
+	var changed []string
+	for _, file := range m.plan.Diff(steps) {
+		changed = append(changed, fmt.Sprintf("%s (+%d -%d lines)", file.Name, file.Added, file.Removed))
+	}
+	if len(steps.PostraftCF) > 0 {
+		changed = append(changed, "the agent's settings")
+	}
+	if len(changed) > 0 {
+		c.PrintWrapped("Changes: " + strings.Join(changed, ", ") + ".")
+	}
+	c.printSection("These edits of original files are carried over:", steps.FileEdits)
+	c.printShortAdvice(slices.Concat(steps.Advice, m.plan.Settings.FrontEndNotes(steps)))
+	c.printWarnings(steps)
+}
+
+// printShortPreview prints what --apply would do.
+func (c *adoptCommand) printShortPreview(m *migration) {
+	c.printShortTables(m)
+	c.printDifferences(m)
+	c.printShortChanges(m, m.steps)
+	if !m.isPending() && len(m.plan.Shared()) == 0 {
+		c.Printf("There is nothing to change.")
+		return
+	}
+	c.PrintBlankLine()
+	c.PrintWrapped("Nothing was changed. To migrate, add --apply. For a diff and all notes, add --verbose.")
+}
+
+// printDifferences prints the comparisons that have failed.
+func (c *adoptCommand) printDifferences(m *migration) {
+	for _, table := range m.plan.Shared() {
+		if !table.Check.Equal() {
+			describe.PrintComparison(c.Screen, table.Raft, table.Name.String(), table.Check, maxShortAdvice)
+		}
+	}
+}
+
+// printShortResult prints the result of --apply.
+func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
+	result, canRevert := c.describeResult(m, outcome)
+	c.PrintWrapped(result)
+	keys := 0
+	for _, table := range m.plan.Shared() {
+		if table.Check != nil {
+			keys += table.Check.Keys
+		}
+	}
+	if keys > 0 {
+		c.PrintWrapped(fmt.Sprintf("Tested: %d keys have the same answers in the original tables and in the raft tables.", keys))
+	}
+	if c.leave {
+		c.printNotes(c.generalNotes(m)) // Each note of a revert asks the operator to do something.
+		return
+	}
+	for _, dependency := range outcome.Dependencies {
+		c.PrintWrapped(describe.Dependency(dependency))
+		if rehearsal := dependency.RehearsalResult(); rehearsal != "" {
+			c.PrintWrapped("  " + rehearsal)
+		}
+	}
+	for _, note := range outcome.Notes {
+		c.PrintWrapped("Note: " + note)
+	}
+	if canRevert {
+		c.Printf("Next, migrate any other relays, and run: postraft status")
+		c.Printf("%s", revertAdvice)
+	}
+}

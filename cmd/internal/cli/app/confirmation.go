@@ -1,0 +1,61 @@
+package app
+
+// This file tells a person what a command has done:
+//
+//	Added help@example.com to virtual. To undo: postraft undo --index 58
+//
+// Such a confirmation goes to standard error, and only to a terminal, so that cron sends no mail for it. Some commands also have a
+// result for scripts on standard output, whose wording must not change. A person who sees the confirmation does not get that as well.
+
+import (
+	"fmt"
+
+	"postraft/cmd/internal/cli/cmderr"
+)
+
+// A Confirmation describes a change that has been made.
+type Confirmation struct {
+	sentence string // complete, with its period
+	undo     string // the command that reverts the change; empty if there is none
+}
+
+// Confirmationf returns a confirmation without an undo. The format must be a whole sentence, with its period.
+func Confirmationf(format string, args ...any) Confirmation {
+	return Confirmation{sentence: fmt.Sprintf(format, args...)}
+}
+
+// WithUndo adds the command that reverts the change. It may be empty.
+func (c Confirmation) WithUndo(command string) Confirmation {
+	c.undo = command
+	return c
+}
+
+// UndoByIndex returns the command that reverts the change at a raft index.
+func UndoByIndex(index uint64) string {
+	return fmt.Sprintf("postraft undo --index %d", index)
+}
+
+// PrintConfirmation prints a confirmation if standard error is a terminal. A command must call it as soon as its change is saved, so that a
+// later error says so.
+func (a *App) PrintConfirmation(done Confirmation) {
+	a.write = cmderr.WriteSaved
+	if done.undo == "" {
+		a.Tell(done.sentence, "")
+		return
+	}
+	a.Tell(done.sentence, "To undo: "+done.undo)
+}
+
+// PrintChange reports a change of a command that also has a result for scripts, which is given as for PrintResult.
+func (a *App) PrintChange(done Confirmation, document any, format string, args ...any) error {
+	a.PrintConfirmation(done)
+	if a.ConfirmationSuffices() {
+		return nil
+	}
+	return a.PrintResult(document, format, args...)
+}
+
+// PrintDropped reports a dropped table, with the command that restores it.
+func (a *App) PrintDropped(name string, version uint64) {
+	a.Printf("%s: dropped; to bring it back: postraft table restore %[1]s --at-version %d", name, version)
+}

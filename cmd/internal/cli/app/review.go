@@ -1,0 +1,158 @@
+package app
+
+// This file prints the review of a change. That is the part of the agent's reply which lists the problems that the change causes, such as an
+// alias that leads nowhere. For a dry run, it also has a preview of the entries and of the mail that would change.
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"postraft/cmd/internal/cli/describe"
+	"postraft/cmd/internal/cli/screen"
+	"postraft/dict/plural"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/client"
+)
+
+// maxWarnedProblems is how many problems of a change are printed on standard error.
+const maxWarnedProblems = 20
+
+// A ChangeResult is the JSON result of a change that has no other details.
+type ChangeResult struct {
+	Index   uint64 `json:"index"`   // 0 after a dry run
+	Changed bool   `json:"changed"` // false if everything already was as requested
+	DryRun  bool   `json:"dry_run,omitempty"`
+	api.Review
+}
+
+// A refusedResult is the JSON result of a change that was refused for its problems.
+type refusedResult struct {
+	Refused string `json:"refused"`
+	api.Review
+}
+
+// Reviewed makes a client keep the review of its last change in a.Review. RunE prints that review.
+func (a *App) Reviewed(agent *client.Client) *client.Client {
+	agent.OnReview = func(review api.Review) { a.Review = review }
+	return agent
+}
+
+// ChangeClient returns a client for a change that is a dry run if dryRun is set.
+func (a *App) ChangeClient(dryRun bool) *client.Client {
+	agent := a.Reviewed(a.Client())
+	agent.DryRun = dryRun
+	return agent
+}
+
+// reportReview prints the problems of a command's change on standard error. err is the command's result.
+func (a *App) reportReview(err error) {
+	refusal, isClassified := errors.AsType[*api.Error](err)
+	if isClassified && refusal.Review != nil {
+		a.Review = *refusal.Review
+		if a.JSON {
+			a.PrintJSON(refusedResult{Refused: refusal.Text, Review: a.Review}) // The refusal matters more than a failure to print.
+		}
+	}
+	a.WarnOfProblems(a.Review)
+}
+
+// WarnOfProblems prints the problems of a change, and what was not checked, on standard error.
+func (a *App) WarnOfProblems(review api.Review) {
+	for i, problem := range review.Problems {
+		if i == maxWarnedProblems {
+			a.Warnf("and %d more problems, which --json lists", len(review.Problems)-i)
+			break
+		}
+		a.Warnf("%s", problem)
+	}
+	for _, notice := range review.Notices {
+		a.Warnf("%s", notice)
+	}
+	if review.Unchecked > 0 {
+		a.Warnf("%s left unchecked; to look for problems in all, run: postraft check", plural.Count(review.Unchecked, "entry", "entries"))
+	}
+}
+
+// PrintDryRun prints the result of a dry run: the document with --json, and otherwise the preview.
+func (a *App) PrintDryRun(document any) error {
+	a.WarnOfRefusal()
+	if a.JSON {
+		return a.PrintJSON(document)
+	}
+	a.WritePreviewEntries(a.Out)
+	a.WritePreviewRoutes(a.Out)
+	a.Printf("dry run: nothing was changed")
+	return nil
+}
+
+// WarnOfRefusal says why the change of a dry run would be refused, if it would.
+func (a *App) WarnOfRefusal() {
+	if a.Review.Preview != nil && a.Review.Preview.Refused != "" {
+		a.Warnf("without --dry-run this would be refused: %s", a.Review.Preview.Refused)
+	}
+}
+
+// WritePreviewEntries writes the line TABLE<tab>KEY<tab>OLD -> NEW for each entry in the preview.
+func (a *App) WritePreviewEntries(out io.Writer) {
+	preview := a.Review.Preview
+	if preview == nil {
+		return
+	}
+	for _, e := range preview.Entries {
+		key := screen.FormatField(fsm.ToBytes(e.Key, e.KeyBase64))
+		before := describe.ValueOr(e.Old, "(none)") + describe.Details(e.OldNote, e.OldExpires)
+		after := describe.ValueOr(e.New, "(deleted)") + describe.Details(e.NewNote, e.NewExpires)
+		fmt.Fprintf(out, "%s\t%s\t%s -> %s\n", e.Table, key, before, after)
+	}
+	if preview.MoreEntries > 0 {
+		fmt.Fprintf(out, "and %d more\n", preview.MoreEntries)
+	}
+}
+
+// WritePreviewRoutes writes what becomes of mail for the addresses in the preview.
+func (a *App) WritePreviewRoutes(out io.Writer) {
+	if a.Review.Preview == nil {
+		return
+	}
+	for _, route := range a.Review.Preview.Routes {
+		fmt.Fprintf(out, "mail for %s\n  before: %s\n  after:  %s\n",
+			screen.OneLine(route.Address), screen.OneLine(route.Before), screen.OneLine(route.After))
+	}
+	if a.IsInteractive() {
+		a.writeEffects(screen.ResultWriter(a.Stderr))
+	}
+}
+
+// writeEffects writes who gains and who loses mail. That is for people; a script finds it in the JSON.
+func (a *App) writeEffects(out io.Writer) {
+	const maxShown = 20
+	effects := a.Review.Preview.Effects
+	for _, effect := range effects[:min(len(effects), maxShown)] {
+		subject := "the mail for " + screen.OneLine(effect.Address)
+		writeShift(out, subject, effect.Now)
+		if effect.AfterExpiry != nil {
+			writeShift(out, subject+" after an expiry", *effect.AfterExpiry)
+		}
+		if effect.Unknown {
+			fmt.Fprintf(out, "who gets %s is not known\n", subject)
+		}
+		if effect.Caution == api.BlocksDomain {
+			fmt.Fprintf(out, "this blocks the hosted domain %s\n", screen.OneLine(effect.Address))
+		}
+	}
+	if len(effects) > maxShown || len(effects) > 0 && a.Review.Preview.MoreEffects {
+		fmt.Fprintln(out, "the mail for further addresses may change too")
+	}
+}
+
+func writeShift(out io.Writer, subject string, shift api.Shift) {
+	if len(shift.Gains) > 0 {
+		fmt.Fprintf(out, "gains %s: %s\n", subject, screen.OneLine(strings.Join(shift.Gains, ", ")))
+	}
+	if len(shift.Loses) > 0 {
+		fmt.Fprintf(out, "loses %s: %s\n", subject, screen.OneLine(strings.Join(shift.Loses, ", ")))
+	}
+}

@@ -1,0 +1,61 @@
+package app
+
+// This file connects the run method of a command to cobra, and adds what every command does before and after it.
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/cmderr"
+)
+
+// RunE adapts the run method of a command to cobra. It wraps each error in a cmderr.Failure, and
+// reports a failure to write the result.
+func (a *App) RunE(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		a.InterruptReadsWith(cmd.Context())
+		args = withBareTableNames(cmd, args)
+		if makesOneChange(cmd) {
+			a.write = cmderr.WriteTried
+		}
+		err := run(cmd.Context(), args)
+		a.reportReview(err)
+		if a.OutputError() != nil && (err == nil || cmderr.IsSilent(err)) {
+			err = a.OutputError()
+		}
+		if err == nil {
+			return nil
+		}
+		failure := &cmderr.Failure{Command: cmderr.CommandName(cmd), Err: err, Write: a.write}
+		if len(args) > 0 {
+			failure.Argument = args[0]
+			failure.Hint = a.argumentHint(cmd, args, err)
+		}
+		return failure
+	}
+}
+
+// makesOneChange reports whether a command changes tables or tokens atomically, so that the change is either saved or not.
+func makesOneChange(cmd *cobra.Command) bool {
+	if IsSwitchedOn(cmd, "dry-run") {
+		return false
+	}
+	return slices.Contains([]string{
+		"put", "delete", "replace", "undo", "ban", "unban", "apply", "snapshot restore",
+		"table create", "table set", "table rename", "table drop", "table import", "table restore",
+		"token create", "token set", "token revoke",
+	}, cmderr.CommandName(cmd))
+}
+
+// IsSwitchedOn reports whether a command has a boolean flag with this name, and that is true.
+func IsSwitchedOn(cmd *cobra.Command, name string) bool {
+	isOn, err := cmd.Flags().GetBool(name)
+	return err == nil && isOn
+}
+
+// ShowHelp is the run function of a command that only groups subcommands.
+func ShowHelp(cmd *cobra.Command, _ []string) error {
+	return cmd.Help()
+}

@@ -1,0 +1,42 @@
+package clustercmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
+)
+
+// A removeResult is the JSON result of "postraft remove".
+type removeResult struct {
+	Removed string `json:"removed"`
+}
+
+// removeCommand implements "postraft remove".
+type removeCommand struct {
+	*app.App
+}
+
+// NewRemove returns the command "postraft remove".
+func NewRemove(a *app.App) *cobra.Command {
+	c := &removeCommand{App: a}
+	return &cobra.Command{
+		Use:   "remove NAME|ID",
+		Short: "Remove a node that is permanently down",
+		Long: `Removes a node that is permanently down from the cluster. If several members have the same name, give the ID that
+"postraft members --verbose" shows. To remove a running node, run "postraft leave" on it.`,
+		Example: "  postraft remove mx3",
+		Args:    app.ExactArgs(1),
+		RunE:    a.RunE(c.run),
+	}
+}
+
+func (c *removeCommand) run(ctx context.Context, args []string) error {
+	member := args[0]
+	if err := c.Client().Remove(ctx, member); err != nil {
+		return err
+	}
+	done := app.Confirmationf("Removed node %s from the cluster.", member)
+	return c.PrintChange(done, removeResult{Removed: member}, "%s is no member any more", member)
+}

@@ -1,0 +1,67 @@
+package clustercmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cluster/trust"
+	"postraft/cmd/internal/cli/app"
+	"postraft/ops/api"
+)
+
+// A transferResult is the JSON result of "postraft transfer-leader".
+type transferResult struct {
+	Leader string `json:"leader"`
+}
+
+// transferLeaderCommand implements "postraft transfer-leader".
+type transferLeaderCommand struct {
+	*app.App
+}
+
+// NewTransferLeader returns the command "postraft transfer-leader".
+func NewTransferLeader(a *app.App) *cobra.Command {
+	c := &transferLeaderCommand{App: a}
+	return &cobra.Command{
+		Use:     "transfer-leader [NAME|ID]",
+		Short:   "Transfer the leadership to another voter",
+		Long:    `Transfers the leadership to the given voter. Without an argument, the leader chooses its successor.`,
+		Example: "  postraft transfer-leader mx2",
+		Args:    app.RangeArgs(0, 1),
+		RunE:    a.RunE(c.run),
+	}
+}
+
+func (c *transferLeaderCommand) run(ctx context.Context, args []string) error {
+	var target string
+	if len(args) > 0 {
+		target = args[0]
+	}
+	agent := c.Client()
+	before, err := agent.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if err := agent.TransferLeader(ctx, target); err != nil {
+		return err
+	}
+
+	isTransferred := func(status api.Status) bool {
+		if target != "" {
+			return status.Leader == trust.NameOf(target)
+		}
+		// The term distinguishes the new leader from the previous one if both have the same name.
+		return status.Leader != "" && (status.Leader != before.Leader || status.Term != before.Term)
+	}
+	status, err := c.WaitForStatus(ctx, agent, isTransferred)
+	if err != nil {
+		return err
+	}
+	if !isTransferred(status) {
+		return api.Errorf(api.UnknownOutcome, "the transfer was accepted, but this node reports %q as the leader", status.Leader).
+			Because(api.ReasonMembersUnconfirmed)
+	}
+	done := app.Confirmationf("Node %s is now the leader.", status.Leader)
+	return c.PrintChange(done, transferResult{Leader: status.Leader}, "%s leads", status.Leader)
+}

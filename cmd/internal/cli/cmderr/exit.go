@@ -1,0 +1,153 @@
+// Package cmderr turns the error of a command into a message and an exit code.
+//
+// There are three kinds of errors. A Usage is a command line that cannot run. A Failure comes from a command that has started to run. A
+// SilentExit only sets the exit code, as when "postraft get" finds nothing. Describe words an error for a pipe, and Explain for a terminal.
+// The exit codes are a stable interface for scripts, whereas the wording may change.
+package cmderr
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"postraft/ops/api"
+)
+
+// The exit codes. Those from 64 on are defined in sysexits.h.
+const (
+	ExitOK       = 0
+	ExitNotFound = 1 // also if a command has found differences
+	ExitUsage    = 64
+	ExitData     = 65
+	ExitNoAgent  = 69
+	ExitSoftware = 70
+	ExitTempFail = 75
+	ExitNoPerm   = 77
+	ExitConfig   = 78
+)
+
+// A SilentExit is an error that only sets the exit code. The command has already printed its result.
+type SilentExit int
+
+// The outcomes that need no error message.
+const (
+	ErrNotFound  SilentExit = ExitNotFound
+	ErrDifferent SilentExit = ExitNotFound
+	ErrUnhealthy SilentExit = ExitNotFound
+	ErrUndecided SilentExit = ExitTempFail
+)
+
+func (e SilentExit) Error() string {
+	return fmt.Sprintf("exit code %d", int(e))
+}
+
+// IsSilent reports whether an error is a SilentExit.
+func IsSilent(err error) bool {
+	_, ok := errors.AsType[SilentExit](err)
+	return ok
+}
+
+// A Failure is the failure of a command that has started to run. Any other error that cobra
+// returns is about the command line.
+type Failure struct {
+	Command  string
+	Argument string // the first one, if there is any
+	Err      error
+	Hint     string // what the user has probably meant; may be empty
+	Write    WriteState
+}
+
+func (e *Failure) Error() string {
+	return e.withSubject(e.Err.Error())
+}
+
+// withSubject puts the command and its argument before a text, which may itself begin by naming them.
+func (e *Failure) withSubject(text string) string {
+	subject := strings.TrimSpace(e.Command + " " + e.Argument)
+	for _, repeated := range []string{subject, e.Command, e.Argument} {
+		text = strings.TrimPrefix(text, repeated+": ")
+	}
+	return subject + ": " + text
+}
+
+func (e *Failure) Unwrap() error {
+	return e.Err
+}
+
+// Describe returns the line for a pipe or a log, and the exit code, for an error of cmd. The message may be empty.
+func Describe(cmd *cobra.Command, err error) (message string, code int) {
+	if exit, ok := errors.AsType[SilentExit](err); ok {
+		return "", int(exit)
+	}
+	failure, ok := errors.AsType[*Failure](err)
+	if !ok {
+		return describeUsageError(cmd, err), ExitUsage
+	}
+
+	described := *api.ForOperator(failure.Err)
+	if described.Kind == api.UnknownOutcome {
+		described.Text += "; the change may or may not have happened"
+	}
+	if described.Next == "" {
+		described.Next = defaultAdvice(described.Kind)
+	}
+	return "postraft: " + withHint(failure.withSubject(described.Error()), failure.Hint), ExitCode(described.Kind)
+}
+
+func describeUsageError(cmd *cobra.Command, err error) string {
+	prefix := "postraft"
+	if cmd.HasParent() {
+		prefix += ": " + CommandName(cmd)
+	}
+	return fmt.Sprintf("%s: %v; see: %s --help", prefix, err, cmd.CommandPath())
+}
+
+// defaultAdvice returns the advice for an error that has none of its own.
+func defaultAdvice(kind api.Kind) string {
+	switch kind {
+	case api.UnknownOutcome:
+		return "check before you repeat it"
+	case api.Internal:
+		return "this is a bug; the agent's log may have details"
+	default:
+		return ""
+	}
+}
+
+// AsMissingTable gives the exit code of a missing table to the error of a request that names no key. The API calls that "not found", and
+// some commands pass this on as the exit code 1. That will not do where 1 has another meaning, or the arguments include a key.
+func AsMissingTable(err error) error {
+	if !api.HasKind(err, api.NotFound) {
+		return err
+	}
+	missing := *api.Classify(err)
+	missing.Kind = api.NoTable
+	return &missing
+}
+
+// ExitCode returns the exit code for a kind of error.
+func ExitCode(kind api.Kind) int {
+	switch kind {
+	case api.NotFound, api.Changed:
+		return ExitNotFound
+	case api.Usage, api.Refused:
+		return ExitUsage
+	case api.BadData, api.Exists:
+		return ExitData
+	case api.NoTable:
+		// A script must not mistake a missing table for a missing key.
+		return ExitData
+	case api.NoAgent:
+		return ExitNoAgent
+	case api.Retry, api.Full, api.UnknownOutcome:
+		return ExitTempFail
+	case api.Denied, api.NoToken:
+		return ExitNoPerm
+	case api.Config:
+		return ExitConfig
+	default:
+		return ExitSoftware
+	}
+}

@@ -1,0 +1,34 @@
+package cmderr
+
+import (
+	"fmt"
+	"io/fs"
+	"strings"
+	"testing"
+
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// TestDescribeError ensures that each kind of failure has its exit code and its advice.
+func TestDescribeError(t *testing.T) {
+	tests := []struct {
+		err  error
+		code int
+		want string
+	}{
+		{api.Errorf(api.NoToken, "revoked"), ExitNoPerm, "postraft: get t: revoked"},
+		{&fs.PathError{Op: "open", Path: "x", Err: fs.ErrPermission}, ExitNoPerm, "as root"},
+		{dict.ErrNoTable, ExitData, "postraft table list"},
+		{dict.ErrUnknownOutcome, ExitTempFail, "may or may not have happened; check before"},
+		{&tables.Refusal{Reason: tables.ErrEmptyAlias, Text: "empty"}, ExitData, "--force"},
+		{fmt.Errorf("unexpected"), ExitSoftware, "this is a bug"},
+	}
+	for _, test := range tests {
+		message, code := Describe(nil, &Failure{Command: "get t", Err: test.err})
+		if code != test.code || !strings.Contains(message, test.want) {
+			t.Errorf("%v: exit %d with %q, want %d with %q", test.err, code, message, test.code, test.want)
+		}
+	}
+}

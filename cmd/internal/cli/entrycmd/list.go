@@ -1,0 +1,131 @@
+package entrycmd
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/describe"
+	"postraft/cmd/internal/cli/screen"
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// listCommand implements "postraft list".
+type listCommand struct {
+	*app.App
+	prefix        string
+	long          bool
+	onlyTemporary bool
+}
+
+// NewList returns the command "postraft list".
+func NewList(a *app.App) *cobra.Command {
+	c := &listCommand{App: a}
+	cmd := &cobra.Command{
+		Use:   "list TABLE",
+		Short: "Print the entries of a table in key order",
+		Long: `Prints the entries of a table in key order. The keys of a pattern table are its line numbers. With --long, a cidr table is
+listed by network instead, in the order of its rules.`,
+		Example:           "  postraft list virtual_alias --prefix info@",
+		Args:              app.ExactArgs(1),
+		ValidArgsFunction: a.CompleteTable,
+		RunE:              a.RunE(c.run),
+	}
+	a.AddLocalFlag(cmd)
+	cmd.Flags().StringVar(&c.prefix, "prefix", "", "list only keys that start with this `text` (case-sensitive)")
+	cmd.Flags().BoolVar(&c.onlyTemporary, "temporary", false, "list only temporary entries")
+	addLongFlag(cmd, &c.long)
+	return cmd
+}
+
+func (c *listCommand) run(ctx context.Context, args []string) error {
+	printer := screen.NewListPrinter(c.Screen, entryWriter(c.long))
+	emit := func(key []byte, item dict.Item) error {
+		if c.onlyTemporary && !item.IsTemporary() || !bytes.HasPrefix(key, []byte(c.prefix)) {
+			return nil
+		}
+		return printer.Print(fsm.NewItemEntry(key, item))
+	}
+	if c.long && !c.JSON {
+		info, err := c.TableOrEmpty(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		if info.Type == dict.TypeCIDR {
+			return printer.Finish(c.listNetworks(ctx, args[0], emit))
+		}
+	}
+	return printer.Finish(c.Client().Items(ctx, args[0], []byte(c.prefix), emit))
+}
+
+// listNetworks calls emit with each rule of a cidr table, in their order. The key is the network, and the value its result.
+func (c *listCommand) listNetworks(ctx context.Context, table string, emit func(key []byte, item dict.Item) error) error {
+	var rules []dict.Item
+	err := c.Client().Items(ctx, table, nil, func(_ []byte, item dict.Item) error {
+		line := item.Current().Value
+		content := bytes.TrimLeft(line, dict.Blanks)
+		switch {
+		case len(content) == 0 || content[0] == '#':
+		case len(content) < len(line) && len(rules) > 0:
+			// Only the imported text has continuation lines, and its rules are permanent.
+			last := &rules[len(rules)-1].Permanent
+			last.Value = append(last.Value, line...)
+		default:
+			rules = append(rules, withValue(item, bytes.Clone(line)))
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, rule := range rules {
+		line := rule.Current().Value
+		end := bytes.IndexAny(line, dict.Blanks)
+		if end < 0 {
+			end = len(line)
+		}
+		if err := emit(line[:end], withValue(rule, bytes.Trim(line[end:], dict.Blanks))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withValue returns an item with another value in the layer that lookups see.
+func withValue(item dict.Item, value []byte) dict.Item {
+	if item.IsTemporary() {
+		item.Temporary.Value = value
+	} else {
+		item.Permanent.Value = value
+	}
+	return item
+}
+
+func addLongFlag(cmd *cobra.Command, long *bool) {
+	cmd.Flags().BoolVar(long, "long", false, "also print the expiry and the note of each entry")
+}
+
+// entryWriter returns the function that writes an entry, with or without --long.
+func entryWriter(long bool) func(*bufio.Writer, fsm.Entry) {
+	if long {
+		return writeLongEntry
+	}
+	return writeEntry
+}
+
+// writeLongEntry writes the line KEY<tab>VALUE<tab>EXPIRES<tab>NOTE.
+func writeLongEntry(out *bufio.Writer, entry fsm.Entry) {
+	key := screen.FormatField(fsm.ToBytes(entry.Key, entry.KeyBase64))
+	value := screen.FormatField(fsm.ToBytes(entry.Value, entry.ValueBase64))
+	fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", key, value, screen.TimeOrDash(entry.Expires), screen.TextOrDash(screen.FormatField([]byte(entry.Note))))
+}
+
+// writeEntry writes the line KEY<tab>VALUE.
+func writeEntry(out *bufio.Writer, entry fsm.Entry) {
+	describe.WriteKeyValue(out, fsm.ToBytes(entry.Key, entry.KeyBase64), fsm.ToBytes(entry.Value, entry.ValueBase64))
+}

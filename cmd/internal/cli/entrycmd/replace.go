@@ -1,0 +1,122 @@
+package entrycmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/cmderr"
+	"postraft/cmd/internal/cli/screen"
+	"postraft/dict/plural"
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// replaceCommand implements "postraft replace".
+type replaceCommand struct {
+	*app.App
+	request tables.Replacement
+}
+
+// A replaceResult is the JSON result of "postraft replace".
+type replaceResult struct {
+	tables.Replaced
+	api.Review
+}
+
+// NewReplace returns the command "postraft replace".
+func NewReplace(a *app.App) *cobra.Command {
+	c := &replaceCommand{App: a}
+	cmd := &cobra.Command{
+		Use:   "replace OLD NEW|--remove",
+		Short: "Replace or remove a recipient in all aliases",
+		Long: `Atomically replaces or removes the recipient OLD in the values of all hash tables. Keys are not changed. Exits 1 if there is
+nothing to change.
+
+Access actions, transports, pattern tables and caches are skipped. So is a table that is imported from a watched file or
+synchronized from a source, unless --table names it.
+
+Without --force, the command is refused if an alias would have no recipient left, or if it would change a table that is
+synchronized from a source.`,
+		Example: `  postraft replace alice@example.com bob@example.com --dry-run
+  postraft replace alice@example.com --remove`,
+		Args: c.checkArgs,
+		RunE: a.RunE(c.run),
+	}
+	a.AddWaitAllFlag(cmd)
+	app.AddDryRunFlag(cmd, &c.request.DryRun)
+	cmd.Flags().BoolVar(&c.request.Remove, "remove", false, "remove the recipient OLD instead of replacing it")
+	cmd.Flags().StringArrayVar(&c.request.Tables, "table", nil, "change only the table with this `name` (repeatable)")
+	cmd.Flags().BoolVar(&c.request.Force, "force", false,
+		"delete aliases that would have no recipient left, override --on-problem refuse, "+
+			"and change a --table that is synchronized from a source")
+	return cmd
+}
+
+func (c *replaceCommand) checkArgs(_ *cobra.Command, args []string) error {
+	wanted := 2
+	if c.request.Remove {
+		wanted = 1
+	}
+	if len(args) != wanted {
+		return &cmderr.Usage{Text: "want OLD NEW, or OLD --remove", Cause: "give the old and the new address, or the old one and --remove"}
+	}
+	return nil
+}
+
+func (c *replaceCommand) run(ctx context.Context, args []string) error {
+	c.request.Old = args[0]
+	if !c.request.Remove {
+		c.request.New = args[1]
+	}
+	result, err := c.Reviewed(c.Client()).Replace(ctx, c.request)
+	if err != nil {
+		return err
+	}
+	if c.JSON {
+		if err := c.PrintJSON(replaceResult{Replaced: result, Review: c.Review}); err != nil {
+			return err
+		}
+	} else {
+		c.printText(result)
+		c.WritePreviewRoutes(screen.ResultWriter(c.Stderr))
+	}
+
+	if result.Refused != "" {
+		// A dry run fails in the same way as the real run would.
+		return &tables.Refusal{Reason: tables.ErrEmptyAlias, Text: result.Refused}
+	}
+	c.WarnOfRefusal()
+	if len(result.Changes) == 0 {
+		return api.Errorf(api.NotFound, "there is no entry to change").Advise("search for the address with: postraft find")
+	}
+	return c.WaitAllIfRequested(ctx, result.Index)
+}
+
+// printText prints each change, the tables that were skipped, and a summary.
+func (c *replaceCommand) printText(result tables.Replaced) {
+	for _, change := range result.Changes {
+		after := screen.FormatLastField([]byte(change.Value))
+		if after == "" {
+			after = "(deleted)"
+		}
+		c.Printf("%s\t%s\t%s -> %s", change.Table, screen.FormatField([]byte(change.Key)), screen.FormatLastField([]byte(change.Old)), after)
+	}
+	for _, skipped := range result.Skipped {
+		c.Printf("skipped %s of table %s: %s", plural.Count(skipped.Entries, "entry", "entries"), skipped.Table, skipped.Why)
+	}
+
+	if result.Refused != "" || len(result.Changes) == 0 {
+		return
+	}
+	count := plural.Count(len(result.Changes), "entry", "entries")
+	if result.DryRun {
+		c.Printf("%s would change", count)
+		return
+	}
+	c.PrintConfirmation(app.Confirmationf("Changed %s.", count).WithUndo(app.UndoByIndex(result.Index)))
+	if !c.ConfirmationSuffices() {
+		c.Printf("%s changed; take it back with: postraft undo --index %d", count, result.Index)
+	}
+}

@@ -1,0 +1,186 @@
+package entrycmd
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/cmderr"
+	"postraft/cmd/internal/cli/describe"
+	"postraft/cmd/internal/cli/screen"
+	"postraft/dict/plural"
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// undoChangeTimeout replaces the default timeout for the undo of a whole change, which may have
+// been the import of a million entries.
+const undoChangeTimeout = time.Minute
+
+// undoCommand implements "postraft undo".
+type undoCommand struct {
+	*app.App
+	index  uint64
+	noFold bool
+	force  bool
+	dryRun bool
+
+	keepModified bool
+}
+
+// An undoChangeResult is the JSON result of "postraft undo --index N".
+type undoChangeResult struct {
+	tables.Undone
+	DryRun bool `json:"dry_run,omitempty"`
+	api.Review
+}
+
+// An undoEntryResult is the JSON result of "postraft undo TABLE KEY".
+type undoEntryResult struct {
+	Index  uint64       `json:"index"`
+	Undone tables.Event `json:"undone"`
+	DryRun bool         `json:"dry_run,omitempty"`
+	api.Review
+}
+
+// NewUndo returns the command "postraft undo".
+func NewUndo(a *app.App) *cobra.Command {
+	c := &undoCommand{App: a}
+	cmd := &cobra.Command{
+		Use:   "undo [TABLE KEY]",
+		Short: "Revert a change",
+		Long: `With TABLE and KEY, reverts the latest change of that entry, or its change at --index. With only --index, atomically reverts
+the whole change: a replace, batch, import, apply, restore or drop.
+
+Exits 1 without changing anything if an affected entry has been modified since, or if the change is no longer in this node's history.
+With --keep-modified, such entries keep their newer values, and the rest of the change is reverted.`,
+		Example: `  postraft undo virtual_alias info@example.com
+  postraft undo --index 1234`,
+		Args:              c.checkArgs,
+		ValidArgsFunction: a.CompleteTable,
+		RunE:              a.RunE(c.run),
+	}
+	a.AddWaitAllFlag(cmd)
+	addNoFoldFlag(cmd, &c.noFold)
+	app.AddDryRunFlag(cmd, &c.dryRun)
+	app.AddOverrideSourceFlag(cmd, &c.force)
+	cmd.Flags().Uint64Var(&c.index, "index", 0, "`index` of the change, as shown by history (default: the newest change of the key)")
+	cmd.Flags().BoolVar(&c.keepModified, "keep-modified", false, "with only --index: keep the entries that were modified since, and undo the rest")
+	return cmd
+}
+
+func (c *undoCommand) checkArgs(_ *cobra.Command, args []string) error {
+	if len(args) == 2 || len(args) == 0 && c.index != 0 {
+		return nil
+	}
+	advice := "find the change and its index with: postraft history"
+	if index, err := strconv.ParseUint(strings.Join(args, " "), 10, 64); err == nil {
+		advice = "you may mean: " + app.UndoByIndex(index)
+	}
+	return &cmderr.Usage{
+		Text:  "want TABLE KEY, or --index N, or both",
+		Cause: "name the change to undo with --index N, or its entry as TABLE KEY",
+		Hint:  advice,
+	}
+}
+
+func (c *undoCommand) run(ctx context.Context, args []string) error {
+	if len(args) == 0 {
+		return c.undoChange(ctx)
+	}
+	return c.undoEntry(ctx, args[0], args[1])
+}
+
+// undoEntry reverts one change of one key.
+func (c *undoCommand) undoEntry(ctx context.Context, table, typedKey string) error {
+	key, err := foldKey(ctx, c.App, table, typedKey, c.noFold)
+	if err != nil {
+		return err
+	}
+	agent := c.ChangeClient(c.dryRun)
+	event, err := agent.Undo(ctx, table, key, c.index, c.force)
+	if err != nil {
+		return err
+	}
+
+	state := "has no entry"
+	if event.Old != nil {
+		state = "is " + screen.FormatField(event.Old)
+	}
+	result := undoEntryResult{Index: agent.Index(), Undone: event, DryRun: c.dryRun, Review: c.Review}
+	if c.dryRun {
+		return c.PrintDryRun(result)
+	}
+	err = c.PrintChange(c.describeEntryUndo(ctx, table, result), result, "%s: undid change %d of %s: %s %s again",
+		table, event.Index, describe.Author(event.Node, event.Author()), screen.FormatField(key), state)
+	if err != nil {
+		return err
+	}
+	return c.WaitAllIfRequested(ctx, result.Index)
+}
+
+// describeEntryUndo says what an entry is after an undo.
+func (c *undoCommand) describeEntryUndo(ctx context.Context, table string, result undoEntryResult) app.Confirmation {
+	if !c.ShowsConfirmations() {
+		return app.Confirmation{}
+	}
+	reverted := result.Undone
+	key := screen.FormatField(reverted.Key)
+	undo, isKnown := findEvent(ctx, c.App, table, reverted.Key, result.Index)
+	if !isKnown {
+		return app.Confirmationf("Undid change %d of %s in %s.", reverted.Index, key, table).WithUndo(entryUndoCommand(table, reverted.Key))
+	}
+	done := app.Confirmationf("Undid change %d, so %s has no entry for %s.", reverted.Index, table, key)
+	if undo.New != nil {
+		done = app.Confirmationf("Undid change %d, so %s in %s is %s.", reverted.Index, key, table, describeItem(undo.NewItem(), time.Now()))
+	}
+	return done.WithUndo(undoCommandForEvent(ctx, c.App, table, undo))
+}
+
+// undoChange reverts everything that was changed at --index.
+func (c *undoCommand) undoChange(ctx context.Context) error {
+	if !c.TimeoutGiven {
+		c.Timeout = undoChangeTimeout
+	}
+	undone, err := c.ChangeClient(c.dryRun).UndoChange(ctx, c.index, c.keepModified, c.force)
+	if err != nil {
+		return err
+	}
+	if undone.Kept > 0 {
+		c.Warnf("kept as modified since: %s", plural.Count(undone.Kept, "entry", "entries"))
+	}
+	result := undoChangeResult{Undone: undone, DryRun: c.dryRun, Review: c.Review}
+	if c.dryRun {
+		return c.PrintDryRun(result)
+	}
+	names := strings.Join(undone.Tables, ", ")
+	entries := plural.Count(undone.Entries, "entry", "entries")
+	done := app.Confirmationf("Undid change %d in %s of %s%s.", c.index, entries, names, c.describeDropped(ctx, undone)).
+		WithUndo(app.UndoByIndex(undone.Index))
+	err = c.PrintChange(done, result, "%s: undid change %d in %s", names, c.index, entries)
+	if err != nil {
+		return err
+	}
+	return c.WaitAllIfRequested(ctx, undone.Index)
+}
+
+// describeDropped returns the end of a confirmation for an undo that has dropped the tables which an apply had created, or "".
+func (c *undoCommand) describeDropped(ctx context.Context, undone tables.Undone) string {
+	if !c.ShowsConfirmations() {
+		return ""
+	}
+	var dropped []string
+	for _, name := range undone.Tables {
+		if _, err := c.DetailsClient().Table(ctx, name); api.HasKind(err, api.NotFound) {
+			dropped = append(dropped, name)
+		}
+	}
+	if len(dropped) == 0 {
+		return ""
+	}
+	return ", and dropped " + strings.Join(dropped, ", ")
+}

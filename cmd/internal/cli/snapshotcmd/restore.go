@@ -1,0 +1,347 @@
+package snapshotcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/describe"
+	"postraft/cmd/internal/cli/screen"
+	"postraft/dict"
+	"postraft/dict/plural"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/tables"
+)
+
+// restoreCommand implements "postraft snapshot restore".
+type restoreCommand struct {
+	*app.App
+	tables []string
+	force  bool
+	dryRun bool
+	yes    bool
+
+	// shown has the counts and the agent's warnings that have been printed. The restore repeats most of what its preview has said.
+	shown map[string]bool
+}
+
+func newRestoreCommand(a *app.App) *cobra.Command {
+	c := &restoreCommand{App: a, shown: map[string]bool{}}
+	cmd := &cobra.Command{
+		Use:   "restore FILE|-",
+		Short: "Restore the tables of a snapshot file on all nodes",
+		Long: `Verifies a snapshot file, and then atomically restores its tables on all nodes, with their types, entries and settings.
+For each table it reports how many entries were added, changed and removed, and how to undo that. On a terminal it lists only the
+tables whose entries change. Otherwise, standard output lists the restored tables, and the counts go to standard error.
+
+Before it commits, it warns of what the restore will break. On a terminal it asks for confirmation, unless the restore only
+adds entries and breaks nothing.
+
+Without --table, tables that are not in the snapshot are dropped. With --table, restoring a table that is synchronized
+from a source requires --force. Sources and watched files bring their tables up to date right after a restore. Until then,
+those tables are stale.`,
+		Example: `  postraft snapshot restore before-upgrade.snapshot --dry-run
+  postraft snapshot restore before-upgrade.snapshot --table virtual_alias`,
+		Args: app.ExactArgs(1),
+		RunE: a.RunE(c.run),
+	}
+	app.AddOverrideSourceFlag(cmd, &c.force)
+	app.AddYesFlag(cmd, &c.yes)
+	cmd.Flags().StringArrayVar(&c.tables, "table", nil, "restore only the table with this `name` (repeatable)")
+	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, "show what would be added, changed and removed, and change nothing")
+	return cmd
+}
+
+func (c *restoreCommand) run(ctx context.Context, args []string) error {
+	in, err := c.OpenInput(args[0])
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	snapshot, err := in.Rereadable(c.Client().NewInputLimit(ctx))
+	if err != nil {
+		return err
+	}
+	if c.dryRun {
+		return c.runDry(ctx, snapshot)
+	}
+
+	announced, err := c.announce(ctx, snapshot)
+	if err != nil {
+		return err
+	}
+	agent := c.Reviewed(c.BulkClient(snapshot.Size()))
+	agent.Warn = c.showNewWarnings
+	upload, finish := c.startUpload("sending", snapshot)
+	report, err := agent.RestoreSnapshotReport(ctx, upload, c.tables, c.force)
+	finish()
+	if err != nil {
+		return err
+	}
+	c.Review = withoutFindingsOf(report.Review, announced)
+	if c.JSON {
+		return c.PrintJSON(report)
+	}
+	if c.ConfirmationSuffices() {
+		c.showNewCounts(report)
+	} else {
+		c.printRestored(report)
+	}
+	done := app.Confirmationf("Restored %s%s.", nameTables(report.Tables), droppedClause(", and dropped", report))
+	if undo := undoCommands(report); len(undo) == 1 && c.ShowsConfirmations() {
+		c.PrintConfirmation(done.WithUndo(undo[0]))
+		return nil
+	}
+	c.PrintConfirmation(done)
+	c.printUndo(report)
+	return nil
+}
+
+// nameTables lists a few tables, and counts many.
+func nameTables(names []string) string {
+	const maxNamed = 3
+	if len(names) == 0 || len(names) > maxNamed {
+		return plural.Count(len(names), "table", "tables")
+	}
+	return strings.Join(names, ", ")
+}
+
+// droppedClause returns a verb followed by all tables that a restore drops, or "" if there are none.
+func droppedClause(verb string, report api.RestoreReport) string {
+	var names []string
+	for _, table := range report.Changes {
+		if table.Dropped {
+			names = append(names, table.Table)
+		}
+	}
+	switch len(names) {
+	case 0:
+		return ""
+	case 1:
+		return verb + " the table " + names[0]
+	default:
+		return verb + " the tables " + strings.Join(names, ", ")
+	}
+}
+
+func (c *restoreCommand) runDry(ctx context.Context, snapshot *io.SectionReader) error {
+	report, err := c.preview(ctx, c.Reviewed(c.BulkClient(snapshot.Size())), snapshot)
+	if err != nil {
+		return err
+	}
+	c.WarnOfRefusal()
+	c.warnOfDroppedTables(ctx, report)
+	if c.JSON {
+		return c.PrintJSON(report)
+	}
+	c.printChanges(report)
+	return nil
+}
+
+func (c *restoreCommand) preview(ctx context.Context, agent *client.Client, snapshot *io.SectionReader) (api.RestoreReport, error) {
+	upload, finish := c.startUpload("comparing", snapshot)
+	defer finish()
+	return agent.DiffSnapshot(ctx, upload, c.tables)
+}
+
+// startUpload returns a new reader of the whole snapshot. It advances a progress bar until finish is called.
+func (c *restoreCommand) startUpload(description string, snapshot *io.SectionReader) (upload io.Reader, finish func()) {
+	bar := c.StartProgress(description, snapshot.Size(), screen.CountBytes)
+	return io.TeeReader(io.NewSectionReader(snapshot, 0, snapshot.Size()), bar), bar.Finish
+}
+
+// announce warns of what the restore will break, and returns the findings that it has printed. On a terminal it also lists the
+// changes, and returns an error unless the user confirms them.
+func (c *restoreCommand) announce(ctx context.Context, snapshot *io.SectionReader) (api.Review, error) {
+	mayAsk := c.IsInteractive() && !c.yes
+	agent := c.BulkClient(snapshot.Size())
+	var agentWarning string // The restore itself repeats it, so it is printed here only before a question.
+	agent.Warn = func(text string) { agentWarning = text }
+
+	report, err := c.preview(ctx, agent, snapshot)
+	if api.HasKind(err, api.Usage) && mayAsk {
+		return api.Review{}, c.Confirm("This agent is too old to preview a restore. Restore anyway?")
+	}
+	if api.HasKind(err, api.Usage) {
+		return api.Review{}, nil
+	}
+	if err != nil {
+		return api.Review{}, err
+	}
+
+	asks := mayAsk && (len(report.Problems) > 0 || slices.ContainsFunc(report.Changes, losesData))
+	if asks {
+		c.showNewCounts(report)
+	}
+	c.warnOfDroppedTables(ctx, report)
+	c.WarnOfProblems(report.Review)
+	if !asks {
+		return report.Review, nil
+	}
+	if agentWarning != "" {
+		c.showNewWarnings(agentWarning)
+	}
+	if slices.ContainsFunc(report.Changes, changesTokens) {
+		c.Warnf("the tokens are restored too: newer ones stop working, and revoked ones work again")
+	}
+	return report.Review, c.Confirm(fmt.Sprintf("Restore %s on all nodes%s?", nameTables(report.Tables), droppedClause(", and drop", report)))
+}
+
+// showNewCounts prints the counts of each table whose entries change, unless the same counts have been shown.
+func (c *restoreCommand) showNewCounts(report api.RestoreReport) {
+	for _, table := range report.Changes {
+		counts := describeRestoredTable(table)
+		isChanged := table.Created || table.Added > 0 || losesData(table)
+		if isChanged && !c.shown[counts] {
+			c.shown[counts] = true
+			c.PrintItem("", counts)
+		}
+	}
+}
+
+// showNewWarnings prints those warnings of a reply that have not been shown.
+func (c *restoreCommand) showNewWarnings(text string) {
+	for warning := range strings.SplitSeq(text, api.WarningSeparator) {
+		if !c.shown[warning] {
+			c.shown[warning] = true
+			c.Warnf("%s", warning)
+		}
+	}
+}
+
+// warnOfDroppedTables names the relays that have looked up a table which the restore drops. That also covers a Postfix whose
+// configuration the agent cannot read.
+func (c *restoreCommand) warnOfDroppedTables(ctx context.Context, report api.RestoreReport) {
+	for _, table := range report.Changes {
+		if !table.Dropped || dict.IsReserved(table.Table) {
+			continue
+		}
+		uses, err := c.Client().TableUses(ctx, table.Table)
+		if err != nil {
+			c.Warnf("the restore drops table %s, and it is not known whether Postfix looks it up: %v", table.Table, err)
+		} else if warning := describe.Uses(table.Table, uses); warning != "" {
+			c.Warnf("the restore drops table %s: %s; to keep it, restore only the other tables, with --table", table.Table, warning)
+		}
+	}
+}
+
+func losesData(table tables.RestoredTable) bool {
+	return table.Dropped || table.Changed+table.Removed > 0
+}
+
+func changesTokens(table tables.RestoredTable) bool {
+	return table.Table == dict.TokenTable && table.Added+table.Changed+table.Removed > 0
+}
+
+// withoutFindingsOf returns what a review says in addition to an earlier one.
+func withoutFindingsOf(review, earlier api.Review) api.Review {
+	printed := map[string]bool{}
+	for _, problem := range earlier.Problems {
+		printed[problem.String()] = true
+	}
+	var news api.Review
+	for _, problem := range review.Problems {
+		if !printed[problem.String()] {
+			news.Problems = append(news.Problems, problem)
+		}
+	}
+	for _, notice := range review.Notices {
+		if !slices.Contains(earlier.Notices, notice) {
+			news.Notices = append(news.Notices, notice)
+		}
+	}
+	if earlier.Unchecked == 0 {
+		news.Unchecked = review.Unchecked
+	}
+	return news
+}
+
+func (c *restoreCommand) printChanges(report api.RestoreReport) {
+	for _, table := range report.Changes {
+		c.Printf("%s", describeRestoredTable(table))
+	}
+	if report.Preview != nil && report.Preview.AffectsMail {
+		c.WritePreviewEntries(c.Out)
+		c.WritePreviewRoutes(c.Out)
+	}
+	c.Printf("dry run: nothing was changed")
+}
+
+// printRestored prints the details on standard error, because scripts parse the list on standard output.
+func (c *restoreCommand) printRestored(report api.RestoreReport) {
+	for _, name := range report.Tables {
+		c.Printf("%s: restored", name)
+	}
+	for _, table := range report.Changes {
+		if table.Dropped {
+			c.PrintDropped(table.Table, table.PreviousVersion)
+		}
+	}
+
+	for _, table := range report.Changes {
+		fmt.Fprintln(c.Stderr, describeRestoredTable(table))
+	}
+}
+
+func (c *restoreCommand) printUndo(report api.RestoreReport) {
+	undo := undoCommands(report)
+	if len(undo) > 0 {
+		fmt.Fprintln(c.Stderr, "To undo this restore:")
+	}
+	for _, command := range undo {
+		fmt.Fprintln(c.Stderr, "  "+command)
+	}
+}
+
+func describeRestoredTable(table tables.RestoredTable) string {
+	text := fmt.Sprintf("%s: %d added, %d changed, %d removed", table.Table, table.Added, table.Changed, table.Removed)
+	switch {
+	case table.Created:
+		return text + " (new table)"
+	case table.Dropped:
+		return text + " (not in the snapshot, so the table is dropped)"
+	default:
+		return text
+	}
+}
+
+// undoCommands returns the commands that revert a restore. Tables depend on each other, so one command reverts them all where it can.
+func undoCommands(report api.RestoreReport) []string {
+	var commands []string
+	hasSameTables := true
+	for _, table := range report.Changes {
+		hasSameTables = hasSameTables && !table.Created && !table.Dropped
+		if command := undoCommandFor(table, report.Index); command != "" {
+			commands = append(commands, command)
+		}
+	}
+	if len(commands) <= 1 {
+		return commands
+	}
+	if hasSameTables {
+		return []string{fmt.Sprintf("postraft undo --index %d", report.Index)}
+	}
+	// The states between these commands may have problems, for which the first of them would be refused.
+	for i := range commands {
+		commands[i] += " --force"
+	}
+	return commands
+}
+
+// undoCommandFor returns the command that reverts the restore of one table, or "" if its entries are unchanged.
+func undoCommandFor(table tables.RestoredTable, restoreIndex uint64) string {
+	switch {
+	case table.Created:
+		return "postraft table drop " + table.Table
+	case table.Dropped || table.Added+table.Changed+table.Removed > 0:
+		return fmt.Sprintf("postraft table restore %s --at-version %d", table.Table, restoreIndex-1)
+	default:
+		return ""
+	}
+}

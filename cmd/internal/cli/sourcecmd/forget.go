@@ -1,0 +1,44 @@
+package sourcecmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
+)
+
+// forgetCommand implements "postraft source forget".
+type forgetCommand struct {
+	*app.App
+}
+
+func newForgetCommand(a *app.App) *cobra.Command {
+	c := &forgetCommand{App: a}
+	return &cobra.Command{
+		Use:   "forget TABLE",
+		Short: "Keep a table without its source",
+		Long: `The cluster remembers that a table has a source. If no node defines that source any more, the table counts as stale, and
+"status" warns. This command confirms that the source was removed on purpose. The table keeps its entries.
+
+First remove the source from the settings of every node, and reload their agents.`,
+		Example:           "  postraft source forget virtual_alias",
+		Args:              app.ExactArgs(1),
+		ValidArgsFunction: a.CompleteTable,
+		RunE:              a.RunE(c.run),
+	}
+}
+
+// forgetResult is what "source forget" prints.
+type forgetResult struct {
+	Forgotten string `json:"forgotten"` // the name of the table
+}
+
+func (c *forgetCommand) run(ctx context.Context, args []string) error {
+	table := args[0]
+	if err := c.Client().ForgetSource(ctx, table); err != nil {
+		return err
+	}
+	done := app.Confirmationf("Forgot the source of %s, which keeps its entries.", table)
+	return c.PrintChange(done, forgetResult{Forgotten: table}, "%s: the table keeps its entries, and has no source any more", table)
+}

@@ -1,0 +1,65 @@
+package statuscmd
+
+// The agent notices failures by itself, but faults of entries and settings are found only by "postraft check". A person must not be told
+// "OK" while an alias loses mail. So the status on a terminal runs that check too, unless it would take long.
+
+import (
+	"context"
+	"time"
+
+	"postraft/cmd/internal/cli/screen"
+	"postraft/dict/plural"
+	"postraft/ops/api"
+)
+
+// The overview of the console has the same limits.
+const (
+	maxCheckedEntries = 50_000
+	quickCheckTimeout = 3 * time.Second
+)
+
+// maxShownFindings keeps the status on one screen.
+const maxShownFindings = 2
+
+// findings is the result of the check. The zero value means that there was none.
+type findings struct {
+	isChecked bool
+	isSkipped bool         // a person would have got the check, but it takes too long or has failed
+	problems  api.Problems // without those that the status has itself
+}
+
+// quickCheck checks the site if the status goes to a terminal. Monitoring runs the status often, and must not pay for that.
+func (c *statusCommand) quickCheck(ctx context.Context, status api.Status) findings {
+	entries := 0
+	for _, table := range status.Tables {
+		entries += table.Entries
+	}
+	if c.JSON || !screen.IsTerminal(c.Stdout) {
+		return findings{}
+	}
+	if entries > maxCheckedEntries {
+		return findings{isSkipped: true}
+	}
+	agent := c.Client().WithTimeout(min(c.Timeout, quickCheckTimeout))
+	agent.Local = true
+	agent.Warn = func(string) {} // The status says the same.
+	review, err := agent.Check(ctx, nil)
+	if err != nil {
+		return findings{isSkipped: true}
+	}
+	return findings{isChecked: true, problems: review.Problems.Beside(status)}
+}
+
+// printFindings prints the first few problems, with the numbers from first on.
+func (c *statusCommand) printFindings(found findings, first int) {
+	for i, problem := range found.problems[:min(len(found.problems), maxShownFindings)] {
+		c.PrintBlankLine()
+		c.PrintItem(itemNumber(first+i), problem.Fact())
+		c.PrintItem("   found  ", "by postraft check, as "+string(problem.Kind))
+		c.PrintSteps("   do     ", problem.Hint)
+	}
+	if hidden := len(found.problems) - maxShownFindings; hidden > 0 {
+		c.PrintBlankLine()
+		c.Printf("For the other %s, run: postraft check", plural.Count(hidden, "problem", "problems"))
+	}
+}

@@ -1,0 +1,157 @@
+package statuscmd
+
+// This file prints the status for a person: the verdict first, then each problem with its effect on mail and what to do. Output to a pipe
+// has none of this, unless --check asks for the verdict.
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/cmd/internal/cli/cmderr"
+	"postraft/dict/plural"
+	"postraft/ops/api"
+	"postraft/proxy/master"
+)
+
+// A checkResult is the JSON result of "status --check".
+type checkResult struct {
+	OK       bool           `json:"ok"`
+	Problems []api.Incident `json:"problems"`
+}
+
+// incidentsOf returns the problems of a status. probedDown names the members that have just failed to answer.
+func incidentsOf(status api.Status, probedDown []string) []api.Incident {
+	incidents := status.Incidents
+	if len(incidents) == 0 {
+		// An agent of version 1.4 or earlier sends only warnings.
+		for _, warning := range status.Warnings {
+			incidents = append(incidents, newIncident(warning, api.ImpactUnknown))
+		}
+		if !status.Ready && len(incidents) == 0 {
+			incidents = append(incidents, newIncident("this node does not answer lookups: "+status.NotReady, api.ImpactUnknown))
+		}
+	}
+
+	// The agent learns from gossip that a member is down, which takes a few seconds longer than the probe.
+	if len(probedDown) > 0 && len(status.Failed) == 0 && status.Leader != "" {
+		incident := newIncident("unreachable members: "+strings.Join(probedDown, ", "), api.ImpactNone)
+		incident.Action = "on " + strings.Join(probedDown, " and ") + ", run: systemctl start postraft"
+		incidents = append(incidents, incident)
+	}
+	return incidents
+}
+
+func newIncident(summary string, impact api.Impact) api.Incident {
+	return api.Incident{Summary: summary, Impact: impact, Mail: impact.Describe()}
+}
+
+// agentIncident returns the problem of an agent that has not answered.
+func (c *statusCommand) agentIncident(err error) api.Incident {
+	failure := api.ForOperator(withStatusAdvice(err))
+	incident := newIncident("the agent does not answer", api.ImpactUnknown)
+	incident.Cause = failure.Text
+	incident.Action = failure.Next
+
+	outage, isOnStandby := master.ReadOutage(c.RunDir)
+	if !isOnStandby || c.APIURL != "" {
+		return incident
+	}
+	incident.Since = outage.Since
+	hasExpired := !outage.Expires.IsZero() && time.Now().After(outage.Expires)
+	switch {
+	case outage.Problem != "" || hasExpired:
+		incident.Impact = api.ImpactDeferred
+		incident.Mail = outage.String()
+	case isDiskUnusable(c.ConfiguredDataDir()):
+		incident.Mail = "Postfix gets its answers from the standby copy, but the agent's disk is full or read-only; " +
+			"if Postfix's queue is on that disk, all mail is deferred"
+	default:
+		incident.Impact, incident.Mail = describeStandbyMail(outage)
+	}
+	return incident
+}
+
+// describeStandbyMail returns what happens to mail while the front end answers from a usable standby copy.
+func describeStandbyMail(outage master.Outage) (impact api.Impact, mail string) {
+	const flows = "known mail flows from the standby copy"
+	switch {
+	case outage.Gaps != "":
+		return api.ImpactRejected, flows + ", but recipients that were added on other relays may be rejected, because of " + outage.Gaps
+	case outage.DefersNone:
+		return api.ImpactOutdated, flows + "; unknown recipients are treated as usual"
+	default:
+		return api.ImpactNewDeferred, flows + "; unknown recipients are deferred"
+	}
+}
+
+// printCheck prints the result of --check, and returns the error that sets its exit code.
+func (c *statusCommand) printCheck(incidents []api.Incident, found findings) error {
+	if c.JSON {
+		result := checkResult{OK: len(incidents) == 0, Problems: append([]api.Incident{}, incidents...)}
+		if err := c.PrintJSON(result); err != nil {
+			return err
+		}
+	} else {
+		c.printVerdict(incidents, found)
+	}
+	if len(incidents) > 0 {
+		return cmderr.ErrUnhealthy
+	}
+	return nil
+}
+
+// printVerdict prints the first line, and the problems.
+func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
+	const allWell = "OK: this node answers lookups, and reports no problem"
+	count := len(incidents) + len(found.problems)
+	switch {
+	case count > 0:
+		c.PrintItem("", headline(incidents, found.problems))
+	case found.isChecked:
+		c.Printf(allWell)
+	default:
+		c.PrintItem("", allWell+"; to check the entries and settings too, run: postraft check")
+	}
+
+	for i, incident := range incidents {
+		c.PrintBlankLine()
+		c.PrintItem(itemNumber(i+1), incident.Summary)
+		if !incident.Since.IsZero() {
+			c.PrintItem("   since  ", incident.Since.Local().Format(time.DateTime))
+		}
+		c.PrintItem("   cause  ", incident.Cause)
+		c.PrintItem("   mail   ", incident.Mail)
+		c.PrintSteps("   do     ", incident.Action)
+	}
+	c.printFindings(found, len(incidents)+1)
+	if count > 0 && found.isSkipped {
+		c.PrintBlankLine()
+		c.Printf("The entries and settings were not checked; for that, run: postraft check")
+	}
+}
+
+// headline names the worst of some problems by the first clause of its summary, and says what they all do to mail. Incidents come with the
+// worst one first.
+func headline(incidents []api.Incident, found api.Problems) string {
+	impact := api.WorstImpact(incidents).Worse(found.Impact())
+	var worst string
+	if len(incidents) > 0 && (len(found) == 0 || incidents[0].Impact == impact) {
+		worst = incidents[0].Summary
+	} else {
+		i := slices.IndexFunc(found, func(problem api.Problem) bool { return api.Problems{problem}.Impact() == impact })
+		worst = found[max(i, 0)].Fact()
+	}
+	worst, _, _ = strings.Cut(worst, "; ")
+
+	count := len(incidents) + len(found)
+	if count > 1 {
+		worst += fmt.Sprintf(" (and %d more)", count-1)
+	}
+	return fmt.Sprintf("%s: %s; %s", plural.Count(count, "problem", "problems"), worst, impact.Risk())
+}
+
+func itemNumber(number int) string {
+	return fmt.Sprintf("%d. ", number)
+}

@@ -1,0 +1,199 @@
+package tablecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/describe"
+	"postraft/cmd/internal/cli/screen"
+	"postraft/dict/tablefile"
+	"postraft/ops/api"
+	"postraft/ops/tables"
+)
+
+// applyCommand implements "postraft apply".
+type applyCommand struct {
+	*app.App
+	dryRun bool
+	force  bool
+}
+
+// A driftResult is the JSON result of an apply that was refused for reverting the changes of others.
+type driftResult struct {
+	Changed bool   `json:"changed"`
+	Refused string `json:"refused"`
+	tables.Drift
+}
+
+// NewApply returns the command "postraft apply".
+func NewApply(a *app.App) *cobra.Command {
+	c := &applyCommand{App: a}
+	cmd := &cobra.Command{
+		Use:   "apply DIR",
+		Short: "Make the tables equal to a directory of files",
+		Long: `Imports each file of DIR into the table of its name, as one atomic change that "postraft undo --index" reverts. The endings
+.cidr, .regexp, .pcre, .aliases and .csv give the type or the format, and are not part of the name. Hidden files, subdirectories,
+*.md and README* are ignored. The comment above an entry is its note. A CSV row with an end date is a temporary entry, which ends
+when the row is deleted. Other temporary entries and tables without a file stay.
+
+If it would revert what others have changed since the last apply, it lists those entries with their authors, changes nothing
+and exits 1. The limits of "postraft table import" apply too.`,
+		Example: `  postraft apply tables --dry-run
+  postraft apply tables`,
+		Args: app.ExactArgs(1),
+		RunE: a.RunE(c.run),
+	}
+	a.AddWaitAllFlag(cmd)
+	app.AddDryRunFlag(cmd, &c.dryRun)
+	cmd.Flags().BoolVar(&c.force, "force", false, "revert what others have changed since the last apply, and apply despite "+app.ForceImportHelp)
+	return cmd
+}
+
+func (c *applyCommand) run(ctx context.Context, args []string) error {
+	dir := args[0]
+	names, size, err := listTableFiles(dir)
+	if err != nil {
+		return err
+	}
+	var appliedIndex uint64 // of the agent when it replied
+	reply, wasUnknown, err := retryBulk(ctx, c.BulkTimeout(size), "apply", func(timeout time.Duration) (api.ApplyReply, error) {
+		agent := c.ChangeClient(c.dryRun).WithTimeout(timeout)
+		reply, err := agent.Apply(ctx, os.DirFS(dir), names, c.force)
+		appliedIndex = agent.Index()
+		return reply, err
+	})
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Drift != nil {
+		c.warnOfDrift(*refusal.Drift)
+		if c.JSON {
+			c.PrintJSON(driftResult{Refused: refusal.Text, Drift: *refusal.Drift}) // The refusal matters more than a failure to print.
+		}
+	}
+	if err != nil {
+		return err
+	}
+
+	if wasUnknown && !reply.Changed {
+		c.Warnf("an interrupted attempt may have made the change; see: postraft history --limit 10")
+	}
+	if err := c.print(reply); err != nil || c.dryRun {
+		return err
+	}
+	// Even if nothing has changed, some node may still lack an earlier run.
+	return c.WaitAllIfRequested(ctx, max(reply.Index, appliedIndex))
+}
+
+// listTableFiles returns the names of the files to apply, and their total size.
+func listTableFiles(dir string) (names []string, size int64, err error) {
+	files, err := tablefile.ListDir(dir)
+	if err != nil {
+		return nil, 0, err
+	}
+	if len(files) == 0 {
+		return nil, 0, api.Errorf(api.BadData, "the directory has no file of a table").
+			Advise("to start from the present tables, run: postraft table export --all %s", tablefile.ShellQuote(dir))
+	}
+	for _, file := range files {
+		info, err := os.Stat(filepath.Join(dir, file.Name))
+		if err != nil {
+			return nil, 0, err
+		}
+		names = append(names, file.Name)
+		size += info.Size()
+	}
+	return names, size, nil
+}
+
+func (c *applyCommand) print(reply api.ApplyReply) error {
+	for _, warning := range reply.Warnings {
+		c.Warnf("%s", warning)
+	}
+	c.warnOfDrift(reply.Drift)
+	c.warnOfHidden(reply.Applied)
+	c.WarnOfRefusal()
+	if c.JSON {
+		return c.PrintJSON(reply)
+	}
+
+	for _, line := range reply.Summary {
+		c.Printf("%s", screen.OneLine(line))
+	}
+	c.WritePreviewEntries(c.Out)
+	c.WritePreviewRoutes(c.Out)
+	for _, table := range reply.Tables {
+		c.Printf("%s: %s", table.Table, describeApplied(table))
+	}
+	if len(reply.WithoutFile) > 0 {
+		c.PrintWrappedf("left alone, because they have no file: %s", strings.Join(reply.WithoutFile, ", "))
+	}
+	switch {
+	case !reply.Changed:
+		c.Printf("no changes: the tables already equal the directory")
+	case c.dryRun:
+		c.Printf("dry run: nothing was changed")
+	default:
+		done := app.Confirmationf("Applied the directory.").WithUndo(app.UndoByIndex(reply.Index))
+		return c.PrintChange(done, reply, "applied; to revert it: postraft undo --index %d", reply.Index)
+	}
+	return nil
+}
+
+func describeApplied(table tables.AppliedTable) string {
+	if !table.Modified {
+		return "unchanged"
+	}
+	counts := describe.ImportCounts(tables.ImportResult{Added: table.Added, Changed: table.Changed, Removed: table.Removed, Unchanged: table.Unchanged})
+	if table.Created {
+		return "created, " + counts
+	}
+	return counts
+}
+
+// warnOfDrift lists the changes of others that the files revert.
+func (c *applyCommand) warnOfDrift(drift tables.Drift) {
+	for _, reversal := range drift.Reverts {
+		c.Warnf("%s: %s", reversal.Table, describeReversal(reversal))
+	}
+	if drift.MoreReverts > 0 {
+		c.Warnf("and %d more changes of others", drift.MoreReverts)
+	}
+}
+
+// warnOfHidden lists the changes of the files that temporary values keep from taking effect.
+func (c *applyCommand) warnOfHidden(applied tables.Applied) {
+	for _, hidden := range applied.Hidden {
+		c.Warnf("%s: the temporary value of %s hides the change until %s, and lookups still get %s; to end it: postraft delete %s %s --temporary",
+			hidden.Table, screen.FormatField([]byte(hidden.Key)), screen.TimeOrDash(hidden.Expires), describe.ValueOr(&hidden.Value, ""),
+			hidden.Table, screen.OneLine(tablefile.ShellQuote(hidden.Key)))
+	}
+	if applied.MoreHidden > 0 {
+		c.Warnf("and %d more temporary values hide changes", applied.MoreHidden)
+	}
+}
+
+func describeReversal(r tables.Reversal) string {
+	subject := "a rule"
+	if r.Key != "" {
+		subject = screen.FormatField([]byte(r.Key))
+	}
+	values := fmt.Sprintf("the table has %s, the file has %s", describe.ValueOr(r.Now, "none"), describe.ValueOr(r.File, "none"))
+	if r.Now != nil && r.File != nil && *r.Now == *r.File {
+		values = "the file has another note or expiry"
+		if r.Key == "" {
+			values = "the file has " + describe.ValueOr(r.File, "") + " in another order"
+		}
+	}
+	if r.Index == 0 {
+		return fmt.Sprintf("%s may have been changed by others, which the history no longer shows: %s", subject, values)
+	}
+	author := describe.Author(r.Node, cmp.Or(r.Token, r.User))
+	return fmt.Sprintf("%s was changed by %s at %s (%s, index %d): %s", subject, author, screen.TimeOrDash(r.Time), r.Way, r.Index, values)
+}

@@ -1,0 +1,97 @@
+package tablecmd
+
+// This file implements "postraft table list". A terminal shows what each table is for:
+//
+//	TABLE      TYPE  ENTRIES  USED BY               SOURCE
+//	mailboxes  hash  3,893    virtual_mailbox_maps  mysql
+//	virtual    hash  412      virtual_alias_maps    -
+//
+// A pipe gets the sizes in bytes, the versions and the digests instead. --verbose adds those on a terminal.
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/describe"
+	"postraft/cmd/internal/cli/screen"
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+)
+
+// listCommand implements "postraft table list".
+type listCommand struct {
+	*app.App
+}
+
+func newListCommand(a *app.App) *cobra.Command {
+	c := &listCommand{App: a}
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List all tables",
+		Long: `Lists all tables. On a terminal, it shows the Postfix parameters that use each table on any relay, and the source from which
+the table is synchronized.`,
+		Example: "  postraft table list",
+		Args:    app.ExactArgs(0),
+		RunE:    a.RunE(c.run),
+	}
+	a.AddLocalFlag(cmd)
+	a.AddVerboseFlag(cmd, app.DigestsHelp)
+	return cmd
+}
+
+func (c *listCommand) run(ctx context.Context, _ []string) error {
+	tables, err := c.Client().Tables(ctx)
+	switch {
+	case err != nil:
+		return err
+	case c.JSON:
+		return c.PrintJSON(tables)
+	case !screen.IsTerminal(c.Stdout):
+		describe.PrintTables(c.Screen, tables)
+		return nil
+	case len(tables) == 0:
+		c.Printf("There are no tables yet. To migrate those of Postfix, run: postraft adopt")
+		return nil
+	}
+
+	purposes, err := c.Client().Purposes(ctx)
+	if err != nil {
+		describe.PrintTables(c.Screen, tables)
+		if !api.HasKind(err, api.Usage) { // That is the reply of an older agent.
+			c.Warnf("what uses these tables is not known: %v", err)
+		}
+		return nil
+	}
+	c.PrintFittedGrid(purposesGrid(tables, purposes))
+	if c.Verbose {
+		c.PrintBlankLine()
+		describe.PrintTables(c.Screen, tables)
+	}
+	return nil
+}
+
+// purposesGrid gives each further parameter of a table a line of its own, so that a much-used table does not widen the column.
+func purposesGrid(tables []fsm.TableInfo, purposes []api.TablePurpose) *screen.Grid {
+	byTable := map[string]api.TablePurpose{}
+	for _, purpose := range purposes {
+		byTable[purpose.Table] = purpose
+	}
+	g := screen.NewGrid("TABLE", "TYPE", "ENTRIES", "USED BY", "SOURCE")
+	for _, table := range tables {
+		purpose := byTable[table.Name]
+		users := purpose.UsedBy
+		if dict.IsReserved(table.Name) {
+			users = []string{"postraft itself"}
+		} else if len(users) == 0 {
+			users = []string{screen.Dash}
+		}
+		g.Add(table.Name, table.Type, screen.GroupDigits(table.Entries), users[0], screen.TextOrDash(purpose.Source))
+		for _, user := range users[1:] {
+			g.Add("", "", "", user, "")
+		}
+	}
+	return g
+}

@@ -1,0 +1,69 @@
+package tablecmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/cmderr"
+	"postraft/cmd/internal/cli/describe"
+)
+
+// restoreCommand implements "postraft table restore".
+type restoreCommand struct {
+	*app.App
+	version uint64
+	dryRun  bool
+	force   bool
+}
+
+func newRestoreCommand(a *app.App) *cobra.Command {
+	c := &restoreCommand{App: a}
+	cmd := &cobra.Command{
+		Use:   "restore NAME --at-version V",
+		Short: "Restore a previous version of a table",
+		Long: `Restores a previous version of a table from this node's history, also if the table was dropped. This reverts all later changes
+of the table. "postraft history TABLE" lists the changes; the version is the number of the last one to keep.`,
+		Example:           "  postraft table restore virtual_alias --at-version 1234 --dry-run",
+		Args:              cobra.MatchAll(app.ExactArgs(1), requireVersion),
+		ValidArgsFunction: a.CompleteTable,
+		RunE:              a.RunE(c.run),
+	}
+	app.AddDryRunFlag(cmd, &c.dryRun)
+	app.AddOverrideSourceFlag(cmd, &c.force)
+	cmd.Flags().Uint64Var(&c.version, "at-version", 0, "`index` of the version, as shown by history in the column CHANGE")
+	cmd.MarkFlagRequired("at-version")
+	return cmd
+}
+
+// requireVersion says where to find the version, which cobra's error for a required flag would not.
+func requireVersion(cmd *cobra.Command, args []string) error {
+	if cmd.Flags().Changed("at-version") {
+		return nil
+	}
+	return &cmderr.Usage{Text: "the flag --at-version is required", Hint: "find the change to return to with: postraft history " + args[0]}
+}
+
+func (c *restoreCommand) run(ctx context.Context, args []string) error {
+	result, err := c.Reviewed(c.Client()).RestoreVersion(ctx, args[0], c.version, c.dryRun, c.force)
+	if err != nil {
+		return err
+	}
+	if c.JSON || c.dryRun {
+		return c.PrintImportResult(result)
+	}
+
+	var replaced string
+	switch result.Was {
+	case 0:
+		replaced = "in place of no table"
+	case result.Version:
+		replaced = "as it was already"
+	default:
+		replaced = fmt.Sprintf("in place of version %d", result.Was)
+	}
+	done := app.DescribeImport(fmt.Sprintf("Restored %s to change %d", result.Table, c.version), result)
+	return c.PrintChange(done, result, "%s: as at index %d, %s: %s", result.Table, c.version, replaced, describe.ImportCounts(result))
+}

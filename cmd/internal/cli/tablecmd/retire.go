@@ -1,0 +1,52 @@
+package tablecmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/describe"
+	"postraft/ops/api"
+	"postraft/ops/client"
+)
+
+// inUseHelp describes confirmUnused.
+const inUseHelp = `If Postfix has looked up the table on any relay within the last day, the command names those relays, and on a terminal
+asks for confirmation. An agent only knows of lookups since it started.`
+
+// retireCommand implements "postraft table drop" and "postraft table rename". After either, lookups
+// under the table's name fail.
+type retireCommand struct {
+	*app.App
+	yes    bool
+	dryRun bool
+	force  bool
+}
+
+func (c *retireCommand) addFlags(cmd *cobra.Command) {
+	app.AddYesFlag(cmd, &c.yes)
+	app.AddDryRunFlag(cmd, &c.dryRun)
+	cmd.Flags().BoolVar(&c.force, "force", false, app.ForceProblemsHelp+"; this does not replace --yes")
+}
+
+// confirmUnused asks for confirmation if Postfix has recently used a table. Scripts only get a warning.
+func (c *retireCommand) confirmUnused(ctx context.Context, agent *client.Client, table string) error {
+	uses, err := agent.TableUses(ctx, table)
+	if api.HasKind(err, api.Usage) {
+		// The agent is too old to know this request.
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	warning := describe.Uses(table, uses)
+	if len(uses.Uses) > 0 && !c.yes && !c.dryRun && c.IsInteractive() {
+		return c.Confirm(warning + ". Continue?")
+	}
+	if warning != "" {
+		c.Warnf("%s", warning)
+	}
+	return nil
+}
