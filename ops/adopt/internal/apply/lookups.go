@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
@@ -39,15 +40,17 @@ const (
 	sampleSize = 1000
 )
 
+// errServiceFailed means that not even probeTable can be looked up, so the fault is in no table of the site.
+var errServiceFailed = errors.New("the proxymap service does not work")
+
 // verifyPrepared is like verifyLookups, but also fails unless the proxymap service still serves tables besides raft tables.
-func (r *Relay) verifyPrepared(ctx context.Context, p *plan.Plan) error {
+func (r *Relay) verifyPrepared(ctx context.Context, p *plan.Plan, c *diff.Change) error {
+	if err := r.awaitThrottledService(ctx, c); err != nil {
+		return err
+	}
 	err := rollout.Retry(ctx, settleTimeout, func() error {
-		answers, err := load.Postfix(ctx, r.postfix, probeTable, []string{probeKey})
-		if err != nil {
+		if err := r.probeService(ctx); err != nil {
 			return err
-		}
-		if !answers[0].Found {
-			return fmt.Errorf("%s has no answer; see the mail log", probeTable)
 		}
 		return r.verifyAttached(ctx, p)
 	})
@@ -61,6 +64,18 @@ func (r *Relay) verifyPrepared(ctx context.Context, p *plan.Plan) error {
 		return err
 	}
 	return r.verifyLookups(ctx, p)
+}
+
+// probeService returns an errServiceFailed unless the proxymap service answers one lookup.
+func (r *Relay) probeService(ctx context.Context) error {
+	answers, err := load.Postfix(ctx, r.postfix, probeTable, []string{probeKey})
+	if err != nil {
+		return fmt.Errorf("%w: %w", errServiceFailed, err)
+	}
+	if !answers[0].Found {
+		return fmt.Errorf("%w: %s has no answer; see the mail log", errServiceFailed, probeTable)
+	}
+	return nil
 }
 
 // verifyAttached fails if the front end that has just answered is not connected to the agent. The answer does not prove that, because the

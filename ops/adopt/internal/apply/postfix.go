@@ -24,7 +24,7 @@ import (
 // If no running process can lose a table, nothing needs draining, and the last stage replaces the tables too. Undoing the stage that has
 // replaced them also drains, because new processes use the new tables by then.
 //
-// A Postfix that is stopped gets its final configuration at once.
+// A Postfix that is stopped gets its final configuration at once. broken.go has the differences for a front end that does not work.
 
 // postfixStages returns the stages that change main.cf and master.cf, and reports whether Postfix is running.
 func (r *Relay) postfixStages(ctx context.Context, p *plan.Plan, c *diff.Change) (stages []rollout.Stage, isRunning bool, err error) {
@@ -56,9 +56,11 @@ func (r *Relay) finalFiles(ctx context.Context, c *diff.Change) (rollout.Files, 
 // stagesWhileRunning returns the stages "prepare" and "switch" if the change needs them. There always is a last one that reloads
 // Postfix, because an earlier run may have been killed just before it did.
 func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Change) ([]rollout.Stage, error) {
-	drain := func(ctx context.Context) error { return r.master.Drain(ctx, r.config.Wait) }
+	drain := func(ctx context.Context) error { return r.master.Drain(ctx, r.config.Wait+r.throttleTime(c)) }
+	verifyNewTables := func(ctx context.Context) error { return r.verifyPrepared(ctx, p, c) }
 	approvals := temporaryApprovals(p)
-	needsPreparation := len(c.Connect)+len(c.Tables) > 0
+	switchesAtOnce := p.IsRevert() && r.hasBrokenLookups(c)
+	needsPreparation := len(c.Connect)+len(c.Tables)+len(c.Disconnect) > 0 && !switchesAtOnce
 	needsDrain := removesTablesInUse(p, c)
 
 	var stages []rollout.Stage
@@ -71,22 +73,30 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Ch
 			Name:   "prepare Postfix, and test the new tables",
 			Files:  files,
 			Reload: r.master.Reload,
-			Verify: func(ctx context.Context) error { return r.verifyPrepared(ctx, p) },
+			Verify: verifyNewTables,
+			Recover: func(ctx context.Context, cause error) ([]rollout.Stage, error) {
+				return r.stagesWithoutFrontEnd(ctx, p, c, cause)
+			},
 		})
 	}
 	if needsDrain {
-		files, err := c.FilesAfter(ctx, r.Host.Settings, slices.Concat(c.Connect, c.Tables), approvals)
+		files, err := c.FilesAfter(ctx, r.Host.Settings, slices.Concat(c.Connect, c.Tables, disconnectBroken(c)), approvals)
 		if err != nil {
 			return nil, err
 		}
 		r.addRecord(files, c.Record)
-		stages = append(stages, rollout.Stage{
+		stage := rollout.Stage{
 			Name:        "switch Postfix, and wait for its current sessions",
 			Files:       files,
 			Reload:      r.master.Reload,
 			Drain:       drain,
 			DrainOnUndo: drain,
-		})
+		}
+		if switchesAtOnce {
+			stage.Name = "replace the broken front end, and switch Postfix"
+			stage.Verify = verifyNewTables
+		}
+		stages = append(stages, stage)
 	}
 
 	files, err := r.finalFiles(ctx, c)

@@ -29,6 +29,9 @@ type Change struct {
 	// cannot reach the agent would answer from its copy on disk, and pass the test.
 	Trial []Edit
 
+	// Broken names the proxymap services that Connect or Disconnect edits, and that cannot work with their present lines.
+	Broken []string
+
 	// undo reverts Connect and Tables. It is only printed, for an operator who migrates by hand.
 	undo []Edit
 

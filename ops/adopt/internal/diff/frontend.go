@@ -16,7 +16,7 @@ import (
 	"postraft/proxy/master"
 )
 
-// This file puts the front end into master.cf, and takes it out again. The front end is postraft's replacement for the stock
+// This file puts the front end into master.cf. The front end is postraft's replacement for the stock
 // proxymap(8), which is the one that comes with Postfix. It passes requests for other tables than raft tables through to the stock
 // program, which therefore keeps running under another name. The line
 //
@@ -28,7 +28,7 @@ import (
 //	proxymap-local unix - - n - - proxymap -n proxymap
 //
 // and likewise for proxywrite. With --standby, the front end answers from a copy on disk while the agent is down. The passthrough line
-// keeps everything else from the site's original line, which can thus be restored from it.
+// keeps everything else from the site's original line, which can thus be restored from it (disconnect.go).
 //
 // Invariant: Postfix works after each single edit. So a passthrough service is added before its front end, and removed after it.
 
@@ -96,7 +96,29 @@ func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, 
 		// The front end is first tested without --standby, which would hide that it cannot reach the agent.
 		c.Trial = append(c.Trial, setService(frontEnd))
 	}
+	c.Broken = brokenServices(observed, c.Connect)
 	return nil
+}
+
+// needOf returns what Postfix wants from a proxymap service.
+func needOf(observed *observe.Settings, name string) frontend.Need {
+	return frontend.Need{Service: name, IsWrite: name == observed.Value("proxywrite_service_name"), HasOtherTables: true}
+}
+
+// brokenServices returns the names of the proxymap services that some edits change, and that cannot work before that.
+func brokenServices(observed *observe.Settings, edits []Edit) []string {
+	var broken []string
+	for _, name := range observed.ProxymapServices() {
+		if len(EditsOfService(edits, name)) > 0 && frontend.IsBroken(frontEndInstance(observed), needOf(observed, name)) {
+			broken = append(broken, name)
+		}
+	}
+	return broken
+}
+
+// EditsOfService returns those of the edits that replace or remove the line of a proxymap service.
+func EditsOfService(edits []Edit, name string) []Edit {
+	return slices.DeleteFunc(slices.Clone(edits), func(e Edit) bool { return e.Target != unixService(name) })
 }
 
 // correctFrontEnd adds the edits for a service that already runs the front end. A line that does not lead to the agent in runDir is
@@ -106,7 +128,7 @@ func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, 
 func (c *Change) correctFrontEnd(observed *observe.Settings, service observe.Service, wanted *plan.FrontEnd, runDir string) error {
 	name := service.Fields[0]
 	files := frontEndInstance(observed)
-	need := frontend.Need{Service: name, IsWrite: name == observed.Value("proxywrite_service_name"), HasOtherTables: true}
+	need := needOf(observed, name)
 	present, _ := adopted.CutStandbyOptions(service.Fields)
 	standby := standbyArguments(wanted)
 
@@ -136,18 +158,23 @@ func (c *Change) correctFrontEnd(observed *observe.Settings, service observe.Ser
 	return nil
 }
 
-// withSiteSettings returns the fields of a new passthrough line with the settings of the line that it replaces: the options -o, and the
-// process limit, which caps the connections to a database. If there is no such line, it takes the options of the front end.
+// withSiteSettings returns the fields of a new passthrough line with the settings of the line that it replaces. If there is no such
+// line, it takes the options of the front end.
 func withSiteSettings(fields []string, observed *observe.Settings, frontEnd observe.Service) []string {
-	files := frontEndInstance(observed)
 	replaced, exists := observed.Service(unixService(fields[0]))
 	if !exists {
-		return withOverrides(fields, files, frontEnd)
+		return withOverrides(fields, frontEndInstance(observed), frontEnd)
 	}
+	return withSettingsOf(fields, observed, replaced)
+}
+
+// withSettingsOf returns the fields of a new stock line with the options -o of another service, and with its process limit, which caps
+// the connections to a database.
+func withSettingsOf(fields []string, observed *observe.Settings, replaced observe.Service) []string {
 	if fields[processLimitColumn] == "-" { // The service for writes must keep its limit of one.
 		fields[processLimitColumn] = replaced.Fields[processLimitColumn]
 	}
-	return withOverrides(fields, files, replaced)
+	return withOverrides(fields, frontEndInstance(observed), replaced)
 }
 
 // frontEndInstance returns the observed configuration in the form that package frontend judges.
@@ -171,13 +198,15 @@ func withOverrides(fields []string, files frontend.Instance, service observe.Ser
 }
 
 // ensureStockService returns the line that the front end replaces. If master.cf lacks it, an edit adds the default line, and the
-// record of the migration says so.
+// record of the migration says so. If its passthrough service exists, the line was merely lost, and a revert must not remove it.
 func (c *Change) ensureStockService(observed *observe.Settings, name string) observe.Service {
 	c.Record.AddedServices = without(c.Record.AddedServices, unixService(name))
 	stock, exists := observed.Service(unixService(name))
 	if !exists {
 		stock = defaultService(observed, name)
 		c.Connect = append(c.Connect, setService(stock.Fields))
+	}
+	if _, hasPassthrough := observed.Service(unixService(name + stockSuffix)); !exists && !hasPassthrough {
 		c.Record.AddedServices = append(c.Record.AddedServices, stock.Name)
 	}
 	c.undo = append(c.undo, setService(stock.Fields))
@@ -219,31 +248,6 @@ func standbyArguments(wanted *plan.FrontEnd) []string {
 	default:
 		return []string{"--standby", "--data-dir", frontend.Quote(wanted.DataDir)}
 	}
-}
-
-// removeFrontEnd adds the edits that give both proxymap services their original lines, and then remove the passthrough services.
-func (c *Change) removeFrontEnd(observed *observe.Settings) {
-	var restorations, removals []Edit
-	for _, name := range observed.ProxymapServices() {
-		frontEnd, _ := observed.Service(unixService(name))
-		if !frontEnd.IsFrontEnd() {
-			continue
-		}
-		passthrough, hasPassthrough := observed.Service(unixService(frontEnd.Option("--passthrough")))
-		wasAddedByMigration := slices.Contains(c.Record.AddedServices, frontEnd.Name)
-		switch {
-		case wasAddedByMigration:
-			restorations = append(restorations, removeService(frontEnd.Name))
-		case hasPassthrough:
-			restorations = append(restorations, deriveService(name, passthrough, trimming("-n", name)))
-		default:
-			restorations = append(restorations, setService(defaultService(observed, name).Fields))
-		}
-		if hasPassthrough {
-			removals = append(removals, removeService(passthrough.Name))
-		}
-	}
-	c.Disconnect = slices.Concat(restorations, removals)
 }
 
 // FrontEndNotes says what is wrong with the name or the installation of the front end, once the steps are carried out.

@@ -205,11 +205,11 @@ func (s *Steps) addRecordCommands(p *plan.Plan, replacements []adopted.Replaceme
 func ForRevert(p *plan.Plan, config StepsConfig) *Steps {
 	wanted := p.WantedAfterRevert()
 	c := newChange(p.Observed.Settings, wanted)
-	c.removeFrontEnd(p.Observed.Settings)
+	isRecordedAsMigrated := p.Record.State == adopted.Migrated || len(p.Record.ActiveReplacements()) > 0
+	c.removeFrontEnd(p.Observed.Settings, isRecordedAsMigrated || p.Observed.Settings.IsUnfinished())
 	c.recordExplicitDefaults(p.Observed.Settings)
 
 	steps := stepsOf(p, wanted, c, config)
-	isRecordedAsMigrated := p.Record.State == adopted.Migrated || len(p.Record.ActiveReplacements()) > 0
 	if isRecordedAsMigrated {
 		steps.Change = slices.Insert(steps.Change, 0, appendCommand(p.Observed.RecordPath(), notMigratedLine))
 	}

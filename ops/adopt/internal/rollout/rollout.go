@@ -32,6 +32,10 @@ type Stage struct {
 	// Verify fails unless the server works with the files. It may be nil.
 	Verify func(ctx context.Context) error
 
+	// Recover is called with the error of a stage that has failed. It returns the stages that replace the remaining ones, or an error
+	// if all must be undone. It may be nil.
+	Recover func(ctx context.Context, cause error) ([]Stage, error)
+
 	// Drain waits until no process has the previous files any more. It is nil if the later stages do them no harm.
 	Drain func(ctx context.Context) error
 
@@ -51,10 +55,16 @@ type step struct {
 // If Drain fails, the new configuration already works. Run then stops without undoing anything, and returns an ErrBusy.
 func Run(ctx context.Context, disk *Disk, stages []Stage, report func(name string)) error {
 	var begun []step
-	for _, stage := range stages {
+	for len(stages) > 0 {
+		stage := stages[0]
+		stages = stages[1:]
 		report(stage.Name)
 		begun = append(begun, step{Stage: stage, previous: disk.versionsOf(stage.Files)})
-		if err := stage.activate(ctx, disk); err != nil {
+		err := stage.activate(ctx, disk)
+		if err != nil && ctx.Err() == nil && stage.Recover != nil {
+			stages, err = stage.Recover(ctx, err)
+		}
+		if err != nil {
 			report("restore the previous configuration")
 			return describeFailure(stage, err, undo(context.WithoutCancel(ctx), disk, begun))
 		}

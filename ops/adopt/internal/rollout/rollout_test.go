@@ -114,3 +114,22 @@ func TestRun_HungServer(t *testing.T) {
 		s.wantEvents("1 0")
 	})
 }
+
+// TestRun_Recover ensures that a failed stage can replace the remaining ones, and that it is undone if one of those fails.
+func TestRun_Recover(t *testing.T) {
+	fail := func(context.Context) error { return errors.New("no answer") }
+	for want, verifyOther := range map[string]func(context.Context) error{"1 other": nil, "1 other 1 0": fail} {
+		s := newServer(t)
+		other := s.stage("other")
+		other.Verify = verifyOther
+		first := s.stage("1")
+		first.Verify = fail
+		first.Recover = func(context.Context, error) ([]rollout.Stage, error) { return []rollout.Stage{other}, nil }
+
+		err := rollout.Run(t.Context(), s.disk, []rollout.Stage{first, s.stage("2")}, func(string) {})
+		if (err != nil) != (verifyOther != nil) {
+			t.Errorf("%s: error %v", want, err)
+		}
+		s.wantEvents(want)
+	}
+}

@@ -1,0 +1,82 @@
+package diff
+
+import (
+	"slices"
+
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/postfix/frontend"
+)
+
+// This file takes the front end, which is postraft's replacement for proxymap(8), out of master.cf. A migration has saved the site's
+// original line as the passthrough service, here proxymap-local:
+//
+//	proxymap       unix - - n - 1 postraft_proxymap -n proxymap --passthrough proxymap-local --standby
+//	proxymap-local unix - - n - 7 proxymap -n proxymap
+//
+// These two lines become:
+//
+//	proxymap       unix - - n - 7 proxymap
+//
+// An operator often reverts a migration because one of the lines is mistyped or missing. The result must work in that case too.
+
+// removeFrontEnd adds the edits that give both proxymap services their original lines, and then remove the passthrough services. Unless
+// the relay is known to have been migrated, a service without any trace of the front end is left alone.
+func (c *Change) removeFrontEnd(observed *observe.Settings, wasMigrated bool) {
+	var restorations, removals []Edit
+	for _, name := range observed.ProxymapServices() {
+		service, exists := observed.Service(unixService(name))
+		passthrough, hasPassthrough := passthroughOf(observed, name)
+		hasFrontEnd := service.IsFrontEnd() || service.Option("--passthrough") != "" // The name of the program may be mistyped.
+		isBroken := frontend.IsBroken(frontEndInstance(observed), needOf(observed, name))
+		hasLostFrontEnd := isBroken && (hasPassthrough || wasMigrated)
+
+		// The service for lookups always stays, because the default of local_recipient_maps needs it.
+		isUnwanted := needOf(observed, name).IsWrite && slices.Contains(c.Record.AddedServices, unixService(name))
+		needsEdit := hasFrontEnd || hasLostFrontEnd
+		switch {
+		case needsEdit && !isUnwanted:
+			restorations = append(restorations, restoreService(observed, name))
+		case needsEdit && exists:
+			restorations = append(restorations, removeService(service.Name))
+		}
+		if hasPassthrough && (needsEdit || wasMigrated) && !isUsedDirectly(observed, passthrough) {
+			removals = append(removals, removeService(passthrough.Name))
+		}
+	}
+	c.Disconnect = slices.Concat(restorations, removals)
+	c.Broken = brokenServices(observed, c.Disconnect)
+}
+
+// passthroughOf returns the passthrough service of a proxymap service. A mistyped --passthrough may name any service, so that option
+// counts only if it leads to Postfix's own proxymap(8). Otherwise the result is the service with the usual name.
+func passthroughOf(observed *observe.Settings, name string) (passthrough observe.Service, exists bool) {
+	service, _ := observed.Service(unixService(name))
+	named := service.Option("--passthrough")
+	if frontEndInstance(observed).IsStockService(named, needOf(observed, name)) {
+		return observed.Service(unixService(named))
+	}
+	return observed.Service(unixService(name + stockSuffix))
+}
+
+// restoreService returns the edit that makes a service run Postfix's own proxymap(8). A passthrough service that works is copied with its
+// layout. Of a broken one, only the process limit and the options -o are kept.
+func restoreService(observed *observe.Settings, name string) Edit {
+	fields := defaultService(observed, name).Fields
+	passthrough, exists := passthroughOf(observed, name)
+	switch {
+	case !exists:
+		return setService(fields)
+	case frontEndInstance(observed).IsStockService(passthrough.Fields[0], needOf(observed, name)):
+		return deriveService(name, passthrough, trimming("-n", name))
+	default:
+		return setService(withSettingsOf(fields, observed, passthrough))
+	}
+}
+
+// isUsedDirectly reports whether main.cf or an option -o sends a daemon to a passthrough service. That daemon would hang without it.
+func isUsedDirectly(observed *observe.Settings, passthrough observe.Service) bool {
+	return slices.ContainsFunc(observed.Parameters, func(parameter *observe.Parameter) bool {
+		namesService := parameter.Name == "proxymap_service_name" || parameter.Name == "proxywrite_service_name"
+		return namesService && parameter.Service != passthrough.Name && unixService(parameter.Expanded) == passthrough.Name
+	})
+}
