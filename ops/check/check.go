@@ -114,9 +114,10 @@ func (s *Site) SlowTables(tables Tables, names []string) []string {
 }
 
 // UnlimitedCaches returns a notice for each of the named tables, or of all, in which Postfix keeps a cache that has no max-entries.
-// suggested is the limit that the notice advises.
+// suggested is the limit that the notice advises. It also points out the caches whose old entries are never removed.
 func (s *Site) UnlimitedCaches(tables Tables, names []string, suggested int64) []string {
-	return settings.UnlimitedCaches(s.site, tables, names, suggested)
+	notices := settings.UnlimitedCaches(s.site, tables, names, suggested)
+	return append(notices, settings.UncleanedCaches(s.site, tables, names)...)
 }
 
 // OpenOffline reads the configuration and the directory of tables. Other files are read when they are needed. For a syntax error in
