@@ -6,6 +6,7 @@ package proxy
 // leader later. Every other client of the same table, such as postmap(1), sees only the raft table, and gets OK only after the commit.
 
 import (
+	"bytes"
 	"context"
 	"time"
 
@@ -81,9 +82,27 @@ func (t *cacheTable) tryUpdate(r *request) (wire.Reply, error) {
 	return wire.Reply{Status: wire.OK}, nil
 }
 
-// forget removes the key of another client's deletion from the buffer, where a daemon would otherwise still find it.
-func (t *cacheTable) forget(r *request) {
-	t.buffered.buffer.Forget(t.buffered.name, t.Key(&r.Request))
+// deleteEverywhere answers the deletion of a client that is no daemon, such as "postmap -d". It deletes the key from the raft table, and
+// from the buffers of all relays, where the daemons would otherwise still find it. A rejection of verify(8) counts as found.
+func (t *cacheTable) deleteEverywhere(r *request) (wire.Reply, error) {
+	ctx, cancel := r.table.local.writeContext()
+	defer cancel()
+	key := bytes.Clone(t.Key(&r.Request))
+
+	// This relay comes first, so that it cannot send a buffered write of the key after the commit.
+	wasRejected := t.buffered.buffer.ForgetAddresses(t.buffered.name, [][]byte{key})
+	reply, err := r.table.backend.delete(r)
+	if err != nil {
+		return wire.Reply{}, err
+	}
+	forgetElsewhere := t.session.server.cfg.ForgetCached
+	if forgetElsewhere != nil && forgetElsewhere(ctx, t.buffered.name, key) {
+		wasRejected = true
+	}
+	if reply.Status == wire.NoKey && wasRejected {
+		return wire.Reply{Status: wire.OK}, nil
+	}
+	return reply, nil
 }
 
 // A bufferedTable implements Table for one table of a CacheBuffer. None of its methods waits, so they ignore their contexts.

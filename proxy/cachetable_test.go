@@ -4,6 +4,7 @@ package proxy_test
 // RETRY. postscreen(8) sends the flags 65920, which include DICT_FLAG_OPEN_LOCK.
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -89,4 +90,25 @@ func TestCache_DeletionByOtherClient(t *testing.T) {
 	c.want("status|2||")
 	c.send("request|lookup|table|raft:c|flags|65920|key|k||")
 	c.want("status|1|value|||")
+}
+
+// TestCache_DeletionOfRejection ensures that "postmap -d" finds an address that this relay or another one has rejected.
+func TestCache_DeletionOfRejection(t *testing.T) {
+	h := serve(t, proxy.Config{
+		Caches: proxy.NewCacheBuffer(nil, proxy.DefaultCacheBufferBytes),
+		ForgetCached: func(_ context.Context, table string, key []byte) bool {
+			return table == "c" && string(key) == "elsewhere"
+		},
+	}, nil)
+	h.tables.set("c", table{kind: dict.Fixed, entries: map[string]string{}})
+	c := h.dial()
+	c.send("request|update|table|raft:c|flags|65920|key|Here|value|2:0:17:550 no||")
+	c.want("status|0||")
+
+	c.send("request|delete|table|raft:c|flags|0|key|here||")
+	c.want("status|0||")
+	c.send("request|delete|table|raft:c|flags|0|key|here||")
+	c.want("status|1||")
+	c.send("request|delete|table|raft:c|flags|0|key|elsewhere||")
+	c.want("status|0||")
 }

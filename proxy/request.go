@@ -84,7 +84,7 @@ func (s *session) answer(r *request, mode nonblock.Mode) (wire.Reply, error) {
 		return r.backend().update(r)
 	case wire.Delete:
 		if r.table.cache != nil && !r.usesCache() {
-			r.table.cache.forget(r)
+			return r.table.cache.deleteEverywhere(r)
 		}
 		return r.backend().delete(r)
 	default:

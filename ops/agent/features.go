@@ -11,6 +11,7 @@ package agent
 // list its job in featurehooks.go and its routes in routes.go.
 
 import (
+	"context"
 	"path/filepath"
 
 	"postraft/cluster"
@@ -26,6 +27,7 @@ import (
 	"postraft/ops/internal/feature/watchedfiles"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
+	"postraft/ops/tables"
 	"postraft/proxy"
 )
 
@@ -64,6 +66,7 @@ func (f *features) extendNode(nodeConfig *cluster.Config) {
 	nodeConfig.Answerers[cluster.TopicLeader] = f.databases.Syncer().Answer
 	nodeConfig.Handlers[cluster.TopicRelay] = f.core.onceOpen(func() cluster.Handler { return f.relayHandler })
 	nodeConfig.Handlers[cluster.TopicSources] = f.core.onceOpen(func() cluster.Handler { return f.databases.Coordinator().Answer })
+	nodeConfig.Handlers[cluster.TopicCaches] = f.core.onceOpen(func() cluster.Handler { return f.caches.Answer })
 	nodeConfig.AwaitMirrors = f.mirrors.Await
 
 	// This is only the list for the start. f.watchedFiles replaces it after each reload.
@@ -74,7 +77,8 @@ func (f *features) extendNode(nodeConfig *cluster.Config) {
 func (f *features) attachNode() {
 	f.staleness = newStalenessGuard(f.core, f.databases)
 	f.mirrors.Attach(f.core.node, f.core.board, f.staleness)
-	f.caches = caches.New(f.core.node.Node, f.core.fixed.MaxMemory)
+	useOf := func(ctx context.Context, table string) tables.TableUse { return service.UseOf(f.core.relays.Usage(ctx), table) }
+	f.caches = caches.New(f.core.node.Node, useOf, f.core.fixed.MaxMemory)
 	f.banQueue = bans.OpenQueue(filepath.Join(f.core.fixed.Node.DataDir, bansFile), f.core.warnings)
 	f.migrations = openMigrationMonitor(f.core, f.databases)
 }
@@ -85,6 +89,7 @@ func (f *features) extendProxy(proxyConfig *proxy.Config) {
 	proxyConfig.Catalog = f.databases.Fallbacks()
 	proxyConfig.Mailboxes = f.mirrors
 	proxyConfig.Caches = f.caches.Buffer()
+	proxyConfig.ForgetCached = f.caches.ForgetElsewhere
 }
 
 // newService builds the service, and returns the configuration of an HTTP server for it.

@@ -9,4 +9,7 @@ type TablePurpose struct {
 
 	// Source is the type of the table's source, such as "mysql", or "file" for a watched file. It is empty if there is neither.
 	Source string `json:"source,omitempty"`
+
+	// IsCache is true if a daemon of Postfix, such as verify(8), keeps its cache in the table.
+	IsCache bool `json:"cache,omitzero"`
 }

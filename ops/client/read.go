@@ -176,6 +176,9 @@ func (c *Client) Changes(ctx context.Context, filter tables.Filter) ([]fsm.Table
 		"limit":     {formatUint(uint64(filter.Limit))},
 		"exact":     {""},
 	}
+	if filter.Except != "" {
+		query.Set("except", filter.Except)
+	}
 	if filter.Key != nil {
 		query.Set("key", string(filter.Key))
 	}

@@ -94,6 +94,9 @@ func (c *Client) DeleteTemporary(ctx context.Context, table string, key []byte, 
 func (c *Client) delete(ctx context.Context, req request) (found bool, err error) {
 	err = c.change(ctx, req)
 	if api.HasKind(err, api.NotFound) {
+		if advice := api.Classify(err).Next; advice != "" && c.Warn != nil {
+			c.Warn(advice) // A relay that has not answered may have the key in its cache.
+		}
 		return false, nil
 	}
 	if err != nil {

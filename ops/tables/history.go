@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"postraft/dict"
@@ -125,6 +126,7 @@ type Filter struct {
 	Since    time.Duration // the maximum age
 	NoCaches bool          // see fsm.Record.ByCache
 	Limit    uint          // the maximum number of changes, counted from the newest
+	Except   string        // the tables to leave out, separated by commas
 }
 
 // matches applies the fields By, Since and NoCaches.
@@ -145,8 +147,10 @@ func (n Node) Changes(filter Filter, visible func(table string) bool) ([]fsm.Tab
 		return nil, err
 	}
 	changes := []fsm.TableRecord{}
+	excepted := strings.Split(filter.Except, ",")
 	for _, table := range n.FSM().History().Names() {
-		if visible(table) && (filter.Table == "" || filter.Table == table) {
+		isSelected := filter.Table == "" || filter.Table == table
+		if visible(table) && isSelected && !slices.Contains(excepted, table) {
 			found := n.tableChanges(state, table, filter)
 			if err := n.Memory.Reserve(int64(len(found)) * listedChangeBytes); err != nil {
 				return nil, err

@@ -34,7 +34,7 @@ func newGateway(t *testing.T, agent *kit.Agent, mailboxPort int) screened {
 }
 
 // awaitVerdict offers a recipient until the reply contains a text.
-func (p screened) awaitVerdict(recipient, want string) {
+func (p *postfix) awaitVerdict(recipient, want string) {
 	p.t.Helper()
 	testkit.Eventually(p.t, want+" for "+recipient, func() error {
 		reply, err := p.rcpt("a@sender.test", recipient)
@@ -112,7 +112,7 @@ func TestSharedCaches_FailedProbe(t *testing.T) {
 		if out := agent.Must("", "list", "verify"); strings.Contains(out, "box@") {
 			t.Errorf("the failed probe is shared: %s", out)
 		}
-		out, _ := agent.Command("", strings.Fields(command)...) // The deletion exits 1, because the raft table lacks the key.
+		out, _ := agent.Command("", strings.Fields(command)...) // The deletion exits 1, because no relay has rejected the address.
 		if reply, err := p.rcpt("a@sender.test", "box@relay.test"); !strings.Contains(reply, "in progress") {
 			t.Errorf("%s has printed %q, and the address then gets %q, %v; want a new probe", command, out, reply, err)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/tables"
 )
 
 // Purposes says what each table that the caller may read is for.
@@ -23,10 +24,12 @@ func (s *Session) Purposes(ctx context.Context) ([]api.TablePurpose, error) {
 			users = append(users, cmp.Or(use.Restriction, use.Parameter))
 		}
 		slices.Sort(users)
+		current, _ := s.node.FSM().State().Table(table)
 		purposes = append(purposes, api.TablePurpose{
-			Table:  table,
-			UsedBy: slices.Compact(users),
-			Source: s.service.sourceType(table),
+			Table:   table,
+			UsedBy:  slices.Compact(users),
+			Source:  s.service.sourceType(table),
+			IsCache: tables.IsPostfixCache(current, UseOf(usage, table)),
 		})
 	}
 	return purposes, nil

@@ -128,7 +128,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 		DryRun: opts.DryRun,
 		If:     opts.If,
 		Check:  check,
-		UseOf:  func(table string) tables.TableUse { return s.service.useOf(ctx, table) },
+		UseOf:  func(table string) tables.TableUse { return UseOf(s.service.relays.Usage(ctx), table) },
 	})
 	if err != nil {
 		return Result{}, err
@@ -190,9 +190,9 @@ func newPreview(changes iter.Seq2[string, fsm.Change], refusal error) *api.Previ
 	return preview
 }
 
-// useOf says what the relays do with a table.
-func (s *Service) useOf(ctx context.Context, table string) tables.TableUse {
-	uses := s.relays.Usage(ctx).Uses(table)
+// UseOf says what the relays do with a table.
+func UseOf(usage catalog.Usage, table string) tables.TableUse {
+	uses := usage.Uses(table)
 	switch {
 	case len(uses) == 0:
 		return tables.UnknownUse

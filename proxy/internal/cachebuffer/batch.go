@@ -73,6 +73,7 @@ func (b *Buffer) BeginDeletions() []Write {
 // beginLocked returns the oldest entries of a queue, and records them as in flight. It removes those that no longer need to be sent.
 func (b *Buffer) beginLocked(queue *list.List) []*entry {
 	var batch []*entry
+	now := b.currentFreshness()
 	examinedBytes := 0
 	next := queue.Front()
 	for next != nil && examinedBytes < maxBatchBytes {
@@ -82,7 +83,7 @@ func (b *Buffer) beginLocked(queue *list.List) []*entry {
 
 		current := b.readReplicated(e.id)
 		deletesNothing := !e.value.exists && !current.value.exists
-		if deletesNothing || b.isSupersededLocked(e, current) {
+		if deletesNothing || b.isSupersededLocked(e, current) || e.isOutdated(now) {
 			b.removeLocked(e)
 			continue
 		}
@@ -123,9 +124,9 @@ func (b *Buffer) endBatchLocked() {
 			continue
 		}
 		// The daemon has written the key again. That entry must not take its predecessor for the change of another writer.
-		b.bytes -= e.size()
+		b.addBytesLocked(e, -e.size())
 		e.hides.value = sent.value
-		b.bytes += e.size()
+		b.addBytesLocked(e, e.size())
 	}
 	clear(b.inFlight)
 	b.makeRoomLocked()

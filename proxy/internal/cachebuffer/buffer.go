@@ -15,14 +15,16 @@ type Buffer struct {
 	maxBytes  int
 	changedCh chan struct{} // see Changed
 
-	mu      sync.Mutex // guards the fields below
-	entries map[entryID]*entry
-	bytes   int // the sum of the sizes of the entries
+	mu             sync.Mutex // guards the fields below
+	entries        map[entryID]*entry
+	bytes          int // the sum of the sizes of the entries
+	rejectionBytes int // the part of that sum for the rejections
 
 	// Each entry is in one of these queues, which have the oldest entry first.
-	updates   list.List // to be sent to the leader
-	deletions list.List // to be sent too, even while the raft tables are too full for updates
-	probes    list.List // states of verify(8)'s probes, which are never sent
+	updates    list.List // to be sent to the leader
+	deletions  list.List // to be sent too, even while the raft tables are too full for updates
+	probes     list.List // states of verify(8)'s probes, which are never sent
+	rejections list.List // addresses that verify(8) has found invalid, which are never sent either
 
 	inFlight map[entryID]*entry // the batch that is being sent; its entries may have left the buffer since
 	needed   map[string]bool    // see Need
@@ -46,15 +48,22 @@ func New(tables Tables, maxBytes int) *Buffer {
 	}
 }
 
-// Lookup returns the buffered value of a key, or else that of the raft table.
+// Lookup returns the buffered value of a key, or else that of the raft table. It never returns the rejection of another relay.
 func (b *Buffer) Lookup(table string, key []byte) (value []byte, found bool, err error) {
 	if err := b.tables.CheckRead(table); err != nil {
 		return nil, false, err
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	current := b.readLocked(entryID{table: table, key: string(key)})
-	return []byte(current.text), current.exists, nil
+	e, current := b.findLocked(entryID{table: table, key: string(key)})
+	switch {
+	case e != nil:
+		return []byte(e.value.text), e.value.exists, nil
+	case current.isIgnored():
+		return nil, false, nil
+	default:
+		return []byte(current.value.text), current.value.exists, nil
+	}
 }
 
 // Next returns the entry after a key in the raft table. Postfix scans a cache only to delete old entries, so it need not see the buffer.
@@ -100,7 +109,11 @@ func (b *Buffer) deleteMatching(table string, key []byte, matches func(value str
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	id := entryID{table: table, key: string(key)}
-	current := b.readLocked(id)
+	e, committed := b.findLocked(id)
+	current := committed.value // This includes a value that lookups ignore, so that the daemon's cleanup removes it.
+	if e != nil {
+		current = e.value
+	}
 	if current.exists && matches(current.text) {
 		b.writeLocked(id, optional{})
 		b.buffered++
@@ -125,10 +138,46 @@ func (b *Buffer) Forget(table string, key []byte) {
 	}
 }
 
+// ForgetAddresses makes verify(8) probe some addresses again, and reports whether this relay had rejected one of them. Unlike Forget, it
+// also removes the local entries of other spellings: verify(8) stores Ann@example.com as the sender has written it, and an operator cannot
+// list the buffer to find that out. It therefore reads the whole buffer.
+func (b *Buffer) ForgetAddresses(table string, addresses [][]byte) (wasRejected bool) {
+	wasRejected = b.forgetLocalEntries(table, addresses)
+	for _, address := range addresses {
+		b.Forget(table, address)
+	}
+	return wasRejected
+}
+
+func (b *Buffer) forgetLocalEntries(table string, addresses [][]byte) (wasRejected bool) {
+	isWanted := map[string]bool{}
+	for _, address := range addresses {
+		isWanted[string(dict.Fold(address))] = true
+	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var folded []byte
+	for id, e := range b.entries {
+		if id.table != table || !e.verification.isLocal() {
+			continue
+		}
+		folded = dict.AppendFold(folded[:0], []byte(id.key))
+		if !isWanted[string(folded)] {
+			continue
+		}
+		if applying, _ := b.findLocked(id); applying != nil {
+			wasRejected = wasRejected || e.verification.isRejection()
+			b.removeLocked(e)
+		}
+	}
+	return wasRejected
+}
+
 // Counts describe a Buffer.
 type Counts struct {
 	Buffered uint64 // writes that it has accepted
-	Dropped  uint64 // writes that it has discarded because it was full
+	Dropped  uint64 // writes that it has discarded because it was full, not counting rejections
 	Waiting  int    // writes that are still to be committed
 	Bytes    int    // its estimated memory
 }

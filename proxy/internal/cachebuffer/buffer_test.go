@@ -25,6 +25,10 @@ type relay struct {
 	committed  map[string]string
 	generation uint64
 	refusal    error // for all reads and writes
+
+	catchUps      uint64
+	isStale       bool
+	tablesVersion uint64
 }
 
 func newRelay(t *testing.T) *relay {
@@ -41,6 +45,10 @@ func (r *relay) Get(_, key string) ([]byte, bool, uint64) {
 func (r *relay) Next(string, []byte) ([]byte, []byte, bool) { return nil, nil, false }
 func (r *relay) CheckRead(string) error                     { return r.refusal }
 func (r *relay) CheckWrite(string) error                    { return r.refusal }
+
+func (r *relay) Freshness() (uint64, bool, uint64) {
+	return r.catchUps, r.isStale, r.tablesVersion
+}
 
 func (r *relay) update(key, value string) {
 	r.t.Helper()
@@ -179,16 +187,18 @@ func TestBuffer_Forget(t *testing.T) {
 	r.wantBatch(r.buffer.BeginDeletions(), "sent=1")
 }
 
-// TestBuffer_Probes ensures that the states of verify(8)'s probes stay local for 1000 s, and that all other values are sent.
+// TestBuffer_Probes ensures that the states of verify(8)'s probes stay local for 1000 s, and its rejections for longer. All
+// other values are sent.
 func TestBuffer_Probes(t *testing.T) {
 	testkit.InBubble(t, func(t *testing.T) {
 		r := newRelay(t)
-		local := []string{"3:17:0:in progress", "1:0:17:connect to mx: refused", "0:18:17:250 ok", "2:18:17:550 no"}
+		local := []string{"3:17:0:in progress", "1:0:17:connect to mx: refused", "0:18:17:250 ok"}
 		for _, value := range local {
 			r.update(value, value)
 		}
 		r.update("valid", "0:0:17:250 ok")
 		r.update("invalid", "2:0:17:550 no")
+		r.update("refreshed", "2:18:17:550 no")
 		r.update("client", "17;1;1;1;1")
 		r.update("other", "1:x:17:text")
 
@@ -200,7 +210,9 @@ func TestBuffer_Probes(t *testing.T) {
 		for _, value := range local {
 			r.wantLookup(value, missing)
 		}
-		r.wantBatch(r.buffer.BeginUpdates(), "valid=0:0:17:250 ok", "invalid=2:0:17:550 no", "client=17;1;1;1;1", "other=1:x:17:text")
+		r.wantLookup("invalid", "2:0:17:550 no")
+		r.wantLookup("refreshed", "2:18:17:550 no")
+		r.wantBatch(r.buffer.BeginUpdates(), "valid=0:0:17:250 ok", "client=17;1;1;1;1", "other=1:x:17:text")
 	})
 }
 

@@ -9,8 +9,11 @@
 //
 //   - this relay's raft table has the write (batch.go);
 //   - another writer changes the key in the raft table, or an operator replaces that table (entry.go);
-//   - it describes a probe of this relay, which is never shared, and has expired (probe.go);
-//   - the buffer is full, and it is the oldest entry.
+//   - it describes a probe of this relay, and has expired (verify.go);
+//   - the buffer is full, and evicts it (entry.go).
+//
+// Of the values of verify(8), only "valid" is sent or taken from the raft table, so that one relay never makes the others refuse mail
+// (verify.go). A relay also distrusts its own probes from a time when its aliases may have been out of date (outdated.go).
 //
 // The order of two relays' writes to one key is best effort. Postfix copes with either order, because its values carry their own times.
 //

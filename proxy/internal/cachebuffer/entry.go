@@ -4,7 +4,8 @@ package cachebuffer
 //
 // Nobody tells the buffer when a raft table changes. Instead, an entry remembers the value that it hides, and is compared with the table
 // whenever it is read or sent. Suppose that an entry hides "a", and the table now has "b". Then another relay or an operator has written
-// the key, probably later, and the entry is removed. The exception is a "b" that this relay has just sent itself.
+// the key, probably later, and the entry is removed. The exceptions are a "b" that this relay has just sent itself, and a rejection
+// that an earlier release has shared.
 
 import (
 	"container/list"
@@ -13,6 +14,10 @@ import (
 
 // entryOverhead estimates the memory of an entry without its texts, in bytes. It includes the map and the queue.
 const entryOverhead = 300
+
+// rejectionShare is the fraction of a full buffer above which rejections are evicted first. A flood of unknown recipients therefore
+// cannot displace the writes that wait for the leader.
+const rejectionShare = 4
 
 type entryID struct {
 	table string
@@ -31,13 +36,21 @@ type replicated struct {
 	generation uint64 // changes when an operator replaces the whole table
 }
 
+// isIgnored reports whether the value would make verify(8) refuse mail. Earlier releases have shared such values, and backups have them.
+func (r replicated) isIgnored() bool {
+	return parseVerification(r.value.text).refusesMail()
+}
+
 type entry struct {
 	id        entryID
 	value     optional // zero for a deletion
 	hides     replicated
 	writtenAt time.Time
 
-	queue   *list.List // Buffer.updates, Buffer.deletions or Buffer.probes
+	verification verification // the parsed value
+	freshness    freshness    // see outdated.go
+
+	queue   *list.List // one of the queues of the Buffer
 	element *list.Element
 }
 
@@ -50,25 +63,31 @@ func (b *Buffer) readReplicated(id entryID) replicated {
 	return replicated{value: optional{text: string(value), exists: found}, generation: generation}
 }
 
-// readLocked returns the value that a daemon sees for a key.
-func (b *Buffer) readLocked(id entryID) optional {
+// findLocked returns the entry of a key, or nil if there is none that still applies. It also returns what the raft table has.
+func (b *Buffer) findLocked(id entryID) (*entry, replicated) {
 	b.expireProbesLocked()
 	current := b.readReplicated(id)
 	e := b.entries[id]
 	if e == nil {
-		return current.value
+		return nil, current
 	}
 	if b.isSupersededLocked(e, current) {
 		b.removeLocked(e)
-		return current.value
+		return nil, current
 	}
-	return e.value
+	if e.isOutdated(b.currentFreshness()) {
+		return nil, current // The entry stays in the buffer for freshnessOfProbe.
+	}
+	return e, current
 }
 
 // isSupersededLocked reports whether another writer has changed the raft table underneath an entry.
 func (b *Buffer) isSupersededLocked(e *entry, current replicated) bool {
 	if current.generation != e.hides.generation {
 		return true
+	}
+	if e.value.exists && current.isIgnored() {
+		return false
 	}
 	sent := b.inFlight[e.id]
 	isOwnWrite := sent != nil && current.value == sent.value
@@ -77,27 +96,32 @@ func (b *Buffer) isSupersededLocked(e *entry, current replicated) bool {
 
 // writeLocked stores a write in place of any earlier one of its key.
 func (b *Buffer) writeLocked(id entryID, value optional) {
-	if earlier := b.entries[id]; earlier != nil {
+	earlier := b.entries[id]
+	if earlier != nil {
 		b.removeLocked(earlier)
 	}
 	e := &entry{
-		id:        id,
-		value:     value,
-		hides:     b.readReplicated(id),
-		writtenAt: time.Now(),
-		queue:     b.queueFor(value),
+		id:           id,
+		value:        value,
+		hides:        b.readReplicated(id),
+		writtenAt:    time.Now(),
+		verification: parseVerification(value.text),
 	}
+	e.freshness = b.freshnessOfProbe(e.verification, earlier)
+	e.queue = b.queueFor(e)
 	e.element = e.queue.PushBack(e)
 	b.entries[id] = e
-	b.bytes += e.size()
+	b.addBytesLocked(e, e.size())
 	b.makeRoomLocked()
 }
 
-func (b *Buffer) queueFor(value optional) *list.List {
+func (b *Buffer) queueFor(e *entry) *list.List {
 	switch {
-	case !value.exists:
+	case !e.value.exists:
 		return &b.deletions
-	case isProbeState(value.text):
+	case e.verification.isRejection():
+		return &b.rejections
+	case e.verification.isLocal():
 		return &b.probes
 	default:
 		return &b.updates
@@ -107,16 +131,34 @@ func (b *Buffer) queueFor(value optional) *list.List {
 func (b *Buffer) removeLocked(e *entry) {
 	e.queue.Remove(e.element)
 	delete(b.entries, e.id)
-	b.bytes -= e.size()
+	b.addBytesLocked(e, -e.size())
 }
 
-// makeRoomLocked drops the oldest entries until the buffer is within its limit.
+// addBytesLocked accounts for memory that an entry has taken or, if bytes is negative, released.
+func (b *Buffer) addBytesLocked(e *entry, bytes int) {
+	b.bytes += bytes
+	if e.verification.isRejection() {
+		b.rejectionBytes += bytes
+	}
+}
+
+// makeRoomLocked evicts entries until the buffer is within its limit. That is the normal end of a rejection, so it is not counted.
 func (b *Buffer) makeRoomLocked() {
 	b.expireProbesLocked()
 	for b.bytes > b.maxBytes {
-		b.removeLocked(oldestOf(&b.updates, &b.deletions, &b.probes))
-		b.dropped++
+		evicted := b.nextToEvictLocked()
+		b.removeLocked(evicted)
+		if !evicted.verification.isRejection() {
+			b.dropped++
+		}
 	}
+}
+
+func (b *Buffer) nextToEvictLocked() *entry {
+	if b.rejectionBytes > b.maxBytes/rejectionShare {
+		return oldestOf(&b.rejections)
+	}
+	return oldestOf(&b.updates, &b.deletions, &b.probes, &b.rejections)
 }
 
 func (b *Buffer) expireProbesLocked() {

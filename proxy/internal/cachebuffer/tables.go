@@ -2,6 +2,8 @@ package cachebuffer
 
 // Tables are this relay's raft tables, which lie behind a Buffer. The methods may be called from any goroutine. They must not wait for the
 // network or call the Buffer. A table that is missing or unusable counts as empty.
+//
+// The Tables of a cluster node must also implement FreshnessReporter.
 type Tables interface {
 	// Get returns the value of a key. The generation of a table changes whenever an operator drops, imports or restores it.
 	Get(table, key string) (value []byte, found bool, generation uint64)

@@ -6,6 +6,7 @@
 //	replica.go     lets the buffer read the node's raft tables
 //	forwarder.go   sends the buffered writes to the leader
 //	deletions.go   removes the keys that an operator deletes
+//	peers.go       asks the other relays to remove them too
 package caches
 
 import (
@@ -14,6 +15,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
+	"postraft/ops/tables"
 	"postraft/proxy"
 )
 
@@ -30,17 +32,28 @@ type Caches struct {
 	replica   *replica
 	buffer    *proxy.CacheBuffer
 	forwarder *forwarder
+	peers     *peers
+	useOf     UseFunc
 }
 
+// A UseFunc says what the Postfix instances of all relays do with a table.
+type UseFunc func(ctx context.Context, table string) tables.TableUse
+
 // New returns an empty buffer in front of the tables of a node. memory is that of the agent in bytes, or 0 if it is unknown.
-func New(node *cluster.Node, memory int64) *Caches {
+func New(node *cluster.Node, useOf UseFunc, memory int64) *Caches {
 	maxBytes := int64(proxy.DefaultCacheBufferBytes)
 	if memory > 0 {
 		maxBytes = min(maxBytes, memory/memoryShare)
 	}
-	tables := newReplica(node)
-	buffer := proxy.NewCacheBuffer(tables, int(maxBytes))
-	return &Caches{replica: tables, buffer: buffer, forwarder: newForwarder(node, buffer)}
+	committed := newReplica(node)
+	buffer := proxy.NewCacheBuffer(committed, int(maxBytes))
+	return &Caches{
+		replica:   committed,
+		buffer:    buffer,
+		forwarder: newForwarder(node, buffer),
+		peers:     &peers{node: node},
+		useOf:     useOf,
+	}
 }
 
 // Buffer returns the value for proxy.Config.Caches.
@@ -51,6 +64,7 @@ func (c *Caches) Buffer() *proxy.CacheBuffer {
 // Run sends the buffered writes to the leader. When ctx ends, it briefly tries to send the rest, so the node should still be open then.
 func (c *Caches) Run(ctx context.Context) {
 	c.forwarder.run(ctx)
+	c.peers.close()
 }
 
 // Warnings reports a buffer that does not drain although there is a leader. A missing leader has its own warning.

@@ -1,42 +1,121 @@
 package caches
 
-import (
-	"context"
+// This file carries an operator's deletion, such as "postraft delete verify_cache ADDRESS", to the buffers of all relays.
+//
+// A buffer notices by itself when a key disappears from the raft table. But an address that verify(8) has rejected or deferred is only in
+// a buffer, and that is the entry which an operator wants to delete after creating the mailbox. So a deletion has three steps:
+//
+//  1. This relay forgets the key. That precedes the commit, so that the forwarder cannot send the key after it.
+//  2. The cluster commits the deletion.
+//  3. The other relays are asked to forget the key (peers.go).
+//
+// If the commit fails, the daemon of this relay merely probes or tests the key again.
 
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strings"
+
+	"postraft/ops/api"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
-// NewAdviser returns the hook into an operator's change that removes the deleted keys from this relay's buffer. It is a service.NewAdviser,
+// maxForgottenKeys limits the size of a request to the other relays. The further keys of a change are forgotten only here.
+const maxForgottenKeys = 500
+
+// ForgetElsewhere is the value for proxy.Config.ForgetCached. It is step 3 for "postmap -d", whose other steps the proxymap server takes.
+func (c *Caches) ForgetElsewhere(ctx context.Context, table string, key []byte) (wasRejected bool) {
+	if !c.mayBeBuffered(ctx, table) {
+		return false
+	}
+	wasRejected, _ = c.peers.forget(ctx, forgetRequest{Table: table, Keys: [][]byte{key}})
+	return wasRejected
+}
+
+// mayBeBuffered reports whether any relay may have buffered entries for a table. A deletion in another table must not wait for the relays.
+func (c *Caches) mayBeBuffered(ctx context.Context, name string) bool {
+	if c.replica.isInUse(name) {
+		return true
+	}
+	if use := c.useOf(ctx, name); use != tables.UnknownUse {
+		return use == tables.CacheUse
+	}
+	table, exists := c.replica.node.FSM().State().Table(name)
+	return exists && table.Settings.MayBePostfixCache()
+}
+
+// NewAdviser returns the hook that takes steps 1 and 3 for a change through the CLI, the API or the console. It is a service.NewAdviser,
 // and must come after the advisers that can refuse a change.
-//
-// The buffer notices by itself when a key disappears from the raft table. But some keys are only in the buffer, such as an address whose
-// probe has failed temporarily, and "postraft delete verify_cache ADDRESS" must clear those too.
 func (c *Caches) NewAdviser(_ *service.Session, opts service.WriteOptions) service.Adviser {
-	return deletionAdviser{caches: c, options: opts}
+	return &deletionAdviser{caches: c, options: opts}
 }
 
 type deletionAdviser struct {
 	caches  *Caches
 	options service.WriteOptions
+
+	requests        []forgetRequest // for the latest plan
+	wasRejectedHere bool            // in any plan, because the first one removes the rejection
 }
 
-// Inspect removes the keys before the commit, so that the forwarder cannot send them after it. If the commit then fails, the daemon merely
-// probes or tests them again.
-func (a deletionAdviser) Inspect(_ context.Context, plan *tables.Plan) error {
-	if a.options.DryRun {
+// Inspect removes the deleted keys from this relay's buffer. It skips an import, which clears the buffers of all relays anyway.
+func (a *deletionAdviser) Inspect(ctx context.Context, plan *tables.Plan) error {
+	if a.options.DryRun || plan.Imported() > 0 {
 		return nil
 	}
-	for _, table := range plan.Tables {
-		if !a.caches.replica.isInUse(table.Name) {
-			continue
-		}
-		for key := range table.RequestedDeletions() {
-			a.caches.buffer.Forget(table.Name, key)
+	a.requests = nil
+	for _, change := range plan.Tables {
+		if deletesKeys(change) && a.caches.mayBeBuffered(ctx, change.Name) {
+			a.forgetHere(change)
 		}
 	}
 	return nil
 }
 
-// Report has nothing to tell the operator.
-func (deletionAdviser) Report(context.Context, *service.Result) {}
+func deletesKeys(change *tables.TableChange) bool {
+	for range change.RequestedDeletions() {
+		return true
+	}
+	return false
+}
+
+func (a *deletionAdviser) forgetHere(change *tables.TableChange) {
+	var keys [][]byte
+	for key := range change.RequestedDeletions() {
+		if len(keys) < maxForgottenKeys {
+			keys = append(keys, bytes.Clone(key))
+		} else {
+			a.caches.buffer.Forget(change.Name, key)
+		}
+	}
+	if a.caches.buffer.ForgetAddresses(change.Name, keys) {
+		a.wasRejectedHere = true
+	}
+	a.requests = append(a.requests, forgetRequest{Table: change.Name, Keys: keys})
+}
+
+// Report asks the other relays. A rejection on any relay counts as an entry that was found, so that "postraft delete" exits with 0.
+func (a *deletionAdviser) Report(ctx context.Context, result *service.Result) {
+	for _, request := range a.requests {
+		wasRejectedElsewhere, unanswered := a.caches.peers.forget(ctx, request)
+		if a.wasRejectedHere || wasRejectedElsewhere {
+			result.Found = true
+		}
+		// If the raft table had the key, the log brings its deletion to the remaining relays.
+		if len(unanswered) > 0 && !result.Changed {
+			result.Warnings = append(result.Warnings, unansweredWarning(request.Table, unanswered))
+		}
+	}
+}
+
+func unansweredWarning(table string, relays []string) api.Warning {
+	return api.Warning{
+		Kind:  api.WarnUnreachable,
+		Table: table,
+		Nodes: relays,
+		Text: fmt.Sprintf("%s did not answer, and may still have the key in the cache %s; see: postraft status --all",
+			strings.Join(relays, ", "), table),
+	}
+}

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/ops/tables"
 )
@@ -14,8 +17,10 @@ import (
 // TestCaches_RandomFaults mixes the writes of three daemons with partitions, crashes and an operator's deletions. It ensures that:
 //
 //   - no request of a daemon waits or fails;
-//   - a daemon reads its own last write, unless another writer or a crash may have removed it;
-//   - once the relays are in contact, their tables are equal, and have those last writes.
+//   - a daemon reads its own last write, unless another writer, a crash or an outage may have removed it;
+//   - a daemon never reads a rejection of another relay, or one that an earlier version has put into the raft table;
+//   - once the relays are in contact, their tables are equal, and have those last writes;
+//   - a relay that has missed a change of the aliases neither keeps nor shares the results of its probes.
 func TestCaches_RandomFaults(t *testing.T) {
 	for seed := range uint64(testkit.Size(4, 60)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -25,6 +30,7 @@ func TestCaches_RandomFaults(t *testing.T) {
 					s.takeStep()
 					time.Sleep(time.Duration(s.random.IntN(4)) * 70 * time.Millisecond)
 					s.checkOwnWrites()
+					s.checkRejections()
 				}
 				for _, r := range s.relays {
 					r.network.reconnect()
@@ -32,6 +38,7 @@ func TestCaches_RandomFaults(t *testing.T) {
 				awaitAgreement(t, s.relays)
 				s.checkOwnWrites()
 				s.checkSharedWrites()
+				s.checkMissedAliases()
 			})
 		})
 	}
@@ -49,6 +56,26 @@ type scenario struct {
 type lastWrite struct {
 	relay *relay
 	value string // empty for a deletion
+
+	outages  uint64 // the relay's count at the time of the write
+	wasStale bool
+}
+
+func (w lastWrite) isLocal() bool {
+	return w.value == inProgress || isRejection(w.value)
+}
+
+// mayBeForgotten reports whether the value is a local one, and its relay has been stale since the write.
+func (w lastWrite) mayBeForgotten() bool {
+	return w.isLocal() && (w.wasStale || w.relay.node.Outages() > w.outages)
+}
+
+func rejectionBy(r *relay) string {
+	return rejected + " for " + r.node.Name()
+}
+
+func isRejection(value string) bool {
+	return strings.HasPrefix(value, rejected)
 }
 
 const keysOfEachKind = 4
@@ -62,14 +89,20 @@ func (s *scenario) takeStep() {
 	number := s.random.IntN(keysOfEachKind)
 	result := fmt.Sprintf("0:0:%d:ok", s.step)
 	switch percent := s.random.IntN(100); {
-	case percent < 45:
+	case percent < 37:
 		s.writePrivateKey(r, number, result)
+	case percent < 45:
+		s.writePrivateKey(r, number, rejectionBy(r))
 	case percent < 52:
 		s.writePrivateKey(r, number, inProgress)
 	case percent < 60:
 		s.writePrivateKey(r, number, "")
-	case percent < 80:
+	case percent < 70:
 		r.write(contestedKey(number), result)
+	case percent < 77:
+		r.write(contestedKey(number), rejectionBy(r))
+	case percent < 80:
+		r.operate(&tables.WriteEntry{Table: table, Key: []byte(contestedKey(number)), Value: []byte(rejected)})
 	case percent < 84:
 		r.operate(&tables.WriteEntry{Table: table, Key: []byte(contestedKey(number))}) // It fails without a quorum.
 	case percent < 86:
@@ -87,25 +120,80 @@ func (s *scenario) takeStep() {
 // writePrivateKey uses other keys after each crash, because a batch of the previous process may still arrive, as if from another writer.
 func (s *scenario) writePrivateKey(r *relay, number int, value string) {
 	key := fmt.Sprintf("%s, run %d, key %d", r.node.Name(), r.crashes, number)
+	_, isStale := r.node.Outage()
+	s.lastWrites[key] = lastWrite{relay: r, value: value, outages: r.node.Outages(), wasStale: isStale}
+	if isRejection(value) {
+		r.write(key, inProgress) // Otherwise this would be the result of an earlier probe, perhaps from before an outage.
+	}
 	r.write(key, value)
-	s.lastWrites[key] = lastWrite{relay: r, value: value}
 }
 
 func (s *scenario) checkOwnWrites() {
 	for key, write := range s.lastWrites {
-		write.relay.wantLookup(key, write.value)
+		if !write.mayBeForgotten() {
+			write.relay.wantLookup(key, write.value)
+		}
+	}
+}
+
+func (s *scenario) checkRejections() {
+	keys := slices.Collect(maps.Keys(s.lastWrites))
+	for number := range keysOfEachKind {
+		keys = append(keys, contestedKey(number))
+	}
+	for _, r := range s.relays {
+		for _, key := range keys {
+			if value := r.lookup(key); isRejection(value) && value != rejectionBy(r) {
+				r.t.Fatalf("step %d: %s has %q for %s", s.step, r.node.Name(), value, key)
+			}
+		}
 	}
 }
 
 func (s *scenario) checkSharedWrites() {
 	for _, r := range s.relays {
 		for key, write := range s.lastWrites {
-			if write.value != inProgress {
+			if !write.isLocal() {
 				r.wantLookup(key, write.value)
 			}
 		}
 		for number := range keysOfEachKind {
-			r.wantLookup(contestedKey(number), s.relays[0].lookup(contestedKey(number)))
+			checkContestedKey(r, contestedKey(number))
 		}
+	}
+}
+
+// checkContestedKey ensures that a daemon reads the raft table, apart from rejections, and that no daemon has shared a rejection.
+func checkContestedKey(r *relay, key string) {
+	committed, _ := r.node.FSM().State().Table(table)
+	want, _ := committed.Get([]byte(key))
+	if string(want) == rejected {
+		want = nil
+	}
+	if isRejection(string(want)) {
+		r.t.Fatalf("the raft table has %q for %s", want, key)
+	}
+	if r.lookup(key) != rejectionBy(r) {
+		r.wantLookup(key, string(want))
+	}
+}
+
+// checkMissedAliases cuts off one relay, while the alias "new" replaces the alias "old". No relay may keep its results for them.
+func (s *scenario) checkMissedAliases() {
+	order := s.random.Perm(len(s.relays))
+	isolated, connected := s.relays[order[0]], s.relays[order[1]]
+	isolated.network.disconnect()
+	time.Sleep(10 * time.Second)
+	connected.mustOperate(createTable("aliases", dict.Settings{}))
+	connected.mustOperate(putKey("aliases", "new"))
+	isolated.write("new", rejectionBy(isolated))
+	isolated.write("old", valid)
+	time.Sleep(time.Duration(s.random.IntN(5000)) * time.Millisecond)
+
+	isolated.network.reconnect()
+	awaitAgreement(isolated.t, s.relays)
+	for _, r := range s.relays {
+		r.wantLookup("new", "")
+		r.wantLookup("old", "")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,7 +19,9 @@ import (
 const (
 	table = "cache"
 
-	// inProgress is a value of verify(8) that stays on its relay.
+	// These are values of verify(8). Only the first one is shared.
+	valid      = "0:0:17:250 ok"
+	rejected   = "2:0:17:550 no"
 	inProgress = "3:17:0:verification in progress"
 )
 
@@ -31,16 +34,23 @@ type relay struct {
 	caches  *caches.Caches
 	stop    func() // ends the feature, and waits for it
 	crashes int
+
+	answering atomic.Pointer[caches.Caches] // answers the other nodes; if it is nil, they are refused as by version 1.9
 }
 
 // newRelays starts a cluster of three on the simulated network. The first relay is the leader. edit may be nil.
 func newRelays(t *testing.T, edit clustertest.Edit) []*relay {
+	byName := map[string]*relay{}
 	c := clustertest.New(t, 3, edit, func(config *cluster.Config) {
-		config.Network = &faultyNetwork{Network: config.Network}
+		r := &relay{t: t, network: &faultyNetwork{Network: config.Network}}
+		byName[config.Name] = r
+		config.Network = r.network
+		config.Handlers = map[cluster.Topic]cluster.Handler{cluster.TopicCaches: r.answer}
 	})
 	var relays []*relay
 	for _, node := range append([]*clustertest.Node{c.Leader()}, c.Followers()...) {
-		r := &relay{t: t, node: node, network: node.Config.Network.(*faultyNetwork)}
+		r := byName[node.Name()]
+		r.node = node
 		r.startFeature()
 		t.Cleanup(func() { r.stop() })
 		relays = append(relays, r)
@@ -48,8 +58,25 @@ func newRelays(t *testing.T, edit clustertest.Edit) []*relay {
 	return relays
 }
 
+func (r *relay) answer(ctx context.Context, from string, question []byte) ([]byte, error) {
+	feature := r.answering.Load()
+	if feature == nil {
+		return nil, cluster.ErrRefused
+	}
+	return feature.Answer(ctx, from, question)
+}
+
+// useOf knows that Postfix looks up the table "aliases", and nothing about other tables.
+func useOf(_ context.Context, table string) tables.TableUse {
+	if table == "aliases" {
+		return tables.MailUse
+	}
+	return tables.UnknownUse
+}
+
 func (r *relay) startFeature() {
-	r.caches = caches.New(r.node.Node, 0)
+	r.caches = caches.New(r.node.Node, useOf, 0)
+	r.answering.Store(r.caches)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { r.caches.Run(ctx) })
@@ -101,23 +128,30 @@ func (r *relay) wantLookup(key, want string) {
 }
 
 // operate makes a change as an operator, in the way of service.Session.Submit.
-func (r *relay) operate(operation tables.Operation) error {
+func (r *relay) operate(operation tables.Operation) (service.Result, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
 	adviser := r.caches.NewAdviser(nil, service.WriteOptions{})
 	options := tables.ExecuteOptions{Check: func(plan *tables.Plan) error { return adviser.Inspect(ctx, plan) }}
-	_, err := tables.Node{Node: r.node.Node}.Execute(ctx, operation, options)
-	return err
+	executed, err := tables.Node{Node: r.node.Node}.Execute(ctx, operation, options)
+	if err != nil {
+		return service.Result{}, err
+	}
+	result := service.Result{Result: executed}
+	adviser.Report(ctx, &result)
+	return result, nil
 }
 
-func (r *relay) mustOperate(operation tables.Operation) {
+func (r *relay) mustOperate(operation tables.Operation) service.Result {
 	r.t.Helper()
-	if err := r.operate(operation); err != nil {
+	result, err := r.operate(operation)
+	if err != nil {
 		r.t.Fatal(err)
 	}
+	return result
 }
 
-// awaitAgreement waits until all buffers have drained, and all relays have the same raft table.
+// awaitAgreement waits until all buffers have drained, and all relays are current and have the same raft table.
 func awaitAgreement(t *testing.T, relays []*relay) {
 	t.Helper()
 	testkit.Within(t, time.Minute, "empty buffers and equal tables", func() error {
@@ -125,6 +159,9 @@ func awaitAgreement(t *testing.T, relays []*relay) {
 		for _, r := range relays {
 			got, exists := r.node.FSM().State().TableInfo(table)
 			waiting := r.caches.Buffer().Counts().Waiting
+			if outage, isStale := r.node.Outage(); isStale {
+				return fmt.Errorf("%s is stale: %s", r.node.Name(), outage.Reason)
+			}
 			if !exists || waiting > 0 || got.Version != want.Version || got.Digest != want.Digest {
 				return fmt.Errorf("%s has %d waiting writes and the table %+v, want %+v", r.node.Name(), waiting, got, want)
 			}

@@ -18,8 +18,13 @@ import (
 type replica struct {
 	node *cluster.Node
 
-	mu          sync.Mutex            // guards generations
+	mu          sync.Mutex            // guards the fields below
 	generations map[string]generation // by table, for those that the buffer has read
+
+	// These are the last results of Freshness.
+	catchUps      uint64
+	tablesVersion uint64
+	versionIndex  uint64 // the log index for which tablesVersion was computed; 0 if it must be computed again
 }
 
 // A generation says when an operator last replaced a table. The buffer discards the writes that it took before that.
@@ -64,6 +69,37 @@ func (r *replica) CheckWrite(name string) error {
 	return nil
 }
 
+// Freshness lets the buffer discard what verify(8) has learned while the node was stale. It implements cachebuffer.FreshnessReporter.
+func (r *replica) Freshness() (catchUps uint64, isStale bool, tablesVersion uint64) {
+	endedOutages := r.node.Outages()
+	_, isStale = r.node.Outage()
+	if isStale {
+		endedOutages--
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	// The node counts an outage a moment after it has become stale. The result must not fall during that moment.
+	r.catchUps = max(r.catchUps, endedOutages)
+	if state := r.node.FSM().State(); state.Index != r.versionIndex {
+		r.tablesVersion = r.sumOfVersionsLocked(state)
+		r.versionIndex = state.Index
+	}
+	return r.catchUps, isStale, r.tablesVersion
+}
+
+// sumOfVersionsLocked adds up the versions of the tables that a probe may depend on. Unlike their maximum, the sum also shows a drop.
+func (r *replica) sumOfVersionsLocked(state *fsm.State) uint64 {
+	var sum uint64
+	for name, table := range state.Each() {
+		_, isBuffered := r.generations[name]
+		if !isBuffered && !table.Settings.IsCache() && !dict.IsReserved(name) {
+			sum += table.Version
+		}
+	}
+	return sum
+}
+
 // usableTable returns nil if a table is missing, or if the node's tables are incomplete or differ from those of the cluster.
 func (r *replica) usableTable(state *fsm.State, name string) *fsm.Table {
 	const anyTable = "" // The max-staleness of the table is left to CheckRead.
@@ -89,6 +125,9 @@ func (r *replica) lastReplacement(state *fsm.State, name string) uint64 {
 	known, isKnown := r.generations[name]
 	if isKnown && state.Index <= known.checkedTo {
 		return known.replacedAt
+	}
+	if !isKnown {
+		r.versionIndex = 0 // The table no longer counts for tablesVersion.
 	}
 
 	records, _ := r.node.FSM().History().Records(state, name)

@@ -182,10 +182,21 @@ func deleteEntry(r *gate.Request) error {
 		return err
 	}
 	if _, isConditional := preconditionOf(r); !result.Found && !isConditional {
-		return entryNotFound(r)
+		return nothingToDelete(r, result.Warnings)
 	}
 	writeChangeReply(r, result)
 	return nil
+}
+
+// nothingToDelete returns the error for a deletion that has found no entry. Its advice names the relays that could not be asked whether
+// they have the key in a cache.
+func nothingToDelete(r *gate.Request, warnings []api.Warning) error {
+	for _, warning := range warnings {
+		if warning.Kind == api.WarnUnreachable {
+			return entryNotFound(r).Advise("%s", warning)
+		}
+	}
+	return entryNotFound(r)
 }
 
 // writeEntry submits the change of the request's entry. A nil value deletes the entry.
@@ -221,6 +232,6 @@ func checkKeyLength(key []byte) error {
 	return gate.WithStatus(dict.CheckEntry(key, nil), http.StatusBadRequest)
 }
 
-func entryNotFound(r *gate.Request) error {
+func entryNotFound(r *gate.Request) *api.Error {
 	return api.Errorf(api.NotFound, "table %s has no entry for %q", r.Table, r.Key)
 }

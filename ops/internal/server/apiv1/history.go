@@ -78,6 +78,7 @@ func parseFilter(r *gate.Request) (tables.Filter, error) {
 	filter := tables.Filter{
 		Table:    r.Table,
 		Key:      r.FoldedKey(),
+		Except:   r.Query("except"),
 		By:       r.Query("by"),
 		NoCaches: r.Flag("no_caches"),
 	}

@@ -1,0 +1,59 @@
+package cachebuffer
+
+// This file discards what verify(8) has learned from outdated tables.
+//
+// A relay is stale while the changes of the cluster may not reach it, as in a network partition. Its probes then pass through old aliases,
+// so a new alias is rejected, and a deleted one is found valid. The rejection would last for three hours. The wrong "valid" would last for
+// a month, and on all relays. So each entry remembers the freshness of the relay at the start of its probe, and is outdated:
+//
+//   - if it is local, such as a rejection, as soon as the relay has caught up;
+//   - if it is a "valid" that has not been sent yet, as soon as the relay learns that a table has changed meanwhile.
+//
+// An outdated entry is neither read nor sent, so verify(8) probes the address again.
+
+// A FreshnessReporter is a Tables whose relay can be stale. The rules for the methods of Tables apply.
+type FreshnessReporter interface {
+	// Freshness returns how often the relay has caught up after being stale, and whether it is stale now. tablesVersion changes whenever
+	// the relay applies a change of a table other than a cache.
+	Freshness() (catchUps uint64, isStale bool, tablesVersion uint64)
+}
+
+// A freshness is one result of FreshnessReporter.Freshness.
+type freshness struct {
+	catchUps      uint64
+	isStale       bool
+	tablesVersion uint64
+}
+
+func (b *Buffer) currentFreshness() freshness {
+	reporter, canBeStale := b.tables.(FreshnessReporter)
+	if !canBeStale {
+		return freshness{}
+	}
+	catchUps, isStale, tablesVersion := reporter.Freshness()
+	return freshness{catchUps: catchUps, isStale: isStale, tablesVersion: tablesVersion}
+}
+
+// freshnessOfProbe returns the freshness for a new value, which replaces an earlier entry or nil. A result takes that of the entry which
+// has announced its probe, because the relay may have caught up while the probe was under way.
+func (b *Buffer) freshnessOfProbe(value verification, earlier *entry) freshness {
+	if earlier != nil && earlier.verification.isProbing && !value.isProbing {
+		return earlier.freshness
+	}
+	return b.currentFreshness()
+}
+
+// isOutdated applies the rules at the top of this file.
+func (e *entry) isOutdated(now freshness) bool {
+	hasCaughtUp := now.catchUps > e.freshness.catchUps
+	switch {
+	case e.verification.isLocal():
+		return hasCaughtUp
+	case e.verification.status == statusValid:
+		// A relay can send a batch shortly before it knows that it has caught up.
+		wasStale := hasCaughtUp || now.isStale
+		return wasStale && now.tablesVersion != e.freshness.tablesVersion
+	default:
+		return false // Neither a deletion nor a result of postscreen(8) depends on the aliases.
+	}
+}
