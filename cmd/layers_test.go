@@ -74,7 +74,7 @@ var importRules = []importRule{
 }
 
 // adoptSteps are the packages below ops/adopt/internal, each of which may import only those before it.
-var adoptSteps = []string{"rollout", "observe", "load", "verify", "plan", "importer", "exporter", "diff", "apply"}
+var adoptSteps = []string{"rollout", "observe", "load", "verify", "usage", "baseline", "plan", "importer", "exporter", "diff", "apply"}
 
 // deprecatedPackages exist only for programs that were written against earlier releases.
 var deprecatedPackages = []string{"postraft/ops", "postraft/ops/watch"}

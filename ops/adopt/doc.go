@@ -3,6 +3,8 @@
 // A first migration, a repair and a revert share one model, whose steps are the internal packages:
 //
 //	observe   reads the present state: main.cf, master.cf, the agent, and the record of earlier migrations
+//	usage     finds the tables that a configuration uses, and what can replace each use
+//	baseline  says what earlier migrations have done, and derives the configuration from which a plan starts
 //	plan      decides what becomes of each table, and derives the wanted configuration
 //	diff      turns the difference between the two into edits, which a preview shows
 //	apply     carries those edits out while mail flows

@@ -42,10 +42,13 @@ func publish(planned *plan.Plan, err error) (*Plan, error) {
 		return nil, err
 	}
 	p := &Plan{
-		Settings: &Settings{observed: *planned.Baseline},
+		Settings: &Settings{observed: *planned.Settings},
 		Options:  planned.Options,
 		planned:  *planned,
 	}
+	// Callers find the mirrors and their directory in the options, whether they have given them or not.
+	p.Options.Mirrors = planned.Mirrors
+	p.Options.MirrorDir = planned.MirrorDir
 	for _, table := range planned.Tables {
 		p.Tables = append(p.Tables, new(publishTable(table)))
 	}
@@ -55,6 +58,8 @@ func publish(planned *plan.Plan, err error) (*Plan, error) {
 // current returns the internal plan, with the changes that the caller may have made to the options and the names of raft tables.
 func (p *Plan) current() *plan.Plan {
 	p.planned.Options = p.Options
+	p.planned.Mirrors = p.Options.Mirrors
+	p.planned.MirrorDir = p.Options.MirrorDir
 	for _, t := range p.Tables {
 		t.planned.RaftTable = t.Raft
 	}

@@ -32,7 +32,7 @@ const mirrorTimeout = 2 * time.Minute
 // prepareMirrorDir gives the agent the directory for a plan's mirrors. An existing one changes its owner only if it is empty or the
 // default, because any other may be a directory of the operator such as /etc/postfix.
 func (r *Relay) prepareMirrorDir(ctx context.Context, p *plan.Plan) error {
-	dir := p.Options.MirrorDir
+	dir := p.MirrorDir
 	if dir == "" || !slices.ContainsFunc(p.Tables, func(t *plan.Table) bool { return t.Mirror != "" }) {
 		return nil
 	}

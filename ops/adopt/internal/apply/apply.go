@@ -89,7 +89,7 @@ func (r *Relay) awaitDependencies(ctx context.Context, p *plan.Plan) []api.Depen
 		if err != nil {
 			return nil // The migration has succeeded all the same.
 		}
-		dependencies = slices.DeleteFunc(status.Dependencies, func(d api.Dependency) bool { return d.Instance != p.Baseline.Dir() })
+		dependencies = slices.DeleteFunc(status.Dependencies, func(d api.Dependency) bool { return d.Instance != p.Settings.Dir() })
 		if slices.ContainsFunc(dependencies, func(d api.Dependency) bool { return d.Rehearsal != nil && d.Rehearsal.Pending }) {
 			return errors.New("a rehearsal is pending")
 		}

@@ -11,6 +11,7 @@ import (
 
 	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
@@ -73,7 +74,7 @@ func TestPrepareMirrorDir(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		p := &plan.Plan{Options: plan.Options{MirrorDir: test.dir}, Tables: []*plan.Table{{Mirror: "hash:" + test.dir + "/t"}}}
+		p := &plan.Plan{Baseline: baseline.Baseline{MirrorDir: test.dir}, Tables: []*plan.Table{{Mirror: "hash:" + test.dir + "/t"}}}
 		err := relay.prepareMirrorDir(t.Context(), p)
 		if owner, _ := ownerOf(test.dir); err != nil || owner != test.wantOwner {
 			t.Errorf("%s belongs to %d, want %d: %v", test.dir, owner, test.wantOwner, err)

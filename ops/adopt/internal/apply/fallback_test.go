@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
@@ -59,7 +60,7 @@ func TestRelay_FailureRemovesNewFiles(t *testing.T) {
 	host.Agent.RunDir = t.TempDir()
 	relay := &Relay{Host: host, disk: rollout.NewDisk(rollout.Files{filepath.Join(t.TempDir(), "main.cf"): []byte("deleted since")})}
 
-	p := &plan.Plan{Tables: []*plan.Table{existing, added}, Record: &adopted.Record{}}
+	p := &plan.Plan{Tables: []*plan.Table{existing, added}, Baseline: baseline.Baseline{Record: &adopted.Record{}}}
 	_, err := relay.reconfigureWithFiles(t.Context(), p, nil)
 
 	if !api.HasKind(err, api.Retry) {

@@ -45,7 +45,7 @@ func Leftovers(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, confi
 				table.Map, convertAliasesCommand(table, config.ConfigDir)))
 		}
 	}
-	return append(notes, cleanupNotes(p.Baseline, config.ConfigDir)...)
+	return append(notes, cleanupNotes(p.Settings, config.ConfigDir)...)
 }
 
 // cleanupNotes returns a note for each cache that Postfix does not clean up. A shared cache needs no cleanup, but a local one does.
@@ -82,7 +82,7 @@ func convertAliasesCommand(table dict.Name, configDir string) string {
 // remainingTables returns the tables in files that this host has after a revert, without the caches that Postfix owns.
 func remainingTables(p *plan.Plan, mirrors []api.MirrorState) []dict.Name {
 	names := map[string]bool{}
-	for _, parameter := range p.Baseline.Parameters {
+	for _, parameter := range p.Settings.Parameters {
 		maps.Copy(names, maincf.Names(parameter.Expanded))
 	}
 	for _, t := range p.Tables {
@@ -98,7 +98,7 @@ func remainingTables(p *plan.Plan, mirrors []api.MirrorState) []dict.Name {
 	var tables []dict.Name
 	for _, text := range slices.Sorted(maps.Keys(names)) {
 		name, err := dict.ParseName(text)
-		if err == nil && filepath.IsAbs(name.Map) && filepath.Dir(name.Map) != p.Baseline.Value("data_directory") {
+		if err == nil && filepath.IsAbs(name.Map) && filepath.Dir(name.Map) != p.Settings.Value("data_directory") {
 			tables = append(tables, name)
 		}
 	}
@@ -142,10 +142,10 @@ func ownerOf(path string) (uid uint32, exists bool) {
 // hasWrongAliasFormat reports whether a table is an alias database whose text a mirror has written for postmap(1). The site's own tables
 // have kept the format that it uses.
 func hasWrongAliasFormat(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, table dict.Name) bool {
-	isMirror := slices.ContainsFunc(p.Options.Mirrors, func(m api.MirrorState) bool { return m.Target == table.String() })
-	if !isMirror || !p.Baseline.IsAliasFile(table) || dict.DatabaseSuffix(table.Type) == "" {
+	isMirror := slices.ContainsFunc(p.Mirrors, func(m api.MirrorState) bool { return m.Target == table.String() })
+	if !isMirror || !p.Settings.IsAliasFile(table) || dict.DatabaseSuffix(table.Type) == "" {
 		return false
 	}
-	source, err := load.Table(ctx, postfix, table, p.Baseline.UTF8())
+	source, err := load.Table(ctx, postfix, table, p.Settings.UTF8())
 	return err == nil && source.Kind == load.SourceText && !source.Aliases
 }

@@ -90,7 +90,7 @@ func (r *Relay) verifyAttached(ctx context.Context, p *plan.Plan) error {
 	}
 	// An agent of version 1.8 or earlier lists no instances. One that is not ready leaves the lookups to the standby.
 	for _, state := range status.Postfix {
-		if status.Ready && !state.Attached && fsutil.IsSameFile(state.ConfigDir, p.Baseline.Dir()) {
+		if status.Ready && !state.Attached && fsutil.IsSameFile(state.ConfigDir, p.Settings.Dir()) {
 			return errors.New("the front end in master.cf cannot connect to the agent; see the mail log")
 		}
 	}
@@ -100,7 +100,7 @@ func (r *Relay) verifyAttached(ctx context.Context, p *plan.Plan) error {
 // verifyServices fails unless chrooted daemons can reach proxymap(8). postmap(1) does not show that, because it may find another socket
 // under the same name.
 func (r *Relay) verifyServices(ctx context.Context, p *plan.Plan) error {
-	settings := p.Baseline
+	settings := p.Settings
 	for _, service := range settings.Services {
 		usesFrontEnd := settings.ProxymapServiceOf(service) == settings.Value("proxymap_service_name")
 		if !usesFrontEnd || !settings.IsChrooted(service) || p.IsRevert() {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
@@ -119,10 +120,10 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Ch
 // have opened, but a proxied table stops working when its approval is withdrawn.
 func removesTablesInUse(p *plan.Plan, c *diff.Change) bool {
 	// An interrupted migration may have left processes with any of its tables.
-	if p.Baseline.IsUnfinished() {
+	if p.Settings.IsUnfinished() {
 		return true
 	}
-	repairsProxiedTable := slices.ContainsFunc(p.Drifts, func(drift plan.Drift) bool { return drift.Use.Proxied })
+	repairsProxiedTable := slices.ContainsFunc(p.Drifts, func(drift baseline.Drift) bool { return drift.Use.Proxied })
 	if repairsProxiedTable || p.LosesPrefix() || len(p.PutBack) > 0 {
 		return true
 	}
@@ -141,7 +142,7 @@ func replacesProxiedTable(t *plan.Table) bool {
 // temporaryApprovals returns the proxied tables that Postfix uses before or after the change, or that the verification looks up.
 func temporaryApprovals(p *plan.Plan) observe.Approvals {
 	approvals := observe.Approvals{}
-	for param, tables := range p.Baseline.TemporaryApprovals { // These are from an interrupted migration.
+	for param, tables := range p.Settings.TemporaryApprovals { // These are from an interrupted migration.
 		approvals[param] = slices.Clone(tables)
 	}
 	approvals.Add("proxy_read_maps", probeTable) // The verification tests proxymap(8) itself with this.
@@ -183,7 +184,7 @@ func earlyEdits(p *plan.Plan, c *diff.Change) []diff.Edit {
 	var edits []diff.Edit
 	for _, e := range c.Tables {
 		parameter := observe.NewParameter(e.Target, e.Value)
-		service, _ := p.Baseline.Service(parameter.Service)
+		service, _ := p.Settings.Service(parameter.Service)
 		if !e.IsGone && parameter.Name == service.RecipientList() {
 			edits = append(edits, e)
 		}

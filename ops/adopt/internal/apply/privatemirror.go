@@ -34,7 +34,7 @@ func (r *Relay) keepMirrorsPrivate(p *plan.Plan) error {
 			return err
 		}
 		_, path, _ := strings.Cut(t.Mirror, ":")
-		if err := createModel(mirror.ModelPath(path), agent, readersOf(original, p.Baseline.Value("mail_owner"))); err != nil {
+		if err := createModel(mirror.ModelPath(path), agent, readersOf(original, p.Settings.Value("mail_owner"))); err != nil {
 			return err
 		}
 	}

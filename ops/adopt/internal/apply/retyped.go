@@ -40,7 +40,7 @@ func (r *Relay) buildRetypedStamps(ctx context.Context, p *plan.Plan) error {
 			return err
 		}
 		// The directory belongs to the agent, so the script runs as the agent's user: root must not write there.
-		build := agent.Command(ctx, "sh", "-c", buildStampScript, "sh", postcmd.PostfixCommand("postmap"), p.Baseline.Dir(), name)
+		build := agent.Command(ctx, "sh", "-c", buildStampScript, "sh", postcmd.PostfixCommand("postmap"), p.Settings.Dir(), name)
 		if out, err := build.CombinedOutput(); err != nil {
 			return fmt.Errorf("build %s: %w", name, postcmd.CommandError("postmap", string(out), err))
 		}

@@ -100,7 +100,7 @@ func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config Step
 	observed := p.Observed.Settings
 	steps.FrontEnd = afterFinalNewline(observed.Path("master.cf"), observed.MasterCF, steps.FrontEnd)
 	steps.Change = afterFinalNewline(observed.Path("main.cf"), observed.MainCF, steps.Change)
-	steps.ListFiles = listFiles(p.Baseline)
+	steps.ListFiles = listFiles(p.Settings)
 	if observed.MasterCF != nil {
 		steps.addPending(p, config.Aliases)
 	}
@@ -120,14 +120,14 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if err := p.AddLostSettings(ctx, agent, wanted); err != nil {
 		return nil, err
 	}
-	if err := p.AddWatches(ctx, postcmd.Commands(p.Baseline.Dir()), wanted); err != nil {
+	if err := p.AddWatches(ctx, postcmd.Commands(p.Settings.Dir()), wanted); err != nil {
 		return nil, err
 	}
 	steps, err := migrationSteps(ctx, p, wanted, config)
 	if err != nil {
 		return nil, err
 	}
-	steps.ListFiles = listFiles(p.Baseline)
+	steps.ListFiles = listFiles(p.Settings)
 	steps.Generated = wanted.Generated
 	steps.addAccessWarnings(ctx, p.Observed)
 	steps.addOtherReaders(ctx, p, wanted)
@@ -158,8 +158,8 @@ func (s *Steps) addAccessWarnings(ctx context.Context, host *observe.Host) {
 // addOtherReaders warns of the other Postfix instances on this host that keep reading a migrated file. A watched file stays current.
 func (s *Steps) addOtherReaders(ctx context.Context, p *plan.Plan, wanted *plan.Wanted) {
 	var host mta.Host
-	host.Configure(mta.Settings{ConfigDir: p.Baseline.Dir()})
-	for _, reader := range adopted.FindOtherReaders(ctx, &host, p.UnwatchedOriginals(wanted), p.Baseline.Dir()) {
+	host.Configure(mta.Settings{ConfigDir: p.Settings.Dir()})
+	for _, reader := range adopted.FindOtherReaders(ctx, &host, p.UnwatchedOriginals(wanted), p.Settings.Dir()) {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%s: %s; %s", reader.Summary(), reader.Details(), reader.Advice(p.Observed.Agent.RunDir)))
 	}
 }

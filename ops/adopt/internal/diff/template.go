@@ -126,7 +126,7 @@ func migratedParameters(p *plan.Plan, c *Change) []string {
 // dependsOnAgent reports whether a parameter names a raft table, a mirror or the filter for a lagging mirror. The record lacks the parameters
 // that were set by hand.
 func dependsOnAgent(p *plan.Plan, parameter *observe.Parameter) bool {
-	for _, m := range p.Options.Mirrors {
+	for _, m := range p.Mirrors {
 		if strings.Contains(parameter.Raw, m.Target) {
 			return true
 		}

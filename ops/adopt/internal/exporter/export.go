@@ -114,7 +114,7 @@ func (e *Export) Verify(ctx context.Context) error {
 		if t.State != plan.Equal {
 			continue
 		}
-		expected := func(keys []string) ([]load.Answer, error) { return e.contents[t].lookup(keys, e.plan.Baseline.UTF8()) }
+		expected := func(keys []string) ([]load.Answer, error) { return e.contents[t].lookup(keys, e.plan.Settings.UTF8()) }
 		check, err := verify.Compare(t.Source, all, verify.AskOriginal(ctx, t.Source, e.postfix, t.Name.String()), expected)
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -14,6 +14,7 @@ import (
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
@@ -59,7 +60,7 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 
 // isBackInUse reports whether main.cf or master.cf already names an original table again, in place of its raft table.
 func (e *Export) isBackInUse(t *plan.Table) bool {
-	return slices.ContainsFunc(e.plan.Drifts, func(drift plan.Drift) bool { return drift.Table.Name == t.Name })
+	return slices.ContainsFunc(e.plan.Drifts, func(drift baseline.Drift) bool { return drift.Table.Name == t.Name })
 }
 
 // trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.
@@ -76,7 +77,7 @@ func (e *Export) trackedOriginal(t *plan.Table) adopted.Original {
 
 // mergeFileEdits returns the entries of a raft table, with the edits that its original file has had since the migration.
 func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *fsm.Table) *packed.Table {
-	current, err := load.Table(ctx, e.postfix, t.Name, e.plan.Baseline.UTF8())
+	current, err := load.Table(ctx, e.postfix, t.Name, e.plan.Settings.UTF8())
 	if err != nil {
 		return raftTable.Permanent() // Postfix cannot read the file either, so no mail depends on its edits.
 	}
@@ -147,7 +148,7 @@ func lacksText(table dict.Name) bool {
 func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 	t.Source = nil
 	t.State = plan.Differs
-	current, err := load.Table(ctx, e.postfix, t.Name, e.plan.Baseline.UTF8())
+	current, err := load.Table(ctx, e.postfix, t.Name, e.plan.Settings.UTF8())
 	if err != nil {
 		// The file is missing or unreadable, and will be replaced. The agent may remember its format.
 		if original := e.trackedOriginal(t); original.Type != "" {
@@ -156,7 +157,7 @@ func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 		return nil
 	}
 	t.IsAliasFile = current.Aliases // A site may build its aliases with postmap(1), which would take a colon for part of the name.
-	if current.Kind != load.SourceText && !e.plan.Baseline.IsAliasFile(t.Name) && !lacksText(t.Name) {
+	if current.Kind != load.SourceText && !e.plan.Settings.IsAliasFile(t.Name) && !lacksText(t.Name) {
 		return nil // No text file agrees with the database, so both will be replaced.
 	}
 
@@ -175,7 +176,7 @@ func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 // isAliasFileInUse reports whether an original table is an alias file that local(8) still reads.
 func (e *Export) isAliasFileInUse(t *plan.Table) bool {
 	if t.IsAliasTable() {
-		return maincf.Names(e.plan.Baseline.Value("alias_maps"))[t.Name.String()]
+		return maincf.Names(e.plan.Settings.Value("alias_maps"))[t.Name.String()]
 	}
-	return e.plan.Baseline.IsAliasFile(t.Name)
+	return e.plan.Settings.IsAliasFile(t.Name)
 }

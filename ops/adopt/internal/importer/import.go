@@ -137,9 +137,9 @@ func Verify(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, agent *c
 		var agentErr error
 		askRaft := func(keys []string) ([]load.Answer, error) {
 			if t.IsKept() {
-				return t.Source.Lookup(keys, p.Baseline.UTF8())
+				return t.Source.Lookup(keys, p.Settings.UTF8())
 			}
-			answers, err := load.Raft(ctx, agent, t.RaftTable, keys, p.Baseline.UTF8())
+			answers, err := load.Raft(ctx, agent, t.RaftTable, keys, p.Settings.UTF8())
 			if err != nil {
 				agentErr = err
 				return nil, err
@@ -151,7 +151,7 @@ func Verify(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, agent *c
 				return nil, err
 			}
 			if info.Temporary > 0 {
-				return t.Source.Lookup(keys, p.Baseline.UTF8())
+				return t.Source.Lookup(keys, p.Settings.UTF8())
 			}
 			return answers, nil
 		}

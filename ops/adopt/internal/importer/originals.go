@@ -41,7 +41,7 @@ type OriginalEdits struct {
 // FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.
 func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record, agent *client.Client) (*OriginalEdits, error) {
 	edits := &OriginalEdits{
-		postfix: postcmd.Commands(p.Baseline.Dir()),
+		postfix: postcmd.Commands(p.Settings.Dir()),
 		agent:   agent.WithTimeout(load.TransferTimeout),
 		runDir:  p.Observed.Agent.RunDir,
 	}

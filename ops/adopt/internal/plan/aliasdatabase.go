@@ -24,7 +24,7 @@ func (o *overrider) keepAliasDatabase(replacements []adopted.Replacement) {
 	for _, replacement := range replacements {
 		record.AddReplacement(replacement)
 	}
-	parameter := o.plan.Baseline.Parameter("alias_database")
+	parameter := o.plan.Settings.Parameter("alias_database")
 
 	var tables []string
 	isChanged := false

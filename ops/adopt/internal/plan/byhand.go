@@ -21,7 +21,7 @@ import (
 // WantedForManualEdits returns the configuration that those commands produce. It has proxy:raft:NAME in place of the given tables, except
 // where a program requires a mirror. Everything else stays as it is.
 func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
-	// The commands edit the files as they are (p.Observed). Starting from p.Baseline would undo a part of earlier migrations, because it
+	// The commands edit the files as they are (p.Observed). Starting from p.Settings would undo a part of earlier migrations, because it
 	// omits the options in master.cf and the "proxy:" prefixes that those have added.
 	b := p.newBuilder(p.Observed.Record)
 	observed := p.Scanner().Scan(p.Observed.Settings)
@@ -40,7 +40,7 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 			"if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
 		b.adviseOfLaggingSources(tables)
 	}
-	b.wanted.Values = allValuesAfterEdits(p.Observed.Settings, b.renames.editedValues())
+	b.wanted.Values = allValuesAfterEdits(p.Observed.Settings, b.renames.EditedValues())
 	return b.wanted
 }
 
@@ -76,7 +76,7 @@ func (p *Plan) withRestoredOriginals(tables []*Table) []*Table {
 		isListed := slices.ContainsFunc(all, func(t *Table) bool { return t.Name == drift.Table.Name })
 		if !isListed {
 			original := newTable(drift.Table.Name, drift.Table.Uses...)
-			original.RaftTable = drift.raftTable
+			original.RaftTable = drift.RaftTable
 			all = append(all, original)
 		}
 	}

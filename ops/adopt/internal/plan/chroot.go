@@ -22,8 +22,8 @@ func (p *Plan) tryServers(ctx context.Context) {
 	if os.Geteuid() != 0 {
 		return
 	}
-	proxymap, _ := p.Baseline.Service(p.Baseline.Value("proxymap_service_name") + "/unix")
-	trials := newServerTrials(p.Baseline)
+	proxymap, _ := p.Settings.Service(p.Settings.Value("proxymap_service_name") + "/unix")
+	trials := newServerTrials(p.Settings)
 	for _, t := range p.Tables {
 		if t.Fallback == nil {
 			continue
@@ -55,7 +55,7 @@ func (p *Plan) findChrootObstacle(ctx context.Context, trials *serverTrials, t *
 // chrootedServiceOpening returns the first chrooted service that opens a table itself, without "proxy:".
 func (p *Plan) chrootedServiceOpening(t *Table) (service observe.Service, exists bool) {
 	for _, u := range t.Uses {
-		if i := slices.IndexFunc(u.Services, p.Baseline.IsChrooted); i >= 0 && !u.Proxied {
+		if i := slices.IndexFunc(u.Services, p.Settings.IsChrooted); i >= 0 && !u.Proxied {
 			return u.Services[i], true
 		}
 	}

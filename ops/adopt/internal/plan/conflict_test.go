@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
 )
 
@@ -23,7 +24,7 @@ func TestPlan_CheckConflicts(t *testing.T) {
 		"other query, kept": {table: Table{OtherSource: "another query"}, options: Options{Keep: true}},
 	} {
 		test.table.RaftTable = "t"
-		p := &Plan{Observed: &observe.Host{}, Options: test.options, Tables: []*Table{&test.table}}
+		p := &Plan{Baseline: baseline.Baseline{Observed: &observe.Host{}}, Options: test.options, Tables: []*Table{&test.table}}
 		adopttest.WantError(t, name, p.CheckConflicts(), test.wantError)
 		if isUsed := len(p.Verified()) == 1; isUsed != (test.wantError == "") {
 			t.Errorf("%s: the raft table is used: %v", name, isUsed)
@@ -33,7 +34,7 @@ func TestPlan_CheckConflicts(t *testing.T) {
 
 // TestPlan_ConflictAdvice ensures that the advice mentions the changes of others only if the history shows some.
 func TestPlan_ConflictAdvice(t *testing.T) {
-	p := &Plan{Observed: &observe.Host{}}
+	p := &Plan{Baseline: baseline.Baseline{Observed: &observe.Host{}}}
 	for want, conflict := range map[string]Conflict{
 		"would change 9 entries on all relays":                                            {Entries: 9},
 		"would change 9 entries on all relays, and undo at least 1 change made by others": {Entries: 9, Newer: 1},

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/feature/adopted"
 )
@@ -60,7 +61,8 @@ func TestPlan_WantedFrontEnd(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := &Plan{Observed: &observe.Host{Agent: observe.Agent{AgentPaths: test.agent, Err: test.err}}}
+			host := &observe.Host{Agent: observe.Agent{AgentPaths: test.agent, Err: test.err}}
+			p := &Plan{Baseline: baseline.Baseline{Observed: host}}
 			adopttest.WantEqual(t, "the front end", *p.wantedFrontEnd(), test.want)
 		})
 	}

@@ -29,7 +29,7 @@ func (p *Plan) Load(ctx context.Context, postfix postcmd.Postfix) error {
 			t.exclude(onServer, "")
 			continue
 		}
-		source, err := refused.load(ctx, postfix, p.Baseline, t.Name)
+		source, err := refused.load(ctx, postfix, p.Settings, t.Name)
 		if err == nil && source.Kind == load.SourceServer {
 			err = p.checkHonoured(ctx, t.Name, source)
 		}
@@ -143,7 +143,7 @@ func (p *Plan) whyPrivate(t *Table) string {
 // database shows the intention.
 func (p *Plan) whyHidden(paths ...string) string {
 	for _, path := range paths {
-		if why := whyUnreadable(path, p.Baseline.Dir()); why != "" {
+		if why := whyUnreadable(path, p.Settings.Dir()); why != "" {
 			return why
 		}
 	}
@@ -154,7 +154,7 @@ func (p *Plan) whyHidden(paths ...string) string {
 func (p *Plan) PrivateOriginal(t *Table) string {
 	original := t.Name
 	if t.MigratedTo != "" {
-		_, original = p.replacedOriginal(dict.RaftType + ":" + t.MigratedTo)
+		_, original = p.ReplacedOriginal(dict.RaftType + ":" + t.MigratedTo)
 	}
 	path := original.Map + dict.DatabaseSuffix(original.Type)
 	isPrivate := t.HasPasswords() || p.whyHidden(original.Map, path) != ""
@@ -202,7 +202,7 @@ func resolveLinks(path string) string {
 // gainsRules reports whether Postfix skips rules of a loaded table that it would use behind "proxy:", as it does before 3.11.
 func (p *Plan) gainsRules(t *Table) bool {
 	hasSubstitutions := t.Source.Rules != nil && t.Source.Rules.Substitutes()
-	if !hasSubstitutions || postcmd.AtLeast(p.Baseline.Value("mail_version"), 3, 11) {
+	if !hasSubstitutions || postcmd.AtLeast(p.Settings.Value("mail_version"), 3, 11) {
 		return false
 	}
 	return slices.ContainsFunc(t.Uses, func(u *Use) bool {

@@ -144,7 +144,7 @@ func (t *Table) keepAsMissingMirror(raftTable, reason string) {
 // runningMirrorOf returns the raft table that the agent mirrors to a table, or "". A migration by hand disregards the operator's own
 // mirrors, because its purpose may be to replace them by proxy:raft:.
 func (p *Plan) runningMirrorOf(table string) string {
-	for _, m := range p.Options.Mirrors {
+	for _, m := range p.Mirrors {
 		if m.Target == table && (p.Options.Apply || p.Record.HasMirror(m.Target, m.Table)) {
 			return m.Table
 		}
@@ -155,9 +155,9 @@ func (p *Plan) runningMirrorOf(table string) string {
 // expectedMirrorOf returns the name of a raft table if a table is a missing file where its mirror would be, and otherwise "". That
 // happens on a new relay whose main.cf is a copy from a migrated one.
 func (p *Plan) expectedMirrorOf(table dict.Name) string {
-	raftTable := strings.TrimSuffix(filepath.Base(table.Map), p.Baseline.InstanceSuffix())
-	hasPathOfMirror := p.mirrorPath(raftTable) == table.Map && dict.CheckTableName(raftTable) == nil
-	if !hasPathOfMirror || !p.Scanner().CanMirror(p.Baseline, table) {
+	raftTable := strings.TrimSuffix(filepath.Base(table.Map), p.Settings.InstanceSuffix())
+	hasPathOfMirror := p.MirrorPath(raftTable) == table.Map && dict.CheckTableName(raftTable) == nil
+	if !hasPathOfMirror || !p.Scanner().CanMirror(p.Settings, table) {
 		return ""
 	}
 	if _, err := os.Stat(table.Map); !errors.Is(err, fs.ErrNotExist) {

@@ -9,6 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/dict/tablefile"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
 )
@@ -21,72 +22,72 @@ import (
 
 // checkDestinations returns an error if a revert lacks the destination of a raft table. Mirrors alone do not block it, because
 // Postfix can continue to read them.
-func (p *Plan) checkDestinations() error {
+func checkDestinations(base *baseline.Baseline) error {
 	options := map[string]string{} // by raft table
 	isBlocked := false
-	for _, t := range p.Scan() {
+	for _, t := range base.Scan() {
 		name := t.Name.String()
 		raftTable, isRaft := strings.CutPrefix(name, dict.RaftType+":")
 		if !isRaft {
-			raftTable = p.Record.Mirrors[name]
+			raftTable = base.Record.Mirrors[name]
 		}
-		if raftTable == "" || p.hasDestination(raftTable) {
+		if raftTable == "" || hasDestination(base, raftTable) {
 			continue
 		}
 		isBlocked = isBlocked || isRaft
-		destination := dict.Name{Type: p.proposeType(raftTable), Map: p.proposePath(t, raftTable)}
+		destination := dict.Name{Type: proposeType(base, raftTable), Map: proposePath(base, t, raftTable)}
 		options[raftTable] = "--name " + tablefile.ShellQuote(destination.String()+"="+raftTable)
 	}
 	if !isBlocked {
 		return nil
 	}
 	tables := strings.Join(slices.Sorted(maps.Keys(options)), ", ")
-	return api.Errorf(api.Config, "%s does not record the originals of these tables: %s", p.Observed.RecordPath(), tables).
+	return api.Errorf(api.Config, "%s does not record the originals of these tables: %s", base.Observed.RecordPath(), tables).
 		Advise("nothing was changed; check these destinations, and add them to the command: %s",
 			strings.Join(slices.Sorted(maps.Values(options)), " "))
 }
 
 // hasDestination reports whether the record or --name says to which table a raft table is exported.
-func (p *Plan) hasDestination(raftTable string) bool {
+func hasDestination(base *baseline.Baseline, raftTable string) bool {
 	const anyParameter = ""
-	return p.originalFor(anyParameter, raftTable) != ""
+	return base.OriginalFor(anyParameter, raftTable) != ""
 }
 
 // proposeType returns a type of local table that can hold a raft table.
-func (p *Plan) proposeType(raftTable string) string {
-	if mirrorType, _, hasMirror := strings.Cut(p.recordedMirror(raftTable), ":"); hasMirror {
+func proposeType(base *baseline.Baseline, raftTable string) string {
+	if mirrorType, _, hasMirror := strings.Cut(base.RecordedMirror(raftTable), ":"); hasMirror {
 		return mirrorType
 	}
-	if info, exists := p.Observed.Agent.Table(raftTable); exists && dict.IsPattern(info.Type) {
+	if info, exists := base.Observed.Agent.Table(raftTable); exists && dict.IsPattern(info.Type) {
 		return info.Type
 	}
-	return p.Baseline.DatabaseType()
+	return base.Settings.DatabaseType()
 }
 
 // proposePath returns the file from which a raft table most likely came. t is that table or its mirror.
-func (p *Plan) proposePath(t *usage.Found, raftTable string) string {
+func proposePath(base *baseline.Baseline, t *usage.Found, raftTable string) string {
 	if t.Uses[0].IsCache {
-		return filepath.Join(p.Baseline.Value("data_directory"), raftTable)
+		return filepath.Join(base.Settings.Value("data_directory"), raftTable)
 	}
-	for _, original := range p.trackedOriginals() {
+	for _, original := range base.TrackedOriginals() {
 		isTextFile := original.Database == ""
 		if original.Table == raftTable && isTextFile {
 			return original.Path
 		}
 	}
-	if path, isAliasFile := p.aliasFileNamed(raftTable); isAliasFile {
+	if path, isAliasFile := aliasFileNamed(base, raftTable); isAliasFile {
 		return path
 	}
-	return p.Baseline.Path(raftTable) // This is beside main.cf.
+	return base.Settings.Path(raftTable) // This is beside main.cf.
 }
 
 // aliasFileNamed returns the file in alias_database that has the given base name, such as /etc/aliases for "aliases".
-func (p *Plan) aliasFileNamed(name string) (path string, found bool) {
+func aliasFileNamed(base *baseline.Baseline, name string) (path string, found bool) {
 	// With postmulti(1), secondary instances inherit the default of alias_database, but that file belongs to the primary instance.
-	if p.Baseline.InstanceSuffix() != "" {
+	if base.Settings.InstanceSuffix() != "" {
 		return "", false
 	}
-	for _, table := range maincf.TableWords(p.Baseline.Value("alias_database")) {
+	for _, table := range maincf.TableWords(base.Settings.Value("alias_database")) {
 		if _, path, _ := strings.Cut(table.Text, ":"); filepath.Base(path) == name {
 			return path, true
 		}

@@ -249,6 +249,6 @@ func (p *Plan) ObsoleteFallbacks() []Fallback {
 func (p *Plan) isFallbackOfOtherInstance(table, raft string) bool {
 	return slices.ContainsFunc(adopted.Store(p.Observed.AgentDataDir()).Instances(), func(dir string) bool {
 		record, err := adopted.ReadRecord(dir)
-		return dir != p.Baseline.Dir() && err == nil && record.State != adopted.Left && record.Fallbacks[table] == raft
+		return dir != p.Settings.Dir() && err == nil && record.State != adopted.Left && record.Fallbacks[table] == raft
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/feature/adopted"
 )
@@ -53,4 +54,9 @@ func wantFates(t *testing.T, p *Plan, want ...fate) {
 		got = append(got, fate{table: table.Name.String(), importedAs: table.RaftTable, skippedBecause: table.StaysBecause})
 	}
 	adopttest.WantList(t, "the tables of the plan", got, want)
+}
+
+// planWithoutTables returns a plan to which a test adds its own tables.
+func planWithoutTables(host *observe.Host, options Options) *Plan {
+	return &Plan{Baseline: *baseline.Recognize(host, options.wishes()), Options: options}
 }

@@ -36,7 +36,7 @@ func (p *Plan) chooseMirror(t *Table) {
 			p.chooseByCost(t, u, obstacle)
 		}
 		if u.IsMirrored() {
-			t.Mirror = dict.Name{Type: usage.WithAvailableType(p.Baseline, t.Name).Type, Map: p.mirrorPath(t.RaftTable)}.String()
+			t.Mirror = dict.Name{Type: usage.WithAvailableType(p.Settings, t.Name).Type, Map: p.MirrorPath(t.RaftTable)}.String()
 			t.addMirrorNotes(u)
 		}
 	}
@@ -58,12 +58,12 @@ func (t *Table) addMirrorNotes(u *Use) {
 func (p *Plan) chooseByCost(t *Table, u *Use, obstacle string) {
 	estimate := cost.Estimate{Lookups: u.Lookups, Type: t.Source.Type, Rules: t.Source.Entries}
 	keepsItsName := p.Options.Alias && u.Proxied
-	canHaveMirror := obstacle == "" && p.Scanner().CanMirror(p.Baseline, t.Name) && !keepsItsName
+	canHaveMirror := obstacle == "" && p.Scanner().CanMirror(p.Settings, t.Name) && !keepsItsName
 	switch {
 	case !estimate.PrefersMirror():
 		t.AddNote(fmt.Sprintf("proxy:raft: in %s, because %s", u.Parameter, estimate))
 	case !canHaveMirror:
-		why := cmp.Or(obstacle, p.whyNoMirrors, "it cannot have one")
+		why := cmp.Or(obstacle, p.WhyNoMirrors, "it cannot have one")
 		t.AddNote(fmt.Sprintf("a mirror would be faster in %s, but %s: %s", u.Parameter, why, estimate))
 	default:
 		u.MirrorBecause = estimate.String()
@@ -101,9 +101,9 @@ func (t *Table) dropRequiredMirror(why string) {
 // dropNewMirrors is for a migration by hand, which sets up no mirror. It keeps the original tables wherever they would require one, so
 // that nothing is imported in vain.
 func (p *Plan) dropNewMirrors() {
-	p.whyNoMirrors = "only --apply sets one up"
-	p.Options.MirrorDir = ""
+	p.WhyNoMirrors = "only --apply sets one up"
+	p.MirrorDir = ""
 	for _, t := range p.Shared() {
-		t.dropRequiredMirror(p.whyNoMirrors)
+		t.dropRequiredMirror(p.WhyNoMirrors)
 	}
 }

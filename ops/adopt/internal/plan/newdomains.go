@@ -52,6 +52,6 @@ func (p *Plan) syncsDomains() bool {
 
 // expanded returns the value of a parameter in the baseline, as far as it can be expanded.
 func (p *Plan) expanded(param string) string {
-	value, _ := p.Baseline.Expand("${" + param + "}")
+	value, _ := p.Settings.Expand("${" + param + "}")
 	return value
 }

@@ -12,7 +12,6 @@ import (
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/mirror"
-	"postraft/ops/internal/postfix/stamp"
 	"postraft/proxy"
 )
 
@@ -39,11 +38,11 @@ type occurrence struct {
 // revertAll plans the revert for each table that the configuration names.
 func (p *Plan) revertAll(aliases []api.Alias) error {
 	isSpelledOut := map[string]bool{}
-	for _, parameter := range p.Baseline.Parameters {
-		for _, word := range p.Baseline.TableWords(parameter) {
-			table, _ := p.Baseline.Expand(word.Text)
+	for _, parameter := range p.Settings.Parameters {
+		for _, word := range p.Settings.TableWords(parameter) {
+			table, _ := p.Settings.Expand(word.Text)
 			isSpelledOut[table] = true
-			if p.Baseline.NameParts[parameter.Name] {
+			if p.Settings.NameParts[parameter.Name] {
 				continue
 			}
 			if err := p.revert(occurrence{parameter: parameter, word: word, table: table}, aliases); err != nil {
@@ -57,8 +56,8 @@ func (p *Plan) revertAll(aliases []api.Alias) error {
 // checkExpressions deals with the tables that only an expression such as ${stress?...} yields, and that therefore cannot be replaced. A
 // raft table among them is an error. The others remain in use, which protects a mirror from being deleted.
 func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
-	for _, parameter := range p.Baseline.Parameters {
-		if observe.OnlyListsTables(parameter.Name) && p.Baseline.IsUnfinished() {
+	for _, parameter := range p.Settings.Parameters {
+		if observe.OnlyListsTables(parameter.Name) && p.Settings.IsUnfinished() {
 			continue // The list has the temporary approvals of an interrupted migration, which are removed anyway.
 		}
 		for table := range maincf.Names(parameter.Expanded) {
@@ -83,19 +82,19 @@ func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
 func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 	raftTable, isRaft := strings.CutPrefix(o.table, dict.RaftType+":")
 	if observe.OnlyListsTables(o.parameter.Name) { // as in proxy_read_maps
-		if _, isRecorded := p.recordedEntry(o.parameter, o.word); isRaft || isRecorded || p.isUnusedLagQuery(o.table) {
+		if _, isRecorded := p.RecordedEntry(o.parameter, o.word); isRaft || isRecorded || p.isUnusedLagQuery(o.table) {
 			p.removeApproval(o)
 		}
 		return nil
 	}
-	if p.isStamp(o.table) {
-		p.Revert.renames.removeStamp(o.parameter, o.word)
+	if p.IsStamp(o.table) {
+		p.Revert.renames.RemoveStamp(o.parameter, o.word)
 		return nil
 	}
 	if isRaft {
 		return p.revertRaftTable(o, raftTable)
 	}
-	for _, m := range p.Options.Mirrors {
+	for _, m := range p.Mirrors {
 		if m.Target == o.table {
 			return p.revertMirror(o, m.Table)
 		}
@@ -113,7 +112,7 @@ func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 // isUnusedLagQuery reports whether a table is one of package lagfilter, and no filter has it any more. The baseline lacks the filters
 // that the migration has set, unless the operator has edited them.
 func (p *Plan) isUnusedLagQuery(table string) bool {
-	return strings.HasPrefix(table, proxy.LagQueryPrefix) && !slices.ContainsFunc(p.Baseline.Parameters, func(parameter *observe.Parameter) bool {
+	return strings.HasPrefix(table, proxy.LagQueryPrefix) && !slices.ContainsFunc(p.Settings.Parameters, func(parameter *observe.Parameter) bool {
 		return !observe.OnlyListsTables(parameter.Name) && maincf.Names(parameter.Raw)[table]
 	})
 }
@@ -121,26 +120,16 @@ func (p *Plan) isUnusedLagQuery(table string) bool {
 // removeApproval removes a table from its list, together with the blank that the migration has put before it.
 func (p *Plan) removeApproval(o occurrence) {
 	blankBefore := max(o.word.From-1, 0)
-	p.Revert.renames.remove(o.parameter, blankBefore, o.word.To)
-}
-
-// isStamp reports whether a table is the stamp of a recorded mirror.
-func (p *Plan) isStamp(table string) bool {
-	for target := range p.Record.Mirrors {
-		if stamp.IsFor(table, target) {
-			return true
-		}
-	}
-	return false
+	p.Revert.renames.Remove(o.parameter, blankBefore, o.word.To)
 }
 
 // revertRaftTable replaces a raft table by its original, which must be known.
 func (p *Plan) revertRaftTable(o occurrence, raftTable string) error {
-	original := p.originalFor(o.parameter.String(), raftTable)
+	original := p.OriginalFor(o.parameter.String(), raftTable)
 	if original == "" {
 		return api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table",
 			o.parameter, o.table, p.Observed.RecordPath()).
-			Advise("name the table to export it to, as in: --name %s:%s=%s", p.proposeType(raftTable), p.Baseline.Path(raftTable), raftTable)
+			Advise("name the table to export it to, as in: --name %s:%s=%s", proposeType(&p.Baseline, raftTable), p.Settings.Path(raftTable), raftTable)
 	}
 	return p.replaceByOriginal(o, original, raftTable)
 }
@@ -148,8 +137,8 @@ func (p *Plan) revertRaftTable(o occurrence, raftTable string) error {
 // revertMirror replaces a mirror by the original of its raft table, if a migration has put it there. Otherwise the mirror stays in use.
 func (p *Plan) revertMirror(o occurrence, raftTable string) error {
 	isFromMigration := p.Record.HasMirror(o.table, raftTable) || p.Record.OriginalIn(o.parameter.String(), raftTable) != ""
-	original := p.originalFor(o.parameter.String(), raftTable)
-	expanded, _ := p.Baseline.Expand(original)
+	original := p.OriginalFor(o.parameter.String(), raftTable)
+	expanded, _ := p.Settings.Expand(original)
 	isWrittenToOriginal := expanded == o.table
 	if !isFromMigration || original == "" || isWrittenToOriginal {
 		p.Revert.stillInUse[o.table] = true
@@ -158,29 +147,19 @@ func (p *Plan) revertMirror(o occurrence, raftTable string) error {
 	return p.replaceByOriginal(o, original, raftTable)
 }
 
-// originalFor returns the table that should replace a raft table in a parameter, as main.cf would spell it, or "" if that is unknown.
-func (p *Plan) originalFor(parameter, raftTable string) string {
-	for table, name := range p.Options.Names {
-		if name == raftTable {
-			return table
-		}
-	}
-	return p.Record.OriginalAnywhere(parameter, raftTable)
-}
-
 // replaceByOriginal edits the parameter of an occurrence to name an original table, and adds that table to the plan. If Postfix no longer has
 // the original's type of database, as with hash on RHEL 10, the table gets another type.
 func (p *Plan) replaceByOriginal(o occurrence, original, raftTable string) error {
-	expanded, _ := p.Baseline.Expand(original)          // A text that cannot be expanded is returned unchanged.
+	expanded, _ := p.Settings.Expand(original)          // A text that cannot be expanded is returned unchanged.
 	name, _ := dict.ParseName(dict.TrimProxy(expanded)) // addExport reports an invalid name.
-	available := usage.WithAvailableType(p.Baseline, name)
+	available := usage.WithAvailableType(p.Settings, name)
 	changesType := available != name
 	if changesType {
 		proxyPrefix := strings.TrimSuffix(expanded, name.String())
 		original = proxyPrefix + available.String()
 	}
 
-	p.Revert.renames.add(o.parameter, o.word, original)
+	p.Revert.renames.Add(o.parameter, o.word, original)
 	t, err := p.addExport(o, original, raftTable)
 	if err != nil {
 		return err
@@ -208,7 +187,7 @@ func (p *Plan) addExport(o occurrence, original, raftTable string) (*Table, erro
 	}
 	t.RaftTable = raftTable
 
-	use := p.Scanner().UseAt(p.Baseline, name, o.parameter, o.word)
+	use := p.Scanner().UseAt(p.Settings, name, o.parameter, o.word)
 	use.Proxied = isProxied
 	t.Uses = append(t.Uses, use)
 	isDatabase := dict.DatabaseSuffix(name.Type) != ""
@@ -228,14 +207,14 @@ func (p *Plan) addExport(o occurrence, original, raftTable string) (*Table, erro
 // parseOriginal expands the name of an original table, such as proxy:${indexed}virtual, with the present parameters.
 func (p *Plan) parseOriginal(o occurrence, original, raftTable string) (name dict.Name, isProxied bool, err error) {
 	for _, param := range maincf.References(original) {
-		if !p.Baseline.Has(param) {
+		if !p.Settings.Has(param) {
 			return dict.Name{}, false,
 				api.Errorf(api.Config, "%s: the original of the raft table %s is %s, and main.cf has no %s",
 					o.parameter, raftTable, original, param).
 					Advise("set that parameter again, or name the table with --name TYPE:FILE=%s", raftTable)
 		}
 	}
-	expanded, _ := p.Baseline.Expand(original)
+	expanded, _ := p.Settings.Expand(original)
 	withoutProxy := dict.TrimProxy(expanded)
 	name, err = dict.ParseName(withoutProxy)
 	if err != nil {

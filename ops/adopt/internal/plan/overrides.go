@@ -70,7 +70,7 @@ func (b *builder) addOverrides(values map[*observe.Parameter]string) {
 			Parameter: parameter.String(),
 			Value:     derived.value,
 			Before:    before,
-			IsNew:     b.plan.Baseline.ByName[parameter.String()] == nil,
+			IsNew:     b.plan.Settings.ByName[parameter.String()] == nil,
 		})
 	}
 	b.wanted.Record.Assignments = assignments
@@ -86,7 +86,7 @@ func (o *overrider) derive() {
 
 	o.addBodyStamps()
 	o.overrideWithMirrors(inMainCF, "fast_flush_domains")
-	for _, service := range o.plan.Baseline.Services {
+	for _, service := range o.plan.Settings.Services {
 		param := service.RecipientList()
 		if param == "" {
 			continue // The service is neither local(8) nor virtual(8).
@@ -119,7 +119,7 @@ func (o *overrider) overrideWithMirrors(service, param string) string {
 	value := strings.Join(words, ",")
 	if isChanged {
 		own := &observe.Parameter{Service: service, Name: param}
-		o.set(o.plan.Baseline.Parameter(own.String()), value)
+		o.set(o.plan.Settings.Parameter(own.String()), value)
 	}
 	return o.expand(service, value)
 }
@@ -172,7 +172,7 @@ func (o *overrider) appendFilter(service observe.Service, filter, proxied string
 
 // parameterOf returns a parameter as a service sees it: from its option in master.cf, or else from main.cf.
 func (o *overrider) parameterOf(service, param string) *observe.Parameter {
-	settings := o.plan.Baseline
+	settings := o.plan.Settings
 	return cmp.Or(settings.ByName[service+"/"+param], settings.Parameter(param))
 }
 

@@ -2,7 +2,7 @@
 //
 // A Plan is made from the observed host in these steps:
 //
-//  1. The record of earlier migrations is completed (recognize.go), and gives the baseline (baseline.go).
+//  1. The record of earlier migrations gives the configuration from which to start (package baseline).
 //  2. The tables of the baseline are found (package usage). Their types and parameters decide which can be migrated (decide.go).
 //  3. Those get names (names.go), and the operator's choice applies (selection.go).
 //  4. Load reads their content, which decides about privacy and mirrors (content.go, mirrorchoice.go).
@@ -15,10 +15,10 @@ package plan
 import (
 	"slices"
 
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
 )
 
 // Options are the wishes of the operator. ForApply and ForRevert also fill in the fields that describe the agent.
@@ -43,33 +43,33 @@ type Options struct {
 	NoMirrors bool   // leave the tables that require a mirror as they are, and use proxy:raft: for all others
 }
 
+// wishes returns the options that affect the baseline.
+func (o Options) wishes() baseline.Wishes {
+	return baseline.Wishes{
+		Names:     o.Names,
+		Except:    o.Except,
+		Watch:     o.Watch,
+		Replace:   o.Replace,
+		Apply:     o.Apply,
+		Mirrors:   o.Mirrors,
+		MirrorDir: o.MirrorDir,
+		NoMirrors: o.NoMirrors,
+	}
+}
+
 // A Plan says what becomes of each table of a Postfix instance. Its methods must not be called concurrently.
 type Plan struct {
-	Observed *observe.Host
-	Options  Options
+	// Baseline is where the plan starts. The plan adds to its Record, and clears its MirrorDir for a migration by hand.
+	baseline.Baseline
 
-	// Baseline is the copy of the observed settings from which the plan starts; see baseline.go.
-	Baseline *observe.Settings
-
-	// Record is a copy of the record of earlier migrations. Entries that it has lost are rebuilt from the configuration; see recognize.go.
-	Record *adopted.Record
+	// Options are only input: no method changes them.
+	Options Options
 
 	// Tables are ordered by the name of their first parameter. Those that only master.cf uses are last.
 	Tables []*Table
 
-	// Drifts has the parameters in which an original table has displaced its raft table again.
-	Drifts []Drift
-
-	// RetypedMirrors are the mirrors of earlier runs that Postfix now names with another type. They have their previous names.
-	RetypedMirrors []api.MirrorState
-
-	// PutBack has the raft tables that are replaced by their originals again, because Options.Watch names them; see putback.go.
-	PutBack []string
-
 	// Revert is nil unless the plan restores the original tables.
 	Revert *Revert
-
-	whyNoMirrors string // why the agent cannot be given new mirrors
 
 	recoveredSources []string // the raft tables whose sources this relay gets from the cluster; see templatesources.go
 }
@@ -118,25 +118,11 @@ func ForApply(host *observe.Host, options Options) (*Plan, error) {
 // New plans a migration. With Options.Apply, it also repairs and upgrades what earlier migrations have done. The plan knows only the
 // configuration, until Load reads the tables. Planning changes neither files nor the cluster.
 func New(host *observe.Host, options Options) (*Plan, error) {
-	p := newBaseline(host, options)
-	if err := p.chooseMirrorDir(); err != nil {
+	base, err := baseline.ForMigration(host, options.wishes())
+	if err != nil {
 		return nil, err
 	}
-
-	// The record says what earlier migrations have done, so it is completed first.
-	p.completeRecord()
-	if p.Record.State == adopted.Left {
-		clear(p.Record.Published) // Their raft tables may have changed since, and must be compared again.
-	}
-
-	// The baseline is corrected before any table is found in it. Assignments are recognized by their exact values, so they are undone
-	// before another step edits those.
-	p.undoAssignments()
-	p.undoProxyPrefixes()
-	p.undoDrifts(p.driftsToRepair())
-	if options.Apply {
-		p.putBackWatched()
-	}
+	p := &Plan{Baseline: *base, Options: options}
 	if err := p.chooseTables(); err != nil {
 		return nil, err
 	}
@@ -150,7 +136,7 @@ func New(host *observe.Host, options Options) (*Plan, error) {
 	// These steps work on the tables that were found. Fallback copies are for the tables that remain excluded, so they come last.
 	p.noteRepairs()
 	p.planUpgrades()
-	p.ExcludeAliased(p.recordedAliases())
+	p.ExcludeAliased(p.RecordedAliases())
 	p.noteUnsyncable()
 	p.planFallbacks()
 	return p, nil

@@ -50,7 +50,7 @@ func TestPlan_Policies(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if want == "$number" && postcmd.AtLeast(p.Baseline.Value("mail_version"), 3, 11) {
+		if want == "$number" && postcmd.AtLeast(p.Settings.Value("mail_version"), 3, 11) {
 			want = ""
 		}
 		found := p.Tables[slices.IndexFunc(p.Tables, func(t *Table) bool { return t.Name.Map == "t" || t.Name.Type == "regexp" })]

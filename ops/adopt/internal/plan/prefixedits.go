@@ -3,11 +3,10 @@ package plan
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/internal/feature/adopted"
 )
 
@@ -17,33 +16,26 @@ import (
 //	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf   an approval, which allows proxymap(8) to open the table
 //
 // The record is the file postraft.adopted. It lists what postraft has written, as opposed to the operator. Record.Prefixes has both kinds
-// of entry, and isApproval tells them apart.
+// of entry, and baseline.IsApproval tells them apart.
 //
 // A run goes from the old record to the new one in two steps:
 //
-//  1. undoProxyPrefixes removes the prefixes of the old record (Plan.Record) from the baseline, the configuration in memory from which
+//  1. Package baseline removes the prefixes of the old record (Plan.Record) from the baseline, the configuration in memory from which
 //     the run plans. So each run decides about each prefix again, and a revert needs no step of its own.
 //  2. addProxyPrefixes adds the chosen prefixes to the wanted configuration, and lists them in the new record (Wanted.Record).
 //
 // An approval stays, in main.cf and in the record, until the migration is reverted. Running processes may still need it.
 
-// readApprovals is the parameter that lists the tables which proxymap(8) may open for lookups.
-const readApprovals = "proxy_read_maps"
-
-func isApproval(entry adopted.Prefix) bool {
-	return entry.Parameter == readApprovals
-}
-
 // addProxyPrefixes adds the prefixes and their approvals, and records both.
 func (b *builder) addProxyPrefixes() {
 	// The new record starts as a clone of the old one, of which only the approvals carry over.
 	record := b.wanted.Record
-	record.Prefixes = slices.DeleteFunc(record.Prefixes, func(entry adopted.Prefix) bool { return !isApproval(entry) })
+	record.Prefixes = slices.DeleteFunc(record.Prefixes, func(entry adopted.Prefix) bool { return !baseline.IsApproval(entry) })
 
 	for _, t := range b.plan.Tables {
 		name := t.Name.String()
 		for _, u := range b.plan.prefixedUses(t) {
-			b.renames.add(u.Parameter, u.Word, "proxy:"+u.Parameter.Raw[u.Word.From:u.Word.To])
+			b.renames.Add(u.Parameter, u.Word, "proxy:"+u.Parameter.Raw[u.Word.From:u.Word.To])
 			record.AddPrefix(adopted.Prefix{Parameter: u.Parameter.String(), Table: name})
 			b.approve(name)
 		}
@@ -56,41 +48,19 @@ func (b *builder) addProxyPrefixes() {
 
 // approve asks for the approval of a table, given as type:name, and records it.
 func (b *builder) approve(table string) {
-	b.wanted.Proxied.Add(readApprovals, "proxy:"+table)
+	b.wanted.Proxied.Add(baseline.ReadApprovals, "proxy:"+table)
 	if !b.plan.isNamedInApprovals(table) { // A revert must not remove an approval that the operator has written.
-		b.wanted.Record.AddPrefix(adopted.Prefix{Parameter: readApprovals, Table: table})
+		b.wanted.Record.AddPrefix(adopted.Prefix{Parameter: baseline.ReadApprovals, Table: table})
 	}
 }
 
 // isNamedInApprovals reports whether proxy_read_maps already names a table itself, rather than through another parameter.
 func (p *Plan) isNamedInApprovals(table string) bool {
-	words := p.Baseline.TableWords(p.Baseline.Parameter(readApprovals))
+	words := p.Settings.TableWords(p.Settings.Parameter(baseline.ReadApprovals))
 	return slices.ContainsFunc(words, func(word *maincf.TableWord) bool {
-		named, _ := p.Baseline.Expand(word.Text) // A word that cannot be expanded stays as it is.
+		named, _ := p.Settings.Expand(word.Text) // A word that cannot be expanded stays as it is.
 		return named == table
 	})
-}
-
-// undoProxyPrefixes removes the prefixes of the old record from the baseline. It leaves the approvals.
-func (p *Plan) undoProxyPrefixes() {
-	renames := renames{}
-	for _, parameter := range p.Baseline.Parameters {
-		for _, word := range p.Baseline.TableWords(parameter) {
-			if entry, isRecorded := p.recordedEntry(parameter, word); isRecorded && !isApproval(entry) {
-				renames.add(parameter, word, strings.TrimPrefix(parameter.Raw[word.From:word.To], "proxy:"))
-			}
-		}
-	}
-	for parameter, value := range renames.editedValues() {
-		p.Baseline.Set(parameter, value)
-	}
-}
-
-// recordedEntry returns the prefix or approval for a word of a parameter, and whether the old record lists it.
-func (p *Plan) recordedEntry(parameter *observe.Parameter, word *maincf.TableWord) (entry adopted.Prefix, isRecorded bool) {
-	table, _ := p.Baseline.Expand(word.Text)
-	entry = adopted.Prefix{Parameter: parameter.String(), Table: table}
-	return entry, slices.Contains(p.Record.Prefixes, entry)
 }
 
 // LosesPrefix reports whether the plan removes a prefix that an earlier run has added. Postfix processes that are already running will
@@ -98,7 +68,7 @@ func (p *Plan) recordedEntry(parameter *observe.Parameter, word *maincf.TableWor
 func (p *Plan) LosesPrefix() bool {
 	return slices.ContainsFunc(p.Record.Prefixes, func(entry adopted.Prefix) bool {
 		t := findTable(p.Tables, entry.Table)
-		return !isApproval(entry) && t != nil && !p.GainsPrefix(t)
+		return !baseline.IsApproval(entry) && t != nil && !p.GainsPrefix(t)
 	})
 }
 

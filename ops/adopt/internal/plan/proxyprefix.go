@@ -90,7 +90,7 @@ func (p *Plan) prefixObstacle(t *Table, u *Use) string {
 	if why := p.fileObstacle(t.Name); why != "" {
 		return why
 	}
-	if why := u.ProxymapServiceObstacle(p.Baseline); why != "" {
+	if why := u.ProxymapServiceObstacle(p.Settings); why != "" {
 		return why
 	}
 	return t.chrootObstacle // tryServers has set it if the server may be out of reach for proxymap(8).
@@ -109,7 +109,7 @@ func (p *Plan) fileObstacle(table dict.Name) string {
 }
 
 func (p *Plan) mailOwner() string {
-	return cmp.Or(p.Baseline.Value("mail_owner"), "postfix")
+	return cmp.Or(p.Settings.Value("mail_owner"), "postfix")
 }
 
 // programFailingWithProxy returns a program that "proxy:" would break in this use. A program is safe if it can be given a setting of its

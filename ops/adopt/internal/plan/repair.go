@@ -3,10 +3,10 @@ package plan
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"postraft/dict/tablefile"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/client"
@@ -36,56 +36,19 @@ func (p *Plan) checkRepairable() error {
 	if hasFrontEnd || slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.MigratedTo != "" }) {
 		return nil
 	}
-	return api.Errorf(api.Refused, "the Postfix in %s was migrated back, and no longer uses postraft", p.Baseline.Dir()).
+	return api.Errorf(api.Refused, "the Postfix in %s was migrated back, and no longer uses postraft", p.Settings.Dir()).
 		Advise("nothing was changed; to migrate it again, run: postraft adopt --apply --config-dir %s",
-			tablefile.ShellQuote(p.Baseline.Dir()))
-}
-
-// driftsToRepair returns the drifts whose raft tables are put back as they are. The others are planned like new tables.
-func (p *Plan) driftsToRepair() []Drift {
-	// --replace imports the originals again. By hand, they must be compared again, because only --apply carries their edits over.
-	if p.Options.Replace || !p.Options.Apply {
-		return nil
-	}
-	live := p.Live(p.Observed.Agent.Status.Aliases)
-	if !live.IsMigrated(p.Record) {
-		return nil
-	}
-	referrers := p.Baseline.Referrers()
-	return slices.DeleteFunc(p.findDrifts(live), func(drift Drift) bool {
-		isAgentReachable := p.Observed.Agent.Err == nil
-		isDropped := isAgentReachable && !p.Observed.Agent.HasTable(drift.raftTable)
-		return isDropped || drift.isOverruledBy(p.Options, referrers)
-	})
-}
-
-// isOverruledBy reports whether the operator wants another raft table for the original (--name), or none (--except).
-func (drift Drift) isOverruledBy(options Options, referrers map[string][]*observe.Parameter) bool {
-	if name, isNamed := options.Names[drift.Table.Name.String()]; isNamed && name != drift.raftTable {
-		return true
-	}
-	return slices.ContainsFunc(options.Except, func(word string) bool {
-		return word == drift.raftTable || drift.Table.Matches(word, referrers)
-	})
+			tablefile.ShellQuote(p.Settings.Dir()))
 }
 
 // noteRepairs adds a note to each raft table that is put back. Without it the operator would not see the repair, because the plan lists
 // such a table as already migrated.
 func (p *Plan) noteRepairs() {
 	for _, drift := range p.Drifts {
-		if i := slices.IndexFunc(p.Tables, func(t *Table) bool { return t.MigratedTo == drift.raftTable }); i >= 0 {
+		if i := slices.IndexFunc(p.Tables, func(t *Table) bool { return t.MigratedTo == drift.RaftTable }); i >= 0 {
 			p.Tables[i].AddNote(fmt.Sprintf("is put back into %s, which names %s again", drift.Use.Parameter, drift.Table.Name))
 		}
 	}
-}
-
-// recordedAliases returns the aliases that earlier runs have given the agent.
-func (p *Plan) recordedAliases() []api.Alias {
-	var aliases []api.Alias
-	for _, name := range slices.Sorted(maps.Keys(p.Record.Aliases)) {
-		aliases = append(aliases, api.Alias{Name: name, Table: p.Record.Aliases[name]})
-	}
-	return aliases
 }
 
 // AddLostSettings adds to wanted the settings of earlier migrations that postraft-adopt.cf lacks. A mirror that the agent has lost is not
@@ -102,23 +65,18 @@ func (p *Plan) AddLostSettings(ctx context.Context, agent *client.Client, wanted
 	if err != nil {
 		return err
 	}
-	for _, alias := range p.recordedAliases() {
+	for _, alias := range p.RecordedAliases() {
 		settings = append(settings, AliasSetting(alias))
 	}
 	settings = append(settings, p.mirrorsInConfigFile()...)
 
 	for _, setting := range settings {
 		isWritable := host.Agent.WhyReadOnly(setting.Name) == ""
-		if isWritable && !p.isInSettingsFile(setting) {
+		if isWritable && !p.IsInSettingsFile(setting) {
 			wanted.addSetting(setting)
 		}
 	}
 	return nil
-}
-
-// isInSettingsFile reports whether postraft-adopt.cf has a setting.
-func (p *Plan) isInSettingsFile(setting observe.AgentSetting) bool {
-	return p.Observed.FileHas(p.Observed.Agent.SettingsFile(), setting)
 }
 
 // mirrorsInConfigFile returns the settings for mirrors that version 1.2 has written into postraft.cf, where a template could remove them.
@@ -128,7 +86,7 @@ func (p *Plan) mirrorsInConfigFile() []observe.AgentSetting {
 		if !p.Record.HasMirror(mirror.Target, mirror.Table) {
 			continue // The operator has set it up.
 		}
-		for _, setting := range mirrorSpellings(mirror.Table, mirror.Target) {
+		for _, setting := range baseline.MirrorSpellings(mirror.Table, mirror.Target) {
 			if p.Observed.FileHas(p.Observed.Agent.ConfigFile, setting) {
 				settings = append(settings, setting)
 			}
@@ -140,7 +98,7 @@ func (p *Plan) mirrorsInConfigFile() []observe.AgentSetting {
 // lostSources returns the settings for SQL and LDAP sources that postraft-adopt.cf lacks, although the cluster still lists the same
 // query. A source that was ended or replaced on purpose must not return, because its next sync would delete entries.
 func (p *Plan) lostSources(ctx context.Context, agent *client.Client) ([]observe.AgentSetting, error) {
-	unconfigured := slices.DeleteFunc(p.ActiveDuplicates(), func(file Duplicate) bool { return p.isInSettingsFile(file.setting()) })
+	unconfigured := slices.DeleteFunc(p.ActiveDuplicates(), func(file Duplicate) bool { return p.IsInSettingsFile(file.setting()) })
 	if len(unconfigured) == 0 {
 		return nil, nil
 	}
@@ -155,20 +113,4 @@ func (p *Plan) lostSources(ctx context.Context, agent *client.Client) ([]observe
 		}
 	}
 	return settings, nil
-}
-
-// DifferencesFromRecord returns what has been undone of an earlier migration, if there was one.
-func (p *Plan) DifferencesFromRecord(aliases []api.Alias) []adopted.Difference {
-	record := p.Observed.Record
-	live := p.Live(aliases)
-	wasAgentAsked := p.Options.Mirrors != nil
-	if !wasAgentAsked {
-		// The agent's settings are unknown, so they are assumed to be as recorded.
-		live.Mirrors = record.Mirrors
-		live.Aliases = record.Aliases
-	}
-	if !live.IsMigrated(record) {
-		return nil
-	}
-	return adopted.Compare(record, live)
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
@@ -30,7 +31,7 @@ func TestForApply_RetypedMirror(t *testing.T) {
 	wanted := wantedWithoutImports(p)
 	adopttest.WantEqual(t, "authorized_submit_users", wanted.Values["authorized_submit_users"], "lmdb:/m/peers")
 	adopttest.WantList(t, "the new settings", wanted.NewSettings, []observe.AgentSetting{{Name: "mirror", Value: "peers=lmdb:/m/peers"}})
-	adopttest.WantList(t, "the obsolete settings", wanted.ObsoleteSettings, mirrorSpellings("peers", "hash:/m/peers"))
+	adopttest.WantList(t, "the obsolete settings", wanted.ObsoleteSettings, baseline.MirrorSpellings("peers", "hash:/m/peers"))
 	adopttest.WantList(t, "the files to delete", p.SupersededDatabases(), []string{"/m/peers.db"})
 }
 

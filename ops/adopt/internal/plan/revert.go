@@ -6,6 +6,7 @@ import (
 
 	"postraft/dict/maincf"
 	"postraft/dict/source"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 )
@@ -28,19 +29,18 @@ type Revert struct {
 	// StaleWarning is set by package exporter if the original tables get entries that may be outdated.
 	StaleWarning string
 
-	renames    renames         // restore the names of the original tables
-	aliases    []api.Alias     // those of the agent that Postfix uses
-	stillInUse map[string]bool // tables that could not be replaced, by type:path; a mirror among them must be kept
+	renames    baseline.Renames // restore the names of the original tables
+	aliases    []api.Alias      // those of the agent that Postfix uses
+	stillInUse map[string]bool  // tables that could not be replaced, by type:path; a mirror among them must be kept
 }
 
 // ForRevert plans a revert for a host from observe.ReadHost. Of the options, it uses Names, Force and Apply.
 func ForRevert(host *observe.Host, options Options) (*Plan, error) {
 	options.Mirrors = host.Agent.Status.Mirrors
-	p := newBaseline(host, options)
-	p.completeRecord()
-	if err := p.checkDestinations(); err != nil {
+	if err := checkDestinations(baseline.Recognize(host, options.wishes())); err != nil {
 		return nil, err
 	}
+	p := &Plan{Baseline: *baseline.ForRevert(host, options.wishes()), Options: options}
 	if err := p.planRevert(host.Agent.Status.Aliases); err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func ForRevert(host *observe.Host, options Options) (*Plan, error) {
 // ForRevertAsRecorded is like ForRevert for a host whose agent was not observed. The caller gives the agent's mirrors and aliases, and the
 // record is taken as it is.
 func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alias) (*Plan, error) {
-	p := newBaseline(host, options)
+	p := &Plan{Baseline: *baseline.ForRevertAsRecorded(host, options.wishes(), aliases), Options: options}
 	if err := p.planRevert(aliases); err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alia
 // WantedAfterRevert returns the configuration in which Postfix uses its original tables, without postraft.
 func (p *Plan) WantedAfterRevert() *Wanted {
 	wanted := &Wanted{
-		Values:   allValuesAfterEdits(p.Baseline, p.Revert.renames.editedValues()),
+		Values:   allValuesAfterEdits(p.Settings, p.Revert.renames.EditedValues()),
 		Record:   p.Record.Clone(),
 		Warnings: p.exportWarnings(),
 	}
@@ -105,7 +105,7 @@ func (p *Plan) addObsoleteFallbacks(wanted *Wanted) {
 // addObsoleteMirrors removes the settings for the mirrors that Postfix no longer reads, or tells the operator to.
 func (p *Plan) addObsoleteMirrors(wanted *Wanted) {
 	for _, m := range p.ObsoleteMirrors() {
-		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, mirrorSpellings(m.Table, m.Target)...)
+		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, baseline.MirrorSpellings(m.Table, m.Target)...)
 		note := fmt.Sprintf("afterwards, remove the mirror %s from the agent's settings", m.Target)
 		if p.Options.Apply {
 			note = fmt.Sprintf("the mirror %s is removed from the agent's settings, and its files are deleted", m.Target)
@@ -122,7 +122,7 @@ func (p *Plan) Redirect(t *Table, path string) {
 	renames := p.Revert.renames
 	for _, u := range t.Uses {
 		renames[u.Parameter] = slices.DeleteFunc(renames[u.Parameter], func(r maincf.Replacement) bool { return r.From == u.Word.From })
-		renames.add(u.Parameter, u.Word, t.Name.String())
+		renames.Add(u.Parameter, u.Word, t.Name.String())
 		u.Proxied = false
 	}
 }
@@ -130,16 +130,8 @@ func (p *Plan) Redirect(t *Table, path string) {
 // planRevert derives the baseline, and adds the original tables. A file that a template has already restored is among them,
 // because it needs the current entries too.
 func (p *Plan) planRevert(aliases []api.Alias) error {
-	p.Revert = &Revert{renames: renames{}, stillInUse: map[string]bool{}}
-	p.undoAssignments()
-	p.undoProxyPrefixes()
-	if live := p.Live(aliases); live.IsMigrated(p.Record) {
-		p.undoDrifts(p.findDrifts(live))
-	}
-
-	// The agent may be down, or may have lost its settings, so the record adds to what it has reported.
-	p.Options.Mirrors = observe.WithRecordedMirrors(p.Options.Mirrors, p.Record)
-	return p.revertAll(slices.Concat(aliases, p.recordedAliases()))
+	p.Revert = &Revert{renames: baseline.Renames{}, stillInUse: map[string]bool{}}
+	return p.revertAll(slices.Concat(aliases, p.RecordedAliases()))
 }
 
 // CheckOriginals returns an error for the first original table that has failed its verification, unless Options.Force accepts that.

@@ -8,7 +8,6 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
 )
 
 // An operator can limit a migration with --only and --except. Each of their words names a table, its raft table, or a parameter that
@@ -28,7 +27,7 @@ func (t *Table) matches(word string, referrers map[string][]*observe.Parameter) 
 
 // matching returns the tables that a word selects.
 func (p *Plan) matching(word string) []*Table {
-	referrers := p.Baseline.Referrers()
+	referrers := p.Settings.Referrers()
 	return slices.DeleteFunc(slices.Clone(p.Tables), func(t *Table) bool { return !t.matches(word, referrers) })
 }
 
@@ -66,7 +65,7 @@ func (p *Plan) resolveOnly() (map[*Table]bool, error) {
 	chosen := map[*Table]bool{}
 	for _, word := range p.Options.Only {
 		tables := p.matching(word)
-		isRepeated := p.Options.Apply && p.isMigrated(word)
+		isRepeated := p.Options.Apply && p.HasMigrated(word)
 		if len(tables) == 0 && !isRepeated {
 			return nil, api.Errorf(api.Usage, "--only %s: no table or table parameter has this name", word)
 		}
@@ -86,7 +85,7 @@ func (p *Plan) resolveOnly() (map[*Table]bool, error) {
 // recordException records the tables that one word of Options.Except selects.
 func (p *Plan) recordException(word string) error {
 	tables := p.matching(word)
-	if len(tables) == 0 && !p.isMigrated(word) {
+	if len(tables) == 0 && !p.HasMigrated(word) {
 		return api.Errorf(api.Usage, "--except %s: no table or table parameter has this name", word)
 	}
 	local := slices.DeleteFunc(tables, func(t *Table) bool { return t.MigratedTo != "" || t.PublishedAs != "" })
@@ -102,40 +101,20 @@ func (p *Plan) recordException(word string) error {
 	return nil
 }
 
-// isMigrated reports whether an earlier run has migrated the table or raft table with this name.
-func (p *Plan) isMigrated(name string) bool {
-	return slices.ContainsFunc(p.Record.Replacements, func(replacement adopted.Replacement) bool {
-		return name == replacement.RaftTable || dict.TrimProxy(name) == p.originalOf(replacement)
-	})
-}
-
 // recordedName returns the raft table that should have replaced a table in one of its parameters, or "".
 func (p *Plan) recordedName(t *Table) string {
 	for _, replacement := range slices.Backward(p.Record.ActiveReplacements()) {
 		isInParameter := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Parameter.String() == replacement.Parameter })
-		if isInParameter && p.originalOf(replacement) == t.Name.String() {
+		if isInParameter && p.OriginalOf(replacement) == t.Name.String() {
 			return replacement.RaftTable
 		}
 	}
 	return ""
 }
 
-// originalOf returns the expanded type:name of an original table.
-func (p *Plan) originalOf(replacement adopted.Replacement) string {
-	table, _ := p.Baseline.Expand(replacement.Original)
-	return dict.TrimProxy(table)
-}
-
 // IsNamedByOnly reports whether --only names a raft table that an earlier run has migrated, or its original.
 func (p *Plan) IsNamedByOnly(raftTable string) bool {
-	return slices.ContainsFunc(p.Options.Only, func(word string) bool { return p.namesMigrated(word, raftTable) })
-}
-
-// namesMigrated reports whether a word is the name of a raft table that an earlier run has migrated, or of its original.
-func (p *Plan) namesMigrated(word, raftTable string) bool {
-	return word == raftTable || slices.ContainsFunc(p.Record.Replacements, func(replacement adopted.Replacement) bool {
-		return replacement.RaftTable == raftTable && dict.TrimProxy(word) == p.originalOf(replacement)
-	})
+	return slices.ContainsFunc(p.Options.Only, func(word string) bool { return p.NamesMigrated(word, raftTable) })
 }
 
 // HasLocalAliasesIn reports whether local(8) looks up aliases in a raft table that an earlier run has migrated.

@@ -12,6 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/feature/adopted"
 )
@@ -71,13 +72,13 @@ func (b *builder) approveOriginals(tables []*Table) {
 //
 // An entry in main.cf would then have no effect. A migration does not edit such an option, so the operator has to.
 func (p *Plan) proxyReadMapsInMasterCF() *observe.Parameter {
-	return p.Baseline.ByName[p.Baseline.Value("proxymap_service_name")+"/unix/"+readApprovals]
+	return p.Settings.ByName[p.Settings.Value("proxymap_service_name")+"/unix/"+baseline.ReadApprovals]
 }
 
 // obstacleToOriginal returns why proxymap(8) could not use an original, with the remedy. It returns "" if nothing is known to be in the way.
 func (p *Plan) obstacleToOriginal(original dict.Name) string {
 	if list := p.proxyReadMapsInMasterCF(); list != nil && !strings.Contains(list.Raw, "proxy:"+original.String()) {
-		return fmt.Sprintf("add proxy:%s to the options %s in master.cf, and reload Postfix", original, readApprovals)
+		return fmt.Sprintf("add proxy:%s to the options %s in master.cf, and reload Postfix", original, baseline.ReadApprovals)
 	}
 	if _, err := os.Stat(original.Map); errors.Is(err, fs.ErrNotExist) {
 		return fmt.Sprintf("restore %s, and repeat this command", original.Map)
@@ -85,8 +86,8 @@ func (p *Plan) obstacleToOriginal(original dict.Name) string {
 	if p.wasProxied(original) {
 		return ""
 	}
-	proxymap, _ := p.Baseline.Service(p.Baseline.Value("proxymap_service_name") + "/unix")
-	if p.Baseline.IsChrooted(proxymap) {
+	proxymap, _ := p.Settings.Service(p.Settings.Value("proxymap_service_name") + "/unix")
+	if p.Settings.IsChrooted(proxymap) {
 		return "proxymap(8) cannot open its file in the chroot jail; turn that off for its services in master.cf, and repeat this command"
 	}
 	for dir := filepath.Dir(original.Map); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
@@ -103,7 +104,7 @@ func (p *Plan) wasProxied(original dict.Name) bool {
 		return true
 	}
 	return slices.ContainsFunc(p.Record.ActiveReplacements(), func(replacement adopted.Replacement) bool {
-		expanded, _ := p.Baseline.Expand(replacement.Original)
+		expanded, _ := p.Settings.Expand(replacement.Original)
 		return expanded == "proxy:"+original.String()
 	})
 }

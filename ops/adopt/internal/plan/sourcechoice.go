@@ -95,7 +95,7 @@ func (p *Plan) chooseSources(ctx context.Context, postfix postcmd.Postfix) error
 		if !t.IsOnServer() {
 			continue
 		}
-		askSource := func(keys []string) ([]load.Answer, error) { return t.Source.Lookup(keys, p.Baseline.UTF8()) }
+		askSource := func(keys []string) ([]load.Answer, error) { return t.Source.Lookup(keys, p.Settings.UTF8()) }
 		check, err := verify.Compare(t.Source, nil, verify.AskPostfix(ctx, postfix, t.Name.String()), askSource)
 		if ctx.Err() != nil {
 			return ctx.Err()

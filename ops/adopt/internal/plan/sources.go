@@ -73,7 +73,7 @@ func (file Duplicate) mayBeDuplicateOf(original string) bool {
 
 // ActiveDuplicates returns the duplicates of the tables that the instance should use now.
 func (p *Plan) ActiveDuplicates() []Duplicate {
-	return p.duplicates(p.Record.ActiveReplacements(), p.recordedAliases())
+	return p.duplicates(p.Record.ActiveReplacements(), p.RecordedAliases())
 }
 
 // duplicates returns the duplicates for the original tables of some replacements and aliases, each once.
@@ -89,7 +89,7 @@ func (p *Plan) duplicates(replacements []adopted.Replacement, aliases []api.Alia
 		add(alias.Name, alias.Table)
 	}
 	for _, replacement := range replacements {
-		add(p.originalOf(replacement), replacement.RaftTable)
+		add(p.OriginalOf(replacement), replacement.RaftTable)
 	}
 	return files
 }
@@ -105,7 +105,7 @@ func (p *Plan) findDuplicate(original, raftTable string) (file Duplicate, isFoun
 	if _, err := os.Stat(name.Map); err == nil || slices.Contains(p.recoveredSources, raftTable) {
 		return file, true
 	}
-	return file, p.isInSettingsFile(file.setting()) || p.Observed.FileHas(p.Observed.Agent.ConfigFile, file.setting())
+	return file, p.IsInSettingsFile(file.setting()) || p.Observed.FileHas(p.Observed.Agent.ConfigFile, file.setting())
 }
 
 // addSources asks for the sources that synchronize raft tables from their servers, and says how soon they do.
@@ -139,7 +139,7 @@ func (p *Plan) ObsoleteDuplicates() []Duplicate {
 	files := p.duplicates(p.Record.Replacements, p.Revert.aliases)
 	for _, dir := range adopted.Store(p.Observed.AgentDataDir()).Instances() {
 		record, err := adopted.ReadRecord(dir)
-		if dir == p.Baseline.Dir() || err != nil {
+		if dir == p.Settings.Dir() || err != nil {
 			continue
 		}
 		for _, replacement := range record.ActiveReplacements() {

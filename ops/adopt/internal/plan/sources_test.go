@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/feature/adopted"
@@ -99,8 +100,8 @@ func TestPlan_ApprovesOriginals(t *testing.T) {
 	wanted := p.Wanted(p.Shared())
 
 	isOriginal := func(table string) bool { return strings.HasPrefix(table, "proxy:mysql:") }
-	approved := slices.DeleteFunc(wanted.Proxied[readApprovals], func(table string) bool { return !isOriginal(table) })
+	approved := slices.DeleteFunc(wanted.Proxied[baseline.ReadApprovals], func(table string) bool { return !isOriginal(table) })
 	adopttest.WantList(t, "the approved originals", approved, []string{"proxy:" + usable})
-	adopttest.WantList(t, "what a revert removes", wanted.Record.Prefixes, []adopted.Prefix{{Parameter: readApprovals, Table: usable}})
+	adopttest.WantList(t, "what a revert removes", wanted.Record.Prefixes, []adopted.Prefix{{Parameter: baseline.ReadApprovals, Table: usable}})
 	adopttest.WantLines(t, "the advice", wanted.Advice, "restore /missing.cf", "ignores accents")
 }

@@ -37,7 +37,7 @@ func (p *Plan) StampOf(t *Table) string {
 			return name
 		}
 	}
-	databaseType := stamp.Type(p.Baseline.Parameter("default_database_type").Default, p.Baseline.Types)
+	databaseType := stamp.Type(p.Settings.Parameter("default_database_type").Default, p.Settings.Types)
 	if databaseType == "" {
 		return "" // This Postfix has no suitable type of database.
 	}
@@ -68,7 +68,7 @@ func (p *Plan) mirrorIn(t *Table, u *Use) string {
 // hasRoomForStamp reports whether a second table can be put before a use. That must be valid in the parameter of the use, and in all
 // parameters that refer to it by $name.
 func (p *Plan) hasRoomForStamp(t *Table, u *Use) bool {
-	referrers := p.Baseline.Referrers()
+	referrers := p.Settings.Referrers()
 	for _, reader := range u.ReadThrough {
 		// A helper such as my_networks in "mynetworks = $my_networks" is unknown to Postfix, and has no syntax of its own.
 		isHelper := !catalog.Lists(reader.Name) && len(referrers[reader.Name]) > 0
@@ -93,13 +93,13 @@ func isContentCheck(param string) bool {
 // reads the former must then open the latter.
 func (p *Plan) canMoveBodyStamps() bool {
 	// An empty nested_header_checks must stay empty, because any table there makes cleanup(8) enforce mime_nesting_limit.
-	if p.Baseline.Value(stamp.NestedHeaderChecks) == "" {
+	if p.Settings.Value(stamp.NestedHeaderChecks) == "" {
 		return false
 	}
-	isOverridden := slices.ContainsFunc(p.Baseline.Parameters, func(parameter *observe.Parameter) bool {
+	isOverridden := slices.ContainsFunc(p.Settings.Parameters, func(parameter *observe.Parameter) bool {
 		return parameter.Service != "" && parameter.Name == stamp.NestedHeaderChecks
 	})
-	hasOtherReader := slices.ContainsFunc(p.Baseline.Referrers()[stamp.BodyChecks], func(parameter *observe.Parameter) bool {
+	hasOtherReader := slices.ContainsFunc(p.Settings.Referrers()[stamp.BodyChecks], func(parameter *observe.Parameter) bool {
 		return parameter.Name != "proxy_read_maps"
 	})
 	return !isOverridden && !hasOtherReader

@@ -37,7 +37,7 @@ func (p *Plan) recoverOriginals(ctx context.Context, postfix postcmd.Postfix, lo
 			continue
 		}
 		// The entries are not needed. Loading them shows that this relay can reach the server.
-		_, err := logins.load(ctx, postfix, p.Baseline, original)
+		_, err := logins.load(ctx, postfix, p.Settings, original)
 		if err != nil {
 			t.AddAdvice(fmt.Sprintf("mail for a new address is rejected until the next sync, because this relay cannot read %s: %v", original, err))
 			continue

@@ -89,7 +89,7 @@ func (p *Plan) upgradeRaftTable(t *Table, raftType string) {
 
 	for _, u := range uses {
 		if t.Mirror == "" {
-			why := cmp.Or(p.whyNoMirrors, "the agent cannot write its type")
+			why := cmp.Or(p.WhyNoMirrors, "the agent cannot write its type")
 			t.AddAdvice(fmt.Sprintf("should not be in %s: %s; it needs a mirror, but %s", u.Parameter, u.StaysBecause, why))
 		} else if !u.MirrorFitsInOverride {
 			u.UpgradedName = p.mirrorIn(t, u)
@@ -100,7 +100,7 @@ func (p *Plan) upgradeRaftTable(t *Table, raftType string) {
 
 // presentMirror returns the type:path of a raft table's mirror, if the record or the configuration names one, and otherwise "".
 func (p *Plan) presentMirror(raftTable string) string {
-	if mirror := p.recordedMirror(raftTable); mirror != "" {
+	if mirror := p.RecordedMirror(raftTable); mirror != "" {
 		return mirror
 	}
 	for _, t := range p.Tables {
@@ -113,14 +113,14 @@ func (p *Plan) presentMirror(raftTable string) string {
 
 // newMirror returns the type:path for the first mirror of a raft table. It returns "" if the agent cannot be given mirrors.
 func (p *Plan) newMirror(raftTable, raftType string) string {
-	mirror := dict.Name{Type: raftType, Map: p.mirrorPath(raftTable)}
+	mirror := dict.Name{Type: raftType, Map: p.MirrorPath(raftTable)}
 	if !dict.IsPattern(raftType) {
-		mirror.Type = p.Baseline.DatabaseType()
+		mirror.Type = p.Settings.DatabaseType()
 	}
-	if !p.Scanner().CanMirror(p.Baseline, mirror) {
+	if !p.Scanner().CanMirror(p.Settings, mirror) {
 		return ""
 	}
-	return usage.WithAvailableType(p.Baseline, mirror).String()
+	return usage.WithAvailableType(p.Settings, mirror).String()
 }
 
 // addUpgrades gives the upgraded uses their new names. It also has the other raft tables approved in proxy_read_maps or

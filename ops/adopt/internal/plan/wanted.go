@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
@@ -62,14 +63,14 @@ type FrontEnd struct {
 type builder struct {
 	plan    *Plan
 	wanted  *Wanted
-	renames renames
+	renames baseline.Renames
 }
 
 // newBuilder returns a builder that wants only the front end so far. It works on a clone of the record.
 func (p *Plan) newBuilder(record *adopted.Record) *builder {
 	return &builder{
 		plan:    p,
-		renames: renames{},
+		renames: baseline.Renames{},
 		wanted: &Wanted{
 			Proxied:  observe.Approvals{},
 			FrontEnd: p.wantedFrontEnd(),
@@ -96,9 +97,9 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b.addFallbacks()
 
 	// The overrides are derived from the values with the new names, so they come last.
-	values := b.renames.editedValues()
+	values := b.renames.EditedValues()
 	b.addOverrides(values)
-	b.wanted.Values = allValuesAfterEdits(p.Baseline, values)
+	b.wanted.Values = allValuesAfterEdits(p.Settings, values)
 	for _, replacement := range b.wanted.Replacements {
 		b.wanted.Record.AddReplacement(replacement)
 	}
@@ -141,7 +142,7 @@ func (b *builder) recordUnchangedTables() {
 
 // rename gives one use of a table another name. A proxied table also needs an approval under that name.
 func (b *builder) rename(u *Use, name string) {
-	b.renames.add(u.Parameter, u.Word, name)
+	b.renames.Add(u.Parameter, u.Word, name)
 	if name != dict.TrimProxy(name) {
 		b.wanted.Proxied.Add(u.ApprovalParam(), name)
 	}

@@ -9,7 +9,7 @@ package plan
 //	the record             published "postfix_lmtp" "hash:/var/lib/mailman3/data/postfix_lmtp"
 //
 // The first run imports and verifies the table like any other, but replaces none of its uses. Later runs know it from the record, and
-// only restore what the agent has lost. If an earlier run has replaced the table, it is first put back; see putback.go.
+// only restore what the agent has lost. If an earlier run has replaced the table, it is first put back; see package baseline.
 
 import (
 	"context"
@@ -21,16 +21,14 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
-	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/proxy/postcmd"
 )
-
-const watchSetting = "watch_file"
 
 // Original describes the text of a loaded table, or its database if there is no text. It leaves the digest of the content empty.
 func (t *Table) Original() api.AdoptedFile {
@@ -146,8 +144,8 @@ func (p *Plan) addWatch(wanted *Wanted, t *Table, file api.AdoptedFile) {
 	wanted.Record.Published[file.Table] = t.Name.String()
 	wanted.Proxied.Add("proxy_read_maps", observe.RaftPrefix+file.Table) // With postmap -q, the operator can see what the other relays get.
 
-	setting := observe.AgentSetting{Name: watchSetting, Value: adopted.WatchSetting(file)}
-	present, isPresent := p.watchSettingOf(file.Table)
+	setting := observe.AgentSetting{Name: baseline.WatchSetting, Value: adopted.WatchSetting(file)}
+	present, isPresent := p.WatchSettingOf(file.Table)
 	isWatched := present == setting || p.watchesTextOfCDB(t, file)
 	if isWatched && !p.IsToBeWatched(t) {
 		return
@@ -173,13 +171,13 @@ func (p *Plan) watchesTextOfCDB(t *Table, file api.AdoptedFile) bool {
 		return false
 	}
 	text := api.AdoptedFile{Table: file.Table, Path: t.Name.Map, Type: file.Type}
-	present, _ := p.watchSettingOf(file.Table)
+	present, _ := p.WatchSettingOf(file.Table)
 	return present.Value == adopted.WatchSetting(text)
 }
 
 // fileToWatch returns the file that Postfix reads for a published table. For an indexed table that is its database.
 func (p *Plan) fileToWatch(ctx context.Context, postfix postcmd.Postfix, t *Table) (api.AdoptedFile, error) {
-	file := api.AdoptedFile{Table: t.PublishedAs, Path: t.Name.Map, Type: t.Name.Type, NoUTF8: !p.Baseline.UTF8()}
+	file := api.AdoptedFile{Table: t.PublishedAs, Path: t.Name.Map, Type: t.Name.Type, NoUTF8: !p.Settings.UTF8()}
 	if dict.IsPattern(t.Name.Type) {
 		return file, nil
 	}
@@ -219,7 +217,7 @@ func (p *Plan) UnwatchedOriginals(wanted *Wanted) []api.AdoptedFile {
 			files = append(files, t.Original())
 		}
 	}
-	for _, original := range p.trackedOriginals() {
+	for _, original := range p.TrackedOriginals() {
 		if wanted.Record.UsesTable(original.Table) {
 			files = append(files, original.AdoptedFile)
 		}
@@ -232,25 +230,6 @@ func (p *Plan) willWatch(wanted *Wanted, raftTable string) bool {
 	return wanted.Record.Published[raftTable] != "" || p.IsWatchedHere(raftTable)
 }
 
-// IsWatchedHere reports whether this relay's agent watches a file for a raft table before this run.
-func (p *Plan) IsWatchedHere(raftTable string) bool {
-	agent := p.Observed.Agent
-	_, isConfigured := p.watchSettingOf(raftTable)
-	isReported := slices.Contains(agent.Watchers[raftTable], agent.Status.Name) // The operator may have set it in postraft.cf.
-	return isConfigured || isReported
-}
-
-// watchSettingOf returns the setting with which an earlier migration has made the agent watch a file for a raft table.
-func (p *Plan) watchSettingOf(raftTable string) (setting observe.AgentSetting, exists bool) {
-	for _, value := range cfedit.ParseMain(p.Observed.Files[p.Observed.Agent.AdoptFile]).Members(watchSetting) {
-		table, _, _ := strings.Cut(dict.Unbrace(value), "=")
-		if strings.TrimPrefix(table, dict.TypeAliases+":") == raftTable {
-			return observe.AgentSetting{Name: watchSetting, Value: value}, true
-		}
-	}
-	return observe.AgentSetting{}, false
-}
-
 // addObsoleteWatches ends all watches of this instance in a revert. Version 1.6 has also set up some for tables that it replaced.
 func (p *Plan) addObsoleteWatches(wanted *Wanted) {
 	files := maps.Clone(p.Record.Published)
@@ -258,7 +237,7 @@ func (p *Plan) addObsoleteWatches(wanted *Wanted) {
 		files[t.RaftTable] = t.Name.String()
 	}
 	for _, raftTable := range slices.Sorted(maps.Keys(files)) {
-		if setting, exists := p.watchSettingOf(raftTable); exists {
+		if setting, exists := p.WatchSettingOf(raftTable); exists {
 			wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, setting)
 			wanted.Notes = append(wanted.Notes, fmt.Sprintf("the agent no longer needs %s = %s, which --apply removes", setting.Name, setting.Value))
 			p.warnOfOtherUsers(wanted, raftTable, files[raftTable])
@@ -282,4 +261,17 @@ func (p *Plan) warnOfOtherUsers(wanted *Wanted, raftTable, file string) {
 	wanted.Warnings = append(wanted.Warnings, fmt.Sprintf("the raft table %s no longer gets the changes of %s, but %s, "+
 		"where mail for new entries will be rejected; revert there too, or keep a current copy of the file there, and add it with --watch",
 		raftTable, file, use))
+}
+
+// retirePutBackSettings marks the agent's settings for mirrors and aliases as obsolete where Postfix reads the original again.
+func (b *builder) retirePutBackSettings() {
+	for _, m := range b.plan.mirrorsOfPublished() {
+		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, baseline.MirrorSpellings(m.Table, m.Target)...)
+	}
+	for _, raftTable := range b.plan.PutBack {
+		name := b.plan.Record.Published[raftTable]
+		if b.plan.Observed.Record.Aliases[name] == raftTable {
+			b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, AliasSetting(api.Alias{Name: name, Table: raftTable}))
+		}
+	}
 }

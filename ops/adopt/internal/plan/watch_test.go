@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
@@ -39,7 +40,7 @@ func TestAddWatches(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "lists")
 	adopttest.Must(t, os.WriteFile(path, []byte("# Generated.\na b\n"), 0o644))
 	table := &Table{Name: dict.Name{Type: "hash", Map: path}, RaftTable: "lists", Source: &load.Source{Kind: load.SourceText}}
-	p := newBaseline(testRelay{}.host(t), Options{Apply: true})
+	p := planWithoutTables(testRelay{}.host(t), Options{Apply: true})
 	p.Tables = []*Table{table}
 	addWatches := func() *Wanted {
 		adopttest.Must(t, p.KeepWatchedInUse())
@@ -73,7 +74,7 @@ func TestAddWatches_TextOfCDB(t *testing.T) {
 		"another run":  {},
 		"with --watch": {watch: []string{"cdb:/lists"}, want: []observe.AgentSetting{{Name: "watch_file", Value: "lists=cdb:/lists"}}},
 	} {
-		p := newBaseline(testRelay{}.host(t), Options{Apply: true, Watch: test.watch})
+		p := planWithoutTables(testRelay{}.host(t), Options{Apply: true, Watch: test.watch})
 		p.Tables = []*Table{{Name: dict.Name{Type: "cdb", Map: "/lists"}, PublishedAs: "lists"}}
 		p.Record.Published = map[string]string{"lists": "cdb:/lists"}
 		p.Observed.Files = map[string][]byte{p.Observed.Agent.AdoptFile: []byte("watch_file = lists=/lists\n")}
@@ -117,7 +118,7 @@ func TestPutBackWatched(t *testing.T) {
 		wanted := p.Wanted(p.Shared())
 		adopttest.Must(t, p.AddWatches(t.Context(), silentPostfix(), wanted))
 		adopttest.WantList(t, "new settings", wanted.NewSettings, []observe.AgentSetting{{Name: "watch_file", Value: "nets=/nets"}})
-		adopttest.WantList(t, "obsolete settings", wanted.ObsoleteSettings, mirrorSpellings("nets", "cidr:/m/nets"))
+		adopttest.WantList(t, "obsolete settings", wanted.ObsoleteSettings, baseline.MirrorSpellings("nets", "cidr:/m/nets"))
 
 		relay.record = *wanted.Record
 		relay.config = nil
@@ -156,7 +157,8 @@ func TestAddObsoleteWatches(t *testing.T) {
 		"used":              {users: []string{"mx7"}, want: []string{"still used by mx7"}},
 		"watched elsewhere": {users: []string{"mx7"}, watchers: []string{"mx7"}},
 	} {
-		p := newBaseline(testRelay{}.host(t), Options{})
+		p, err := ForRevert(testRelay{}.host(t), Options{})
+		adopttest.Must(t, err)
 		p.Tables = []*Table{{RaftTable: "lists"}}
 		p.Observed.Files = map[string][]byte{p.Observed.Agent.AdoptFile: []byte("watch_file = lists=/lists\n")}
 		p.Observed.Agent.OtherUsers = map[string][]string{"lists": test.users}

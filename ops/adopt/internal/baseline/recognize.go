@@ -1,4 +1,4 @@
-package plan
+package baseline
 
 import (
 	"cmp"
@@ -26,103 +26,103 @@ import (
 //     "-o virtual_mailbox_maps=hash:/var/lib/postraft-mirrors/boxes" is one if main.cf has "virtual_mailbox_maps = proxy:raft:boxes".
 //  3. An original file that main.cf names again, because the agent tracks the files that were migrated.
 //
-// The mirrors come first, because the other two steps look them up in the record. Only Plan.Record is changed here.
+// The mirrors come first, because the other two steps look them up in the record. Only Baseline.Record is changed here.
 
 // completeRecord adds to the record what it lacks.
-func (p *Plan) completeRecord() {
+func (b *Baseline) completeRecord() {
 	// Version 1.2 recorded neither the agent's paths nor whether the host is migrated.
-	p.Record.Agent = p.Observed.Agent.AgentPaths
-	if p.Record.State == adopted.Unknown && p.Observed.AgentHasSeenMigration() {
-		p.Record.State = adopted.Migrated
+	b.Record.Agent = b.Observed.Agent.AgentPaths
+	if b.Record.State == adopted.Unknown && b.Observed.AgentHasSeenMigration() {
+		b.Record.State = adopted.Migrated
 	}
 
-	p.followRetypedMirrors()
-	p.recognizeMirrors()
-	if len(p.Record.Mirrors) > 0 {
-		p.recognizeMirrorLists()
-		p.recognizeLagFilters()
+	b.followRetypedMirrors()
+	b.recognizeMirrors()
+	if len(b.Record.Mirrors) > 0 {
+		b.recognizeMirrorLists()
+		b.recognizeLagFilters()
 	}
-	if p.Observed.HasLostRecord {
-		p.recognizeOriginals()
+	if b.Observed.HasLostRecord {
+		b.recognizeOriginals()
 	}
 }
 
 // recognizeMirrors records the mirrors that are where a migration puts them, except those that the operator has set up by hand.
-func (p *Plan) recognizeMirrors() {
-	proxymap, _ := p.Observed.Settings.Service(p.Observed.Settings.Value("proxymap_service_name") + "/unix")
-	wasMigrated := p.Observed.HasLostRecord || proxymap.IsFrontEnd()
-	canConfigureMirrors := p.Observed.Agent.WhyReadOnly("mirror") == ""
+func (b *Baseline) recognizeMirrors() {
+	proxymap, _ := b.Observed.Settings.Service(b.Observed.Settings.Value("proxymap_service_name") + "/unix")
+	wasMigrated := b.Observed.HasLostRecord || proxymap.IsFrontEnd()
+	canConfigureMirrors := b.Observed.Agent.WhyReadOnly("mirror") == ""
 	if !wasMigrated || !canConfigureMirrors {
 		return
 	}
-	if p.Observed.HasLostRecord {
-		p.recognizeRunningMirrors()
+	if b.Observed.HasLostRecord {
+		b.recognizeRunningMirrors()
 	}
-	p.recognizeMissingMirrors()
+	b.recognizeMissingMirrors()
 }
 
 // recognizeRunningMirrors records the mirrors that the agent writes for this Postfix instance. Only those count whose setting is in
 // postraft-adopt.cf, the file that migrations write.
-func (p *Plan) recognizeRunningMirrors() {
-	host := p.Observed
+func (b *Baseline) recognizeRunningMirrors() {
+	host := b.Observed
 	isInAdoptFile := func(s observe.AgentSetting) bool { return host.FileHas(host.Agent.AdoptFile, s) }
 	for _, mirror := range host.Agent.Status.Mirrors {
-		possibleSettings := mirrorSpellings(mirror.Table, mirror.Target)
+		possibleSettings := MirrorSpellings(mirror.Table, mirror.Target)
 		isFromMigration := slices.ContainsFunc(possibleSettings, isInAdoptFile)
 		isOfInstance := filepath.Base(mirror.Target) == mirror.Table+host.Settings.InstanceSuffix()
 		if isFromMigration && isOfInstance {
-			p.Record.Mirrors[mirror.Target] = mirror.Table
+			b.Record.Mirrors[mirror.Target] = mirror.Table
 		}
 	}
 }
 
 // recognizeMissingMirrors records the mirrors that Postfix expects but the agent does not write, as on a host set up from templates.
-func (p *Plan) recognizeMissingMirrors() {
+func (b *Baseline) recognizeMissingMirrors() {
 	isWritten := map[string]bool{}
-	for _, m := range p.Observed.Agent.Status.Mirrors {
+	for _, m := range b.Observed.Agent.Status.Mirrors {
 		isWritten[m.Target] = true
 	}
-	dir := filepath.Clean(cmp.Or(p.Options.MirrorDir, p.Observed.Agent.MirrorDir()))
-	for _, t := range p.Scan() {
+	dir := filepath.Clean(cmp.Or(b.MirrorDir, b.Observed.Agent.MirrorDir()))
+	for _, t := range b.Scan() {
 		target := t.Name.String()
 		if isWritten[target] || filepath.Dir(t.Name.Map) != dir {
 			continue
 		}
-		raftTable, isOfInstance := strings.CutSuffix(filepath.Base(t.Name.Map), p.Observed.Settings.InstanceSuffix())
-		if isOfInstance && p.Observed.Agent.HasTable(raftTable) {
-			p.Record.Mirrors[target] = raftTable
+		raftTable, isOfInstance := strings.CutSuffix(filepath.Base(t.Name.Map), b.Observed.Settings.InstanceSuffix())
+		if isOfInstance && b.Observed.Agent.HasTable(raftTable) {
+			b.Record.Mirrors[target] = raftTable
 		}
 	}
 }
 
 // recognizeMirrorLists records the lists that a migration derives for programs that cannot use proxymap(8). Each is a copy of a list in
 // main.cf, with mirrors in place of the raft tables.
-func (p *Plan) recognizeMirrorLists() {
-	flushDomains := p.Baseline.Parameter("fast_flush_domains")
-	if p.isMirroredList(flushDomains, "relay_domains") {
-		p.recordAssignment(adopted.Assignment{Parameter: flushDomains.String(), Value: flushDomains.Raw, Before: flushDomains.Default})
+func (b *Baseline) recognizeMirrorLists() {
+	flushDomains := b.Settings.Parameter("fast_flush_domains")
+	if b.isMirroredList(flushDomains, "relay_domains") {
+		b.recordAssignment(adopted.Assignment{Parameter: flushDomains.String(), Value: flushDomains.Raw, Before: flushDomains.Default})
 	}
-	for _, service := range p.Baseline.Services {
+	for _, service := range b.Settings.Services {
 		param := service.RecipientList()
 		if param == "" {
 			continue // The service is neither local(8) nor virtual(8).
 		}
-		override := p.Baseline.Parameter(service.Name + "/" + param)
-		if p.isMirroredList(override, param) {
-			p.recordAssignment(adopted.Assignment{Parameter: override.String(), Value: override.Raw, IsNew: true})
+		override := b.Settings.Parameter(service.Name + "/" + param)
+		if b.isMirroredList(override, param) {
+			b.recordAssignment(adopted.Assignment{Parameter: override.String(), Value: override.Raw, IsNew: true})
 		}
 	}
 }
 
 // isMirroredList reports whether a parameter has the same list as one in main.cf, with mirrors in place of raft tables.
-func (p *Plan) isMirroredList(parameter *observe.Parameter, param string) bool {
+func (b *Baseline) isMirroredList(parameter *observe.Parameter, param string) bool {
 	var replacements []maincf.Replacement
 	for _, word := range maincf.TableWords(parameter.Expanded) {
-		raftTable, isMirror := p.Record.Mirrors[word.Text]
+		raftTable, isMirror := b.Record.Mirrors[word.Text]
 		if !isMirror {
 			continue
 		}
-		if p.Record.OriginalIn(parameter.String(), raftTable) != "" {
+		if b.Record.OriginalIn(parameter.String(), raftTable) != "" {
 			return false // The site had this list before the migration.
 		}
 		replacements = append(replacements, maincf.Replacement{From: word.From, To: word.To, Text: observe.RaftPrefix + raftTable})
@@ -131,46 +131,46 @@ func (p *Plan) isMirroredList(parameter *observe.Parameter, param string) bool {
 		return false
 	}
 	tables := dict.Words(maincf.Replace(parameter.Expanded, replacements))
-	tables = slices.DeleteFunc(tables, p.isStamp) // A stamp is an empty database that accompanies a mirror.
-	return slices.Equal(tables, dict.Words(p.Baseline.Value(param)))
+	tables = slices.DeleteFunc(tables, b.IsStamp) // A stamp is an empty database that accompanies a mirror.
+	return slices.Equal(tables, dict.Words(b.Settings.Value(param)))
 }
 
 // recognizeLagFilters records the delivery status filters that defer mail while a mirror is behind its raft table. They are found even
 // if the operator has edited the rest of their parameter.
-func (p *Plan) recognizeLagFilters() {
-	for _, parameter := range p.Baseline.Parameters {
+func (b *Baseline) recognizeLagFilters() {
+	for _, parameter := range b.Settings.Parameters {
 		before := lagfilter.Remove(parameter.Raw)
 		if before != parameter.Raw {
-			p.recordAssignment(adopted.Assignment{Parameter: parameter.String(), Value: parameter.Raw, Before: before})
+			b.recordAssignment(adopted.Assignment{Parameter: parameter.String(), Value: parameter.Raw, Before: before})
 		}
 	}
 }
 
 // recordAssignment adds an assignment to the record, unless that already accounts for the value of its parameter.
-func (p *Plan) recordAssignment(found adopted.Assignment) {
-	i := slices.IndexFunc(p.Record.Assignments, func(a adopted.Assignment) bool { return a.Parameter == found.Parameter })
+func (b *Baseline) recordAssignment(found adopted.Assignment) {
+	i := slices.IndexFunc(b.Record.Assignments, func(a adopted.Assignment) bool { return a.Parameter == found.Parameter })
 	switch {
 	case i < 0:
-		p.Record.Assignments = append(p.Record.Assignments, found)
-	case observe.WithCommas(p.Record.Assignments[i].Value) != observe.WithCommas(found.Value):
-		p.Record.Assignments[i] = found
+		b.Record.Assignments = append(b.Record.Assignments, found)
+	case observe.WithCommas(b.Record.Assignments[i].Value) != observe.WithCommas(found.Value):
+		b.Record.Assignments[i] = found
 	}
 }
 
 // recognizeOriginals records the files that Postfix reads although a raft table was migrated from them. One that the agent watches is
 // published, and any other has returned by accident.
-func (p *Plan) recognizeOriginals() {
-	tables := p.Scan()
-	originals, _ := adopted.Store(p.Observed.Agent.DataDir).Originals() // Steps warns if the list cannot be read.
+func (b *Baseline) recognizeOriginals() {
+	tables := b.Scan()
+	originals, _ := adopted.Store(b.Observed.Agent.DataDir).Originals() // Steps warns if the list cannot be read.
 	for _, original := range originals {
-		_, isWatched := p.watchSettingOf(original.Table)
+		_, isWatched := b.WatchSettingOf(original.Table)
 		for _, t := range tables {
 			name := t.Name.String()
 			isSameFile := original.Path == t.Name.Map || original.Database == name
 			if isSameFile && isWatched {
-				p.Record.Published[original.Table] = name
+				b.Record.Published[original.Table] = name
 			} else if isSameFile && !original.IsRetired {
-				p.recordUses(t, original.Table)
+				b.recordUses(t, original.Table)
 			}
 		}
 	}
@@ -180,20 +180,14 @@ func (p *Plan) recognizeOriginals() {
 //
 // The uses that can take proxy:raft: always count. Those that require a mirror may have been left out of the migration. They count if
 // the raft table has a mirror, or if the table has no other use for which it could have been migrated.
-func (p *Plan) recordUses(t *usage.Found, raftTable string) {
-	canUseProxy := func(u *Use) bool { return u.StaysBecause == "" && !u.RequiresMirror }
+func (b *Baseline) recordUses(t *usage.Found, raftTable string) {
+	canUseProxy := func(u *usage.Use) bool { return u.StaysBecause == "" && !u.RequiresMirror }
 	hasProxyUse := slices.ContainsFunc(t.Uses, canUseProxy)
-	wasMirrored := p.recordedMirror(raftTable) != "" || !hasProxyUse
+	wasMirrored := b.RecordedMirror(raftTable) != "" || !hasProxyUse
 	for _, u := range t.Uses {
 		hadMirror := u.RequiresMirror && wasMirrored
 		if canUseProxy(u) || hadMirror {
-			p.Record.AddReplacement(u.ReplacedBy(raftTable))
+			b.Record.AddReplacement(u.ReplacedBy(raftTable))
 		}
 	}
-}
-
-// trackedOriginals returns the files that Postfix should no longer read, as far as the agent knows them.
-func (p *Plan) trackedOriginals() []adopted.Original {
-	originals, _ := adopted.Store(p.Observed.Agent.DataDir).Originals() // Steps warns if the list cannot be read.
-	return slices.DeleteFunc(originals, func(o adopted.Original) bool { return o.IsRetired })
 }

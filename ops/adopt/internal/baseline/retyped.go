@@ -1,4 +1,4 @@
-package plan
+package baseline
 
 // A site that gives up Berkeley DB replaces hash: with lmdb: throughout main.cf and master.cf. That also renames its mirrors, which are the
 // local files that the agent keeps equal to raft tables:
@@ -6,7 +6,7 @@ package plan
 //	the record of the migration   hash:/var/lib/postraft-mirrors/aliases
 //	master.cf                     lmdb:/var/lib/postraft-mirrors/aliases
 //
-// This file brings two parts of the plan in line with such an edit: the record, which says what earlier runs have changed, and the
+// This file brings two things in line with such an edit: the record, which says what earlier runs have changed, and the
 // baseline, which is the copy of main.cf and master.cf from which the plan starts. A repair then has the agent write the new type, and a
 // revert restores the original tables with it.
 
@@ -32,28 +32,28 @@ func (c typeChange) apply(text string) string {
 	return regexp.MustCompile(`\b`+c.from+`:`).ReplaceAllString(text, c.to+":")
 }
 
-// followRetypedMirrors finds the recorded mirrors that the baseline names with another type, and lists them in Plan.RetypedMirrors. For
+// followRetypedMirrors finds the recorded mirrors that the baseline names with another type, and lists them in Baseline.RetypedMirrors. For
 // each, it first completes the operator's edit in the baseline, and then updates the record to match that baseline.
-func (p *Plan) followRetypedMirrors() {
-	for _, oldName := range slices.Sorted(maps.Keys(p.Record.Mirrors)) {
-		tables := p.Scan() // An edit of the baseline outdates the previous scan.
+func (b *Baseline) followRetypedMirrors() {
+	for _, oldName := range slices.Sorted(maps.Keys(b.Record.Mirrors)) {
+		tables := b.Scan() // An edit of the baseline outdates the previous scan.
 		change, isRetyped := findTypeChange(oldName, tables)
 		if !isRetyped {
 			continue
 		}
 		newName := change.apply(oldName)
-		raftTable := p.Record.Mirrors[oldName]
-		p.RetypedMirrors = append(p.RetypedMirrors, api.MirrorState{Table: raftTable, Target: oldName})
+		raftTable := b.Record.Mirrors[oldName]
+		b.RetypedMirrors = append(b.RetypedMirrors, api.MirrorState{Table: raftTable, Target: oldName})
 
 		// The operator may have overlooked some uses of the mirror. They must follow, because the agent writes only one type for a path.
 		if overlooked := tables.Named(oldName); overlooked != nil {
-			p.renameInBaseline(overlooked, newName)
+			b.renameInBaseline(overlooked, newName)
 		}
 
-		delete(p.Record.Mirrors, oldName)
-		p.Record.Mirrors[newName] = raftTable
-		p.retypeAssignments(change)
-		p.retypeOriginals(change, raftTable)
+		delete(b.Record.Mirrors, oldName)
+		b.Record.Mirrors[newName] = raftTable
+		b.retypeAssignments(change)
+		b.retypeOriginals(change, raftTable)
 	}
 }
 
@@ -73,42 +73,40 @@ func findTypeChange(target string, tables usage.Tables) (change typeChange, isRe
 }
 
 // renameInBaseline gives all uses of a table another name.
-func (p *Plan) renameInBaseline(t *usage.Found, name string) {
-	renames := renames{}
+func (b *Baseline) renameInBaseline(t *usage.Found, name string) {
+	renames := Renames{}
 	for _, u := range t.Uses {
 		if !u.IsInExpression() {
-			renames.add(u.Parameter, u.Word, name)
+			renames.Add(u.Parameter, u.Word, name)
 		}
 	}
-	for parameter, value := range renames.editedValues() {
-		p.Baseline.Set(parameter, value)
-	}
+	b.rename(renames)
 }
 
 // retypeAssignments updates the recorded values that differ from the present ones only by a change of type. Any other difference means that
 // the operator has taken the parameter over.
-func (p *Plan) retypeAssignments(change typeChange) {
-	for i, assigned := range p.Record.Assignments {
-		parameter := p.Baseline.ByName[assigned.Parameter]
+func (b *Baseline) retypeAssignments(change typeChange) {
+	for i, assigned := range b.Record.Assignments {
+		parameter := b.Settings.ByName[assigned.Parameter]
 		if parameter == nil {
 			continue
 		}
 		present := observe.WithCommas(parameter.Raw)
 		recorded := observe.WithCommas(assigned.Value)
 		if present != recorded && change.apply(present) == change.apply(recorded) {
-			p.Record.Assignments[i].Value = parameter.Raw
-			p.Record.Assignments[i].Before = change.apply(assigned.Before)
+			b.Record.Assignments[i].Value = parameter.Raw
+			b.Record.Assignments[i].Before = change.apply(assigned.Before)
 		}
 	}
 }
 
 // retypeOriginals changes the type of the tables that a raft table has replaced, and that a revert would restore. If the site no longer
 // uses the previous type at all, Postfix may be unable to read it, so the originals of all other raft tables change too.
-func (p *Plan) retypeOriginals(change typeChange, raftTable string) {
-	isTypeGivenUp := !usesType(p.Scan(), change.from)
-	for i, replacement := range p.Record.Replacements {
+func (b *Baseline) retypeOriginals(change typeChange, raftTable string) {
+	isTypeGivenUp := !usesType(b.Scan(), change.from)
+	for i, replacement := range b.Record.Replacements {
 		if replacement.RaftTable == raftTable || isTypeGivenUp {
-			p.Record.Replacements[i].Original = change.apply(replacement.Original)
+			b.Record.Replacements[i].Original = change.apply(replacement.Original)
 		}
 	}
 }
@@ -116,7 +114,7 @@ func (p *Plan) retypeOriginals(change typeChange, raftTable string) {
 // usesType reports whether the site has chosen a type for one of the tables. Postfix's own defaults, such as hash:/etc/aliases in
 // alias_database, do not count.
 func usesType(tables usage.Tables, tableType string) bool {
-	isChosenBySite := func(u *Use) bool { return u.Parameter.Raw != u.Parameter.Default }
+	isChosenBySite := func(u *usage.Use) bool { return u.Parameter.Raw != u.Parameter.Default }
 	for _, t := range tables {
 		if t.Name.Type == tableType && slices.ContainsFunc(t.Uses, isChosenBySite) {
 			return true
@@ -126,12 +124,12 @@ func usesType(tables usage.Tables, tableType string) bool {
 }
 
 // SupersededDatabases returns the files of the RetypedMirrors that their new types do not use.
-func (p *Plan) SupersededDatabases() []string {
+func (b *Baseline) SupersededDatabases() []string {
 	var paths []string
-	for _, m := range p.RetypedMirrors {
+	for _, m := range b.RetypedMirrors {
 		path := dbfile.FileOf(m.Target)
 		isStillUsed := func(target string) bool { return dbfile.FileOf(target) == path } // Both hash and btree use NAME.db.
-		if !slices.ContainsFunc(slices.Collect(maps.Keys(p.Record.Mirrors)), isStillUsed) {
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(b.Record.Mirrors)), isStillUsed) {
 			paths = append(paths, path)
 		}
 	}
