@@ -13,6 +13,11 @@ import (
 	"postraft/proxy/postcmd"
 )
 
+// The public Plan serves both directions, so the methods in this file check at run time that it has come from NewLeave.
+
+// notARevert tells a caller that it has passed the plan of a migration.
+const notARevert = "the plan is for a migration; plan a revert with NewLeave"
+
 // NewLeave plans a revert by hand. The tables of the plan are the original ones, and Table.Raft is the raft table that Postfix
 // uses in their place, by its name or by an alias of the agent. With names, the operator chooses originals, as in Options.Names.
 func NewLeave(s *Settings, names map[string]string, aliases []api.Alias) (*Plan, error) {
@@ -25,14 +30,26 @@ func NewLeaveWithOptions(s *Settings, o Options, aliases []api.Alias) (*Plan, er
 	if err != nil {
 		return nil, err
 	}
-	return publish(plan.ForRevertAsRecorded(host, o, aliases))
+	return publishRevert(plan.ForRevertAsRecorded(host, o, aliases))
+}
+
+// publishRevert is publish for a revert.
+func publishRevert(revert *plan.Revert, err error) (*Plan, error) {
+	if err != nil {
+		return nil, err
+	}
+	return publish(revert.AsPlan(), nil)
 }
 
 // CompareFiles reads the raft tables, and compares the original tables with them, including those on SQL and LDAP servers. It
 // needs neither quorum nor a running agent.
 func (p *Plan) CompareFiles(ctx context.Context, postfix postcmd.Postfix, agent *client.Client) error {
+	revert := p.current().Revert
+	if revert == nil {
+		return api.Errorf(api.Usage, notARevert)
+	}
 	defer p.refresh()
-	export, err := exporter.Prepare(ctx, p.current(), postfix, agent)
+	export, err := exporter.Prepare(ctx, revert, postfix, agent)
 	if err != nil {
 		return err
 	}
@@ -53,15 +70,27 @@ func (p *Plan) Export(ctx context.Context, postfix postcmd.Postfix, agent *clien
 
 // CheckOriginals returns an error for the first original table that has failed its verification, unless Options.Force is set.
 func (p *Plan) CheckOriginals() error {
-	return p.current().CheckOriginals()
+	revert := p.current().Revert
+	if revert == nil {
+		return nil // A migration restores no original.
+	}
+	return revert.CheckOriginals()
 }
 
 // LeaveSteps returns the commands that make Postfix use the original tables, without postraft. Postfix works after each of them.
 func (p *Plan) LeaveSteps(c StepsConfig) *Steps {
-	return diff.ForRevert(p.current(), c)
+	revert := p.current().Revert
+	if revert == nil {
+		return &Steps{Warnings: []string{notARevert}}
+	}
+	return diff.ForRevert(revert, c)
 }
 
 // Leftovers returns notes about the files that Postfix needs after a revert, and that still depend on postraft.
 func (p *Plan) Leftovers(ctx context.Context, postfix postcmd.Postfix, c StepsConfig, mirrors []api.MirrorState) (notes []string) {
-	return apply.Leftovers(ctx, p.current(), postfix, c, mirrors)
+	revert := p.current().Revert
+	if revert == nil {
+		return nil
+	}
+	return apply.Leftovers(ctx, revert, postfix, c, mirrors)
 }

@@ -60,6 +60,10 @@ func (p *Plan) current() *plan.Plan {
 	p.planned.Options = p.Options
 	p.planned.Mirrors = p.Options.Mirrors
 	p.planned.MirrorDir = p.Options.MirrorDir
+	if revert := p.planned.Revert; revert != nil {
+		revert.Options = p.Options
+		revert.Mirrors = p.Options.Mirrors
+	}
 	for _, t := range p.Tables {
 		t.planned.RaftTable = t.Raft
 	}
@@ -160,7 +164,7 @@ func (p *Plan) Steps(ctx context.Context, tables []*Table, c StepsConfig) (*Step
 // TemplateLines returns the parameters and services that the migration has set, in these steps or earlier, as main.cf and master.cf
 // have them afterwards. The plan's settings must come from ReadInstance.
 func (p *Plan) TemplateLines(steps *Steps) []string {
-	return diff.TemplateLines(p.current(), steps)
+	return diff.TemplateLines(&p.current().Baseline, steps)
 }
 
 // Diff returns the changes that some steps make to main.cf and master.cf. The plan must come from a Relay.

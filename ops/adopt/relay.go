@@ -94,7 +94,7 @@ func (r *Relay) NewPlanByHand(options Options) (*Plan, error) {
 
 // NewLeave plans a revert. With names, the operator chooses original tables, as in Options.Names.
 func (r *Relay) NewLeave(names map[string]string) (*Plan, error) {
-	return publish(plan.ForRevert(r.host, Options{Names: names, Apply: r.locked != nil}))
+	return publishRevert(plan.ForRevert(r.host, Options{Names: names, Apply: r.locked != nil}))
 }
 
 // Steps returns what Apply would change. If Apply would certainly fail, that is an error, or in a preview a note.

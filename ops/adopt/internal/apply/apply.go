@@ -68,8 +68,8 @@ func (r *Relay) Apply(ctx context.Context, p *plan.Plan, steps *diff.Steps) (*Ou
 		return nil, carryErr
 	}
 	outcome.Changed = outcome.Changed || len(steps.FileEdits) > 0
-	if p.IsRevert() {
-		outcome.Notes = append(outcome.Notes, r.cleanUp(ctx, p)...)
+	if revert := p.Revert; revert != nil {
+		outcome.Notes = append(outcome.Notes, r.cleanUp(ctx, revert)...)
 	} else {
 		outcome.Notes = append(outcome.Notes, deleteSupersededDatabases(p)...)
 		outcome.Dependencies = r.awaitDependencies(ctx, p)

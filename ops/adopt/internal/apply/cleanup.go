@@ -22,11 +22,11 @@ import (
 // without postraft by then, so a failure here is only a note for the operator.
 
 // cleanUp removes what a revert has made obsolete, and returns notes for the operator.
-func (r *Relay) cleanUp(ctx context.Context, p *plan.Plan) []string {
-	notes := deleteDuplicates(p)
-	hasQuorum := r.Host.Agent.Status.Leader != "" && p.Revert.StaleWarning == ""
+func (r *Relay) cleanUp(ctx context.Context, revert *plan.Revert) []string {
+	notes := deleteDuplicates(revert)
+	hasQuorum := r.Host.Agent.Status.Leader != "" && revert.StaleWarning == ""
 	if hasQuorum {
-		r.retireSources(ctx, p)
+		r.retireSources(ctx, revert)
 	}
 	return notes
 }
@@ -53,9 +53,9 @@ func (r *Relay) deleteMirrors(ctx context.Context, p *plan.Plan) (notes []string
 const forgetTimeout = 3 * time.Second
 
 // deleteDuplicates deletes the agent's duplicates of the files of SQL and LDAP tables, and returns notes for the operator.
-func deleteDuplicates(p *plan.Plan) (notes []string) {
-	for _, file := range p.ObsoleteDuplicates() {
-		if p.HasOnlyWorkingLogin(file) {
+func deleteDuplicates(revert *plan.Revert) (notes []string) {
+	for _, file := range revert.ObsoleteDuplicates() {
+		if revert.HasOnlyWorkingLogin(file) {
 			continue
 		}
 		// The operator may have written the query for all entries, and would need it for another migration.
@@ -75,8 +75,8 @@ func deleteDuplicates(p *plan.Plan) (notes []string) {
 // retireSources runs "source forget" for the tables that no other relay uses. The cluster remembers that a table has a source, and would
 // otherwise warn that nobody synchronizes it. A failure needs no note: either another node still has the source, or that warning says
 // what to do.
-func (r *Relay) retireSources(ctx context.Context, p *plan.Plan) {
-	for _, t := range p.Tables {
+func (r *Relay) retireSources(ctx context.Context, revert *plan.Revert) {
+	for _, t := range revert.Tables {
 		if !load.IsServerTable(t.Name) || r.mayBeUsedElsewhere(ctx, t.RaftTable) {
 			continue
 		}

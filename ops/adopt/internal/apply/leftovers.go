@@ -29,8 +29,8 @@ import (
 
 // Leftovers returns notes about the files that Postfix needs after a revert, and that still depend on postraft or on the
 // expiry of its tables.
-func Leftovers(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, config diff.StepsConfig, mirrors []api.MirrorState) []string {
-	tables := remainingTables(p, mirrors)
+func Leftovers(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, config diff.StepsConfig, mirrors []api.MirrorState) []string {
+	tables := remainingTables(revert, mirrors)
 	var notes []string
 	if owned := filesOfAgent(ctx, postfix, config, tables); len(owned) > 0 {
 		notes = append(notes, "some table files belong to postraft's user, and local(8) defers mail if the owner of its aliases "+
@@ -40,12 +40,12 @@ func Leftovers(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, confi
 		if isDeletedByPurge(table.Map) {
 			notes = append(notes, fmt.Sprintf("purging the package deletes the files of %s: move them first", table))
 		}
-		if hasWrongAliasFormat(ctx, p, postfix, table) {
+		if hasWrongAliasFormat(ctx, revert, postfix, table) {
 			notes = append(notes, fmt.Sprintf("%s is in postmap format, which newaliases cannot read; once the agent has stopped, run: %s",
 				table.Map, convertAliasesCommand(table, config.ConfigDir)))
 		}
 	}
-	return append(notes, cleanupNotes(p.Settings, config.ConfigDir)...)
+	return append(notes, cleanupNotes(revert.Settings, config.ConfigDir)...)
 }
 
 // cleanupNotes returns a note for each cache that Postfix does not clean up. A shared cache needs no cleanup, but a local one does.
@@ -80,25 +80,25 @@ func convertAliasesCommand(table dict.Name, configDir string) string {
 }
 
 // remainingTables returns the tables in files that this host has after a revert, without the caches that Postfix owns.
-func remainingTables(p *plan.Plan, mirrors []api.MirrorState) []dict.Name {
+func remainingTables(revert *plan.Revert, mirrors []api.MirrorState) []dict.Name {
 	names := map[string]bool{}
-	for _, parameter := range p.Settings.Parameters {
+	for _, parameter := range revert.Settings.Parameters {
 		maps.Copy(names, maincf.Names(parameter.Expanded))
 	}
-	for _, t := range p.Tables {
+	for _, t := range revert.Tables {
 		names[t.Name.String()] = true
 	}
 	for _, m := range mirrors {
 		names[m.Target] = true
 	}
-	for _, m := range p.ObsoleteMirrors() {
+	for _, m := range revert.ObsoleteMirrors() {
 		maps.DeleteFunc(names, func(name string, _ bool) bool { return name == m.Target || stamp.IsFor(name, m.Target) })
 	}
 
 	var tables []dict.Name
 	for _, text := range slices.Sorted(maps.Keys(names)) {
 		name, err := dict.ParseName(text)
-		if err == nil && filepath.IsAbs(name.Map) && filepath.Dir(name.Map) != p.Settings.Value("data_directory") {
+		if err == nil && filepath.IsAbs(name.Map) && filepath.Dir(name.Map) != revert.Settings.Value("data_directory") {
 			tables = append(tables, name)
 		}
 	}
@@ -141,11 +141,11 @@ func ownerOf(path string) (uid uint32, exists bool) {
 
 // hasWrongAliasFormat reports whether a table is an alias database whose text a mirror has written for postmap(1). The site's own tables
 // have kept the format that it uses.
-func hasWrongAliasFormat(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, table dict.Name) bool {
-	isMirror := slices.ContainsFunc(p.Mirrors, func(m api.MirrorState) bool { return m.Target == table.String() })
-	if !isMirror || !p.Settings.IsAliasFile(table) || dict.DatabaseSuffix(table.Type) == "" {
+func hasWrongAliasFormat(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, table dict.Name) bool {
+	isMirror := slices.ContainsFunc(revert.Mirrors, func(m api.MirrorState) bool { return m.Target == table.String() })
+	if !isMirror || !revert.Settings.IsAliasFile(table) || dict.DatabaseSuffix(table.Type) == "" {
 		return false
 	}
-	source, err := load.Table(ctx, postfix, table, p.Settings.UTF8())
+	source, err := load.Table(ctx, postfix, table, revert.Settings.UTF8())
 	return err == nil && source.Kind == load.SourceText && !source.Aliases
 }

@@ -122,8 +122,8 @@ func lockDirectory(path string) (*os.File, error) {
 func Preflight(p *plan.Plan, steps *diff.Steps) error {
 	host := p.Observed
 	c := diff.ChangeOf(steps)
-	if p.IsRevert() {
-		if err := p.CheckOriginals(); err != nil {
+	if revert := p.Revert; revert != nil {
+		if err := revert.CheckOriginals(); err != nil {
 			return err
 		}
 		return host.Agent.CheckWritable(c.RemovedSettings)

@@ -99,9 +99,9 @@ func migrateStopped(t *testing.T, postfix *adopttest.Postfix, mirrorError string
 // revertStopped undoes the migration, but exports nothing.
 func revertStopped(t *testing.T, postfix *adopttest.Postfix) (stages []string) {
 	relay := openStopped(t, postfix, "")
-	p, err := plan.ForRevert(relay.Host, optionsFor(postfix))
+	revert, err := plan.ForRevert(relay.Host, optionsFor(postfix))
 	adopttest.Must(t, err)
-	_, stages, err = applyPlan(t, relay, p)
+	_, stages, err = applyPlan(t, relay, revert.AsPlan())
 	adopttest.Must(t, err)
 	return stages
 }

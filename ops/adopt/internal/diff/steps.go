@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/importer"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
@@ -110,8 +111,8 @@ func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config Step
 // ForApply returns the steps that package apply carries out. Unlike those of ByHand, they add the front end even if there is no table to
 // migrate, and they repair what has been undone of an earlier migration.
 func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config StepsConfig) (*Steps, error) {
-	if p.IsRevert() {
-		return ForRevert(p, config), nil
+	if revert := p.Revert; revert != nil {
+		return ForRevert(revert, config), nil
 	}
 	if err := p.KeepWatchedInUse(); err != nil {
 		return nil, err
@@ -176,7 +177,7 @@ func migrationSteps(ctx context.Context, p *plan.Plan, wanted *plan.Wanted, conf
 	}
 	c.recordExplicitDefaults(observed)
 
-	steps := stepsOf(p, wanted, c, config)
+	steps := stepsOf(&p.Baseline, wanted, c, config)
 	steps.Back = config.commands(c.undo)
 	steps.Verify = config.verifyCommand(wanted.Pairs)
 	if len(wanted.Replacements) > 0 {
@@ -202,22 +203,22 @@ func (s *Steps) addRecordCommands(p *plan.Plan, replacements []adopted.Replaceme
 }
 
 // ForRevert returns the steps that make Postfix use its original tables again, without postraft.
-func ForRevert(p *plan.Plan, config StepsConfig) *Steps {
-	wanted := p.WantedAfterRevert()
-	c := newChange(p.Observed.Settings, wanted)
-	isRecordedAsMigrated := p.Record.State == adopted.Migrated || len(p.Record.ActiveReplacements()) > 0
-	c.removeFrontEnd(p.Observed.Settings, isRecordedAsMigrated || p.Observed.Settings.IsUnfinished())
-	c.recordExplicitDefaults(p.Observed.Settings)
+func ForRevert(revert *plan.Revert, config StepsConfig) *Steps {
+	wanted := revert.Wanted()
+	c := newChange(revert.Observed.Settings, wanted)
+	isRecordedAsMigrated := revert.Record.State == adopted.Migrated || len(revert.Record.ActiveReplacements()) > 0
+	c.removeFrontEnd(revert.Observed.Settings, isRecordedAsMigrated || revert.Observed.Settings.IsUnfinished())
+	c.recordExplicitDefaults(revert.Observed.Settings)
 
-	steps := stepsOf(p, wanted, c, config)
+	steps := stepsOf(&revert.Baseline, wanted, c, config)
 	if isRecordedAsMigrated {
-		steps.Change = slices.Insert(steps.Change, 0, appendCommand(p.Observed.RecordPath(), notMigratedLine))
+		steps.Change = slices.Insert(steps.Change, 0, appendCommand(revert.Observed.RecordPath(), notMigratedLine))
 	}
 	return steps
 }
 
 // stepsOf turns a change into commands, and adds the notes and warnings that both a migration and its revert have.
-func stepsOf(p *plan.Plan, wanted *plan.Wanted, c *Change, config StepsConfig) *Steps {
+func stepsOf(base *baseline.Baseline, wanted *plan.Wanted, c *Change, config StepsConfig) *Steps {
 	steps := newSteps()
 	steps.edits = c
 	steps.FrontEnd = config.commands(c.Connect)
@@ -226,9 +227,9 @@ func stepsOf(p *plan.Plan, wanted *plan.Wanted, c *Change, config StepsConfig) *
 	steps.Notes = append(steps.Notes, wanted.Notes...)
 	steps.Advice = wanted.Advice
 	steps.Warnings = wanted.Warnings
-	if warnings := managedWarnings(p.Observed.Settings, c); len(warnings) > 0 {
+	if warnings := managedWarnings(base.Observed.Settings, c); len(warnings) > 0 {
 		steps.Warnings = append(steps.Warnings, warnings...)
-		steps.Template = TemplateLines(p, steps)
+		steps.Template = TemplateLines(base, steps)
 	}
 	return steps
 }

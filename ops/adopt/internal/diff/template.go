@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/internal/postfix/lagfilter"
 )
 
@@ -52,15 +52,15 @@ func (c *Change) finalDraft(observed *observe.Settings) *draft {
 //	# master.cf
 //	proxymap unix - - n - 1 postraft_proxymap ...
 //
-// The plan's settings must come from observe.ReadInstance, because only those include the texts of the files.
-func TemplateLines(p *plan.Plan, steps *Steps) []string {
+// The observed settings must come from observe.ReadInstance, because only those include the texts of the files.
+func TemplateLines(base *baseline.Baseline, steps *Steps) []string {
 	if steps.edits == nil {
 		return nil
 	}
-	final := steps.edits.finalDraft(p.Observed.Settings)
+	final := steps.edits.finalDraft(base.Observed.Settings)
 	var params []string
-	services := final.proxymapServices(p.Observed.Settings)
-	for _, name := range migratedParameters(p, steps.edits) {
+	services := final.proxymapServices(base.Observed.Settings)
+	for _, name := range migratedParameters(base, steps.edits) {
 		if parameter := observe.NewParameter(name, ""); parameter.Service == "" {
 			params = append(params, name)
 		} else {
@@ -101,7 +101,7 @@ func nonEmptyLines(text string) []string {
 }
 
 // migratedParameters returns the names of the parameters that a change or an earlier one has set. Some may be repeated.
-func migratedParameters(p *plan.Plan, c *Change) []string {
+func migratedParameters(base *baseline.Baseline, c *Change) []string {
 	var names []string
 	for _, edit := range c.Tables {
 		names = append(names, edit.Target)
@@ -115,8 +115,8 @@ func migratedParameters(p *plan.Plan, c *Change) []string {
 		names = append(names, assignment.Parameter)
 	}
 
-	for _, parameter := range p.Observed.Settings.Parameters {
-		if dependsOnAgent(p, parameter) {
+	for _, parameter := range base.Observed.Settings.Parameters {
+		if dependsOnAgent(base, parameter) {
 			names = append(names, parameter.String())
 		}
 	}
@@ -125,8 +125,8 @@ func migratedParameters(p *plan.Plan, c *Change) []string {
 
 // dependsOnAgent reports whether a parameter names a raft table, a mirror or the filter for a lagging mirror. The record lacks the parameters
 // that were set by hand.
-func dependsOnAgent(p *plan.Plan, parameter *observe.Parameter) bool {
-	for _, m := range p.Mirrors {
+func dependsOnAgent(base *baseline.Baseline, parameter *observe.Parameter) bool {
+	for _, m := range base.Mirrors {
 		if strings.Contains(parameter.Raw, m.Target) {
 			return true
 		}

@@ -24,9 +24,9 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// An Export brings the original tables of a plan from plan.ForRevert up to date.
+// An Export brings the original tables of a revert up to date.
 type Export struct {
-	plan    *plan.Plan
+	revert  *plan.Revert
 	postfix postcmd.Postfix
 
 	// cluster has the raft tables, in the most recent state that this host can get.
@@ -38,10 +38,10 @@ type Export struct {
 
 // Prepare reads the raft tables, sets the State of each original file, and sets the Check of each table on a server. It changes
 // nothing, and needs neither quorum nor a running agent.
-func Prepare(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, agent *client.Client) (*Export, error) {
-	e := &Export{plan: p, postfix: postfix, contents: map[*plan.Table]*contents{}}
+func Prepare(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, agent *client.Client) (*Export, error) {
+	e := &Export{revert: revert, postfix: postfix, contents: map[*plan.Table]*contents{}}
 	var onServers []*plan.Table
-	for _, t := range p.Tables {
+	for _, t := range revert.Tables {
 		if load.IsServerTable(t.Name) {
 			onServers = append(onServers, t)
 		} else if !t.SkipsEntries {
@@ -53,12 +53,12 @@ func Prepare(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, agent *
 	}
 
 	var err error
-	e.cluster, err = readLastState(ctx, p.Observed, agent)
+	e.cluster, err = readLastState(ctx, revert.Observed, agent)
 	if len(e.files) > 0 { // Only files need the raft tables. A server can be tested without them.
 		if err != nil {
 			return nil, err
 		}
-		p.Revert.StaleWarning = e.cluster.warning
+		revert.StaleWarning = e.cluster.warning
 	}
 	for _, t := range e.files {
 		if err := e.chooseContents(ctx, t); err != nil {
@@ -99,7 +99,7 @@ func (e *Export) Write(ctx context.Context, configDir string) error {
 		if err == nil {
 			continue
 		}
-		if !e.plan.Options.Force {
+		if !e.revert.Options.Force {
 			return err
 		}
 		t.Check = verify.FailedCheck(errors.New(api.Classify(err).Text))
@@ -109,12 +109,14 @@ func (e *Export) Write(ctx context.Context, configDir string) error {
 
 // Verify sets the Check of each original table that has its entries, by looking up keys as Postfix will.
 func (e *Export) Verify(ctx context.Context) error {
-	all := e.plan.Sources()
+	all := e.revert.Sources()
 	for _, t := range e.files {
 		if t.State != plan.Equal {
 			continue
 		}
-		expected := func(keys []string) ([]load.Answer, error) { return e.contents[t].lookup(keys, e.plan.Settings.UTF8()) }
+		expected := func(keys []string) ([]load.Answer, error) {
+			return e.contents[t].lookup(keys, e.revert.Settings.UTF8())
+		}
 		check, err := verify.Compare(t.Source, all, verify.AskOriginal(ctx, t.Source, e.postfix, t.Name.String()), expected)
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -17,7 +17,7 @@ import (
 )
 
 // revert plans a revert for a relay whose raft table "t" has replaced an original table.
-func revert(t *testing.T, original string) *plan.Plan {
+func revert(t *testing.T, original string) *plan.Revert {
 	t.Helper()
 	host := adopttest.Host(t, "virtual_alias_maps "+original+"=t\n", "virtual_alias_maps = proxy:raft:t", "smtputf8_enable = yes")
 	p, err := plan.ForRevertAsRecorded(host, plan.Options{Apply: true}, nil)
@@ -102,8 +102,8 @@ func TestExport_UnwritableEntry(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = export.Write(t.Context(), postfix.Dir)
-		if (err == nil) != isForced || isForced && !strings.Contains(fmt.Sprint(p.WantedAfterRevert().Warnings), `"b"`) {
-			t.Errorf("forced %v: %v, warnings %q", isForced, err, p.WantedAfterRevert().Warnings)
+		if (err == nil) != isForced || isForced && !strings.Contains(fmt.Sprint(p.Wanted().Warnings), `"b"`) {
+			t.Errorf("forced %v: %v, warnings %q", isForced, err, p.Wanted().Warnings)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 	}
 
 	entries := raftTable.Permanent()
-	if e.isBackInUse(t) || e.plan.IsWatchedHere(t.RaftTable) {
+	if e.isBackInUse(t) || e.revert.IsWatchedHere(t.RaftTable) {
 		entries = e.mergeFileEdits(ctx, t, raftTable)
 	} else if e.trackedOriginal(t).IsEdited {
 		t.AddNote("its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair")
@@ -60,12 +60,12 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 
 // isBackInUse reports whether main.cf or master.cf already names an original table again, in place of its raft table.
 func (e *Export) isBackInUse(t *plan.Table) bool {
-	return slices.ContainsFunc(e.plan.Drifts, func(drift baseline.Drift) bool { return drift.Table.Name == t.Name })
+	return slices.ContainsFunc(e.revert.Drifts, func(drift baseline.Drift) bool { return drift.Table.Name == t.Name })
 }
 
 // trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.
 func (e *Export) trackedOriginal(t *plan.Table) adopted.Original {
-	originals, _ := adopted.Store(e.plan.Observed.AgentDataDir()).Originals()
+	originals, _ := adopted.Store(e.revert.Observed.AgentDataDir()).Originals()
 	for _, original := range originals {
 		isSameFile := original.Path == t.Name.Map || original.Database == t.Name.String()
 		if isSameFile && original.Table == t.RaftTable {
@@ -77,7 +77,7 @@ func (e *Export) trackedOriginal(t *plan.Table) adopted.Original {
 
 // mergeFileEdits returns the entries of a raft table, with the edits that its original file has had since the migration.
 func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *fsm.Table) *packed.Table {
-	current, err := load.Table(ctx, e.postfix, t.Name, e.plan.Settings.UTF8())
+	current, err := load.Table(ctx, e.postfix, t.Name, e.revert.Settings.UTF8())
 	if err != nil {
 		return raftTable.Permanent() // Postfix cannot read the file either, so no mail depends on its edits.
 	}
@@ -86,7 +86,7 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 		file.Put(key, value)
 	}
 	edit := adopted.Edit{
-		Base: adopted.Store(e.plan.Observed.AgentDataDir()).Base(e.trackedOriginal(t)),
+		Base: adopted.Store(e.revert.Observed.AgentDataDir()).Base(e.trackedOriginal(t)),
 		File: file.Table(),
 	}
 	if e.awaitsImport(t, edit.File) && edit.File.Digest() != raftTable.Permanent().Digest() {
@@ -100,10 +100,10 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 // awaitsImport reports whether the agent watches the file of a table, and has not imported these entries of it. If another node watches a
 // file too, the raft table may be the newer one.
 func (e *Export) awaitsImport(t *plan.Table, file *packed.Table) bool {
-	if !e.plan.IsWatchedHere(t.RaftTable) || len(e.plan.Observed.Agent.OtherWatchers(t.RaftTable)) > 0 {
+	if !e.revert.IsWatchedHere(t.RaftTable) || len(e.revert.Observed.Agent.OtherWatchers(t.RaftTable)) > 0 {
 		return false
 	}
-	imported := adopted.Store(e.plan.Observed.AgentDataDir()).ImportedDigest(t.RaftTable)
+	imported := adopted.Store(e.revert.Observed.AgentDataDir()).ImportedDigest(t.RaftTable)
 	lastKnown := cmp.Or(imported, e.trackedOriginal(t).Digest)
 	return lastKnown != "" && lastKnown != file.Digest().String()
 }
@@ -121,7 +121,7 @@ func (e *Export) compareFile(ctx context.Context, t *plan.Table) error {
 			return nil
 		}
 		t.AddNote(fmt.Sprintf("the alias file %s differs from the raft table, and is left unchanged", t.Name.Map))
-		e.plan.Redirect(t, t.Name.Map+".raft")
+		e.revert.Redirect(t, t.Name.Map+".raft")
 		if err := e.compareEntries(ctx, t); err != nil {
 			return err
 		}
@@ -148,7 +148,7 @@ func lacksText(table dict.Name) bool {
 func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 	t.Source = nil
 	t.State = plan.Differs
-	current, err := load.Table(ctx, e.postfix, t.Name, e.plan.Settings.UTF8())
+	current, err := load.Table(ctx, e.postfix, t.Name, e.revert.Settings.UTF8())
 	if err != nil {
 		// The file is missing or unreadable, and will be replaced. The agent may remember its format.
 		if original := e.trackedOriginal(t); original.Type != "" {
@@ -157,7 +157,7 @@ func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 		return nil
 	}
 	t.IsAliasFile = current.Aliases // A site may build its aliases with postmap(1), which would take a colon for part of the name.
-	if current.Kind != load.SourceText && !e.plan.Settings.IsAliasFile(t.Name) && !lacksText(t.Name) {
+	if current.Kind != load.SourceText && !e.revert.Settings.IsAliasFile(t.Name) && !lacksText(t.Name) {
 		return nil // No text file agrees with the database, so both will be replaced.
 	}
 
@@ -176,7 +176,7 @@ func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 // isAliasFileInUse reports whether an original table is an alias file that local(8) still reads.
 func (e *Export) isAliasFileInUse(t *plan.Table) bool {
 	if t.IsAliasTable() {
-		return maincf.Names(e.plan.Settings.Value("alias_maps"))[t.Name.String()]
+		return maincf.Names(e.revert.Settings.Value("alias_maps"))[t.Name.String()]
 	}
-	return e.plan.Settings.IsAliasFile(t.Name)
+	return e.revert.Settings.IsAliasFile(t.Name)
 }

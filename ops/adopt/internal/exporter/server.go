@@ -89,7 +89,7 @@ func (e *Export) explainChanges(ctx context.Context, t *plan.Table, changed map[
 
 // askSource returns the answers that the raft table would give after a sync.
 func (e *Export) askSource(ctx context.Context, t *plan.Table, keys []string) ([]load.Answer, error) {
-	isUTF8 := e.plan.Settings.UTF8()
+	isUTF8 := e.revert.Settings.UTF8()
 	source, err := load.Table(ctx, e.postfix, t.Name, isUTF8)
 	if err != nil {
 		return nil, err

@@ -130,7 +130,7 @@ func (e *Export) checkWritten(ctx context.Context, t *plan.Table) error {
 		return nil
 	}
 
-	written, err := load.Table(ctx, e.postfix, t.Name, e.plan.Settings.UTF8())
+	written, err := load.Table(ctx, e.postfix, t.Name, e.revert.Settings.UTF8())
 	if err != nil {
 		return api.Errorf(api.Retry, "%s was written, but cannot be read: %v", t.Name, err)
 	}

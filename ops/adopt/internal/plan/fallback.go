@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
@@ -51,8 +52,8 @@ func (p *Plan) HasRecordedFallback(t *Table) bool {
 }
 
 // recordedFallback returns the copy that an earlier run has given a table.
-func (p *Plan) recordedFallback(table string) (Fallback, bool) {
-	raft := p.Record.Fallbacks[table]
+func recordedFallback(record *adopted.Record, table string) (Fallback, bool) {
+	raft := record.Fallbacks[table]
 	from, err := source.Parse("fallback:" + table)
 	return Fallback{RaftTable: raft, Source: from}, raft != "" && err == nil
 }
@@ -112,7 +113,7 @@ func (p *Plan) wantsFallback(t *Table) bool {
 	if p.hasTableAlias(t) || slices.Contains(p.Record.Excepted, name) || t.whyNoFallback != "" {
 		return false
 	}
-	if _, hasFallback := p.recordedFallback(name); hasFallback {
+	if _, hasFallback := recordedFallback(p.Record, name); hasFallback {
 		return true // An existing copy stays, whichever tables this run is about.
 	}
 	isSelected := len(p.Options.Only) == 0 || t.isChosen
@@ -134,7 +135,7 @@ func (p *Plan) hasTableAlias(t *Table) bool {
 
 // assignFallback sets the Fallback of a table from its configuration file. If that fails, an existing copy stays as it is.
 func (p *Plan) assignFallback(t *Table) {
-	recorded, hasFallback := p.recordedFallback(t.Name.String())
+	recorded, hasFallback := recordedFallback(p.Record, t.Name.String())
 	planned, err := p.newFallback(t)
 	switch {
 	case err == nil:
@@ -234,21 +235,26 @@ func (b *builder) addFallbacks() {
 
 // ObsoleteFallbacks returns the recorded copies that neither the plan nor another instance of this host needs.
 func (p *Plan) ObsoleteFallbacks() []Fallback {
+	return unusedFallbacks(&p.Baseline, p.Tables)
+}
+
+// unusedFallbacks returns the recorded copies that belong neither to one of the given tables nor to another instance of this host.
+func unusedFallbacks(base *baseline.Baseline, tables []*Table) []Fallback {
 	var obsolete []Fallback
-	for _, table := range slices.Sorted(maps.Keys(p.Record.Fallbacks)) {
-		recorded, isValid := p.recordedFallback(table)
-		t := findTable(p.Tables, table)
+	for _, table := range slices.Sorted(maps.Keys(base.Record.Fallbacks)) {
+		recorded, isValid := recordedFallback(base.Record, table)
+		t := findTable(tables, table)
 		isKept := t != nil && t.Fallback != nil && t.Fallback.RaftTable == recorded.RaftTable
-		if isValid && !isKept && !p.isFallbackOfOtherInstance(table, recorded.RaftTable) {
+		if isValid && !isKept && !isFallbackOfOtherInstance(base, table, recorded.RaftTable) {
 			obsolete = append(obsolete, recorded)
 		}
 	}
 	return obsolete
 }
 
-func (p *Plan) isFallbackOfOtherInstance(table, raft string) bool {
-	return slices.ContainsFunc(adopted.Store(p.Observed.AgentDataDir()).Instances(), func(dir string) bool {
+func isFallbackOfOtherInstance(base *baseline.Baseline, table, raft string) bool {
+	return slices.ContainsFunc(adopted.Store(base.Observed.AgentDataDir()).Instances(), func(dir string) bool {
 		record, err := adopted.ReadRecord(dir)
-		return dir != p.Settings.Dir() && err == nil && record.State != adopted.Left && record.Fallbacks[table] == raft
+		return dir != base.Settings.Dir() && err == nil && record.State != adopted.Left && record.Fallbacks[table] == raft
 	})
 }

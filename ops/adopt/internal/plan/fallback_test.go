@@ -30,8 +30,8 @@ func TestPlan_CheckFallbackNames(t *testing.T) {
 	}
 }
 
-// TestPlan_ObsoleteFallbacks ensures that a revert keeps a copy exactly if another migrated instance uses it.
-func TestPlan_ObsoleteFallbacks(t *testing.T) {
+// TestRevert_ObsoleteFallbacks ensures that a revert keeps a copy exactly if another migrated instance uses it.
+func TestRevert_ObsoleteFallbacks(t *testing.T) {
 	const ownCopy = `fallback "mysql:/q" "copy"` + "\nmigrated\n"
 	for ofOther, want := range map[string]int{ownCopy: 0, ownCopy + "left\n": 1, `fallback "mysql:/q" "other"`: 1} {
 		host := migratedHost(t, ownCopy, "virtual_mailbox_maps = proxy:mysql:/q")
@@ -40,7 +40,7 @@ func TestPlan_ObsoleteFallbacks(t *testing.T) {
 		opstest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), other+"\n", 0o644)
 		p, err := ForRevert(host, Options{Apply: true})
 		adopttest.Must(t, err)
-		if got := p.ObsoleteFallbacks(); len(got) != want {
+		if got := p.AsPlan().ObsoleteFallbacks(); len(got) != want {
 			t.Errorf("beside %q: got %v", ofOther, got)
 		}
 	}

@@ -64,13 +64,10 @@ func (b *builder) addMirrors(tables []*Table) {
 
 // ObsoleteMirrors returns the mirrors that the migration has added, and that Postfix does not use after this run.
 func (p *Plan) ObsoleteMirrors() []api.MirrorState {
-	if !p.IsRevert() {
-		return p.mirrorsOfPublished()
+	if revert := p.Revert; revert != nil {
+		return revert.ObsoleteMirrors()
 	}
-	obsolete := slices.DeleteFunc(slices.Clone(p.Mirrors), func(m api.MirrorState) bool {
-		return !p.Record.HasMirror(m.Target, m.Table) || p.Revert.stillInUse[m.Target]
-	})
-	return append(obsolete, p.RetypedMirrors...)
+	return p.mirrorsOfPublished()
 }
 
 // mirrorsOfPublished returns the recorded mirrors that nothing reads any more, because their originals were put back.

@@ -26,7 +26,7 @@ import (
 //
 // Any other table stays as it is. The originals come from the record of the migration, unless the operator names others with --name.
 //
-// There are two results. Revert.renames has the edits of the values, and Plan.Tables the originals that must get the current entries.
+// There are two results. Revert.renames has the edits of the values, and Revert.Tables the originals that must get the current entries.
 
 // An occurrence is a table as one parameter names it.
 type occurrence struct {
@@ -36,28 +36,28 @@ type occurrence struct {
 }
 
 // revertAll plans the revert for each table that the configuration names.
-func (p *Plan) revertAll(aliases []api.Alias) error {
+func (r *Revert) revertAll(aliases []api.Alias) error {
 	isSpelledOut := map[string]bool{}
-	for _, parameter := range p.Settings.Parameters {
-		for _, word := range p.Settings.TableWords(parameter) {
-			table, _ := p.Settings.Expand(word.Text)
+	for _, parameter := range r.Settings.Parameters {
+		for _, word := range r.Settings.TableWords(parameter) {
+			table, _ := r.Settings.Expand(word.Text)
 			isSpelledOut[table] = true
-			if p.Settings.NameParts[parameter.Name] {
+			if r.Settings.NameParts[parameter.Name] {
 				continue
 			}
-			if err := p.revert(occurrence{parameter: parameter, word: word, table: table}, aliases); err != nil {
+			if err := r.revert(occurrence{parameter: parameter, word: word, table: table}, aliases); err != nil {
 				return err
 			}
 		}
 	}
-	return p.checkExpressions(isSpelledOut)
+	return r.checkExpressions(isSpelledOut)
 }
 
 // checkExpressions deals with the tables that only an expression such as ${stress?...} yields, and that therefore cannot be replaced. A
 // raft table among them is an error. The others remain in use, which protects a mirror from being deleted.
-func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
-	for _, parameter := range p.Settings.Parameters {
-		if observe.OnlyListsTables(parameter.Name) && p.Settings.IsUnfinished() {
+func (r *Revert) checkExpressions(isSpelledOut map[string]bool) error {
+	for _, parameter := range r.Settings.Parameters {
+		if observe.OnlyListsTables(parameter.Name) && r.Settings.IsUnfinished() {
 			continue // The list has the temporary approvals of an interrupted migration, which are removed anyway.
 		}
 		for table := range maincf.Names(parameter.Expanded) {
@@ -71,7 +71,7 @@ func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
 			// Postfix looks nothing up in the tables of proxy_read_maps. That list was also expanded before the overrides of the
 			// migration were undone, so it may still have their mirrors.
 			if parameter.Name != "proxy_read_maps" {
-				p.Revert.stillInUse[table] = true
+				r.stillInUse[table] = true
 			}
 		}
 	}
@@ -79,30 +79,30 @@ func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
 }
 
 // revert plans the revert for one occurrence, according to its kind.
-func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
+func (r *Revert) revert(o occurrence, aliases []api.Alias) error {
 	raftTable, isRaft := strings.CutPrefix(o.table, dict.RaftType+":")
 	if observe.OnlyListsTables(o.parameter.Name) { // as in proxy_read_maps
-		if _, isRecorded := p.RecordedEntry(o.parameter, o.word); isRaft || isRecorded || p.isUnusedLagQuery(o.table) {
-			p.removeApproval(o)
+		if _, isRecorded := r.RecordedEntry(o.parameter, o.word); isRaft || isRecorded || r.isUnusedLagQuery(o.table) {
+			r.removeApproval(o)
 		}
 		return nil
 	}
-	if p.IsStamp(o.table) {
-		p.Revert.renames.RemoveStamp(o.parameter, o.word)
+	if r.IsStamp(o.table) {
+		r.renames.RemoveStamp(o.parameter, o.word)
 		return nil
 	}
 	if isRaft {
-		return p.revertRaftTable(o, raftTable)
+		return r.revertRaftTable(o, raftTable)
 	}
-	for _, m := range p.Mirrors {
+	for _, m := range r.Mirrors {
 		if m.Target == o.table {
-			return p.revertMirror(o, m.Table)
+			return r.revertMirror(o, m.Table)
 		}
 	}
 	for _, alias := range aliases {
 		if alias.Name == o.table && o.word.Proxied {
-			p.Revert.aliases = append(p.Revert.aliases, alias)
-			_, err := p.addExport(o, "proxy:"+o.table, alias.Table)
+			r.aliases = append(r.aliases, alias)
+			_, err := r.addExport(o, "proxy:"+o.table, alias.Table)
 			return err
 		}
 	}
@@ -111,56 +111,56 @@ func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 
 // isUnusedLagQuery reports whether a table is one of package lagfilter, and no filter has it any more. The baseline lacks the filters
 // that the migration has set, unless the operator has edited them.
-func (p *Plan) isUnusedLagQuery(table string) bool {
-	return strings.HasPrefix(table, proxy.LagQueryPrefix) && !slices.ContainsFunc(p.Settings.Parameters, func(parameter *observe.Parameter) bool {
+func (r *Revert) isUnusedLagQuery(table string) bool {
+	return strings.HasPrefix(table, proxy.LagQueryPrefix) && !slices.ContainsFunc(r.Settings.Parameters, func(parameter *observe.Parameter) bool {
 		return !observe.OnlyListsTables(parameter.Name) && maincf.Names(parameter.Raw)[table]
 	})
 }
 
 // removeApproval removes a table from its list, together with the blank that the migration has put before it.
-func (p *Plan) removeApproval(o occurrence) {
+func (r *Revert) removeApproval(o occurrence) {
 	blankBefore := max(o.word.From-1, 0)
-	p.Revert.renames.Remove(o.parameter, blankBefore, o.word.To)
+	r.renames.Remove(o.parameter, blankBefore, o.word.To)
 }
 
 // revertRaftTable replaces a raft table by its original, which must be known.
-func (p *Plan) revertRaftTable(o occurrence, raftTable string) error {
-	original := p.OriginalFor(o.parameter.String(), raftTable)
+func (r *Revert) revertRaftTable(o occurrence, raftTable string) error {
+	original := r.OriginalFor(o.parameter.String(), raftTable)
 	if original == "" {
 		return api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table",
-			o.parameter, o.table, p.Observed.RecordPath()).
-			Advise("name the table to export it to, as in: --name %s:%s=%s", proposeType(&p.Baseline, raftTable), p.Settings.Path(raftTable), raftTable)
+			o.parameter, o.table, r.Observed.RecordPath()).
+			Advise("name the table to export it to, as in: --name %s:%s=%s", proposeType(&r.Baseline, raftTable), r.Settings.Path(raftTable), raftTable)
 	}
-	return p.replaceByOriginal(o, original, raftTable)
+	return r.replaceByOriginal(o, original, raftTable)
 }
 
 // revertMirror replaces a mirror by the original of its raft table, if a migration has put it there. Otherwise the mirror stays in use.
-func (p *Plan) revertMirror(o occurrence, raftTable string) error {
-	isFromMigration := p.Record.HasMirror(o.table, raftTable) || p.Record.OriginalIn(o.parameter.String(), raftTable) != ""
-	original := p.OriginalFor(o.parameter.String(), raftTable)
-	expanded, _ := p.Settings.Expand(original)
+func (r *Revert) revertMirror(o occurrence, raftTable string) error {
+	isFromMigration := r.Record.HasMirror(o.table, raftTable) || r.Record.OriginalIn(o.parameter.String(), raftTable) != ""
+	original := r.OriginalFor(o.parameter.String(), raftTable)
+	expanded, _ := r.Settings.Expand(original)
 	isWrittenToOriginal := expanded == o.table
 	if !isFromMigration || original == "" || isWrittenToOriginal {
-		p.Revert.stillInUse[o.table] = true
+		r.stillInUse[o.table] = true
 		return nil
 	}
-	return p.replaceByOriginal(o, original, raftTable)
+	return r.replaceByOriginal(o, original, raftTable)
 }
 
 // replaceByOriginal edits the parameter of an occurrence to name an original table, and adds that table to the plan. If Postfix no longer has
 // the original's type of database, as with hash on RHEL 10, the table gets another type.
-func (p *Plan) replaceByOriginal(o occurrence, original, raftTable string) error {
-	expanded, _ := p.Settings.Expand(original)          // A text that cannot be expanded is returned unchanged.
+func (r *Revert) replaceByOriginal(o occurrence, original, raftTable string) error {
+	expanded, _ := r.Settings.Expand(original)          // A text that cannot be expanded is returned unchanged.
 	name, _ := dict.ParseName(dict.TrimProxy(expanded)) // addExport reports an invalid name.
-	available := usage.WithAvailableType(p.Settings, name)
+	available := usage.WithAvailableType(r.Settings, name)
 	changesType := available != name
 	if changesType {
 		proxyPrefix := strings.TrimSuffix(expanded, name.String())
 		original = proxyPrefix + available.String()
 	}
 
-	p.Revert.renames.Add(o.parameter, o.word, original)
-	t, err := p.addExport(o, original, raftTable)
+	r.renames.Add(o.parameter, o.word, original)
+	t, err := r.addExport(o, original, raftTable)
 	if err != nil {
 		return err
 	}
@@ -171,15 +171,15 @@ func (p *Plan) replaceByOriginal(o occurrence, original, raftTable string) error
 }
 
 // addExport adds an original table to the plan, so that it gets the entries of its raft table, and returns it.
-func (p *Plan) addExport(o occurrence, original, raftTable string) (*Table, error) {
-	name, isProxied, err := p.parseOriginal(o, original, raftTable)
+func (r *Revert) addExport(o occurrence, original, raftTable string) (*Table, error) {
+	name, isProxied, err := r.parseOriginal(o, original, raftTable)
 	if err != nil {
 		return nil, err
 	}
-	t := findTable(p.Tables, name.String())
+	t := findTable(r.Tables, name.String())
 	if t == nil {
 		t = newTable(name)
-		p.Tables = append(p.Tables, t)
+		r.Tables = append(r.Tables, t)
 	}
 	if t.RaftTable != "" && t.RaftTable != raftTable {
 		return nil, api.Errorf(api.Usage, "the raft tables %s and %s would both be exported to %s", t.RaftTable, raftTable, name).
@@ -187,7 +187,7 @@ func (p *Plan) addExport(o occurrence, original, raftTable string) (*Table, erro
 	}
 	t.RaftTable = raftTable
 
-	use := p.Scanner().UseAt(p.Settings, name, o.parameter, o.word)
+	use := r.Scanner().UseAt(r.Settings, name, o.parameter, o.word)
 	use.Proxied = isProxied
 	t.Uses = append(t.Uses, use)
 	isDatabase := dict.DatabaseSuffix(name.Type) != ""
@@ -205,16 +205,16 @@ func (p *Plan) addExport(o occurrence, original, raftTable string) (*Table, erro
 }
 
 // parseOriginal expands the name of an original table, such as proxy:${indexed}virtual, with the present parameters.
-func (p *Plan) parseOriginal(o occurrence, original, raftTable string) (name dict.Name, isProxied bool, err error) {
+func (r *Revert) parseOriginal(o occurrence, original, raftTable string) (name dict.Name, isProxied bool, err error) {
 	for _, param := range maincf.References(original) {
-		if !p.Settings.Has(param) {
+		if !r.Settings.Has(param) {
 			return dict.Name{}, false,
 				api.Errorf(api.Config, "%s: the original of the raft table %s is %s, and main.cf has no %s",
 					o.parameter, raftTable, original, param).
 					Advise("set that parameter again, or name the table with --name TYPE:FILE=%s", raftTable)
 		}
 	}
-	expanded, _ := p.Settings.Expand(original)
+	expanded, _ := r.Settings.Expand(original)
 	withoutProxy := dict.TrimProxy(expanded)
 	name, err = dict.ParseName(withoutProxy)
 	if err != nil {

@@ -32,7 +32,7 @@ func TestForRevert_FromTemplates(t *testing.T) {
 	t.Run("--name undoes all parts of the migration", func(t *testing.T) {
 		p, err := ForRevert(host, Options{Names: map[string]string{"hash:/etc/lists": "lists"}})
 		adopttest.Must(t, err)
-		values := p.WantedAfterRevert().Values
+		values := p.Wanted().Values
 		_, hasOverride := values["local/unix/alias_maps"]
 		adopttest.WantEqual(t, "alias_maps", values["alias_maps"], "hash:/etc/lists")
 		adopttest.WantEqual(t, "local(8) keeps its override", hasOverride, false)
@@ -59,7 +59,7 @@ func TestForRevert_Mirrors(t *testing.T) {
 	p, err := ForRevert(host, Options{Apply: true})
 	adopttest.Must(t, err)
 
-	wanted := p.WantedAfterRevert()
+	wanted := p.Wanted()
 	adopttest.WantEqual(t, "header_checks", wanted.Values["header_checks"], "static:DUNNO, pcre:/original")
 	adopttest.WantEqual(t, "body_checks", wanted.Values["body_checks"], "pcre:/by-hand")
 	adopttest.WantList(t, "notes", wanted.Notes, []string{
@@ -67,9 +67,9 @@ func TestForRevert_Mirrors(t *testing.T) {
 	})
 }
 
-// TestPlan_Redirect ensures that a table which is exported to another file than its original is described as main.cf will name it. If it
+// TestRevert_Redirect ensures that a table which is exported to another file than its original is described as main.cf will name it. If it
 // still counted as proxied, it would be verified through proxymap(8), which does not approve the new file.
-func TestPlan_Redirect(t *testing.T) {
+func TestRevert_Redirect(t *testing.T) {
 	host := testRelay{
 		config:     []string{"virtual_alias_maps = proxy:raft:users"},
 		record:     recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: "proxy:hash:/original", RaftTable: "users"}),
@@ -81,13 +81,13 @@ func TestPlan_Redirect(t *testing.T) {
 
 	p.Redirect(table, "/exported")
 
-	adopttest.WantEqual(t, "virtual_alias_maps", p.WantedAfterRevert().Values["virtual_alias_maps"], "hash:/exported")
+	adopttest.WantEqual(t, "virtual_alias_maps", p.Wanted().Values["virtual_alias_maps"], "hash:/exported")
 	adopttest.WantEqual(t, "counts as proxied", table.IsProxied(), false)
 	adopttest.WantEqual(t, "the table with the new name", findTable(p.Tables, "hash:/exported"), table)
 }
 
-// TestPlan_FailedOriginal ensures that an original which fails its verification stops a revert, and with --force causes a warning.
-func TestPlan_FailedOriginal(t *testing.T) {
+// TestRevert_FailedOriginal ensures that an original which fails its verification stops a revert, and with --force causes a warning.
+func TestRevert_FailedOriginal(t *testing.T) {
 	host := testRelay{
 		config: []string{"transport_maps = proxy:raft:first proxy:raft:second"},
 		record: recordOf(
@@ -104,7 +104,7 @@ func TestPlan_FailedOriginal(t *testing.T) {
 
 	p.Options.Force = true
 	adopttest.Must(t, p.CheckOriginals())
-	adopttest.WantList(t, "warnings", p.WantedAfterRevert().Warnings, []string{
+	adopttest.WantList(t, "warnings", p.Wanted().Warnings, []string{
 		"Postfix is switched to hash:/bad although it has failed verification: it cannot be read",
 	})
 }

@@ -9,7 +9,8 @@
 //  5. The tables that stay on an SQL or LDAP server get fallback copies (fallback.go).
 //
 // Wanted then returns the configuration with the raft tables, and WantedForManualEdits what shell commands can do (byhand.go).
-// ForRevert and WantedAfterRevert do the same for a revert (revert.go).
+//
+// The way back is planned by another type, Revert (revert.go).
 package plan
 
 import (
@@ -21,7 +22,7 @@ import (
 	"postraft/ops/api"
 )
 
-// Options are the wishes of the operator. ForApply and ForRevert also fill in the fields that describe the agent.
+// Options are the wishes of the operator. The mirrors and the directory that result from them are in the baseline.
 type Options struct {
 	Only    []string          // import only these parameters, tables or raft tables; empty means all
 	Except  []string          // keep these parameters, tables or raft tables local
@@ -36,7 +37,7 @@ type Options struct {
 	NoNotes bool              // do not take the comment directly above an entry as its note
 	Force   bool              // in a revert, switch Postfix to the original tables even if their verification fails
 
-	Mirrors []api.MirrorState // those that the agent has
+	Mirrors []api.MirrorState // those that the agent has; ForApply and ForRevert take them from the host
 
 	Apply     bool   // package apply will carry out the plan, which may thus have new mirrors and fallback copies; set by ForApply
 	MirrorDir string // directory for new mirrors; empty means the default
@@ -68,7 +69,7 @@ type Plan struct {
 	// Tables are ordered by the name of their first parameter. Those that only master.cf uses are last.
 	Tables []*Table
 
-	// Revert is nil unless the plan restores the original tables.
+	// Revert is nil unless the plan comes from Revert.AsPlan.
 	Revert *Revert
 
 	recoveredSources []string // the raft tables whose sources this relay gets from the cluster; see templatesources.go
@@ -91,8 +92,12 @@ func (p *Plan) Verified() []*Table {
 
 // Sources returns the content of all shared tables that have been read.
 func (p *Plan) Sources() []*load.Source {
+	return sourcesOf(p.Shared())
+}
+
+func sourcesOf(tables []*Table) []*load.Source {
 	var sources []*load.Source
-	for _, t := range p.Shared() {
+	for _, t := range tables {
 		if t.Source != nil {
 			sources = append(sources, t.Source)
 		}
@@ -111,8 +116,13 @@ func (p *Plan) TotalBytes() (bytes int64) {
 // ForApply is New for a migration that package apply carries out.
 func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	options.Apply = true
-	options.Mirrors = host.Mirrors()
-	return New(host, options)
+	wishes := options.wishes()
+	wishes.Mirrors = host.Mirrors()
+	base, err := baseline.ForMigration(host, wishes)
+	if err != nil {
+		return nil, err
+	}
+	return newPlan(base, options)
 }
 
 // New plans a migration. With Options.Apply, it also repairs and upgrades what earlier migrations have done. The plan knows only the
@@ -122,6 +132,11 @@ func New(host *observe.Host, options Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newPlan(base, options)
+}
+
+// newPlan decides about the tables in a baseline.
+func newPlan(base *baseline.Baseline, options Options) (*Plan, error) {
 	p := &Plan{Baseline: *base, Options: options}
 	if err := p.chooseTables(); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -154,3 +155,27 @@ func TestPlan_Refused(t *testing.T) {
 }
 
 func sorted(s []string) []string { return slices.Sorted(slices.Values(s)) }
+
+// TestOptions_OnlyInput ensures that no plan stores the mirrors or the directory that it has found in its options.
+func TestOptions_OnlyInput(t *testing.T) {
+	host := retypedHost(t, "debug_peer_list = hash:/m/peers", "mynetworks = cidr:/nets")
+	wantUnchanged := func(name string, got, given Options) {
+		if !reflect.DeepEqual(got, given) {
+			t.Errorf("%s: the options are %+v, want %+v", name, got, given)
+		}
+	}
+
+	given := Options{Apply: true}
+	migration, err := ForApply(host, given)
+	adopttest.Must(t, err)
+	wantUnchanged("a migration", migration.Options, given)
+
+	revert, err := ForRevert(host, given)
+	adopttest.Must(t, err)
+	wantUnchanged("a revert", revert.Options, given)
+
+	given = Options{MirrorDir: "/own"}
+	byHand, err := New(host, given)
+	adopttest.Must(t, err)
+	wantUnchanged("a migration by hand", byHand.Options, given)
+}

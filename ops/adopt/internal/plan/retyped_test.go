@@ -41,7 +41,7 @@ func TestForRevert_RetypedMirror(t *testing.T) {
 		p, err := ForRevert(retypedHost(t, "debug_peer_list = lmdb:/m/peers", "canonical_maps = "+ownTable), Options{Apply: true})
 		adopttest.Must(t, err)
 
-		wanted := p.WantedAfterRevert()
+		wanted := p.Wanted()
 		adopttest.WantEqual(t, "debug_peer_list", wanted.Values["debug_peer_list"], "lmdb:/peers")
 		adopttest.WantEqual(t, "transport_maps", wanted.Values["transport_maps"], wantRoutes)
 		adopttest.WantEqual(t, "the number of obsolete mirrors", len(p.ObsoleteMirrors()), 2)

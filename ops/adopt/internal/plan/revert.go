@@ -7,6 +7,7 @@ import (
 	"postraft/dict/maincf"
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/baseline"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 )
@@ -18,14 +19,21 @@ import (
 //
 // A caller takes these steps:
 //
-//  1. ForRevert returns a plan whose tables are the originals; see originals.go.
+//  1. ForRevert returns a Revert whose tables are the originals; see originals.go.
 //  2. Package exporter writes the current entries to them, and CheckOriginals fails unless they work.
-//  3. WantedAfterRevert returns the new configuration. It also lists the settings that the agent no longer needs: sources, fallback copies,
-//     aliases and mirrors.
+//  3. Wanted returns the new configuration. It also lists the settings that the agent no longer needs: sources, fallback copies,
+//     aliases and mirrors; see obsolete.go.
 
-// A Revert is the part of a plan that only the migration back to the original tables has. In such a plan, each Table is an original
-// table, and its RaftTable is the raft table that Postfix uses in its place.
+// A Revert plans the migration back to the original tables. Its methods must not be called concurrently.
 type Revert struct {
+	baseline.Baseline
+
+	// Options are only input: no method changes them.
+	Options Options
+
+	// Tables are the originals. The RaftTable of each is the raft table that Postfix uses in its place.
+	Tables []*Table
+
 	// StaleWarning is set by package exporter if the original tables get entries that may be outdated.
 	StaleWarning string
 
@@ -35,55 +43,79 @@ type Revert struct {
 }
 
 // ForRevert plans a revert for a host from observe.ReadHost. Of the options, it uses Names, Force and Apply.
-func ForRevert(host *observe.Host, options Options) (*Plan, error) {
-	options.Mirrors = host.Agent.Status.Mirrors
-	if err := checkDestinations(baseline.Recognize(host, options.wishes())); err != nil {
+func ForRevert(host *observe.Host, options Options) (*Revert, error) {
+	wishes := options.wishes()
+	wishes.Mirrors = host.Agent.Status.Mirrors
+	if err := checkDestinations(baseline.Recognize(host, wishes)); err != nil {
 		return nil, err
 	}
-	p := &Plan{Baseline: *baseline.ForRevert(host, options.wishes()), Options: options}
-	if err := p.planRevert(host.Agent.Status.Aliases); err != nil {
-		return nil, err
-	}
-	return p, nil
+	return newRevert(baseline.ForRevert(host, wishes), options, host.Agent.Status.Aliases)
 }
 
 // ForRevertAsRecorded is like ForRevert for a host whose agent was not observed. The caller gives the agent's mirrors and aliases, and the
 // record is taken as it is.
-func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alias) (*Plan, error) {
-	p := &Plan{Baseline: *baseline.ForRevertAsRecorded(host, options.wishes(), aliases), Options: options}
-	if err := p.planRevert(aliases); err != nil {
-		return nil, err
-	}
-	return p, nil
+func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alias) (*Revert, error) {
+	return newRevert(baseline.ForRevertAsRecorded(host, options.wishes(), aliases), options, aliases)
 }
 
-// WantedAfterRevert returns the configuration in which Postfix uses its original tables, without postraft.
-func (p *Plan) WantedAfterRevert() *Wanted {
+// newRevert finds the originals of the tables in a baseline. aliases are those that the agent has reported.
+func newRevert(base *baseline.Baseline, options Options, aliases []api.Alias) (*Revert, error) {
+	r := &Revert{
+		Baseline:   *base,
+		Options:    options,
+		renames:    baseline.Renames{},
+		stillInUse: map[string]bool{},
+	}
+	// The agent may be down, or may have lost its settings, so the record adds to what it has reported.
+	if err := r.revertAll(slices.Concat(aliases, base.RecordedAliases())); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// AsPlan returns the revert in the form that package apply takes, which has one engine and one rollback for both directions. The result
+// shares the tables of the revert, and has a copy of its present options.
+func (r *Revert) AsPlan() *Plan {
+	return &Plan{
+		Baseline: r.Baseline,
+		Options:  r.Options,
+		Tables:   r.Tables,
+		Revert:   r,
+	}
+}
+
+// Sources returns the content of all original tables that have been read.
+func (r *Revert) Sources() []*load.Source {
+	return sourcesOf(r.Tables)
+}
+
+// Wanted returns the configuration in which Postfix uses its original tables, without postraft.
+func (r *Revert) Wanted() *Wanted {
 	wanted := &Wanted{
-		Values:   allValuesAfterEdits(p.Settings, p.Revert.renames.EditedValues()),
-		Record:   p.Record.Clone(),
-		Warnings: p.exportWarnings(),
+		Values:   allValuesAfterEdits(r.Settings, r.renames.EditedValues()),
+		Record:   r.Record.Clone(),
+		Warnings: r.exportWarnings(),
 	}
 	wanted.Record.MarkLeft() // The agent then no longer expects Postfix to use raft tables.
 
-	p.addObsoleteSources(wanted)
-	p.addObsoleteFallbacks(wanted)
-	for _, alias := range p.Revert.aliases {
+	r.addObsoleteSources(wanted)
+	r.addObsoleteFallbacks(wanted)
+	for _, alias := range r.aliases {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, AliasSetting(alias))
 	}
-	p.addObsoleteMirrors(wanted)
-	p.addObsoleteWatches(wanted)
+	r.addObsoleteMirrors(wanted)
+	r.addObsoleteWatches(wanted)
 	return wanted
 }
 
 // exportWarnings returns the warnings about original tables that may be outdated, or that are used only because of --force.
-func (p *Plan) exportWarnings() []string {
+func (r *Revert) exportWarnings() []string {
 	var warnings []string
-	if p.Revert.StaleWarning != "" {
-		warnings = append(warnings, p.Revert.StaleWarning)
+	if r.StaleWarning != "" {
+		warnings = append(warnings, r.StaleWarning)
 	}
-	for _, t := range p.Tables {
-		if !t.Check.Equal() && p.Options.Force {
+	for _, t := range r.Tables {
+		if !t.Check.Equal() && r.Options.Force {
 			warnings = append(warnings,
 				fmt.Sprintf("Postfix is switched to %s although it has failed verification: %s", t.Name, t.Check.Failure()))
 		}
@@ -91,53 +123,23 @@ func (p *Plan) exportWarnings() []string {
 	return warnings
 }
 
-// addObsoleteFallbacks removes the settings for the fallback copies of SQL and LDAP tables, or tells the operator to.
-func (p *Plan) addObsoleteFallbacks(wanted *Wanted) {
-	for _, obsolete := range p.ObsoleteFallbacks() {
-		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, obsolete.setting())
-		if !p.Options.Apply {
-			wanted.Notes = append(wanted.Notes, fmt.Sprintf("afterwards, remove the source of %s from the agent's settings, drop that table, "+
-				"and delete %s, which has a copy of the server's password", obsolete.RaftTable, obsolete.Source.FallbackFile()))
-		}
-	}
-}
-
-// addObsoleteMirrors removes the settings for the mirrors that Postfix no longer reads, or tells the operator to.
-func (p *Plan) addObsoleteMirrors(wanted *Wanted) {
-	for _, m := range p.ObsoleteMirrors() {
-		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, baseline.MirrorSpellings(m.Table, m.Target)...)
-		note := fmt.Sprintf("afterwards, remove the mirror %s from the agent's settings", m.Target)
-		if p.Options.Apply {
-			note = fmt.Sprintf("the mirror %s is removed from the agent's settings, and its files are deleted", m.Target)
-		}
-		wanted.Notes = append(wanted.Notes, note)
-	}
-}
-
 // Redirect makes a revert restore a table under another path. Postfix opens that file directly, even if the original had
 // "proxy:", because proxy_read_maps may not approve the new name.
-func (p *Plan) Redirect(t *Table, path string) {
+func (r *Revert) Redirect(t *Table, path string) {
 	t.Name.Map = path
 
-	renames := p.Revert.renames
+	renames := r.renames
 	for _, u := range t.Uses {
-		renames[u.Parameter] = slices.DeleteFunc(renames[u.Parameter], func(r maincf.Replacement) bool { return r.From == u.Word.From })
+		renames[u.Parameter] = slices.DeleteFunc(renames[u.Parameter], func(edit maincf.Replacement) bool { return edit.From == u.Word.From })
 		renames.Add(u.Parameter, u.Word, t.Name.String())
 		u.Proxied = false
 	}
 }
 
-// planRevert derives the baseline, and adds the original tables. A file that a template has already restored is among them,
-// because it needs the current entries too.
-func (p *Plan) planRevert(aliases []api.Alias) error {
-	p.Revert = &Revert{renames: baseline.Renames{}, stillInUse: map[string]bool{}}
-	return p.revertAll(slices.Concat(aliases, p.RecordedAliases()))
-}
-
 // CheckOriginals returns an error for the first original table that has failed its verification, unless Options.Force accepts that.
-func (p *Plan) CheckOriginals() error {
-	for _, t := range p.Tables {
-		if t.Check.Equal() || p.Options.Force {
+func (r *Revert) CheckOriginals() error {
+	for _, t := range r.Tables {
+		if t.Check.Equal() || r.Options.Force {
 			continue
 		}
 		fix := "correct the table"

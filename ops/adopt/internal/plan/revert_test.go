@@ -6,6 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // TestForRevert_Unknown ensures that a raft table of which nobody knows what it was is an error that says what to do, and that the
@@ -54,6 +55,32 @@ func TestForRevert_LagQueries(t *testing.T) {
 		host := adopttest.Host(t, "", "mynetworks = 127.0.0.1", "proxy_read_maps = "+approvals, "virtual_delivery_status_filter = "+filter)
 		p, err := ForRevertAsRecorded(host, Options{}, nil)
 		adopttest.Must(t, err)
-		adopttest.WantEqual(t, "proxy_read_maps", p.WantedAfterRevert().Values["proxy_read_maps"], want)
+		adopttest.WantEqual(t, "proxy_read_maps", p.Wanted().Values["proxy_read_maps"], want)
+	}
+}
+
+// TestRevert_SkipsEntries ensures that every file gets the entries of its raft table, with or without proxy:, and that nothing else does.
+func TestRevert_SkipsEntries(t *testing.T) {
+	for _, test := range []struct {
+		parameter string
+		original  string
+		want      bool
+	}{
+		{parameter: "transport_maps", original: "hash:/t", want: false},
+		{parameter: "transport_maps", original: "proxy:hash:/t", want: false},
+		{parameter: "transport_maps", original: "mysql:/t", want: true},
+		{parameter: "address_verify_map", original: "btree:/t", want: true},
+	} {
+		host := testRelay{
+			config: []string{test.parameter + " = proxy:raft:t"},
+			record: recordOf(adopted.Replacement{Parameter: test.parameter, Original: test.original, RaftTable: "t"}),
+		}.host(t)
+		revert, err := ForRevert(host, Options{})
+		adopttest.Must(t, err)
+
+		table := revert.Tables[0]
+		adopttest.WantEqual(t, test.original+": SkipsEntries", table.SkipsEntries, test.want)
+		adopttest.WantEqual(t, test.original+": IsProxied", table.IsProxied(), strings.HasPrefix(test.original, "proxy:"))
+		adopttest.WantEqual(t, test.parameter, revert.Wanted().Values[test.parameter], test.original)
 	}
 }

@@ -100,7 +100,7 @@ func TestFallback_LaterRuns(t *testing.T) {
 	t.Run("undoing the migration removes it", func(t *testing.T) {
 		p, err := ForRevert(host, Options{})
 		adopttest.Must(t, err)
-		wantRemoved(t, p.WantedAfterRevert())
+		wantRemoved(t, p.Wanted())
 	})
 }
 

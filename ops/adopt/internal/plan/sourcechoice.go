@@ -34,7 +34,7 @@ func (p *Plan) keepsFallback(t *Table) bool {
 	if t.insistsOnSource() || hasDuplicate(t) {
 		return false
 	}
-	if _, hasFallback := p.recordedFallback(t.Name.String()); hasFallback {
+	if _, hasFallback := recordedFallback(p.Record, t.Name.String()); hasFallback {
 		return true
 	}
 	return p.clusterHasFallback(t) && !p.clusterHasSource(t)

@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
@@ -40,7 +41,7 @@ func (file Duplicate) setting() observe.AgentSetting {
 
 // Source returns the source that reads the file.
 func (file Duplicate) Source() source.Source {
-	from, _ := source.Parse(file.Name.String()) // findDuplicate has checked the name.
+	from, _ := source.Parse(file.Name.String()) // duplicateFinder has checked the name.
 	return from
 }
 
@@ -73,14 +74,21 @@ func (file Duplicate) mayBeDuplicateOf(original string) bool {
 
 // ActiveDuplicates returns the duplicates of the tables that the instance should use now.
 func (p *Plan) ActiveDuplicates() []Duplicate {
-	return p.duplicates(p.Record.ActiveReplacements(), p.RecordedAliases())
+	finder := duplicateFinder{base: &p.Baseline, recoveredSources: p.recoveredSources}
+	return finder.findAll(p.Record.ActiveReplacements(), p.RecordedAliases())
 }
 
-// duplicates returns the duplicates for the original tables of some replacements and aliases, each once.
-func (p *Plan) duplicates(replacements []adopted.Replacement, aliases []api.Alias) []Duplicate {
+// A duplicateFinder finds the duplicates of original tables.
+type duplicateFinder struct {
+	base             *baseline.Baseline
+	recoveredSources []string // the raft tables whose duplicates this run will write; see templatesources.go
+}
+
+// findAll returns the duplicates for the original tables of some replacements and aliases, each once.
+func (f duplicateFinder) findAll(replacements []adopted.Replacement, aliases []api.Alias) []Duplicate {
 	var files []Duplicate
 	add := func(original, raftTable string) {
-		file, isFound := p.findDuplicate(original, raftTable)
+		file, isFound := f.find(original, raftTable)
 		if isFound && !slices.Contains(files, file) {
 			files = append(files, file)
 		}
@@ -89,23 +97,23 @@ func (p *Plan) duplicates(replacements []adopted.Replacement, aliases []api.Alia
 		add(alias.Name, alias.Table)
 	}
 	for _, replacement := range replacements {
-		add(p.OriginalOf(replacement), replacement.RaftTable)
+		add(f.base.OriginalOf(replacement), replacement.RaftTable)
 	}
 	return files
 }
 
-// findDuplicate returns the duplicate of an original table, which is given as type:path. A file that is lost counts as long as the
+// find returns the duplicate of an original table, which is given as type:path. A file that is lost counts as long as the
 // agent's settings name it.
-func (p *Plan) findDuplicate(original, raftTable string) (file Duplicate, isFound bool) {
+func (f duplicateFinder) find(original, raftTable string) (file Duplicate, isFound bool) {
 	name, err := dict.ParseName(original + source.CopySuffix)
 	if err != nil || !load.IsServerTable(name) {
 		return Duplicate{}, false
 	}
 	file = Duplicate{RaftTable: raftTable, Name: name}
-	if _, err := os.Stat(name.Map); err == nil || slices.Contains(p.recoveredSources, raftTable) {
+	if _, err := os.Stat(name.Map); err == nil || slices.Contains(f.recoveredSources, raftTable) {
 		return file, true
 	}
-	return file, p.IsInSettingsFile(file.setting()) || p.Observed.FileHas(p.Observed.Agent.ConfigFile, file.setting())
+	return file, f.base.IsInSettingsFile(file.setting()) || f.base.Observed.FileHas(f.base.Observed.Agent.ConfigFile, file.setting())
 }
 
 // addSources asks for the sources that synchronize raft tables from their servers, and says how soon they do.
@@ -134,57 +142,8 @@ func (t *Table) NeedsSource() bool {
 	return t.RaftTable != "" && t.IsOnServer() && t.OtherSource == ""
 }
 
-// ObsoleteDuplicates returns the duplicates that a revert leaves unused, and that no other migrated instance of this host needs.
-func (p *Plan) ObsoleteDuplicates() []Duplicate {
-	files := p.duplicates(p.Record.Replacements, p.Revert.aliases)
-	for _, dir := range adopted.Store(p.Observed.AgentDataDir()).Instances() {
-		record, err := adopted.ReadRecord(dir)
-		if dir == p.Settings.Dir() || err != nil {
-			continue
-		}
-		for _, replacement := range record.ActiveReplacements() {
-			files = slices.DeleteFunc(files, func(file Duplicate) bool {
-				return file.mayBeDuplicateOf(replacement.Original)
-			})
-		}
-	}
-	return files
-}
-
-// addObsoleteSources removes the settings for the ObsoleteDuplicates, and tells the operator what becomes of each file.
-func (p *Plan) addObsoleteSources(wanted *Wanted) {
-	for _, file := range p.ObsoleteDuplicates() {
-		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, file.setting())
-		if p.HasOnlyWorkingLogin(file) {
-			wanted.Notes = append(wanted.Notes, fmt.Sprintf("%s is kept, because it may have the only working settings; "+
-				"it has a password, so delete it once the original works", file.Name.Map))
-			continue
-		}
-		if !p.Options.Apply {
-			wanted.Notes = append(wanted.Notes, fmt.Sprintf("afterwards, remove the source of %s from the agent's settings, and delete %s, "+
-				"which has a copy of the server's password", file.RaftTable, file.Name.Map))
-			continue
-		}
-		wanted.Warnings = append(wanted.Warnings, fmt.Sprintf("%s is deleted, because it has a copy of the server's password; "+
-			"if other relays still use the raft table %s, one of them must have its source", file.Name.Map, file.RaftTable))
-	}
-}
-
 // hasDuplicate reports whether the agent has a duplicate of a table's file.
 func hasDuplicate(t *Table) bool {
 	_, err := os.Stat(t.Name.Map + source.CopySuffix)
 	return load.IsServerTable(t.Name) && err == nil
-}
-
-// HasOnlyWorkingLogin reports whether the original of a duplicate has failed its verification in a revert. The duplicate may
-// then have the only valid password, and is not deleted.
-func (p *Plan) HasOnlyWorkingLogin(file Duplicate) bool {
-	for _, t := range p.Tables {
-		if t.Name.Map+source.CopySuffix == file.Name.Map {
-			return !t.Check.Equal()
-		}
-	}
-	// The original is not in the plan, because an interrupted run has already switched Postfix to it. Whether it passed its verification
-	// then is unknown. An operator who repeats the command with --force probably needed that for a failure, so the file is kept.
-	return p.Options.Force
 }

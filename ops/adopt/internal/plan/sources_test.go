@@ -25,9 +25,9 @@ func TestPlan_WhyNoSource(t *testing.T) {
 	adopttest.WantList(t, "notes", p.Tables[0].Notes, []string{"no source in virtual_mailbox_maps: virtual(8) refuses proxy: here"})
 }
 
-// TestPlan_ObsoleteDuplicates ensures that undoing a migration deletes a duplicate and its setting, unless another Postfix instance
+// TestRevert_ObsoleteDuplicates ensures that undoing a migration deletes a duplicate and its setting, unless another Postfix instance
 // of the host may still need them.
-func TestPlan_ObsoleteDuplicates(t *testing.T) {
+func TestRevert_ObsoleteDuplicates(t *testing.T) {
 	table := sqlTable(t) // mysql:DIR/users.cf
 	sourceFile := strings.TrimPrefix(table, "mysql:") + source.CopySuffix
 	opstest.WriteOldFile(t, sourceFile, "", 0o600)
@@ -61,7 +61,7 @@ func TestPlan_ObsoleteDuplicates(t *testing.T) {
 			p, err := ForRevert(host, Options{Apply: true})
 			adopttest.Must(t, err)
 
-			wanted := p.WantedAfterRevert()
+			wanted := p.Wanted()
 			adopttest.WantList(t, "the agent's obsolete settings", wanted.ObsoleteSettings, test.wantObsolete)
 			adopttest.WantList(t, "warnings", wanted.Warnings, test.wantWarnings)
 		})

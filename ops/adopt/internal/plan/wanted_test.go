@@ -109,8 +109,8 @@ func TestForApply_RepairAfterLeaving(t *testing.T) {
 	}
 }
 
-// TestWantedAfterRevert_AliasDatabase ensures that a revert gives alias_database its reference again.
-func TestWantedAfterRevert_AliasDatabase(t *testing.T) {
+// TestRevert_AliasDatabase ensures that a revert gives alias_database its reference again.
+func TestRevert_AliasDatabase(t *testing.T) {
 	first := mustWant(t, migratedHost(t, "", "alias_maps = hash:/t", "alias_database = $alias_maps"))
 	host := migratedHost(t, string(first.Record.Bytes()),
 		"alias_maps = "+first.Values["alias_maps"], "alias_database = "+first.Values["alias_database"])
@@ -118,7 +118,7 @@ func TestWantedAfterRevert_AliasDatabase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if values := p.WantedAfterRevert().Values; values["alias_maps"] != "hash:/t" || values["alias_database"] != "$alias_maps" {
+	if values := p.Wanted().Values; values["alias_maps"] != "hash:/t" || values["alias_database"] != "$alias_maps" {
 		t.Errorf("alias_maps = %s, alias_database = %s", values["alias_maps"], values["alias_database"])
 	}
 }

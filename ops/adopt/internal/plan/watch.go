@@ -15,7 +15,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -228,39 +227,6 @@ func (p *Plan) UnwatchedOriginals(wanted *Wanted) []api.AdoptedFile {
 // willWatch reports whether this relay's agent watches a file for a raft table after this run.
 func (p *Plan) willWatch(wanted *Wanted, raftTable string) bool {
 	return wanted.Record.Published[raftTable] != "" || p.IsWatchedHere(raftTable)
-}
-
-// addObsoleteWatches ends all watches of this instance in a revert. Version 1.6 has also set up some for tables that it replaced.
-func (p *Plan) addObsoleteWatches(wanted *Wanted) {
-	files := maps.Clone(p.Record.Published)
-	for _, t := range p.Tables {
-		files[t.RaftTable] = t.Name.String()
-	}
-	for _, raftTable := range slices.Sorted(maps.Keys(files)) {
-		if setting, exists := p.WatchSettingOf(raftTable); exists {
-			wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, setting)
-			wanted.Notes = append(wanted.Notes, fmt.Sprintf("the agent no longer needs %s = %s, which --apply removes", setting.Name, setting.Value))
-			p.warnOfOtherUsers(wanted, raftTable, files[raftTable])
-		}
-	}
-}
-
-// warnOfOtherUsers warns if other relays use a raft table whose file nobody watches after a revert.
-func (p *Plan) warnOfOtherUsers(wanted *Wanted, raftTable, file string) {
-	agent := p.Observed.Agent
-	users := agent.OtherUsers[raftTable]
-	var use string
-	switch {
-	case agent.Err != nil:
-		use = "may still be used by other relays" // Only the agent knows them.
-	case len(users) > 0 && len(agent.OtherWatchers(raftTable)) == 0:
-		use = "is still used by " + strings.Join(users, " and ")
-	default:
-		return
-	}
-	wanted.Warnings = append(wanted.Warnings, fmt.Sprintf("the raft table %s no longer gets the changes of %s, but %s, "+
-		"where mail for new entries will be rejected; revert there too, or keep a current copy of the file there, and add it with --watch",
-		raftTable, file, use))
 }
 
 // retirePutBackSettings marks the agent's settings for mirrors and aliases as obsolete where Postfix reads the original again.
