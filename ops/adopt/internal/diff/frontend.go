@@ -1,7 +1,6 @@
 package diff
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -78,11 +77,15 @@ func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, 
 		return api.Errorf(api.Config, "master.cf cannot hold the directory %q", runDir).
 			Advise("choose a run_dir without white space and special characters")
 	}
+	agentDir := runDir
+	if agentDir == "" {
+		agentDir = api.DefaultRunDir
+	}
 	standby := standbyArguments(wanted)
 	for _, name := range observed.ProxymapServices() {
 		service, _ := observed.Service(unixService(name))
 		if service.IsFrontEnd() {
-			if err := c.correctFrontEnd(observed, service, wanted, cmp.Or(runDir, api.DefaultRunDir)); err != nil {
+			if err := c.correctFrontEnd(observed, service, wanted, agentDir); err != nil {
 				return err
 			}
 			continue
