@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/screen"
 	"postraft/ops/api"
 )
 
@@ -57,6 +58,11 @@ func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
 	}
 	if !found {
 		return noEntryError(table, args[1]).Advise("%s", noFoldAdvice(ctx, c.App, table, args[1]))
+	}
+	// A rejection of verify(8) is found although no table changes, because it is only in the memory of its relay.
+	if !agent.Changed() && !c.dryRun && c.ShowsConfirmations() {
+		c.PrintConfirmation(app.Confirmationf("Deleted the rejection of %s from %s.", screen.FormatField(key), table))
+		return c.WaitAllIfRequested(ctx, agent.Index())
 	}
 	return c.finish(ctx, agent, table, key)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -35,7 +36,7 @@ func NewHistory(a *app.App) *cobra.Command {
 		Long: `Shows the recent changes of all tables, of one table, or of one key, as far as they are in this node's history.
 
 On a terminal, it lists them newest first, with local times, and says how to undo a change or restore an earlier state. Without
---limit or --since, it shows the newest 20.
+--limit or --since, it shows the newest 20. The caches of Postfix are left out, unless you name one.
 
 In a pipe or with --json, the times are in UTC, and the column WAY says how a change was made. With a table and a key, the changes are
 then listed oldest first. With only a table, its previous versions are listed instead: one for each import, restore, rename or drop.
@@ -81,11 +82,10 @@ func (c *historyCommand) run(ctx context.Context, args []string) error {
 	if len(args) > 0 && c.filter.Table == "" && !c.hasFilterFlags() {
 		return api.Errorf(api.Usage, "the table name is empty")
 	}
-	if c.WantsShortForm() {
-		return c.showScreen(ctx)
+	if screen.IsTerminal(c.Stdout) && !c.JSON {
+		return c.showOnTerminal(ctx)
 	}
-	isVerboseScreen := screen.IsTerminal(c.Stdout) && !c.JSON
-	if len(args) == 0 || c.hasFilterFlags() || isVerboseScreen {
+	if len(args) == 0 || c.hasFilterFlags() {
 		return c.showChanges(ctx)
 	}
 
@@ -103,6 +103,41 @@ func (c *historyCommand) run(ctx context.Context, args []string) error {
 		c.pointToEntryChanges(ctx)
 	}
 	return nil
+}
+
+// showOnTerminal leaves out the caches of Postfix unless a table is named, because their writes would push all other changes off the screen.
+func (c *historyCommand) showOnTerminal(ctx context.Context) error {
+	var caches []string
+	if c.filter.Table == "" {
+		caches = c.postfixCaches(ctx)
+		c.filter.Except = strings.Join(caches, ",")
+	}
+	show := c.showChanges
+	if c.WantsShortForm() {
+		show = c.showScreen
+	}
+	if err := show(ctx); err != nil {
+		return err
+	}
+	if len(caches) > 0 {
+		c.PrintWrappedf("The caches of Postfix are shown only if you name one: %s.", strings.Join(caches, ", "))
+	}
+	return nil
+}
+
+// postfixCaches returns the tables in which Postfix keeps its caches. If the agent cannot tell, there are none, so that nothing is hidden.
+func (c *historyCommand) postfixCaches(ctx context.Context) []string {
+	purposes, err := c.DetailsClient().Purposes(ctx)
+	if err != nil {
+		return nil
+	}
+	var caches []string
+	for _, purpose := range purposes {
+		if purpose.IsCache {
+			caches = append(caches, purpose.Table)
+		}
+	}
+	return caches
 }
 
 func (c *historyCommand) hasFilterFlags() bool {

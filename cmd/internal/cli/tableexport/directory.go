@@ -36,7 +36,7 @@ func Select(infos []fsm.TableInfo, sources map[string]string) (Selection, error)
 		if dict.IsReserved(info.Name) {
 			continue
 		}
-		if _, hasSource := sources[info.Name]; hasSource || api.IsCache(info) {
+		if _, hasSource := sources[info.Name]; hasSource || info.Settings.MayBePostfixCache() {
 			selection.leftOut = append(selection.leftOut, info.Name)
 			continue
 		}
