@@ -19,11 +19,16 @@ import (
 
 const existingRecipient = "box@relay.test"
 
-// newMigratedRelay returns a running relay whose recipients "adopt" has migrated.
+// newMigratedRelay returns a running relay whose recipients and aliases "adopt" has migrated.
 func newMigratedRelay(t *testing.T) *relay {
-	r := newRelay(t,
-		map[string]string{"relay_recipient_maps": "lmdb:$config_directory/recipients"},
-		map[string]string{"lmdb:recipients": existingRecipient + " OK\n"})
+	r := newRelay(t, map[string]string{
+		"relay_recipient_maps":  "lmdb:$config_directory/recipients",
+		"virtual_alias_maps":    "proxy:lmdb:$config_directory/virtual",
+		"service_throttle_time": "1s",
+	}, map[string]string{
+		"lmdb:recipients": existingRecipient + " OK\n",
+		"lmdb:virtual":    "info@alias.test " + existingRecipient + "\n",
+	})
 	r.apply("", "--yes", 0)
 	aged(t, r.path("main.cf"))
 	r.Start()
@@ -117,7 +122,7 @@ func brokenLinks() map[string]brokenLink {
 }
 
 // TestConnection_BrokenLinks ensures that the status, "check" and "route" report each fault between main.cf and the agent that keeps mail
-// from an existing recipient, and that the status is silent otherwise.
+// from an existing recipient, and that the status is silent otherwise. "adopt --leave" must work after each fault in master.cf.
 func TestConnection_BrokenLinks(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -141,6 +146,19 @@ func TestConnection_BrokenLinks(t *testing.T) {
 			r.restartPostfix()
 			r.wantRcpt("a@sender.test", existingRecipient, "250")
 			r.awaitCommand("status --check", 0)
+		})
+	}
+
+	for name, link := range brokenLinks() {
+		if link.file != "master.cf" {
+			continue
+		}
+		t.Run("back from "+name, func(t *testing.T) {
+			t.Parallel()
+			r := newMigratedRelay(t)
+			r.edit(link.file, link.pattern, link.replacement)
+			r.restartWithClient()
+			r.wantWayBack()
 		})
 	}
 }
