@@ -50,6 +50,7 @@ type Plan struct {
 
 	clusterSwitch *clusterSwitch // nil unless the node moves to another cluster
 	isClone       bool           // the data directory is a copy of that of a running member
+	hasService    bool           // systemd starts the agent; otherwise the operator does
 }
 
 // Prepare checks that the host can become the requested node, and changes nothing.
@@ -61,7 +62,7 @@ func Prepare(ctx context.Context, request Request) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{request: request, file: file}
+	p := &Plan{request: request, file: file, hasService: hasService(ctx, request.Config)}
 	if err := p.planConfig(ctx); err != nil {
 		return nil, err
 	}

@@ -59,7 +59,7 @@ func (p *Plan) Start(ctx context.Context, patience time.Duration) (Result, error
 
 // StartCommand returns the command with which an operator starts the agent after Write.
 func (p *Plan) StartCommand() string {
-	if hasService(p.request.Config) {
+	if p.hasService {
 		return "postraft init"
 	}
 	return "postraft agent --config " + p.request.Config
@@ -67,7 +67,7 @@ func (p *Plan) StartCommand() string {
 
 // startAgent makes sure that an agent runs with the current files.
 func (p *Plan) startAgent(ctx context.Context) error {
-	if !hasService(p.request.Config) {
+	if !p.hasService {
 		if !p.changed && p.node.isRunning(ctx) {
 			return nil
 		}
@@ -134,7 +134,7 @@ func (p *Plan) wait(ctx context.Context, patience time.Duration, isDone func(api
 // explainDelay returns the error for a node that has not caught up. status is zero if the agent has never answered.
 func (p *Plan) explainDelay(ctx context.Context, began time.Time, status api.Status, cause error) error {
 	reasons := []string{cause.Error()}
-	if hasService(p.request.Config) {
+	if p.hasService {
 		if logged := lastServiceError(ctx, began); logged != "" {
 			reasons = append(reasons, "the agent's last error is: "+logged)
 		}
@@ -197,7 +197,7 @@ func (p *Plan) endBootstrap(ctx context.Context, patience time.Duration) error {
 	if err := p.writeConfig(settings); err != nil {
 		return err
 	}
-	if !hasService(p.request.Config) {
+	if !p.hasService {
 		return nil
 	}
 

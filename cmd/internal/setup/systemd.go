@@ -2,6 +2,7 @@ package setup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,10 +12,17 @@ import (
 	"postraft/ops/api"
 )
 
-// hasService reports whether systemd runs this host, and postraft.service would read the configuration file.
-func hasService(config string) bool {
+// hasService reports whether systemd runs this host, and has a postraft.service that would read the configuration file.
+func hasService(ctx context.Context, config string) bool {
 	_, err := os.Stat("/run/systemd/system") // as in sd_booted(3)
-	return err == nil && config == ServiceConfig
+	return err == nil && config == ServiceConfig && !lacksUnit(ctx)
+}
+
+// lacksUnit reports whether there certainly is no postraft.service, as after an installation without the package. If systemctl fails, the
+// unit may exist, and the attempt to start it reports that failure.
+func lacksUnit(ctx context.Context) bool {
+	output, err := exec.CommandContext(ctx, "systemctl", "show", "--property", "LoadState", "postraft.service").Output()
+	return errors.Is(err, exec.ErrNotFound) || strings.TrimSpace(string(output)) == "LoadState=not-found"
 }
 
 // enableService starts the service, now and at each boot.
