@@ -25,6 +25,7 @@ func main() {
 		Stdout:  os.Stdout,
 		Stderr:  os.Stderr,
 		Environ: os.Environ(),
+		Program: os.Args[0],
 		Version: version,
 		Commit:  commit,
 	})

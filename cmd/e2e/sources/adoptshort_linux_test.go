@@ -57,7 +57,7 @@ func TestAdopt_OnTerminal(t *testing.T) {
 			t.Errorf("the output has %d lines", len(lines))
 		}
 		for _, line := range lines {
-			if len(line) > 100 {
+			if clitest.IsTooWide(line, 100) {
 				t.Errorf("this line has %d columns: %s", len(line), line)
 			}
 		}

@@ -26,6 +26,7 @@ func withoutVariables(screen string) string {
 		{pattern: `(\d{4}-\d\d-\d\d )?\d\d:\d\d:\d\d`, name: "TIME"},
 		{pattern: `127\.0\.0\.1:\d+`, name: "127.0.0.1:PORT"},
 		{pattern: `/\S*/(etc|run)/`, name: "DIR/"},
+		{pattern: `--run-dir \S+`, name: "--run-dir DIR"},
 		{pattern: `(?m)^(Agent .*, postraft).*$`, name: "$1 VERSION"},
 		{pattern: `n\d is the leader`, name: "NODE is the leader"},
 		{pattern: `(?m)^(Postfix +).*\n(Postfix .*\n)*`, name: "${1}STATE\n"}, // It depends on the host, and on when Postfix has reconnected.

@@ -95,8 +95,7 @@ func TestEveryday_Confirmations(t *testing.T) {
 		if state() == before {
 			t.Errorf("%s has changed nothing", test.line)
 		}
-		_, undo, _ := strings.Cut(screen, "To undo: postraft ")
-		undo, _, _ = strings.Cut(undo, "\n")
+		undo := clitest.UndoArguments(screen)
 		d.sees(undo, cli.ExitOK, "... To undo: postraft ...")
 		if after := state(); after != before {
 			t.Fatalf("%s and %s leave\n%s\nwant\n%s", test.line, undo, after, before)
@@ -105,7 +104,7 @@ func TestEveryday_Confirmations(t *testing.T) {
 	d.sees("put virtual info@example.com ann@example.com", cli.ExitOK, "Nothing was changed, because info@example.com already has that value.")
 	d.sees("put virtual info@example.com --member ann@example.com", cli.ExitOK, "... already has those members.")
 	d.sees("put virtual info@example.com ann@example.com --note hi", cli.ExitOK, `Changed ... to ann@example.com [note "hi"]. ...`)
-	_, undo, _ := strings.Cut(d.sees("apply DIR", cli.ExitOK, "... Applied the directory. To undo: ..."), "To undo: postraft ")
+	undo := clitest.UndoArguments(d.sees("apply DIR", cli.ExitOK, "... Applied the directory. To undo: ..."))
 	d.sees(undo, cli.ExitOK, "Undid change ... in 7 entries of more, and dropped more. To undo: ...")
 }
 
@@ -136,9 +135,10 @@ func TestEveryday_History(t *testing.T) {
 		... entries: 7 added (import)
 		... saved a new version of the table (import)
 		... created the table (import)
-		... postraft table restore virtual --at-version CHANGE`)
+		... postraft table restore virtual --at-version CHANGE --run-dir `+d.RunDir)
 	d.sees("history --limit 3", cli.ExitOK, "CHANGE WHEN WHO TABLE WHAT ... virtual entries: 7 added (import) There are older changes. ...")
-	d.sees("history virtual help@example.com", cli.ExitOK, "... deleted ... added ... postraft undo virtual help@example.com --index CHANGE")
+	d.sees("history virtual help@example.com", cli.ExitOK,
+		"... deleted ... added ... postraft undo virtual help@example.com --index CHANGE --run-dir "+d.RunDir)
 	d.sees("history virtual nobody", cli.ExitOK, "No changes were found. ...")
 }
 
@@ -199,7 +199,7 @@ func TestEveryday_Mistakes(t *testing.T) {
 	d.sees("table import virtual "+os.DevNull, cli.ExitData,
 		"The change was not saved, because table virtual would lose 1 of 1 entries. The input has no entries, ... use --force.")
 	d.sees("undo --index x", cli.ExitUsage, `"x" is not valid for --index, which takes a whole number. See: postraft undo --help`)
-	d.sees("undo 7", cli.ExitUsage, "Name the change ... You may mean: postraft undo --index 7")
+	d.sees("undo 7", cli.ExitUsage, "Name the change ... You may mean: postraft undo --index 7 --run-dir "+d.RunDir)
 	d.sees("snapshot inspect "+os.DevNull, cli.ExitData, "The file is damaged, or is not a snapshot. Give a file ...")
 	d.OK("table", "create", "clients", "--type", "cidr")
 	d.sees("put clients 192.0.2.7/24 OK", cli.ExitData, `The change was not saved, because the key "192.0.2.7/24" is not a network,

@@ -52,7 +52,7 @@ func TestMember_OtherSpellings(t *testing.T) {
 		n.OK("put", "virtual", "team@example.com", "bobby@example.com, bob@example.com, "+spelling)
 		for _, code := range []int{0, cli.ExitNotFound} {
 			r := n.Run("delete", "virtual", "team@example.com", "--member", "bob@example.com")
-			if r.Code != code || !strings.HasSuffix(r.Err, "postraft delete virtual team@example.com --member "+spelling+"\n") {
+			if r.Code != code || !strings.HasSuffix(r.Err, "postraft delete virtual team@example.com --member "+spelling+" --run-dir "+n.RunDir+"\n") {
 				t.Errorf("%s: got %+v, want the exit code %d and advice", spelling, r, code)
 			}
 		}
@@ -76,8 +76,7 @@ func TestPut_SaysWhatItReplaced(t *testing.T) {
 	}
 	r := n.RunOnTerminal("", "put", "virtual", "team@example.com", "carol@example.com")
 	clitest.Has(t, r.Out, "added carol@example.com; removed "+members, "--member")
-	_, undo, _ := strings.Cut(r.Out, "To undo: postraft ")
-	undo, _, _ = strings.Cut(undo, "\n")
+	undo := clitest.UndoArguments(r.Out)
 	n.OK(strings.Fields(undo)...)
 	n.Finds("virtual", "team@example.com", members)
 

@@ -96,7 +96,7 @@ func TestMessages_WrappedResults(t *testing.T) {
 		shown := n.RunOnWindow(columns, "", args...).Out
 		clitest.Has(t, shown, want)
 		for line := range strings.SplitSeq(shown, "\n") {
-			if utf8.RuneCountInString(line) > columns && !strings.Contains(line, dir) {
+			if clitest.IsTooWide(line, columns) && !strings.Contains(line, dir) {
 				t.Errorf("the line is too wide: %s", line)
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
@@ -15,7 +14,7 @@ import (
 func wantFit(t *testing.T, screen string, columns int) {
 	t.Helper()
 	for line := range strings.SplitSeq(screen, "\n") {
-		if utf8.RuneCountInString(line) > columns {
+		if clitest.IsTooWide(line, columns) {
 			t.Fatalf("this does not fit %d columns:\n%s", columns, screen)
 		}
 	}

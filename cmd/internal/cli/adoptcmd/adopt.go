@@ -204,7 +204,8 @@ func (c *adoptCommand) checkLines() error {
 		return api.Errorf(api.Usage, "--lines template cannot be used with --leave or --yes")
 	}
 	if c.leave && c.lines == linesBack {
-		return api.Errorf(api.Usage, "--lines back cannot be used with --leave").Advise("to return to the raft tables, run: postraft adopt")
+		return api.Errorf(api.Usage, "--lines back cannot be used with --leave").
+			Advise("to return to the raft tables, run: %s", c.suggestAdopt())
 	}
 	return nil
 }
@@ -249,6 +250,15 @@ func (c *adoptCommand) prepare() error {
 		c.stepsConfig.RunDir = dir
 	}
 	return nil
+}
+
+// suggestAdopt returns an adopt command with some flags, for the same agent and the same Postfix instance.
+func (c *adoptCommand) suggestAdopt(flags ...string) app.Suggestion {
+	command := c.Suggest("adopt").With(flags...)
+	if c.configDir != "" {
+		return command.With("--config-dir", c.configDir)
+	}
+	return command
 }
 
 // approvedTables asks Postfix which tables proxymap and proxywrite would approve if main.cf had

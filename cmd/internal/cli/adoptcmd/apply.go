@@ -55,7 +55,7 @@ func (c *adoptCommand) printTemplate(ctx context.Context) error {
 	}
 	c.printLines(plan.TemplateLines(steps))
 	if !steps.IsEmpty() {
-		c.Warnf("this relay does not have all these lines yet; run postraft adopt --apply before you deploy them")
+		c.Warnf("this relay does not have all these lines yet; before you deploy them, run: %s", c.suggestAdopt("--apply"))
 	}
 	return nil
 }
@@ -261,7 +261,7 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 	c.PrintBlankLine()
 	result, canRevert := c.describeResult(m, outcome)
 	if canRevert {
-		result += " " + revertAdvice
+		result += " " + c.revertAdvice()
 	}
 	c.PrintWrapped(result)
 	for _, backup := range outcome.Backups {
@@ -283,7 +283,9 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 
 const gapHeading = "During an outage, this relay would reject recipients that were added on other relays. To defer them instead, run:"
 
-const revertAdvice = "To revert, run: postraft adopt --leave --apply"
+func (c *adoptCommand) revertAdvice() string {
+	return "To revert, run: " + c.suggestAdopt("--leave", "--apply").String()
+}
 
 // describeResult returns a sentence that says what --apply has achieved, and whether that is a new migration.
 func (c *adoptCommand) describeResult(m *migration, outcome *adopt.Outcome) (result string, canRevert bool) {

@@ -101,7 +101,7 @@ func (c *adoptCommand) printLines(lines []string) {
 func (c *adoptCommand) printBackScript(m *migration) error {
 	if len(m.steps.Back) == 0 {
 		return api.Errorf(api.NotFound, "there is nothing to change, and so nothing to revert").
-			Advise("to leave postraft, run: postraft adopt --leave")
+			Advise("to leave postraft, run: %s", c.suggestAdopt("--leave"))
 	}
 	c.printLines(c.script(m.steps.Back))
 	return nil
@@ -112,7 +112,7 @@ func (c *adoptCommand) printBackScript(m *migration) error {
 func (c *adoptCommand) printChangeScript(m *migration) {
 	for _, table := range m.plan.Shared() {
 		if !table.Check.Equal() {
-			c.Warnf("%s is left out: %s; see: postraft adopt", table.Name, table.Check.Failure())
+			c.Warnf("%s is left out: %s; see: %s", table.Name, table.Check.Failure(), c.suggestAdopt())
 		} else if table.Conflict != nil {
 			c.Warnf("%s: %s", table.Name, m.plan.ConflictAdvice(table))
 		}
@@ -402,7 +402,7 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 	for _, table := range m.plan.Verified() {
 		if table.Mirror != "" && table.Source.Aliases && !isToBeWatched(m, table) {
 			notes = append(notes, fmt.Sprintf("after the migration, editing %s and running newaliases has no effect, "+
-				"and postraft status warns of it; instead run: postraft put %s NAME VALUE", table.Name.Map, table.Raft))
+				"and postraft status warns of it; instead run: %s", table.Name.Map, c.Suggest("put", table.Raft, "NAME", "VALUE")))
 		}
 	}
 

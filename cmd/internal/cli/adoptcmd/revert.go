@@ -30,7 +30,7 @@ func (c *adoptCommand) runLeave(ctx context.Context) error {
 		return err
 	}
 	if c.lines == linesChange && !c.options.Force {
-		if err := checkAlreadyExported(m.plan); err != nil {
+		if err := c.checkAlreadyExported(m.plan); err != nil {
 			return err
 		}
 	}
@@ -80,7 +80,8 @@ func (c *adoptCommand) findOtherInstances(ctx context.Context, m *migration) {
 func (c *adoptCommand) leaveNotes(m *migration) []string {
 	var notes []string
 	if !c.apply {
-		notes = append(notes, "later changes of the raft tables are not written to the files; to see them, run: postraft table diff NAME FILE")
+		notes = append(notes, "later changes of the raft tables are not written to the files; to see them, run: "+
+			c.Suggest("table diff NAME FILE").String())
 	}
 	switch {
 	case len(m.otherInstances) > 0:
@@ -88,10 +89,12 @@ func (c *adoptCommand) leaveNotes(m *migration) []string {
 	case m.status == nil:
 		return notes
 	case c.apply:
-		return append(notes, "Postfix on this host no longer uses postraft; to remove the node, run: postraft leave")
+		return append(notes, "Postfix on this host no longer uses postraft; to remove the node, run: "+
+			c.Suggest("leave").String())
 	default:
 		return append(notes,
-			"once you have run these commands, Postfix on this host no longer uses postraft; only then remove the node with: postraft leave")
+			"once you have run these commands, Postfix on this host no longer uses postraft; only then remove the node with: "+
+				c.Suggest("leave").String())
 	}
 }
 
@@ -123,13 +126,13 @@ func (c *adoptCommand) exportClient(m *migration) *client.Client {
 
 // checkAlreadyExported returns an error unless every file answers like its raft table. Caches are
 // not exported.
-func checkAlreadyExported(plan *adopt.Plan) error {
+func (c *adoptCommand) checkAlreadyExported(plan *adopt.Plan) error {
 	for _, table := range plan.Tables {
 		if table.Cache || table.State == adopt.Equal && table.Check.Equal() {
 			continue
 		}
 		return api.Errorf(api.BadData, "%s does not answer as the raft table %s does", table.Name, table.Raft).
-			Advise("write its files first: postraft adopt --leave --yes")
+			Advise("write its files first: %s", c.suggestAdopt("--leave", "--yes"))
 	}
 	return plan.CheckOriginals()
 }

@@ -121,7 +121,7 @@ func (c *adoptCommand) printShortAdvice(notes []string) {
 		c.PrintWrapped("Note: " + note)
 	}
 	if len(notes) > maxShortAdvice {
-		c.Printf("There are %d more notes; see: postraft adopt --verbose", len(notes)-maxShortAdvice)
+		c.PrintWrappedf("There are %d more notes; see: %s", len(notes)-maxShortAdvice, c.suggestAdopt("--verbose"))
 	}
 }
 
@@ -191,7 +191,7 @@ func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 		c.PrintWrapped("Note: " + note)
 	}
 	if canRevert {
-		c.Printf("Next, migrate any other relays, and run: postraft status")
-		c.Printf("%s", revertAdvice)
+		c.PrintWrappedf("Next, migrate any other relays, and run: %s", c.Suggest("status"))
+		c.PrintWrapped(c.revertAdvice())
 	}
 }

@@ -31,7 +31,7 @@ func (c *adoptCommand) runVerify(ctx context.Context, args []string) error {
 		return err
 	}
 	if err := adopt.VerifyPairs(ctx, c.postfix, pairs, settings.UTF8()); err != nil {
-		return api.Errorf(api.Retry, "%v", err).Advise("see Postfix's log and postraft status for details")
+		return api.Errorf(api.Retry, "%v", err).Advise("for details, see Postfix's log, and run: %s", c.Suggest("status"))
 	}
 
 	if c.JSON {

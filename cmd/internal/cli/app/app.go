@@ -20,6 +20,7 @@ type Config struct {
 	Stdout  io.Writer
 	Stderr  io.Writer
 	Environ []string // as from os.Environ
+	Program string   // the name or path by which the program was started; may be empty
 
 	Version string
 	Commit  string
@@ -64,6 +65,7 @@ func New(config Config) *App {
 	return &App{
 		Screen: screen.New(config.Stdin, config.Stdout, config.Stderr),
 		Config: config,
+		RunDir: api.DefaultRunDir,
 	}
 }
 

@@ -16,7 +16,6 @@ import (
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/hint"
 	"postraft/dict"
-	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
@@ -26,7 +25,7 @@ func (a *App) argumentHint(cmd *cobra.Command, args []string, err error) string 
 		return ""
 	}
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
-		return fileHint(cmd, args, pathErr)
+		return a.fileHint(cmd, args, pathErr)
 	}
 
 	kind := api.Classify(err).Kind
@@ -78,15 +77,15 @@ func (a *App) tableHint(cmd *cobra.Command, args []string) string {
 	}
 	advice := hint.ForTable(args[0], tables)
 	if advice == "" && cmderr.CommandName(cmd) == "put" {
-		return "create a new one with: postraft table create " + tablefile.ShellQuote(args[0])
+		return "create a new one with: " + a.Suggest("table create", args[0]).String()
 	}
 	return advice
 }
 
 // fileHint returns the hint for a file that cannot be opened.
-func fileHint(cmd *cobra.Command, args []string, err *fs.PathError) string {
+func (a *App) fileHint(cmd *cobra.Command, args []string, err *fs.PathError) string {
 	if errors.Is(err, syscall.ENOTDIR) && cmderr.CommandName(cmd) == "apply" {
-		return "for a single file, use: postraft table import NAME FILE"
+		return "for a single file, use: " + a.Suggest("table import NAME FILE").String()
 	}
 	if errors.Is(err, fs.ErrNotExist) && cmderr.CommandName(cmd) == "snapshot save" {
 		return "create its directory first"

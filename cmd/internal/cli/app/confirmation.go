@@ -15,8 +15,8 @@ import (
 
 // A Confirmation describes a change that has been made.
 type Confirmation struct {
-	sentence string // complete, with its period
-	undo     string // the command that reverts the change; empty if there is none
+	sentence string     // complete, with its period
+	undo     Suggestion // the command that reverts the change; zero if there is none
 }
 
 // Confirmationf returns a confirmation without an undo. The format must be a whole sentence, with its period.
@@ -24,26 +24,21 @@ func Confirmationf(format string, args ...any) Confirmation {
 	return Confirmation{sentence: fmt.Sprintf(format, args...)}
 }
 
-// WithUndo adds the command that reverts the change. It may be empty.
-func (c Confirmation) WithUndo(command string) Confirmation {
+// WithUndo adds the command that reverts the change. It may be zero.
+func (c Confirmation) WithUndo(command Suggestion) Confirmation {
 	c.undo = command
 	return c
-}
-
-// UndoByIndex returns the command that reverts the change at a raft index.
-func UndoByIndex(index uint64) string {
-	return fmt.Sprintf("postraft undo --index %d", index)
 }
 
 // PrintConfirmation prints a confirmation if standard error is a terminal. A command must call it as soon as its change is saved, so that a
 // later error says so.
 func (a *App) PrintConfirmation(done Confirmation) {
 	a.write = cmderr.WriteSaved
-	if done.undo == "" {
+	if done.undo.IsZero() {
 		a.Tell(done.sentence, "")
 		return
 	}
-	a.Tell(done.sentence, "To undo: "+done.undo)
+	a.Tell(done.sentence, "To undo: "+done.undo.String())
 }
 
 // PrintChange reports a change of a command that also has a result for scripts, which is given as for PrintResult.
@@ -57,5 +52,5 @@ func (a *App) PrintChange(done Confirmation, document any, format string, args .
 
 // PrintDropped reports a dropped table, with the command that restores it.
 func (a *App) PrintDropped(name string, version uint64) {
-	a.Printf("%s: dropped; to bring it back: postraft table restore %[1]s --at-version %d", name, version)
+	a.Printf("%s: dropped; to bring it back: %s", name, a.RestoreByVersion(name, version))
 }

@@ -16,18 +16,25 @@ import (
 	"postraft/ops/api"
 )
 
+// These environment variables select the agent. The URL is not in POSTRAFT_API, because that is a setting of the agent.
+const (
+	runDirVariable      = "POSTRAFT_RUN_DIR"
+	apiURLVariable      = "POSTRAFT_API_URL"
+	tokenFileVariable   = "POSTRAFT_TOKEN_FILE"
+	fingerprintVariable = "POSTRAFT_API_FINGERPRINT"
+)
+
 const defaultTimeout = 10 * time.Second
 
 // AddGlobalFlags adds the flags that all commands inherit. CheckGlobalFlags must run once they are parsed.
 func (a *App) AddGlobalFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&a.RunDir, "run-dir", cmp.Or(a.Getenv("POSTRAFT_RUN_DIR"), api.DefaultRunDir),
+	flags.StringVar(&a.RunDir, "run-dir", cmp.Or(a.Getenv(runDirVariable), api.DefaultRunDir),
 		"`directory` of the agent's admin.sock; can be set with POSTRAFT_RUN_DIR")
-	// The variable is not POSTRAFT_API, because that is a setting of the agent.
-	flags.StringVar(&a.APIURL, "api", a.Getenv("POSTRAFT_API_URL"),
+	flags.StringVar(&a.APIURL, "api", a.Getenv(apiURLVariable),
 		"`URL` of an agent on another host, such as https://mx1.example.com:7953")
-	flags.StringVar(&a.tokenFile, "token-file", a.Getenv("POSTRAFT_TOKEN_FILE"),
+	flags.StringVar(&a.tokenFile, "token-file", a.Getenv(tokenFileVariable),
 		"`file` with the token for --api")
-	flags.StringVar(&a.fingerprint, "api-fingerprint", a.Getenv("POSTRAFT_API_FINGERPRINT"),
+	flags.StringVar(&a.fingerprint, "api-fingerprint", a.Getenv(fingerprintVariable),
 		"`SHA256` fingerprint of the certificate of --api, as shown by status --verbose there (default: trust this host's CAs)")
 	flags.DurationVar(&a.Timeout, "timeout", defaultTimeout,
 		"how long to wait; by default, checks, large imports and restores get more time")

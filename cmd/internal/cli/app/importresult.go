@@ -12,7 +12,7 @@ import (
 // PrintImportResult prints the result of a sync, or of a restore that needs no confirmation.
 func (a *App) PrintImportResult(result tables.ImportResult) error {
 	// The next sync would revert an undo.
-	done := DescribeImport("Synchronized "+result.Table, result).WithUndo("")
+	done := a.DescribeImport("Synchronized "+result.Table, result).WithUndo(Suggestion{})
 	return a.PrintImportReply(done, api.ImportReply{ImportResult: result})
 }
 
@@ -35,14 +35,14 @@ func (a *App) PrintImportReply(done Confirmation, reply api.ImportReply) error {
 }
 
 // DescribeImport confirms a change of the content of a table. action starts the sentence, as in "Imported FILE into TABLE".
-func DescribeImport(action string, result tables.ImportResult) Confirmation {
+func (a *App) DescribeImport(action string, result tables.ImportResult) Confirmation {
 	done := Confirmationf("%s: %s.", action, describe.EntryCounts{Added: result.Added, Changed: result.Changed, Removed: result.Removed})
 	switch {
 	case !result.Differs && result.Modified() == 0:
 		return Confirmationf("Nothing was changed, because %s already has that content.", result.Table)
 	case result.Was == 0:
-		return done.WithUndo("postraft table drop " + result.Table)
+		return done.WithUndo(a.Suggest("table drop", result.Table))
 	default:
-		return done.WithUndo(UndoByIndex(result.Version))
+		return done.WithUndo(a.UndoByIndex(result.Version))
 	}
 }

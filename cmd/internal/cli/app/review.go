@@ -72,7 +72,7 @@ func (a *App) WarnOfProblems(review api.Review) {
 		a.Warnf("%s", notice)
 	}
 	if review.Unchecked > 0 {
-		a.Warnf("%s left unchecked; to look for problems in all, run: postraft check", plural.Count(review.Unchecked, "entry", "entries"))
+		a.Warnf("%s left unchecked; to look for problems in all, run: %s", plural.Count(review.Unchecked, "entry", "entries"), a.Suggest("check"))
 	}
 }
 

@@ -134,7 +134,7 @@ func (a *App) WaitAllIfRequested(ctx context.Context, index uint64) error {
 	}
 	return api.Errorf(api.Retry, "the change is committed, but %s", problem).
 		WithCause("%s", problem).
-		Advise("keep waiting with: postraft status --all --wait-index %d", index)
+		Advise("keep waiting with: %s", a.Suggest("status --all").With("--wait-index", fmt.Sprint(index)))
 }
 
 // WaitForStatus polls the status until isDone accepts it. After --timeout, it returns the last

@@ -96,6 +96,14 @@ func (c *initCommand) run(ctx context.Context, _ []string) error {
 		return err
 	}
 	c.noteVoters(len(result.Voters))
+
+	// The next steps are for the new agent, whichever one the environment selects.
+	dirs, err := setup.ConfiguredDirs(result.Config, nil)
+	if err != nil {
+		return err
+	}
+	c.RunDir = dirs.Run
+	c.APIURL = ""
 	return c.printStarted(result)
 }
 
@@ -184,17 +192,17 @@ func (c *initCommand) printStarted(result setup.Result) error {
 		return c.PrintJSON(result)
 	}
 	c.Printf("%s is running and has caught up. The voters are: %s", result.Name, strings.Join(result.Voters, " "))
-	c.Printf("To add a relay, run:      postraft invite | ssh HOST postraft init --join -")
+	c.Printf("To add a relay, run:      %s | ssh HOST postraft init --join -", c.Suggest("invite"))
 	if !c.UsesRaftTables(c.settings.Lookup("postfix-config").Value.String()) {
-		c.Printf("To migrate this one, run: postraft adopt --apply")
+		c.Printf("To migrate this one, run: %s", c.Suggest("adopt --apply"))
 		return nil
 	}
 	c.Printf("Postfix on this host already looks up raft tables.")
 	if !c.flags.Changed("join") {
-		c.Printf("To rebuild the cluster, run: postraft snapshot restore FILE")
+		c.Printf("To rebuild the cluster, run: %s", c.Suggest("snapshot restore FILE"))
 	}
 	c.Printf("If you have kept or restored %s, it needs no new migration.", filepath.Dir(result.Config))
-	c.Printf("Otherwise, once it has the tables, run: postraft adopt --apply --keep")
+	c.Printf("Otherwise, once it has the tables, run: %s", c.Suggest("adopt --apply --keep"))
 	c.Printf("To that command, add --watch TABLE for each table that a program on this host writes.")
 	return nil
 }

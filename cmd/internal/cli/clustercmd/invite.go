@@ -59,7 +59,7 @@ func (c *inviteCommand) run(ctx context.Context, _ []string) error {
 		return err
 	}
 	if invitation.NoLeader {
-		c.Warnf("this cluster has no leader, so it cannot add a node; to restore its quorum, see: postraft status")
+		c.Warnf("this cluster has no leader, so it cannot add a node; to restore its quorum, see: %s", c.Suggest("status"))
 	}
 	if screen.IsTerminal(c.Stdout) {
 		c.Warnf("this line contains the cluster secret")

@@ -67,7 +67,7 @@ func (c *joinCommand) run(ctx context.Context, addresses []string) error {
 	case isOnlySelf && !isReady(status):
 		return ownAddressError(addresses[0])
 	case !isReady(status):
-		return unfinishedJoinError(status)
+		return c.unfinishedJoinError(status)
 	case isOnlySelf:
 		// This is no error, because a script may run the same command on every node.
 		done = app.Confirmationf("Nothing was changed, because %s is this node's own address. %s", addresses[0], screen.AsHint(joinAnotherNode))
@@ -79,13 +79,13 @@ func (c *joinCommand) run(ctx context.Context, addresses []string) error {
 }
 
 // unfinishedJoinError explains why a node that has reached another agent is not ready.
-func unfinishedJoinError(status api.Status) error {
+func (c *joinCommand) unfinishedJoinError(status api.Status) error {
 	if status.Leader == "" && len(status.Warnings) > 0 {
 		// The agent lists the lack of a cluster or of a leader first, together with its advice.
 		return api.Errorf(api.Retry, "%s", status.Warnings[0])
 	}
 	return api.Errorf(api.Retry, "the node has joined, but is still fetching the tables").
-		Advise("to follow its progress, run: postraft status")
+		Advise("to follow its progress, run: %s", c.Suggest("status"))
 }
 
 // listMemberNames returns a list such as "mx1 (leader), mx2, mx3".

@@ -73,7 +73,7 @@ func (c *leaveCommand) confirmUnused(ctx context.Context) error {
 	}
 
 	warning := fmt.Sprintf("Postfix still uses this node (%s); without the agent, it will miss changes and defer mail; "+
-		"to switch an instance to local tables, run: postraft adopt --leave --apply --config-dir DIR", strings.Join(instances, ", "))
+		"to switch an instance to local tables, run: %s", strings.Join(instances, ", "), c.Suggest("adopt --leave --apply --config-dir DIR"))
 	if c.IsInteractive() && !c.yes {
 		return c.Confirm(warning + "\nRemove this node anyway?")
 	}

@@ -2,13 +2,11 @@ package entrycmd
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
@@ -56,9 +54,9 @@ func (c *banCommand) run(ctx context.Context, args []string) error {
 		return c.PrintDryRun(app.ChangeResult{Changed: reply.Changed, DryRun: true, Review: c.Review})
 	}
 	if !reply.Queued {
-		undo := fmt.Sprintf("postraft unban %s %s --host %s --jail %s", args[0], tablefile.ShellQuote(args[1]),
-			tablefile.ShellQuote(c.request.Host), tablefile.ShellQuote(c.request.Jail))
-		c.PrintConfirmation(app.Confirmationf("Banned %s in %s for %s.", screen.FormatField([]byte(args[1])), args[0], c.request.Duration).WithUndo(undo))
+		undo := c.Suggest("unban", args[0], args[1]).With("--host", c.request.Host, "--jail", c.request.Jail)
+		done := app.Confirmationf("Banned %s in %s for %s.", screen.FormatField([]byte(args[1])), args[0], c.request.Duration)
+		c.PrintConfirmation(done.WithUndo(undo))
 	}
 	return printBanReply(c.App, reply)
 }
@@ -66,7 +64,7 @@ func (c *banCommand) run(ctx context.Context, args []string) error {
 // printBanReply warns if a change was only queued, and prints the reply if --json is given.
 func printBanReply(a *app.App, reply api.BanReply) error {
 	if reply.Queued {
-		a.Warnf("the change is queued, and will be made as soon as the cluster accepts it; see: postraft status")
+		a.Warnf("the change is queued, and will be made as soon as the cluster accepts it; see: %s", a.Suggest("status"))
 	}
 	if !a.JSON {
 		return nil

@@ -13,7 +13,6 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
-	"postraft/dict/tablefile"
 	"postraft/ops/client"
 	"postraft/ops/tables"
 )
@@ -30,7 +29,8 @@ func (c *writeCommand) printEntryConfirmation(ctx context.Context, writer *clien
 	}
 	event, isKnown := findEvent(ctx, c.App, table, key, writer.Index())
 	if !isKnown {
-		c.PrintConfirmation(app.Confirmationf("Saved the change of %s in %s.", screen.FormatField(key), table).WithUndo(entryUndoCommand(table, key)))
+		done := app.Confirmationf("Saved the change of %s in %s.", screen.FormatField(key), table)
+		c.PrintConfirmation(done.WithUndo(entryUndoCommand(c.App, table, key)))
 		return tables.Event{}
 	}
 	c.PrintConfirmation(describeWrite(table, event, time.Now()).WithUndo(undoCommandForEvent(ctx, c.App, table, event)))
@@ -75,9 +75,9 @@ func findEvent(ctx context.Context, a *app.App, table string, key []byte, index 
 
 // undoCommandForEvent returns the command that reverts a recent change of one entry. Concurrent writes can share a raft index, so the
 // command names the entry too unless the change is known to be alone.
-func undoCommandForEvent(ctx context.Context, a *app.App, table string, event tables.Event) string {
+func undoCommandForEvent(ctx context.Context, a *app.App, table string, event tables.Event) app.Suggestion {
 	const recentRecords = 100
-	explicit := fmt.Sprintf("%s --index %d", entryUndoCommand(table, event.Key), event.Index)
+	explicit := entryUndoCommand(a, table, event.Key).With("--index", fmt.Sprint(event.Index))
 	records, err := a.DetailsClient().Changes(ctx, tables.Filter{NoCaches: true, Limit: recentRecords})
 	if err != nil {
 		return explicit
@@ -92,14 +92,14 @@ func undoCommandForEvent(ctx context.Context, a *app.App, table string, event ta
 	if sharing != 1 || mayHaveMore {
 		return explicit
 	}
-	return app.UndoByIndex(event.Index)
+	return a.UndoByIndex(event.Index)
 }
 
 // entryUndoCommand returns the command that reverts the newest change of a key, which is given as the table stores it.
-func entryUndoCommand(table string, key []byte) string {
-	command := fmt.Sprintf("postraft undo %s %s", table, tablefile.ShellQuote(screen.FormatField(key)))
+func entryUndoCommand(a *app.App, table string, key []byte) app.Suggestion {
+	command := a.Suggest("undo", table, string(key))
 	if !bytes.Equal(key, dict.Fold(key)) {
-		command += " --no-fold"
+		return command.With("--no-fold")
 	}
 	return command
 }

@@ -233,5 +233,5 @@ func (c *historyCommand) pointToEntryChanges(ctx context.Context) {
 		return
 	}
 	screen.PrintMessage(c.Stderr, fmt.Sprintf("postraft: changes of single entries, such as change %d, are not versions; "+
-		"list them with: postraft history %s --limit 20", latest[0].Index, c.filter.Table))
+		"list them with: %s", latest[0].Index, c.Suggest("history", c.filter.Table).With("--limit", "20")))
 }

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
@@ -53,7 +54,7 @@ func (c *historyCommand) showScreen(ctx context.Context) error {
 		c.PrintWrapped("Where no user or token is known, WHO names the node of the change.")
 	}
 	if c.filter.Table == "" {
-		c.Printf("To undo a change: postraft undo --index CHANGE")
+		c.PrintWrappedf("To undo a change: %s", c.Suggest("undo --index CHANGE"))
 		return nil
 	}
 	return c.printWaysBack(ctx, changes[len(changes)-1][0].Index)
@@ -220,12 +221,13 @@ func (c *historyCommand) printWaysBack(ctx context.Context, oldest uint64) error
 		if history.Begin > 0 {
 			c.PrintWrappedf("The history may lack changes up to number %d.", history.Begin)
 		}
-		c.printWayBack("To undo a change of this entry:", entryUndoCommand(c.filter.Table, c.filter.Key), "--index CHANGE")
+		c.printWayBack("To undo a change of this entry:", entryUndoCommand(c.App, c.filter.Table, c.filter.Key).With("--index", "CHANGE"))
 		return nil
 	}
 
-	c.printWayBack("To undo one change:", "postraft undo", "--index CHANGE")
-	c.printWayBack("To return the table to its state after a change:", "postraft table restore "+c.filter.Table, "--at-version CHANGE")
+	c.printWayBack("To undo one change:", c.Suggest("undo --index CHANGE"))
+	c.printWayBack("To return the table to its state after a change:",
+		c.Suggest("table restore", c.filter.Table).With("--at-version", "CHANGE"))
 	if history.From > oldest {
 		var restorable []string
 		for _, version := range history.Versions {
@@ -239,11 +241,7 @@ func (c *historyCommand) printWaysBack(ctx context.Context, oldest uint64) error
 	return nil
 }
 
-// printWayBack prints a command below its purpose. If the last flag does not fit, the line is continued as in a shell.
-func (c *historyCommand) printWayBack(purpose, command, lastFlag string) {
-	line := "  " + command + " " + lastFlag
-	if screen.Columns(line) > c.ResultWidth() {
-		line = "  " + command + " \\\n    " + lastFlag
-	}
-	c.Printf("%s\n%s", purpose, line)
+// printWayBack prints a command below its purpose.
+func (c *historyCommand) printWayBack(purpose string, command app.Suggestion) {
+	c.Printf("%s\n  %s", purpose, command)
 }

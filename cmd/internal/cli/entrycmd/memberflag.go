@@ -16,7 +16,6 @@ import (
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/dict"
 	"postraft/dict/mailaddr"
-	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )
@@ -47,14 +46,14 @@ func (c *writeCommand) addMembers(ctx context.Context, table string, key []byte)
 // noAliasError advises how to create an alias with the members. The address may have a mailbox, or an alias in a later table, which the
 // new alias would hide. The advice then keeps those recipients.
 func (c *writeCommand) noAliasError(ctx context.Context, table string, key []byte) error {
-	putCommand := func(recipients []string) string {
-		return fmt.Sprintf("postraft put %s %s %s", table, tablefile.ShellQuote(string(key)), tablefile.ShellQuote(strings.Join(recipients, ", ")))
+	putCommand := func(recipients []string) app.Suggestion {
+		return c.Suggest("put", table, string(key), strings.Join(recipients, ", "))
 	}
 	notFound := noEntryError(table, string(key))
 	losers, err := c.losersOfNewAlias(ctx, table, key)
 	switch {
 	case err != nil:
-		return notFound.Advise("to see what a new alias would change, run: %s --dry-run", putCommand(c.members))
+		return notFound.Advise("to see what a new alias would change, run: %s", putCommand(c.members).With("--dry-run"))
 	case len(losers) == 0:
 		return notFound.Advise("to create that alias, run: %s", putCommand(c.members))
 	default:
@@ -94,12 +93,12 @@ func (c *writeCommand) removeMembers(ctx context.Context, table string, key []by
 	}
 	recipients := slices.Concat(dict.BareRecipients(entry.Value), dict.BareRecipients(entry.Permanent))
 	removed := dict.BareRecipients(strings.Join(c.members, ", "))
-	advice := namesakeAdvice(table, key, namesakesOf(removed, recipients))
+	advice := c.namesakeAdvice(table, key, namesakesOf(removed, recipients))
 
 	// The agent would skip a mistyped address silently.
 	for _, address := range removed {
 		if !slices.Contains(recipients, address) {
-			listing := fmt.Sprintf("to see the members, run: postraft get %s %s", table, tablefile.ShellQuote(string(key)))
+			listing := fmt.Sprintf("to see the members, run: %s", c.Suggest("get", table, string(key)))
 			return api.Errorf(api.NotFound, "%s is not a member of %s", address, key).AdviseUnchanged("%s", cmp.Or(advice, listing))
 		}
 	}
@@ -134,13 +133,13 @@ func userName(address string) string {
 }
 
 // namesakeAdvice says how to remove some namesakes from an alias. It returns "" if there are none.
-func namesakeAdvice(table string, key []byte, namesakes []string) string {
+func (c *writeCommand) namesakeAdvice(table string, key []byte, namesakes []string) string {
 	if len(namesakes) == 0 {
 		return ""
 	}
-	command := fmt.Sprintf("postraft delete %s %s", table, tablefile.ShellQuote(string(key)))
+	command := c.Suggest("delete", table, string(key))
 	for _, namesake := range namesakes {
-		command += " --member " + tablefile.ShellQuote(namesake)
+		command = command.With("--member", namesake)
 	}
 	return fmt.Sprintf("the alias still has %s; if that is the same person, run: %s", strings.Join(namesakes, ", "), command)
 }

@@ -89,7 +89,8 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 	}
 	c.WarnOfRefusal()
 	if len(result.Changes) == 0 {
-		return api.Errorf(api.NotFound, "there is no entry to change").Advise("search for the address with: postraft find")
+		return api.Errorf(api.NotFound, "there is no entry to change").
+			Advise("search for the address with: %s", c.Suggest("find", c.request.Old))
 	}
 	return c.WaitAllIfRequested(ctx, result.Index)
 }
@@ -115,8 +116,8 @@ func (c *replaceCommand) printText(result tables.Replaced) {
 		c.Printf("%s would change", count)
 		return
 	}
-	c.PrintConfirmation(app.Confirmationf("Changed %s.", count).WithUndo(app.UndoByIndex(result.Index)))
+	c.PrintConfirmation(app.Confirmationf("Changed %s.", count).WithUndo(c.UndoByIndex(result.Index)))
 	if !c.ConfirmationSuffices() {
-		c.Printf("%s changed; take it back with: postraft undo --index %d", count, result.Index)
+		c.Printf("%s changed; take it back with: %s", count, c.UndoByIndex(result.Index))
 	}
 }

@@ -52,7 +52,7 @@ func (c *unbanCommand) run(ctx context.Context, args []string) error {
 	}
 	if !reply.Queued && reply.Lifted == 0 {
 		return api.Errorf(api.NotFound, "%s holds no such ban", c.request.Host).
-			Advise("to see who does, run: postraft list %s --temporary --long", args[0])
+			Advise("to see who does, run: %s", c.Suggest("list", args[0]).With("--temporary", "--long"))
 	}
 	if c.dryRun {
 		return c.PrintDryRun(app.ChangeResult{Changed: reply.Changed, DryRun: true, Review: c.Review})
@@ -62,7 +62,7 @@ func (c *unbanCommand) run(ctx context.Context, args []string) error {
 	}
 	done := app.Confirmationf("Lifted %s in %s.", plural.Count(reply.Lifted, "ban", "bans"), args[0])
 	if key != nil {
-		done = done.WithUndo(entryUndoCommand(args[0], dict.Fold(key)))
+		done = done.WithUndo(entryUndoCommand(c.App, args[0], dict.Fold(key)))
 	}
 	return c.PrintChange(done, reply, "bans lifted: %d", reply.Lifted)
 }

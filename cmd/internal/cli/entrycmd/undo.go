@@ -77,9 +77,9 @@ func (c *undoCommand) checkArgs(_ *cobra.Command, args []string) error {
 	if len(args) == 2 || len(args) == 0 && c.index != 0 {
 		return nil
 	}
-	advice := "find the change and its index with: postraft history"
+	advice := "find the change and its index with: " + c.Suggest("history").String()
 	if index, err := strconv.ParseUint(strings.Join(args, " "), 10, 64); err == nil {
-		advice = "you may mean: " + app.UndoByIndex(index)
+		advice = "you may mean: " + c.UndoByIndex(index).String()
 	}
 	return &cmderr.Usage{
 		Text:  "want TABLE KEY, or --index N, or both",
@@ -132,7 +132,8 @@ func (c *undoCommand) describeEntryUndo(ctx context.Context, table string, resul
 	key := screen.FormatField(reverted.Key)
 	undo, isKnown := findEvent(ctx, c.App, table, reverted.Key, result.Index)
 	if !isKnown {
-		return app.Confirmationf("Undid change %d of %s in %s.", reverted.Index, key, table).WithUndo(entryUndoCommand(table, reverted.Key))
+		return app.Confirmationf("Undid change %d of %s in %s.", reverted.Index, key, table).
+			WithUndo(entryUndoCommand(c.App, table, reverted.Key))
 	}
 	done := app.Confirmationf("Undid change %d, so %s has no entry for %s.", reverted.Index, table, key)
 	if undo.New != nil {
@@ -160,7 +161,7 @@ func (c *undoCommand) undoChange(ctx context.Context) error {
 	names := strings.Join(undone.Tables, ", ")
 	entries := plural.Count(undone.Entries, "entry", "entries")
 	done := app.Confirmationf("Undid change %d in %s of %s%s.", c.index, entries, names, c.describeDropped(ctx, undone)).
-		WithUndo(app.UndoByIndex(undone.Index))
+		WithUndo(c.UndoByIndex(undone.Index))
 	err = c.PrintChange(done, result, "%s: undid change %d in %s", names, c.index, entries)
 	if err != nil {
 		return err

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"postraft/dict/tablefile"
 )
 
 // EscapeControls replaces the control characters of a text, except for tab and newline, with escapes that are also valid in a
@@ -43,6 +45,23 @@ func escapeBidi(text string) string {
 		text = text[size:]
 	}
 	return escaped.String()
+}
+
+// ShellWord quotes a text as one word for a shell. The escapes above would turn it into another word, so a text that a terminal cannot
+// show is written with the shell's own escapes, as in $'a\011b'.
+func ShellWord(text string) string {
+	if utf8.ValidString(text) && escapeBidi(OneLine(text)) == text {
+		return tablefile.ShellQuote(text)
+	}
+	var escaped strings.Builder
+	for _, b := range []byte(text) {
+		if b < ' ' || b > '~' || b == '\'' || b == '\\' {
+			fmt.Fprintf(&escaped, `\%03o`, b)
+		} else {
+			escaped.WriteByte(b)
+		}
+	}
+	return "$'" + escaped.String() + "'"
 }
 
 // ResultWriter returns the writer for results and previews. Only a terminal gets escapes, because an export must stay exact.

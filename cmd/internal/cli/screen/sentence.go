@@ -44,9 +44,14 @@ func PrintSentence(terminal io.Writer, sentence, hint string) {
 
 // wrapHint wraps a hint that is too wide. A command at its end gets a line of its own, and is never wrapped.
 func wrapHint(hint string, width int) string {
-	start := strings.LastIndex(hint, ": postraft ")
-	if start < 0 || width == 0 || Columns(hint) <= width || strings.Contains(hint[start:], "; ") {
-		return wrapMessage("", hint, width)
+	if width == 0 || Columns(hint) <= width {
+		return hint
 	}
-	return wrapMessage("", hint[:start]+":", width) + "\n  " + hint[start+len(": "):]
+	for _, match := range ownCommand.FindAllStringSubmatchIndex(hint, -1) {
+		start, end := match[2], match[3]
+		if start > 0 && end == len(hint) {
+			return wrapMessage("", strings.TrimSpace(hint[:start]), width) + "\n  " + hint[start:]
+		}
+	}
+	return wrapMessage("", hint, width)
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -103,7 +104,8 @@ func wrapSteps(label, advice string, width int) string {
 }
 
 // wrapMessage returns a label and a text in lines of at most width columns. Further lines are indented to the end of the label, or a
-// little if there is none. A word that is too long, such as a path, stays whole. With a width of 0, the result is one line.
+// little if there is none. A word that is too long, such as a path, stays whole, and so does a command with flags.
+// With a width of 0, the result is one line.
 func wrapMessage(label, text string, width int) string {
 	indent := strings.Repeat(" ", max(utf8.RuneCountInString(label), 2))
 	room := width - len(indent)
@@ -114,7 +116,7 @@ func wrapMessage(label, text string, width int) string {
 	var lines []string
 	line := label
 	isEmpty := true
-	for _, piece := range splitToFit(text, room, []string{"; ", ": ", " ", ","}) {
+	for _, piece := range splitAroundCommands(text, room) {
 		if !isEmpty && Columns(line+piece) > width {
 			lines = append(lines, strings.TrimRight(line, " "))
 			line = indent
@@ -137,6 +139,28 @@ func wrapWithTail(text, tail string, width int) string {
 		return wrapped + "\n" + tail
 	}
 	return wrapped + " " + tail
+}
+
+// ownCommand matches a command of this program, which is its first group. That starts the text or follows a colon, and ends after the
+// first semicolon outside of quotes. The program may be given by its path.
+var ownCommand = regexp.MustCompile(`(?:^|: )((?:postraft|/\S*/postraft|'/[^']*/postraft') (?:\\'|'[^']*'|[^;])*;? ?)`)
+
+// splitAroundCommands splits a text into the pieces between which a line may end. A command with flags is one piece, however wide it is,
+// because a shell would run its first line without the remaining flags.
+func splitAroundCommands(text string, width int) []string {
+	separators := []string{"; ", ": ", " ", ","}
+	var pieces []string
+	position := 0
+	for _, match := range ownCommand.FindAllStringSubmatchIndex(text, -1) {
+		start, end := match[2], match[3]
+		if strings.Contains(text[start:end], " --") {
+			pieces = append(pieces, splitToFit(text[position:start], width, separators)...)
+			pieces = append(pieces, text[start:end])
+			position = end
+		}
+	}
+	pieces = append(pieces, splitToFit(text[position:], width, separators)...)
+	return slices.DeleteFunc(pieces, func(piece string) bool { return piece == "" })
 }
 
 // splitToFit splits a text after the first of the separators, and any piece that is still too wide after the next. So a line ends between

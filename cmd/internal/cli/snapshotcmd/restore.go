@@ -94,7 +94,7 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 		c.printRestored(report)
 	}
 	done := app.Confirmationf("Restored %s%s.", nameTables(report.Tables), droppedClause(", and dropped", report))
-	if undo := undoCommands(report); len(undo) == 1 && c.ShowsConfirmations() {
+	if undo := c.undoCommands(report); len(undo) == 1 && c.ShowsConfirmations() {
 		c.PrintConfirmation(done.WithUndo(undo[0]))
 		return nil
 	}
@@ -290,12 +290,12 @@ func (c *restoreCommand) printRestored(report api.RestoreReport) {
 }
 
 func (c *restoreCommand) printUndo(report api.RestoreReport) {
-	undo := undoCommands(report)
+	undo := c.undoCommands(report)
 	if len(undo) > 0 {
 		fmt.Fprintln(c.Stderr, "To undo this restore:")
 	}
 	for _, command := range undo {
-		fmt.Fprintln(c.Stderr, "  "+command)
+		fmt.Fprintln(c.Stderr, "  "+command.String())
 	}
 }
 
@@ -312,12 +312,12 @@ func describeRestoredTable(table tables.RestoredTable) string {
 }
 
 // undoCommands returns the commands that revert a restore. Tables depend on each other, so one command reverts them all where it can.
-func undoCommands(report api.RestoreReport) []string {
-	var commands []string
+func (c *restoreCommand) undoCommands(report api.RestoreReport) []app.Suggestion {
+	var commands []app.Suggestion
 	hasSameTables := true
 	for _, table := range report.Changes {
 		hasSameTables = hasSameTables && !table.Created && !table.Dropped
-		if command := undoCommandFor(table, report.Index); command != "" {
+		if command := c.undoCommandFor(table, report.Index); !command.IsZero() {
 			commands = append(commands, command)
 		}
 	}
@@ -325,23 +325,23 @@ func undoCommands(report api.RestoreReport) []string {
 		return commands
 	}
 	if hasSameTables {
-		return []string{fmt.Sprintf("postraft undo --index %d", report.Index)}
+		return []app.Suggestion{c.UndoByIndex(report.Index)}
 	}
 	// The states between these commands may have problems, for which the first of them would be refused.
 	for i := range commands {
-		commands[i] += " --force"
+		commands[i] = commands[i].With("--force")
 	}
 	return commands
 }
 
-// undoCommandFor returns the command that reverts the restore of one table, or "" if its entries are unchanged.
-func undoCommandFor(table tables.RestoredTable, restoreIndex uint64) string {
+// undoCommandFor returns the command that reverts the restore of one table, or none if its entries are unchanged.
+func (c *restoreCommand) undoCommandFor(table tables.RestoredTable, restoreIndex uint64) app.Suggestion {
 	switch {
 	case table.Created:
-		return "postraft table drop " + table.Table
+		return c.Suggest("table drop", table.Table)
 	case table.Dropped || table.Added+table.Changed+table.Removed > 0:
-		return fmt.Sprintf("postraft table restore %s --at-version %d", table.Table, restoreIndex-1)
+		return c.RestoreByVersion(table.Table, restoreIndex-1)
 	default:
-		return ""
+		return app.Suggestion{}
 	}
 }

@@ -153,13 +153,14 @@ func (c *saveCommand) checkReplaceable(path string, content api.BackupContent) e
 	if c.force || content == api.PermanentEntries {
 		return nil
 	}
-	const advice = "nothing was changed; if this cluster was rebuilt, run: postraft snapshot restore %s; otherwise use --force"
+	const advice = "nothing was changed; if this cluster was rebuilt, run: %s; otherwise use --force"
+	restore := c.Suggest("snapshot restore", path)
 	file, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
-		return api.Errorf(api.Refused, "the cluster has no permanent entries, and the file may have some: %v", err).Advise(advice, path)
+		return api.Errorf(api.Refused, "the cluster has no permanent entries, and the file may have some: %v", err).Advise(advice, restore)
 	}
 	defer file.Close()
 	// A file that is no sound snapshot has nothing to restore.
@@ -168,7 +169,7 @@ func (c *saveCommand) checkReplaceable(path string, content api.BackupContent) e
 		return nil
 	}
 	return api.Errorf(api.Refused, "the cluster has no permanent entries, but the snapshot in the file, made %s on %s, has entries",
-		previous.Created, previous.Node).Advise(advice, path)
+		previous.Created, previous.Node).Advise(advice, restore)
 }
 
 // saveToStream verifies the snapshot while it passes, because a stream cannot be read back.

@@ -60,6 +60,6 @@ func (c *statusCommand) printFindings(found findings, first int) {
 	}
 	if hidden := len(found.problems) - maxShownFindings; hidden > 0 {
 		c.PrintBlankLine()
-		c.Printf("For the other %s, run: postraft check", plural.Count(hidden, "problem", "problems"))
+		c.PrintWrappedf("For the other %s, run: %s", plural.Count(hidden, "problem", "problems"), c.Suggest("check"))
 	}
 }

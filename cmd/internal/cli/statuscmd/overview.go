@@ -38,9 +38,9 @@ func (c *statusCommand) printOverview(status api.Status) {
 	c.printPart("Console", status.ConsoleURL)
 	c.printPart("Agent", describeAgent(status))
 
-	details := "postraft status --verbose"
+	details := c.Suggest("status --verbose").String()
 	if len(status.Notes) > 0 {
-		details += ", which has " + plural.Count(len(status.Notes), "note", "notes")
+		details = "with " + plural.Count(len(status.Notes), "note", "notes") + ": " + details
 	}
 	c.printPart("Details", details)
 }
@@ -116,7 +116,7 @@ func (c *statusCommand) printDatabase(dependency api.Dependency) {
 	}
 	if dependency.NeedsRepair {
 		c.printPart("Repair", "changes in "+dependency.Without+" take effect only with the next sync, as in version 1.5; run: "+
-			"postraft adopt --apply --repair --config-dir "+dependency.Instance)
+			c.Suggest("adopt --apply --repair").With("--config-dir", dependency.Instance).String())
 	}
 }
 

@@ -112,7 +112,7 @@ func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
 	case found.isChecked:
 		c.Printf(allWell)
 	default:
-		c.PrintItem("", allWell+"; to check the entries and settings too, run: postraft check")
+		c.PrintItem("", allWell+"; to check the entries and settings too, run: "+c.Suggest("check").String())
 	}
 
 	for i, incident := range incidents {
@@ -128,7 +128,7 @@ func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
 	c.printFindings(found, len(incidents)+1)
 	if count > 0 && found.isSkipped {
 		c.PrintBlankLine()
-		c.Printf("The entries and settings were not checked; for that, run: postraft check")
+		c.PrintWrappedf("The entries and settings were not checked; for that, run: %s", c.Suggest("check"))
 	}
 }
 

@@ -60,7 +60,7 @@ and exits 1. The limits of "postraft table import" apply too.`,
 
 func (c *applyCommand) run(ctx context.Context, args []string) error {
 	dir := args[0]
-	names, size, err := listTableFiles(dir)
+	names, size, err := c.listTableFiles(dir)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (c *applyCommand) run(ctx context.Context, args []string) error {
 	}
 
 	if wasUnknown && !reply.Changed {
-		c.Warnf("an interrupted attempt may have made the change; see: postraft history --limit 10")
+		c.Warnf("an interrupted attempt may have made the change; see: %s", c.Suggest("history --limit 10"))
 	}
 	if err := c.print(reply); err != nil || c.dryRun {
 		return err
@@ -92,14 +92,14 @@ func (c *applyCommand) run(ctx context.Context, args []string) error {
 }
 
 // listTableFiles returns the names of the files to apply, and their total size.
-func listTableFiles(dir string) (names []string, size int64, err error) {
+func (c *applyCommand) listTableFiles(dir string) (names []string, size int64, err error) {
 	files, err := tablefile.ListDir(dir)
 	if err != nil {
 		return nil, 0, err
 	}
 	if len(files) == 0 {
 		return nil, 0, api.Errorf(api.BadData, "the directory has no file of a table").
-			Advise("to start from the present tables, run: postraft table export --all %s", tablefile.ShellQuote(dir))
+			Advise("to start from the present tables, run: %s", c.Suggest("table export --all", dir))
 	}
 	for _, file := range files {
 		info, err := os.Stat(filepath.Join(dir, file.Name))
@@ -140,8 +140,8 @@ func (c *applyCommand) print(reply api.ApplyReply) error {
 	case c.dryRun:
 		c.Printf("dry run: nothing was changed")
 	default:
-		done := app.Confirmationf("Applied the directory.").WithUndo(app.UndoByIndex(reply.Index))
-		return c.PrintChange(done, reply, "applied; to revert it: postraft undo --index %d", reply.Index)
+		done := app.Confirmationf("Applied the directory.").WithUndo(c.UndoByIndex(reply.Index))
+		return c.PrintChange(done, reply, "applied; to revert it: %s", c.UndoByIndex(reply.Index))
 	}
 	return nil
 }
@@ -170,9 +170,9 @@ func (c *applyCommand) warnOfDrift(drift tables.Drift) {
 // warnOfHidden lists the changes of the files that temporary values keep from taking effect.
 func (c *applyCommand) warnOfHidden(applied tables.Applied) {
 	for _, hidden := range applied.Hidden {
-		c.Warnf("%s: the temporary value of %s hides the change until %s, and lookups still get %s; to end it: postraft delete %s %s --temporary",
+		c.Warnf("%s: the temporary value of %s hides the change until %s, and lookups still get %s; to end it: %s",
 			hidden.Table, screen.FormatField([]byte(hidden.Key)), screen.TimeOrDash(hidden.Expires), describe.ValueOr(&hidden.Value, ""),
-			hidden.Table, screen.OneLine(tablefile.ShellQuote(hidden.Key)))
+			c.Suggest("delete", hidden.Table, hidden.Key).With("--temporary"))
 	}
 	if applied.MoreHidden > 0 {
 		c.Warnf("and %d more temporary values hide changes", applied.MoreHidden)

@@ -69,6 +69,7 @@ func (c *createCommand) run(ctx context.Context, args []string) error {
 		done := app.Confirmationf("Nothing was changed, because table %s already exists.", name)
 		return c.PrintChange(done, result, "%s: exists already", name)
 	}
-	done := app.Confirmationf("Created table %s (%s in main.cf).", name, describe.PostfixName(name)).WithUndo("postraft table drop " + name)
+	done := app.Confirmationf("Created table %s (%s in main.cf).", name, describe.PostfixName(name)).
+		WithUndo(c.Suggest("table drop", name))
 	return c.PrintChange(done, result, "%s: created; Postfix names it %s", name, describe.PostfixName(name))
 }

@@ -2,7 +2,6 @@ package tablecmd
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -51,7 +50,7 @@ func (c *retireCommand) runDrop(ctx context.Context, args []string) error {
 		return c.PrintChange(done, nil, "%s: dropped", name)
 	}
 	version := history.Versions[len(history.Versions)-1].Version
-	c.PrintConfirmation(done.WithUndo(fmt.Sprintf("postraft table restore %s --at-version %d", name, version)))
+	c.PrintConfirmation(done.WithUndo(c.RestoreByVersion(name, version)))
 	if !c.ConfirmationSuffices() {
 		c.PrintDropped(name, version)
 	}

@@ -117,7 +117,7 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	done := app.DescribeImport(fmt.Sprintf("Imported %s into %s", app.DescribeInput(file), name), result)
+	done := c.DescribeImport(fmt.Sprintf("Imported %s into %s", app.DescribeInput(file), name), result)
 	if wasUnknown && !result.Differs {
 		done = app.Confirmationf("Table %s now has the content of %s.", name, app.DescribeInput(file))
 	}

@@ -53,7 +53,7 @@ func (c *listCommand) run(ctx context.Context, _ []string) error {
 		describe.PrintTables(c.Screen, tables)
 		return nil
 	case len(tables) == 0:
-		c.Printf("There are no tables yet. To migrate those of Postfix, run: postraft adopt")
+		c.PrintWrappedf("There are no tables yet. To migrate those of Postfix, run: %s", c.Suggest("adopt"))
 		return nil
 	}
 

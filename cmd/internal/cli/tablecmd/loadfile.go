@@ -30,7 +30,7 @@ func loadFile(ctx context.Context, a *app.App, name, tableType string, text dict
 	}
 	head, reader, err := peek(limit.Reader(in), hint.HeadSize)
 	if err != nil {
-		return tablefile.File{}, invalidTextError(name, err, format.IsCSV(name))
+		return tablefile.File{}, invalidTextError(a, name, err, format.IsCSV(name))
 	}
 	if advice := hint.ForBinaryFile(name, head); advice != "" {
 		binary := api.Errorf(api.BadData, "%s: %s", app.DescribeInput(name), advice).Advise("nothing was changed")
@@ -58,7 +58,7 @@ func loadFile(ctx context.Context, a *app.App, name, tableType string, text dict
 		a.Warnf("%s: %s", app.DescribeInput(name), warning)
 	}
 	if err != nil {
-		return tablefile.File{}, invalidTextError(name, err, format.IsCSV(name))
+		return tablefile.File{}, invalidTextError(a, name, err, format.IsCSV(name))
 	}
 	return file, nil
 }
@@ -77,7 +77,7 @@ func peek(r io.Reader, size int) (head []byte, whole io.Reader, err error) {
 }
 
 // invalidTextError adds the name of the file, and the flag that might help, to a parse error.
-func invalidTextError(name string, err error, isCSV bool) error {
+func invalidTextError(a *app.App, name string, err error, isCSV bool) error {
 	if errors.Is(err, screen.ErrInterrupted) {
 		return screen.ErrInterrupted
 	}
@@ -96,7 +96,7 @@ func invalidTextError(name string, err error, isCSV bool) error {
 	case !ok:
 		return invalid
 	case badLines.IsAliasFile():
-		return invalid.AdviseUnchanged("to read it as postalias(1) does, run: postraft table import NAME %s --type aliases", name)
+		return invalid.AdviseUnchanged("to read it as postalias(1) does, run: %s", a.Suggest("table import", "NAME", name).With("--type", "aliases"))
 	case badLines.Skippable && isCSV:
 		return invalid.AdviseUnchanged("correct these CSV rows, select other --columns, or use --lenient to skip them")
 	case badLines.Skippable:

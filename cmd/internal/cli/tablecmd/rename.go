@@ -2,7 +2,6 @@ package tablecmd
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -47,6 +46,6 @@ func (c *retireCommand) runRename(ctx context.Context, args []string) error {
 	}
 	result := app.ChangeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.Review}
 	done := app.Confirmationf("Renamed table %s to %s (%s in main.cf).", oldName, newName, describe.PostfixName(newName)).
-		WithUndo(fmt.Sprintf("postraft table rename %s %s", newName, oldName))
+		WithUndo(c.Suggest("table rename", newName, oldName))
 	return c.PrintChange(done, result, "%s: renamed; Postfix names it %s", oldName, describe.PostfixName(newName))
 }

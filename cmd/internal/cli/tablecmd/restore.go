@@ -27,7 +27,7 @@ func newRestoreCommand(a *app.App) *cobra.Command {
 		Long: `Restores a previous version of a table from this node's history, also if the table was dropped. This reverts all later changes
 of the table. "postraft history TABLE" lists the changes; the version is the number of the last one to keep.`,
 		Example:           "  postraft table restore virtual_alias --at-version 1234 --dry-run",
-		Args:              cobra.MatchAll(app.ExactArgs(1), requireVersion),
+		Args:              cobra.MatchAll(app.ExactArgs(1), c.requireVersion),
 		ValidArgsFunction: a.CompleteTable,
 		RunE:              a.RunE(c.run),
 	}
@@ -39,11 +39,14 @@ of the table. "postraft history TABLE" lists the changes; the version is the num
 }
 
 // requireVersion says where to find the version, which cobra's error for a required flag would not.
-func requireVersion(cmd *cobra.Command, args []string) error {
+func (c *restoreCommand) requireVersion(cmd *cobra.Command, args []string) error {
 	if cmd.Flags().Changed("at-version") {
 		return nil
 	}
-	return &cmderr.Usage{Text: "the flag --at-version is required", Hint: "find the change to return to with: postraft history " + args[0]}
+	return &cmderr.Usage{
+		Text: "the flag --at-version is required",
+		Hint: "find the change to return to with: " + c.Suggest("history", args[0]).String(),
+	}
 }
 
 func (c *restoreCommand) run(ctx context.Context, args []string) error {
@@ -64,6 +67,6 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 	default:
 		replaced = fmt.Sprintf("in place of version %d", result.Was)
 	}
-	done := app.DescribeImport(fmt.Sprintf("Restored %s to change %d", result.Table, c.version), result)
+	done := c.DescribeImport(fmt.Sprintf("Restored %s to change %d", result.Table, c.version), result)
 	return c.PrintChange(done, result, "%s: as at index %d, %s: %s", result.Table, c.version, replaced, describe.ImportCounts(result))
 }

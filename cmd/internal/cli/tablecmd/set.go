@@ -79,7 +79,7 @@ func (c *setCommand) run(ctx context.Context, args []string) error {
 }
 
 // confirmSettings prints the confirmation for the change that a client has made. undo is the command that restores the settings.
-func (c *setCommand) confirmSettings(ctx context.Context, writer *client.Client, name, undo string) {
+func (c *setCommand) confirmSettings(ctx context.Context, writer *client.Client, name string, undo app.Suggestion) {
 	if !c.ShowsConfirmations() {
 		return
 	}
@@ -91,20 +91,20 @@ func (c *setCommand) confirmSettings(ctx context.Context, writer *client.Client,
 	trial := c.DetailsClient()
 	trial.DryRun = true
 	if _, err := trial.UndoStep(ctx, writer.Index(), false); err == nil {
-		undo = app.UndoByIndex(writer.Index())
+		undo = c.UndoByIndex(writer.Index())
 	}
 	c.PrintConfirmation(app.Confirmationf("Changed the settings of %s.", name).WithUndo(undo))
 }
 
 // commandForPresentSettings returns the command that gives the settings in the flags the values that they have now. It returns "" if
 // nobody would see it, or if the table cannot be read, which the change itself then reports.
-func (c *setCommand) commandForPresentSettings(ctx context.Context, name string) string {
+func (c *setCommand) commandForPresentSettings(ctx context.Context, name string) app.Suggestion {
 	if !c.ShowsConfirmations() {
-		return ""
+		return app.Suggestion{}
 	}
 	table, err := c.DetailsClient().Table(ctx, name)
 	if err != nil {
-		return ""
+		return app.Suggestion{}
 	}
 	const defaultMaxRemoval = 50
 	settings := table.Settings
@@ -116,10 +116,10 @@ func (c *setCommand) commandForPresentSettings(ctx context.Context, name string)
 		"max-removal":    fmt.Sprintf("%d%%", cmp.Or(settings.MaxRemoval, defaultMaxRemoval)),
 		"on-problem":     string(cmp.Or(settings.OnProblem, dict.WarnOfProblems)),
 	}
-	command := "postraft table set " + name
+	command := c.Suggest("table set", name)
 	c.flags.Visit(func(flag *pflag.Flag) {
 		if value, isSetting := values[flag.Name]; isSetting {
-			command += " --" + flag.Name + " " + value
+			command = command.With("--"+flag.Name, value)
 		}
 	})
 	return command

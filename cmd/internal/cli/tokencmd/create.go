@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/cmd/internal/cli/app"
-	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
@@ -54,7 +53,7 @@ func (c *createCommand) run(ctx context.Context, args []string) error {
 		return err
 	}
 	c.PrintConfirmation(app.Confirmationf("Created token %s, which is shown only once.", token.Name).
-		WithUndo("postraft token revoke " + tablefile.ShellQuote(token.Name)))
+		WithUndo(c.Suggest("token revoke", token.Name)))
 	if err := c.PrintResult(createResult{Name: token.Name, Token: secret}, "%s", secret); err != nil {
 		return err
 	}

@@ -47,8 +47,8 @@ func warnOfMissingTables(ctx context.Context, a *app.App, token string, tables [
 	for _, table := range tables {
 		exists := slices.ContainsFunc(existing, func(info fsm.TableInfo) bool { return info.Name == table })
 		if !exists {
-			a.Warnf("table %s does not exist; if that is a typo, see postraft table list, and run: postraft token set %s --table NAME",
-				table, token)
+			a.Warnf("table %s does not exist; if that is a typo, see: %s; then run: %s",
+				table, a.Suggest("table list"), a.Suggest("token set", token).With("--table", "NAME"))
 		}
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
-	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
@@ -75,50 +74,50 @@ func (c *setCommand) run(ctx context.Context, args []string) error {
 		token.Name, describeAccess(token), describeScope(token.Tables), describeScope(token.Domains), screen.TimeOrDash(token.Expires))
 }
 
-// commandForPresentRights returns the command that reverts a change of a token. It returns "" if nobody would see it, or if the token
+// commandForPresentRights returns the command that reverts a change of a token. It returns none if nobody would see it, or if the token
 // cannot be read, which the change itself then reports.
-func (c *setCommand) commandForPresentRights(ctx context.Context, name string, change api.TokenChange) string {
+func (c *setCommand) commandForPresentRights(ctx context.Context, name string, change api.TokenChange) app.Suggestion {
 	if !c.ShowsConfirmations() {
-		return ""
+		return app.Suggestion{}
 	}
 	tokens, err := c.DetailsClient().Tokens(ctx)
 	position := slices.IndexFunc(tokens, func(token api.Token) bool { return token.Name == name })
 	if err != nil || position < 0 {
-		return ""
+		return app.Suggestion{}
 	}
 	token := tokens[position]
-	command := "postraft token set " + tablefile.ShellQuote(name)
+	command := c.Suggest("token set", name)
 	if change.Tables != nil {
-		command += scopeFlags("table", token.Tables)
+		command = command.With(scopeFlags("table", token.Tables)...)
 	}
 	if change.Domains != nil {
-		command += scopeFlags("domain", token.Domains)
+		command = command.With(scopeFlags("domain", token.Domains)...)
 	}
 	switches := map[string]bool{"write": token.Write, "admin": token.Admin, "manage": token.Manage}
 	c.flags.Visit(func(flag *pflag.Flag) {
 		if isOn, isRight := switches[flag.Name]; isRight {
-			command += fmt.Sprintf(" --%s=%t", flag.Name, isOn)
+			command = command.With(fmt.Sprintf("--%s=%t", flag.Name, isOn))
 		}
 	})
 	switch {
 	case change.Expires == nil:
 		return command
 	case token.Expires.IsZero():
-		return command + " --expires " + api.NeverExpires
+		return command.With("--expires", api.NeverExpires)
 	default:
 		remaining := max(time.Until(token.Expires).Round(time.Minute), time.Second)
-		return command + " --expires " + dict.FormatDuration(remaining)
+		return command.With("--expires", dict.FormatDuration(remaining))
 	}
 }
 
 // scopeFlags returns the flags that restrict a token to some tables or domains. flag is "table" or "domain".
-func scopeFlags(flag string, names []string) string {
+func scopeFlags(flag string, names []string) []string {
 	if len(names) == 0 {
-		return " --all-" + flag + "s"
+		return []string{"--all-" + flag + "s"}
 	}
-	flags := ""
+	var flags []string
 	for _, name := range names {
-		flags += " --" + flag + " " + tablefile.ShellQuote(name)
+		flags = append(flags, "--"+flag, name)
 	}
 	return flags
 }
