@@ -35,8 +35,9 @@ func sharedCaches(b *bench) {
 		b.row("", "shared cache", "btree:", "ratio")
 		b.compareGateways("postscreen, new clients", (*gateway).admitNewClients, shared, local)
 		b.compareGateways("verify, new addresses", (*gateway).verifyNewAddresses, shared, local)
+		b.compareGateways("verify, 9 in 10 unknown", (*gateway).verifyMostlyUnknown, shared, local)
 		b.awaitEntries(leader, "postscreen", shared.clients)
-		b.awaitEntries(leader, "verify", shared.addresses)
+		b.awaitEntries(leader, "verify", int(shared.accepted.Load()))
 	}
 
 	fmt.Fprintln(b.out, "Updates of one cache client, at the same distance:")

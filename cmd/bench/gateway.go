@@ -7,6 +7,7 @@ import (
 	"net/smtp"
 	"net/textproto"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"postraft/cmd/internal/kit"
@@ -29,7 +30,9 @@ smtpd_soft_error_limit = 1000000
 smtpd_hard_error_limit = 1000000
 smtpd_recipient_limit = 1000000
 in_flow_delay = 0
-relay_domains = example.net
+relay_domains = example.net unknown.example.net
+transport_maps = inline:{unknown.example.net=error:unknown}
+unverified_recipient_reject_code = 550
 relay_transport = discard
 smtpd_recipient_restrictions = reject_unverified_recipient
 address_verify_map = %[1]sverify
@@ -68,6 +71,8 @@ type gateway struct {
 	// These count what the workloads have used, so that each round has new ones.
 	clients   int
 	addresses int
+
+	accepted atomic.Int64 // how many of the addresses are valid
 }
 
 // startGateway starts a gateway whose caches have names with a prefix such as "proxy:raft:". proxywrite is the command of that service.
@@ -102,13 +107,50 @@ func (g *gateway) admitNewClients(count int) error {
 
 // verifyNewAddresses returns when smtpd(8) has accepted recipients that verify(8) had not seen.
 func (g *gateway) verifyNewAddresses(count int) error {
-	first := g.addresses
-	g.addresses += count
-	return inSessions(verifySessions, first, count, g.offerRecipients)
+	return g.verify(count, validRecipient)
 }
 
-// offerRecipients offers each recipient until it is accepted. The first offer gets 450, and starts the probe.
-func (g *gateway) offerRecipients(numbers []int) error {
+// verifyMostlyUnknown is like verifyNewAddresses, but the probes of nine recipients in ten fail, and smtpd(8) rejects those.
+func (g *gateway) verifyMostlyUnknown(count int) error {
+	return g.verify(count, func(number int) recipient {
+		if number%10 == 0 {
+			return validRecipient(number)
+		}
+		return recipient{address: fmt.Sprintf("user%d@unknown.example.net", number), finalCode: codeRejected}
+	})
+}
+
+// These are the replies to a RCPT command.
+const (
+	codeAccepted = 250
+	codeDeferred = 450
+	codeRejected = 550
+)
+
+// A recipient is an address with the reply that it must get after its probe.
+type recipient struct {
+	address   string
+	finalCode int
+}
+
+func validRecipient(number int) recipient {
+	return recipient{address: fmt.Sprintf("user%d@example.net", number), finalCode: codeAccepted}
+}
+
+func (g *gateway) verify(count int, newRecipient func(number int) recipient) error {
+	first := g.addresses
+	g.addresses += count
+	return inSessions(verifySessions, first, count, func(numbers []int) error {
+		var recipients []recipient
+		for _, number := range numbers {
+			recipients = append(recipients, newRecipient(number))
+		}
+		return g.offerRecipients(recipients)
+	})
+}
+
+// offerRecipients offers each recipient until it gets its final reply. The first offer gets 450, and starts the probe.
+func (g *gateway) offerRecipients(recipients []recipient) error {
 	client, err := dialSMTP(g.smtpd, net.IPv4(127, 0, 0, 1))
 	if err != nil {
 		return err
@@ -117,32 +159,42 @@ func (g *gateway) offerRecipients(numbers []int) error {
 	if err := client.Mail("sender@example.org"); err != nil {
 		return err
 	}
-	for _, number := range numbers {
-		if _, err := offer(client, number); err != nil {
+	for _, to := range recipients {
+		if _, err := offer(client, to); err != nil {
 			return err
 		}
 	}
-	for len(numbers) > 0 {
-		isAccepted, err := offer(client, numbers[0])
+	for len(recipients) > 0 {
+		code, err := offer(client, recipients[0])
 		if err != nil {
 			return err
 		}
-		if isAccepted {
-			numbers = numbers[1:]
-		} else {
+		if code == codeDeferred {
 			time.Sleep(offerPause)
+			continue
 		}
+		if code == codeAccepted {
+			g.accepted.Add(1)
+		}
+		recipients = recipients[1:]
 	}
 	return nil
 }
 
-// offer sends one RCPT command. The reply 450 is no error.
-func offer(client *smtp.Client, number int) (isAccepted bool, err error) {
-	err = client.Rcpt(fmt.Sprintf("user%d@example.net", number))
-	if reply, isReply := errors.AsType[*textproto.Error](err); isReply && reply.Code == 450 {
-		return false, nil
+// offer sends one RCPT command. It fails unless the reply is a deferral or the final one.
+func offer(client *smtp.Client, to recipient) (code int, err error) {
+	code = codeAccepted
+	if err := client.Rcpt(to.address); err != nil {
+		reply, isReply := errors.AsType[*textproto.Error](err)
+		if !isReply {
+			return 0, err
+		}
+		code = reply.Code
 	}
-	return err == nil, err
+	if code != codeDeferred && code != to.finalCode {
+		return 0, fmt.Errorf("the recipient %s got the reply %d, want %d", to.address, code, to.finalCode)
+	}
+	return code, nil
 }
 
 // dialSMTP connects from a local address, and waits for the greeting.
