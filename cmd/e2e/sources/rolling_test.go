@@ -18,20 +18,31 @@ import (
 // lastReleaseVariable names the directory in which "make rolling-upgrade" has built the programs of the last release.
 const lastReleaseVariable = "TEST_LAST_RELEASE"
 
-// The test uses the shared cache as postscreen(8) does.
+// The test uses the shared caches as postscreen(8) and verify(8) do.
 const (
-	cacheTable = "postscreen_cache"
-	cacheFlags = "65920" // DUP_REPLACE, SYNC_UPDATE and OPEN_LOCK
-	cacheValue = "4000000000;1;1;1;1"
+	postscreenCache = "postscreen_cache"
+	verifyCache     = "verify_cache"
+	cacheFlags      = "65920" // DUP_REPLACE, SYNC_UPDATE and OPEN_LOCK
 )
 
-// A rollingSite is a cluster with two relays, two sources, a fallback copy, a watched file and a shared cache, whose agents are
+// A cacheEntry is a result of one of those daemons.
+type cacheEntry struct {
+	table string
+	key   string
+	value string
+}
+
+func rejectionOf(address string) cacheEntry {
+	return cacheEntry{table: verifyCache, key: address, value: "2:0:4000000000:550 no such mailbox"}
+}
+
+// A rollingSite is a cluster with two relays, two sources, a fallback copy, a watched file and two shared caches, whose agents are
 // upgraded one at a time.
 type rollingSite struct {
 	*hostingSite
-	known   []string // the addresses that all nodes have
-	written []string // the keys that the cluster has accepted for the table "notes"
-	cached  []string // the keys that a relay has accepted for the shared cache
+	known   []string     // the addresses that all nodes have
+	written []string     // the keys that the cluster has accepted for the table "notes"
+	cached  []cacheEntry // what the relays have accepted for the shared caches
 
 	listEntries string // the text of the file that the first relay watches
 }
@@ -58,7 +69,8 @@ func startRollingSite(t *testing.T, programs string) *rollingSite {
 	s.relays[0].adopt("--watch", "hash:"+s.listFile())
 	s.relays[1].adopt()
 	for _, relay := range s.relays {
-		relay.postconf("postscreen_cache_map = proxy:raft:" + cacheTable)
+		relay.postconf("postscreen_cache_map = proxy:raft:" + postscreenCache)
+		relay.postconf("address_verify_map = proxy:raft:" + verifyCache)
 		relay.restartPostfix()
 		awaitCurrentCopies(t, relay.agent, 1)
 	}
@@ -94,8 +106,8 @@ func (s *rollingSite) upgradeInOutage(node int) {
 	agent.Start()
 	agent.AwaitReady(len(s.agents))
 	s.write(agent)
+	s.awaitList(list) // A relay discards a "valid" from before it has caught up with the tables.
 	s.wantSharedCache()
-	s.awaitList(list)
 	s.wantKnownMail()
 
 	s.server.start()
@@ -134,28 +146,60 @@ func (s *rollingSite) wantSharedCache() {
 	s.awaitCache()
 }
 
-// writeCache stores a new client through a relay. It repeats only a write that the relay has not accepted.
+// writeCache stores a new client and a new valid address through a relay.
 func (s *rollingSite) writeCache(relay *mailRelay) {
-	key := fmt.Sprint("192.0.2.", len(s.cached))
-	relay.awaitCacheReply("update", []string{"key", key, "value", cacheValue}, kit.StatusOK)
-	s.cached = append(s.cached, key)
+	for _, entry := range []cacheEntry{
+		{table: postscreenCache, key: fmt.Sprint("192.0.2.", len(s.cached)), value: "4000000000;1;1;1;1"},
+		{table: verifyCache, key: fmt.Sprintf("user%d@example.net", len(s.cached)), value: "0:0:4000000000:250 ok"},
+	} {
+		relay.storeInCache(entry)
+		s.cached = append(s.cached, entry)
+	}
 }
 
-// awaitCache waits until both relays find all entries of the cache.
+// storeInCache repeats only a write that the relay has not accepted.
+func (r *mailRelay) storeInCache(entry cacheEntry) {
+	r.awaitCacheReply("update", entry.table, []string{"key", entry.key, "value", entry.value}, kit.StatusOK)
+}
+
+// awaitCache waits until both relays find all entries of the caches.
 func (s *rollingSite) awaitCache() {
 	for _, relay := range s.relays {
-		for _, key := range s.cached {
-			relay.awaitCacheReply("lookup", []string{"key", key}, kit.StatusOK, cacheValue)
+		for _, entry := range s.cached {
+			relay.awaitCacheReply("lookup", entry.table, []string{"key", entry.key}, kit.StatusOK, entry.value)
 		}
 	}
 }
 
-// awaitCacheReply repeats a request for the shared cache until it gets the wanted reply.
-func (r *mailRelay) awaitCacheReply(name string, attributes []string, want ...string) {
+// wantLocalRejections checks that the first relay, which has been upgraded, ignores a rejection of the second, whichever version that has.
+// A deletion on the first must clear the rejections of both, without a warning about nodes of the last release.
+func (s *rollingSite) wantLocalRejections() {
+	own, foreign := rejectionOf("own@example.net"), rejectionOf("foreign@example.net")
+	s.relays[0].storeInCache(own)
+	s.relays[1].storeInCache(foreign)
+	s.wantSharedCache() // A rejection that is shared arrives no later than these writes.
+	s.relays[0].awaitCacheMiss(foreign)
+	s.relays[1].awaitCacheMiss(own)
+
+	for i, entry := range []cacheEntry{own, foreign} {
+		if output, code := s.agents[0].Command("", "delete", entry.table, entry.key); code != 0 || output != "" {
+			s.t.Fatalf("delete %s: exit code %d\n%s", entry.key, code, output)
+		}
+		s.relays[i].awaitCacheMiss(entry)
+	}
+}
+
+func (r *mailRelay) awaitCacheMiss(entry cacheEntry) {
+	r.t.Helper()
+	r.awaitCacheReply("lookup", entry.table, []string{"key", entry.key}, kit.StatusNoKey, "")
+}
+
+// awaitCacheReply repeats a request for a shared cache until it gets the wanted reply.
+func (r *mailRelay) awaitCacheReply(name, table string, attributes []string, want ...string) {
 	r.t.Helper()
 	client := r.postfix.Proxymap("proxywrite")
 	defer client.Close()
-	request := append([]string{"request", name, "table", "raft:" + cacheTable, "flags", cacheFlags}, attributes...)
+	request := append([]string{"request", name, "table", "raft:" + table, "flags", cacheFlags}, attributes...)
 	testkit.Eventually(r.t, fmt.Sprintf("%s answers %q", r.agent.Name, request), func() error {
 		reply, err := client.Ask(request...)
 		if err != nil {
@@ -244,6 +288,7 @@ func TestRollingUpgrade(t *testing.T) {
 		s.upgradeInOutage(node)
 		s.wantChangesToArrive()
 		s.wantSharedCache()
+		s.wantLocalRejections()
 	}
 
 	for _, relay := range s.relays {
@@ -264,8 +309,8 @@ func TestRollingUpgrade(t *testing.T) {
 		for _, key := range s.written {
 			awaitEntry(t, agent, "notes", key)
 		}
-		for _, key := range s.cached {
-			awaitEntry(t, agent, cacheTable, key)
+		for _, entry := range s.cached {
+			awaitEntry(t, agent, entry.table, entry.key)
 		}
 	}
 }
