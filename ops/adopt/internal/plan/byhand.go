@@ -21,7 +21,7 @@ import (
 // WantedForManualEdits returns the configuration that those commands produce. It has proxy:raft:NAME in place of the given tables, except
 // where a program requires a mirror. Everything else stays as it is.
 func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
-	// The commands edit the files as they are (p.Observed). Starting from p.Settings would undo a part of earlier migrations, because it
+	// The commands edit the files as they are (p.Observed). Starting from the baseline would undo a part of earlier migrations, because it
 	// omits the options in master.cf and the "proxy:" prefixes that those have added.
 	b := p.newBuilder(p.Observed.Record)
 	observed := p.Scanner().Scan(p.Observed.Settings)

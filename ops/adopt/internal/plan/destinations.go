@@ -10,7 +10,6 @@ import (
 	"postraft/dict/maincf"
 	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/baseline"
-	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
 )
 
@@ -35,7 +34,7 @@ func checkDestinations(base *baseline.Baseline) error {
 			continue
 		}
 		isBlocked = isBlocked || isRaft
-		destination := dict.Name{Type: proposeType(base, raftTable), Map: proposePath(base, t, raftTable)}
+		destination := proposeDestination(base, raftTable)
 		options[raftTable] = "--name " + tablefile.ShellQuote(destination.String()+"="+raftTable)
 	}
 	if !isBlocked {
@@ -53,6 +52,14 @@ func hasDestination(base *baseline.Baseline, raftTable string) bool {
 	return base.OriginalFor(anyParameter, raftTable) != ""
 }
 
+// proposeDestination returns the local table that should replace a raft table whose original is unknown.
+func proposeDestination(base *baseline.Baseline, raftTable string) dict.Name {
+	if t := base.Scan().Named(dict.RaftType + ":" + raftTable); t != nil && t.Uses[0].IsCache {
+		return proposeCache(base.Settings, t.Uses[0], raftTable)
+	}
+	return dict.Name{Type: proposeType(base, raftTable), Map: proposePath(base, raftTable)}
+}
+
 // proposeType returns a type of local table that can hold a raft table.
 func proposeType(base *baseline.Baseline, raftTable string) string {
 	if mirrorType, _, hasMirror := strings.Cut(base.RecordedMirror(raftTable), ":"); hasMirror {
@@ -64,11 +71,8 @@ func proposeType(base *baseline.Baseline, raftTable string) string {
 	return base.Settings.DatabaseType()
 }
 
-// proposePath returns the file from which a raft table most likely came. t is that table or its mirror.
-func proposePath(base *baseline.Baseline, t *usage.Found, raftTable string) string {
-	if t.Uses[0].IsCache {
-		return filepath.Join(base.Settings.Value("data_directory"), raftTable)
-	}
+// proposePath returns the file from which a raft table most likely came.
+func proposePath(base *baseline.Baseline, raftTable string) string {
 	for _, original := range base.TrackedOriginals() {
 		isTextFile := original.Database == ""
 		if original.Table == raftTable && isTextFile {

@@ -82,6 +82,10 @@ func (r *Revert) checkExpressions(isSpelledOut map[string]bool) error {
 func (r *Revert) revert(o occurrence, aliases []api.Alias) error {
 	raftTable, isRaft := strings.CutPrefix(o.table, dict.RaftType+":")
 	if observe.OnlyListsTables(o.parameter.Name) { // as in proxy_read_maps
+		if cache := r.proxiedCaches[raftTable]; isRaft && cache != "" {
+			r.renames.Add(o.parameter, o.word, cache) // The local cache needs the approval of the shared one.
+			return nil
+		}
 		if _, isRecorded := r.RecordedEntry(o.parameter, o.word); isRaft || isRecorded || r.isUnusedLagQuery(o.table) {
 			r.removeApproval(o)
 		}
@@ -125,11 +129,14 @@ func (r *Revert) removeApproval(o occurrence) {
 
 // revertRaftTable replaces a raft table by its original, which must be known.
 func (r *Revert) revertRaftTable(o occurrence, raftTable string) error {
+	if cache := r.proxiedCaches[raftTable]; cache != "" {
+		return r.replaceByOriginal(o, cache, raftTable)
+	}
 	original := r.OriginalFor(o.parameter.String(), raftTable)
 	if original == "" {
 		return api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table",
 			o.parameter, o.table, r.Observed.RecordPath()).
-			Advise("name the table to export it to, as in: --name %s:%s=%s", proposeType(&r.Baseline, raftTable), r.Settings.Path(raftTable), raftTable)
+			Advise("name the table to export it to, as in: --name %s=%s", proposeDestination(&r.Baseline, raftTable), raftTable)
 	}
 	return r.replaceByOriginal(o, original, raftTable)
 }

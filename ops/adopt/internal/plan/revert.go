@@ -40,6 +40,8 @@ type Revert struct {
 	renames    baseline.Renames // restore the names of the original tables
 	aliases    []api.Alias      // those of the agent that Postfix uses
 	stillInUse map[string]bool  // tables that could not be replaced, by type:path; a mirror among them must be kept
+
+	proxiedCaches map[string]string // the caches from --name that need "proxy:", by raft table; see localcache.go
 }
 
 // ForRevert plans a revert for a host from observe.ReadHost. Of the options, it uses Names, Force and Apply.
@@ -61,10 +63,11 @@ func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alia
 // newRevert finds the originals of the tables in a baseline. aliases are those that the agent has reported.
 func newRevert(base *baseline.Baseline, options Options, aliases []api.Alias) (*Revert, error) {
 	r := &Revert{
-		Baseline:   *base,
-		Options:    options,
-		renames:    baseline.Renames{},
-		stillInUse: map[string]bool{},
+		Baseline:      *base,
+		Options:       options,
+		renames:       baseline.Renames{},
+		stillInUse:    map[string]bool{},
+		proxiedCaches: proxiedCaches(base.Scan(), options.Names),
 	}
 	// The agent may be down, or may have lost its settings, so the record adds to what it has reported.
 	if err := r.revertAll(slices.Concat(aliases, base.RecordedAliases())); err != nil {
