@@ -94,7 +94,7 @@ func (w *watcher) resume(ctx context.Context) (connected bool, err error) {
 		if time.Now().After(deadline) {
 			// A new watch repeats the changes of a partial index rather than miss the rest of them.
 			return false, api.Errorf(api.Retry, "%s", api.Classify(err).Text).
-				Advise("resume with: postraft watch %s --from %d", w.table, w.position.complete)
+				Advise("to resume, repeat the command with --from %d", w.position.complete)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func TestClient_WatchGoesOn(t *testing.T) {
 	cut := cutting(t, c, 900)
 	err := cut.WithTimeout(300*time.Millisecond).Watch(t.Context(), "t", &from, func(tables.Event) error { return nil }, func(error) { os.Remove(cut.path) })
 	var e *api.Error
-	if !errors.As(err, &e) || e.Kind != api.Retry || !strings.Contains(e.Next, "postraft watch t --from ") {
+	if !errors.As(err, &e) || e.Kind != api.Retry || !strings.Contains(e.Next, "repeat the command with --from ") {
 		t.Errorf("an agent that stays away: %v", err)
 	}
 }
