@@ -1,25 +1,20 @@
 package tablecmd
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/client"
 )
 
 // setCommand implements "postraft table set".
 type setCommand struct {
 	*app.App
-	flags    *pflag.FlagSet
 	settings settingFlags
 	dryRun   bool
 	force    bool
@@ -34,6 +29,9 @@ func newSetCommand(a *app.App) *cobra.Command {
 --max-removal, set it to 100%. When --expire-after is set, existing entries count as written at that moment.
 "postraft table info" shows the current settings.
 
+Without --max-removal, an import may delete half of the entries. A file that "adopt --watch" publishes, and a source that Postfix needs
+only in an outage, may then delete more. Once --max-removal is set, it limits those too, and this command cannot unset it.
+
 --max-entries and --expire-after delete entries. Unless the table is a cache, its --max-removal and --on-problem apply to that,
 and "postraft undo --index" restores the entries and the previous limit.`,
 		Example: `  postraft table set relay_recipients --max-removal 10% --max-staleness 1h
@@ -42,8 +40,7 @@ and "postraft undo --index" restores the entries and the previous limit.`,
 		ValidArgsFunction: a.CompleteTable,
 		RunE:              a.RunE(c.run),
 	}
-	c.flags = cmd.Flags()
-	c.settings.addTo(c.flags)
+	c.settings.addTo(cmd.Flags())
 	app.AddDryRunFlag(cmd, &c.dryRun)
 	cmd.Flags().BoolVar(&c.force, "force", false, "let a new limit delete entries despite --max-removal and --on-problem refuse")
 	return cmd
@@ -54,7 +51,7 @@ func (c *setCommand) run(ctx context.Context, args []string) error {
 	if c.settings.change == (dict.SettingsChange{}) {
 		return api.Errorf(api.Usage, "nothing to set").Advise("see: postraft table set --help")
 	}
-	undo := c.commandForPresentSettings(ctx, name)
+	before, isKnown := c.tableForUndo(ctx, name)
 	agent := c.ChangeClient(c.dryRun)
 	if err := agent.AlterTable(ctx, &fsm.Set{Table: name, Change: c.settings.change}, c.force); err != nil {
 		return err
@@ -66,7 +63,14 @@ func (c *setCommand) run(ctx context.Context, args []string) error {
 		return c.PrintJSON(app.ChangeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.Review})
 	}
 
-	c.confirmSettings(ctx, agent, name, undo)
+	switch {
+	case !agent.Changed():
+		c.PrintConfirmation(app.Confirmationf("Nothing was changed, because %s already has those settings.", name))
+	case isKnown:
+		c.confirmChange(ctx, before, agent.Index())
+	default:
+		c.PrintConfirmation(app.Confirmationf("Changed the settings of %s.", name))
+	}
 	table, err := agent.Table(ctx, name)
 	if err != nil {
 		return err
@@ -76,51 +80,4 @@ func (c *setCommand) run(ctx context.Context, args []string) error {
 	addSettingRows(g, table)
 	c.PrintGrid(g)
 	return nil
-}
-
-// confirmSettings prints the confirmation for the change that a client has made. undo is the command that restores the settings.
-func (c *setCommand) confirmSettings(ctx context.Context, writer *client.Client, name string, undo app.Suggestion) {
-	if !c.ShowsConfirmations() {
-		return
-	}
-	if !writer.Changed() {
-		c.PrintConfirmation(app.Confirmationf("Nothing was changed, because %s already has those settings.", name))
-		return
-	}
-	// If a new limit deletes entries, only "postraft undo" restores them. That command refuses other changes of settings.
-	trial := c.DetailsClient()
-	trial.DryRun = true
-	if _, err := trial.UndoStep(ctx, writer.Index(), false); err == nil {
-		undo = c.UndoByIndex(writer.Index())
-	}
-	c.PrintConfirmation(app.Confirmationf("Changed the settings of %s.", name).WithUndo(undo))
-}
-
-// commandForPresentSettings returns the command that gives the settings in the flags the values that they have now. It returns "" if
-// nobody would see it, or if the table cannot be read, which the change itself then reports.
-func (c *setCommand) commandForPresentSettings(ctx context.Context, name string) app.Suggestion {
-	if !c.ShowsConfirmations() {
-		return app.Suggestion{}
-	}
-	table, err := c.DetailsClient().Table(ctx, name)
-	if err != nil {
-		return app.Suggestion{}
-	}
-	const defaultMaxRemoval = 50
-	settings := table.Settings
-	values := map[string]string{
-		"max-entries":    fmt.Sprint(settings.MaxEntries),
-		"expire-after":   dict.FormatDuration(settings.ExpireAfter),
-		"write-deadline": dict.FormatDuration(settings.WriteDeadline),
-		"max-staleness":  dict.FormatDuration(settings.MaxStaleness),
-		"max-removal":    fmt.Sprintf("%d%%", cmp.Or(settings.MaxRemoval, defaultMaxRemoval)),
-		"on-problem":     string(cmp.Or(settings.OnProblem, dict.WarnOfProblems)),
-	}
-	command := c.Suggest("table set", name)
-	c.flags.Visit(func(flag *pflag.Flag) {
-		if value, isSetting := values[flag.Name]; isSetting {
-			command = command.With("--"+flag.Name, value)
-		}
-	})
-	return command
 }

@@ -68,8 +68,8 @@ func (f *settingFlags) addTo(flags *pflag.FlagSet) {
 		"defer lookups after this `duration` without a leader, or after the node's max_staleness if that is shorter (\"off\": never)",
 		durationSetter(&f.change.MaxStaleness))
 	flags.Func("max-removal",
-		"refuse an import without --force that would delete more than this `percentage` of the entries (default: 50%); "+
-			"only 100% allows deleting all of them",
+		"refuse an import without --force that would delete more than this `percentage` of the entries "+
+			"(if unset: 50%, except for published files and some sources); only 100% allows deleting all of them",
 		f.setMaxRemoval)
 	flags.Func("on-problem",
 		"the `policy` for a change that would break mail: warn (default), refuse or ignore",
