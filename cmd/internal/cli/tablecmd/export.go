@@ -15,6 +15,7 @@ import (
 	"postraft/dict/csvtable"
 	"postraft/dict/safefile"
 	"postraft/dict/tablefile"
+	"postraft/ops/api"
 )
 
 // exportCommand implements "postraft table export".
@@ -39,7 +40,8 @@ With --format csv, it prints CSV that also imports to the same table, with notes
 would take for a formula, such as @example.com, starts with an apostrophe.
 
 With --all, it writes a file for each table into DIR, in the form that "postraft apply" reads, and replaces files of the same names.
-Caches and tables that are synchronized from a source are left out.`,
+Caches and tables that are synchronized from a source are left out. A new file for a table of passwords, such as that of
+smtp_sasl_password_maps, gets the mode 0600 and a warning. An existing file keeps its mode.`,
 		Example: `  postraft table export virtual_alias --format csv >aliases.csv
   postraft table export --all tables`,
 		Args:              app.ExactArgs(1),
@@ -82,6 +84,11 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string, write tableex
 
 	// Listing the tables has waited for every acknowledged write, so the requests for their content need not ask the leader again.
 	c.Local = true
+	purposes, err := c.Client().Purposes(ctx)
+	if err != nil && !api.HasKind(err, api.Usage) { // That is the reply of an older agent.
+		return err
+	}
+	selection.MarkPasswords(purposes)
 	options := safefile.Options{Mode: 0o666, UseUmask: true, MayTakeOver: true}
 	return tableexport.WriteDir(c.App, dir, selection, options, write)
 }

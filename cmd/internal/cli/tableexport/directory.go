@@ -27,6 +27,8 @@ type dirResult struct {
 type Selection struct {
 	files   []tablefile.DirFile
 	leftOut []string // the names of the other tables
+
+	hasPasswords map[string]bool // by table; see MarkPasswords
 }
 
 // Select selects the tables that people maintain. sources has an element for each table that is synchronized from a source.
@@ -64,6 +66,7 @@ func WriteDir(a *app.App, dir string, selection Selection, options safefile.Opti
 	}
 
 	result := dirResult{LeftOut: selection.leftOut}
+	var warnings []string
 	// No file is replaced until all are written, because tables depend on each other.
 	var batch safefile.Batch
 	defer batch.Close()
@@ -72,8 +75,16 @@ func WriteDir(a *app.App, dir string, selection Selection, options safefile.Opti
 		if file.IsCSV() {
 			format.Format = tablefile.CSV
 		}
+		path := filepath.Join(dir, file.Name)
+		fileOptions := options
+		if selection.hasPasswords[file.Table] {
+			fileOptions.Mode = 0o600
+			if warning := passwordWarning(path); warning != "" {
+				warnings = append(warnings, warning)
+			}
+		}
 		// An apply ignores the hidden temporary file, also if it is left behind.
-		_, err := batch.Add(filepath.Join(dir, file.Name), options, func(out *os.File) error {
+		_, err := batch.Add(path, fileOptions, func(out *os.File) error {
 			return WriteTable(a, out, file.Table, format, write)
 		})
 		if err != nil {
@@ -83,6 +94,9 @@ func WriteDir(a *app.App, dir string, selection Selection, options safefile.Opti
 	}
 	if err := batch.Commit(); err != nil {
 		return err
+	}
+	for _, warning := range warnings {
+		a.Warnf("%s", warning)
 	}
 	if len(result.LeftOut) > 0 && !a.JSON {
 		a.Printf("left out, because they are caches or have a source: %s", strings.Join(result.LeftOut, ", "))
