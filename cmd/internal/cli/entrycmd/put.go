@@ -2,12 +2,17 @@ package entrycmd
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/dict"
+	"postraft/dict/tablefile"
+	"postraft/ops/api"
 )
 
 // NewPut returns the command "postraft put".
@@ -75,5 +80,26 @@ func (c *writeCommand) runPut(ctx context.Context, args []string) error {
 	if err := agent.PutWithDetails(ctx, table, key, []byte(args[2]), c.details, c.force); err != nil {
 		return err
 	}
+	c.warnOfAliasColon(string(key))
 	return c.finish(ctx, agent, table, key)
+}
+
+// warnOfAliasColon warns of a key such as "abuse:", unless the agent has already found that it never matches.
+func (c *writeCommand) warnOfAliasColon(key string) {
+	isReported := slices.ContainsFunc(c.Review.Problems, func(problem api.Problem) bool { return problem.Kind == api.IneffectiveKey })
+	if hasAliasColon(key) && !isReported {
+		name := strings.TrimSuffix(key, ":")
+		c.Warnf("the key %q never matches %q, because the colon belongs only in an alias file; leave it out", key, name)
+	}
+}
+
+// hasAliasColon reports whether an import would take a line with this key for one of aliases(5).
+func hasAliasColon(key string) bool {
+	if !strings.HasSuffix(key, ":") {
+		return false
+	}
+	line := strings.NewReader(key + " value\n")
+	_, err := tablefile.Load(line, "", dict.TypeHash, dict.SourceOptions{}, tablefile.Options{Format: tablefile.Text})
+	badLines, ok := errors.AsType[*dict.SourceError](err)
+	return ok && badLines.IsAliasFile()
 }

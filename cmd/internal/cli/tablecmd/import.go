@@ -124,6 +124,9 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 	if err := c.PrintImportReply(done, api.ImportReply{ImportResult: result, Reading: api.ReadingOf(content)}); err != nil {
 		return err
 	}
+	if result.Was == 0 && !result.DryRun {
+		c.warnIfMistyped(ctx, name)
+	}
 	return c.WaitAllIfRequested(ctx, result.Index)
 }
 

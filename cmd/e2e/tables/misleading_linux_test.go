@@ -1,0 +1,85 @@
+package tables
+
+// These tests cover commands that succeed, but whose result is not what it seems to be.
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
+)
+
+// TestMisleading_UndoOfSettings ensures that "table set" prints an undo only if that restores both the entries and the settings.
+func TestMisleading_UndoOfSettings(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	for _, test := range []struct {
+		created string
+		set     string
+		hasUndo bool
+	}{
+		{set: "--max-removal 20%"},
+		{set: "--max-removal 50% --max-staleness 1h"},
+		{set: "--max-entries 2 --on-problem refuse"},
+		{created: "--max-entries 9", set: "--max-entries 2"},
+		{set: "--max-entries 2 --on-problem warn", hasUndo: true},
+		{set: "--expire-after 1h", hasUndo: true},
+		{created: "--max-removal 10%", set: "--max-removal 20% --max-entries 9", hasUndo: true},
+		{created: "--max-removal 10% --expire-after 1h", set: "--expire-after off", hasUndo: true},
+	} {
+		d.OK(strings.Fields("table create t " + test.created)...)
+		d.Must(manyEntries(3), "table", "import", "t", "-")
+		before := d.OK("table", "export", "t")
+		settings := d.Object("table", "info", "t")["settings"]
+
+		screen := d.sees("table set t "+test.set, cli.ExitOK, "...Changed the settings of t. ...")
+		undo := clitest.UndoArguments(screen)
+		if (undo != "") != test.hasUndo {
+			t.Errorf("%+v shows:\n%s", test, screen)
+		}
+		if undo != "" {
+			d.sees(undo, cli.ExitOK, "...")
+			if d.OK("table", "export", "t") != before || !reflect.DeepEqual(d.Object("table", "info", "t")["settings"], settings) {
+				t.Errorf("%s does not revert %s", undo, test.set)
+			}
+		}
+		d.OK("table", "drop", "t")
+	}
+}
+
+// TestMisleading_Warnings ensures that a mistyped table, a key with a colon and an exported password get one warning each.
+func TestMisleading_Warnings(t *testing.T) {
+	kit.NeedPostfixCommands(t)
+	t.Parallel()
+	dir := kit.ShortDir(t)
+	clitest.WriteFile(t, filepath.Join(dir, "master.cf"),
+		[]byte("cleanup unix n - n - 0 cleanup\nsmtp unix - - n - - smtp\n"))
+	clitest.WriteFile(t, filepath.Join(dir, "main.cf"),
+		[]byte("virtual_alias_maps = proxy:raft:virtual\nsmtp_sasl_auth_enable = yes\nsmtp_sasl_password_maps = proxy:raft:logins\n"))
+	d := newDesk(t, "--postfix-config", dir)
+	d.Must("[relay.example.net] mx:invented\n", "table", "import", "logins", "-")
+	d.OK("table", "create", "aliases")
+	awaitText(t, d.Node, "smtp_sasl_password_maps", "table", "list")
+
+	for line, want := range map[string]string{
+		"table import virtaul - --merge":     `no relay uses the new table virtaul; you may mean "virtual"`,
+		"put aliases abuse: ann@example.com": "never matches",
+		"put virtual abuse: ann@example.com": "never matches",
+		"table export --all " + d.dir:        "logins is for a table of passwords",
+	} {
+		r := d.RunIn(manyEntries(1), strings.Fields(line)...)
+		if r.Code != cli.ExitOK || strings.Count(r.Err, want) != 1 {
+			t.Errorf("%s: %+v", line, r)
+		}
+	}
+	info, err := os.Stat(filepath.Join(d.dir, "logins"))
+	kit.Must(t, err)
+	if info.Mode() != 0o600 {
+		t.Errorf("the passwords have the mode %v", info.Mode())
+	}
+}
