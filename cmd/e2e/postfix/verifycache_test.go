@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 )
 
 // A verifyingRelay accepts a recipient only after a probe of its mailbox server.
@@ -72,6 +73,12 @@ func TestVerifyCache_Adopted(t *testing.T) {
 
 	first.apply("", "--caches --yes", 0)
 	wantAll(t, first.files(), "address_verify_map = proxy:raft:verify_cache")
+	testkit.Eventually(t, "the advice to share the cache", func() error {
+		if out, _ := second.agent.Command("", "adopt", "--config-dir", second.Config()); !strings.Contains(out, "other relays share") {
+			return fmt.Errorf("adopt prints: %s", out)
+		}
+		return nil
+	})
 	second.apply("", "--caches --yes", 0)
 
 	// The second relay sends its own probe, whose result then corrects the first.

@@ -47,6 +47,9 @@ type Agent struct {
 	// Sources are those of the whole cluster, as far as the agent knows them.
 	Sources []api.SourceState
 
+	// SharedCaches has the parameters, such as address_verify_map, with which some relay keeps a cache in a raft table.
+	SharedCaches []string
+
 	overridden []string // the names of the settings that its command line or environment gives, so that files have no effect
 }
 
@@ -68,9 +71,11 @@ func findAgent(ctx context.Context, config HostConfig, record *adopted.Record) A
 		AdoptFile:  described.AdoptFile,
 	}
 	var sources []api.SourceState
+	var sharedCaches []string
 	if status.Leader != "" {
 		// An error must not block a revert or a preview. A migration asks again before it imports a source.
 		sources, _ = config.Client.SourceStates(ctx)
+		sharedCaches = findSharedCaches(ctx, config)
 	}
 	return Agent{
 		AgentPaths:   paths,
@@ -79,8 +84,21 @@ func findAgent(ctx context.Context, config HostConfig, record *adopted.Record) A
 		Watchers:     described.Watchers,
 		OtherUsers:   described.OtherUsers,
 		Sources:      sources,
+		SharedCaches: sharedCaches,
 		overridden:   described.Fixed,
 	}
+}
+
+// findSharedCaches returns Agent.SharedCaches. It ignores an error, which only costs a piece of advice.
+func findSharedCaches(ctx context.Context, config HostConfig) []string {
+	purposes, _ := config.Client.Purposes(ctx)
+	var parameters []string
+	for _, purpose := range purposes {
+		if purpose.IsCache {
+			parameters = append(parameters, purpose.UsedBy...)
+		}
+	}
+	return parameters
 }
 
 // Table returns the description of a raft table, and whether the agent has it.

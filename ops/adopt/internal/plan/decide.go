@@ -81,6 +81,16 @@ func (p *Plan) decide(t *Table) {
 	t.SkipsEntries = isCache
 	if isCache && !p.Options.Caches {
 		t.exclude(usage.HostCache, "--caches shares it, starting empty")
+		p.adviseSharing(t)
+	}
+}
+
+// adviseSharing points out a local cache that other relays share. The operator has probably forgotten --caches on a new relay.
+func (p *Plan) adviseSharing(t *Table) {
+	for _, u := range t.Uses {
+		if slices.Contains(p.Observed.Agent.SharedCaches, u.Parameter.Name) {
+			t.AddAdvice("other relays share this cache; to share it here too, add --caches")
+		}
 	}
 }
 
