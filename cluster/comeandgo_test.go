@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -69,6 +70,37 @@ func TestNode_LeaveKeepsMajority(t *testing.T) {
 			t.Fatalf("leave: %v", err)
 		}
 		followers[1].Create("t")
+	})
+}
+
+// TestNode_LeaveBesideFailedDisk ensures that a voter whose disk has failed does not count towards the quorum that must remain. That voter
+// still answers the leader, but it could not store the removal, nor any later write.
+func TestNode_LeaveBesideFailedDisk(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		c, disks := onFaultyDisks(t, 3)
+		followers := c.Followers()
+		failed, leaving := followers[0], followers[1]
+		disks[failed].Fail(syscall.EIO)
+		leaving.Put("t", "before", "1") // A node notices the failure only when it writes.
+		c.Eventually("the voter notices that its disk fails", func() error {
+			if failed.Status().Events[cluster.EventDiskFailing] == 0 {
+				return errors.New("it has not recorded a failure")
+			}
+			return nil
+		})
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := leaving.Leave(ctx); !errors.Is(err, cluster.ErrRefused) {
+			t.Fatalf("leave: got %v, want %v", err, cluster.ErrRefused)
+		}
+		leaving.Put("t", "after", "1")
+
+		disks[failed].Heal()
+		c.Agree()
+		if err := leaving.Leave(ctx); err != nil {
+			t.Errorf("leave after the repair: %v", err)
+		}
 	})
 }
 
