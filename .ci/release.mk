@@ -31,8 +31,9 @@ image: bin/NOTICES ## build a container image for amd64 and arm64, in bin/postra
 	GOOS=linux GOARCH=arm64 $(BUILD_STATIC) -o bin/arm64/postraft ./cmd/postraft
 	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/image bin/postraft-image.tar '$(VERSION)' '$(COMMIT)' bin
 
-testdata: ## record the data and the interfaces of VERSION for the upgrade tests
+testdata: servers build ## record the data and the interfaces of VERSION for the upgrade tests; needs root
 	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface|_Exports)?$$' ./cmd/e2e/upgrade
+	TESTDATA=$(VERSION) $(TESTRUN) -forbid-skips -- -count=1 -run '^TestRecordedSite$$' ./cmd/e2e/sources
 
 # The checks before a release. Most of them need root on Debian.
 

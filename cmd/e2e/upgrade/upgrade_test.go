@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"bytes"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -138,11 +137,7 @@ func writeTestdata(t *testing.T, to string) {
 	if err := os.CopyFS(filepath.Join(to, "data"), os.DirFS(filepath.Join(n.Dir, "data"))); err != nil {
 		t.Fatal(err)
 	}
-	logs, _ := filepath.Glob(filepath.Join(to, "data", "wal", "*"))
-	for _, path := range logs { // the files of the log end with room for more
-		log := clitest.ReadFile(t, path)
-		clitest.WriteFile(t, path, log[:len(bytes.TrimRight(log, "\x00"))+64]) // the last entry may end with zeros too
-	}
+	clitest.TrimLog(t, filepath.Join(to, "data"))
 	clitest.WriteFile(t, filepath.Join(to, "request"), fsm.EncodeCommand(&fsm.Command{
 		ID: fsm.WriteID{Session: fsm.ID{1}, Seq: 1}, Origin: fsm.Origin{Node: "n2", Way: fsm.WayCommand},
 		Body: &fsm.Write{Ops: []fsm.Op{{Kind: fsm.OpUpdate, Way: fsm.WayCommand, Table: "virtual", Key: []byte("later"),

@@ -1,0 +1,139 @@
+package sources
+
+// A relay may be upgraded while its database is down, and must then answer from what the previous release has stored. So each release
+// records the files of one migrated relay (see recordsite_linux_test.go), and this file starts the current version on them.
+//
+// Those files contain absolute paths, some of them under checksums. The relay therefore always lives in /run/site, in namespaces of
+// its own. Those also keep the name and the addresses of the machine out of a recording.
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/cluster/trust"
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+)
+
+const (
+	releasesDir = "../upgrade/testdata" // has the recordings, such as 1.9.0/site
+	siteRoot    = "/run/site"
+)
+
+// TestRecordedSite ensures that the recorded relay of each release handles mail without its database. "make testdata" adds a recording.
+func TestRecordedSite(t *testing.T) {
+	t.Parallel()
+	kit.NeedPostfix(t)
+	if version := os.Getenv("TESTDATA"); version != "" {
+		t.Run("record", func(t *testing.T) {
+			clitest.OnOwnHost(t, func() { recordSite(t, filepath.Join(releasesDir, version, "site")) })
+		})
+		if t.Failed() {
+			return
+		}
+	}
+
+	recordings, err := filepath.Glob(filepath.Join(releasesDir, "*", "site"))
+	kit.Must(t, err)
+	if len(recordings) == 0 {
+		t.Fatal("no release has recorded a site")
+	}
+	for _, recording := range recordings {
+		t.Run(filepath.Base(filepath.Dir(recording)), func(t *testing.T) {
+			clitest.OnOwnHost(t, func() { checkRecordedSite(t, recording) })
+		})
+	}
+}
+
+func checkRecordedSite(t *testing.T, recording string) {
+	r := newRelayInSiteRoot(t)
+	restoreSiteFiles(t, recording)
+	r.compileLists()
+	r.postfix.ReplacePostlogd()
+	r.postfix.Start()
+
+	t.Log("the front end answers from the standby copy, before the agent has run")
+	r.wantRecordedMail()
+
+	t.Log("the agent answers from its data directory")
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+	r.awaitFrontEnd()
+	r.restartPostfix() // Its daemons remember some answers of the front end.
+	r.wantRecordedMail()
+
+	t.Log("the agent still watches the file, and still knows the migration")
+	awaitEntry(t, r.agent, "lists", "staff@example.com")
+	r.postfix.Write("lists", recordedLists+"news@example.com bob@example.com\n")
+	r.compileLists()
+	awaitEntry(t, r.agent, "lists", "news@example.com")
+	wayBack := r.agent.Must("", "adopt", "--leave", "--config-dir", r.postfix.Config())
+	if original := "mysql:" + r.file("aliases.cf"); !strings.Contains(wayBack, original) {
+		t.Errorf("the way back does not lead to %s:\n%s", original, wayBack)
+	}
+}
+
+// wantRecordedMail sends one message for each kind of stored data.
+func (r *mailRelay) wantRecordedMail() {
+	r.t.Helper()
+	for _, test := range []struct {
+		to   string
+		why  string
+		want fate
+	}{
+		{to: "ann@example.com", why: "in the fallback copy", want: fate{outcome: delivered, route: "ann@example.com inside"}},
+		{to: "cy@example.com", why: "found by the query in dbsettings.json", want: fate{outcome: delivered, route: "cy@example.com inside"}},
+		{to: "info@example.com", why: "in a migrated table", want: fate{outcome: delivered, route: "ann@example.com inside"}},
+		{to: "staff@example.com", why: "in the watched file", want: fate{outcome: delivered, route: "bob@example.com inside"}},
+		{to: "nobody@example.com", why: "unknown, but possibly new", want: fate{outcome: deferred}},
+		{to: "dora@deleted.example", why: "in a recently deleted domain", want: fate{outcome: deferred}},
+		{to: "dora@foreign.example", why: "in a domain that was never hosted", want: fate{outcome: rejected}},
+	} {
+		fates, err := r.deliver(test.to)
+		kit.Must(r.t, err)
+		if got := fates[test.to]; got != test.want {
+			r.t.Errorf("%s is %s: got %+v, want %+v", test.to, test.why, got, test.want)
+		}
+	}
+}
+
+// newRelayInSiteRoot returns a relay and its agent, without their configuration files. Neither has been started.
+func newRelayInSiteRoot(t *testing.T) *mailRelay {
+	postfixDir := filepath.Join(siteRoot, "postfix")
+	agentDir := filepath.Join(siteRoot, "agent")
+	kit.Must(t, os.MkdirAll(postfixDir, 0o755))
+	kit.Must(t, os.MkdirAll(agentDir, 0o755))
+
+	postfix := kit.NewPostfixIn(t, postfixDir, kit.Program(t, "postraft-proxymap"))
+	agent := kit.NewAgent(t, kit.AgentConfig{Program: kit.Program(t, "postraft"), Name: "n1", Dir: agentDir})
+	agent.Args = append(agent.Args, "--bootstrap-expect", "1", "--config", agent.Path("postraft.cf"), "--postfix-config", postfix.Config())
+	agent.Env = append(agent.Env, "MAIL_CONFIG=/nonexistent") // Otherwise the agent also reads the Postfix of this machine.
+	kit.Must(t, os.WriteFile(agent.Secret, []byte(trust.NewSecret()), 0o600))
+	return &mailRelay{t: t, postfix: postfix, agent: agent, smtp: "127.0.0.1:25"}
+}
+
+// restoreSiteFiles copies a recording to siteRoot. Git keeps no modes, so it makes the agent's files with passwords private again.
+func restoreSiteFiles(t *testing.T, recording string) {
+	for _, name := range testkit.ListFiles(t, recording) {
+		path := filepath.Join(siteRoot, name)
+		kit.Must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		kit.WriteSettled(t, path, string(clitest.ReadFile(t, filepath.Join(recording, name))))
+		mode := fs.FileMode(0o644)
+		if strings.HasPrefix(name, "agent/data/") || strings.Contains(name, ".cf.postraft") {
+			mode = 0o600
+		}
+		kit.Must(t, os.Chmod(path, mode))
+	}
+}
+
+// compileLists runs postmap(1) on the watched file. A recording lacks the result, whose format depends on the host.
+func (r *mailRelay) compileLists() {
+	r.t.Helper()
+	if output, code := r.postfix.Command("postmap", "hash:"+r.file("lists")); code != 0 {
+		r.t.Fatalf("postmap: exit code %d\n%s", code, output)
+	}
+}
