@@ -52,9 +52,11 @@ type noSources struct{ service.Sources }
 func (noSources) SourceOf(string) (api.SourceState, bool) { return api.SourceState{}, false }
 func (noSources) Registered() map[string]string           { return nil }
 
-// A coreAgent runs in the process of the test, beside a Postfix instance that approves the table "virtual".
-type coreAgent struct {
+// A testAgent runs in the process of the test, beside the configuration of a Postfix instance.
+type testAgent struct {
 	*client.Client
+	dir        string // has the directories "data" and "run", and is Postfix's queue directory
+	settings   *config.Settings
 	gossip     string
 	postfixDir string
 	configFile string
@@ -62,11 +64,21 @@ type coreAgent struct {
 	exitCh     chan error  // receives the result of the run, and is closed then
 }
 
-func startCoreAgent(t *testing.T, name string, flags ...string) coreAgent {
+// startCoreAgent starts an agent without features, whose Postfix approves the table "virtual".
+func startCoreAgent(t *testing.T, name string, flags ...string) testAgent {
+	a := newTestAgent(t, name, "proxy_read_maps = proxy:raft:virtual\n", flags...)
+	a.start(t, func(*agent) extension { return noFeatures{} })
+	return a
+}
+
+// newTestAgent writes the files of an agent and loads its settings.
+func newTestAgent(t *testing.T, name, mainCF string, flags ...string) testAgent {
 	dir := opstest.ShortDir(t)
-	mainCF := "queue_directory = " + dir + "\nproxy_read_maps = proxy:raft:virtual\n"
-	a := coreAgent{
+	mainCF += "queue_directory = " + dir + "\n"
+	a := testAgent{
 		Client:     client.New(filepath.Join(dir, "run", api.AdminSocket), testkit.Patience),
+		dir:        dir,
+		settings:   config.New(),
 		gossip:     testkit.FreePort(t),
 		postfixDir: opstest.PostfixConfig(t, mainCF, opstest.SiteMasterCF),
 		configFile: filepath.Join(dir, "postraft.cf"),
@@ -78,36 +90,45 @@ func startCoreAgent(t *testing.T, name string, flags ...string) coreAgent {
 	}
 	opstest.WriteOldFile(t, a.configFile, "", 0o644)
 	opstest.WriteOldFile(t, filepath.Join(dir, "secret"), "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0MTI=\n", 0o600)
-	settings := config.New()
-	err := settings.Flags.Parse(append(flags,
+	err := a.settings.Flags.Parse(append(flags,
 		"--name", name, "--config", a.configFile, "--secret-file", dir+"/secret", "--data-dir", dir+"/data", "--run-dir", dir+"/run",
 		"--bind", testkit.FreePort(t), "--gossip", a.gossip, "--http", "",
 		"--postfix-config", a.postfixDir, "--proxymap-socket", dir+"/private/proxymap"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := settings.Load(nil); err != nil {
+	if err := a.settings.Load(nil); err != nil {
 		t.Fatal(err)
 	}
-
-	p := newProcess(settings, Options{Version: "test", Stderr: t.Output()})
-	t.Cleanup(p.logging.Close)
-	opstest.RunJobs(t, func(ctx context.Context) {
-		defer close(a.exitCh)
-		a.exitCh <- p.runWithRestarts(ctx, nil, func(core *agent) extension {
-			a.runCh <- core
-			return noFeatures{}
-		})
-	})
-	testkit.Eventually(t, name+" answers", func() error {
-		_, err := a.Status(t.Context())
-		return err
-	})
 	return a
 }
 
+// start runs the agent until the test ends, or until stop is called. It waits for the API, but not for a cluster.
+func (a testAgent) start(t *testing.T, newExtension func(*agent) extension) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	p := newProcess(a.settings, Options{Version: "test", Stderr: t.Output()})
+	t.Cleanup(p.logging.Close)
+	opstest.RunJobs(t, func(context.Context) {
+		defer close(a.exitCh)
+		a.exitCh <- p.runWithRestarts(ctx, nil, func(core *agent) extension {
+			a.runCh <- core
+			return newExtension(core)
+		})
+	})
+	testkit.Eventually(t, a.settings.Node.Name+" answers", func() error {
+		_, err := a.Status(t.Context())
+		return err
+	})
+	return func() {
+		cancel()
+		if err := <-a.exitCh; err != nil {
+			t.Errorf("the agent has failed: %v", err)
+		}
+	}
+}
+
 // wantAnswer ensures that Postfix's own client finds a value for info@example.com.
-func (a coreAgent) wantAnswer(t *testing.T, want string) {
+func (a testAgent) wantAnswer(t *testing.T, want string) {
 	t.Helper()
 	var got strings.Builder
 	stderr, err := postcmd.RunPostfix(t.Context(), a.postfixDir, "postmap", nil, &got, "-q", "info@example.com", "proxy:raft:virtual")
@@ -116,7 +137,7 @@ func (a coreAgent) wantAnswer(t *testing.T, want string) {
 	}
 }
 
-func (a coreAgent) awaitVoters(t *testing.T, want int) {
+func (a testAgent) awaitVoters(t *testing.T, want int) {
 	t.Helper()
 	testkit.Eventually(t, "the node is ready", func() error {
 		status, err := a.Status(t.Context())
@@ -132,31 +153,25 @@ func (a coreAgent) awaitVoters(t *testing.T, want int) {
 func TestCore_Alone(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	leader := startCoreAgent(t, "mx1", "--bootstrap-expect", "1")
 	leader.awaitVoters(t, 1)
 	follower := startCoreAgent(t, "mx2", "--nonvoter")
-	must(follower.Join(ctx, []string{leader.gossip}))
+	must(t, follower.Join(ctx, []string{leader.gossip}))
 	follower.awaitVoters(t, 1)
 
 	_, err := follower.Import(ctx, "virtual", tables.ImportOptions{}, opstest.Pairs("info@example.com", "ann@example.com"))
-	must(err)
+	must(t, err)
 	var snapshot bytes.Buffer
-	must(follower.SaveSnapshot(ctx, &snapshot))
-	must(follower.Put(ctx, "virtual", []byte("info@example.com"), []byte("bob@example.com"), false))
+	must(t, follower.SaveSnapshot(ctx, &snapshot))
+	must(t, follower.Put(ctx, "virtual", []byte("info@example.com"), []byte("bob@example.com"), false))
 	follower.wantAnswer(t, "bob@example.com")
 
 	_, err = follower.RestoreSnapshot(ctx, &snapshot, nil, false)
-	must(err)
+	must(t, err)
 	follower.wantAnswer(t, "ann@example.com")
 
-	must(follower.Leave(ctx))
-	must(<-follower.exitCh)
+	must(t, follower.Leave(ctx))
+	must(t, <-follower.exitCh)
 	if members, err := leader.Members(ctx); err != nil || slices.ContainsFunc(members, isServer("mx2")) {
 		t.Errorf("the members are %+v: %v", members, err)
 	}
