@@ -18,7 +18,6 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
 	"postraft/ops/api"
 )
 
@@ -28,7 +27,6 @@ import (
 // A real member is silent for only a few seconds before gossip declares it failed, and nobody waits for it after that. So the silent
 // member is invented here. TestMembersAt_SilentMember in package cluster has a real one, on the simulated clock.
 func TestWaitAll_NamesThoseThatLag(t *testing.T) {
-	testkit.Long(t)
 	t.Parallel()
 	node := clitest.StartAgent(t)
 	for _, table := range []string{"changed", "deleted", "applied_once", "applied_twice"} {

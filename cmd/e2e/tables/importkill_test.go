@@ -92,7 +92,6 @@ func (s *sight) look(ctx context.Context) error {
 // leaves the old table or the new one on all nodes, that no reader sees a mixture, and that running it again finishes it.
 // POSTRAFT_KILL_ROUNDS and POSTRAFT_KILL_SEED choose how many times, and when.
 func TestImport_Killed(t *testing.T) {
-	testkit.Long(t)
 	t.Parallel()
 	rounds, seed := 3, uint64(time.Now().UnixNano())
 	for variable, set := range map[string]func(uint64){
