@@ -52,6 +52,7 @@ func TestUpgrade_OldCommand(t *testing.T) {
 	if len(recordings) == 0 {
 		t.Fatal("there is no recording of an earlier release")
 	}
+	sortNewestFirst(recordings) // The sample of "make test" begins with the last release, from which most sites upgrade.
 	for i, recording := range recordings {
 		t.Run(filepath.Base(filepath.Dir(recording)), func(t *testing.T) {
 			if i%4 != 0 {

@@ -397,9 +397,9 @@ tests:
   - name: an upgrade is left unfinished
     interval: 1m
     input_series:
-      - series: 'postraft_build_info{job="postraft", instance="mx1", version="1.0.0"}'
+      - series: 'postraft_build_info{job="postraft", instance="mx1", version="1.9.0"}'
         values: 1x10
-      - series: 'postraft_build_info{job="postraft", instance="mx2", version="1.1.0"}'
+      - series: 'postraft_build_info{job="postraft", instance="mx2", version="1.10.0"}'
         values: 1x10
     promql_expr_test:
       - expr: 'group by (alertname, alertstate) (ALERTS)'

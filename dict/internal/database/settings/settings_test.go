@@ -191,3 +191,13 @@ func TestParseDomains_PrivateFiles(t *testing.T) {
 		}
 	}
 }
+
+// TestFile_IsForPostfixBefore ensures that versions are compared by number, and that an unknown one does not count as old.
+func TestFile_IsForPostfixBefore(t *testing.T) {
+	for version, want := range map[string]bool{"2.11.3": true, "3.8.6": true, "3.9.0": false, "3.10.0": false, "4.0": false, "": false} {
+		file := new(settings.File).ForPostfix(func() string { return version })
+		if got := file.IsForPostfixBefore(3, 9); got != want {
+			t.Errorf("%q is before 3.9: got %v, want %v", version, got, want)
+		}
+	}
+}
