@@ -2,7 +2,7 @@ package agent
 
 // Each feature has tests in its own package, but those cannot show that the agent uses it. Most connections are optional fields, so
 // without the line that sets proxy.Config.Misses, for example, the agent would run, and reject mail that it should defer. This file
-// checks one outcome for each connection in features.go and featurehooks.go.
+// checks the connections in features.go and featurehooks.go, each by an outcome.
 //
 // A front end is the process that master(8) starts in place of proxymap(8). While the agent is down, it answers Postfix from a file
 // with the tables. That state is called standby, and the file is the standby copy.
@@ -53,6 +53,7 @@ func TestFeatures_Connected(t *testing.T) {
 	t.Run("an edit of a migrated file is reported", s.checkMigratedFile)
 	t.Run("a fallback copy answers for its database", s.checkFallbackCopy)
 	t.Run("a front end is reported", s.checkFrontEnd)
+	t.Run("a reload adds a source and a mirror", s.checkReload)
 	t.Run("a mistake in postraft.cf is reported", s.checkInvalidSettings)
 	t.Run("a failing mirror is waited for", s.checkFailingMirror)
 
@@ -215,6 +216,18 @@ func (s *featureSite) checkFrontEnd(t *testing.T) {
 	defer link.Close()
 	s.relay.awaitStatus(t, "Postfix is attached", func(status api.Status) bool {
 		return len(status.Postfix) == 1 && status.Postfix[0].Attached
+	})
+}
+
+// checkReload uses the leader, because the flags of the relay take precedence over its file.
+func (s *featureSite) checkReload(t *testing.T) {
+	settings := fmt.Sprintf("source = domains=command:%s\nmirror = domains=texthash:%s\n", s.path("dump"), s.path("domains"))
+	opstest.WriteOldFile(t, s.leader.configFile, settings, 0o644)
+	must(t, s.leader.Reload(t.Context()))
+
+	s.leader.awaitKey(t, "domains", "example.net")
+	s.leader.awaitStatus(t, "the new mirror is current", func(status api.Status) bool {
+		return len(status.Mirrors) == 1 && status.Mirrors[0].Current
 	})
 }
 

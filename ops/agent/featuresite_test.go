@@ -66,6 +66,7 @@ func startFeatureSite(t *testing.T) *featureSite {
 	login := sourcetest.Login(host)
 	opstest.WriteOldFile(t, s.path("alias.cf"), login+"query = SELECT goto FROM alias WHERE address = '%s'\n", 0o600)
 	opstest.WriteOldFile(t, s.path("lists"), "staff@example.com ann@example.com\n", 0o644)
+	opstest.WriteOldFile(t, s.path("dump"), "#!/bin/sh\necho example.net OK\n", 0o755)
 	must(t, os.Mkdir(s.path("mirrors"), 0o755))
 	serveFailingProxymap(t, s.path("stock"))
 

@@ -7,6 +7,7 @@ package sources
 // its own. Those also keep the name and the addresses of the machine out of a recording.
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
+	"postraft/ops/api"
 )
 
 const (
@@ -75,6 +77,25 @@ func checkRecordedSite(t *testing.T, recording string) {
 	if original := "mysql:" + r.file("aliases.cf"); !strings.Contains(wayBack, original) {
 		t.Errorf("the way back does not lead to %s:\n%s", original, wayBack)
 	}
+
+	t.Log("the agent has the edited query from dbsettings.json")
+	r.wantStoredQuery()
+}
+
+// wantStoredQuery removes the other files with the query for mailboxes. A fallback copy is ready only if it was filled for the query that
+// the agent uses.
+func (r *mailRelay) wantStoredQuery() {
+	restartAgent(r.agent, 1, func() {
+		kit.Must(r.t, os.Remove(r.file("boxes.cf")))
+		kit.Must(r.t, os.Remove(r.file("boxes.cf.postraft-fallback")))
+	})
+	r.agent.AwaitStatus("both copies are ready", func(status api.Status) error {
+		copies := status.Fallbacks
+		if len(copies) != 2 || !copies[0].Ready || !copies[1].Ready {
+			return fmt.Errorf("the copies are %+v", copies)
+		}
+		return nil
+	})
 }
 
 // wantRecordedMail sends one message for each kind of stored data.
@@ -86,7 +107,7 @@ func (r *mailRelay) wantRecordedMail() {
 		want fate
 	}{
 		{to: "ann@example.com", why: "in the fallback copy", want: fate{outcome: delivered, route: "ann@example.com inside"}},
-		{to: "cy@example.com", why: "found by the query in dbsettings.json", want: fate{outcome: delivered, route: "cy@example.com inside"}},
+		{to: "cy@example.com", why: "found by the edited query", want: fate{outcome: delivered, route: "cy@example.com inside"}},
 		{to: "info@example.com", why: "in a migrated table", want: fate{outcome: delivered, route: "ann@example.com inside"}},
 		{to: "staff@example.com", why: "in the watched file", want: fate{outcome: delivered, route: "bob@example.com inside"}},
 		{to: "nobody@example.com", why: "unknown, but possibly new", want: fate{outcome: deferred}},
