@@ -154,15 +154,16 @@ func (c *Checker) foreignTo(inst *model.Instance, domains []string) []string {
 
 // mayServe reports whether an instance has a use for the entries of a domain. In doubt it returns true, to avoid a false alarm.
 func (c *Checker) mayServe(inst *model.Instance, tracer route.Tracer, domain string) bool {
-	class, isKnown := tracer.Classify(domain)
-	if !isKnown || c.Ctx.Err() != nil {
+	// Programs on a host send mail in its own name.
+	isOwnName := inst.IsMyHostname(domain) || strings.HasPrefix(domain, "localhost")
+	if isOwnName || c.Ctx.Err() != nil {
 		return true
 	}
-	isHosted := class.Class != ""
-	// Programs on the host send mail in its own name.
-	isOwnName := class.HasBareKeys || domain == inst.Config.Value("myhostname") || strings.HasPrefix(domain, "localhost")
-	if isHosted || isOwnName {
-		return true
+	for _, counterpart := range inst.Counterparts(domain) {
+		class, isKnown := tracer.Classify(counterpart)
+		if !isKnown || class.Class != "" || class.HasBareKeys {
+			return true
+		}
 	}
 	return c.domains[domain].onlyAliases && mayHaveTransport(inst, tracer, domain)
 }

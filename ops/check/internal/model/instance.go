@@ -86,9 +86,30 @@ func (i *Instance) ParameterThatNeeds(table string) string {
 	return i.Mentions()[table]
 }
 
-// IsHostName reports whether a domain is a name of the host itself, in which its programs send mail.
+// IsHostName reports whether a domain is a name of a host with this configuration, in which its programs send mail.
 func (i *Instance) IsHostName(domain string) bool {
-	return strings.EqualFold(domain, i.Config.Value("myhostname")) || IsLocalhost(domain) || !strings.Contains(domain, ".")
+	return i.IsMyHostname(domain) || IsLocalhost(domain) || !strings.Contains(domain, ".")
+}
+
+// IsMyHostname reports whether a domain is the value of myhostname on a relay with this configuration.
+func (i *Instance) IsMyHostname(domain string) bool {
+	return slices.Contains(i.Counterparts(domain), strings.ToLower(i.Config.Value("myhostname")))
+}
+
+// Counterparts returns a domain in lower case, and the domains that correspond to it in Config. Relays share an Instance although their
+// names differ, and Config is that of the first. So if that is mx1, lists.mx2.example.com has the counterpart lists.mx1.example.com.
+func (i *Instance) Counterparts(domain string) []string {
+	domain = strings.ToLower(domain)
+	ownName := strings.ToLower(i.Config.Value("myhostname"))
+	counterparts := []string{domain}
+	for _, relay := range i.Relays {
+		name := strings.ToLower(relay.Config.Value("myhostname"))
+		isWithinName := domain == name || strings.HasSuffix(domain, "."+name)
+		if isWithinName && name != ownName {
+			counterparts = append(counterparts, strings.TrimSuffix(domain, name)+ownName)
+		}
+	}
+	return counterparts
 }
 
 // SMTPServices returns the services that accept SMTP connections from the network. It leaves out those with a setting that keeps them
