@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/ops/api"
 )
@@ -80,7 +81,10 @@ func (g *group) describe(status api.Status) api.Incident {
 		incident.Impact = incident.Impact.Worse(impactOf(warning))
 	}
 	incident.Mail = describeMail(main, incident.Impact)
-	if g.origin.Kind == api.OriginLeader {
+	if g.isCausedByStart(status) {
+		incident.Summary = "this node is catching up after its start; " + incident.Summary
+		incident.Action = "wait a few seconds; then run: postraft status"
+	} else if g.origin.Kind == api.OriginLeader {
 		addNetworkCaveat(&incident)
 	}
 	if g.origin.Kind == api.OriginDatabase {
@@ -89,6 +93,19 @@ func (g *group) describe(status api.Status) api.Incident {
 		g.addUnusableCopy(&incident, status.Fallbacks)
 	}
 	return incident
+}
+
+// startPeriod is how long a healthy node may need after its start to find the leader, and to catch up.
+const startPeriod = 15 * time.Second
+
+// isCausedByStart reports whether a group shows only what every node goes through after its start, and no fault that waiting cannot end.
+func (g *group) isCausedByStart(status api.Status) bool {
+	if g.origin.Kind != api.OriginLeader || time.Since(status.Started) >= startPeriod {
+		return false
+	}
+	faults := []api.WarningKind{api.WarnRefused, api.WarnNoCluster, api.WarnRejoining, api.WarnFault}
+	hasFault := g.has(func(w api.Warning) bool { return slices.Contains(faults, w.Kind) })
+	return !hasFault && (status.Leader != "" || !lacksQuorum(status))
 }
 
 // lacksQuorum reports whether half of the voters or more are unreachable.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/service/verdict"
 )
@@ -197,5 +198,39 @@ func TestIncidents_BlockedPort(t *testing.T) {
 		if len(test.failed) == 0 && (strings.Contains(got[0].Action, "systemctl start") || strings.Contains(got[0].Action, "quorum is lost")) {
 			t.Errorf("%s: all nodes run, but the step is %q", name, got[0].Action)
 		}
+	}
+}
+
+// TestIncidents_AfterStart ensures that the network is not blamed in the first seconds of a node, and that a real fault is not hidden then.
+func TestIncidents_AfterStart(t *testing.T) {
+	standby := api.Warning{Kind: api.WarnFrontEnd, Origin: api.Origin{Kind: api.OriginLeader}, Impact: api.ImpactNewDeferred}
+	for name, test := range map[string]struct {
+		warning      api.Warning
+		uptime       time.Duration
+		failed       []string
+		isCatchingUp bool
+	}{
+		"the standby still answers": {warning: standby, isCatchingUp: true},
+		"no leader yet":             {warning: api.Warning{Kind: api.WarnNoLeader}, isCatchingUp: true},
+		"a minute later":            {warning: standby, uptime: time.Minute},
+		"no quorum":                 {warning: api.Warning{Kind: api.WarnNoLeader}, failed: []string{"b", "c"}},
+		"a wrong secret":            {warning: api.Warning{Kind: api.WarnRefused, Nodes: []string{"b"}}},
+		"a full disk":               {warning: api.Warning{Kind: api.WarnDisk}},
+	} {
+		testkit.InBubble(t, func(t *testing.T) {
+			var status api.Status
+			status.Ready = true
+			status.Started = time.Now().Add(-test.uptime)
+			status.VoterIDs = []string{"a", "b", "c"}
+			status.FailedIDs = test.failed
+			status.AddWarning(test.warning)
+
+			incident := verdict.Incidents(status)[0]
+			saysCatchingUp := strings.Contains(incident.Summary, "catching up")
+			blamesNetwork := strings.Contains(incident.Action+incident.Mail, "network")
+			if saysCatchingUp != test.isCatchingUp || saysCatchingUp && blamesNetwork {
+				t.Errorf("%s: got %+v", name, incident)
+			}
+		})
 	}
 }
