@@ -21,13 +21,13 @@ func (refusedSite) IsContradicted(fallback.Copy, []byte, fallback.Answer) bool {
 
 func (refusedSite) CompareAnswers(_ fallback.Copy, _ []byte, _, _ fallback.Answer, _ error) {}
 
-// TestLoop_SignsOfWorkingServer ensures that a quick miss does not count as an answer of the server, and that a failure with a refused
-// login keeps the lookups in another table from that server.
+// TestLoop_SignsOfWorkingServer ensures that a quick miss does not count as an answer of the server, and that two failures with a refused
+// login keep the lookups in a third table from that server.
 func TestLoop_SignsOfWorkingServer(t *testing.T) {
 	site := &migratedSite{}
 	config := site.config()
 	config.Catalog = refusedSite{migratedSite: site}
-	replies := map[string]string{"a.test": noKey, "fails@a.test": retry, "ann@a.test": fromServer}
+	replies := map[string]string{"a.test": noKey, "fails@a.test": retry, "ann@a.test": retry, "new@a.test": fromServer}
 	h := serveWithStockAs(t, config, func(conn net.Conn, key string) { writeReply(conn, replies[key]) }, func(svc *proxy.Service) {
 		svc.Write = false
 		svc.Approve(migratedApproval())
@@ -54,5 +54,5 @@ func TestLoop_SignsOfWorkingServer(t *testing.T) {
 	failing := h.dial()
 	failing.send(raftLookup("aliases", "fails@a.test"))
 	failing.want(noKey)
-	want("boxes", "ann@a.test", found("stored"))
+	want("routes", "new@a.test", noKey)
 }

@@ -41,3 +41,15 @@ func (c *Coordinator) takeLoginReport(report loginReport) {
 		c.startForwarded(syncRequest{Table: report.Table})
 	}
 }
+
+// HasRefused reports whether the server of a table refuses a certain login (see source.Source.Login) to a node that tries to read it.
+// It does not block.
+func (c *Coordinator) HasRefused(table, login string) bool {
+	for _, d := range c.site.Load().sources[table].definers {
+		isRefused := d.IsAlive && d.Failure != nil && d.RefusedLogin != ""
+		if isRefused && d.RefusedLogin == loginHint(c.digestKey(), login) {
+			return true
+		}
+	}
+	return false
+}

@@ -254,6 +254,13 @@ func TestScheduler_WorkingLogin(t *testing.T) {
 
 		relay := s.agent(s.Nodes[1]).coordinator
 		time.Sleep(time.Second)
+		if !relay.HasRefused("aliases", s.tables["aliases"].Source.Login()) {
+			s.Errorf("the relay does not know that the reader's login is refused")
+		}
+		// One in 4096 other logins has the same hint by chance.
+		if relay.HasRefused("aliases", "second") && relay.HasRefused("aliases", "third") {
+			s.Errorf("other logins count as refused")
+		}
 		relay.NoteWorkingLogin(s.Context(), "aliases", "another login", time.Now())
 		time.Sleep(5 * time.Second)
 		if logins := s.server.TakeUsage().Logins; logins != 0 {

@@ -4,7 +4,6 @@ package sources
 // tables, which may or may not have received those changes. The judge is a plain Postfix that uses the same database.
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -241,43 +240,4 @@ func TestPanel_RowsInCapitals(t *testing.T) {
 			}
 		})
 	}
-}
-
-// TestPanel_ChangedPassword ensures that mail causes no more failed logins once one lookup has failed with a password that the server has
-// refused to the reader. After a reload with the new password, the server answers again.
-func TestPanel_ChangedPassword(t *testing.T) {
-	testkit.Long(t)
-	t.Parallel()
-	s := startPanelSite(t, "mysql", fixedRandom())
-	queries := panelQueries("mysql")
-	queries["aliases"] = copiedPanelQueries("mysql")["aliases"]
-	s.writeFiles(t, s.server, queries)
-	relay := s.startRelay(defaultAliasDomains)
-	s.startCluster(1, []*mailRelay{relay})
-	relay.adopt()
-	awaitCurrentCopies(t, relay.agent, 1)
-
-	server := s.server.(hostingMariaDB)
-	s.account.password = "second"
-	server.setPassword(s.account)
-	relay.restartPostfix()
-	server.exec("KILL USER " + s.account.name)
-	testkit.Eventually(t, "the reader's login is refused", func() error {
-		if out, _ := relay.agent.Command("", "status"); !strings.Contains(out, "Access denied") {
-			return errors.New(out)
-		}
-		return nil
-	})
-	before := abortedConnects(t, server.admin)
-	start := time.Now()
-	relay.wantOutcome(delivered, s.data.addressOf(s.data.users[0]))
-	relay.wantOutcome(deferred, s.unknownAddress())
-	const loginsPerLookup = 2 // Newer versions of Postfix try a single host twice.
-	if failed := abortedConnects(t, server.admin) - before; failed > loginsPerLookup*(1+int(time.Since(start).Minutes())) {
-		t.Errorf("two messages have caused %d failed logins", failed)
-	}
-
-	s.writeFiles(t, s.server, queries)
-	relay.postfix.Control("reload")
-	s.awaitServerAnswers(relay)
 }

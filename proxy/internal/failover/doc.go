@@ -21,7 +21,8 @@
 //	decide.go     who answers one lookup, as one function from facts to an action
 //	query.go      one request: it gathers the facts and performs the actions
 //	server.go     asking the server, with hang.go and trial.go, which notice a hang and a recovery
-//	login.go      leaving the server alone while it refuses the password
+//	login.go      leaving the server alone while it refuses the password, with its state in pause.go
+//	knownkey.go   the lookups with which those files test a server
 //	standin.go    asking the stand-in, with compare.go and contradictions.go, which find and remember its outdated answers
 //	miss.go       afterwards, deferring the last miss in Postfix's search for a recipient, in whichever table it occurs
 //	predict.go    the same decisions for a simulated lookup, as "postraft route" makes it

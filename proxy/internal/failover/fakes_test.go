@@ -8,9 +8,11 @@ import (
 	"iter"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
+	"postraft/dict/wait"
 	"postraft/proxy/internal/wire"
 )
 
@@ -19,19 +21,31 @@ type fakeDatabase struct {
 	value     string       // of the knownKey; empty if the server does not find it
 	isFailing atomic.Bool  // all queries fail, except those for mysql:other
 	failures  atomic.Int64 // how many queries have failed
+
+	// A test changes these only between two lookups. A request matches if its table or its key contains the text.
+	broken string        // the matching queries fail, even with the right password
+	denied string        // proxymap(8) refuses the matching requests
+	delay  time.Duration // of each reply
 }
 
-func (d *fakeDatabase) Forward(_ context.Context, dst, request []byte) ([]byte, error) {
+func (d *fakeDatabase) Forward(ctx context.Context, dst, request []byte) ([]byte, error) {
+	if d.delay > 0 && !wait.Sleep(ctx, d.delay) {
+		return dst, ctx.Err()
+	}
 	reply := d.replyTo(request)
 	return reply.Append(dst, &wire.Request{Op: wire.Lookup}), nil
 }
 
 func (d *fakeDatabase) replyTo(request []byte) wire.Reply {
 	switch {
+	case d.denied != "" && bytes.Contains(request, []byte(d.denied)):
+		return wire.Reply{Status: wire.Deny}
 	case !bytes.Contains(request, []byte("@")):
 		return wire.Reply{Status: wire.NoKey} // For a query with %d, Postfix answers such a key without the server.
 	case d.isFailing.Load() && !bytes.Contains(request, []byte("mysql:other")):
 		d.failures.Add(1)
+		return wire.Reply{Status: wire.Retry}
+	case d.broken != "" && bytes.Contains(request, []byte(d.broken)):
 		return wire.Reply{Status: wire.Retry}
 	case bytes.Contains(request, []byte(knownKey)) && d.value != "":
 		return wire.Reply{Status: wire.OK, Value: []byte(d.value)}
@@ -53,13 +67,14 @@ type fakeCatalog struct {
 	isOverridden    bool // an operator has given the knownKey a value that takes precedence over the server's
 	isDeletedDomain bool // every key counts as a domain that was deleted recently
 	isContradicted  bool // the server has given a background job other answers than the stand-ins have
-	isLoginRefused  bool // the server refuses the login of the agent that fills the stand-ins
+	isLoginRefused  bool // the server has refused the login in Postfix's files to the agent
 }
 
 func newFakeCatalog() *fakeCatalog {
 	return &fakeCatalog{
 		rule:      &stale.Rule{Copies: []string{"aliases", "boxes", "other"}},
 		sameLogin: []string{"aliases", "boxes", "migrated"},
+		content:   fakeCopy{listedKeys: []string{knownKey}},
 	}
 }
 
@@ -110,7 +125,7 @@ func (c *fakeCatalog) TablesWithSameLogin(raftTable string) []string {
 
 // A fakeCopy is the content of every fallback copy. It implements fallback.Tables.
 type fakeCopy struct {
-	listsNoKey bool // Entries yields nothing, so a Site has no existing key with which to test the server
+	listedKeys []string // what Entries yields; a Site tests the server with these
 }
 
 func (*fakeCopy) Lookup(_ string, key []byte) (value []byte, found bool, err error) {
@@ -129,8 +144,10 @@ func (*fakeCopy) Lookup(_ string, key []byte) (value []byte, found bool, err err
 
 func (c *fakeCopy) Entries(string) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
-		if !c.listsNoKey {
-			yield([]byte(knownKey), []byte("OK "+storedValue))
+		for _, key := range c.listedKeys {
+			if !yield([]byte(key), []byte("OK "+storedValue)) {
+				return
+			}
 		}
 	}
 }

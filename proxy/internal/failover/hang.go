@@ -66,12 +66,12 @@ func (s *Session) checkForHang(ctx context.Context, t serverTable, slow *wire.Re
 func (s *Session) answersKnownKey(ctx context.Context, t serverTable, slow *wire.Request) bool {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	knownLookup := s.site.encodeKnownLookup(t, slow)
+	knownLookup := s.site.knownLookup(t, slow)
 	if knownLookup == nil {
 		<-ctx.Done()
 		return false
 	}
-	return probeKnownKey(ctx, s.service.Stock, knownLookup) == breaker.Works
+	return probeKnownKey(ctx, s.service.Stock, t, knownLookup) == breaker.Works
 }
 
 // cancelSlowLookupIf returns the context for a lookup. Once the lookup is slow, a goroutine polls isHopeless, and cancels the context when

@@ -30,6 +30,7 @@ type serverHealth struct {
 	breaker    breaker.Breaker
 	slotsCh    chan struct{} // has an element for each lookup that counts towards maxServerLookups
 	lastAnswer timestamp     // zero if a lookup has needed a stand-in since
+	loginTest  exclusiveTask // runs while a lookup decides whether a login is paused
 }
 
 // A tableHealth is the state of one table on a server, and of its stand-in.
@@ -41,6 +42,8 @@ type tableHealth struct {
 
 	contradictions *answerHistory
 	loginPause     atomic.Pointer[loginPause] // nil unless the server seems to refuse the table's login
+
+	failedKnownKeys atomic.Uint64 // tests with a known key that have failed; selects the next key
 
 	answered atomic.Uint64 // lookups that the stand-in has answered
 	deferred atomic.Uint64 // lookups for which it had no safe answer

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// refuseLogin changes the password on the server, and lets one lookup fail.
+// refuseLogin changes the password on the server, and lets a lookup fail in aliases. The Site then tests a second table.
 func (r *testRelay) refuseLogin() {
 	r.catalog.isLoginRefused = true
 	r.database.isFailing.Store(true)
-	r.want("aliases", knownKey, FromStandIn)
-	r.wantFailures(1)
+	r.want("aliases", "nobody@a.test", FromStandIn)
+	r.wantFailures(2)
 }
 
 // sendMail makes concurrent lookups in all tables that have the refused login.
@@ -55,63 +55,159 @@ func TestLoginPause_OneTrialEachMinute(t *testing.T) {
 	})
 }
 
-// TestLoginPause_NeedsBothFailures ensures that neither a refused reader nor a failed lookup alone keeps lookups from the server.
-func TestLoginPause_NeedsBothFailures(t *testing.T) {
+// wantPaused checks what the status and the lookups show for all tables with the login.
+func (r *testRelay) wantPaused() {
+	r.t.Helper()
+	for _, table := range r.catalog.sameLogin {
+		if !r.useOf(table).IsLoginPaused {
+			r.t.Errorf("%s is not reported as paused", table)
+		}
+		r.want(table, knownKey, FromStandIn)
+	}
+	r.wantFailures(0)
+}
+
+// wantServerAnswers is the opposite of wantPaused.
+func (r *testRelay) wantServerAnswers() {
+	r.t.Helper()
+	for _, table := range r.catalog.sameLogin {
+		if r.useOf(table).IsLoginPaused {
+			r.t.Errorf("%s is reported as paused", table)
+		}
+		r.want(table, knownKey, FromStock)
+	}
+}
+
+// TestLoginPause_NeedsRefusal ensures that failing tables are paused only once their login is known to be refused.
+func TestLoginPause_NeedsRefusal(t *testing.T) {
+	// In a table that has failed, the circuit breaker repeats a bare domain with a known key.
+	for _, key := range []string{"nobody@a.test", bareDomain} {
+		withRelay(t, func(r *testRelay) {
+			r.catalog.content.listedKeys = []string{knownKey, "bob@a.test"}
+			r.database.isFailing.Store(true)
+			for _, table := range r.catalog.sameLogin {
+				r.want(table, "nobody@a.test", FromStandIn)
+				r.wantFailures(1)
+			}
+
+			r.catalog.isLoginRefused = true
+			r.lookUp("aliases", key)
+			synctest.Wait()
+			r.wantFailures(2)
+			r.wantPaused()
+		})
+	}
+}
+
+// TestLoginPause_OneFailingKey ensures that a key which fails in every table begins no pause while Postfix still has a working password,
+// even if it is the first key of those tables.
+func TestLoginPause_OneFailingKey(t *testing.T) {
 	withRelay(t, func(r *testRelay) {
 		r.catalog.isLoginRefused = true
-		r.want("aliases", knownKey, FromStock)
-
-		r.catalog.isLoginRefused = false
-		r.database.isFailing.Store(true)
-		r.want("aliases", knownKey, FromStandIn)
-		r.want("boxes", knownKey, FromStandIn)
-		r.wantFailures(2)
-
-		r.refuseLogin() // This lookup is a trial of the circuit breaker.
-		r.sendMail()
-		r.wantFailures(0)
+		r.catalog.content.listedKeys = []string{"all@a.test", knownKey}
+		r.database.broken = "all@a.test"
+		for _, table := range r.catalog.sameLogin {
+			r.want(table, "all@a.test", FromStandIn)
+		}
+		r.wantServerAnswers()
 	})
 }
 
-// TestLoginPause_Reload ensures that a corrected password works at once, and that a reload with a wrong one costs a single login.
+// TestLoginPause_PrefersOpenTable ensures that the second table is one that has been answering. Postfix would open any other with the
+// password that is now in its file.
+func TestLoginPause_PrefersOpenTable(t *testing.T) {
+	withRelay(t, func(r *testRelay) {
+		r.want("migrated", knownKey, FromStock)
+		r.catalog.isLoginRefused = true
+		r.database.broken = "es\x00" // This matches the tables aliases and boxes.
+		r.want("aliases", "nobody@a.test", FromStandIn)
+		r.want("migrated", knownKey, FromStock)
+	})
+}
+
+// TestLoginPause_DeniedTable ensures that a table which proxymap(8) refuses does not pass for a working login.
+func TestLoginPause_DeniedTable(t *testing.T) {
+	withRelay(t, func(r *testRelay) {
+		r.database.denied = "mysql:boxes"
+		r.refuseLogin()
+		r.wantPaused()
+	})
+}
+
+// TestLoginPause_LookupsAwaitTheTest ensures that mail which arrives during the test of the second table causes no failed login.
+func TestLoginPause_LookupsAwaitTheTest(t *testing.T) {
+	withRelay(t, func(r *testRelay) {
+		r.catalog.isLoginRefused = true
+		r.database.isFailing.Store(true)
+		r.database.delay = 400 * time.Millisecond
+		var first sync.WaitGroup
+		first.Go(func() { r.lookUp("aliases", "nobody@a.test") })
+		time.Sleep(500 * time.Millisecond)
+		r.sendMail()
+		first.Wait()
+		r.wantFailures(2)
+	})
+}
+
+// TestLoginPause_Reload ensures that a reload ends the pause without a trial, and that a password which is still wrong begins another.
 func TestLoginPause_Reload(t *testing.T) {
 	withRelay(t, func(r *testRelay) {
 		r.refuseLogin()
 		r.reloadPostfix()
-		r.sendMail()
-		r.wantFailures(1)
+		r.refuseLogin()
+		r.wantPaused()
 
+		time.Sleep(2 * time.Second) // The circuit breaker has a short pause of its own.
 		r.database.isFailing.Store(false)
 		r.reloadPostfix()
-		for _, table := range r.catalog.sameLogin {
-			r.want(table, "nobody@a.test", FromStock)
-		}
+		r.wantServerAnswers()
 	})
 }
 
-// TestLoginPause_ForgottenFile ensures that one file with the old password does not keep the corrected tables paused.
-func TestLoginPause_ForgottenFile(t *testing.T) {
+// TestLoginPause_EditWithoutReload ensures that corrected files do not end the pause, even if their edit interrupts a trial. Postfix still
+// has the previous password.
+func TestLoginPause_EditWithoutReload(t *testing.T) {
 	withRelay(t, func(r *testRelay) {
-		r.catalog.sameLogin = []string{"aliases", "other"}
-		r.refuseLogin()
-		r.catalog.sameLogin = []string{"aliases"}
-		r.want("other", knownKey, FromStandIn) // Postfix has not read the edited file yet.
-		r.reloadPostfix()
-		r.want("aliases", knownKey, FromStandIn)
-		r.want("other", knownKey, FromStock)
-	})
-}
-
-// TestLoginPause_EmptyTables ensures that a miss which Postfix may have answered by itself neither ends the pause nor uses up its trial.
-func TestLoginPause_EmptyTables(t *testing.T) {
-	withRelay(t, func(r *testRelay) {
-		r.catalog.content.listsNoKey = true
 		r.refuseLogin()
 		r.catalog.isLoginRefused = false
-		r.reloadPostfix()
-		r.want("boxes", "a.test", FromStock)
-		r.want("boxes", "nobody@a.test", FromStandIn)
-		r.sendMail()
+		r.restartFrontEnd()
+		r.wantPaused()
+
+		time.Sleep(time.Minute)
+		r.database.delay = time.Second
+		r.want("aliases", knownKey, FromStandIn)
+		r.restartFrontEnd()
+		r.database.delay = 0
+		r.want("aliases", knownKey, FromStandIn)
 		r.wantFailures(1)
+		r.wantPaused()
+	})
+}
+
+// TestLoginPause_TrialsVary ensures that neither one failing key nor one failing table makes the pause permanent.
+func TestLoginPause_TrialsVary(t *testing.T) {
+	for _, broken := range []string{"all@a.test", "mysql:aliases", "mysql:boxes"} {
+		withRelay(t, func(r *testRelay) {
+			r.catalog.content.listedKeys = []string{"all@a.test", knownKey}
+			r.refuseLogin()
+			r.database.isFailing.Store(false)
+			r.database.broken = broken
+
+			time.Sleep(time.Minute)
+			r.lookUp("migrated", knownKey)
+			time.Sleep(time.Minute)
+			r.want("migrated", knownKey, FromStock)
+		})
+	}
+}
+
+// TestLoginPause_EmptyTables ensures that a pause ends if no key remains with which to test the login.
+func TestLoginPause_EmptyTables(t *testing.T) {
+	withRelay(t, func(r *testRelay) {
+		r.refuseLogin()
+		r.catalog.content.listedKeys = nil
+		r.database.isFailing.Store(false)
+		time.Sleep(time.Minute)
+		r.wantServerAnswers()
 	})
 }

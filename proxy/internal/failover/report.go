@@ -21,12 +21,16 @@ type Use struct {
 
 	// LastServerAnswer is when the server has last answered a lookup in any of its tables. It is zero if one has failed since.
 	LastServerAnswer time.Time
+
+	// IsLoginPaused says that the next lookup would not be sent to the server, because that refuses the login.
+	IsLoginPaused bool
 }
 
 // UseOf returns how a stand-in has been used since the Site was created.
 func (s *Site) UseOf(standIn fallback.Copy) Use {
 	table := s.health.table(standIn.Table)
 	server := s.health.server(standIn.Server)
+	pause := table.currentPause()
 	return Use{
 		FailingSince:     server.breaker.OpenSince(standIn.Table),
 		LastAnswer:       table.lastAnswer.load(),
@@ -34,6 +38,7 @@ func (s *Site) UseOf(standIn fallback.Copy) Use {
 		Answered:         table.answered.Load(),
 		Deferred:         table.deferred.Load(),
 		LastServerAnswer: server.lastAnswer.load(),
+		IsLoginPaused:    pause != nil && !pause.isTrialDue(),
 	}
 }
 

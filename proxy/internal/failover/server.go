@@ -6,7 +6,8 @@ package failover
 // A lookup passes these stages, each of which can end it:
 //
 //	askServer            takes the answer to an identical lookup (share.go)
-//	askThroughBreaker    sends only occasional trials to a server that refuses the login (login.go), or that fails (trial.go)
+//	askUnlessPaused      sends nothing to a server that refuses the login (login.go)
+//	askThroughBreaker    sends only occasional trials to a server that fails (trial.go)
 //	askUnlessHung        gives up when the server is found to hang (hang.go)
 //	forwardAndDiagnose   forwards the lookup to Postfix's own proxymap(8), and tells the breaker the outcome
 
@@ -40,7 +41,7 @@ func (q *Query) askServer(ctx context.Context, mode nonblock.Mode) error {
 	if mode == nonblock.NoWait {
 		reply, err = q.pollServer(ctx)
 	} else {
-		reply, err = q.askThroughBreaker(ctx)
+		reply, err = q.askUnlessPaused(ctx)
 	}
 	switch {
 	case errors.Is(err, nonblock.ErrWouldBlock):
@@ -82,9 +83,10 @@ func (q *Query) useServer() Result {
 	return q.fromServer
 }
 
-// pollServer is askThroughBreaker without waiting. It sends a lookup only to a healthy server, which needs no precautions.
+// pollServer is askUnlessPaused without waiting. It sends a lookup only to a healthy server, which needs no precautions.
 func (q *Query) pollServer(ctx context.Context) (wire.Reply, error) {
-	if !q.call.IsSent() && !q.table.isHealthy() {
+	needsPrecautions := q.table.server.loginTest.isRunning() || !q.table.isHealthy()
+	if needsPrecautions && !q.call.IsSent() {
 		return wire.Reply{}, nonblock.ErrWouldBlock
 	}
 	reply, err := q.pollStock(ctx)
@@ -98,10 +100,6 @@ func (q *Query) pollServer(ctx context.Context) (wire.Reply, error) {
 
 // askThroughBreaker returns the reply to a lookup. It fails early if the server is known to fail or hang.
 func (q *Query) askThroughBreaker(ctx context.Context) (wire.Reply, error) {
-	if !q.call.IsSent() && !q.mayLogIn() {
-		q.table.server.breaker.Record(q.table.config.Table, breaker.Failed) // The status reports the tables whose circuits are open.
-		return wire.Reply{}, errServerFails
-	}
 	if !q.standIn.IsUsable() {
 		return q.forwardAndDiagnose(ctx) // Giving up early would gain nothing, and the server may only be slow.
 	}
@@ -156,9 +154,6 @@ func (q *Query) forwardAndDiagnose(ctx context.Context) (wire.Reply, error) {
 	status := reply.Status
 	if err != nil {
 		status = wire.Retry
-	}
-	if status == wire.Retry {
-		q.session.pauseIfLoginRefused(q.table)
 	}
 	diagnosis := diagnose(status, time.Since(start))
 	q.hasReachedServer = diagnosis == breaker.Works

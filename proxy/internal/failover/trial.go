@@ -24,26 +24,28 @@ func (q *Query) runTrial(trial *breaker.Trial) (wire.Reply, error) {
 	session := q.session
 	service := session.service.Stock
 	table := q.table
-	lookup := bytes.Clone(q.forwarded)
+	forwarded := bytes.Clone(q.forwarded)
+	lookup := copyFlags(q.request.Request)
+	lookup.Key = bytes.Clone(q.request.Key)
 
 	// A table also gets trials while another one on its server hangs. It then has no failure to disprove, and needs no second query.
-	var knownLookup []byte
+	var knownLookup *wire.Request
 	if hasFailed := !q.table.failingSince().IsZero(); hasFailed {
-		knownLookup = q.session.site.encodeKnownLookup(q.table, q.request.Request)
+		knownLookup = q.session.site.knownLookup(q.table, q.request.Request)
 	}
 
 	replyCh := make(chan wire.Reply, 1)
 	q.session.service.Go(func(ctx context.Context) {
-		reply, diagnosis := probe(ctx, service, lookup)
+		reply, diagnosis := probe(ctx, service, forwarded)
 		if reply.Status == wire.Retry {
-			session.pauseIfLoginRefused(table)
+			session.pauseIfLoginFails(ctx, table, lookup) // With a wrong password, the known key would be another failed login.
 		}
 		replyCh <- reply
 		mayDependOnKey := diagnosis == breaker.Unproven || diagnosis == breaker.Failed
 		if mayDependOnKey && knownLookup != nil && !table.isPaused() {
-			diagnosis = probeKnownKey(ctx, service, knownLookup)
+			diagnosis = probeKnownKey(ctx, service, table, knownLookup)
 			if diagnosis != breaker.Works {
-				session.pauseIfLoginRefused(table)
+				session.pauseIfLoginFails(ctx, table, knownLookup)
 			}
 		}
 		if diagnosis == breaker.Works {
@@ -69,15 +71,6 @@ func probe(ctx context.Context, service stock.Forwarder, lookup []byte) (wire.Re
 	return reply, diagnose(reply.Status, time.Since(start))
 }
 
-// probeKnownKey is probe for a known key. Such a key reaches the server, so even "not found" proves that the server works.
-func probeKnownKey(ctx context.Context, service stock.Forwarder, lookup []byte) breaker.Outcome {
-	_, diagnosis := probe(ctx, service, lookup)
-	if diagnosis == breaker.Unproven {
-		return breaker.Works
-	}
-	return diagnosis
-}
-
 // diagnose says what the status and the duration of a lookup show about its server.
 func diagnose(status wire.Status, took time.Duration) breaker.Outcome {
 	isSlow := took >= slowLookup
@@ -91,17 +84,4 @@ func diagnose(status wire.Status, took time.Duration) breaker.Outcome {
 	default:
 		return breaker.Unproven
 	}
-}
-
-// encodeKnownLookup returns the lookup of a known key with the flags of a client's request, or nil if the table has no such key.
-func (s *Site) encodeKnownLookup(t serverTable, clientRequest *wire.Request) []byte {
-	stored, err := s.Catalog.State(t.config.Table)
-	if err != nil {
-		return nil
-	}
-	// Any key with a value will do, so the first one is used.
-	for key := range s.Catalog.Copies().Resolving(stored).Entries(t.config.Table) {
-		return t.appendLookup(nil, clientRequest, key)
-	}
-	return nil
 }

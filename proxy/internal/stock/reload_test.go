@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net"
+	"os"
+	"syscall"
 	"testing"
 	"time"
 
@@ -12,25 +14,62 @@ import (
 	"postraft/proxy/internal/wire"
 )
 
-// TestAwaitReload ensures that only the exit of the service's process ends the wait early, and not its greeting or a failure to connect.
-func TestAwaitReload(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
-		want := func(name string, wantTime time.Duration, conn net.Conn, dialErr error) {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			start := time.Now()
-			stock.AwaitReload(ctx, &stock.Client{Dial: func(context.Context) (net.Conn, error) { return conn, dialErr }})
-			if took := time.Since(start); took != wantTime {
-				t.Errorf("%s: it has returned after %v, want %v", name, took, wantTime)
-			}
-		}
-		near, far := net.Pipe()
-		time.AfterFunc(time.Second, func() { io.WriteString(far, wire.Announcement) })
-		time.AfterFunc(5*time.Second, func() { far.Close() })
-		want("a reload", 5*time.Second, near, nil)
+// startWatch returns a watch for one minute, and the end of its connection that the service's process has. The context of the watch has
+// ended, and the process has sent its greeting.
+func startWatch(t *testing.T) (*stock.ReloadWatch, *os.File) {
+	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	near := os.NewFile(uintptr(pair[0]), "agent")
+	defer near.Close()
+	process := os.NewFile(uintptr(pair[1]), "proxymap")
+	if _, err := io.WriteString(process, wire.Announcement); err != nil {
+		t.Fatal(err)
+	}
 
-		idle, _ := net.Pipe()
-		want("no reload", time.Minute, idle, nil)
-		want("no connection", time.Minute, nil, net.ErrClosed)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	client := &stock.Client{Dial: func(context.Context) (net.Conn, error) { return net.FileConn(near) }}
+	return stock.WatchReload(ctx, client, time.Minute), process
+}
+
+// TestReloadWatch_Exit ensures that only the exit of the service's process counts as a reload, and not its greeting.
+func TestReloadWatch_Exit(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		watch, process := startWatch(t)
+		if watch.HasReloaded() {
+			t.Error("a running process counts as a reload")
+		}
+		process.Close()
+		if !watch.HasReloaded() {
+			t.Error("the exit was not noticed")
+		}
 	})
+}
+
+// TestReloadWatch_Period ensures that a watch remembers a reload after its period, and then releases the process.
+func TestReloadWatch_Period(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		reloaded, exited := startWatch(t)
+		exited.Close()
+		quiet, running := startWatch(t)
+		defer running.Close()
+
+		time.Sleep(2 * time.Minute)
+		if !reloaded.HasReloaded() || quiet.HasReloaded() {
+			t.Errorf("got %v with a reload, and %v without", reloaded.HasReloaded(), quiet.HasReloaded())
+		}
+		if _, err := io.WriteString(running, "x"); err == nil {
+			t.Error("the connection is still open")
+		}
+	})
+}
+
+// TestReloadWatch_NoConnection ensures that a failure to connect does not count as a reload.
+func TestReloadWatch_NoConnection(t *testing.T) {
+	client := &stock.Client{Dial: func(context.Context) (net.Conn, error) { return nil, net.ErrClosed }}
+	if stock.WatchReload(t.Context(), client, time.Minute).HasReloaded() {
+		t.Error("it counts as a reload")
+	}
 }

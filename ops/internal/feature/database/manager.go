@@ -119,12 +119,14 @@ func (m *Manager) Attach(to Attachment) {
 		Sources:          m.sourcesByTable,
 		Test:             m.testSources,
 		IsFailing:        m.coordinator.IsReaderFailing,
+		HasRefused:       m.coordinator.HasRefused,
 		UseOf:            m.keeper.UseOf,
 		NoteWorkingLogin: m.coordinator.NoteWorkingLogin,
 	})
 	m.keeper.Attach(fallbacks.Parts{
 		Relay:   keeperRelay{manager: m},
 		Node:    keeperNode{node: to.Node},
+		Logins:  m.watcher,
 		Readers: m.coordinator,
 		Proxy:   to.Proxy,
 		Rules:   to.Staleness,

@@ -11,7 +11,6 @@ import (
 	"context"
 	"time"
 
-	"postraft/dict/source"
 	"postraft/proxy"
 )
 
@@ -30,7 +29,7 @@ func (w *Watcher) noteWorkingLogin(ctx context.Context, latest *edit) {
 		return
 	}
 	if w.config.IsFailing(latest.table) {
-		w.config.NoteWorkingLogin(ctx, latest.table, postfixLogin(latest), use.LastAnswer)
+		w.config.NoteWorkingLogin(ctx, latest.table, latest.postfixLogin, use.LastAnswer)
 	}
 }
 
@@ -46,16 +45,4 @@ func (w *Watcher) retestIfRecovered(e *edit, use proxy.CopyUse) {
 	if refused.loginPause.ClaimRetry(use.LastAnswer) {
 		refused.due = time.Now()
 	}
-}
-
-// postfixLogin returns the login in the original of an edit, or "" if that is not known. It differs from edit.login if the operator has
-// given the duplicate an account of its own.
-func postfixLogin(e *edit) string {
-	// The file is parsed as that of a fallback copy, because other sources need settings that Postfix's file lacks.
-	asCopy, err := source.Parse("fallback:" + e.duplicate.Original.String())
-	if err != nil || len(e.original.Text) == 0 {
-		return ""
-	}
-	asCopy.Text = string(e.original.Text)
-	return asCopy.Login()
 }

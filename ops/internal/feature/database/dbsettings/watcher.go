@@ -50,6 +50,9 @@ type Config struct {
 	// IsFailing reports whether a raft table cannot be read from its server with the settings in effect. It must not block.
 	IsFailing func(table string) bool
 
+	// HasRefused reports whether the syncs of a raft table fail because its server refuses this login. It must not block.
+	HasRefused func(table, login string) bool
+
 	// UseOf says how Postfix's lookups in a table such as mysql:/etc/postfix/alias.cf have fared.
 	UseOf func(table string) proxy.CopyUse
 
@@ -68,6 +71,7 @@ type Watcher struct {
 	mu       sync.Mutex                // guards the fields below
 	received map[string]source.Version // the originals from Receive, by path
 	failed   []edit                    // the edits to report, as of the last check
+	logins   map[string]fileLogin      // by raft table, as of the last check; replaced, but never modified
 }
 
 // NewWatcher returns a Watcher, which does nothing until Run is called.
@@ -117,6 +121,7 @@ func (w *Watcher) check(ctx context.Context) {
 
 	err := w.config.Store.save(func(path string) bool { return isInUse[path] })
 	w.config.Warnings.Report(task.Failure{Effect: "the settings of SQL and LDAP tables are not saved in the data directory"}, err)
+	w.publishLogins(sources)
 	w.publishFailures()
 }
 
@@ -128,9 +133,11 @@ func (w *Watcher) checkOriginal(table string, duplicate source.Duplicate) {
 	case latest == nil:
 		delete(w.edits, duplicate.Path)
 	case previous == nil:
+		latest.postfixLogin = parsePostfixLogin(latest)
 		w.edits[duplicate.Path] = latest
 	case previous.isSupersededBy(latest):
 		latest.login = previous.login // merge compares the new login with this one.
+		latest.postfixLogin = parsePostfixLogin(latest)
 		w.edits[duplicate.Path] = latest
 	case previous.state == settling:
 		w.merge(previous)

@@ -41,6 +41,8 @@ type relay struct {
 	stop     func()
 	writes   int // gives each version of a file its own time
 
+	refusedLogin string // with which the syncs of withSource fail
+
 	mu        sync.Mutex // guards the fields below
 	outcome   error      // of each test
 	tests     int        // the calls of Config.Test
@@ -114,13 +116,14 @@ func (r *relay) start() {
 	log := slog.New(slog.DiscardHandler)
 	r.store = NewStore(r.dir, func(source.Duplicate) bool { return !r.isByHand })
 	r.watcher = NewWatcher(Config{
-		Store:     r.store,
-		Logger:    log,
-		Warnings:  &task.Warnings{Logger: log},
-		Sources:   func() map[string]source.Source { return r.sources },
-		Test:      r.test,
-		IsFailing: r.isReaderFailing,
-		UseOf:     r.useOf,
+		Store:      r.store,
+		Logger:     log,
+		Warnings:   &task.Warnings{Logger: log},
+		Sources:    func() map[string]source.Source { return r.sources },
+		Test:       r.test,
+		IsFailing:  r.isReaderFailing,
+		HasRefused: func(table, login string) bool { return table == withSource && login == r.refusedLogin },
+		UseOf:      r.useOf,
 
 		NoteWorkingLogin: r.noteWorkingLogin,
 	})

@@ -6,23 +6,13 @@ package fallbacks
 // The settings of a table are in two files: Postfix's own, such as alias.cf, and the agent's duplicate, such as alias.cf.postraft.
 
 import (
-	"crypto/sha256"
 	"os"
 
 	"postraft/dict/fallback"
 	"postraft/dict/source"
 )
 
-// A description is what the settings of an SQL or LDAP table say.
-type description struct {
-	copy  fallback.Copy
-	login loginDigest
-}
-
-// A loginDigest is equal for two tables with the same hosts, account and password.
-type loginDigest [sha256.Size]byte
-
-// A settingsVersion has everything on which a description depends.
+// A settingsVersion has everything on which the description of a table, a fallback.Copy, depends.
 type settingsVersion struct {
 	raftTable string
 	source    string
@@ -39,30 +29,30 @@ type fileVersion struct {
 
 // A descriptionCache is not safe for concurrent use. beginRefresh must be called before its first use.
 type descriptionCache struct {
-	current  map[settingsVersion]description
-	previous map[settingsVersion]description
+	current  map[settingsVersion]fallback.Copy
+	previous map[settingsVersion]fallback.Copy
 }
 
 // beginRefresh evicts the descriptions that have not been used since the previous call.
 func (c *descriptionCache) beginRefresh() {
 	c.previous = c.current
-	c.current = map[settingsVersion]description{}
+	c.current = map[settingsVersion]fallback.Copy{}
 }
 
 // describe returns the description of a source that fills a fallback copy. An error is not cached, because its cause may be in a third file.
-func (c *descriptionCache) describe(raftTable string, from source.Source) (description, error) {
+func (c *descriptionCache) describe(raftTable string, from source.Source) (fallback.Copy, error) {
 	version, err := versionOfSettings(raftTable, from)
 	if err != nil {
-		return description{}, err
+		return fallback.Copy{}, err
 	}
 	described, isCached := c.previous[version]
 	if !isCached {
 		from.Text = version.text // The settings may have changed again by now.
 		parsed, err := from.FallbackCopy(raftTable)
 		if err != nil {
-			return description{}, err
+			return fallback.Copy{}, err
 		}
-		described = description{copy: parsed.WithCache(), login: sha256.Sum256([]byte(from.Login()))}
+		described = parsed.WithCache()
 	}
 	c.current[version] = described
 	return described, nil

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"postraft/dict/fallback"
@@ -13,10 +12,10 @@ import (
 )
 
 // writeTableFile writes Postfix's settings for an SQL table, and returns the source of its fallback copy.
-func writeTableFile(t *testing.T, dir, table, password string) source.Source {
+func writeTableFile(t *testing.T, dir, table string) source.Source {
 	t.Helper()
 	path := filepath.Join(dir, table)
-	settings := "password = " + password + "\nquery = SELECT 1 FROM " + table + " WHERE k = '%s'\n"
+	settings := "query = SELECT 1 FROM " + table + " WHERE k = '%s'\n"
 	if err := os.WriteFile(path, []byte(settings), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -27,12 +26,11 @@ func writeTableFile(t *testing.T, dir, table, password string) source.Source {
 	return parsed
 }
 
-// newKeeperWithFiles returns a Keeper that has read the files of the tables aliases and boxes in dir. Both have the same password, which
-// the server has refused for boxes.
+// newKeeperWithFiles returns a Keeper that has read the files of the tables aliases and boxes in dir.
 func newKeeperWithFiles(t *testing.T, dir string) *fallbacks.Keeper {
 	sources := map[string]source.Source{
-		"aliases": writeTableFile(t, dir, "aliases", "old"),
-		"boxes":   writeTableFile(t, dir, "boxes", "old"),
+		"aliases": writeTableFile(t, dir, "aliases"),
+		"boxes":   writeTableFile(t, dir, "boxes"),
 	}
 	keeper := newKeeper(&fakeParts{
 		fallbackSources: func() map[string]source.Source { return sources },
@@ -40,7 +38,6 @@ func newKeeperWithFiles(t *testing.T, dir string) *fallbacks.Keeper {
 		rejectedSource:  func(string) (source.Source, bool) { return source.Source{}, false },
 		saveOriginals:   func(fallback.Originals) {},
 		isEmptied:       func(string) bool { return false },
-		isLoginRefused:  func(raftTable string) bool { return raftTable == "boxes" },
 	})
 	keeper.Refresh()
 	return keeper
@@ -57,26 +54,5 @@ func TestRefresh_UnchangedSettings(t *testing.T) {
 	keeper.Refresh()
 	if !maps.Equal(keeper.Copies(), first) {
 		t.Error("unchanged settings were parsed again")
-	}
-}
-
-// TestRefresh_EditedPassword ensures that a table shares the refused login of another only until its file gets a new password.
-func TestRefresh_EditedPassword(t *testing.T) {
-	dir := t.TempDir()
-	keeper := newKeeperWithFiles(t, dir)
-	if got := keeper.TablesWithSameLogin("aliases"); !slices.Equal(got, []string{"aliases", "boxes"}) {
-		t.Errorf("before the edit, the login is that of %q, want both tables", got)
-	}
-	if !keeper.IsLoginRefused("aliases") {
-		t.Error("the old password does not count as refused")
-	}
-
-	writeTableFile(t, dir, "aliases", "renewed")
-	keeper.Refresh()
-	if got := keeper.TablesWithSameLogin("aliases"); !slices.Equal(got, []string{"aliases"}) {
-		t.Errorf("after the edit, the login is that of %q, want only aliases", got)
-	}
-	if keeper.IsLoginRefused("aliases") {
-		t.Error("the new password counts as refused")
 	}
 }

@@ -53,11 +53,10 @@ type snapshot struct {
 	disputes map[string]*disputes // by raft table
 
 	originals fallback.Originals
-	logins    map[string]loginDigest // by raft table; lacks the tables whose settings are unusable
 }
 
 func (s *snapshot) hasSameTables(other *snapshot) bool {
-	return maps.Equal(s.copies, other.copies) && maps.Equal(s.originals, other.originals) && maps.Equal(s.logins, other.logins)
+	return maps.Equal(s.copies, other.copies) && maps.Equal(s.originals, other.originals)
 }
 
 // New returns a Keeper, which has no copies until Attach and Refresh have been called. deleted is the last result of
@@ -104,14 +103,11 @@ func (k *Keeper) Refresh() {
 	}
 	previous := k.current.Load()
 	k.descriptions.beginRefresh()
-	next := &snapshot{copies: fallback.Copies{}, disputes: map[string]*disputes{}, logins: map[string]loginDigest{}}
+	next := &snapshot{copies: fallback.Copies{}, disputes: map[string]*disputes{}}
 	for table, from := range k.parts.Relay.FallbackSources() {
 		name := from.FallbackFor().String()
-		settings, err := k.descriptions.describe(table, from)
-		described := settings.copy
-		if err == nil {
-			next.logins[table] = settings.login
-		} else {
+		described, err := k.descriptions.describe(table, from)
+		if err != nil {
 			described = previous.copies[name]
 			described.Table = table
 			described.IsShareable = false // The query may have changed.
@@ -143,7 +139,7 @@ func (k *Keeper) rejectedDefinition(raftTable string) string {
 		return ""
 	}
 	described, _ := k.descriptions.describe(raftTable, edited) // A file that cannot be parsed has no query that could differ.
-	return described.copy.Definition
+	return described.Definition
 }
 
 // Copies implements proxy.Config.Catalog.

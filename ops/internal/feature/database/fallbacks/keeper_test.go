@@ -30,6 +30,7 @@ type cluster struct {
 	reported []string
 	syncs    uint64
 
+	logins          *fakeLogins
 	isReaderFailing atomic.Bool
 	isLoginRefused  atomic.Bool
 	lacksQuorum     atomic.Bool
@@ -93,7 +94,7 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 		c := &cluster{entries: map[string]string{"{user}@{domain}": "NOKEY"}}
 		c.use.Store(&proxy.CopyUse{})
 		c.query.Store(new("SELECT 1 FROM box WHERE address = '%s'"))
-		keeper := newKeeper(&fakeParts{
+		parts := &fakeParts{
 			fallbackSources: func() map[string]source.Source { return map[string]source.Source{"copy": sourceOf(*c.query.Load())} },
 			migratedSources: func() map[string]source.Source { return nil },
 			fsm:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
@@ -107,7 +108,9 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 			isReaderFailing: func(string) bool { return c.isReaderFailing.Load() },
 			isLoginRefused:  func(string) bool { return c.isLoginRefused.Load() },
 			useOf:           func(fallback.Copy) proxy.CopyUse { return *c.use.Load() },
-		})
+		}
+		c.logins = &parts.logins
+		keeper := newKeeper(parts)
 		keeper.Refresh()
 		c.set("{definition}", keeper.Copies()[table].Definition)
 

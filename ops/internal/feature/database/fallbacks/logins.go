@@ -11,7 +11,7 @@ import (
 // Each trace, check or page of the console looks keys up in a proxymap(8) of its own, which logs in to the server. With a wrong password,
 // a few of those would lock the account. So they use the copy, and leave the server alone, while its login may be refused:
 //
-//   - The reader knows when its own login is refused.
+//   - The reader knows when its own login is refused, and this agent knows when a new one in Postfix's file is.
 //   - A connected reader does not notice a changed password. Then only the agent's lookups fail, and proxymap(8) does not say why.
 //   - A reader that is waiting to retry an unreachable server does not notice a changed password either.
 
@@ -21,25 +21,18 @@ const avoidPause = time.Minute
 // MustAvoid reports whether the agent's own lookups must leave the server of a table alone. Like Postfix, they also avoid an emptied table.
 func (k *Keeper) MustAvoid(table string) bool {
 	standIn := k.standInOf(table)
-	return standIn.IsEmptied || k.isPaused(standIn.Server) || k.parts.Readers.IsLoginRefused(standIn.Table)
+	mayBeRefused := k.IsLoginRefused(standIn.Table) || k.parts.Readers.IsLoginRefused(standIn.Table)
+	return standIn.IsEmptied || k.isPaused(standIn.Server) || mayBeRefused
 }
 
-// IsLoginRefused implements proxy.Config.Catalog, with which the proxymap server protects the account from Postfix's lookups. The reader
-// may not have come to each table yet, so one with the same login is enough.
+// IsLoginRefused implements proxy.Config.Catalog, with which the proxymap server protects the account from Postfix's lookups.
 func (k *Keeper) IsLoginRefused(raftTable string) bool {
-	return slices.ContainsFunc(k.TablesWithSameLogin(raftTable), k.parts.Readers.IsLoginRefused)
+	return k.parts.Logins.IsLoginRefused(raftTable)
 }
 
 // TablesWithSameLogin implements proxy.Config.Catalog.
 func (k *Keeper) TablesWithSameLogin(raftTable string) []string {
-	logins := k.current.Load().logins
-	tables := []string{raftTable}
-	for other, login := range logins {
-		if other != raftTable && login == logins[raftTable] {
-			tables = append(tables, other)
-		}
-	}
-	return tables
+	return k.parts.Logins.TablesWithSameLogin(raftTable)
 }
 
 // UseOf says how Postfix's lookups in an SQL or LDAP table have fared, as far as a raft table can answer for it.

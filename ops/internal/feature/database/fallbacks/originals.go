@@ -27,18 +27,16 @@ func (k *Keeper) addOriginals(next *snapshot, previous fallback.Originals) {
 			continue
 		}
 		settings, err := k.describeOriginal(raftTable, src, duplicate)
-		if err == nil {
-			next.logins[raftTable] = settings.login
-		} else {
+		if err != nil {
 			// Settings that the agent cannot use may still work for Postfix. Their query is unknown, so it shares no answers.
-			settings.copy.Server = previous[raftTable].Server
+			settings.Server = previous[raftTable].Server
 		}
 		next.originals[raftTable] = fallback.Original{
 			Name:        duplicate.Original.String(),
-			Server:      settings.copy.Server,
+			Server:      settings.Server,
 			HasMirror:   k.parts.Relay.HasMirror(raftTable),
 			IsEmptied:   k.parts.Relay.IsEmptied(raftTable),
-			IsShareable: settings.copy.IsShareable,
+			IsShareable: settings.IsShareable,
 		}
 	}
 }
@@ -47,14 +45,14 @@ func (k *Keeper) addOriginals(next *snapshot, previous fallback.Originals) {
 //
 // Package source computes both only for a fallback copy. So this function asks it about a copy with the same settings, which does not
 // exist. That also gives all tables of one server the same name for it, and thus one circuit breaker.
-func (k *Keeper) describeOriginal(raftTable string, src source.Source, duplicate source.Duplicate) (description, error) {
+func (k *Keeper) describeOriginal(raftTable string, src source.Source, duplicate source.Duplicate) (fallback.Copy, error) {
 	settings, err := src.Store.SettingsOf(duplicate)
 	if err != nil {
-		return description{}, err
+		return fallback.Copy{}, err
 	}
 	asCopy, err := source.Parse("fallback:" + duplicate.Original.String())
 	if err != nil {
-		return description{}, err
+		return fallback.Copy{}, err
 	}
 	asCopy.Text = string(settings)
 	return k.descriptions.describe(raftTable, asCopy)

@@ -18,6 +18,7 @@ import (
 type Parts struct {
 	Relay   Relay
 	Node    Node
+	Logins  Logins
 	Readers Readers
 	Proxy   Proxy
 	Rules   Rules
@@ -50,6 +51,15 @@ type Node interface {
 
 	// State returns one version of the raft tables, or an error if the named one must not answer now.
 	State(raftTable string) (fallback.Tables, error)
+}
+
+// Logins knows the hosts, the account and the password in each of Postfix's files. Its methods must not block.
+type Logins interface {
+	// IsLoginRefused reports whether the server is known to refuse the login in the file for a raft table.
+	IsLoginRefused(raftTable string) bool
+
+	// TablesWithSameLogin returns a raft table, and all others whose files have the same login.
+	TablesWithSameLogin(raftTable string) []string
 }
 
 // Readers reaches the reader of each raft table, which is the node that runs its syncs.

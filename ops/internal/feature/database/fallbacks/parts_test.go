@@ -16,6 +16,7 @@ import (
 // fakeParts implements all of fallbacks.Parts. A test sets the functions that it expects to be called.
 type fakeParts struct {
 	*proxy.Server // only for Predict
+	logins        fakeLogins
 
 	fallbackSources func() map[string]source.Source
 	rejectedSource  func(raftTable string) (edited source.Source, exists bool)
@@ -33,11 +34,24 @@ type fakeParts struct {
 	useOf           func(c fallback.Copy) proxy.CopyUse
 }
 
+// fakeLogins implements fallbacks.Logins for tables that each have their own login.
+type fakeLogins struct {
+	refusedTable string
+}
+
+func (l *fakeLogins) IsLoginRefused(raftTable string) bool {
+	return raftTable != "" && raftTable == l.refusedTable
+}
+
+func (*fakeLogins) TablesWithSameLogin(raftTable string) []string {
+	return []string{raftTable}
+}
+
 // newKeeper returns a Keeper that is attached to the fake, and to a real proxymap server without sockets.
 func newKeeper(p *fakeParts) *fallbacks.Keeper {
 	keeper := fallbacks.New(nil)
 	p.Server = proxy.New(proxy.Config{Catalog: keeper, NoEventLoop: true})
-	keeper.Attach(fallbacks.Parts{Relay: p, Node: p, Readers: p, Proxy: p, Rules: p})
+	keeper.Attach(fallbacks.Parts{Relay: p, Node: p, Logins: &p.logins, Readers: p, Proxy: p, Rules: p})
 	return keeper
 }
 
