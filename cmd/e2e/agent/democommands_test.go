@@ -19,16 +19,15 @@ func startFullDemo(t *testing.T, dir string) demo {
 	return startDemo(t, dir, nil, "--nodes", "3", "--base-port", strconv.Itoa(testkit.FreePorts(t, 13)))
 }
 
-// paste runs a command in the demo's directory, in a shell that has the printed alias. It returns all that the command prints.
-func (d demo) paste(t *testing.T, command string) (string, error) {
+// shell prepares a command to run in the demo's directory, in a shell that has the printed alias.
+func (d demo) shell(t *testing.T, command string) *exec.Cmd {
 	alias := regexp.MustCompile(`alias prdemo=.*`).FindString(d.process.Out.String())
 	if strings.HasPrefix(command, "prdemo ") {
 		command += " --timeout " + testkit.Patience.String() // The machine may be busy.
 	}
 	shell := exec.CommandContext(t.Context(), "sh", "-c", "PATH=$PATH:/usr/sbin\n"+alias+"\n"+command)
 	shell.Dir = d.dir
-	printed, err := shell.CombinedOutput()
-	return string(printed), err
+	return shell
 }
 
 // TestDemo_PrintedCommands ensures that the demo shows a Postfix lookup, that its commands work as printed, and that it starts
@@ -49,11 +48,11 @@ func TestDemo_PrintedCommands(t *testing.T) {
 
 	var transcript strings.Builder
 	for _, command := range regexp.MustCompile(`(?m)^  (.*)$`).FindAllStringSubmatch(instructions, -1) {
-		printed, err := d.paste(t, command[1])
+		printed, err := d.shell(t, command[1]).CombinedOutput()
 		if err != nil {
 			t.Fatalf("%s: %v\n%s", command[1], err, printed)
 		}
-		transcript.WriteString(printed)
+		transcript.Write(printed)
 	}
 	clitest.Has(t, transcript.String(), "help@example.com\tbob@example.com\n", "n3 has left", "virtual_alias: 1 added", "Accepted for bob@")
 	if kit.HasPostfix() {
