@@ -36,6 +36,7 @@ type demo struct {
 func startDemo(t *testing.T, dir string, env []string, args ...string) demo {
 	t.Helper()
 	args = append([]string{"dev", "--demo", "--dir", dir, "--nodes", "1"}, args...)
+	t.Cleanup(func() { showLogsAfterFailure(t, dir) })
 	process := clitest.StartChild(t, env, args...)
 	// The demo allows its nodes 30 s to start, and then loads its tables, so the usual patience would end before its own.
 	testkit.Within(t, testkit.LongPatience, "the demo has started", func() error { return process.Said("Ctrl-C") })
@@ -50,6 +51,18 @@ func startDemo(t *testing.T, dir string, env []string, args ...string) demo {
 		process:   process,
 		loginLink: link[0],
 		console:   link[1],
+	}
+}
+
+// showLogsAfterFailure prints the logs of a demo's agents. The demo's errors only refer to them, and they are deleted with the test's files.
+func showLogsAfterFailure(t *testing.T, dir string) {
+	if !t.Failed() {
+		return
+	}
+	logs, err := filepath.Glob(filepath.Join(dir, "*", "agent.log"))
+	kit.Must(t, err)
+	for _, path := range logs {
+		t.Logf("%s:\n%s", path, clitest.ReadFile(t, path))
 	}
 }
 

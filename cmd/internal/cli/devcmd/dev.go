@@ -47,8 +47,7 @@ All files are in DIR: the cluster secret, the demo's postfix/main.cf, and for ea
 latter has the sockets admin.sock, handoff.sock, proxymap and proxywrite, on which all raft tables are approved. Use the same
 --dir again to continue with the same tables. Without --dir, the files are deleted on exit.
 
-With the base port P, node I uses the ports P+2I-2 (Raft), P+2I-1 (gossip) and P+2N+I-1 (metrics and status page). A demo also
-uses P+3N+I-1 (HTTPS API) and P+4N (console), and two random ports for the spare.`,
+The cluster uses consecutive ports from --base-port: three for each node, or in a demo four for each node and one for the console.`,
 		Example: `  postraft dev --demo
   postraft dev --nodes 5 --dir /tmp/trial`,
 		Args: app.ExactArgs(0),

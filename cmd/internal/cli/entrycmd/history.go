@@ -38,9 +38,14 @@ func NewHistory(a *app.App) *cobra.Command {
 On a terminal, it lists them newest first, with local times, and says how to undo a change or restore an earlier state. Without
 --limit or --since, it shows the newest 20. The caches of Postfix are left out, unless you name one.
 
-In a pipe or with --json, the times are in UTC, and the column WAY says how a change was made. With a table and a key, the changes are
-then listed oldest first. With only a table, its previous versions are listed instead: one for each import, restore, rename or drop.
-Without a table, or with --by, --since, --no-caches or --limit, there is one line for each changed entry, newest first.`,
+In a pipe or with --json, the times are in UTC, and the column WAY says how a change was made. The list then depends on
+the arguments:
+  - Without arguments, it has one line for each changed entry, newest first.
+  - With TABLE, it has the previous versions of that table: one for each
+    import, restore, rename or drop.
+  - With TABLE and KEY, it has the changes of that entry, oldest first.
+
+The flags --by, --since, --no-caches and --limit always select the first form.`,
 		Example: `  postraft history --since 7d --no-caches
   postraft history virtual_alias info@example.com`,
 		Args:              app.RangeArgs(0, 2),
