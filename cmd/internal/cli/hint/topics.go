@@ -26,7 +26,7 @@ func sectionOn(topic string) string {
 		return "RECIPES in postraft-operations(7)"
 	case "cache", "caches":
 		return "SHARED CACHES in postraft-proxymap(8)"
-	case "failures", "alerts", "stale", "standby", "guarantees", "troubleshooting":
+	case "failures", "stale", "standby", "guarantees", "troubleshooting":
 		return "FAILURES AND ALERTS in postraft-operations(7)"
 	case "migration":
 		return "MIGRATING A SITE in postraft-operations(7)"
@@ -40,6 +40,8 @@ func sectionOn(topic string) string {
 		return "UPGRADING AND DOWNGRADING in postraft-operations(7)"
 	case "monitoring", "metrics":
 		return "DESCRIPTION in postraft-metrics(7)"
+	case "alerts":
+		return "ALERTS in postraft-metrics(7)"
 	case "security":
 		return "SECURITY in postraft-operations(7)"
 	case "console":
