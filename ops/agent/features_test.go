@@ -46,6 +46,7 @@ func TestFeatures_Connected(t *testing.T) {
 	t.Run("the next standby is prepared", s.checkStandbyFiles)
 	t.Run("a watched file is imported", s.checkWatchedFile)
 	t.Run("a cache write reaches the other node", s.checkCacheIsShared)
+	t.Run("the other node can delete a cached rejection", s.checkRejectionIsDeleted)
 	t.Run("a ban reaches the other node", s.checkBan)
 	t.Run("a mirror is written", s.checkMirror)
 	t.Run("mail for an unknown mailbox may bounce", s.checkLagQuery)
@@ -59,7 +60,7 @@ func TestFeatures_Connected(t *testing.T) {
 
 	s.stopLeader()
 	t.Run("unknown recipients are deferred without a leader", s.checkStaleTable)
-	t.Run("a cache accepts writes without a leader", func(t *testing.T) { s.storeValidAddress(t, "bob@example.com") })
+	t.Run("a cache accepts writes without a leader", func(t *testing.T) { s.storeVerifyResult(t, "bob@example.com", addressValid) })
 
 	s.stopRelay()
 	t.Run("the standby copy is compacted at the end", s.checkStandbyCopyIsCompact)
@@ -116,8 +117,25 @@ func (s *featureSite) checkWatchedFile(t *testing.T) {
 }
 
 func (s *featureSite) checkCacheIsShared(t *testing.T) {
-	s.storeValidAddress(t, "ann@example.com")
+	s.storeVerifyResult(t, "ann@example.com", addressValid)
 	s.leader.awaitKey(t, "verify_cache", "ann@example.com")
+}
+
+// checkRejectionIsDeleted ensures that the API and postmap(1) find a result of verify(8) that only the other node has. Both give up on a
+// node that is slow to answer, so each attempt begins with a new result.
+func (s *featureSite) checkRejectionIsDeleted(t *testing.T) {
+	const address = "new@example.com"
+	testkit.Eventually(t, "the API finds it", func() error {
+		s.storeVerifyResult(t, address, addressInvalid)
+		if found, err := s.leader.Delete(t.Context(), "verify_cache", []byte(address), false); err != nil || !found {
+			return fmt.Errorf("found is %v: %v", found, err)
+		}
+		return nil
+	})
+	testkit.Eventually(t, "postmap -d finds it", func() error {
+		s.storeVerifyResult(t, address, addressInvalid)
+		return checkReply(s.path("leader-proxywrite"), "request|delete|table|raft:verify_cache|flags|524353|key|"+address+"||", replyOK)
+	})
 }
 
 func (s *featureSite) checkBan(t *testing.T) {

@@ -70,13 +70,17 @@ func startFeatureSite(t *testing.T) *featureSite {
 	must(t, os.Mkdir(s.path("mirrors"), 0o755))
 	serveFailingProxymap(t, s.path("stock"))
 
-	s.leader = newTestAgent(t, "mx1", "", "--bootstrap-expect", "1")
+	s.leader = newTestAgent(t, "mx1", "address_verify_map = proxy:raft:verify_cache\n",
+		"--bootstrap-expect", "1",
+		"--mail-version", "3.5.0", // This version expects no greeting.
+		"--proxywrite-socket", s.path("leader-proxywrite"),
+	)
 	s.stopLeader = s.leader.start(t, newFeatures)
 	s.leader.awaitVoters(t, 1)
 
 	s.relay = newTestAgent(t, "mx2", fmt.Sprintf(featureMainCF, s.mysqlTable),
 		"--nonvoter",
-		"--mail-version", "3.5.0", // This version expects no greeting.
+		"--mail-version", "3.5.0",
 		"--proxywrite-socket", s.path("proxywrite"),
 		"--passthrough-read", s.path("stock"),
 		"--source", "alias_copy=fallback:"+s.mysqlTable,
@@ -109,7 +113,7 @@ func serveFailingProxymap(t *testing.T, socket string) {
 
 // These are replies of the proxymap protocol. A bar stands for the NUL that ends each name and value.
 const (
-	replyUpdated  = "status|0||"
+	replyOK       = "status|0||"
 	replyNotFound = "status|1|value|||"
 	replyRetry    = "status|2|value|||"
 )
@@ -127,11 +131,17 @@ func (s *featureSite) awaitLookup(t *testing.T, table, key, want string) {
 	})
 }
 
-// storeValidAddress writes to the relay's cache with the flags of verify(8), and expects OK.
-func (s *featureSite) storeValidAddress(t *testing.T, address string) {
+// These are results of verify(8).
+const (
+	addressValid   = 0
+	addressInvalid = 2
+)
+
+// storeVerifyResult writes to the relay's cache with the flags of verify(8), and expects OK.
+func (s *featureSite) storeVerifyResult(t *testing.T, address string, result int) {
 	t.Helper()
-	request := fmt.Sprintf("request|update|table|raft:verify_cache|flags|65920|key|%s|value|0:0:%d:250 Ok||", address, time.Now().Unix())
-	must(t, checkReply(s.path("proxywrite"), request, replyUpdated))
+	request := fmt.Sprintf("request|update|table|raft:verify_cache|flags|65920|key|%s|value|%d:0:%d:text||", address, result, time.Now().Unix())
+	must(t, checkReply(s.path("proxywrite"), request, replyOK))
 }
 
 // checkReply sends one request to a proxymap socket, and returns an error unless it gets the wanted reply.
