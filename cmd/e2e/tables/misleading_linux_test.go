@@ -4,6 +4,7 @@ package tables
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -82,4 +83,27 @@ func TestMisleading_Warnings(t *testing.T) {
 	if info.Mode() != 0o600 {
 		t.Errorf("the passwords have the mode %v", info.Mode())
 	}
+}
+
+// TestMisleading_UndoWithoutInstallation ensures that an undo can be pasted into a shell that does not find postraft, as in the demo.
+func TestMisleading_UndoWithoutInstallation(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	environ := []string{"PATH=" + d.dir}
+	terminal := clitest.OpenTerminal(t)
+	put := exec.Command(kit.Program(t, "postraft"), "--run-dir", d.RunDir, "put", "virtual", "info@example.com", "bob@example.com")
+	put.Env = environ
+	put.Stderr = terminal.Program
+	kit.Must(t, put.Run())
+
+	_, undo, _ := strings.Cut(terminal.Close(), "To undo:")
+	if !strings.Contains(undo, d.RunDir) {
+		t.Fatalf("the undo %q is not for this agent", undo)
+	}
+	shell := exec.Command("/bin/sh", "-c", undo)
+	shell.Env = environ
+	if out, err := shell.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", undo, err, out)
+	}
+	d.Finds("virtual", "info@example.com", "ann@example.com")
 }
