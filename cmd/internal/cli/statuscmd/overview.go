@@ -40,7 +40,7 @@ func (c *statusCommand) printOverview(status api.Status) {
 
 	details := c.Suggest("status --verbose").String()
 	if len(status.Notes) > 0 {
-		details = "with " + plural.Count(len(status.Notes), "note", "notes") + ": " + details
+		details = plural.Count(len(status.Notes), "note", "notes") + ": " + details
 	}
 	c.printPart("Details", details)
 }
