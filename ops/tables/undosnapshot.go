@@ -17,6 +17,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/tables/internal/changeset"
 )
 
 // selectRestoredParts returns those parts of a restore that its undo reverts, and the names of the tables whose entries it skips.
@@ -31,6 +32,8 @@ func (p *Plan) selectRestoredParts(parts []tablePart) (reverted []tablePart, ski
 		switch {
 		case p.holdsTokensOrCache(part):
 			skipped = append(skipped, part.name)
+		case part.isDropReverted():
+			// The table needs no undo.
 		case p.isReimported(part):
 			skipped = append(skipped, part.name)
 			if annotations, ok := part.onlyAnnotations(); ok {
@@ -54,6 +57,14 @@ func (p *Plan) restoresPostfixCache(name string, before, after *fsm.Table) bool 
 		return p.isPostfixCache(name, before)
 	}
 	return p.isPostfixCache(name, after)
+}
+
+// isDropReverted reports whether a dropped table exists again with its previous content. The restore prints a command for that too.
+func (part tablePart) isDropReverted() bool {
+	if part.kind != droppedTable || part.current == nil || part.current.Type != part.before.Type {
+		return false
+	}
+	return !changeset.HasAny(fsm.DiffItems(part.before, part.current))
 }
 
 // isReimported reports whether a source or a watched file has changed a table since the restore.

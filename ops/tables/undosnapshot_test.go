@@ -77,7 +77,7 @@ func TestUndoRestore_Skips(t *testing.T) {
 		s.save()
 		s.alter(&fsm.Drop{Table: "retired"})
 		s.alter(&fsm.Set{Table: "expiring", Change: dict.SettingsChange{MaxRemoval: new(10)}})
-		for _, table := range append(common, "recent") {
+		for _, table := range append(common, "recent", "rescued") {
 			s.write(fsm.WayCommand, table, "k", "new")
 		}
 		restored := s.restore()
@@ -87,6 +87,7 @@ func TestUndoRestore_Skips(t *testing.T) {
 				t.Errorf("the restore reports %+v", table)
 			}
 		}
+		execute(t, s.Node, &tables.RestoreTable{Table: "rescued", Index: restored.Index - 1})
 		s.write(fsm.WayProxywrite, "cache", "k", "later")
 		s.write(fsm.WayServer, "synced", "k", "later")
 		s.write(fsm.WayWatchFile, "watched", "k", "later")

@@ -3,6 +3,7 @@ package tables
 // These tests show the everyday commands on a terminal of 80 columns.
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -72,6 +73,11 @@ func TestEveryday_Confirmations(t *testing.T) {
 		return fmt.Sprint(tables) + d.Run("list", "virtual").Out + d.OK("token", "list")
 	}
 
+	withoutExactRedo := map[string]string{
+		"table set virtual --max-entries 1":                "virtual: added ... in 1 entry of virtual, and restored its previous limits.",
+		"token set desk --write --all-tables --expires 1h": "Saved the rights of token desk. desk: may read; ...",
+	}
+
 	before := state()
 	for _, test := range []struct{ line, want string }{
 		{"undo virtual jobs@example.com", "Undid change ..., so virtual has no entry for jobs@example.com."},
@@ -96,7 +102,7 @@ func TestEveryday_Confirmations(t *testing.T) {
 			t.Errorf("%s has changed nothing", test.line)
 		}
 		undo := clitest.UndoArguments(screen)
-		d.sees(undo, cli.ExitOK, "... To undo: postraft ...")
+		d.sees(undo, cli.ExitOK, cmp.Or(withoutExactRedo[test.line], "... To undo: postraft ..."))
 		if after := state(); after != before {
 			t.Fatalf("%s and %s leave\n%s\nwant\n%s", test.line, undo, after, before)
 		}
@@ -105,7 +111,8 @@ func TestEveryday_Confirmations(t *testing.T) {
 	d.sees("put virtual info@example.com --member ann@example.com", cli.ExitOK, "... already has those members.")
 	d.sees("put virtual info@example.com ann@example.com --note hi", cli.ExitOK, `Changed ... to ann@example.com [note "hi"]. ...`)
 	undo := clitest.UndoArguments(d.sees("apply DIR", cli.ExitOK, "... Applied the directory. To undo: ..."))
-	d.sees(undo, cli.ExitOK, "Undid change ... in 7 entries of more, and dropped more. To undo: ...")
+	d.sees(undo, cli.ExitOK, `more: deleted user0@example.com ... more: deleted user4@example.com and 2 more
+		Undid change ... in 7 entries of more, and dropped more. To undo: ...`)
 }
 
 // TestEveryday_Snapshots ensures that snapshots are reported without digests, and that a restore names the tables that it would drop.
@@ -118,7 +125,7 @@ func TestEveryday_Snapshots(t *testing.T) {
 	d.sees("snapshot restore DIR/backup", cli.ExitUsage,
 		`... Restore virtual on all nodes, and drop the table partners? Type yes: This was not confirmed with "yes", so nothing was changed.`)
 	d.sees("snapshot restore DIR/backup --yes", cli.ExitOK,
-		"... Restored virtual, and dropped the table partners. To undo: postraft table restore partners --at-version ...")
+		"... Restored virtual, and dropped the table partners. To undo: postraft undo --index ...")
 }
 
 // TestEveryday_History ensures that the history of a table lists its changes newest first, and counts a large one completely.

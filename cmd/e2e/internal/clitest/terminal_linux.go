@@ -55,6 +55,11 @@ func (term *Terminal) Shown() string {
 	return strings.ReplaceAll(term.shown.String(), "\r\n", "\n")
 }
 
+// Resize sets the width of the terminal.
+func (term *Terminal) Resize(columns uint16) error {
+	return unix.IoctlSetWinsize(int(term.user.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: columns})
+}
+
 // Type sends keys to the program.
 func (term *Terminal) Type(keys string) error {
 	_, err := io.WriteString(term.user, keys)
@@ -72,7 +77,7 @@ func (c CLI) RunOnTerminal(answer string, args ...string) Result {
 func (c CLI) RunOnWindow(columns uint16, answer string, args ...string) Result {
 	c.t.Helper()
 	terminal := OpenTerminal(c.t)
-	kit.Must(c.t, unix.IoctlSetWinsize(int(terminal.user.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: columns}))
+	kit.Must(c.t, terminal.Resize(columns))
 	const endOfInput = "\x04"
 	if answer != "" {
 		answer += "\n"

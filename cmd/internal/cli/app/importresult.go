@@ -5,6 +5,7 @@ package app
 import (
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
+	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -42,6 +43,8 @@ func (a *App) DescribeImport(action string, result tables.ImportResult) Confirma
 		return Confirmationf("Nothing was changed, because %s already has that content.", result.Table)
 	case result.Was == 0:
 		return done.WithUndo(a.Suggest("table drop", result.Table))
+	case dict.IsReserved(result.Table):
+		return done.WithUndo(a.RestoreByVersion(result.Table, result.Version-1)) // "undo --index" refuses to change tokens.
 	default:
 		return done.WithUndo(a.UndoByIndex(result.Version))
 	}

@@ -46,7 +46,8 @@ command fails instead.`,
 
 func (c *banCommand) run(ctx context.Context, args []string) error {
 	c.request.Value = args[2]
-	reply, err := c.ChangeClient(c.dryRun).Ban(ctx, args[0], []byte(args[1]), c.request)
+	agent := c.ChangeClient(c.dryRun)
+	reply, err := agent.Ban(ctx, args[0], []byte(args[1]), c.request)
 	if err != nil {
 		return err
 	}
@@ -54,11 +55,31 @@ func (c *banCommand) run(ctx context.Context, args []string) error {
 		return c.PrintDryRun(app.ChangeResult{Changed: reply.Changed, DryRun: true, Review: c.Review})
 	}
 	if !reply.Queued {
-		undo := c.Suggest("unban", args[0], args[1]).With("--host", c.request.Host, "--jail", c.request.Jail)
 		done := app.Confirmationf("Banned %s in %s for %s.", screen.FormatField([]byte(args[1])), args[0], c.request.Duration)
-		c.PrintConfirmation(done.WithUndo(undo))
+		if reply.Changed {
+			done = done.WithUndo(undoCommandForBan(ctx, c.App, args[0], args[1], agent.Index()))
+		}
+		c.PrintConfirmation(done)
 	}
 	return printBanReply(c.App, reply)
+}
+
+// undoCommandForBan returns the command that reverts the ban or unban at a raft index, or none if the history does not show it. "unban"
+// is no such command: if a ban has only extended an earlier one, it would lift both.
+func undoCommandForBan(ctx context.Context, a *app.App, table, typedKey string, index uint64) app.Suggestion {
+	if !a.ShowsConfirmations() {
+		return app.Suggestion{}
+	}
+	const noFold = false // The agent always folds the key of a ban.
+	key, err := foldKey(ctx, a, table, typedKey, noFold)
+	if err != nil {
+		return app.Suggestion{}
+	}
+	event, isKnown := findEvent(ctx, a, table, key, index)
+	if !isKnown {
+		return app.Suggestion{}
+	}
+	return undoCommandForEvent(ctx, a, table, event)
 }
 
 // printBanReply warns if a change was only queued, and prints the reply if --json is given.

@@ -78,6 +78,9 @@ func findEvent(ctx context.Context, a *app.App, table string, key []byte, index 
 func undoCommandForEvent(ctx context.Context, a *app.App, table string, event tables.Event) app.Suggestion {
 	const recentRecords = 100
 	explicit := entryUndoCommand(a, table, event.Key).With("--index", fmt.Sprint(event.Index))
+	if dict.IsReserved(table) {
+		return explicit // The undo of a whole change refuses to change tokens.
+	}
 	records, err := a.DetailsClient().Changes(ctx, tables.Filter{NoCaches: true, Limit: recentRecords})
 	if err != nil {
 		return explicit

@@ -6,7 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/cmd/internal/cli/app"
-	"postraft/dict"
 	"postraft/dict/plural"
 	"postraft/ops/api"
 )
@@ -46,7 +45,8 @@ func (c *unbanCommand) run(ctx context.Context, args []string) error {
 	if len(args) > 1 {
 		key = []byte(args[1])
 	}
-	reply, err := c.ChangeClient(c.dryRun).Unban(ctx, args[0], key, c.request)
+	agent := c.ChangeClient(c.dryRun)
+	reply, err := agent.Unban(ctx, args[0], key, c.request)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (c *unbanCommand) run(ctx context.Context, args []string) error {
 	}
 	done := app.Confirmationf("Lifted %s in %s.", plural.Count(reply.Lifted, "ban", "bans"), args[0])
 	if key != nil {
-		done = done.WithUndo(entryUndoCommand(c.App, args[0], dict.Fold(key)))
+		done = done.WithUndo(undoCommandForBan(ctx, c.App, args[0], args[1], agent.Index()))
 	}
 	return c.PrintChange(done, reply, "bans lifted: %d", reply.Lifted)
 }

@@ -12,7 +12,6 @@ import (
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/plural"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -54,7 +53,10 @@ func NewUndo(a *app.App) *cobra.Command {
 		Use:   "undo [TABLE KEY]",
 		Short: "Revert a change",
 		Long: `With TABLE and KEY, reverts the latest change of that entry, or its change at --index. With only --index, atomically reverts
-the whole change: a replace, batch, import, apply, restore or drop.
+the whole change: a replace, batch, import, apply, restore or drop. On a terminal, it names the first entries that it has reverted.
+
+The undo of "snapshot restore" skips the tokens, the caches of Postfix, and entries that a source or a watched file has imported
+since. The restore prints separate commands for tokens and settings.
 
 Exits 1 without changing anything if an affected entry has been modified since, or if the change is no longer in this node's history.
 With --keep-modified, such entries keep their newer values, and the rest of the change is reverted.`,
@@ -151,37 +153,13 @@ func (c *undoCommand) undoChange(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if undone.Kept > 0 {
-		c.Warnf("kept as modified since: %s", plural.Count(undone.Kept, "entry", "entries"))
-	}
+	c.warnOfOmissions(undone)
 	result := undoChangeResult{Undone: undone, DryRun: c.dryRun, Review: c.Review}
 	if c.dryRun {
 		return c.PrintDryRun(result)
 	}
-	names := strings.Join(undone.Tables, ", ")
-	entries := plural.Count(undone.Entries, "entry", "entries")
-	done := app.Confirmationf("Undid change %d in %s of %s%s.", c.index, entries, names, c.describeDropped(ctx, undone)).
-		WithUndo(c.UndoByIndex(undone.Index))
-	err = c.PrintChange(done, result, "%s: undid change %d in %s", names, c.index, entries)
-	if err != nil {
+	if err := c.printUndone(ctx, result); err != nil {
 		return err
 	}
 	return c.WaitAllIfRequested(ctx, undone.Index)
-}
-
-// describeDropped returns the end of a confirmation for an undo that has dropped the tables which an apply had created, or "".
-func (c *undoCommand) describeDropped(ctx context.Context, undone tables.Undone) string {
-	if !c.ShowsConfirmations() {
-		return ""
-	}
-	var dropped []string
-	for _, name := range undone.Tables {
-		if _, err := c.DetailsClient().Table(ctx, name); api.HasKind(err, api.NotFound) {
-			dropped = append(dropped, name)
-		}
-	}
-	if len(dropped) == 0 {
-		return ""
-	}
-	return ", and dropped " + strings.Join(dropped, ", ")
 }

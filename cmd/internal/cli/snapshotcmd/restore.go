@@ -27,7 +27,7 @@ type restoreCommand struct {
 	dryRun bool
 	yes    bool
 
-	// shown has the counts and the agent's warnings that have been printed. The restore repeats most of what its preview has said.
+	// shown has the counts and the warnings that have been printed. The restore repeats most of what its preview has said.
 	shown map[string]bool
 }
 
@@ -37,13 +37,13 @@ func newRestoreCommand(a *app.App) *cobra.Command {
 		Use:   "restore FILE|-",
 		Short: "Restore the tables of a snapshot file on all nodes",
 		Long: `Verifies a snapshot file, and then atomically restores its tables on all nodes, with their types, entries and settings.
-For each table it reports how many entries were added, changed and removed, and how to undo that. On a terminal it lists only the
+For each table it reports how many entries were added, changed and removed. On a terminal it lists only the
 tables whose entries change. Otherwise, standard output lists the restored tables, and the counts go to standard error.
 
-Before it commits, it warns of what the restore will break. On a terminal it asks for confirmation, unless the restore only
-adds entries and breaks nothing.
+It warns of what the restore breaks, and names each token and setting that changes. On a terminal it first asks for confirmation,
+unless the restore only adds entries and breaks nothing. Afterwards it prints the commands that undo the restore; run them in that order.
 
-Without --table, tables that are not in the snapshot are dropped. With --table, restoring a table that is synchronized
+Without --table, the tokens are restored too, and tables that are not in the snapshot are dropped. With --table, restoring a table that is synchronized
 from a source requires --force. Sources and watched files bring their tables up to date right after a restore. Until then,
 those tables are stale.`,
 		Example: `  postraft snapshot restore before-upgrade.snapshot --dry-run
@@ -85,6 +85,7 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 		return err
 	}
 	c.Review = withoutFindingsOf(report.Review, announced)
+	c.warnOfSideEffects(report)
 	if c.JSON {
 		return c.PrintJSON(report)
 	}
@@ -94,12 +95,7 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 		c.printRestored(report)
 	}
 	done := app.Confirmationf("Restored %s%s.", nameTables(report.Tables), droppedClause(", and dropped", report))
-	if undo := c.undoCommands(report); len(undo) == 1 && c.ShowsConfirmations() {
-		c.PrintConfirmation(done.WithUndo(undo[0]))
-		return nil
-	}
-	c.PrintConfirmation(done)
-	c.printUndo(report)
+	c.printWithUndo(done, newRestoreUndo(c.App, report))
 	return nil
 }
 
@@ -137,6 +133,7 @@ func (c *restoreCommand) runDry(ctx context.Context, snapshot *io.SectionReader)
 	}
 	c.WarnOfRefusal()
 	c.warnOfDroppedTables(ctx, report)
+	c.warnOfSideEffects(report)
 	if c.JSON {
 		return c.PrintJSON(report)
 	}
@@ -175,7 +172,7 @@ func (c *restoreCommand) announce(ctx context.Context, snapshot *io.SectionReade
 		return api.Review{}, err
 	}
 
-	asks := mayAsk && (len(report.Problems) > 0 || slices.ContainsFunc(report.Changes, losesData))
+	asks := mayAsk && needsConfirmation(report)
 	if asks {
 		c.showNewCounts(report)
 	}
@@ -187,9 +184,7 @@ func (c *restoreCommand) announce(ctx context.Context, snapshot *io.SectionReade
 	if agentWarning != "" {
 		c.showNewWarnings(agentWarning)
 	}
-	if slices.ContainsFunc(report.Changes, changesTokens) {
-		c.Warnf("the tokens are restored too: newer ones stop working, and revoked ones work again")
-	}
+	c.warnOfSideEffects(report)
 	return report.Review, c.Confirm(fmt.Sprintf("Restore %s on all nodes%s?", nameTables(report.Tables), droppedClause(", and drop", report)))
 }
 
@@ -208,10 +203,21 @@ func (c *restoreCommand) showNewCounts(report api.RestoreReport) {
 // showNewWarnings prints those warnings of a reply that have not been shown.
 func (c *restoreCommand) showNewWarnings(text string) {
 	for warning := range strings.SplitSeq(text, api.WarningSeparator) {
-		if !c.shown[warning] {
-			c.shown[warning] = true
-			c.Warnf("%s", warning)
-		}
+		c.warnOnce(warning)
+	}
+}
+
+// warnOfSideEffects names the tokens and the settings that change, unless they have been shown.
+func (c *restoreCommand) warnOfSideEffects(report api.RestoreReport) {
+	for _, warning := range sideEffects(report) {
+		c.warnOnce(warning)
+	}
+}
+
+func (c *restoreCommand) warnOnce(warning string) {
+	if !c.shown[warning] {
+		c.shown[warning] = true
+		c.Warnf("%s", warning)
 	}
 }
 
@@ -231,12 +237,13 @@ func (c *restoreCommand) warnOfDroppedTables(ctx context.Context, report api.Res
 	}
 }
 
-func losesData(table tables.RestoredTable) bool {
-	return table.Dropped || table.Changed+table.Removed > 0
+// needsConfirmation reports whether a restore does more than add entries that break nothing.
+func needsConfirmation(report api.RestoreReport) bool {
+	return len(report.Problems) > 0 || len(sideEffects(report)) > 0 || slices.ContainsFunc(report.Changes, losesData)
 }
 
-func changesTokens(table tables.RestoredTable) bool {
-	return table.Table == dict.TokenTable && table.Added+table.Changed+table.Removed > 0
+func losesData(table tables.RestoredTable) bool {
+	return table.Dropped || table.Changed+table.Removed > 0
 }
 
 // withoutFindingsOf returns what a review says in addition to an earlier one.
@@ -289,14 +296,31 @@ func (c *restoreCommand) printRestored(report api.RestoreReport) {
 	}
 }
 
-func (c *restoreCommand) printUndo(report api.RestoreReport) {
-	undo := c.undoCommands(report)
-	if len(undo) > 0 {
+// printWithUndo prints the confirmation, and how to revert the restore. A script gets the commands too, because its log may be all that is
+// left to find them in.
+func (c *restoreCommand) printWithUndo(done app.Confirmation, undo *restoreUndo) {
+	commands := undo.commands()
+	switch {
+	case len(commands) == 0:
+		c.PrintConfirmation(done)
+	case len(commands) == 1 && c.ShowsConfirmations():
+		c.PrintConfirmation(done.WithUndo(commands[0]))
+	default:
+		c.PrintConfirmation(done)
 		fmt.Fprintln(c.Stderr, "To undo this restore:")
+		for _, command := range commands {
+			fmt.Fprintln(c.Stderr, "  "+command.String())
+		}
 	}
-	for _, command := range undo {
-		fmt.Fprintln(c.Stderr, "  "+command.String())
+
+	if len(undo.omissions) == 0 {
+		return
 	}
+	opening := "The undo leaves out "
+	if len(commands) == 0 {
+		opening = "There is no undo for "
+	}
+	screen.PrintSentence(c.Stderr, opening+strings.Join(undo.omissions, "; ")+".", "")
 }
 
 func describeRestoredTable(table tables.RestoredTable) string {
@@ -308,40 +332,5 @@ func describeRestoredTable(table tables.RestoredTable) string {
 		return text + " (not in the snapshot, so the table is dropped)"
 	default:
 		return text
-	}
-}
-
-// undoCommands returns the commands that revert a restore. Tables depend on each other, so one command reverts them all where it can.
-func (c *restoreCommand) undoCommands(report api.RestoreReport) []app.Suggestion {
-	var commands []app.Suggestion
-	hasSameTables := true
-	for _, table := range report.Changes {
-		hasSameTables = hasSameTables && !table.Created && !table.Dropped
-		if command := c.undoCommandFor(table, report.Index); !command.IsZero() {
-			commands = append(commands, command)
-		}
-	}
-	if len(commands) <= 1 {
-		return commands
-	}
-	if hasSameTables {
-		return []app.Suggestion{c.UndoByIndex(report.Index)}
-	}
-	// The states between these commands may have problems, for which the first of them would be refused.
-	for i := range commands {
-		commands[i] = commands[i].With("--force")
-	}
-	return commands
-}
-
-// undoCommandFor returns the command that reverts the restore of one table, or none if its entries are unchanged.
-func (c *restoreCommand) undoCommandFor(table tables.RestoredTable, restoreIndex uint64) app.Suggestion {
-	switch {
-	case table.Created:
-		return c.Suggest("table drop", table.Table)
-	case table.Dropped || table.Added+table.Changed+table.Removed > 0:
-		return c.RestoreByVersion(table.Table, restoreIndex-1)
-	default:
-		return app.Suggestion{}
 	}
 }

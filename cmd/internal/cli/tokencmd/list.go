@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
 )
 
@@ -43,8 +44,8 @@ func (c *listCommand) run(ctx context.Context, _ []string) error {
 	}
 	g := screen.NewGrid("TOKEN", "MAY", "TABLES", "CREATED", "EXPIRES", "DOMAINS", "BY", "USED")
 	for _, token := range tokens {
-		g.Add(token.Name, describeAccess(token), describeScope(token.Tables),
-			screen.TimeOrDash(token.Created), screen.TimeOrDash(token.Expires), describeScope(token.Domains), screen.TextOrDash(token.By),
+		g.Add(token.Name, describe.TokenAccess(token), describe.TokenScope(token.Tables),
+			screen.TimeOrDash(token.Created), screen.TimeOrDash(token.Expires), describe.TokenScope(token.Domains), screen.TextOrDash(token.By),
 			screen.TimeOrDash(token.LastUsed))
 	}
 	c.PrintGrid(g)

@@ -1,11 +1,10 @@
 package tokencmd
 
-// This file parses and prints the rights of a token: what it may do, in which tables and domains, and until when.
+// This file parses and checks the rights of a token: what it may do, in which tables and domains, and until when.
 
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -51,26 +50,4 @@ func warnOfMissingTables(ctx context.Context, a *app.App, token string, tables [
 				table, a.Suggest("table list"), a.Suggest("token set", token).With("--table", "NAME"))
 		}
 	}
-}
-
-func describeAccess(token api.Token) string {
-	access := "read"
-	if token.Write {
-		access = "write"
-	}
-	if token.Manage {
-		access += ",manage"
-	}
-	if token.Admin {
-		access += ",admin"
-	}
-	return access
-}
-
-// describeScope lists the tables or domains of a token. A token that names none has all.
-func describeScope(names []string) string {
-	if len(names) == 0 {
-		return "all"
-	}
-	return strings.Join(names, " ")
 }

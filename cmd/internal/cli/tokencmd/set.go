@@ -10,8 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/app"
-	"postraft/cmd/internal/cli/screen"
-	"postraft/dict"
+	"postraft/cmd/internal/cli/describe"
 	"postraft/ops/api"
 )
 
@@ -70,12 +69,11 @@ func (c *setCommand) run(ctx context.Context, args []string) error {
 	}
 	c.PrintConfirmation(app.Confirmationf("Saved the rights of token %s.", token.Name).WithUndo(undo))
 	warnOfMissingTables(ctx, c.App, token.Name, c.rights.Tables)
-	return c.PrintResult(token, "%s: may %s; tables: %s; domains: %s; expires: %s",
-		token.Name, describeAccess(token), describeScope(token.Tables), describeScope(token.Domains), screen.TimeOrDash(token.Expires))
+	return c.PrintResult(token, "%s: %s", token.Name, describe.TokenRights(token))
 }
 
-// commandForPresentRights returns the command that reverts a change of a token. It returns none if nobody would see it, or if the token
-// cannot be read, which the change itself then reports.
+// commandForPresentRights returns the command that reverts a change of a token. It returns none if nobody would see it, if none is
+// exact, or if the token cannot be read, which the change itself then reports.
 func (c *setCommand) commandForPresentRights(ctx context.Context, name string, change api.TokenChange) app.Suggestion {
 	if !c.ShowsConfirmations() {
 		return app.Suggestion{}
@@ -105,8 +103,8 @@ func (c *setCommand) commandForPresentRights(ctx context.Context, name string, c
 	case token.Expires.IsZero():
 		return command.With("--expires", api.NeverExpires)
 	default:
-		remaining := max(time.Until(token.Expires).Round(time.Minute), time.Second)
-		return command.With("--expires", dict.FormatDuration(remaining))
+		// The flag takes a duration from the moment when the command is run, so it cannot restore the previous time.
+		return app.Suggestion{}
 	}
 }
 
