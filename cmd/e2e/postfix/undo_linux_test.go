@@ -75,9 +75,9 @@ func (s *undoSite) changeAndUndo(arguments string) bool {
 	after := s.state()
 	undo := printedUndo(screen)
 	if len(undo) == 0 {
-		// A random change may be refused, or have no effect. Besides those, only the expiry of a token has no exact undo.
-		isInexact := err == nil && strings.HasPrefix(arguments, "token set --expires")
-		if !isInexact {
+		// A random change may be refused, or have no effect. Besides those, only a new expiry of a token or a table may lack an exact undo.
+		setsExpiry := strings.HasPrefix(arguments, "token set --expires") || strings.Contains(arguments, "--expire-after")
+		if err != nil || !setsExpiry {
 			s.wantState("a command without an undo", before)
 		}
 		return false

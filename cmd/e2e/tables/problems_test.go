@@ -263,7 +263,7 @@ func TestProblems_UndoOfRestore(t *testing.T) {
 	}
 	restoreAndUndo()
 
-	// The restore drops this table, so each table gets its own command.
+	// The restore drops this table, and the same command must bring it back.
 	n.OK("table", "create", "newer")
 	n.OK("put", "newer", "key", "value")
 	restoreAndUndo()

@@ -5,6 +5,7 @@ package describe
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"postraft/dict"
 )
@@ -36,4 +37,10 @@ func Settings(settings dict.Settings) []Setting {
 		{Flag: "max-removal", Value: maxRemoval},
 		{Flag: "on-problem", Value: string(cmp.Or(settings.OnProblem, dict.WarnOfProblems))},
 	}
+}
+
+// SettingsToChange returns those of the wanted settings that differ from the present ones.
+func SettingsToChange(present, wanted dict.Settings) []Setting {
+	unchanged := Settings(present)
+	return slices.DeleteFunc(Settings(wanted), func(setting Setting) bool { return slices.Contains(unchanged, setting) })
 }

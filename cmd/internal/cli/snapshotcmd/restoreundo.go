@@ -98,13 +98,13 @@ func (u *restoreUndo) addSettings(table tables.RestoredTable) {
 		u.setLast(table.Table, describe.Settings(previous))
 	case table.Dropped && table.Synchronized:
 		// So may a source, without any settings.
-		u.setLast(table.Table, settingsToChange(dict.Settings{}, previous))
+		u.setLast(table.Table, describe.SettingsToChange(dict.Settings{}, previous))
 	case table.Dropped:
 		// The table returns with its settings.
 	default:
 		loose := loosened(restored, previous)
-		u.setFirst(table.Table, settingsToChange(restored, loose))
-		u.setLast(table.Table, settingsToChange(loose, previous))
+		u.setFirst(table.Table, describe.SettingsToChange(restored, loose))
+		u.setLast(table.Table, describe.SettingsToChange(loose, previous))
 		if previous.MaxRemoval == 0 && restored.MaxRemoval != 0 {
 			u.omit("the max-removal of %s, which cannot be unset", table.Table)
 		}
@@ -149,12 +149,6 @@ func looser[T ~int64](a, b T) T {
 		return 0
 	}
 	return max(a, b)
-}
-
-// settingsToChange returns those of the wanted settings that differ from the present ones.
-func settingsToChange(present, wanted dict.Settings) []describe.Setting {
-	unchanged := describe.Settings(present)
-	return slices.DeleteFunc(describe.Settings(wanted), func(setting describe.Setting) bool { return slices.Contains(unchanged, setting) })
 }
 
 // flagsFor returns the flags of "table set" for those settings that it can express.

@@ -6,11 +6,10 @@ package tablecmd
 // "postraft undo" brings those back, and it restores no other settings than these two limits.
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 
 	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/describe"
 	"postraft/dict"
 	"postraft/fsm"
 )
@@ -72,29 +71,14 @@ func differOnlyInLimits(previous, current dict.Settings) bool {
 // flagsToRestore returns the flags of "table set" that turn the current settings into the previous ones, or nil if no flags can.
 func flagsToRestore(previous, current dict.Settings) []string {
 	var flags []string
-	if current.MaxRemoval != previous.MaxRemoval {
-		if previous.MaxRemoval == 0 {
-			return nil // No value unsets it. 50% is stricter than no setting, under which a published file may delete more.
+	for _, setting := range describe.SettingsToChange(current, previous) {
+		if setting.Value == describe.NotSet {
+			return nil // No value unsets max-removal. 50% is stricter than no setting, under which a published file may delete more.
 		}
-		flags = append(flags, "--max-removal", fmt.Sprintf("%d%%", previous.MaxRemoval))
+		flags = append(flags, "--"+setting.Flag, setting.Value)
 	}
-	if current.MaxEntries != previous.MaxEntries {
-		flags = append(flags, "--max-entries", fmt.Sprint(previous.MaxEntries))
-	}
-	if current.ExpireAfter != previous.ExpireAfter {
-		flags = append(flags, "--expire-after", dict.FormatDuration(previous.ExpireAfter))
-		if previous.ExpireAfter > 0 {
-			flags = append(flags, "--force") // The guards count a shorter lifetime as the deletion of all entries.
-		}
-	}
-	if current.WriteDeadline != previous.WriteDeadline {
-		flags = append(flags, "--write-deadline", dict.FormatDuration(previous.WriteDeadline))
-	}
-	if current.MaxStaleness != previous.MaxStaleness {
-		flags = append(flags, "--max-staleness", dict.FormatDuration(previous.MaxStaleness))
-	}
-	if current.OnProblem != previous.OnProblem {
-		flags = append(flags, "--on-problem", string(cmp.Or(previous.OnProblem, dict.WarnOfProblems)))
+	if current.ExpireAfter != previous.ExpireAfter && previous.ExpireAfter > 0 {
+		flags = append(flags, "--force") // The guards count a shorter lifetime as the deletion of all entries.
 	}
 	return flags
 }
