@@ -105,7 +105,7 @@ func (g *group) isCausedByStart(status api.Status) bool {
 	}
 	faults := []api.WarningKind{api.WarnRefused, api.WarnNoCluster, api.WarnRejoining, api.WarnFault}
 	hasFault := g.has(func(w api.Warning) bool { return slices.Contains(faults, w.Kind) })
-	return !hasFault && (status.Leader != "" || !lacksQuorum(status))
+	return !hasFault && (status.Leader != "" || len(status.FailedIDs) == 0)
 }
 
 // lacksQuorum reports whether half of the voters or more are unreachable.

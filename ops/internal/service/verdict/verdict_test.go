@@ -213,7 +213,7 @@ func TestIncidents_AfterStart(t *testing.T) {
 		"the standby still answers": {warning: standby, isCatchingUp: true},
 		"no leader yet":             {warning: api.Warning{Kind: api.WarnNoLeader}, isCatchingUp: true},
 		"a minute later":            {warning: standby, uptime: time.Minute},
-		"no quorum":                 {warning: api.Warning{Kind: api.WarnNoLeader}, failed: []string{"b", "c"}},
+		"a member is down":          {warning: api.Warning{Kind: api.WarnNoLeader}, failed: []string{"b"}},
 		"a wrong secret":            {warning: api.Warning{Kind: api.WarnRefused, Nodes: []string{"b"}}},
 		"a full disk":               {warning: api.Warning{Kind: api.WarnDisk}},
 	} {
