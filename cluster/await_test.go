@@ -1,12 +1,14 @@
 package cluster_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
+	"postraft/fsm"
 )
 
 // TestMembersAt_SilentMember ensures that a member which has just stopped answering counts as alive and lagging, so that --wait-all
@@ -31,6 +33,32 @@ func TestMembersAt_SilentMember(t *testing.T) {
 			isLagging := member.AppliedIndex < index
 			if member.Alive != cluster.Alive || isLagging != (member.Name == silent.Config.Name) {
 				t.Errorf("%s is silent at index %d, and the list has %+v", silent.Config.Name, index, member)
+			}
+		}
+	})
+}
+
+// TestMembersAt_MirrorsBehind ensures that --wait-all learns of mirrors which lack a change, whether or not that change is the newest.
+func TestMembersAt_MirrorsBehind(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 2, func(cfg *cluster.Config) {
+			cfg.AwaitMirrors = func(context.Context, *fsm.State, uint64) int { return 1 }
+		})
+		leader := c.Leader()
+		leader.Create("t")
+		earlier := leader.FSM().State().Index
+		leader.Put("t", "k", "v")
+		newest := leader.FSM().State().Index
+
+		for _, index := range []uint64{newest, earlier} {
+			members, err := leader.MembersAt(t.Context(), index)
+			if err != nil || len(members) != 2 {
+				t.Fatalf("got %+v, %v", members, err)
+			}
+			for _, member := range members {
+				if member.MirrorsBehind != 1 {
+					t.Errorf("%s has %d mirrors behind index %d of %d, want 1", member.Name, member.MirrorsBehind, index, newest)
+				}
 			}
 		}
 	})

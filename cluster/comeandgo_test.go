@@ -206,3 +206,28 @@ func restarts(n *clustertest.Node) func() error {
 		return nil
 	}
 }
+
+// TestNode_StaysAfterRefusedLeave ensures that a node which could not leave no longer counts as leaving. The leader would otherwise wait
+// forever for it to go first.
+func TestNode_StaysAfterRefusedLeave(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3)
+		leader := c.Leader()
+		followers := c.Followers()
+		dead, staying := followers[0], followers[1]
+		dead.Kill()
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		if err := staying.Leave(ctx); !errors.Is(err, cluster.ErrRefused) {
+			t.Fatalf("leave beside a dead voter: got %v, want %v", err, cluster.ErrRefused)
+		}
+
+		if err := leader.Remove(ctx, dead.Config.Name); err != nil {
+			t.Fatal(err)
+		}
+		if err := leader.Leave(ctx); err != nil {
+			t.Fatalf("the leader cannot leave: %v", err)
+		}
+		staying.Create("t")
+	})
+}
