@@ -55,7 +55,7 @@ const forgetTimeout = 3 * time.Second
 // deleteDuplicates deletes the agent's duplicates of the files of SQL and LDAP tables, and returns notes for the operator.
 func deleteDuplicates(revert *plan.Revert) (notes []string) {
 	for _, file := range revert.ObsoleteDuplicates() {
-		if revert.HasOnlyWorkingLogin(file) {
+		if revert.MustKeepDuplicate(file) {
 			continue
 		}
 		// The operator may have written the query for all entries, and would need it for another migration.

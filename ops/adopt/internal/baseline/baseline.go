@@ -1,13 +1,20 @@
 // Package baseline derives the configuration from which a first migration, a repair and a revert are all planned. It also says what the
 // relay had before its migration. It writes no file, and leaves the observed host as it is.
 //
-// Its main input is the record, which is the file in which each migration lists its changes. A baseline is a copy of that record and of
-// main.cf and master.cf, after these steps:
+// A migration replaces an original table, such as hash:/etc/postfix/virtual, by a raft table, such as proxy:raft:virtual. It lists its
+// changes in a file called the record. A baseline is a copy of that record and of main.cf and master.cf, after up to four steps:
 //
-//  1. What the record has lost is rebuilt from the configuration (recognize.go, retyped.go).
-//  2. The values that a migration has derived from the tables are removed, because each plan derives them again (undo.go).
-//  3. A raft table is put back where a template has restored the table that it had replaced (drift.go).
-//  4. A file that the operator now wants to keep in use replaces its raft table (putback.go).
+//  1. completeRecord rebuilds what the record has lost from the configuration.
+//  2. undoDerivedValues removes what a migration has written besides the raft tables, because each plan derives that again.
+//  3. undoDrifts puts a raft table back where a template has restored its original. Such a place is called a drift.
+//  4. putBackWatched restores an original that the operator now wants to keep in use, with --watch.
+//
+// Each step works on the result of the previous one. The constructors differ in the steps that they take:
+//
+//	ForMigration          1 2 3 4
+//	ForRevert             1 2 3
+//	ForRevertAsRecorded     2 3
+//	ForInspection         1
 //
 // A plan derives the wanted configuration from the baseline, and the edits are its difference from the observed one. A repair therefore
 // needs no steps of its own. In this example there is no table to migrate, so the baseline is what is wanted, and one edit results:
@@ -71,13 +78,14 @@ func ForMigration(host *observe.Host, wishes Wishes) (*Baseline, error) {
 		return nil, err
 	}
 	b.completeRecord()
-	if b.Record.State == adopted.Left {
-		clear(b.Record.Published) // Their raft tables may have changed since, and must be compared again.
+	wasReverted := b.Record.State == adopted.Left
+	if wasReverted {
+		// Published lists the files that the agent was importing into raft tables. Those tables may have changed since the revert, and
+		// must be compared with the files again.
+		clear(b.Record.Published)
 	}
 
-	// Assignments are recognized by their exact values, so they are undone before another step edits those.
-	b.undoAssignments()
-	b.undoProxyPrefixes()
+	b.undoDerivedValues()
 	b.undoDrifts(b.driftsToRepair())
 	if wishes.Apply {
 		b.putBackWatched()
@@ -87,7 +95,8 @@ func ForMigration(host *observe.Host, wishes Wishes) (*Baseline, error) {
 
 // ForRevert returns the baseline of a revert.
 func ForRevert(host *observe.Host, wishes Wishes) *Baseline {
-	b := Recognize(host, wishes)
+	b := asObserved(host, wishes)
+	b.completeRecord()
 	b.undoForRevert(host.Agent.Status.Aliases)
 	return b
 }
@@ -100,8 +109,8 @@ func ForRevertAsRecorded(host *observe.Host, wishes Wishes, aliases []api.Alias)
 	return b
 }
 
-// Recognize only completes the record. Its result still names every mirror that Postfix reads, even in a value that a revert removes.
-func Recognize(host *observe.Host, wishes Wishes) *Baseline {
+// ForInspection returns a baseline that still names every mirror that Postfix reads, even in a value that a revert removes.
+func ForInspection(host *observe.Host, wishes Wishes) *Baseline {
 	b := asObserved(host, wishes)
 	b.completeRecord()
 	return b
@@ -119,11 +128,17 @@ func asObserved(host *observe.Host, wishes Wishes) *Baseline {
 	}
 }
 
+// undoDerivedValues removes the values that a migration has assigned, such as "-o alias_maps=..." in master.cf, and each "proxy:" that it
+// has put before a table. An assigned value is recognized by its text, so it is undone before anything else edits that.
+func (b *Baseline) undoDerivedValues() {
+	b.undoAssignments()
+	b.undoProxyPrefixes()
+}
+
 // undoForRevert corrects the settings for a revert. It undoes every drift, because a file that a template has already restored needs the
 // current entries too.
 func (b *Baseline) undoForRevert(aliases []api.Alias) {
-	b.undoAssignments()
-	b.undoProxyPrefixes()
+	b.undoDerivedValues()
 	if live := b.Live(aliases); live.IsMigrated(b.Record) {
 		b.undoDrifts(b.findDrifts(live))
 	}

@@ -70,7 +70,7 @@ func TestBaseline_DerivedValues(t *testing.T) {
 
 		wantValue(t, mustDerive(t, host, Wishes{}).Settings, test.parameter, test.want)
 		wantValue(t, ForRevert(host, Wishes{}).Settings, test.parameter, test.want)
-		wantValue(t, Recognize(host, Wishes{}).Settings, test.parameter, test.observed)
+		wantValue(t, ForInspection(host, Wishes{}).Settings, test.parameter, test.observed)
 
 		wantValue(t, host.Settings, test.parameter, test.observed)
 		adopttest.WantEqual(t, "the observed record", string(host.Record.Bytes()), record)
@@ -86,7 +86,7 @@ func TestForMigration_Drift(t *testing.T) {
 	wantValue(t, b.Settings, "virtual_alias_maps", "proxy:raft:users")
 	wantValue(t, b.Settings, "debug_peer_list", "hash:/m/users")
 	wantValue(t, b.Settings, "canonical_maps", "hash:/users") // The migration has not replaced it there.
-	adopttest.WantEqual(t, "the original, as it is spelled now", b.OriginalFor("virtual_alias_maps", "users"), "hash:/users")
+	adopttest.WantEqual(t, "the original, as it is spelled now", b.OriginalSpelling("virtual_alias_maps", "users"), "hash:/users")
 
 	for name, wishes := range map[string]Wishes{
 		"by hand":   {},
@@ -137,20 +137,20 @@ func TestForMigration_PutBack(t *testing.T) {
 	adopttest.WantList(t, "the active replacements", b.Record.ActiveReplacements(), nil)
 }
 
-// TestRecognize_RetypedMirror ensures that the record and an overlooked use follow a mirror from hash: to lmdb:.
-func TestRecognize_RetypedMirror(t *testing.T) {
+// TestForInspection_RetypedMirror ensures that the record and an overlooked use follow a mirror from hash: to lmdb:.
+func TestForInspection_RetypedMirror(t *testing.T) {
 	host := migratedHost(t, "debug_peer_list = lmdb:/m/users", "mynetworks = hash:/m/users")
 
-	b := Recognize(host, Wishes{})
+	b := ForInspection(host, Wishes{})
 
 	wantValue(t, b.Settings, "mynetworks", "lmdb:/m/users")
 	adopttest.WantEqual(t, "the mirror", b.RecordedMirror("users"), "lmdb:/m/users")
-	adopttest.WantEqual(t, "the original", b.OriginalFor("debug_peer_list", "users"), "lmdb:/users")
+	adopttest.WantEqual(t, "the original", b.OriginalSpelling("debug_peer_list", "users"), "lmdb:/users")
 	adopttest.WantList(t, "the files to delete", b.SupersededDatabases(), []string{"/m/users.db"})
 }
 
-// TestRecognize_LostRecord ensures that the agent's files and the configuration stand in for a deleted record.
-func TestRecognize_LostRecord(t *testing.T) {
+// TestForInspection_LostRecord ensures that the agent's files and the configuration stand in for a deleted record.
+func TestForInspection_LostRecord(t *testing.T) {
 	host := migratedHost(t,
 		"virtual_alias_maps = hash:/users",
 		"alias_maps = proxy:raft:users",
@@ -161,7 +161,7 @@ func TestRecognize_LostRecord(t *testing.T) {
 	host.Files[host.Agent.AdoptFile] = []byte("mirror = aliases:users=hash:/m/users\n")
 	adopttest.TrackOriginals(t, host, adopted.Original{AdoptedFile: api.AdoptedFile{Table: "users", Path: "/users"}})
 
-	b := Recognize(host, Wishes{})
+	b := ForInspection(host, Wishes{})
 
 	adopttest.WantList(t, "mirrors", slices.Sorted(maps.Keys(b.Record.Mirrors)), []string{"hash:/m/users"})
 	adopttest.WantList(t, "assignments", b.Record.Assignments, []adopted.Assignment{

@@ -10,13 +10,14 @@ import (
 	"postraft/ops/internal/postfix/cfedit"
 )
 
-// A template or a package upgrade can put an original table back in place of its raft table. That is called a drift:
+// A template or a package upgrade can overwrite main.cf, and so bring back an original, which is a table that a migration has replaced by
+// a raft table. That is called a drift. The original lacks all changes since the migration, so a plan must not depend on it.
 //
-//	record     the raft table "virtual" has replaced hash:/etc/postfix/virtual
-//	observed   virtual_alias_maps = hash:/etc/postfix/virtual
-//	baseline   virtual_alias_maps = proxy:raft:virtual
+// This file handles drifts in three steps:
 //
-// The original lacks all changes since the migration, so a plan must not depend on it. This file finds the drifts, and undoes them.
+//  1. The record, in which the migration has listed its changes, says that the raft table "virtual" has replaced hash:/etc/postfix/virtual.
+//  2. findDrifts sees that the live configuration, which is what the host has now, says virtual_alias_maps = hash:/etc/postfix/virtual.
+//  3. undoDrifts writes virtual_alias_maps = proxy:raft:virtual to the baseline, which is the copy of main.cf from which a plan starts.
 
 // A Drift is a use of an original table in a parameter that should have its raft table.
 type Drift struct {
@@ -48,8 +49,12 @@ func (b *Baseline) findDrifts(live adopted.Live) []Drift {
 
 // driftsToRepair returns the drifts whose raft tables are put back as they are. The others are planned like new tables.
 func (b *Baseline) driftsToRepair() []Drift {
-	// --replace imports the originals again. By hand, they must be compared again, because only --apply carries their edits over.
-	if b.wishes.Replace || !b.wishes.Apply {
+	if b.wishes.Replace {
+		return nil // The operator wants the originals to be imported again.
+	}
+	if !b.wishes.Apply {
+		// Somebody may have edited an original since its drift. Only --apply copies such edits to the raft table, so any other plan
+		// must compare the two tables again.
 		return nil
 	}
 	live := b.Live(b.Observed.Agent.Status.Aliases)
@@ -78,7 +83,7 @@ func (drift Drift) isOverruledBy(wishes Wishes, referrers map[string][]*observe.
 func (b *Baseline) undoDrifts(drifts []Drift) {
 	renames := Renames{}
 	for _, drift := range drifts {
-		renames.Add(drift.Use.Parameter, drift.Use.Word, b.migratedName(drift))
+		renames.Add(drift.Use.Parameter, drift.Use.Word, drift.previousTable(b.RecordedMirror(drift.RaftTable)))
 		// A later --leave should restore the original as the template spells it.
 		b.Record.AddReplacement(drift.Use.ReplacedBy(drift.RaftTable))
 	}
@@ -86,13 +91,14 @@ func (b *Baseline) undoDrifts(drifts []Drift) {
 	b.Drifts = drifts
 }
 
-// migratedName returns the table that a parameter had before its drift. The record does not say whether that was proxy:raft: or a mirror,
-// so the migration's choice is repeated.
-func (b *Baseline) migratedName(drift Drift) string {
+// previousTable returns the table that the parameter had before the drift: either proxy:raft:NAME, or the mirror, which is a local file
+// that the agent keeps equal to the raft table. mirror is empty if there is none.
+//
+// The record does not say which of the two a parameter got, so this must agree with the choice in package plan.
+func (drift Drift) previousTable(mirror string) string {
 	cannotUseProxy := drift.Use.RequiresMirror && !drift.Use.MirrorFitsInOverride
 	isLookedUpOften := drift.Use.Lookups > 0
-	prefersMirror := cannotUseProxy || isLookedUpOften
-	if mirror := b.RecordedMirror(drift.RaftTable); mirror != "" && prefersMirror {
+	if mirror != "" && (cannotUseProxy || isLookedUpOften) {
 		return mirror
 	}
 	return observe.RaftPrefix + drift.RaftTable

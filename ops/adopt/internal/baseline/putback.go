@@ -10,9 +10,6 @@ package baseline
 //	baseline   transport_maps = hash:/var/lib/mailman3/data/lists
 //
 // The record then lists the file as published, so the remaining steps treat it like one that was never replaced.
-//
-// The same applies where Postfix gets the raft table under another name: from a mirror, which is a local file that the agent keeps equal
-// to it, or through an alias, by which the agent answers lookups in proxy:hash:/etc/postfix/lists from the raft table "lists".
 
 import (
 	"maps"
@@ -30,7 +27,7 @@ func (b *Baseline) putBackWatched() {
 	b.PutBack = slices.Sorted(maps.Keys(originals))
 	for _, raftTable := range b.PutBack {
 		b.rename(b.renamesToOriginal(raftTable))
-		b.recordPutBack(raftTable, originals[raftTable]) // This comes last, because the renames are derived from the record.
+		b.recordPutBack(raftTable, originals[raftTable])
 	}
 }
 
@@ -38,7 +35,7 @@ func (b *Baseline) putBackWatched() {
 func (b *Baseline) watchedOriginals() map[string]string {
 	originals := map[string]string{}
 	for _, t := range b.Scan() {
-		raftTable, original := b.ReplacedOriginal(t.Name.String())
+		raftTable, original := b.ResolveServedName(t.Name.String())
 		isNamed := slices.ContainsFunc(b.wishes.Watch, func(word string) bool {
 			return word == raftTable || dict.TrimProxy(word) == original.String()
 		})
@@ -53,7 +50,7 @@ func (b *Baseline) watchedOriginals() map[string]string {
 // recordPutBack notes in the record that Postfix reads the original again, and no longer the raft table.
 func (b *Baseline) recordPutBack(raftTable, original string) {
 	b.Record.Published[raftTable] = original
-	delete(b.Record.Aliases, original)
+	delete(b.Record.Aliases, original) // With an alias, the agent would still answer for the original from the raft table.
 	for _, replacement := range b.Record.ActiveReplacements() {
 		if replacement.RaftTable == raftTable {
 			b.Record.MarkUndone(replacement.Parameter, raftTable)
@@ -61,23 +58,40 @@ func (b *Baseline) recordPutBack(raftTable, original string) {
 	}
 }
 
-// renamesToOriginal returns the edits that replace a raft table and its mirror by their original, and remove the mirror's stamp,
-// which is the empty database that makes Postfix notice changes of the mirror.
+// renamesToOriginal returns the edits that replace a raft table by its original.
+//
+// Postfix may also read the raft table from a mirror, which is a local file that the agent keeps equal to it. That is replaced too. Its
+// stamp, an empty database that only makes Postfix notice changes of the mirror, is removed.
 func (b *Baseline) renamesToOriginal(raftTable string) Renames {
 	edits := Renames{}
 	mirror := b.RecordedMirror(raftTable)
-	for _, parameter := range b.Settings.Parameters {
-		if observe.OnlyListsTables(parameter.Name) || b.Settings.NameParts[parameter.Name] {
-			continue
-		}
+	hasMirror := mirror != ""
+	for _, parameter := range lookupParameters(b.Settings) {
+		original := b.OriginalSpelling(parameter.String(), raftTable)
 		for _, word := range b.Settings.TableWords(parameter) {
-			table, _ := b.Settings.Expand(word.Text)
-			if table == dict.RaftType+":"+raftTable || table == mirror {
-				edits.Add(parameter, word, b.OriginalFor(parameter.String(), raftTable))
-			} else if mirror != "" && stamp.IsFor(table, mirror) {
+			table := b.expandIfPossible(word.Text)
+			switch {
+			case table == dict.RaftType+":"+raftTable:
+				edits.Add(parameter, word, original)
+			case hasMirror && table == mirror:
+				edits.Add(parameter, word, original)
+			case hasMirror && stamp.IsFor(table, mirror):
 				edits.RemoveStamp(parameter, word)
 			}
 		}
 	}
 	return edits
+}
+
+// lookupParameters returns the parameters that can name a table in which Postfix looks up keys.
+func lookupParameters(settings *observe.Settings) []*observe.Parameter {
+	var parameters []*observe.Parameter
+	for _, parameter := range settings.Parameters {
+		isOnlyList := observe.OnlyListsTables(parameter.Name) // as proxy_read_maps is
+		isPartOfName := settings.NameParts[parameter.Name]    // as "indexed" is in ${indexed}transport
+		if !isOnlyList && !isPartOfName {
+			parameters = append(parameters, parameter)
+		}
+	}
+	return parameters
 }

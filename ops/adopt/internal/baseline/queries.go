@@ -12,16 +12,25 @@ import (
 	"postraft/ops/internal/postfix/cfedit"
 )
 
-// This file answers questions about earlier migrations, from their record and from the agent's files. It changes nothing.
+// This file answers questions about earlier migrations, from the agent's files and from the record, in which each migration lists its
+// changes. It changes nothing. One migrated table has several names:
 //
-// The original of a raft table is the table that it has replaced, such as hash:/etc/postfix/virtual for proxy:raft:virtual. With an alias,
-// main.cf keeps the name of the original, and the agent answers for that name from the raft table.
+//	raft table    virtual                                  its name in the cluster
+//	original      hash:/etc/postfix/virtual                the table that it has replaced
+//	spelling      proxy:hash:$config_directory/virtual     the original as it was written in main.cf
+//
+// Postfix gets its entries under a served name, which is one of these:
+//
+//	its own       raft:virtual
+//	a mirror      hash:/var/lib/postraft-mirrors/virtual   a local file that the agent keeps equal to the raft table
+//	an alias      mysql:/etc/postfix/virtual.cf            the name of an original, for which the agent answers from the raft table
 
 // WatchSetting is the agent's setting for the files whose changes it imports.
 const WatchSetting = "watch_file"
 
-// OriginalFor returns the table that should replace a raft table in a parameter, as main.cf would spell it, or "" if that is unknown.
-func (b *Baseline) OriginalFor(parameter, raftTable string) string {
+// OriginalSpelling returns the text that should replace a raft table in a parameter, or "" if that is unknown. The operator's --name takes
+// precedence over the record.
+func (b *Baseline) OriginalSpelling(parameter, raftTable string) string {
 	for table, name := range b.wishes.Names {
 		if name == raftTable {
 			return table
@@ -30,49 +39,60 @@ func (b *Baseline) OriginalFor(parameter, raftTable string) string {
 	return b.Record.OriginalAnywhere(parameter, raftTable)
 }
 
-// OriginalOf returns the expanded type:name of an original table.
-func (b *Baseline) OriginalOf(replacement adopted.Replacement) string {
-	table, _ := b.Settings.Expand(replacement.Original)
-	return dict.TrimProxy(table)
+// ExpandOriginal returns the type:name of the original in an entry of the record, without "proxy:".
+func (b *Baseline) ExpandOriginal(replacement adopted.Replacement) string {
+	return dict.TrimProxy(b.expandIfPossible(replacement.Original))
 }
 
-// ReplacedOriginal takes a type:name under which Postfix gets a raft table: its own, that of its mirror, or an alias. It returns that raft
-// table and its original. The original is zero if it is not known, or if the name stands for no raft table.
-func (b *Baseline) ReplacedOriginal(table string) (raftTable string, original dict.Name) {
-	if aliased := b.Record.Aliases[table]; aliased != "" {
-		original, _ = dict.ParseName(table)
-		return aliased, original
+// expandIfPossible replaces each $name in a text by its value. A text with a condition, such as ${stress?a}, is returned as it is.
+func (b *Baseline) expandIfPossible(text string) string {
+	expanded, _ := b.Settings.Expand(text)
+	return expanded
+}
+
+// ResolveServedName returns the raft table behind a served name, and its original. The original is zero if it is not known, or if the name
+// stands for no raft table.
+func (b *Baseline) ResolveServedName(served string) (raftTable string, original dict.Name) {
+	if aliased := b.Record.Aliases[served]; aliased != "" {
+		return aliased, parseNameOrZero(served)
 	}
-	raftTable, isRaft := strings.CutPrefix(table, dict.RaftType+":")
+	raftTable, isRaft := strings.CutPrefix(served, dict.RaftType+":")
 	if !isRaft {
-		raftTable = b.Record.Mirrors[table]
+		raftTable = b.Record.Mirrors[served]
 	}
 	const anyParameter = ""
-	expanded, _ := b.Settings.Expand(b.OriginalFor(anyParameter, raftTable))
-	original, err := dict.ParseName(dict.TrimProxy(expanded))
+	expanded := b.expandIfPossible(b.OriginalSpelling(anyParameter, raftTable))
+	return raftTable, parseNameOrZero(dict.TrimProxy(expanded))
+}
+
+func parseNameOrZero(table string) dict.Name {
+	name, err := dict.ParseName(table)
 	if err != nil {
-		return raftTable, dict.Name{}
+		return dict.Name{}
 	}
-	return raftTable, original
+	return name
 }
 
 // TrackedOriginals returns the files that Postfix should no longer read, as far as the agent knows them.
 func (b *Baseline) TrackedOriginals() []adopted.Original {
-	originals, _ := adopted.Store(b.Observed.Agent.DataDir).Originals() // Steps warns if the list cannot be read.
+	originals, err := adopted.Store(b.Observed.Agent.DataDir).Originals()
+	if err != nil {
+		return nil // A plan can do without the list. Package importer reads it too, and reports the error.
+	}
 	return slices.DeleteFunc(originals, func(o adopted.Original) bool { return o.IsRetired })
 }
 
 // HasMigrated reports whether an earlier run has migrated the table or raft table with this name.
 func (b *Baseline) HasMigrated(name string) bool {
 	return slices.ContainsFunc(b.Record.Replacements, func(replacement adopted.Replacement) bool {
-		return name == replacement.RaftTable || dict.TrimProxy(name) == b.OriginalOf(replacement)
+		return name == replacement.RaftTable || dict.TrimProxy(name) == b.ExpandOriginal(replacement)
 	})
 }
 
-// NamesMigrated reports whether a word is the name of a raft table that an earlier run has migrated, or of its original.
-func (b *Baseline) NamesMigrated(word, raftTable string) bool {
+// RefersToRaftTable reports whether a word from the command line means the given raft table, by its own name or by that of its original.
+func (b *Baseline) RefersToRaftTable(word, raftTable string) bool {
 	return word == raftTable || slices.ContainsFunc(b.Record.Replacements, func(replacement adopted.Replacement) bool {
-		return replacement.RaftTable == raftTable && dict.TrimProxy(word) == b.OriginalOf(replacement)
+		return replacement.RaftTable == raftTable && dict.TrimProxy(word) == b.ExpandOriginal(replacement)
 	})
 }
 
@@ -111,7 +131,7 @@ func (b *Baseline) WatchSettingOf(raftTable string) (setting observe.AgentSettin
 
 // DifferencesFromRecord returns what has been undone of an earlier migration, if there was one.
 func (b *Baseline) DifferencesFromRecord(aliases []api.Alias) []adopted.Difference {
-	record := b.Observed.Record
+	record := b.Observed.Record // This is the record as it is stored. b.Record has been corrected, which could hide a difference.
 	live := b.Live(aliases)
 	wasAgentAsked := b.Mirrors != nil
 	if !wasAgentAsked {

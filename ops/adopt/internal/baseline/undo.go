@@ -9,15 +9,19 @@ import (
 	"postraft/ops/internal/feature/adopted"
 )
 
-// Besides replacing tables, a migration writes two kinds of values that follow from those tables, and lists them in its record:
+// Each plan starts from a baseline, which is a corrected copy of main.cf and master.cf. Besides replacing tables, an earlier migration may
+// have written two kinds of values there. It has listed them in its record, which is the file with all its changes:
 //
 //	local unix - n n - - local -o alias_maps=hash:/var/lib/postraft-mirrors/aliases   an assignment, which is a whole value
 //	virtual_alias_maps = proxy:mysql:/etc/postfix/alias.cf                            a prefix, which is only the "proxy:"
 //
 // This file removes both from the baseline. A migration thus decides about each of them again, and a revert needs no step of its own.
 //
-// Record.Prefixes also lists approvals, which are the tables that a migration has added to proxy_read_maps. Those stay in the baseline,
-// because running processes may still need them.
+// The record stores a third kind in the same list as the prefixes, from which only the parameter tells it apart:
+//
+//	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf                           an approval, which lets proxymap(8) open the table
+//
+// Approvals stay in the baseline, because running processes may still need them.
 
 // ReadApprovals is the parameter that lists the tables which proxymap(8) may open for lookups.
 const ReadApprovals = "proxy_read_maps"
@@ -28,10 +32,11 @@ func IsApproval(entry adopted.Prefix) bool {
 }
 
 // undoAssignments gives each assigned parameter its previous value in the baseline, and removes the assignments from the record.
+// The plan records those that it makes again.
 func (b *Baseline) undoAssignments() {
 	for _, assigned := range b.Record.Assignments {
 		parameter := b.Settings.ByName[assigned.Parameter]
-		if parameter == nil || observe.WithCommas(parameter.Raw) != observe.WithCommas(assigned.Value) {
+		if parameter == nil || !isSameList(parameter.Raw, assigned.Value) {
 			continue // The operator has changed the value since, so it stays.
 		}
 		if assigned.IsNew {
@@ -43,14 +48,23 @@ func (b *Baseline) undoAssignments() {
 	b.Record.Assignments = nil
 }
 
-// undoProxyPrefixes removes the prefixes of the record from the baseline. It leaves the approvals.
+// isSameList reports whether two values differ at most in their separators, as "a b" and "a,b" do.
+func isSameList(a, b string) bool {
+	return observe.WithCommas(a) == observe.WithCommas(b)
+}
+
+// undoProxyPrefixes removes each "proxy:" that a migration has added. The record keeps its list, because RecordedEntry still needs that to
+// tell the migration's words from the operator's.
 func (b *Baseline) undoProxyPrefixes() {
 	renames := Renames{}
 	for _, parameter := range b.Settings.Parameters {
 		for _, word := range b.Settings.TableWords(parameter) {
-			if entry, isRecorded := b.RecordedEntry(parameter, word); isRecorded && !IsApproval(entry) {
-				renames.Add(parameter, word, strings.TrimPrefix(parameter.Raw[word.From:word.To], "proxy:"))
+			entry, isRecorded := b.RecordedEntry(parameter, word)
+			if !isRecorded || IsApproval(entry) {
+				continue
 			}
+			written := parameter.Raw[word.From:word.To]
+			renames.Add(parameter, word, strings.TrimPrefix(written, "proxy:"))
 		}
 	}
 	b.rename(renames)
@@ -58,7 +72,7 @@ func (b *Baseline) undoProxyPrefixes() {
 
 // RecordedEntry returns the prefix or approval for a word of a parameter, and whether the record lists it.
 func (b *Baseline) RecordedEntry(parameter *observe.Parameter, word *maincf.TableWord) (entry adopted.Prefix, isRecorded bool) {
-	table, _ := b.Settings.Expand(word.Text)
+	table := b.expandIfPossible(word.Text)
 	entry = adopted.Prefix{Parameter: parameter.String(), Table: table}
 	return entry, slices.Contains(b.Record.Prefixes, entry)
 }

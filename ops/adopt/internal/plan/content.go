@@ -154,7 +154,7 @@ func (p *Plan) whyHidden(paths ...string) string {
 func (p *Plan) PrivateOriginal(t *Table) string {
 	original := t.Name
 	if t.MigratedTo != "" {
-		_, original = p.ReplacedOriginal(dict.RaftType + ":" + t.MigratedTo)
+		_, original = p.ResolveServedName(dict.RaftType + ":" + t.MigratedTo)
 	}
 	path := original.Map + dict.DatabaseSuffix(original.Type)
 	isPrivate := t.HasPasswords() || p.whyHidden(original.Map, path) != ""

@@ -10,6 +10,8 @@ import (
 	"postraft/ops/internal/postfix/catalog"
 )
 
+// A cache is a table that Postfix's daemons write themselves. For example, verify(8) stores there which addresses exist.
+//
 // A revert replaces a shared cache, such as proxy:raft:verify_cache, by a local one. If the relay has no record of the cache that it had
 // before, this file chooses one that Postfix can open:
 //
@@ -22,9 +24,12 @@ import (
 // proposeCache returns the local table for a use of a shared cache. That is the default of its parameter in main.cf, if there is one.
 // The cache of a single service gets a file of its own, because another service may hold the lock on the default one.
 func proposeCache(settings *observe.Settings, use *Use, raftTable string) dict.Name {
+	// ReadThrough has the parameter that names the cache, and those that refer to that one by $name.
 	for _, parameter := range use.ReadThrough {
-		isCacheInMainCF := parameter.Service == "" && catalog.Named(parameter.Name).Values == catalog.SharedCache
-		if cache, hasDefault := defaultTable(settings, parameter.Name); hasDefault && isCacheInMainCF {
+		if !isCacheParameterInMainCF(parameter) {
+			continue
+		}
+		if cache, hasDefault := defaultTable(settings, parameter.Name); hasDefault {
 			return cache
 		}
 	}
@@ -34,6 +39,11 @@ func proposeCache(settings *observe.Settings, use *Use, raftTable string) dict.N
 		cache.Type = verifyCache.Type
 	}
 	return cache
+}
+
+// isCacheParameterInMainCF is true for a parameter such as address_verify_map, unless it is an option -o of a service in master.cf.
+func isCacheParameterInMainCF(parameter *observe.Parameter) bool {
+	return parameter.Service == "" && catalog.Named(parameter.Name).Values == catalog.SharedCache
 }
 
 // defaultTable returns the table that Postfix uses for a parameter that main.cf does not set.
@@ -46,34 +56,46 @@ func defaultTable(settings *observe.Settings, param string) (table dict.Name, ex
 	return usage.WithAvailableType(settings, table), true
 }
 
-// proxiedCaches returns the local caches that need "proxy:", with that prefix, by raft table. names is Options.Names, in which the command
-// line cannot express the prefix.
-func proxiedCaches(tables usage.Tables, names map[string]string) map[string]string {
-	caches := map[string]string{}
-	for local, raftTable := range names {
+// proxiedCaches adds "proxy:" to those local caches from --name that need it, because that flag cannot express the prefix. For example:
+//
+//	raftByLocal   {"btree:/var/lib/postfix/auth": "auth"}
+//	result        {"auth": "proxy:btree:/var/lib/postfix/auth"}
+func proxiedCaches(tables usage.Tables, raftByLocal map[string]string) map[string]string {
+	localByRaft := map[string]string{}
+	for local, raftTable := range raftByLocal {
 		shared := tables.Named(dict.RaftType + ":" + raftTable)
-		if shared != nil && hasSeveralWriters(shared) {
-			caches[raftTable] = "proxy:" + dict.TrimProxy(local)
+		if shared == nil {
+			continue
+		}
+		if isSASLCache(shared.Uses) || isSharedByPostscreens(shared.Uses) {
+			localByRaft[raftTable] = "proxy:" + dict.TrimProxy(local)
 		}
 	}
-	return caches
+	return localByRaft
 }
 
-// hasSeveralWriters reports whether a table is a cache that only proxymap(8) can open for all its processes. smtp(8) and lmtp(8) exit
-// unless their cache has "proxy:", and a second postscreen(8) exits because the first has locked the file.
-func hasSeveralWriters(table *usage.Found) bool {
-	postscreens := map[string]bool{} // by the name of the service
-	for _, use := range table.Uses {
+// isSASLCache reports whether smtp(8) or lmtp(8) stores failed logins in a table. Both exit unless that table has "proxy:".
+func isSASLCache(uses []*Use) bool {
+	for _, use := range uses {
 		for _, parameter := range use.ReadThrough {
 			if strings.HasSuffix(parameter.Name, "_sasl_auth_cache_name") {
 				return true
 			}
 		}
+	}
+	return false
+}
+
+// isSharedByPostscreens reports whether several postscreen(8) services write to a table. Without "proxy:", the first one locks the file,
+// and the second one exits.
+func isSharedByPostscreens(uses []*Use) bool {
+	serviceNames := map[string]bool{}
+	for _, use := range uses {
 		for _, service := range use.Services {
 			if use.IsCache && service.Command() == "postscreen" {
-				postscreens[service.Name] = true
+				serviceNames[service.Name] = true
 			}
 		}
 	}
-	return len(postscreens) > 1
+	return len(serviceNames) > 1
 }

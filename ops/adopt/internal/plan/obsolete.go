@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/baseline"
+	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
 )
@@ -19,13 +20,14 @@ import (
 //	mirror = nets=cidr:/var/lib/postraft-mirrors/nets             a mirror, which is a local file with the entries of a raft table
 //	watch_file = lists=hash:/var/lib/mailman3/data/lists          a watch, which imports the changes of a file
 //
-// Package apply removes the settings and their files. In a revert by hand, notes tell the operator to.
+// Nothing is removed here. Each add method appends one kind to Wanted.ObsoleteSettings, along with messages for the operator. Options.Apply
+// affects only those messages: with --apply, package apply removes the settings and their files, and otherwise the operator has to.
 
-// addObsoleteSources removes the settings for the ObsoleteDuplicates, and tells the operator what becomes of each file.
+// addObsoleteSources lists the settings for the ObsoleteDuplicates, and tells the operator what becomes of each file.
 func (r *Revert) addObsoleteSources(wanted *Wanted) {
 	for _, file := range r.ObsoleteDuplicates() {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, file.setting())
-		if r.HasOnlyWorkingLogin(file) {
+		if r.MustKeepDuplicate(file) {
 			wanted.Notes = append(wanted.Notes, fmt.Sprintf("%s is kept, because it may have the only working settings; "+
 				"it has a password, so delete it once the original works", file.Name.Map))
 			continue
@@ -44,23 +46,30 @@ func (r *Revert) addObsoleteSources(wanted *Wanted) {
 func (r *Revert) ObsoleteDuplicates() []Duplicate {
 	finder := duplicateFinder{base: &r.Baseline}
 	files := finder.findAll(r.Record.Replacements, r.aliases)
+	for _, replacement := range r.replacementsOfOtherInstances() {
+		files = slices.DeleteFunc(files, func(file Duplicate) bool {
+			return file.mayBeDuplicateOf(replacement.Original)
+		})
+	}
+	return files
+}
+
+// replacementsOfOtherInstances returns the migrated tables of the host's other Postfix instances, as far as their records can be read.
+func (r *Revert) replacementsOfOtherInstances() []adopted.Replacement {
+	var replacements []adopted.Replacement
 	for _, dir := range adopted.Store(r.Observed.AgentDataDir()).Instances() {
 		record, err := adopted.ReadRecord(dir)
 		if dir == r.Settings.Dir() || err != nil {
 			continue
 		}
-		for _, replacement := range record.ActiveReplacements() {
-			files = slices.DeleteFunc(files, func(file Duplicate) bool {
-				return file.mayBeDuplicateOf(replacement.Original)
-			})
-		}
+		replacements = append(replacements, record.ActiveReplacements()...)
 	}
-	return files
+	return replacements
 }
 
-// HasOnlyWorkingLogin reports whether the original of a duplicate has failed its verification in a revert. The duplicate may
-// then have the only valid password, and is not deleted.
-func (r *Revert) HasOnlyWorkingLogin(file Duplicate) bool {
+// MustKeepDuplicate reports whether a duplicate may have the only valid password. A revert verifies the original, which is Postfix's own
+// file, with some lookups. If those fail, it continues only with --force, and must not delete the duplicate.
+func (r *Revert) MustKeepDuplicate(file Duplicate) bool {
 	for _, t := range r.Tables {
 		if t.Name.Map+source.CopySuffix == file.Name.Map {
 			return !t.Check.Equal()
@@ -71,7 +80,7 @@ func (r *Revert) HasOnlyWorkingLogin(file Duplicate) bool {
 	return r.Options.Force
 }
 
-// addObsoleteFallbacks removes the settings for the fallback copies of SQL and LDAP tables, or tells the operator to.
+// addObsoleteFallbacks lists the settings for the fallback copies of SQL and LDAP tables.
 func (r *Revert) addObsoleteFallbacks(wanted *Wanted) {
 	for _, obsolete := range unusedFallbacks(&r.Baseline, r.Tables) {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, obsolete.setting())
@@ -82,7 +91,7 @@ func (r *Revert) addObsoleteFallbacks(wanted *Wanted) {
 	}
 }
 
-// addObsoleteMirrors removes the settings for the mirrors that Postfix no longer reads, or tells the operator to.
+// addObsoleteMirrors lists the settings for the mirrors that Postfix no longer reads.
 func (r *Revert) addObsoleteMirrors(wanted *Wanted) {
 	for _, m := range r.ObsoleteMirrors() {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, baseline.MirrorSpellings(m.Table, m.Target)...)
@@ -102,9 +111,12 @@ func (r *Revert) ObsoleteMirrors() []api.MirrorState {
 	return append(obsolete, r.RetypedMirrors...)
 }
 
-// addObsoleteWatches ends all watches of this instance in a revert. Version 1.6 has also set up some for tables that it replaced.
+// addObsoleteWatches lists the settings for all watches of this instance.
 func (r *Revert) addObsoleteWatches(wanted *Wanted) {
-	files := maps.Clone(r.Record.Published)
+	files := map[string]string{} // the type:path of each file that may be watched, by raft table
+	maps.Copy(files, r.Record.Published)
+
+	// Version 1.6 also watched files that it had replaced, which the record does not list as published.
 	for _, t := range r.Tables {
 		files[t.RaftTable] = t.Name.String()
 	}
@@ -112,14 +124,16 @@ func (r *Revert) addObsoleteWatches(wanted *Wanted) {
 		if setting, exists := r.WatchSettingOf(raftTable); exists {
 			wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, setting)
 			wanted.Notes = append(wanted.Notes, fmt.Sprintf("the agent no longer needs %s = %s, which --apply removes", setting.Name, setting.Value))
-			r.warnOfOtherUsers(wanted, raftTable, files[raftTable])
+			if warning := unwatchedTableWarning(r.Observed, raftTable, files[raftTable]); warning != "" {
+				wanted.Warnings = append(wanted.Warnings, warning)
+			}
 		}
 	}
 }
 
-// warnOfOtherUsers warns if other relays use a raft table whose file nobody watches after a revert.
-func (r *Revert) warnOfOtherUsers(wanted *Wanted, raftTable, file string) {
-	agent := r.Observed.Agent
+// unwatchedTableWarning returns a warning if other relays use a raft table whose file nobody watches after a revert, and otherwise "".
+func unwatchedTableWarning(host *observe.Host, raftTable, file string) string {
+	agent := host.Agent
 	users := agent.OtherUsers[raftTable]
 	var use string
 	switch {
@@ -128,9 +142,9 @@ func (r *Revert) warnOfOtherUsers(wanted *Wanted, raftTable, file string) {
 	case len(users) > 0 && len(agent.OtherWatchers(raftTable)) == 0:
 		use = "is still used by " + strings.Join(users, " and ")
 	default:
-		return
+		return ""
 	}
-	wanted.Warnings = append(wanted.Warnings, fmt.Sprintf("the raft table %s no longer gets the changes of %s, but %s, "+
+	return fmt.Sprintf("the raft table %s no longer gets the changes of %s, but %s, "+
 		"where mail for new entries will be rejected; revert there too, or keep a current copy of the file there, and add it with --watch",
-		raftTable, file, use))
+		raftTable, file, use)
 }

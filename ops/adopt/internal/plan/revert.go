@@ -48,7 +48,7 @@ type Revert struct {
 func ForRevert(host *observe.Host, options Options) (*Revert, error) {
 	wishes := options.wishes()
 	wishes.Mirrors = host.Agent.Status.Mirrors
-	if err := checkDestinations(baseline.Recognize(host, wishes)); err != nil {
+	if err := checkDestinations(baseline.ForInspection(host, wishes)); err != nil {
 		return nil, err
 	}
 	return newRevert(baseline.ForRevert(host, wishes), options, host.Agent.Status.Aliases)

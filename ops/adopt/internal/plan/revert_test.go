@@ -33,8 +33,8 @@ func TestForRevert_Unknown(t *testing.T) {
 	}
 }
 
-// TestHasOnlyWorkingLogin_Repeated ensures that a forced revert keeps a duplicate also when it is repeated to finish.
-func TestHasOnlyWorkingLogin_Repeated(t *testing.T) {
+// TestMustKeepDuplicate_Repeated ensures that a forced revert keeps a duplicate also when it is repeated to finish.
+func TestMustKeepDuplicate_Repeated(t *testing.T) {
 	host := adopttest.Host(t, "virtual_alias_maps mysql:/v.cf=v\nleft\n", "virtual_alias_maps = mysql:/v.cf")
 	file := Duplicate{RaftTable: "v", Name: dict.Name{Type: "mysql", Map: "/v.cf.postraft"}}
 	for _, isForced := range []bool{false, true} {
@@ -42,7 +42,7 @@ func TestHasOnlyWorkingLogin_Repeated(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if isKept := p.HasOnlyWorkingLogin(file); isKept != isForced {
+		if isKept := p.MustKeepDuplicate(file); isKept != isForced {
 			t.Errorf("forced %v: kept %v", isForced, isKept)
 		}
 	}

@@ -105,7 +105,7 @@ func (p *Plan) recordException(word string) error {
 func (p *Plan) recordedName(t *Table) string {
 	for _, replacement := range slices.Backward(p.Record.ActiveReplacements()) {
 		isInParameter := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Parameter.String() == replacement.Parameter })
-		if isInParameter && p.OriginalOf(replacement) == t.Name.String() {
+		if isInParameter && p.ExpandOriginal(replacement) == t.Name.String() {
 			return replacement.RaftTable
 		}
 	}
@@ -114,7 +114,7 @@ func (p *Plan) recordedName(t *Table) string {
 
 // IsNamedByOnly reports whether --only names a raft table that an earlier run has migrated, or its original.
 func (p *Plan) IsNamedByOnly(raftTable string) bool {
-	return slices.ContainsFunc(p.Options.Only, func(word string) bool { return p.NamesMigrated(word, raftTable) })
+	return slices.ContainsFunc(p.Options.Only, func(word string) bool { return p.RefersToRaftTable(word, raftTable) })
 }
 
 // HasLocalAliasesIn reports whether local(8) looks up aliases in a raft table that an earlier run has migrated.

@@ -97,7 +97,7 @@ func (f duplicateFinder) findAll(replacements []adopted.Replacement, aliases []a
 		add(alias.Name, alias.Table)
 	}
 	for _, replacement := range replacements {
-		add(f.base.OriginalOf(replacement), replacement.RaftTable)
+		add(f.base.ExpandOriginal(replacement), replacement.RaftTable)
 	}
 	return files
 }

@@ -3,7 +3,6 @@ package usage
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -22,7 +21,7 @@ import (
 // A replacement must suit all readers. It is proxy:raft:NAME if they all accept that. Otherwise it is a mirror, which is a local file
 // that the agent keeps equal to the raft table. If that is not possible either, the table stays in this parameter.
 
-// A refusal says why one reader of a use cannot have proxy:raft:NAME.
+// A refusal is a reader that cannot have proxy:raft:NAME. Its policy says why, and whether it accepts a mirror.
 type refusal struct {
 	reader *observe.Parameter
 	policy policy
@@ -33,59 +32,79 @@ func (s Scanner) applyPolicies(settings *observe.Settings, u *Use, name dict.Nam
 	var refusals []refusal
 	for _, reader := range u.ReadThrough {
 		policy := s.policyIn(settings, cmp.Or(reader.Service, u.Parameter.Service), reader.Name)
-		u.addTraits(reader, policy)
+		u.Traits.addReader(reader, policy)
 		u.Services = append(u.Services, servicesReading(settings, reader)...)
 		if policy.staysBecause != "" {
 			refusals = append(refusals, refusal{reader: reader, policy: policy})
 		}
 	}
-	if why := u.ProxymapServiceObstacle(settings); why != "" && u.StaysBecause == "" {
-		u.StaysBecause = why
-		u.Help = "remove the option proxymap_service_name from that service in master.cf"
+
+	if u.StaysBecause != "" {
+		return // The syntax of the parameter already rules out any replacement.
 	}
-	isIrreplaceable := u.StaysBecause != ""
-	if !isIrreplaceable && len(refusals) > 0 {
-		s.mirrorOrKeep(settings, u, name, refusals)
+	if why := u.ProxymapServiceObstacle(settings); why != "" {
+		u.Decision = Decision{StaysBecause: why, Help: "remove the option proxymap_service_name from that service in master.cf"}
+		return
+	}
+	if len(refusals) > 0 {
+		u.Decision = s.mirrorOrKeep(settings, u.Parameter, name, refusals)
 	}
 }
 
-// addTraits adds to a use what one of its readers does with the table. A use has a trait if any reader has it.
-func (u *Use) addTraits(reader *observe.Parameter, policy policy) {
-	u.SkipsSubstitutions = u.SkipsSubstitutions || catalog.Named(reader.Name).NoSubstitution
-	u.IsCache = u.IsCache || policy.isCache
-	u.HasPasswords = u.HasPasswords || policy.hasPasswords
-	u.IsInAliasMaps = u.IsInAliasMaps || reader.Name == "alias_maps"
-	u.Lookups = max(u.Lookups, cost.Lookups(reader.Name))
-	u.Note = cmp.Or(u.Note, policy.note)
+// addReader adds what one reader does with the table. A use has a trait if any reader has it.
+func (t *Traits) addReader(reader *observe.Parameter, policy policy) {
+	t.SkipsSubstitutions = t.SkipsSubstitutions || catalog.Named(reader.Name).NoSubstitution
+	t.IsCache = t.IsCache || policy.isCache
+	t.HasPasswords = t.HasPasswords || policy.hasPasswords
+	t.IsInAliasMaps = t.IsInAliasMaps || reader.Name == "alias_maps"
+	t.Lookups = max(t.Lookups, cost.Lookups(reader.Name))
+	t.Note = cmp.Or(t.Note, policy.note)
 }
 
-// mirrorOrKeep gives a use a mirror if that satisfies all refusals, and otherwise keeps the table there. The first refusal is the reason
-// that the operator sees.
-func (s Scanner) mirrorOrKeep(settings *observe.Settings, u *Use, name dict.Name, refusals []refusal) {
+// mirrorOrKeep decides on a mirror if that satisfies all refusals, and otherwise keeps the table. origin is the parameter that names the
+// table. The first refusal is the reason that the operator sees.
+func (s Scanner) mirrorOrKeep(settings *observe.Settings, origin *observe.Parameter, name dict.Name, refusals []refusal) Decision {
 	first := refusals[0]
 	reason := first.policy.staysBecause
-	if first.reader != u.Parameter {
+	if first.reader != origin {
 		reason = fmt.Sprintf("%s uses it: %s", first.reader, reason)
 	}
-	u.Help = first.policy.help
-
-	refusesMirror := func(r refusal) bool { return !r.policy.acceptsMirror }
-	if slices.ContainsFunc(refusals, refusesMirror) {
-		u.StaysBecause = reason
-		return
+	if !allAcceptMirror(refusals) {
+		return Decision{StaysBecause: reason, Help: first.policy.help}
 	}
 
-	needsMirrorForAll := func(r refusal) bool { return !CanOverride(r.reader, u.Parameter) }
-	u.RequiresMirror = true
-	u.MirrorFitsInOverride = !slices.ContainsFunc(refusals, needsMirrorForAll)
+	decision := Decision{
+		RequiresMirror:       true, // This holds even if the table stays, and tells a plan that only the mirror is missing.
+		MirrorFitsInOverride: allCanOverride(refusals, origin),
+		Help:                 first.policy.help,
+	}
 	if s.CanMirror(settings, name) {
-		u.MirrorBecause = reason
-		return
+		decision.MirrorBecause = reason
+		return decision
 	}
-	u.StaysBecause = reason
+	decision.StaysBecause = reason
 	if s.WhyNoMirrors != "" {
-		u.Help = "it needs a mirror, but " + s.WhyNoMirrors
+		decision.Help = "it needs a mirror, but " + s.WhyNoMirrors
 	}
+	return decision
+}
+
+func allAcceptMirror(refusals []refusal) bool {
+	for _, r := range refusals {
+		if !r.policy.acceptsMirror {
+			return false
+		}
+	}
+	return true
+}
+
+func allCanOverride(refusals []refusal, origin *observe.Parameter) bool {
+	for _, r := range refusals {
+		if !CanOverride(r.reader, origin) {
+			return false
+		}
+	}
+	return true
 }
 
 // CanOverride reports whether a setting of its own can give a mirror to one program, while the table itself becomes proxy:raft:. origin is
@@ -93,8 +112,12 @@ func (s Scanner) mirrorOrKeep(settings *observe.Settings, u *Use, name dict.Name
 func CanOverride(reader, origin *observe.Parameter) bool {
 	switch reader.Name {
 	case "alias_maps", "virtual_mailbox_maps":
-		return origin.Service == "" // An option in master.cf already is the daemon's own.
+		// Only local(8) or virtual(8) needs the mirror, and gets it with an option such as "-o alias_maps=MIRROR" in master.cf. If the
+		// table is named in such an option already, nothing can override that.
+		return origin.Service == ""
 	case "fast_flush_domains":
+		// The default is $relay_domains. This parameter can name the mirror instead, while relay_domains gets proxy:raft:. If it names the
+		// table itself, there is no second parameter for proxy:raft:.
 		return reader != origin
 	default:
 		return false

@@ -16,8 +16,7 @@ import (
 //	smtpd_client_restrictions = check_client_access hash:/etc/postfix/nets   can become proxy:raft:nets
 //	mynetworks = hash:/etc/postfix/nets                                      requires a mirror
 //
-// A mirror is a local file that the agent keeps equal to a raft table. Each decision is stored as its reason, which the operator sees.
-// A plan may revise the decisions once it has read the table.
+// A mirror is a local file that the agent keeps equal to a raft table.
 
 // Tables is the result of a scan, in the order of each table's first parameter.
 type Tables []*Found
@@ -59,41 +58,57 @@ func (t *Found) Matches(word string, referrers map[string][]*observe.Parameter) 
 	})
 }
 
-// A Use is one occurrence of a table in the configuration.
+// A Use is one occurrence of a table in the configuration. Its own fields say where that is.
 type Use struct {
 	Parameter *observe.Parameter
 	Proxied   bool   // the name has "proxy:" before it
 	Inside    string // the pipemap or unionmap that contains it, or empty
-	IsCache   bool   // Postfix writes to the table here
 
-	// Services are those whose daemons open the table for this use.
-	Services []observe.Service
-
-	StaysBecause  string // why the table has to stay in this parameter; empty if it can be replaced
-	MirrorBecause string // why some program reads a mirror here; empty if all use proxy:raft:
-
-	// MirrorFitsInOverride is true if each program that needs a mirror can get it through a setting of its own, so that the parameter
-	// itself can have proxy:raft:; see CanOverride.
-	MirrorFitsInOverride bool
-
-	// UpgradedName is empty after a scan. A plan sets it to the new name of a table that was migrated earlier.
-	UpgradedName string
-
-	// Word locates the name in the unexpanded value. It is nil if an expression yields the name, which then cannot be replaced.
+	// Word locates the name in the unexpanded value. It is nil if an expression yields the name, and StaysBecause is then set.
 	// Its offsets are valid only until the parameter gets another value.
 	Word *maincf.TableWord
 
 	// ReadThrough has the parameters through which Postfix reads the use: its own, and those that refer to that by $name.
 	ReadThrough []*observe.Parameter
 
-	// These follow from the policies of the parameters through which the table is read.
-	RequiresMirror     bool   // some program cannot use proxy:raft: here, but could use a mirror
+	// Services are those whose daemons open the table for this use.
+	Services []observe.Service
+
+	Traits
+	Decision
+}
+
+// Traits say what Postfix does with a table in one use. They follow from the parameters in Use.ReadThrough.
+type Traits struct {
+	IsCache            bool   // Postfix writes to it
 	IsInAliasMaps      bool   // local(8) looks up aliases in it
 	HasPasswords       bool   // its values are passwords
 	SkipsSubstitutions bool   // Postfix skips its rules with $number
 	Lookups            int    // the number of lookups per message, if they are many; see cost.Lookups
-	Help               string // what the operator can do about StaysBecause
 	Note               string // advice in case the table is migrated
+}
+
+// A Decision says what replaces a table in one use. A scan makes it, and a plan may revise it once it has read the table. An outcome is
+// stored as its reason, which the operator sees. The first line that applies counts:
+//
+//	StaysBecause is set       the parameter keeps the table
+//	MirrorBecause is empty    the parameter gets proxy:raft:NAME
+//	MirrorFitsInOverride      the same, but one program gets the mirror, as with "local -o alias_maps=MIRROR" in master.cf
+//	otherwise                 the parameter gets the mirror
+type Decision struct {
+	StaysBecause  string // why the table has to stay in this parameter
+	Help          string // what the operator can do about StaysBecause
+	MirrorBecause string // why some program reads a mirror here
+
+	// RequiresMirror is true if some program cannot use proxy:raft: here, but could use a mirror. It states the need, so it is also true if
+	// the table stays for lack of a mirror.
+	RequiresMirror bool
+
+	// MirrorFitsInOverride is true if each program that requires a mirror can get it through a setting of its own; see CanOverride.
+	MirrorFitsInOverride bool
+
+	// UpgradedName is empty after a scan. A plan sets it to the new name of a table that was migrated earlier.
+	UpgradedName string
 }
 
 // ApprovalParam returns the parameter that must approve a proxied table for this use.
@@ -125,7 +140,7 @@ func (u *Use) SyntaxObstacle() (why, help string) {
 	switch {
 	case u.Parameter.Service != "" && strings.ContainsAny(observe.WithCommas(u.Parameter.Raw), " \t"):
 		return "postconf cannot change a value with white space in master.cf", "put the value into a parameter of main.cf, and refer to that"
-	case u.Word == nil:
+	case u.IsInExpression():
 		return "named by an expression with $ that postraft cannot analyze", "write the name of the table without the expression"
 	case u.Word.Compound != nil && u.Word.Compound.Proxied:
 		return "inside a table that is proxied as a whole, which proxymap(8) assembles",
@@ -135,7 +150,8 @@ func (u *Use) SyntaxObstacle() (why, help string) {
 	}
 }
 
-// ReplacedBy returns the entry for the record which says that a raft table has replaced this use.
+// ReplacedBy returns the entry for the migration's record which says that a raft table has replaced this use. The use must not be in an
+// expression, because no raft table can replace it there.
 func (u *Use) ReplacedBy(raftTable string) adopted.Replacement {
 	return adopted.Replacement{
 		Parameter: u.Parameter.String(),
