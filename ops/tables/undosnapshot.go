@@ -8,9 +8,13 @@ package tables
 //
 //   - the caches of Postfix;
 //   - the entries of a table that its source or watched file has imported again, because those are newer than what the undo would write;
-//   - the tokens, which no undo may change in passing.
+//   - the tokens, because an undo of other tables must not change who has access.
 //
-// A "part" is what the restore has done to one table.
+// A "part" is what the restore has done to one table, with up to three versions of it. For a restore at 10:00 and an undo at 10:05:
+//
+//	before    the table at 09:59, to which the undo returns; nil if the restore has created it
+//	after     the table as the restore has left it at 10:00
+//	current   the table at 10:05; nil if it does not exist now
 
 import (
 	"slices"
@@ -24,7 +28,7 @@ import (
 func (p *Plan) selectRestoredParts(parts []tablePart) (reverted []tablePart, skipped []string) {
 	changesOtherTables := slices.ContainsFunc(parts, func(part tablePart) bool { return !p.holdsTokensOrCache(part) })
 	if !changesOtherTables {
-		// The caller can only mean these tables, so the usual rules of an undo decide.
+		// The restore has changed only tokens or caches, so the operator must mean those. Skipping them would leave nothing to undo.
 		return parts, nil
 	}
 
@@ -50,16 +54,17 @@ func (p *Plan) holdsTokensOrCache(part tablePart) bool {
 	return dict.IsReserved(part.name) || p.restoresPostfixCache(part.name, part.before, part.current)
 }
 
-// restoresPostfixCache reports whether a table of a restore is a cache of Postfix. The version before the restore decides that, unless it
-// is nil. So the report of the restore and its undo agree, even if the restore has changed the settings.
-func (p *Plan) restoresPostfixCache(name string, before, after *fsm.Table) bool {
+// restoresPostfixCache reports whether a table of a restore is a cache of Postfix. A restore may change the settings that decide this, yet
+// its report and its undo must agree. So both judge by the version before the restore, and by any later one only if there was none.
+func (p *Plan) restoresPostfixCache(name string, before, later *fsm.Table) bool {
 	if before != nil {
 		return p.isPostfixCache(name, before)
 	}
-	return p.isPostfixCache(name, after)
+	return p.isPostfixCache(name, later)
 }
 
-// isDropReverted reports whether a dropped table exists again with its previous content. The restore prints a command for that too.
+// isDropReverted reports whether a table that the restore has dropped exists again with its previous content. That happens if the operator
+// has already brought it back with "postraft table restore".
 func (part tablePart) isDropReverted() bool {
 	if part.kind != droppedTable || part.current == nil || part.current.Type != part.before.Type {
 		return false
@@ -69,10 +74,16 @@ func (part tablePart) isDropReverted() bool {
 
 // isReimported reports whether a source or a watched file has changed a table since the restore.
 func (p *Plan) isReimported(part tablePart) bool {
-	later, _ := p.node.FSM().History().Since(p.state, part.name, part.records[0].Index)
-	return slices.ContainsFunc(later, func(record fsm.Record) bool {
-		return record.Way == fsm.WayServer || record.Way == fsm.WayWatchFile
-	})
+	restoreIndex := part.records[0].Index
+
+	// The second result tells whether the history has a gap. An import that is missing there only means that the table is not skipped.
+	laterChanges, _ := p.node.FSM().History().Since(p.state, part.name, restoreIndex)
+	return slices.ContainsFunc(laterChanges, isAutomaticImport)
+}
+
+// isAutomaticImport reports whether a change came from a table's source, such as an SQL server, or from its watched file.
+func isAutomaticImport(change fsm.Record) bool {
+	return change.Way == fsm.WayServer || change.Way == fsm.WayWatchFile
 }
 
 // onlyAnnotations reduces the part of a hash table to its notes and temporary values. Those are the operator's, so an import does not bring
@@ -81,15 +92,18 @@ func (part tablePart) onlyAnnotations() (reduced tablePart, ok bool) {
 	if part.kind != replacedEntries || part.current == nil || part.current.Type != dict.TypeHash {
 		return tablePart{}, false
 	}
-	// With the same permanent values, the two versions differ only in their annotations.
+
+	// An undo writes the difference between after and before. Reimported gives both the values of the latest import, and keeps their
+	// notes and temporary values, so that only those still differ.
 	imported := part.current.Permanent()
 	part.before = part.before.Reimported(imported)
 	part.after = part.after.Reimported(imported)
-	part.yieldsToLaterChanges = true
+	part.yieldsToLaterChanges = true // An entry that was modified again keeps its value, and does not prevent the undo.
 	return part, !part.isEmpty()
 }
 
-// tablesWithOtherSettings returns the tables to which the finished plan of an undo does not give the settings from before the restore.
+// tablesWithOtherSettings returns the tables whose settings after the undo will still differ from those before the restore. The plan must
+// be complete.
 func (p *Plan) tablesWithOtherSettings(parts []tablePart) []string {
 	replaced := map[string]*fsm.Table{}
 	for _, table := range p.Tables {

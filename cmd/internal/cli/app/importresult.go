@@ -1,6 +1,9 @@
 package app
 
 // This file reports a change that has replaced the content of a table: an import, a sync from a source, or the restore of a version.
+//
+// A script gets the counts of added, changed and removed entries on standard output. A person at a terminal gets a Confirmation, which is a
+// sentence such as "Imported FILE into TABLE: 2 added.", usually with the command that undoes the change.
 
 import (
 	"postraft/cmd/internal/cli/describe"
@@ -10,15 +13,14 @@ import (
 	"postraft/ops/tables"
 )
 
-// PrintImportResult prints the result of a sync, or of a restore that needs no confirmation.
-func (a *App) PrintImportResult(result tables.ImportResult) error {
-	// The next sync would revert an undo.
-	done := a.DescribeImport("Synchronized "+result.Table, result).WithUndo(Suggestion{})
-	return a.PrintImportReply(done, api.ImportReply{ImportResult: result})
+// PrintSync prints the result of a sync. It suggests no undo, because the next sync would revert that.
+func (a *App) PrintSync(result tables.ImportResult) error {
+	done := summarizeImport("Synchronized "+result.Table, result)
+	return a.PrintImport(done, api.ImportReply{ImportResult: result})
 }
 
-// PrintImportReply prints the counts of an import, with the confirmation done unless it was a dry run.
-func (a *App) PrintImportReply(done Confirmation, reply api.ImportReply) error {
+// PrintImport prints the counts of an import, with the confirmation done unless it was a dry run.
+func (a *App) PrintImport(done Confirmation, reply api.ImportReply) error {
 	result := reply.ImportResult
 	reply.Review = a.Review
 	// Scripts expect standard output to have only the counts, and standard error to be empty without a reason.
@@ -35,17 +37,37 @@ func (a *App) PrintImportReply(done Confirmation, reply api.ImportReply) error {
 	return a.PrintChange(done, reply, "%s: %s", result.Table, describe.ImportCounts(result))
 }
 
-// DescribeImport confirms a change of the content of a table. action starts the sentence, as in "Imported FILE into TABLE".
+// DescribeImport returns the confirmation of an import, with its undo. action starts the sentence, as in "Imported FILE into TABLE".
 func (a *App) DescribeImport(action string, result tables.ImportResult) Confirmation {
-	done := Confirmationf("%s: %s.", action, describe.EntryCounts{Added: result.Added, Changed: result.Changed, Removed: result.Removed})
-	switch {
-	case !result.Differs && result.Modified() == 0:
+	return summarizeImport(action, result).WithUndo(a.undoOfImport(result))
+}
+
+func summarizeImport(action string, result tables.ImportResult) Confirmation {
+	if !hasChangedTable(result) {
 		return Confirmationf("Nothing was changed, because %s already has that content.", result.Table)
-	case result.Was == 0:
-		return done.WithUndo(a.Suggest("table drop", result.Table))
-	case dict.IsReserved(result.Table):
-		return done.WithUndo(a.RestoreByVersion(result.Table, result.Version-1)) // "undo --index" refuses to change tokens.
-	default:
-		return done.WithUndo(a.UndoByIndex(result.Version))
 	}
+	counts := describe.EntryCounts{Added: result.Added, Changed: result.Changed, Removed: result.Removed}
+	return Confirmationf("%s: %s.", action, counts)
+}
+
+// undoOfImport returns the command that reverts an import, or zero if there is nothing to revert.
+func (a *App) undoOfImport(result tables.ImportResult) Suggestion {
+	isNewTable := result.Was == 0 // Was is the version before the import.
+	importIndex := result.Version // The version of a table is the raft index of its last change.
+	switch {
+	case !hasChangedTable(result):
+		return Suggestion{}
+	case isNewTable:
+		return a.Suggest("table drop", result.Table)
+	case dict.IsReserved(result.Table):
+		// "undo --index" refuses to change the table of tokens, so that is restored as it was just before the import.
+		return a.RestoreByVersion(result.Table, importIndex-1)
+	default:
+		return a.UndoByIndex(importIndex)
+	}
+}
+
+// hasChangedTable reports whether an import had any effect. Modified only counts entries, while Differs covers the table as a whole.
+func hasChangedTable(result tables.ImportResult) bool {
+	return result.Modified() > 0 || result.Differs
 }

@@ -1,6 +1,6 @@
 package entrycmd
 
-// This file confirms the change of one entry. The reply to a write has only a raft index, so the details come from the history, which
+// This file describes the change of one entry. The reply to a write has only a raft index, so the details come from the history, which
 // knows the previous value even after a concurrent write.
 
 import (
@@ -13,29 +13,8 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
-	"postraft/ops/client"
 	"postraft/ops/tables"
 )
-
-// printEntryConfirmation prints the confirmation for the last write of a client. It returns that change, which is zero
-// if it was not looked up.
-func (c *writeCommand) printEntryConfirmation(ctx context.Context, writer *client.Client, table string, key []byte) tables.Event {
-	if !c.ShowsConfirmations() {
-		return tables.Event{}
-	}
-	if !writer.Changed() {
-		c.PrintConfirmation(app.Confirmationf("Nothing was changed, because %s already has that value.", screen.FormatField(key)))
-		return tables.Event{}
-	}
-	event, isKnown := findEvent(ctx, c.App, table, key, writer.Index())
-	if !isKnown {
-		done := app.Confirmationf("Saved the change of %s in %s.", screen.FormatField(key), table)
-		c.PrintConfirmation(done.WithUndo(entryUndoCommand(c.App, table, key)))
-		return tables.Event{}
-	}
-	c.PrintConfirmation(describeWrite(table, event, time.Now()).WithUndo(undoCommandForEvent(ctx, c.App, table, event)))
-	return event
-}
 
 func describeWrite(table string, event tables.Event, now time.Time) app.Confirmation {
 	key := screen.FormatField(event.Key)

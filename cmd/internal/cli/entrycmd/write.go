@@ -1,7 +1,11 @@
 package entrycmd
 
+// This file has what "postraft put" and "postraft delete" share: their flags, and the report after the write. A person at a terminal gets a
+// confirmation, which is a sentence about the change and the command that undoes it. A script gets output only with --json or --dry-run.
+
 import (
 	"context"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -30,24 +34,49 @@ func (c *writeCommand) addFlags(cmd *cobra.Command) {
 	app.AddOverrideSourceFlag(cmd, &c.force)
 }
 
-// finish reports a successful write. A script without --json gets no output.
+// finish reports the successful write that agent has just made, and waits for the other nodes if the operator has asked for that.
 func (c *writeCommand) finish(ctx context.Context, agent *client.Client, table string, key []byte) error {
 	if c.dryRun {
 		return c.PrintDryRun(app.ChangeResult{Changed: agent.Changed(), DryRun: true, Review: c.Review})
 	}
-	if len(c.members) > 0 && !agent.Changed() && c.ShowsConfirmations() {
-		c.PrintConfirmation(app.Confirmationf("Nothing was changed, because %s already has those members.", screen.FormatField(key)))
-		return c.WaitAllIfRequested(ctx, agent.Index())
-	}
-	event := c.printEntryConfirmation(ctx, agent, table, key)
-	hasReplacedValue := event.New != nil && len(c.members) == 0 && !c.onlyTemporary
-	if hasReplacedValue && dropsMembers(string(event.Old), string(event.New)) {
-		c.Tell("To add a recipient and keep the others, use --member.", "")
-	}
-	if c.JSON {
-		if err := c.PrintJSON(app.ChangeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.Review}); err != nil {
-			return err
-		}
+	if err := c.reportWrite(ctx, agent, table, key); err != nil {
+		return err
 	}
 	return c.WaitAllIfRequested(ctx, agent.Index())
+}
+
+func (c *writeCommand) reportWrite(ctx context.Context, agent *client.Client, table string, key []byte) error {
+	if c.JSON {
+		return c.PrintJSON(app.ChangeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.Review})
+	}
+	if !c.ShowsConfirmations() {
+		return nil
+	}
+	switch {
+	case agent.Changed():
+		c.confirmChange(ctx, table, key, agent.Index())
+	case len(c.members) > 0:
+		c.PrintConfirmation(app.Confirmationf("Nothing was changed, because %s already has those members.", screen.FormatField(key)))
+	default:
+		c.PrintConfirmation(app.Confirmationf("Nothing was changed, because %s already has that value.", screen.FormatField(key)))
+	}
+	return nil
+}
+
+// confirmChange confirms the change of a key at a raft index, with its old and new value if the table's history has them.
+func (c *writeCommand) confirmChange(ctx context.Context, table string, key []byte, index uint64) {
+	event, isKnown := findEvent(ctx, c.App, table, key, index)
+	if !isKnown {
+		done := app.Confirmationf("Saved the change of %s in %s.", screen.FormatField(key), table)
+		c.PrintConfirmation(done.WithUndo(entryUndoCommand(c.App, table, key)))
+		return
+	}
+	done := describeWrite(table, event, time.Now())
+	c.PrintConfirmation(done.WithUndo(undoCommandForEvent(ctx, c.App, table, event)))
+
+	// Somebody who replaces "ann@example.com, bob@example.com" by "eve@example.com" may have meant to add that address.
+	isPlainPut := event.New != nil && len(c.members) == 0 && !c.onlyTemporary
+	if isPlainPut && dropsMembers(string(event.Old), string(event.New)) {
+		c.Tell("To add a recipient and keep the others, use --member.", "")
+	}
 }

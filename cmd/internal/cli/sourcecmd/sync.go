@@ -47,5 +47,5 @@ func (c *syncCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return c.PrintImportResult(result)
+	return c.PrintSync(result)
 }

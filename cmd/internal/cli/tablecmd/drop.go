@@ -1,5 +1,8 @@
 package tablecmd
 
+// This file implements "postraft table drop". The history keeps the last version of a dropped table, so the command also says how to
+// restore that.
+
 import (
 	"context"
 
@@ -7,10 +10,11 @@ import (
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/fsm"
+	"postraft/ops/client"
 )
 
 func newDropCommand(a *app.App) *cobra.Command {
-	c := &retireCommand{App: a}
+	c := &dropOrRenameCommand{App: a}
 	cmd := &cobra.Command{
 		Use:   "drop NAME",
 		Short: "Delete a table and all its entries",
@@ -26,7 +30,7 @@ func newDropCommand(a *app.App) *cobra.Command {
 	return cmd
 }
 
-func (c *retireCommand) runDrop(ctx context.Context, args []string) error {
+func (c *dropOrRenameCommand) runDrop(ctx context.Context, args []string) error {
 	name := args[0]
 	agent := c.ChangeClient(c.dryRun)
 	if err := c.confirmUnused(ctx, agent, name); err != nil {
@@ -35,24 +39,38 @@ func (c *retireCommand) runDrop(ctx context.Context, args []string) error {
 	if err := agent.AlterTable(ctx, &fsm.Drop{Table: name}, c.force); err != nil {
 		return err
 	}
+
+	// The client has stored the agent's findings about the change in c.Review, such as its effect on mail.
 	if c.dryRun {
 		return c.PrintDryRun(app.ChangeResult{Changed: agent.Changed(), DryRun: true, Review: c.Review})
 	}
 	if c.JSON {
 		return c.PrintJSON(app.ChangeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.Review})
 	}
+	return c.reportDrop(ctx, agent, name)
+}
 
-	// The version to restore must come from the history. The index of the reply may already include
-	// later changes, at which the table no longer existed.
+// reportDrop prints a confirmation for a person on standard error, and a line for a script on standard output. If both go to a terminal,
+// the confirmation suffices.
+func (c *dropOrRenameCommand) reportDrop(ctx context.Context, agent *client.Client, name string) error {
 	done := app.Confirmationf("Dropped table %s.", name)
-	history, err := agent.History(ctx, name, nil)
-	if err != nil || len(history.Versions) == 0 {
+	version, isKnown := versionBeforeDrop(ctx, agent, name)
+	if !isKnown {
 		return c.PrintChange(done, nil, "%s: dropped", name)
 	}
-	version := history.Versions[len(history.Versions)-1].Version
 	c.PrintConfirmation(done.WithUndo(c.RestoreByVersion(name, version)))
 	if !c.ConfirmationSuffices() {
 		c.PrintDropped(name, version)
 	}
 	return nil
+}
+
+// versionBeforeDrop returns the last version of a dropped table. That must come from the history, because the raft index in the reply to
+// the drop may already include later changes.
+func versionBeforeDrop(ctx context.Context, agent *client.Client, name string) (version uint64, isKnown bool) {
+	history, err := agent.History(ctx, name, nil)
+	if err != nil || len(history.Versions) == 0 {
+		return 0, false // The table has been dropped, so the command must not fail for lack of a hint.
+	}
+	return history.Versions[len(history.Versions)-1].Version, true
 }

@@ -121,7 +121,7 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 	if wasUnknown && !result.Differs {
 		done = app.Confirmationf("Table %s now has the content of %s.", name, app.DescribeInput(file))
 	}
-	if err := c.PrintImportReply(done, api.ImportReply{ImportResult: result, Reading: api.ReadingOf(content)}); err != nil {
+	if err := c.PrintImport(done, api.ImportReply{ImportResult: result, Reading: api.ReadingOf(content)}); err != nil {
 		return err
 	}
 	if result.Was == 0 && !result.DryRun {

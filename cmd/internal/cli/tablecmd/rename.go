@@ -12,7 +12,7 @@ import (
 )
 
 func newRenameCommand(a *app.App) *cobra.Command {
-	c := &retireCommand{App: a}
+	c := &dropOrRenameCommand{App: a}
 	cmd := &cobra.Command{
 		Use:   "rename OLD NEW",
 		Short: "Rename a table",
@@ -29,7 +29,7 @@ Lookups under the old name then return a temporary error, so Postfix defers mail
 	return cmd
 }
 
-func (c *retireCommand) runRename(ctx context.Context, args []string) error {
+func (c *dropOrRenameCommand) runRename(ctx context.Context, args []string) error {
 	oldName, newName := args[0], args[1]
 	if err := dict.CheckTableName(newName); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/describe"
+	"postraft/ops/api"
 )
 
 // restoreCommand implements "postraft table restore".
@@ -55,7 +56,7 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 		return err
 	}
 	if c.JSON || c.dryRun {
-		return c.PrintImportResult(result)
+		return c.PrintImport(app.Confirmation{}, api.ImportReply{ImportResult: result}) // Neither shows a confirmation.
 	}
 
 	var replaced string

@@ -15,23 +15,23 @@ import (
 const inUseHelp = `If Postfix has looked up the table on any relay within the last day, the command names those relays, and on a terminal
 asks for confirmation. An agent only knows of lookups since it started.`
 
-// retireCommand implements "postraft table drop" and "postraft table rename". After either, lookups
+// dropOrRenameCommand implements "postraft table drop" and "postraft table rename". After either, lookups
 // under the table's name fail.
-type retireCommand struct {
+type dropOrRenameCommand struct {
 	*app.App
 	yes    bool
 	dryRun bool
 	force  bool
 }
 
-func (c *retireCommand) addFlags(cmd *cobra.Command) {
+func (c *dropOrRenameCommand) addFlags(cmd *cobra.Command) {
 	app.AddYesFlag(cmd, &c.yes)
 	app.AddDryRunFlag(cmd, &c.dryRun)
 	cmd.Flags().BoolVar(&c.force, "force", false, app.ForceProblemsHelp+"; this does not replace --yes")
 }
 
 // confirmUnused asks for confirmation if Postfix has recently used a table. Scripts only get a warning.
-func (c *retireCommand) confirmUnused(ctx context.Context, agent *client.Client, table string) error {
+func (c *dropOrRenameCommand) confirmUnused(ctx context.Context, agent *client.Client, table string) error {
 	uses, err := agent.TableUses(ctx, table)
 	if api.HasKind(err, api.Usage) {
 		// The agent is too old to know this request.

@@ -29,29 +29,36 @@ func (c *setCommand) tableForUndo(ctx context.Context, name string) (table fsm.T
 // confirmChange prints the confirmation for the change at a raft index. before describes the table without that change.
 func (c *setCommand) confirmChange(ctx context.Context, before fsm.TableInfo, index uint64) {
 	done := app.Confirmationf("Changed the settings of %s.", before.Name)
-	previous := before.Settings.Settings
+	previous := before.Settings.Settings // TableInfo wraps the dict.Settings in a type of its own.
 	current := previous.With(c.settings.change)
 
 	if !losesEntries(before, current) {
-		if flags := flagsToRestore(previous, current); len(flags) > 0 {
+		if flags := flagsToRestore(current, previous); len(flags) > 0 {
 			done = done.WithUndo(c.Suggest("table set", before.Name).With(flags...))
 		}
 		c.PrintConfirmation(done)
 		return
 	}
 
-	trial := c.DetailsClient()
-	trial.DryRun = true
-	_, err := trial.UndoStep(ctx, index, false)
 	switch {
-	case err != nil: // The history does not keep the entries that a cache loses.
+	case !c.canUndoByIndex(ctx, index):
 		c.PrintConfirmation(done)
-	case differOnlyInLimits(previous, current):
+	case differOnlyInLimits(current, previous):
 		c.PrintConfirmation(done.WithUndo(c.UndoByIndex(index)))
 	default:
 		c.PrintConfirmation(done)
 		c.Tell("The new limit deletes entries.", "To restore only those and the previous limit: "+c.UndoByIndex(index).String())
 	}
+}
+
+// canUndoByIndex tests with a dry run whether "postraft undo" can revert the change at a raft index. For example, it cannot for a cache,
+// whose lost entries the history does not keep. Any other error counts as no too, because an untested undo must not be suggested.
+func (c *setCommand) canUndoByIndex(ctx context.Context, index uint64) bool {
+	const force = false // The suggested command has no --force either.
+	agent := c.DetailsClient()
+	agent.DryRun = true
+	_, err := agent.UndoStep(ctx, index, force)
+	return err == nil
 }
 
 // losesEntries reports whether new settings delete entries from a table, at once or earlier than they would have expired.
@@ -62,23 +69,26 @@ func losesEntries(table fsm.TableInfo, settings dict.Settings) bool {
 	return isOverfull || expiresEarlier && table.Entries > 0
 }
 
-func differOnlyInLimits(previous, current dict.Settings) bool {
+func differOnlyInLimits(current, previous dict.Settings) bool {
 	current.MaxEntries = previous.MaxEntries
 	current.ExpireAfter = previous.ExpireAfter
 	return current == previous
 }
 
 // flagsToRestore returns the flags of "table set" that turn the current settings into the previous ones, or nil if no flags can.
-func flagsToRestore(previous, current dict.Settings) []string {
+func flagsToRestore(current, previous dict.Settings) []string {
 	var flags []string
 	for _, setting := range describe.SettingsToChange(current, previous) {
 		if setting.Value == describe.NotSet {
-			return nil // No value unsets max-removal. 50% is stricter than no setting, under which a published file may delete more.
+			// No flag can unset max-removal again. Naming its default of 50% would not be the same, because the import of a watched file
+			// may exceed the default, but not an explicit limit.
+			return nil
 		}
 		flags = append(flags, "--"+setting.Flag, setting.Value)
 	}
 	if current.ExpireAfter != previous.ExpireAfter && previous.ExpireAfter > 0 {
-		flags = append(flags, "--force") // The guards count a shorter lifetime as the deletion of all entries.
+		// The undo may shorten the lifetime of the entries. The agent treats that like the deletion of all of them, which needs --force.
+		flags = append(flags, "--force")
 	}
 	return flags
 }

@@ -20,7 +20,7 @@ func TestFlagsToRestore(t *testing.T) {
 	}
 	for _, previous := range all {
 		for _, current := range all {
-			words := flagsToRestore(previous, current)
+			words := flagsToRestore(current, previous)
 			if previous.MaxRemoval == 0 && current.MaxRemoval != 0 {
 				if words != nil {
 					t.Errorf("%q cannot unset max-removal", words)
