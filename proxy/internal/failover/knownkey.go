@@ -20,29 +20,39 @@ const maxKnownKeys = 64
 
 // nextKnownKey returns the key for the next test of a table, or nil if the table has none besides the excluded one, which may be nil.
 func (s *Site) nextKnownKey(t serverTable, excluded []byte) []byte {
-	stored, err := s.Catalog.State(t.config.Table)
-	if err != nil {
-		return nil
-	}
+	// Each failure advances by one key, and the first key follows the last. A table with the keys a, b and c is tested with a, b, c, a.
 	position := int(t.health.failedKnownKeys.Load() % maxKnownKeys)
-	var keys [][]byte
-	for key := range s.Catalog.Copies().Resolving(stored).Entries(t.config.Table) {
-		if !bytes.EqualFold(key, excluded) {
-			keys = append(keys, bytes.Clone(key))
-		}
-		if len(keys) > position {
-			break
-		}
-	}
+	keys := s.firstKnownKeys(t.config.Table, position+1, excluded)
 	if len(keys) == 0 {
 		return nil
 	}
-	return keys[position%len(keys)]
+	return keys[position%len(keys)] // The table may have fewer keys than were asked for.
+}
+
+// firstKnownKeys returns up to limit keys from the raft table that has the copy of a server's table. It returns none if that is unreadable.
+func (s *Site) firstKnownKeys(raftTable string, limit int, excluded []byte) [][]byte {
+	stored, err := s.Catalog.State(raftTable)
+	if err != nil {
+		return nil
+	}
+	// A copy may be stored in a form of its own. This view has the entries as Postfix would find them on the server.
+	postfixView := s.Catalog.Copies().Resolving(stored)
+
+	var keys [][]byte
+	for key := range postfixView.Entries(raftTable) {
+		if !bytes.EqualFold(key, excluded) {
+			keys = append(keys, bytes.Clone(key))
+		}
+		if len(keys) == limit {
+			break
+		}
+	}
+	return keys
 }
 
 // knownLookup returns the lookup of a known key with the flags of a client's request, or nil if the table has no such key.
 func (s *Site) knownLookup(t serverTable, clientRequest *wire.Request) *wire.Request {
-	lookup := copyFlags(clientRequest)
+	lookup := requestWithoutKey(clientRequest)
 	lookup.Key = s.nextKnownKey(t, nil)
 	if lookup.Key == nil {
 		return nil
@@ -60,9 +70,19 @@ func probeKnownKey(ctx context.Context, service stock.Forwarder, t serverTable, 
 	return diagnosis
 }
 
-// findLoginFailure tests the login that some tables share, with one lookup in the first table that can be tested. The lookup has the flags
-// of a client's request, but another key. The result is that table if the lookup fails, and otherwise nil. The only error is ErrInterrupted.
-func (s *Session) findLoginFailure(ctx context.Context, tables []serverTable, clientRequest *wire.Request) (*serverTable, error) {
+// A loginResult says what a lookup of a known key has shown about Postfix's login to a server.
+type loginResult int
+
+const (
+	loginUntestable loginResult = iota // each table lacks a known key, or is refused by proxymap(8)
+	loginWorks
+	loginFails
+	loginTestInterrupted // the lookup was given up for a reason that says nothing about the server
+)
+
+// testLogin tests the login that some tables share, with one lookup in the first table that can be tested. It returns that table, if any,
+// and records the result in its health. The lookup has the flags of a client's request, but another key.
+func (s *Session) testLogin(ctx context.Context, tables []serverTable, clientRequest *wire.Request) (loginResult, serverTable) {
 	withTimeout, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	for _, table := range tables {
@@ -72,31 +92,31 @@ func (s *Session) findLoginFailure(ctx context.Context, tables []serverTable, cl
 		}
 
 		// This uses the same connections as mail does. A new process of proxymap(8) might read another password from the table's file.
-		list, err := s.service.Stock.Forward(withTimeout, nil, table.appendLookup(nil, clientRequest, key))
+		reply, err := s.service.Stock.Forward(withTimeout, nil, table.appendLookup(nil, clientRequest, key))
 		if isInterrupted(ctx, err) {
-			return nil, ErrInterrupted
+			return loginTestInterrupted, serverTable{}
 		}
 		status := wire.Retry
 		if err == nil {
-			status = wire.ParseReply(list, wire.Lookup).Status
+			status = wire.ParseReply(reply, wire.Lookup).Status
 		}
 
 		switch status {
 		case wire.OK, wire.NoKey:
 			table.noteSuccessfulTrial()
-			return nil, nil
+			return loginWorks, table
 		case wire.Retry:
 			table.health.failedKnownKeys.Add(1)
-			return &table, nil
+			return loginFails, table
 		default:
 			// proxymap(8) has refused the table without a login, for example because only another Postfix instance uses it.
 		}
 	}
-	return nil, nil
+	return loginUntestable, serverTable{}
 }
 
-// copyFlags returns a request without a key, which has the protocol version and the flags of another, and shares no memory with it.
-func copyFlags(request *wire.Request) *wire.Request {
+// requestWithoutKey returns a request that has only the protocol version and the flags of another, and shares no memory with it.
+func requestWithoutKey(request *wire.Request) *wire.Request {
 	return &wire.Request{
 		Version:       request.Version,
 		InstanceFlags: request.InstanceFlags,

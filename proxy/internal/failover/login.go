@@ -13,6 +13,9 @@ package failover
 //  2. Another key is looked up in a second table with that login, such as mailbox.cf. If that fails too, the pause begins.
 //  3. Once a minute, a lookup in one of those two tables tests the login again. That is called a trial.
 //  4. The pause ends when a trial works, or when Postfix is reloaded.
+//
+// Steps 1 and 2 run in the goroutine of the failed lookup. It holds the server's loginTest, a gate at which other lookups wait meanwhile.
+// Step 3 runs in a goroutine of its own, which is started by the one lookup that claims the trial.
 
 import (
 	"context"
@@ -35,7 +38,8 @@ func (q *Query) askUnlessPaused(ctx context.Context) (wire.Reply, error) {
 		table.server.loginTest.wait(ctx)
 		q.session.runLoginTrialIfDue(table, lookup)
 		if table.isPaused() {
-			// The status takes the tables that use their copies from the circuit breaker.
+			// The circuit breaker, which tracks the failures of a server, has no part in a pause. But "postraft status" learns from it
+			// which tables are answered by their copies, so a paused lookup counts as a failure.
 			table.server.breaker.Record(table.config.Table, breaker.Failed)
 			return wire.Reply{}, errServerFails
 		}
@@ -65,13 +69,17 @@ func (s *Session) pauseIfLoginFails(ctx context.Context, first serverTable, fail
 	}
 
 	others := s.otherTablesWithLogin(first)
-	second, err := s.findLoginFailure(ctx, others, failed)
-	if err != nil || second == nil {
-		return
+	result, second := s.testLogin(ctx, others, failed)
+	if result == loginFails {
+		s.pauseUntilNextTrial(ctx, append(others, first), []serverTable{second, first})
 	}
+}
+
+// pauseUntilNextTrial pauses tables, in place of any earlier pause. The trial will use the first of trialTables that can be tested.
+func (s *Session) pauseUntilNextTrial(ctx context.Context, tables, trialTables []serverTable) {
 	pause := &loginPause{
-		tables:      append(others, first),
-		trialTables: []serverTable{*second, first},
+		tables:      tables,
+		trialTables: trialTables,
 		trialAt:     time.Now().Add(loginRetryInterval),
 		hasReloaded: s.service.WatchReload(ctx, loginRetryInterval),
 	}
@@ -85,11 +93,11 @@ func (s *Session) runLoginTrialIfDue(table serverTable, lookup *wire.Request) {
 		return
 	}
 
-	flags := copyFlags(lookup) // The trial may outlast the client's request.
+	request := requestWithoutKey(lookup) // The trial may outlast the client's request.
 	doneCh := make(chan struct{})
 	s.service.Go(func(ctx context.Context) {
 		defer close(doneCh)
-		s.runLoginTrial(ctx, pause, flags)
+		s.runLoginTrial(ctx, pause, request)
 	})
 	select {
 	case <-doneCh:
@@ -98,23 +106,16 @@ func (s *Session) runLoginTrialIfDue(table serverTable, lookup *wire.Request) {
 }
 
 // runLoginTrial tests the login, and either ends the pause or replaces it with that for the next minute.
-func (s *Session) runLoginTrial(ctx context.Context, pause *loginPause, flags *wire.Request) {
-	failing, err := s.findLoginFailure(ctx, pause.trialTables, flags)
-	if err != nil {
-		pause.releaseTrial() // The trial was interrupted, so the next lookup repeats it.
-		return
+func (s *Session) runLoginTrial(ctx context.Context, pause *loginPause, request *wire.Request) {
+	result, _ := s.testLogin(ctx, pause.trialTables, request)
+	switch result {
+	case loginTestInterrupted:
+		pause.releaseTrial() // The next lookup repeats the trial.
+	case loginWorks, loginUntestable:
+		pause.end() // Only a proven failure justifies answers from a copy.
+	case loginFails:
+		// The two tables take turns, so that a broken query in one of them cannot make the pause permanent.
+		swapped := []serverTable{pause.trialTables[1], pause.trialTables[0]}
+		s.pauseUntilNextTrial(ctx, pause.tables, swapped)
 	}
-	if failing == nil {
-		pause.end()
-		return
-	}
-
-	// The two tables take turns, so that a broken query in one of them cannot make the pause permanent.
-	next := &loginPause{
-		tables:      pause.tables,
-		trialTables: []serverTable{pause.trialTables[1], pause.trialTables[0]},
-		trialAt:     time.Now().Add(loginRetryInterval),
-		hasReloaded: s.service.WatchReload(ctx, loginRetryInterval),
-	}
-	next.begin()
 }

@@ -25,7 +25,7 @@ func (q *Query) runTrial(trial *breaker.Trial) (wire.Reply, error) {
 	service := session.service.Stock
 	table := q.table
 	forwarded := bytes.Clone(q.forwarded)
-	lookup := copyFlags(q.request.Request)
+	lookup := requestWithoutKey(q.request.Request)
 	lookup.Key = bytes.Clone(q.request.Key)
 
 	// A table also gets trials while another one on its server hangs. It then has no failure to disprove, and needs no second query.

@@ -7,48 +7,63 @@ package dbsettings
 // password. It learns of a refusal in one of two ways:
 //
 //   - If the password was changed on the server first, the syncs with that login fail.
-//   - If it was changed in the file first, the test of that edit fails.
+//   - If it was changed in the file first, the Watcher notices that edit, tests it against the server, and the test fails.
+//
+// The goroutine of Watcher.Run owns the edits and the results of their tests. After each check it publishes a map of the logins, which is
+// never modified afterwards. The exported methods use that map, so any goroutine may call them.
 
 import (
 	"slices"
 
+	"postraft/dict"
 	"postraft/dict/source"
 )
 
 // A fileLogin describes the login in one of Postfix's files.
 type fileLogin struct {
 	login           string // see source.Source.Login
-	isRefusedInTest bool
+	isRefusedInTest bool   // the server has refused it in the test of an edit
 }
 
-// parsePostfixLogin returns the login in an edit of Postfix's file, or "" if that is not known.
-func parsePostfixLogin(e *edit) string {
-	// The file is parsed as that of a fallback copy, because other sources need settings that Postfix's file lacks.
-	asCopy, err := source.Parse("fallback:" + e.duplicate.Original.String())
-	if err != nil || len(e.original.Text) == 0 {
+// parsePostfixLogin returns the login of a table such as mysql:/etc/postfix/alias.cf, given the text of that file, or "" if it is unknown.
+func parsePostfixLogin(table dict.Name, fileText []byte) string {
+	if len(fileText) == 0 {
 		return ""
 	}
-	asCopy.Text = string(e.original.Text)
-	return asCopy.Login()
+	// Only a Source can parse a login. One of the kind "fallback:" accepts Postfix's file as it is, while the others need more settings.
+	parser, err := source.Parse("fallback:" + table.String())
+	if err != nil {
+		return ""
+	}
+	parser.Text = string(fileText)
+	return parser.Login()
 }
 
-// publishLogins makes the logins of some sources, which are given by raft table, available to other goroutines.
+// publishLogins replaces the published map. sources has the source of each raft table. Only the goroutine of Run may call it.
 func (w *Watcher) publishLogins(sources map[string]source.Source) {
 	logins := map[string]fileLogin{}
 	for table, from := range sources {
-		duplicate, _ := from.Duplicate() // A source without such a file has no edit either.
-		latest := w.edits[duplicate.Path]
-		if latest == nil || latest.postfixLogin == "" {
-			continue
-		}
-		logins[table] = fileLogin{
-			login:           latest.postfixLogin,
-			isRefusedInTest: w.refusals[latest.postfixLogin] != nil,
+		if login := w.latestPostfixLogin(from); login != "" {
+			logins[table] = fileLogin{login: login, isRefusedInTest: w.refusals[login] != nil}
 		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.logins = logins
+}
+
+// latestPostfixLogin returns the login in the file of Postfix from which a source is derived, or "" if none is known.
+func (w *Watcher) latestPostfixLogin(from source.Source) string {
+	// The edits of alias.cf are stored under the path of the agent's duplicate of it, such as alias.cf.postraft.
+	duplicate, hasDuplicate := from.Duplicate()
+	if !hasDuplicate {
+		return ""
+	}
+	latest := w.edits[duplicate.Path]
+	if latest == nil {
+		return ""
+	}
+	return latest.postfixLogin
 }
 
 func (w *Watcher) publishedLogins() map[string]fileLogin {

@@ -133,11 +133,11 @@ func (w *Watcher) checkOriginal(table string, duplicate source.Duplicate) {
 	case latest == nil:
 		delete(w.edits, duplicate.Path)
 	case previous == nil:
-		latest.postfixLogin = parsePostfixLogin(latest)
+		latest.postfixLogin = parsePostfixLogin(latest.duplicate.Original, latest.original.Text)
 		w.edits[duplicate.Path] = latest
 	case previous.isSupersededBy(latest):
 		latest.login = previous.login // merge compares the new login with this one.
-		latest.postfixLogin = parsePostfixLogin(latest)
+		latest.postfixLogin = parsePostfixLogin(latest.duplicate.Original, latest.original.Text)
 		w.edits[duplicate.Path] = latest
 	case previous.state == settling:
 		w.merge(previous)
