@@ -85,6 +85,7 @@ func (t *cacheTable) tryUpdate(r *request) (wire.Reply, error) {
 // deleteEverywhere answers the deletion of a client that is no daemon, such as "postmap -d". It deletes the key from the raft table, and
 // from the buffers of all relays, where the daemons would otherwise still find it. A rejection of verify(8) counts as found.
 func (t *cacheTable) deleteEverywhere(r *request) (wire.Reply, error) {
+	began := time.Now()
 	ctx, cancel := r.table.local.writeContext()
 	defer cancel()
 	key := bytes.Clone(t.Key(&r.Request))
@@ -94,6 +95,11 @@ func (t *cacheTable) deleteEverywhere(r *request) (wire.Reply, error) {
 	reply, err := r.table.backend.delete(r)
 	if err != nil {
 		return wire.Reply{}, err
+	}
+	if reply.Status == wire.NoKey && !wasRejected {
+		// The answer now depends on the other relays. The write deadline of a cache is too short for a commit and a further round trip.
+		ctx, cancel = context.WithDeadline(context.Background(), began.Add(t.session.server.cfg.WriteTimeout))
+		defer cancel()
 	}
 	forgetElsewhere := t.session.server.cfg.ForgetCached
 	if forgetElsewhere != nil && forgetElsewhere(ctx, t.buffered.name, key) {

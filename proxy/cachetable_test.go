@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"postraft/dict"
 	"postraft/dict/stale"
@@ -111,4 +112,29 @@ func TestCache_DeletionOfRejection(t *testing.T) {
 	c.want("status|1||")
 	c.send("request|delete|table|raft:c|flags|0|key|elsewhere||")
 	c.want("status|0||")
+}
+
+// TestCache_DeletionOfDistantRejection ensures that the write deadline of a cache does not turn the rejection of a distant relay into
+// "not found", and that it still applies if the answer is already known.
+func TestCache_DeletionOfDistantRejection(t *testing.T) {
+	const writeDeadline = time.Minute
+	outlastsCh := make(chan bool, 1)
+	h := serve(t, proxy.Config{
+		WriteTimeout: time.Hour,
+		Caches:       proxy.NewCacheBuffer(nil, proxy.DefaultCacheBufferBytes),
+		ForgetCached: func(ctx context.Context, _ string, _ []byte) bool {
+			deadline, _ := ctx.Deadline()
+			outlastsCh <- time.Until(deadline) > writeDeadline
+			return true
+		},
+	}, nil)
+	h.tables.set("c", table{kind: dict.Fixed, entries: map[string]string{"valid": "0:0:17:250 ok"}, within: writeDeadline})
+	c := h.dial()
+	for key, want := range map[string]bool{"valid": false, "distant": true} {
+		c.send("request|delete|table|raft:c|flags|0|key|" + key + "||")
+		c.want("status|0||")
+		if got := <-outlastsCh; got != want {
+			t.Errorf("%s: waits beyond the write deadline: %v, want %v", key, got, want)
+		}
+	}
 }
