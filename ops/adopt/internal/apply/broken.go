@@ -29,7 +29,7 @@ func (r *Relay) hasBrokenLookups(c *diff.Change) bool {
 	return slices.Contains(c.Broken, r.Host.Settings.Value("proxymap_service_name"))
 }
 
-// disconnectBroken returns the edits with which a revert replaces the broken services. A migration has none.
+// disconnectBroken returns the edits with which a revert replaces the broken services.
 func disconnectBroken(c *diff.Change) []diff.Edit {
 	var edits []diff.Edit
 	for _, name := range c.Broken {
@@ -56,6 +56,14 @@ func (r *Relay) stagesWithoutFrontEnd(ctx context.Context, p *plan.Plan, c *diff
 // awaitThrottledService waits until master(8) has started the service for lookups, if that was broken before a change.
 func (r *Relay) awaitThrottledService(ctx context.Context, c *diff.Change) error {
 	if !r.hasBrokenLookups(c) {
+		return nil
+	}
+	// Waiting does not start a disabled service. Something other than master(8) may provide its socket, so it is still tested.
+	instance := frontend.Instance{Value: r.Host.Settings.Value}
+	if name := r.Host.Settings.Value("proxymap_service_name"); instance.IsDisabled(name) {
+		if err := r.probeService(ctx); err != nil {
+			return fmt.Errorf("master_service_disable in main.cf turns the service %s off, which Postfix needs even without postraft: %w", name, err)
+		}
 		return nil
 	}
 	throttle := r.throttleTime(c)

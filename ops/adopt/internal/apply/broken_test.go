@@ -37,6 +37,21 @@ func TestRelay_AwaitThrottledService(t *testing.T) {
 	})
 }
 
+// TestRelay_AwaitDisabledService ensures that no time is allowed for a service that main.cf turns off, and that the error says so.
+func TestRelay_AwaitDisabledService(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		relay := &Relay{
+			Host:   adopttest.Host(t, "", "master_service_disable = proxymap/unix"),
+			config: Config{OnStage: func(name string) { t.Errorf("announced: %s", name) }},
+			postfix: adopttest.Scripted(func(string, []string, string) (string, string, error) {
+				return "", "postmap: fatal: query error\n", errors.New("exit status 1")
+			}),
+		}
+		err := relay.awaitThrottledService(t.Context(), &diff.Change{Broken: []string{"proxymap"}})
+		adopttest.WantError(t, "the wait", err, "master_service_disable")
+	})
+}
+
 // TestStagesWhileRunning_Broken ensures that a revert removes a broken front end before it waits for old processes, and a working one
 // only afterwards.
 func TestStagesWhileRunning_Broken(t *testing.T) {

@@ -51,11 +51,11 @@ func ParseEntry(entry maincf.Service) (master.Options, error) {
 // service returns the entry with which master(8) provides the socket of a service.
 func (in Instance) service(name string) (entry maincf.Service, exists bool) {
 	entry, exists = in.Master.Find(name + "/unix")
-	return entry, exists && !in.isDisabled(name)
+	return entry, exists && !in.IsDisabled(name)
 }
 
-// isDisabled reports whether master_service_disable matches a service of the type unix.
-func (in Instance) isDisabled(name string) bool {
+// IsDisabled reports whether master_service_disable matches a service of the type unix.
+func (in Instance) IsDisabled(name string) bool {
 	for _, pattern := range maincf.ParseMatchList(in.Value("master_service_disable")) {
 		matches := func(form string) bool { return strings.EqualFold(form, pattern.Text) }
 		if slices.ContainsFunc([]string{"unix", name + "/unix", name + ".unix"}, matches) {

@@ -91,7 +91,7 @@ func describeEdit(in Instance, need Need, agent Agent) string {
 	hasFrontEnd := exists && IsProgram(present.Command)
 	usual := Need{Service: need.usualName(), IsWrite: need.IsWrite}
 	switch {
-	case in.isDisabled(need.Service):
+	case in.IsDisabled(need.Service):
 		return "remove the service from master_service_disable in main.cf"
 	case !hasFrontEnd && Trace(in, usual, agent).HasFrontEnd:
 		return fmt.Sprintf("set %s = %s in main.cf, and remove any other value from master.cf", need.Parameter(), usual.Service)

@@ -133,7 +133,7 @@ func IsBroken(in Instance, need Need) bool {
 
 // traceSocket is Trace for a service that master(8) does not provide.
 func traceSocket(in Instance, need Need, agent Agent) Path {
-	if in.isDisabled(need.Service) && len(agent.Sockets) == 0 {
+	if in.IsDisabled(need.Service) && len(agent.Sockets) == 0 {
 		return newPath(NoService, "master_service_disable turns the service %s off", need.Service)
 	}
 	isPath := strings.Contains(need.Service, "/")
