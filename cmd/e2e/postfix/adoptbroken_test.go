@@ -75,6 +75,27 @@ func TestAdoptLeave_OtherDamage(t *testing.T) {
 	}
 }
 
+// TestAdoptLeave_WithoutPassthrough ensures that the way back defers no mail on a relay that works without a passthrough service.
+func TestAdoptLeave_WithoutPassthrough(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newMigratedRelay(t)
+	r.edit("main.cf", `\z`, "local_recipient_maps =\n")
+	r.edit("master.cf", ` --passthrough \S+`, "")
+	r.edit("master.cf", `^proxy\w+-local .*`, "")
+	r.restartPostfix()
+
+	finish := r.session()
+	stop := r.flow("info@alias.test")
+	r.apply("", "--leave --yes --wait 100ms", 75, "keep the agent running")
+	finish("info@alias.test")
+	r.apply("", "--leave --yes", 0)
+	stop()
+	if files := r.files(); strings.Contains(files, "proxymap-local") {
+		t.Errorf("the passthrough service is left in:\n%s", files)
+	}
+}
+
 // TestAdoptApply_Throttled ensures that both directions outlast the minute for which master(8) throttles a service by default.
 func TestAdoptApply_Throttled(t *testing.T) {
 	testkit.Long(t)

@@ -81,7 +81,7 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Ch
 		})
 	}
 	if needsDrain {
-		files, err := c.FilesAfter(ctx, r.Host.Settings, slices.Concat(c.Connect, c.Tables, disconnectBroken(c)), approvals)
+		files, err := c.FilesAfter(ctx, r.Host.Settings, switchEdits(p, c), approvals)
 		if err != nil {
 			return nil, err
 		}
@@ -114,6 +114,14 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Ch
 		last.DrainOnUndo = drain // This is the stage that switches the tables.
 	}
 	return append(stages, last), nil
+}
+
+// switchEdits returns the edits that are in effect while the old processes exit.
+func switchEdits(p *plan.Plan, c *diff.Change) []diff.Edit {
+	if p.IsRevert() {
+		return slices.Concat(c.Trial, c.Tables, disconnectBroken(c))
+	}
+	return slices.Concat(c.Connect, c.Tables)
 }
 
 // removesTablesInUse reports whether processes that are running now may lose a table by a change. They keep the files that they

@@ -27,6 +27,8 @@ type Change struct {
 
 	// Trial follows Connect only while a new or edited front end is tested. It removes the option --standby, with which a front end that
 	// cannot reach the agent would answer from its copy on disk, and pass the test.
+	//
+	// In a revert, Trial adds a missing --passthrough, and lasts until Disconnect.
 	Trial []Edit
 
 	// Broken names the proxymap services that Connect or Disconnect edits, and that cannot work with their present lines.

@@ -44,7 +44,34 @@ func (c *Change) removeFrontEnd(observed *observe.Settings, wasMigrated bool) {
 		}
 	}
 	c.Disconnect = slices.Concat(restorations, removals)
-	c.Broken = brokenServices(observed, c.Disconnect)
+	for _, name := range brokenServices(observed, c.Disconnect) {
+		if edits := lendPassthrough(observed, name); edits != nil {
+			c.Trial = append(c.Trial, edits...)
+		} else {
+			c.Broken = append(c.Broken, name)
+		}
+	}
+}
+
+// lendPassthrough returns the edits that complete a front end which merely lacks --passthrough, or nil for any other service. Such a front
+// end serves the raft tables, so it must stay for the current sessions, and serve the original tables too until they have ended.
+func lendPassthrough(observed *observe.Settings, name string) []Edit {
+	files := frontEndInstance(observed)
+	need := needOf(observed, name)
+	need.HasOtherTables = false
+	service, _ := observed.Service(unixService(name))
+	if service.Option("--passthrough") != "" || frontend.IsBroken(files, need) {
+		return nil
+	}
+
+	passthrough := name + stockSuffix
+	addOption := deriveService(name, service, appending("--passthrough", passthrough))
+	if files.IsStockService(passthrough, need) {
+		return []Edit{addOption}
+	}
+	fields := append(defaultService(observed, name).Fields, "-n", name)
+	fields[0] = passthrough
+	return []Edit{setService(fields), addOption}
 }
 
 // passthroughOf returns the passthrough service of a proxymap service. A mistyped --passthrough may name any service, so that option

@@ -69,3 +69,19 @@ func TestChange_LostFrontEnd(t *testing.T) {
 	adopttest.WantList(t, "added services", change.Record.AddedServices, nil)
 	adopttest.WantList(t, "broken services", change.Broken, []string{"proxymap"})
 }
+
+// TestChange_WithoutPassthrough ensures that a revert keeps a front end that serves only raft tables, and lends it a passthrough service.
+func TestChange_WithoutPassthrough(t *testing.T) {
+	const (
+		line        = "proxymap unix - - n - 1 postraft_proxymap -n proxymap"
+		addOption   = "postconf -Me 'proxymap/unix=" + line + " --passthrough proxymap-local'"
+		addService  = "postconf -Me 'proxymap-local/unix=proxymap-local unix - - n - - proxymap -n proxymap'"
+		wasMigrated = true
+	)
+	for lost, want := range map[string][]string{"": {addOption}, "proxymap-local": {addService, addOption}} {
+		change := &Change{Record: &adopted.Record{}}
+		change.removeFrontEnd(damagedSettings(t, "service "+line, lost), wasMigrated)
+		wantCommands(t, change.Trial, want)
+		adopttest.WantList(t, "broken services", change.Broken, nil)
+	}
+}
