@@ -173,21 +173,26 @@ func (s *Session) inspect(r *inspection, advisers []Adviser) error {
 
 // newPreview lists the first changes of a dry run. refusal is nil unless a guard would refuse them.
 func newPreview(changes iter.Seq2[string, fsm.Change], refusal error) *api.Preview {
-	const maxEntries = 20
 	preview := &api.Preview{Entries: []api.PreviewEntry{}, Routes: []api.PreviewRoute{}}
 	if refusal != nil {
 		preview.Refused = api.ForOperator(refusal).Error()
 	}
 	for table, change := range changes {
-		switch {
-		case change.IsEmpty() || dict.IsReserved(table):
-		case len(preview.Entries) == maxEntries:
-			preview.MoreEntries++
-		default:
-			preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
-		}
+		AddToPreview(preview, table, change)
 	}
 	return preview
+}
+
+// AddToPreview lists a change of a dry run, or only counts it if the list is full.
+func AddToPreview(preview *api.Preview, table string, change fsm.Change) {
+	const maxEntries = 20
+	switch {
+	case change.IsEmpty() || dict.IsReserved(table):
+	case len(preview.Entries) == maxEntries:
+		preview.MoreEntries++
+	default:
+		preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
+	}
 }
 
 // UseOf says what the relays do with a table.

@@ -2,6 +2,7 @@ package cachebuffer
 
 import (
 	"container/list"
+	"slices"
 	"sync"
 
 	"postraft/dict"
@@ -150,13 +151,36 @@ func (b *Buffer) ForgetAddresses(table string, addresses [][]byte) (wasRejected 
 }
 
 func (b *Buffer) forgetLocalEntries(table string, addresses [][]byte) (wasRejected bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, e := range b.findLocalEntriesLocked(table, addresses) {
+		wasRejected = wasRejected || e.verification.isRejection()
+		b.removeLocked(e)
+	}
+	return wasRejected
+}
+
+// Rejections returns the rejections that ForgetAddresses would remove, as values by key.
+func (b *Buffer) Rejections(table string, addresses [][]byte) map[string]string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	rejections := map[string]string{}
+	for _, e := range b.findLocalEntriesLocked(table, addresses) {
+		if e.verification.isRejection() {
+			rejections[e.id.key] = e.value.text
+		}
+	}
+	return rejections
+}
+
+// findLocalEntriesLocked returns the entries for all spellings of some addresses that still apply, and are never sent.
+func (b *Buffer) findLocalEntriesLocked(table string, addresses [][]byte) []*entry {
 	isWanted := map[string]bool{}
 	for _, address := range addresses {
 		isWanted[string(dict.Fold(address))] = true
 	}
 
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	var found []*entry
 	var folded []byte
 	for id, e := range b.entries {
 		if id.table != table || !e.verification.isLocal() {
@@ -167,11 +191,11 @@ func (b *Buffer) forgetLocalEntries(table string, addresses [][]byte) (wasReject
 			continue
 		}
 		if applying, _ := b.findLocked(id); applying != nil {
-			wasRejected = wasRejected || e.verification.isRejection()
-			b.removeLocked(e)
+			found = append(found, e)
 		}
 	}
-	return wasRejected
+	// A probe may have expired during a later call of findLocked.
+	return slices.DeleteFunc(found, func(e *entry) bool { return b.entries[e.id] != e })
 }
 
 // Counts describe a Buffer.

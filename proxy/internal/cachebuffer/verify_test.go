@@ -141,6 +141,13 @@ func TestBuffer_ForgetAddresses(t *testing.T) {
 		if r.buffer.ForgetAddresses("other table", address) {
 			t.Error("the address was found in another table")
 		}
+		rejections := r.buffer.Rejections(table, address)
+		for _, spelling := range spellings {
+			if isListed := rejections[spelling] == value; isListed != (value == rejected) {
+				t.Errorf("%s: the rejections are %v", value, rejections)
+			}
+			r.wantLookup(spelling, value)
+		}
 		if got := r.buffer.ForgetAddresses(table, address); got != (value == rejected) {
 			t.Errorf("%s: got %v", value, got)
 		}

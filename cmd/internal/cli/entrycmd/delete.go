@@ -2,6 +2,7 @@ package entrycmd
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -59,10 +60,18 @@ func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
 	if !found {
 		return noEntryError(table, args[1]).Advise("%s", noFoldAdvice(ctx, c.App, table, args[1]))
 	}
-	// A rejection of verify(8) is found although no table changes, because it is only in the memory of its relay.
-	if !agent.Changed() && !c.dryRun && c.ShowsConfirmations() {
-		c.PrintConfirmation(app.Confirmationf("Deleted the rejection of %s from %s.", screen.FormatField(key), table))
+	if !c.dryRun && c.ShowsConfirmations() && c.wasOnlyInMemory(ctx, table, key, agent.Index()) {
+		c.PrintConfirmation(app.Confirmationf("Deleted %s from %s.", screen.FormatField(key), table))
 		return c.WaitAllIfRequested(ctx, agent.Index())
 	}
 	return c.finish(ctx, agent, table, key)
+}
+
+// wasOnlyInMemory reports whether the deletion with a raft index has left no event in the history of a cache, and so has no undo. That is
+// the case for a rejection of verify(8), which is only in the memory of its relay.
+func (c *writeCommand) wasOnlyInMemory(ctx context.Context, table string, key []byte, index uint64) bool {
+	if event, _ := findEvent(ctx, c.App, table, key, index); event.Index == index {
+		return false
+	}
+	return slices.Contains(postfixCaches(ctx, c.App), table)
 }

@@ -114,7 +114,7 @@ func (c *historyCommand) run(ctx context.Context, args []string) error {
 func (c *historyCommand) showOnTerminal(ctx context.Context) error {
 	var caches []string
 	if c.filter.Table == "" {
-		caches = c.postfixCaches(ctx)
+		caches = postfixCaches(ctx, c.App)
 		c.filter.Except = strings.Join(caches, ",")
 	}
 	show := c.showChanges
@@ -131,8 +131,8 @@ func (c *historyCommand) showOnTerminal(ctx context.Context) error {
 }
 
 // postfixCaches returns the tables in which Postfix keeps its caches. If the agent cannot tell, there are none, so that nothing is hidden.
-func (c *historyCommand) postfixCaches(ctx context.Context) []string {
-	purposes, err := c.DetailsClient().Purposes(ctx)
+func postfixCaches(ctx context.Context, a *app.App) []string {
+	purposes, err := a.DetailsClient().Purposes(ctx)
 	if err != nil {
 		return nil
 	}

@@ -9,14 +9,17 @@ package caches
 //  2. The cluster commits the deletion.
 //  3. The other relays are asked to forget the key (peers.go).
 //
-// If the commit fails, the daemon of this relay merely probes or tests the key again.
+// If the commit fails, the daemon of this relay merely probes or tests the key again. A dry run only asks all relays for their rejections.
 
 import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -30,8 +33,8 @@ func (c *Caches) ForgetElsewhere(ctx context.Context, table string, key []byte) 
 	if !c.mayBeBuffered(ctx, table) {
 		return false
 	}
-	wasRejected, _ = c.peers.forget(ctx, forgetRequest{Table: table, Keys: [][]byte{key}})
-	return wasRejected
+	reply, _ := c.peers.forget(ctx, forgetRequest{Table: table, Keys: [][]byte{key}})
+	return reply.WasRejected
 }
 
 // mayBeBuffered reports whether any relay may have buffered entries for a table. A deletion in another table must not wait for the relays.
@@ -49,26 +52,26 @@ func (c *Caches) mayBeBuffered(ctx context.Context, name string) bool {
 // NewAdviser returns the hook that takes steps 1 and 3 for a change through the CLI, the API or the console. It is a service.NewAdviser,
 // and must come after the advisers that can refuse a change.
 func (c *Caches) NewAdviser(_ *service.Session, opts service.WriteOptions) service.Adviser {
-	return &deletionAdviser{caches: c, options: opts}
+	return &deletionAdviser{caches: c, options: opts, ownReplies: map[string]forgetReply{}}
 }
 
 type deletionAdviser struct {
 	caches  *Caches
 	options service.WriteOptions
 
-	requests        []forgetRequest // for the latest plan
-	wasRejectedHere bool            // in any plan, because the first one removes the rejection
+	requests   []forgetRequest        // for the latest plan
+	ownReplies map[string]forgetReply // by table, from any plan, because the first one removes the rejection
 }
 
 // Inspect removes the deleted keys from this relay's buffer. It skips an import, which clears the buffers of all relays anyway.
 func (a *deletionAdviser) Inspect(ctx context.Context, plan *tables.Plan) error {
-	if a.options.DryRun || plan.Imported() > 0 {
+	if plan.Imported() > 0 {
 		return nil
 	}
 	a.requests = nil
 	for _, change := range plan.Tables {
 		if deletesKeys(change) && a.caches.mayBeBuffered(ctx, change.Name) {
-			a.forgetHere(change)
+			a.addRequest(change)
 		}
 	}
 	return nil
@@ -81,32 +84,46 @@ func deletesKeys(change *tables.TableChange) bool {
 	return false
 }
 
-func (a *deletionAdviser) forgetHere(change *tables.TableChange) {
-	var keys [][]byte
+// addRequest prepares the request for the deletions in one table, and carries it out on this relay.
+func (a *deletionAdviser) addRequest(change *tables.TableChange) {
+	request := forgetRequest{Table: change.Name, DryRun: a.options.DryRun}
 	for key := range change.RequestedDeletions() {
-		if len(keys) < maxForgottenKeys {
-			keys = append(keys, bytes.Clone(key))
-		} else {
+		if len(request.Keys) < maxForgottenKeys {
+			request.Keys = append(request.Keys, bytes.Clone(key))
+		} else if !request.DryRun {
 			a.caches.buffer.Forget(change.Name, key)
 		}
 	}
-	if a.caches.buffer.ForgetAddresses(change.Name, keys) {
-		a.wasRejectedHere = true
+	if reply := a.caches.forgetHere(request); reply.WasRejected {
+		a.ownReplies[change.Name] = reply
 	}
-	a.requests = append(a.requests, forgetRequest{Table: change.Name, Keys: keys})
+	a.requests = append(a.requests, request)
 }
 
-// Report asks the other relays. A rejection on any relay counts as an entry that was found, so that "postraft delete" exits with 0.
+// Report asks the other relays. A rejection on any relay counts as a deleted entry, so that a script need not know where it was stored.
 func (a *deletionAdviser) Report(ctx context.Context, result *service.Result) {
+	changesRaftTable := result.Changed
 	for _, request := range a.requests {
-		wasRejectedElsewhere, unanswered := a.caches.peers.forget(ctx, request)
-		if a.wasRejectedHere || wasRejectedElsewhere {
+		reply, unanswered := a.caches.peers.forget(ctx, request)
+		reply.add(a.ownReplies[request.Table])
+		if reply.WasRejected {
 			result.Found = true
+			result.Changed = true
+		}
+		if request.DryRun {
+			addToPreview(result.Review.Preview, request.Table, reply.Rejections)
 		}
 		// If the raft table had the key, the log brings its deletion to the remaining relays.
-		if len(unanswered) > 0 && !result.Changed {
+		if len(unanswered) > 0 && !changesRaftTable {
 			result.Warnings = append(result.Warnings, unansweredWarning(request.Table, unanswered))
 		}
+	}
+}
+
+// addToPreview lists rejections as entries that would be deleted.
+func addToPreview(preview *api.Preview, table string, rejections map[string]string) {
+	for _, key := range slices.Sorted(maps.Keys(rejections)) {
+		service.AddToPreview(preview, table, fsm.Change{Key: []byte(key), Old: []byte(rejections[key])})
 	}
 }
 

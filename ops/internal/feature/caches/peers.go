@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -21,13 +22,24 @@ const forgetTimeout = 2 * time.Second
 
 // A forgetRequest is the question of cluster.TopicCaches. Nodes of different versions exchange it, so its JSON must not change.
 type forgetRequest struct {
-	Table string   `json:"table"`
-	Keys  [][]byte `json:"keys"`
+	Table  string   `json:"table"`
+	Keys   [][]byte `json:"keys"`
+	DryRun bool     `json:"dry_run,omitzero"` // only list the rejections
 }
 
 // A forgetReply is the answer to a forgetRequest.
 type forgetReply struct {
-	WasRejected bool `json:"was_rejected"`
+	WasRejected bool              `json:"was_rejected"`
+	Rejections  map[string]string `json:"rejections,omitempty"` // the values by key; only after a dry run
+}
+
+// add merges the reply of another relay into r.
+func (r *forgetReply) add(other forgetReply) {
+	r.WasRejected = r.WasRejected || other.WasRejected
+	if r.Rejections == nil {
+		r.Rejections = map[string]string{}
+	}
+	maps.Copy(r.Rejections, other.Rejections)
 }
 
 // Answer is the cluster.Handler for cluster.TopicCaches.
@@ -36,8 +48,16 @@ func (c *Caches) Answer(_ context.Context, _ string, question []byte) ([]byte, e
 	if err := json.Unmarshal(question, &request); err != nil {
 		return nil, fmt.Errorf("decode the addresses to forget: %w", err)
 	}
-	wasRejected := c.buffer.ForgetAddresses(request.Table, request.Keys)
-	return json.Marshal(forgetReply{WasRejected: wasRejected})
+	return json.Marshal(c.forgetHere(request))
+}
+
+// forgetHere carries out a request on this relay.
+func (c *Caches) forgetHere(request forgetRequest) forgetReply {
+	if request.DryRun {
+		rejections := c.buffer.Rejections(request.Table, request.Keys)
+		return forgetReply{WasRejected: len(rejections) > 0, Rejections: rejections}
+	}
+	return forgetReply{WasRejected: c.buffer.ForgetAddresses(request.Table, request.Keys)}
 }
 
 // peers sends requests to the other nodes of the cluster, and owns the goroutines that do so.
@@ -56,11 +76,10 @@ type peerResult struct {
 	err   error
 }
 
-// forget sends a request to all other nodes at once. It reports whether one of them had rejected an address, and returns the sorted names
-// of those that have not answered.
+// forget sends a request to all other nodes at once. It returns their merged replies, and the sorted names of those that have not answered.
 //
 // The requests continue after ctx has ended, because the deadline of "postmap -d" can be shorter than the way to a distant relay.
-func (p *peers) forget(ctx context.Context, request forgetRequest) (wasRejected bool, unanswered []string) {
+func (p *peers) forget(ctx context.Context, request forgetRequest) (merged forgetReply, unanswered []string) {
 	servers := p.node.Servers()
 	resultsCh := make(chan peerResult, len(servers))
 	started := 0
@@ -80,13 +99,13 @@ func (p *peers) forget(ctx context.Context, request forgetRequest) (wasRejected 
 			if result.err != nil {
 				continue
 			}
-			wasRejected = wasRejected || result.reply.WasRejected
+			merged.add(result.reply)
 			unanswered = slices.DeleteFunc(unanswered, func(name string) bool { return name == result.name })
 		case <-ctx.Done():
-			return wasRejected, unanswered
+			return merged, unanswered
 		}
 	}
-	return wasRejected, unanswered
+	return merged, unanswered
 }
 
 // start asks one node in the background. It returns false if the agent is stopping.

@@ -11,6 +11,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
+	"postraft/ops/api"
 	"postraft/ops/internal/feature/caches"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -129,15 +130,22 @@ func (r *relay) wantLookup(key, want string) {
 
 // operate makes a change as an operator, in the way of service.Session.Submit.
 func (r *relay) operate(operation tables.Operation) (service.Result, error) {
+	return r.operateWith(operation, service.WriteOptions{})
+}
+
+func (r *relay) operateWith(operation tables.Operation, opts service.WriteOptions) (service.Result, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	adviser := r.caches.NewAdviser(nil, service.WriteOptions{})
-	options := tables.ExecuteOptions{Check: func(plan *tables.Plan) error { return adviser.Inspect(ctx, plan) }}
+	adviser := r.caches.NewAdviser(nil, opts)
+	options := tables.ExecuteOptions{DryRun: opts.DryRun, Check: func(plan *tables.Plan) error { return adviser.Inspect(ctx, plan) }}
 	executed, err := tables.Node{Node: r.node.Node}.Execute(ctx, operation, options)
 	if err != nil {
 		return service.Result{}, err
 	}
 	result := service.Result{Result: executed}
+	if opts.DryRun {
+		result.Review.Preview = &api.Preview{}
+	}
 	adviser.Report(ctx, &result)
 	return result, nil
 }

@@ -9,6 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/fsm"
+	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -77,12 +78,35 @@ func TestCaches_DeleteRejection(t *testing.T) {
 			relays[2].write("address", inProgress)
 			awaitAgreement(t, relays)
 			for _, wantFound := range []bool{true, false} {
-				if result := r.mustOperate(deleteKey(table, "address")); result.Found != wantFound || len(result.Warnings) > 0 {
-					t.Errorf("%s: found is %v, want %v; warnings: %v", r.node.Name(), result.Found, wantFound, result.Warnings)
+				result := r.mustOperate(deleteKey(table, "address"))
+				if result.Found != wantFound || result.Changed != wantFound || len(result.Warnings) > 0 {
+					t.Errorf("%s: found %v, changed %v, want %v; warnings: %v", r.node.Name(), result.Found, result.Changed, wantFound, result.Warnings)
 				}
 			}
 			relays[1].wantLookup("Address", "")
 			relays[2].wantLookup("address", "")
+		}
+	})
+}
+
+// TestCaches_DeleteDryRun ensures that a dry run on any node shows a rejection once, however many relays have it, and leaves it in place.
+func TestCaches_DeleteDryRun(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		relays := newRelays(t, nil)
+		for _, rejecting := range relays {
+			rejecting.write("Address", rejected)
+			awaitAgreement(t, relays)
+			for _, r := range relays {
+				result, err := r.operateWith(deleteKey(table, "address"), service.WriteOptions{DryRun: true})
+				if err != nil || !result.Found || !result.Changed {
+					t.Fatalf("%s: found %v, changed %v, error %v", r.node.Name(), result.Found, result.Changed, err)
+				}
+				entries := result.Review.Preview.Entries
+				if len(entries) != 1 || entries[0].Key != "Address" || *entries[0].Old != rejected {
+					t.Errorf("%s: the preview has %+v", r.node.Name(), entries)
+				}
+				rejecting.wantLookup("Address", rejected)
+			}
 		}
 	})
 }
