@@ -33,6 +33,13 @@ type (
 	CacheCounts = cachebuffer.Counts
 )
 
+// CachePeers are the other relays, each of which has its own CacheBuffer.
+type CachePeers interface {
+	// ForgetElsewhere is called after a client such as postmap(1) has tried to delete a key from a raft table. If the table is a cache, it
+	// makes the other relays forget the key, and reports whether one of them had rejected that address. It returns when ctx ends.
+	ForgetElsewhere(ctx context.Context, table string, key []byte) (wasRejected bool)
+}
+
 // NewCacheBuffer returns a buffer for Config.Caches that takes at most maxBytes of memory. If tables is nil, the buffer is the whole cache.
 func NewCacheBuffer(tables CacheTables, maxBytes int) *CacheBuffer {
 	return cachebuffer.New(tables, maxBytes)
@@ -101,8 +108,8 @@ func (t *cacheTable) deleteEverywhere(r *request) (wire.Reply, error) {
 		ctx, cancel = context.WithDeadline(context.Background(), began.Add(t.session.server.cfg.WriteTimeout))
 		defer cancel()
 	}
-	forgetElsewhere := t.session.server.cfg.ForgetCached
-	if forgetElsewhere != nil && forgetElsewhere(ctx, t.buffered.name, key) {
+	peers := t.session.server.cfg.CachePeers
+	if peers != nil && peers.ForgetElsewhere(ctx, t.buffered.name, key) {
 		wasRejected = true
 	}
 	if reply.Status == wire.NoKey && wasRejected {

@@ -93,13 +93,20 @@ func TestCache_DeletionByOtherClient(t *testing.T) {
 	c.want("status|1|value|||")
 }
 
+// A peersFunc implements proxy.CachePeers.
+type peersFunc func(ctx context.Context, table string, key []byte) bool
+
+func (f peersFunc) ForgetElsewhere(ctx context.Context, table string, key []byte) bool {
+	return f(ctx, table, key)
+}
+
 // TestCache_DeletionOfRejection ensures that "postmap -d" finds an address that this relay or another one has rejected.
 func TestCache_DeletionOfRejection(t *testing.T) {
 	h := serve(t, proxy.Config{
 		Caches: proxy.NewCacheBuffer(nil, proxy.DefaultCacheBufferBytes),
-		ForgetCached: func(_ context.Context, table string, key []byte) bool {
+		CachePeers: peersFunc(func(_ context.Context, table string, key []byte) bool {
 			return table == "c" && string(key) == "elsewhere"
-		},
+		}),
 	}, nil)
 	h.tables.set("c", table{kind: dict.Fixed, entries: map[string]string{}})
 	c := h.dial()
@@ -122,11 +129,11 @@ func TestCache_DeletionOfDistantRejection(t *testing.T) {
 	h := serve(t, proxy.Config{
 		WriteTimeout: time.Hour,
 		Caches:       proxy.NewCacheBuffer(nil, proxy.DefaultCacheBufferBytes),
-		ForgetCached: func(ctx context.Context, _ string, _ []byte) bool {
+		CachePeers: peersFunc(func(ctx context.Context, _ string, _ []byte) bool {
 			deadline, _ := ctx.Deadline()
 			outlastsCh <- time.Until(deadline) > writeDeadline
 			return true
-		},
+		}),
 	}, nil)
 	h.tables.set("c", table{kind: dict.Fixed, entries: map[string]string{"valid": "0:0:17:250 ok"}, within: writeDeadline})
 	c := h.dial()

@@ -67,9 +67,8 @@ type Config struct {
 	// Caches answers verify(8) and postscreen(8); see cachetable.go. If it is nil, they wait for each commit like other clients.
 	Caches *CacheBuffer
 
-	// ForgetCached, if not nil, is called after a client such as postmap(1) has tried to delete a key from a raft table. If the table is a
-	// cache, it makes the other relays forget the key, and reports whether one of them had rejected that address. It returns when ctx ends.
-	ForgetCached func(ctx context.Context, table string, key []byte) (wasRejected bool)
+	// CachePeers carries a deletion in a cache to the other relays. It may be nil.
+	CachePeers CachePeers
 
 	// Mailboxes answers lag queries; see lagquery.go. If it is nil, they find every address.
 	Mailboxes MailboxChecker

@@ -89,7 +89,7 @@ func (f *features) extendProxy(proxyConfig *proxy.Config) {
 	proxyConfig.Catalog = f.databases.Fallbacks()
 	proxyConfig.Mailboxes = f.mirrors
 	proxyConfig.Caches = f.caches.Buffer()
-	proxyConfig.ForgetCached = f.caches.ForgetElsewhere
+	proxyConfig.CachePeers = f.caches
 }
 
 // newService builds the service, and returns the configuration of an HTTP server for it.

@@ -28,7 +28,7 @@ import (
 // maxForgottenKeys limits the size of a request to the other relays. The further keys of a change are forgotten only here.
 const maxForgottenKeys = 500
 
-// ForgetElsewhere is the value for proxy.Config.ForgetCached. It is step 3 for "postmap -d", whose other steps the proxymap server takes.
+// ForgetElsewhere implements proxy.CachePeers. It is step 3 for "postmap -d", whose other steps the proxymap server takes.
 func (c *Caches) ForgetElsewhere(ctx context.Context, table string, key []byte) (wasRejected bool) {
 	if !c.mayBeBuffered(ctx, table) {
 		return false
