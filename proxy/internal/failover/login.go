@@ -8,8 +8,8 @@ package failover
 //
 // A copy may be outdated, so a login that works must not be paused. But proxymap(8) does not say why a lookup has failed. The steps are:
 //
-//  1. A lookup fails, for example in alias.cf, and the server has refused the login in that file to an agent. That is no proof yet,
-//     because Postfix keeps its previous password until it is reloaded, and the key alone may be at fault.
+//  1. A lookup fails, for example in alias.cf, and the server has refused the login in that file to an agent, or the login is new and
+//     untested. That is no proof yet, because Postfix keeps its previous password until it is reloaded, and the key may be at fault.
 //  2. Another key is looked up in a second table with that login, such as mailbox.cf. If that fails too, the pause begins.
 //  3. Once a minute, a lookup in one of those two tables tests the login again. That is called a trial.
 //  4. The pause ends when a trial works, or when Postfix is reloaded.

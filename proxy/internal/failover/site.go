@@ -47,6 +47,7 @@ type Catalog interface {
 	IsContradicted(c fallback.Copy, key []byte, answer fallback.Answer) bool
 
 	// IsLoginRefused reports whether the server has refused the login in Postfix's file for the table of a stand-in to some agent.
+	// A new login counts as refused for the few seconds until the agent has tested it.
 	IsLoginRefused(raftTable string) bool
 
 	// TablesWithSameLogin returns a stand-in, and all others for which Postfix's files have the same server, account and password.

@@ -3,8 +3,10 @@ package dbsettings
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"postraft/dict/source"
+	"postraft/proxy/master"
 )
 
 // refuseAgent makes the server refuse the login with which the agent synchronizes the table withSource.
@@ -67,4 +69,49 @@ func TestIsLoginRefused_OwnAccount(t *testing.T) {
 		r.wantRefused()
 		r.wantFailures(1)
 	})
+}
+
+// handOver passes the original of a table to the Watcher, as a front end does when it starts.
+func (r *relay) handOver(table string) {
+	version, err := source.ReadVersion(r.path(table))
+	r.must(err)
+	r.watcher.Receive([]master.TableFile{{Path: r.path(table), Text: version.Text, Modified: version.Modified}})
+}
+
+// wantUntested checks for which tables Postfix's login counts as untested, without waiting for a check.
+func (r *relay) wantUntested(tables ...string) {
+	r.t.Helper()
+	for table := range r.sources {
+		if got := r.watcher.IsLoginUntested(table); got != slices.Contains(tables, table) {
+			r.t.Errorf("IsLoginUntested(%s) is %v", table, got)
+		}
+	}
+}
+
+// TestIsLoginUntested ensures that a new password is in doubt from the moment at which Postfix can use it, until a test has any result.
+func TestIsLoginUntested(t *testing.T) {
+	for _, outcome := range []error{nil, source.ErrLoginRefused, source.ErrWrites} {
+		withRelay(t, func(r *relay) {
+			r.wantUntested()
+			r.setOutcome(outcome)
+			r.edit(withSource, newPassword)
+			r.edit(withFallback, newQuery)
+			r.handOver(withSource)
+			r.handOver(withFallback)
+			r.wantUntested(withSource)
+			if got := r.watcher.TablesWithSameLogin(withSource); !slices.Equal(got, []string{withSource}) {
+				t.Errorf("the new login is that of %q", got)
+			}
+
+			time.Sleep(checkInterval)
+			r.wantUntested(withSource)
+			r.settle()
+			r.wantUntested()
+
+			// The version from the front end is now older than the one that the agent has read.
+			r.edit(withSource, "")
+			r.settle()
+			r.wantUntested()
+		})
+	}
 }

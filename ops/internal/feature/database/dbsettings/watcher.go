@@ -71,7 +71,7 @@ type Watcher struct {
 	mu       sync.Mutex                // guards the fields below
 	received map[string]source.Version // the originals from Receive, by path
 	failed   []edit                    // the edits to report, as of the last check
-	logins   map[string]fileLogin      // by raft table, as of the last check; replaced, but never modified
+	logins   map[string]fileLogin      // by raft table, as of the last check
 }
 
 // NewWatcher returns a Watcher, which does nothing until Run is called.

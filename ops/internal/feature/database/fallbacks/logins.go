@@ -21,13 +21,13 @@ const avoidPause = time.Minute
 // MustAvoid reports whether the agent's own lookups must leave the server of a table alone. Like Postfix, they also avoid an emptied table.
 func (k *Keeper) MustAvoid(table string) bool {
 	standIn := k.standInOf(table)
-	mayBeRefused := k.IsLoginRefused(standIn.Table) || k.parts.Readers.IsLoginRefused(standIn.Table)
+	mayBeRefused := k.parts.Logins.IsLoginRefused(standIn.Table) || k.parts.Readers.IsLoginRefused(standIn.Table)
 	return standIn.IsEmptied || k.isPaused(standIn.Server) || mayBeRefused
 }
 
 // IsLoginRefused implements proxy.Config.Catalog, with which the proxymap server protects the account from Postfix's lookups.
 func (k *Keeper) IsLoginRefused(raftTable string) bool {
-	return k.parts.Logins.IsLoginRefused(raftTable)
+	return k.parts.Logins.IsLoginRefused(raftTable) || k.parts.Logins.IsLoginUntested(raftTable)
 }
 
 // TablesWithSameLogin implements proxy.Config.Catalog.

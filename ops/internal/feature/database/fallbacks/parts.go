@@ -58,6 +58,9 @@ type Logins interface {
 	// IsLoginRefused reports whether the server is known to refuse the login in the file for a raft table.
 	IsLoginRefused(raftTable string) bool
 
+	// IsLoginUntested reports whether that login is new, and its first test has not ended.
+	IsLoginUntested(raftTable string) bool
+
 	// TablesWithSameLogin returns a raft table, and all others whose files have the same login.
 	TablesWithSameLogin(raftTable string) []string
 }

@@ -36,7 +36,12 @@ type fakeParts struct {
 
 // fakeLogins implements fallbacks.Logins for tables that each have their own login.
 type fakeLogins struct {
-	refusedTable string
+	refusedTable  string
+	untestedTable string
+}
+
+func (l *fakeLogins) IsLoginUntested(raftTable string) bool {
+	return raftTable != "" && raftTable == l.untestedTable
 }
 
 func (l *fakeLogins) IsLoginRefused(raftTable string) bool {

@@ -26,6 +26,19 @@ func TestKeeper_WhoseLogin(t *testing.T) {
 	})
 }
 
+// TestKeeper_UntestedLogin ensures that a new password allows a pause, but does not by itself keep any lookup from the server.
+func TestKeeper_UntestedLogin(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		c.logins.untestedTable = "copy"
+		if !keeper.IsLoginRefused("copy") {
+			t.Error("the account is unprotected until the test of the new password")
+		}
+		if keeper.MustAvoid(table) {
+			t.Error("the server is avoided, although no login has failed")
+		}
+	})
+}
+
 // TestKeeper_PauseInStatus ensures that a pause is one warning, which has the table and the remedy.
 func TestKeeper_PauseInStatus(t *testing.T) {
 	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
