@@ -3,6 +3,7 @@ package tables
 // These tests cover commands that succeed, but whose result is not what it seems to be.
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -69,6 +70,7 @@ func TestMisleading_Warnings(t *testing.T) {
 
 	for line, want := range map[string]string{
 		"table import virtaul - --merge":     `no relay uses the new table virtaul; you may mean "virtual"`,
+		"table import vritual - --dry-run":   `this would create the table vritual; you may mean "virtual"`,
 		"put aliases abuse: ann@example.com": "never matches",
 		"put virtual abuse: ann@example.com": "never matches",
 		"table export --all " + d.dir:        "logins is for a table of passwords",
@@ -106,4 +108,27 @@ func TestMisleading_UndoWithoutInstallation(t *testing.T) {
 		t.Fatalf("%s: %v: %s", undo, err, out)
 	}
 	d.Finds("virtual", "info@example.com", "ann@example.com")
+}
+
+// TestMisleading_RestoredTokens ensures that "table restore" does not bring back a revoked token silently.
+func TestMisleading_RestoredTokens(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.OK("token", "create", "anna", "--admin")
+	restore := fmt.Sprintf("table restore postraft.tokens --at-version %v", d.Object("table", "info", "postraft.tokens")["version"])
+	d.OK("token", "revoke", "anna")
+
+	for _, step := range []struct {
+		line  string
+		warns bool
+	}{
+		{line: restore + " --dry-run", warns: true},
+		{line: restore, warns: true},
+		{line: restore}, // The repetition changes nothing.
+	} {
+		r := d.RunIn("", strings.Fields(step.line)...)
+		if r.Code != cli.ExitOK || strings.Contains(r.Err, "revoked") != step.warns {
+			t.Errorf("%+v: %+v", step, r)
+		}
+	}
 }

@@ -124,7 +124,7 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 	if err := c.PrintImport(done, api.ImportReply{ImportResult: result, Reading: api.ReadingOf(content)}); err != nil {
 		return err
 	}
-	if result.Was == 0 && !result.DryRun {
+	if result.Was == 0 {
 		c.warnIfMistyped(ctx, name)
 	}
 	return c.WaitAllIfRequested(ctx, result.Index)

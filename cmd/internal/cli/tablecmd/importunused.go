@@ -13,7 +13,7 @@ import (
 	"postraft/ops/tables"
 )
 
-// warnIfMistyped warns if the table that an import has created was probably meant to be another one.
+// warnIfMistyped warns if the table that an import creates was probably meant to be another one.
 func (c *importCommand) warnIfMistyped(ctx context.Context, table string) {
 	purposes, err := c.DetailsClient().Purposes(ctx)
 	if err != nil {
@@ -46,11 +46,14 @@ func unusedTableWarning(table string, options tables.ImportOptions, purposes []a
 	if options.Merge {
 		candidates = others
 	}
-	const warning = "no relay uses the new table %s; %s"
+	warning := "no relay uses the new table %s; %s"
+	if options.DryRun {
+		warning = "this would create the table %s; %s" // The purposes do not show whether main.cf names a missing table.
+	}
 	if meant := spelling.Closest(table, candidates); meant != "" {
 		return fmt.Sprintf(warning, table, hint.DidYouMean([]string{meant}))
 	}
-	if options.Merge && len(used) > 0 {
+	if options.Merge && len(used) > 0 && !options.DryRun {
 		return fmt.Sprintf(warning, table, "check its name, or add it to main.cf")
 	}
 	return ""

@@ -9,6 +9,7 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/describe"
+	"postraft/dict"
 	"postraft/ops/api"
 )
 
@@ -54,6 +55,9 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 	result, err := c.Reviewed(c.Client()).RestoreVersion(ctx, args[0], c.version, c.dryRun, c.force)
 	if err != nil {
 		return err
+	}
+	if result.Table == dict.TokenTable && result.Added+result.Changed > 0 {
+		c.Warnf("the restore brings back earlier tokens and rights, even if they were revoked; review them with: %s", c.Suggest("token list"))
 	}
 	if c.JSON || c.dryRun {
 		return c.PrintImport(app.Confirmation{}, api.ImportReply{ImportResult: result}) // Neither shows a confirmation.
