@@ -77,7 +77,9 @@ func (f *features) extendNode(nodeConfig *cluster.Config) {
 func (f *features) attachNode() {
 	f.staleness = newStalenessGuard(f.core, f.databases)
 	f.mirrors.Attach(f.core.node, f.core.board, f.staleness)
-	useOf := func(ctx context.Context, table string) tables.TableUse { return service.UseOf(f.core.relays.Usage(ctx), table) }
+	useOf := func(ctx context.Context, table string) tables.TableUse {
+		return service.UseOf(f.core.relays.Usage(ctx), table)
+	}
 	f.caches = caches.New(f.core.node.Node, useOf, f.core.fixed.MaxMemory)
 	f.banQueue = bans.OpenQueue(filepath.Join(f.core.fixed.Node.DataDir, bansFile), f.core.warnings)
 	f.migrations = openMigrationMonitor(f.core, f.databases)

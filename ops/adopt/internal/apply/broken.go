@@ -16,21 +16,24 @@ import (
 )
 
 // The front end is postraft's replacement for proxymap(8). If its service is broken, for example by a mistyped option in master.cf, every
-// daemon with a proxy: table hangs. This file has the two rules for changing such a relay:
+// daemon with a proxy: table hangs. This file adapts a repair, or a revert to plain Postfix, to such a relay.
 //
-//  1. A revert normally tests the original tables through the front end, and removes it after the last old daemon has exited. A broken
-//     service can neither pass that test nor release those daemons. So it is replaced together with the tables, and the test follows.
-//     The raft tables stay approved meanwhile, because a denied smtpd(8) exits, and master(8) would then throttle the SMTP service.
-//  2. master(8) throttles a service that has failed to start: it makes no new attempt for service_throttle_time, even after a reload.
-//     So both a repair and a revert allow that much more time before they give up.
+// A revert normally tests the original tables through the front end, and removes the front end last, when no daemon uses it any more.
+// A broken front end would fail that test, and the daemons that wait for it would never exit. So the order changes:
+//
+//  1. One reload switches to the original tables and to Postfix's own proxymap(8). The raft tables stay in proxy_read_maps, because a
+//     waiting smtpd(8) would otherwise be denied its table and crash.
+//  2. The revert waits for the corrected service. After a service has failed to start, master(8) makes no new attempt for
+//     service_throttle_time, even after a reload. A repair needs this wait too.
+//  3. The original tables are tested.
 
 // hasBrokenLookups reports whether the broken services of a change include the one for lookups, which is usually named proxymap.
 func (r *Relay) hasBrokenLookups(c *diff.Change) bool {
 	return slices.Contains(c.Broken, r.Host.Settings.Value("proxymap_service_name"))
 }
 
-// disconnectBroken returns the edits with which a revert replaces the broken services.
-func disconnectBroken(c *diff.Change) []diff.Edit {
+// editsOfBrokenServices returns the edits with which a revert replaces the broken services.
+func editsOfBrokenServices(c *diff.Change) []diff.Edit {
 	var edits []diff.Edit
 	for _, name := range c.Broken {
 		edits = append(edits, diff.EditsOfService(c.Disconnect, name)...)
@@ -44,9 +47,11 @@ func (r *Relay) stagesWithoutFrontEnd(ctx context.Context, p *plan.Plan, c *diff
 	if !p.IsRevert() || !errors.Is(cause, errServiceFailed) {
 		return nil, cause
 	}
-	change := *c
-	change.Broken = r.Host.Settings.ProxymapServices() // Both run the same program.
-	stages, err := r.stagesWhileRunning(ctx, p, &change)
+
+	// Only proxymap has been tested, but proxywrite runs the same program. The stages after Postfix do not depend on what is broken.
+	withBrokenServices := *c
+	withBrokenServices.Broken = r.Host.Settings.ProxymapServices()
+	stages, err := r.stagesWhileRunning(ctx, p, &withBrokenServices)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +65,8 @@ func (r *Relay) awaitThrottledService(ctx context.Context, c *diff.Change) error
 	}
 	// Waiting does not start a disabled service. Something other than master(8) may provide its socket, so it is still tested.
 	instance := frontend.Instance{Value: r.Host.Settings.Value}
-	if name := r.Host.Settings.Value("proxymap_service_name"); instance.IsDisabled(name) {
+	name := r.Host.Settings.Value("proxymap_service_name")
+	if instance.IsDisabled(name) {
 		if err := r.probeService(ctx); err != nil {
 			return fmt.Errorf("master_service_disable in main.cf turns the service %s off, which Postfix needs even without postraft: %w", name, err)
 		}

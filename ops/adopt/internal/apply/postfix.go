@@ -119,7 +119,7 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Ch
 // switchEdits returns the edits that are in effect while the old processes exit.
 func switchEdits(p *plan.Plan, c *diff.Change) []diff.Edit {
 	if p.IsRevert() {
-		return slices.Concat(c.Trial, c.Tables, disconnectBroken(c))
+		return slices.Concat(c.Trial, c.Tables, editsOfBrokenServices(c))
 	}
 	return slices.Concat(c.Connect, c.Tables)
 }

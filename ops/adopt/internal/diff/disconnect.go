@@ -18,44 +18,70 @@ import (
 //	proxymap       unix - - n - 7 proxymap
 //
 // An operator often reverts a migration because one of the lines is mistyped or missing. The result must work in that case too.
+//
+// In this file, the argument "name" is the first column of a line, such as "proxymap". The function unixService turns it into the form
+// that postconf(1) uses, "proxymap/unix", and needOf says which tables Postfix requests from that service.
 
-// removeFrontEnd adds the edits that give both proxymap services their original lines, and then remove the passthrough services. Unless
-// the relay is known to have been migrated, a service without any trace of the front end is left alone.
+// removeFrontEnd sets c.Disconnect to the edits that give both proxymap services their original lines, and then remove the passthrough
+// services. Unless the relay is known to have been migrated, a service without any trace of the front end is left alone.
 func (c *Change) removeFrontEnd(observed *observe.Settings, wasMigrated bool) {
-	var restorations, removals []Edit
+	var serviceEdits, passthroughEdits []Edit
 	for _, name := range observed.ProxymapServices() {
-		service, exists := observed.Service(unixService(name))
 		passthrough, hasPassthrough := passthroughOf(observed, name)
-		hasFrontEnd := service.IsFrontEnd() || service.Option("--passthrough") != "" // The name of the program may be mistyped.
 		isBroken := frontend.IsBroken(frontEndInstance(observed), needOf(observed, name))
-		hasLostFrontEnd := isBroken && (hasPassthrough || wasMigrated)
-
-		// The service for lookups always stays, because the default of local_recipient_maps needs it.
-		isUnwanted := needOf(observed, name).IsWrite && slices.Contains(c.Record.AddedServices, unixService(name))
-		needsEdit := hasFrontEnd || hasLostFrontEnd
-		switch {
-		case needsEdit && !isUnwanted:
-			restorations = append(restorations, restoreService(observed, name))
-		case needsEdit && exists:
-			restorations = append(restorations, removeService(service.Name))
+		hasLostFrontEnd := isBroken && hasPassthrough
+		hasFrontEnd := runsFrontEnd(observed, name)
+		if !wasMigrated && !hasFrontEnd && !hasLostFrontEnd {
+			continue
 		}
-		if hasPassthrough && (needsEdit || wasMigrated) && !isUsedDirectly(observed, passthrough) {
-			removals = append(removals, removeService(passthrough.Name))
+
+		if hasFrontEnd || isBroken {
+			serviceEdits = append(serviceEdits, revertService(observed, name, c.Record.AddedServices)...)
+		}
+		if hasPassthrough && !isUsedDirectly(observed, passthrough) {
+			passthroughEdits = append(passthroughEdits, removeService(passthrough.Name))
 		}
 	}
-	c.Disconnect = slices.Concat(restorations, removals)
+	c.Disconnect = slices.Concat(serviceEdits, passthroughEdits)
+	c.addBrokenServices(observed)
+}
+
+// runsFrontEnd reports whether a service is meant to run the front end. Its option shows that even if the program's name is mistyped.
+func runsFrontEnd(observed *observe.Settings, name string) bool {
+	service, _ := observed.Service(unixService(name))
+	return service.IsFrontEnd() || service.Option("--passthrough") != ""
+}
+
+// revertService returns the edits that restore a service, or that remove it if the migration has added it. The service for lookups always
+// stays, because the default of local_recipient_maps needs it.
+func revertService(observed *observe.Settings, name string, addedServices []string) []Edit {
+	isForLookups := !needOf(observed, name).IsWrite
+	if isForLookups || !slices.Contains(addedServices, unixService(name)) {
+		return []Edit{restoreService(observed, name)}
+	}
+	service, exists := observed.Service(unixService(name))
+	if !exists {
+		return nil
+	}
+	return []Edit{removeService(service.Name)}
+}
+
+// addBrokenServices handles the services through which the original tables cannot be tested before the front end is removed. Each is
+// either completed for the time of the revert (c.Trial), or listed as one that must be replaced before that test (c.Broken).
+func (c *Change) addBrokenServices(observed *observe.Settings) {
 	for _, name := range brokenServices(observed, c.Disconnect) {
-		if edits := lendPassthrough(observed, name); edits != nil {
-			c.Trial = append(c.Trial, edits...)
-		} else {
+		edits := supplyPassthrough(observed, name)
+		if edits == nil {
 			c.Broken = append(c.Broken, name)
+			continue
 		}
+		c.Trial = append(c.Trial, edits...)
 	}
 }
 
-// lendPassthrough returns the edits that complete a front end which merely lacks --passthrough, or nil for any other service. Such a front
-// end serves the raft tables, so it must stay for the current sessions, and serve the original tables too until they have ended.
-func lendPassthrough(observed *observe.Settings, name string) []Edit {
+// supplyPassthrough returns the edits that complete a front end which merely lacks --passthrough, or nil for any other service. Such a
+// front end serves the raft tables, so it must stay for the current sessions, and serve the original tables too until they have ended.
+func supplyPassthrough(observed *observe.Settings, name string) []Edit {
 	files := frontEndInstance(observed)
 	need := needOf(observed, name)
 	need.HasOtherTables = false
