@@ -49,6 +49,7 @@ type entry struct {
 
 	verification verification // the parsed value
 	freshness    freshness    // see outdated.go
+	firstProbe   freshness    // at the start of the first probe since the previous result
 
 	queue   *list.List // one of the queues of the Buffer
 	element *list.Element
@@ -76,7 +77,7 @@ func (b *Buffer) findLocked(id entryID) (*entry, replicated) {
 		return nil, current
 	}
 	if e.isOutdated(b.currentFreshness()) {
-		return nil, current // The entry stays in the buffer for freshnessOfProbe.
+		return nil, current // The entry stays in the buffer for setFreshness.
 	}
 	return e, current
 }
@@ -107,7 +108,7 @@ func (b *Buffer) writeLocked(id entryID, value optional) {
 		writtenAt:    time.Now(),
 		verification: parseVerification(value.text),
 	}
-	e.freshness = b.freshnessOfProbe(e.verification, earlier)
+	e.setFreshness(earlier, b.currentFreshness())
 	e.queue = b.queueFor(e)
 	e.element = e.queue.PushBack(e)
 	b.entries[id] = e

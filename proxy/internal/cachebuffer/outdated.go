@@ -34,13 +34,18 @@ func (b *Buffer) currentFreshness() freshness {
 	return freshness{catchUps: catchUps, isStale: isStale, tablesVersion: tablesVersion}
 }
 
-// freshnessOfProbe returns the freshness for a new value, which replaces an earlier entry or nil. A result takes that of the entry which
-// has announced its probe, because the relay may have caught up while the probe was under way.
-func (b *Buffer) freshnessOfProbe(value verification, earlier *entry) freshness {
-	if earlier != nil && earlier.verification.isProbing && !value.isProbing {
-		return earlier.freshness
+// setFreshness dates a new entry, which replaces an earlier one or nil. A result dates from the start of its probe, because the relay may
+// have caught up while the probe was under way. If verify(8) has started several probes, the result may be that of the first.
+func (e *entry) setFreshness(earlier *entry, now freshness) {
+	e.firstProbe = now
+	if earlier != nil && earlier.verification.isProbing {
+		e.firstProbe = earlier.firstProbe
 	}
-	return b.currentFreshness()
+	if e.verification.isProbing {
+		e.freshness = now
+	} else {
+		e.freshness = e.firstProbe
+	}
 }
 
 // isOutdated applies the rules at the top of this file.

@@ -128,6 +128,25 @@ func TestBuffer_LateResult(t *testing.T) {
 	}
 }
 
+// TestBuffer_OverlappingProbes ensures that a second probe, which starts after the catch-up, does not vouch for the result of the first.
+func TestBuffer_OverlappingProbes(t *testing.T) {
+	for outdated, current := range map[string]string{valid: rejected, rejected: valid} {
+		r := newRelay(t)
+		r.isStale = true
+		r.update("address", inProgress)
+		r.tablesVersion++
+		r.catchUp()
+		r.update("address", inProgress)
+		r.wantLookup("address", inProgress)
+
+		r.update("address", outdated)
+		r.wantLookup("address", missing)
+		r.wantBatch(r.buffer.BeginUpdates())
+		r.update("address", current)
+		r.wantLookup("address", current)
+	}
+}
+
 // TestBuffer_ForgetAddresses ensures that all spellings of an address are forgotten, and that only a rejection is reported.
 func TestBuffer_ForgetAddresses(t *testing.T) {
 	address := [][]byte{[]byte("Änn@example.com")}

@@ -123,7 +123,9 @@ func (s *scenario) writePrivateKey(r *relay, number int, value string) {
 	_, isStale := r.node.Outage()
 	s.lastWrites[key] = lastWrite{relay: r, value: value, outages: r.node.Outages(), wasStale: isStale}
 	if isRejection(value) {
-		r.write(key, inProgress) // Otherwise this would be the result of an earlier probe, perhaps from before an outage.
+		// An earlier probe may date from before an outage. It gets a result of its own, so that the rejection belongs to a new probe.
+		r.write(key, value)
+		r.write(key, inProgress)
 	}
 	r.write(key, value)
 }

@@ -93,7 +93,7 @@ func (r *replica) sumOfVersionsLocked(state *fsm.State) uint64 {
 	var sum uint64
 	for name, table := range state.Each() {
 		_, isBuffered := r.generations[name]
-		if !isBuffered && !table.Settings.IsCache() && !dict.IsReserved(name) {
+		if !isBuffered && !table.Settings.IsPostfixCache() && !dict.IsReserved(name) {
 			sum += table.Version
 		}
 	}

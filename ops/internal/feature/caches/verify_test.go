@@ -33,6 +33,7 @@ func TestCaches_OutdatedProbes(t *testing.T) {
 		want   string
 	}{
 		"deleted alias":          {missed: deleteKey("aliases", "old")},
+		"table with a limit":     {missed: putKey("limited", "new")},
 		"dropped table":          {missed: &tables.AlterTable{Command: &fsm.Drop{Table: "older"}}},
 		"write to this cache":    {missed: putKey(table, "other"), want: valid},
 		"write to another cache": {missed: putKey("clients", "other"), want: valid},
@@ -44,7 +45,8 @@ func TestCaches_OutdatedProbes(t *testing.T) {
 				for _, name := range []string{table, "older", "aliases"} {
 					isolated.mustOperate(createTable(name, dict.Settings{}))
 				}
-				isolated.mustOperate(createTable("clients", dict.Settings{MaxEntries: 10}))
+				isolated.mustOperate(createTable("limited", dict.Settings{MaxEntries: 10}))
+				isolated.mustOperate(createTable("clients", dict.Settings{MaxEntries: 10, WriteDeadline: dict.CacheWriteDeadline}))
 				isolated.mustOperate(putKey("aliases", "old"))
 
 				isolated.network.disconnect()
