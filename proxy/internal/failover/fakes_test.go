@@ -25,10 +25,15 @@ type fakeDatabase struct {
 	// A test changes these only between two lookups. A request matches if its table or its key contains the text.
 	broken string        // the matching queries fail, even with the right password
 	denied string        // proxymap(8) refuses the matching requests
+	locked string        // the matching queries never end
 	delay  time.Duration // of each reply
 }
 
 func (d *fakeDatabase) Forward(ctx context.Context, dst, request []byte) ([]byte, error) {
+	if d.locked != "" && bytes.Contains(request, []byte(d.locked)) {
+		<-ctx.Done()
+		return dst, ctx.Err()
+	}
 	if d.delay > 0 && !wait.Sleep(ctx, d.delay) {
 		return dst, ctx.Err()
 	}

@@ -76,7 +76,8 @@ type loginResult int
 const (
 	loginUntestable loginResult = iota // each table lacks a known key, or is refused by proxymap(8)
 	loginWorks
-	loginFails
+	loginFails           // proxymap(8) has replied that the lookup failed
+	loginTestUnanswered  // there was no reply in time, for example because a dump has locked the table
 	loginTestInterrupted // the lookup was given up for a reason that says nothing about the server
 )
 
@@ -96,12 +97,12 @@ func (s *Session) testLogin(ctx context.Context, tables []serverTable, clientReq
 		if isInterrupted(ctx, err) {
 			return loginTestInterrupted, serverTable{}
 		}
-		status := wire.Retry
-		if err == nil {
-			status = wire.ParseReply(reply, wire.Lookup).Status
+		if err != nil {
+			table.health.failedKnownKeys.Add(1)
+			return loginTestUnanswered, table
 		}
 
-		switch status {
+		switch wire.ParseReply(reply, wire.Lookup).Status {
 		case wire.OK, wire.NoKey:
 			table.noteSuccessfulTrial()
 			return loginWorks, table

@@ -10,11 +10,12 @@ package failover
 //
 //  1. A lookup fails, for example in alias.cf, and the server has refused the login in that file to an agent, or the login is new and
 //     untested. That is no proof yet, because Postfix keeps its previous password until it is reloaded, and the key may be at fault.
-//  2. Another key is looked up in a second table with that login, such as mailbox.cf. If that fails too, the pause begins.
+//  2. Another key is looked up in a second table with that login, such as mailbox.cf. If that fails too, the pause begins. A timeout
+//     does not count, because the table may only be locked.
 //  3. Once a minute, a lookup in one of those two tables tests the login again. That is called a trial.
 //  4. The pause ends when a trial works, or when Postfix is reloaded.
 //
-// Steps 1 and 2 run in the goroutine of the failed lookup. It holds the server's loginTest, a gate at which other lookups wait meanwhile.
+// Steps 1 and 2 run in the goroutine of the failed lookup. It holds the server's loginTest, a gate at which other lookups wait briefly.
 // Step 3 runs in a goroutine of its own, which is started by the one lookup that claims the trial.
 
 import (
@@ -27,6 +28,9 @@ import (
 
 // loginRetryInterval is the time between two trials. It equals the default of Postfix's retry_interval.
 const loginRetryInterval = time.Minute
+
+// loginTestWait is how long step 2 holds other lookups back. A server refuses a login quickly, so a longer test probably has another cause.
+const loginTestWait = 2 * time.Second
 
 // askUnlessPaused returns the server's reply to a lookup, or errServerFails if the table is paused.
 func (q *Query) askUnlessPaused(ctx context.Context) (wire.Reply, error) {
@@ -59,7 +63,7 @@ func (s *Session) pauseIfLoginFails(ctx context.Context, first serverTable, fail
 	}
 
 	// New lookups wait for the result, because each of them could cause another failed login.
-	if !first.server.loginTest.tryBegin() {
+	if !first.server.loginTest.tryBegin(loginTestWait) {
 		first.server.loginTest.wait(ctx)
 		return
 	}
@@ -113,8 +117,8 @@ func (s *Session) runLoginTrial(ctx context.Context, pause *loginPause, request 
 		pause.releaseTrial() // The next lookup repeats the trial.
 	case loginWorks, loginUntestable:
 		pause.end() // Only a proven failure justifies answers from a copy.
-	case loginFails:
-		// The two tables take turns, so that a broken query in one of them cannot make the pause permanent.
+	case loginFails, loginTestUnanswered:
+		// The two tables take turns, so that a broken query or a lock in one of them cannot make the pause permanent.
 		swapped := []serverTable{pause.trialTables[1], pause.trialTables[0]}
 		s.pauseUntilNextTrial(ctx, pause.tables, swapped)
 	}

@@ -149,6 +149,44 @@ func TestLoginPause_LookupsAwaitTheTest(t *testing.T) {
 	})
 }
 
+// TestLoginPause_LockedTable ensures that a second table which does not reply begins no pause, and delays other lookups only briefly.
+func TestLoginPause_LockedTable(t *testing.T) {
+	withRelay(t, func(r *testRelay) {
+		r.catalog.isLoginRefused = true
+		r.database.broken = "all@a.test"
+		r.database.locked = "mysql:boxes"
+		var first sync.WaitGroup
+		first.Go(func() { r.lookUp("aliases", "all@a.test") })
+		synctest.Wait()
+
+		start := time.Now()
+		r.want("other", knownKey, FromStock)
+		r.want("migrated", knownKey, FromStock)
+		if took := time.Since(start); took > 2*time.Second {
+			t.Errorf("the lookups in other tables took %v", took)
+		}
+		first.Wait()
+		r.database.locked = ""
+		r.wantServerAnswers()
+	})
+}
+
+// TestLoginPause_UnansweredTrial ensures that a trial without a reply does not end the pause, and that the next one uses the other table.
+func TestLoginPause_UnansweredTrial(t *testing.T) {
+	withRelay(t, func(r *testRelay) {
+		r.refuseLogin()
+		r.database.locked = "mysql:boxes"
+		time.Sleep(time.Minute)
+		r.sendMail()
+		time.Sleep(checkTimeout)
+		r.wantPaused()
+
+		r.database.isFailing.Store(false)
+		time.Sleep(time.Minute)
+		r.want("migrated", knownKey, FromStock)
+	})
+}
+
 // TestLoginPause_Reload ensures that a reload ends the pause without a trial, and that a password which is still wrong begins another.
 func TestLoginPause_Reload(t *testing.T) {
 	withRelay(t, func(r *testRelay) {

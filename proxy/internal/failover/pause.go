@@ -59,32 +59,39 @@ func (h *tableHealth) currentPause() *loginPause {
 
 // An exclusiveTask is work that one goroutine at a time performs, and for which others can wait. Its zero value is not running.
 type exclusiveTask struct {
-	doneCh atomic.Pointer[chan struct{}] // nil unless it is running
+	current atomic.Pointer[taskRun] // nil unless it is running
 }
 
-// tryBegin returns false if the task is running already. Otherwise the caller must call end.
-func (t *exclusiveTask) tryBegin() bool {
-	doneCh := make(chan struct{})
-	return t.doneCh.CompareAndSwap(nil, &doneCh)
+// A taskRun is one run of an exclusiveTask.
+type taskRun struct {
+	doneCh    chan struct{}
+	overdueAt time.Time // nobody waits for the run after this time
+}
+
+// tryBegin returns false if the task is running already. Otherwise the caller must call end. The run is overdue after maxWait.
+func (t *exclusiveTask) tryBegin(maxWait time.Duration) bool {
+	run := &taskRun{doneCh: make(chan struct{}), overdueAt: time.Now().Add(maxWait)}
+	return t.current.CompareAndSwap(nil, run)
 }
 
 func (t *exclusiveTask) end() {
-	doneCh := t.doneCh.Swap(nil)
-	close(*doneCh)
+	run := t.current.Swap(nil)
+	close(run.doneCh)
 }
 
 func (t *exclusiveTask) isRunning() bool {
-	return t.doneCh.Load() != nil
+	return t.current.Load() != nil
 }
 
-// wait returns when the current run has ended, if there is one, or when ctx ends.
+// wait returns when the current run has ended or is overdue, if there is one, or when ctx ends.
 func (t *exclusiveTask) wait(ctx context.Context) {
-	doneCh := t.doneCh.Load()
-	if doneCh == nil {
+	run := t.current.Load()
+	if run == nil {
 		return
 	}
 	select {
-	case <-*doneCh:
+	case <-run.doneCh:
+	case <-time.After(time.Until(run.overdueAt)):
 	case <-ctx.Done():
 	}
 }
