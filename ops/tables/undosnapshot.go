@@ -13,7 +13,7 @@ package tables
 // A "part" is what the restore has done to one table, with up to three versions of it. For a restore at 10:00 and an undo at 10:05:
 //
 //	before    the table at 09:59, to which the undo returns; nil if the restore has created it
-//	after     the table as the restore has left it at 10:00
+//	after     the table as the restore has left it at 10:00; nil if the restore has dropped it
 //	current   the table at 10:05; nil if it does not exist now
 
 import (
@@ -21,6 +21,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/tables/internal/changeset"
 )
 
@@ -86,20 +87,40 @@ func isAutomaticImport(change fsm.Record) bool {
 	return change.Way == fsm.WayServer || change.Way == fsm.WayWatchFile
 }
 
-// onlyAnnotations reduces the part of a hash table to its notes and temporary values. Those are the operator's, so an import does not bring
-// them back. ok is false if none of them has changed, or for another kind of table.
+// onlyAnnotations reduces a part to its notes and temporary values. Those are the operator's, so an import does not bring them back. ok is
+// false if none of them has changed, if the history lacks the result of the restore, or if the table now has another kind of keys.
 func (part tablePart) onlyAnnotations() (reduced tablePart, ok bool) {
-	if part.kind != replacedEntries || part.current == nil || part.current.Type != dict.TypeHash {
+	if part.kind == evictedResult || !hasSameKindOfKeys(part.before, part.current) {
 		return tablePart{}, false
 	}
+	if !hasSameKindOfKeys(part.after, part.current) {
+		// The restore has dropped or converted the table, so it has left none of the annotations.
+		part.after = fsm.DraftTable(&packed.Table{}, part.current.Type, part.current.Settings)
+	}
 
-	// An undo writes the difference between after and before. Reimported gives both the values of the latest import, and keeps their
-	// notes and temporary values, so that only those still differ.
-	imported := part.current.Permanent()
-	part.before = part.before.Reimported(imported)
-	part.after = part.after.Reimported(imported)
+	// An undo writes the difference between after and before. Both get the values of the latest import, so that only their notes and
+	// temporary values still differ.
+	part.kind = replacedEntries
+	part.before = withImportOf(part.before, part.current)
+	part.after = withImportOf(part.after, part.current)
 	part.yieldsToLaterChanges = true // An entry that was modified again keeps its value, and does not prevent the undo.
 	return part, !part.isEmpty()
+}
+
+// hasSameKindOfKeys reports whether two versions of a table both exist, have the same type, and fold their keys alike.
+func hasSameKindOfKeys(a, b *fsm.Table) bool {
+	return a != nil && b != nil && kindOfReplacement(a, b) != convertedTable
+}
+
+// withImportOf returns what the latest import into current would have made of an earlier version of that table.
+func withImportOf(earlier, current *fsm.Table) *fsm.Table {
+	if current.Type != dict.TypeCIDR {
+		return earlier.Reimported(current.Permanent())
+	}
+	imported := earlier.Reimported(current.Table)
+	editor := imported.EditItems()
+	keepRuleNotes(editor, imported, earlier)
+	return editor.Table()
 }
 
 // tablesWithOtherSettings returns the tables whose settings after the undo will still differ from those before the restore. The plan must

@@ -139,6 +139,55 @@ func TestUndoRestore_AnnotationsOfSource(t *testing.T) {
 	})
 }
 
+// TestUndoRestore_AnnotationsOfWatchedFile ensures that bans and notes return to a hash or cidr table, even if the restore has dropped it.
+func TestUndoRestore_AnnotationsOfWatchedFile(t *testing.T) {
+	for name, test := range map[string]struct {
+		tableType  string
+		isInBackup bool
+	}{
+		"replaced hash": {tableType: dict.TypeHash, isInBackup: true},
+		"replaced cidr": {tableType: dict.TypeCIDR, isInBackup: true},
+		"dropped hash":  {tableType: dict.TypeHash},
+		"dropped cidr":  {tableType: dict.TypeCIDR},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testkit.Simulate(t, func(t *testing.T) {
+				s := newRestoreSite(t)
+				watched := tables.ImportOptions{Type: test.tableType, Way: fsm.WayWatchFile}
+				temporary := tables.Details{Expires: time.Now().Add(time.Hour).Truncate(time.Second)}
+				if test.isInBackup {
+					execute(t, s.Node, importOp(t, "", "192.0.2.1 DUNNO\n", watched))
+					execute(t, s.Node, writeOp("192.0.2.5", "REJECT lifted", temporary))
+				}
+				s.save()
+				if test.isInBackup {
+					execute(t, s.Node, writeOp("192.0.2.5", "", tables.Details{}))
+				}
+				execute(t, s.Node, importOp(t, "", "192.0.2.1 OK\n192.0.2.2 OK\n192.0.2.3 OK\n", watched))
+				execute(t, s.Node, writeOp("192.0.2.1", "OK", tables.Details{Note: new("partner")}))
+				execute(t, s.Node, writeOp("192.0.2.3", "REJECT", temporary))
+				execute(t, s.Node, writeOp("192.0.2.4", "REJECT first", temporary))
+				restored := s.restore()
+				execute(t, s.Node, importOp(t, "", "192.0.2.1 PERMIT\n192.0.2.3 PERMIT\n", watched))
+				execute(t, s.Node, writeOp("192.0.2.4", "REJECT second", temporary))
+
+				s.undo(restored)
+				s.want("t", "192.0.2.1", "PERMIT")
+				s.want("t", "192.0.2.2", "")
+				s.want("t", "192.0.2.3", "REJECT")
+				s.want("t", "192.0.2.4", "REJECT second")
+				s.want("t", "192.0.2.5", "")
+				if note := s.Item("t", []byte("192.0.2.1")).Permanent.Note; note != "partner" {
+					t.Errorf("the note is %q", note)
+				}
+				if ban := s.Item("t", []byte("192.0.2.3")); !ban.Expires.Equal(temporary.Expires) || string(ban.Permanent.Value) != "PERMIT" {
+					t.Errorf("the ban is %+v", ban)
+				}
+			})
+		})
+	}
+}
+
 // TestUndoRestore_KeepsWorkOfPeople ensures that the undo neither overwrites nor drops what a person has written since the restore.
 func TestUndoRestore_KeepsWorkOfPeople(t *testing.T) {
 	for _, edited := range []string{"kept", "retired"} {

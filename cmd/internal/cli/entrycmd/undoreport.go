@@ -30,6 +30,7 @@ func (c *undoCommand) warnOfOmissions(undone tables.Undone) {
 	}
 	if rewritten := slices.DeleteFunc(slices.Clone(undone.Skipped), dict.IsReserved); len(rewritten) > 0 {
 		c.Warnf("this command skips the entries that Postfix, a source or a watched file keeps up to date, in: %s", strings.Join(rewritten, ", "))
+		c.Warnf("if such a table still lacks notes or temporary entries, restore all of it with: %s", c.RestoreByVersion("TABLE", c.index-1))
 	}
 	// Scripts are not told, because an undo has never promised them the settings.
 	if len(undone.KeptSettings) > 0 && c.ShowsConfirmations() {
