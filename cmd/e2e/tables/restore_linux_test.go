@@ -19,7 +19,7 @@ func TestSnapshotRestore_TokensAndSettings(t *testing.T) {
 	restore := []string{"snapshot", "restore", backup}
 
 	for change, warning := range map[string]string{
-		"token revoke departed":                 "brings back token departed",
+		"token revoke departed":                 "revives token departed",
 		"token set departed --admin=false":      "changes the rights of token departed",
 		"table set virtual --on-problem refuse": "table virtual: on-problem from refuse to warn",
 	} {

@@ -39,7 +39,7 @@ func changesTokens(table tables.RestoredTable) bool {
 func describeRestoredToken(token api.RestoredToken) string {
 	switch {
 	case token.Before == nil:
-		return fmt.Sprintf("the restore brings back token %s with its old secret, even if it was revoked (%s)",
+		return fmt.Sprintf("the restore revives token %s with its old secret, even if it was revoked (%s)",
 			token.After.Name, describe.TokenRights(*token.After))
 	case token.After == nil:
 		return fmt.Sprintf("the restore revokes the present token %s, whose secret is not in the snapshot", token.Before.Name)

@@ -36,7 +36,7 @@ func TestSideEffects_Tokens(t *testing.T) {
 	reader := &api.Token{Name: "ann"}
 	admin := &api.Token{Name: "ann", Admin: true}
 	for want, tokens := range map[string][]api.RestoredToken{
-		"brings back token ann":         {{After: admin}},
+		"revives token ann":             {{After: admin}},
 		"revokes the present token ann": {{Before: admin}},
 		"to (may read,admin;":           {{Before: reader, After: admin}},
 		"revoked ones work again":       nil,

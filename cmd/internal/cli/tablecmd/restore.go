@@ -57,7 +57,7 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 		return err
 	}
 	if result.Table == dict.TokenTable && result.Added+result.Changed > 0 {
-		c.Warnf("the restore brings back earlier tokens and rights, even if they were revoked; review them with: %s", c.Suggest("token list"))
+		c.Warnf("the restore revives earlier tokens and rights, even if they were revoked; review them with: %s", c.Suggest("token list"))
 	}
 	if c.JSON || c.dryRun {
 		return c.PrintImport(app.Confirmation{}, api.ImportReply{ImportResult: result}) // Neither shows a confirmation.
