@@ -227,10 +227,15 @@ func (c *Cluster) LoginLink() string {
 
 // waitFor waits until a check of a node succeeds. It fails if any node exits.
 func (c *Cluster) waitFor(ctx context.Context, node *Node, check func(context.Context) error) error {
+	var notReady error
 	for {
-		notReady := check(ctx)
-		if notReady == nil {
+		err := check(ctx)
+		if err == nil {
 			return nil
+		}
+		// A check that the deadline has cut short says nothing about the node, so the previous reason is kept.
+		if notReady == nil || ctx.Err() == nil {
+			notReady = err
 		}
 		select {
 		case exited := <-c.exitedCh:
