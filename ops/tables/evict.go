@@ -42,18 +42,14 @@ func (p *Plan) isProtected(name string) bool {
 	return table.Settings.MaxRemoval != 0 || table.Settings.OnProblem == dict.RefuseProblems || table.Base() != nil
 }
 
-// IsPostfixCache reports whether a daemon of Postfix keeps its cache in a table, according to the table's settings or its use on the
-// relays. It is false for an operator's table whose entries expire, and for nil.
-func IsPostfixCache(table *fsm.Table, use TableUse) bool {
-	return table != nil && (table.Settings.IsPostfixCache() || use == CacheUse)
-}
-
-// isPostfixCache is IsPostfixCache for any version of a table.
+// isPostfixCache reports whether a daemon of Postfix keeps its cache in any version of a table, according to its settings or its use on
+// the relays. It is false for an operator's table whose entries expire, and for nil.
 func (p *Plan) isPostfixCache(name string, table *fsm.Table) bool {
-	if p.useOf == nil {
-		return IsPostfixCache(table, UnknownUse)
+	if table == nil {
+		return false
 	}
-	return IsPostfixCache(table, p.useOf(name))
+	isUsedAsCache := p.useOf != nil && p.useOf(name) == CacheUse
+	return isUsedAsCache || table.Settings.IsPostfixCache()
 }
 
 // addSettings adds the change that gives a table other settings, with the entries that those delete.

@@ -1,7 +1,6 @@
 package tables
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -55,8 +54,6 @@ type LoadSnapshot struct {
 	sources     map[string]string     // of the restored tables that had one
 	content     map[string]*fsm.Table // verified, by table name
 	writeOrders map[string][][]byte   // keys of each cache, least recently written first
-
-	tokenChanges []fsm.Change
 }
 
 // Targets implements Operation.
@@ -72,11 +69,6 @@ func (op *LoadSnapshot) Restored() []string {
 // Sources returns the sources that the restored tables had when the snapshot was saved, by table.
 func (op *LoadSnapshot) Sources() map[string]string {
 	return op.sources
-}
-
-// TokenChanges returns what the executed operation does to the table of tokens. The values contain the hashes of their secrets.
-func (op *LoadSnapshot) TokenChanges() []fsm.Change {
-	return op.tokenChanges
 }
 
 func (op *LoadSnapshot) request() Request {
@@ -134,7 +126,6 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 			p.addRestoredTable(info.Name, fallbacks[info.Name])
 		}
 	}
-	op.tokenChanges = p.copyTokenChanges()
 
 	p.hooks.releaseEntries = func() { op.content = nil }
 	p.hooks.afterCommit = func(ctx context.Context) error {
@@ -147,20 +138,6 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 		return nil
 	}
 	return nil
-}
-
-// copyTokenChanges returns the plan's changes of the table of tokens. They are copies, because the commit consumes the entries of a plan.
-func (p *Plan) copyTokenChanges() []fsm.Change {
-	var changes []fsm.Change
-	for _, table := range p.Tables {
-		if table.Name != dict.TokenTable {
-			continue
-		}
-		for change := range table.PeekChanges() {
-			changes = append(changes, fsm.Change{Key: bytes.Clone(change.Key), Old: bytes.Clone(change.Old), New: bytes.Clone(change.New)})
-		}
-	}
-	return changes
 }
 
 // withoutExpired returns a table without the temporary values that have expired. A restore does not bring those back, so neither

@@ -24,12 +24,13 @@ func (s *Session) Purposes(ctx context.Context) ([]api.TablePurpose, error) {
 			users = append(users, cmp.Or(use.Restriction, use.Parameter))
 		}
 		slices.Sort(users)
-		current, _ := s.node.FSM().State().Table(table)
+		current, exists := s.node.FSM().State().Table(table)
+		hasCacheSettings := exists && current.Settings.IsPostfixCache()
 		purposes = append(purposes, api.TablePurpose{
 			Table:   table,
 			UsedBy:  slices.Compact(users),
 			Source:  s.service.sourceType(table),
-			IsCache: tables.IsPostfixCache(current, UseOf(usage, table)),
+			IsCache: hasCacheSettings || UseOf(usage, table) == tables.CacheUse,
 		})
 	}
 	return purposes, nil

@@ -3,6 +3,10 @@ package service
 // This file adds to the report of a restore what package tables cannot know: what the stored tokens mean, and which tables have a source.
 
 import (
+	"context"
+	"iter"
+
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
@@ -17,10 +21,31 @@ func (s *Service) markSynchronized(restored []tables.RestoredTable) {
 	}
 }
 
+// A tokenReporter is the Adviser that sets Result.Tokens. It reads the plan before the commit, which consumes the entries.
+type tokenReporter struct {
+	tokens []api.RestoredToken // for the latest plan
+}
+
+// Inspect accepts every plan.
+func (r *tokenReporter) Inspect(_ context.Context, plan *tables.Plan) error {
+	r.tokens = nil
+	for _, table := range plan.Tables {
+		if table.Name == dict.TokenTable {
+			r.tokens = describeTokenChanges(table.PeekChanges())
+		}
+	}
+	return nil
+}
+
+// Report implements Adviser.
+func (r *tokenReporter) Report(_ context.Context, result *Result) {
+	result.Tokens = r.tokens
+}
+
 // describeTokenChanges decodes changes of the table of tokens. The result has no hashes.
-func describeTokenChanges(changes []fsm.Change) []api.RestoredToken {
+func describeTokenChanges(changes iter.Seq[fsm.Change]) []api.RestoredToken {
 	var tokens []api.RestoredToken
-	for _, change := range changes {
+	for change := range changes {
 		name := string(change.Key)
 		before := describeStoredToken(name, change.Old)
 		after := describeStoredToken(name, change.New)

@@ -23,13 +23,12 @@ func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names
 	isForced := opts.OverrideSource && len(names) > 0 && !opts.DryRun
 	opts.OverrideSource = opts.OverrideSource || len(names) == 0 || opts.DryRun
 	op := &tables.LoadSnapshot{Snapshot: snapshot, Tables: names, Memory: s.Memory()}
-	result, err := s.Submit(ctx, op, opts)
+	result, err := s.submitWith(ctx, op, opts, &tokenReporter{})
 	if err != nil {
 		return Result{}, err
 	}
 
 	result.Tables = op.Restored()
-	result.Tokens = describeTokenChanges(op.TokenChanges())
 	s.service.markSynchronized(result.Restored)
 	// The usual warnings speak of the next sync or the next change of the file, but these do not wait after a restore.
 	result.Warnings = slices.DeleteFunc(result.Warnings, func(warning api.Warning) bool { return warning.Kind == api.WarnWatchedFile })

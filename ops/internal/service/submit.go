@@ -100,6 +100,11 @@ func (r Result) PreviewDigest() string {
 // The guards see the exact effect of the change. If a concurrent writer modifies something that a guard
 // has read, the commit fails and the change is planned and checked again.
 func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOptions) (Result, error) {
+	return s.submitWith(ctx, op, opts)
+}
+
+// submitWith is Submit with further advisers, which only this operation needs.
+func (s *Session) submitWith(ctx context.Context, op tables.Operation, opts WriteOptions, further ...Adviser) (Result, error) {
 	change := newSubmission(op, opts)
 	if err := s.admit(change); err != nil {
 		return Result{}, err
@@ -111,7 +116,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	}
 
 	var result Result
-	advisers := s.newAdvisers(opts)
+	advisers := append(s.newAdvisers(opts), further...)
 	check := func(plan *tables.Plan) error {
 		if err := s.authorizePlan(change, plan); err != nil {
 			return err
