@@ -165,6 +165,11 @@ func TestImage_Examples(t *testing.T) {
 	}
 	page := read("ops/docs/containers.md")
 	version := regexp.MustCompile(`\n## (\d\S*)`).FindStringSubmatch(read("CHANGELOG.md"))[1]
+	for _, image := range regexp.MustCompile(`localhost/postraft:\d[\d.]*`).FindAllString(page, -1) {
+		if image != "localhost/postraft:"+version {
+			t.Errorf("containers.md names the image %s, want version %s", image, version)
+		}
+	}
 	for _, name := range []string{"compose.yaml", "statefulset.yaml"} {
 		text := read("ops/dist/containers/" + name)
 		if !strings.Contains(page, name) || !strings.Contains(text, "localhost/postraft:"+version) {

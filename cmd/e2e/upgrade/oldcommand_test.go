@@ -52,10 +52,11 @@ func TestUpgrade_OldCommand(t *testing.T) {
 	if len(recordings) == 0 {
 		t.Fatal("there is no recording of an earlier release")
 	}
-	sortNewestFirst(recordings) // The sample of "make test" begins with the last release, from which most sites upgrade.
+	sortNewestFirst(recordings)
 	for i, recording := range recordings {
 		t.Run(filepath.Base(filepath.Dir(recording)), func(t *testing.T) {
-			if i%4 != 0 {
+			// The sample of "make test" begins with the last two releases, because the first of them may be this version.
+			if i > 1 && i%4 != 0 {
 				testkit.Long(t)
 			}
 			t.Parallel()
