@@ -47,7 +47,8 @@ All files are in DIR: the cluster secret, the demo's postfix/main.cf, and for ea
 latter has the sockets admin.sock, handoff.sock, proxymap and proxywrite, on which all raft tables are approved. Use the same
 --dir again to continue with the same tables. Without --dir, the files are deleted on exit.
 
-The cluster uses consecutive ports from --base-port: three for each node, or in a demo four for each node and one for the console.`,
+The cluster uses consecutive ports from --base-port: three for each node, or in a demo four for each node and one for the console.
+The Raft and gossip ports of each node come first, then the ports for metrics, for the API and for the console.`,
 		Example: `  postraft dev --demo
   postraft dev --nodes 5 --dir /tmp/trial`,
 		Args: app.ExactArgs(0),

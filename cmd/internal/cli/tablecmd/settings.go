@@ -65,7 +65,8 @@ func (f *settingFlags) addTo(flags *pflag.FlagSet) {
 			"--max-entries or --expire-after, else 5s; a table that Postfix creates starts with 100ms)",
 		durationSetter(&f.change.WriteDeadline))
 	flags.Func("max-staleness",
-		"defer lookups after this `duration` without a leader, or after the node's max_staleness if that is shorter (\"off\": never)",
+		"defer lookups after this `duration` without a leader, or after the node's max_staleness if that is shorter "+
+			"(\"off\" removes the table's limit)",
 		durationSetter(&f.change.MaxStaleness))
 	flags.Func("max-removal",
 		"refuse an import without --force that would delete more than this `percentage` of the entries "+
