@@ -53,11 +53,20 @@ func (s *server) initMariaDB() {
 	s.args = append(s.args, "--innodb-log-file-size=8M")
 	emptyMariaDB.install(s, func() {
 		text := "CREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket=NULL;\n"
-		for _, name := range []string{"mysql_system_tables.sql", "mysql_system_tables_data.sql"} {
-			text += string(clitest.ReadFile(s.t, "/usr/share/mysql/"+name))
+		for _, path := range systemTableScripts() {
+			text += string(clitest.ReadFile(s.t, path))
 		}
 		s.run(strings.NewReader(text), append(s.args, "--bootstrap")...)
 	})
+}
+
+// systemTableScripts returns the SQL files that create and fill MariaDB's own tables. Version 11 has renamed them.
+func systemTableScripts() []string {
+	prefix := "/usr/share/mariadb/mariadb_system_tables"
+	if _, err := os.Stat(prefix + ".sql"); err != nil {
+		prefix = "/usr/share/mysql/mysql_system_tables"
+	}
+	return []string{prefix + ".sql", prefix + "_data.sql"}
 }
 
 func (s *server) initMySQL() {
