@@ -43,6 +43,7 @@ func _() {
 	var _ cluster.Topic
 	var _ map[cluster.Topic]bool
 	const _ cluster.Topic = cluster.TopicBoard
+	const _ cluster.Topic = cluster.TopicCaches
 	const _ cluster.Topic = cluster.TopicKeyring
 	const _ cluster.Topic = cluster.TopicLeader
 	const _ cluster.Topic = cluster.TopicRelay

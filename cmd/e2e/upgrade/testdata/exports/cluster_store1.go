@@ -48,6 +48,7 @@ func _() {
 	_ = cluster_store.Health{Slowest: new(cluster_store.Health).Slowest}
 	const _ = cluster_store.IDFile
 	var _ func(err error) bool = cluster_store.IsFull
+	var _ func(err error) bool = cluster_store.IsIOError
 	const _ = cluster_store.KeyringFile
 	const _ = cluster_store.KnownMembers
 	const _ = cluster_store.LeftMark

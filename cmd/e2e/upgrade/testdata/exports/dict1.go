@@ -263,7 +263,9 @@ func _() {
 	var _ func(typ string) error = (*dict.Settings)(nil).Check
 	var _ func() bool = (*dict.Settings)(nil).HasRemovalLimit
 	var _ func() bool = (*dict.Settings)(nil).IsCache
+	var _ func() bool = (*dict.Settings)(nil).IsPostfixCache
 	var _ func() (_ []byte, _ error) = (*dict.Settings)(nil).MarshalAPI
+	var _ func() bool = (*dict.Settings)(nil).MayBePostfixCache
 	var _ func(removed int, entries int) (why string) = (*dict.Settings)(nil).TooMuchRemoved
 	var _ func(text []byte) error = (*dict.Settings)(nil).UnmarshalAPI
 	var _ func(c dict.SettingsChange) dict.Settings = (*dict.Settings)(nil).With

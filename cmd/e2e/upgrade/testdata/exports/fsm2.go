@@ -225,8 +225,10 @@ func _() {
 	var _ func(typ string) error = (*fsm.TableSettings)(nil).Check
 	var _ func() bool = (*fsm.TableSettings)(nil).HasRemovalLimit
 	var _ func() bool = (*fsm.TableSettings)(nil).IsCache
+	var _ func() bool = (*fsm.TableSettings)(nil).IsPostfixCache
 	var _ func() (_ []byte, _ error) = (*fsm.TableSettings)(nil).MarshalAPI
 	var _ func() ([]byte, error) = (*fsm.TableSettings)(nil).MarshalJSON
+	var _ func() bool = (*fsm.TableSettings)(nil).MayBePostfixCache
 	var _ func(removed int, entries int) (why string) = (*fsm.TableSettings)(nil).TooMuchRemoved
 	var _ func(text []byte) error = (*fsm.TableSettings)(nil).UnmarshalAPI
 	var _ func(text []byte) error = (*fsm.TableSettings)(nil).UnmarshalJSON

@@ -45,8 +45,16 @@ func _() {
 	_ = ops_api.RestoreReport{Review: new(ops_api.RestoreReport).Review}
 	var _ *[]string = &new(ops_api.RestoreReport).Tables
 	_ = ops_api.RestoreReport{Tables: new(ops_api.RestoreReport).Tables}
+	var _ *[]ops_api.RestoredToken = &new(ops_api.RestoreReport).Tokens
+	_ = ops_api.RestoreReport{Tokens: new(ops_api.RestoreReport).Tokens}
 	var _ *int = &new(ops_api.RestoreReport).Unchecked
 	var _ func() bool = (*ops_api.RestoreReport)(nil).IsEmpty
+	var _ ops_api.RestoredToken
+	var _ map[ops_api.RestoredToken]bool
+	var _ **ops_api.Token = &new(ops_api.RestoredToken).After
+	_ = ops_api.RestoredToken{After: new(ops_api.RestoredToken).After}
+	var _ **ops_api.Token = &new(ops_api.RestoredToken).Before
+	_ = ops_api.RestoredToken{Before: new(ops_api.RestoredToken).Before}
 	const _ ops_api.Kind = ops_api.Retry
 	var _ ops_api.Review
 	var _ **ops_api.Coverage = &new(ops_api.Review).Checked
@@ -273,6 +281,8 @@ func _() {
 	var _ *int64 = &new(ops_api.SyncLine).Rows
 	_ = ops_api.SyncLine{Rows: new(ops_api.SyncLine).Rows}
 	var _ ops_api.TablePurpose
+	var _ *bool = &new(ops_api.TablePurpose).IsCache
+	_ = ops_api.TablePurpose{IsCache: new(ops_api.TablePurpose).IsCache}
 	var _ *string = &new(ops_api.TablePurpose).Source
 	_ = ops_api.TablePurpose{Source: new(ops_api.TablePurpose).Source}
 	var _ *string = &new(ops_api.TablePurpose).Table
@@ -355,14 +365,4 @@ func _() {
 	var _ *[]byte = &new(ops_api.Value).Value
 	_ = ops_api.Value{Value: new(ops_api.Value).Value}
 	const _ = ops_api.Version
-	const _ = ops_api.VersionHeader
-	const _ ops_api.WarningKind = ops_api.WarnAdoptedFile
-	const _ ops_api.WarningKind = ops_api.WarnCachedRejection
-	const _ ops_api.WarningKind = ops_api.WarnCluster
-	const _ ops_api.WarningKind = ops_api.WarnDeferred
-	const _ ops_api.WarningKind = ops_api.WarnDeniedTable
-	const _ ops_api.WarningKind = ops_api.WarnDiscarded
-	const _ ops_api.WarningKind = ops_api.WarnDisconnected
-	const _ ops_api.WarningKind = ops_api.WarnDisk
-	const _ ops_api.WarningKind = ops_api.WarnEvenVoters
 }

@@ -13,6 +13,16 @@ import (
 )
 
 func _() {
+	const _ = ops_api.VersionHeader
+	const _ ops_api.WarningKind = ops_api.WarnAdoptedFile
+	const _ ops_api.WarningKind = ops_api.WarnCachedRejection
+	const _ ops_api.WarningKind = ops_api.WarnCluster
+	const _ ops_api.WarningKind = ops_api.WarnDeferred
+	const _ ops_api.WarningKind = ops_api.WarnDeniedTable
+	const _ ops_api.WarningKind = ops_api.WarnDiscarded
+	const _ ops_api.WarningKind = ops_api.WarnDisconnected
+	const _ ops_api.WarningKind = ops_api.WarnDisk
+	const _ ops_api.WarningKind = ops_api.WarnEvenVoters
 	const _ ops_api.WarningKind = ops_api.WarnEviction
 	const _ ops_api.WarningKind = ops_api.WarnFallback
 	const _ ops_api.WarningKind = ops_api.WarnFault

@@ -38,6 +38,7 @@ func _() {
 	var _ ops_sourcesync.Coordinator
 	var _ func(ctx context.Context, _ string, encoded []byte) ([]byte, error) = (*ops_sourcesync.Coordinator)(nil).Answer
 	var _ func() ops_api.Importer = (*ops_sourcesync.Coordinator)(nil).FileImporter
+	var _ func(table string, login string) bool = (*ops_sourcesync.Coordinator)(nil).HasRefused
 	var _ func(table string) bool = (*ops_sourcesync.Coordinator)(nil).IsLoginRefused
 	var _ func(table string) bool = (*ops_sourcesync.Coordinator)(nil).IsReaderFailing
 	var _ func(ctx context.Context, table string, login string, answered time.Time) = (*ops_sourcesync.Coordinator)(nil).NoteWorkingLogin

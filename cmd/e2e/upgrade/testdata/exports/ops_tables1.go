@@ -265,6 +265,8 @@ func _() {
 	var _ ops_tables.Filter
 	var _ *string = &new(ops_tables.Filter).By
 	_ = ops_tables.Filter{By: new(ops_tables.Filter).By}
+	var _ *string = &new(ops_tables.Filter).Except
+	_ = ops_tables.Filter{Except: new(ops_tables.Filter).Except}
 	var _ *[]byte = &new(ops_tables.Filter).Key
 	_ = ops_tables.Filter{Key: new(ops_tables.Filter).Key}
 	var _ *uint = &new(ops_tables.Filter).Limit
@@ -359,6 +361,4 @@ func _() {
 	var _ *fsm.Way = &new(ops_tables.ImportOptions).Way
 	_ = ops_tables.ImportOptions{Way: new(ops_tables.ImportOptions).Way}
 	var _ func(now dict.Settings) bool = (*ops_tables.ImportOptions)(nil).TakesBytes
-	var _ ops_tables.ImportResult
-	var _ map[ops_tables.ImportResult]bool
 }

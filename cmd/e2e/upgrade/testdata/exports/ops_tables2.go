@@ -16,6 +16,8 @@ import (
 )
 
 func _() {
+	var _ ops_tables.ImportResult
+	var _ map[ops_tables.ImportResult]bool
 	var _ *int = &new(ops_tables.ImportResult).Added
 	_ = ops_tables.ImportResult{Added: new(ops_tables.ImportResult).Added}
 	var _ *int = &new(ops_tables.ImportResult).Changed
@@ -311,18 +313,32 @@ func _() {
 	var _ map[ops_tables.RestoredTable]bool
 	var _ *int = &new(ops_tables.RestoredTable).Added
 	_ = ops_tables.RestoredTable{Added: new(ops_tables.RestoredTable).Added}
+	var _ *bool = &new(ops_tables.RestoredTable).Cache
+	_ = ops_tables.RestoredTable{Cache: new(ops_tables.RestoredTable).Cache}
 	var _ *int = &new(ops_tables.RestoredTable).Changed
 	_ = ops_tables.RestoredTable{Changed: new(ops_tables.RestoredTable).Changed}
 	var _ *bool = &new(ops_tables.RestoredTable).Created
 	_ = ops_tables.RestoredTable{Created: new(ops_tables.RestoredTable).Created}
 	var _ *bool = &new(ops_tables.RestoredTable).Dropped
 	_ = ops_tables.RestoredTable{Dropped: new(ops_tables.RestoredTable).Dropped}
+	var _ *bool = &new(ops_tables.RestoredTable).Fallback
+	_ = ops_tables.RestoredTable{Fallback: new(ops_tables.RestoredTable).Fallback}
+	var _ *fsm.TableSettings = &new(ops_tables.RestoredTable).PreviousSettings
+	_ = ops_tables.RestoredTable{PreviousSettings: new(ops_tables.RestoredTable).PreviousSettings}
+	var _ *string = &new(ops_tables.RestoredTable).PreviousType
+	_ = ops_tables.RestoredTable{PreviousType: new(ops_tables.RestoredTable).PreviousType}
 	var _ *uint64 = &new(ops_tables.RestoredTable).PreviousVersion
 	_ = ops_tables.RestoredTable{PreviousVersion: new(ops_tables.RestoredTable).PreviousVersion}
 	var _ *int = &new(ops_tables.RestoredTable).Removed
 	_ = ops_tables.RestoredTable{Removed: new(ops_tables.RestoredTable).Removed}
+	var _ *fsm.TableSettings = &new(ops_tables.RestoredTable).Settings
+	_ = ops_tables.RestoredTable{Settings: new(ops_tables.RestoredTable).Settings}
+	var _ *bool = &new(ops_tables.RestoredTable).Synchronized
+	_ = ops_tables.RestoredTable{Synchronized: new(ops_tables.RestoredTable).Synchronized}
 	var _ *string = &new(ops_tables.RestoredTable).Table
 	_ = ops_tables.RestoredTable{Table: new(ops_tables.RestoredTable).Table}
+	var _ *string = &new(ops_tables.RestoredTable).Type
+	_ = ops_tables.RestoredTable{Type: new(ops_tables.RestoredTable).Type}
 	var _ ops_tables.Result
 	var _ *ops_tables.Applied = &new(ops_tables.Result).Applied
 	_ = ops_tables.Result{Applied: new(ops_tables.Result).Applied}
@@ -350,20 +366,4 @@ func _() {
 	_ = ops_tables.Result{Restored: new(ops_tables.Result).Restored}
 	var _ *ops_tables.Event = &new(ops_tables.Result).Reverted
 	_ = ops_tables.Result{Reverted: new(ops_tables.Result).Reverted}
-	var _ *[]string = &new(ops_tables.Result).Tables
-	_ = ops_tables.Result{Tables: new(ops_tables.Result).Tables}
-	var _ *string = &new(ops_tables.Result).Tag
-	_ = ops_tables.Result{Tag: new(ops_tables.Result).Tag}
-	var _ *ops_tables.Undone = &new(ops_tables.Result).Undone
-	_ = ops_tables.Result{Undone: new(ops_tables.Result).Undone}
-	var _ ops_tables.Reversal
-	var _ map[ops_tables.Reversal]bool
-	var _ **string = &new(ops_tables.Reversal).File
-	_ = ops_tables.Reversal{File: new(ops_tables.Reversal).File}
-	var _ *uint64 = &new(ops_tables.Reversal).Index
-	_ = ops_tables.Reversal{Index: new(ops_tables.Reversal).Index}
-	var _ *string = &new(ops_tables.Reversal).Key
-	_ = ops_tables.Reversal{Key: new(ops_tables.Reversal).Key}
-	var _ *string = &new(ops_tables.Reversal).Node
-	_ = ops_tables.Reversal{Node: new(ops_tables.Reversal).Node}
 }

@@ -15,6 +15,22 @@ import (
 )
 
 func _() {
+	var _ *[]string = &new(ops_tables.Result).Tables
+	_ = ops_tables.Result{Tables: new(ops_tables.Result).Tables}
+	var _ *string = &new(ops_tables.Result).Tag
+	_ = ops_tables.Result{Tag: new(ops_tables.Result).Tag}
+	var _ *ops_tables.Undone = &new(ops_tables.Result).Undone
+	_ = ops_tables.Result{Undone: new(ops_tables.Result).Undone}
+	var _ ops_tables.Reversal
+	var _ map[ops_tables.Reversal]bool
+	var _ **string = &new(ops_tables.Reversal).File
+	_ = ops_tables.Reversal{File: new(ops_tables.Reversal).File}
+	var _ *uint64 = &new(ops_tables.Reversal).Index
+	_ = ops_tables.Reversal{Index: new(ops_tables.Reversal).Index}
+	var _ *string = &new(ops_tables.Reversal).Key
+	_ = ops_tables.Reversal{Key: new(ops_tables.Reversal).Key}
+	var _ *string = &new(ops_tables.Reversal).Node
+	_ = ops_tables.Reversal{Node: new(ops_tables.Reversal).Node}
 	var _ **string = &new(ops_tables.Reversal).Now
 	_ = ops_tables.Reversal{Now: new(ops_tables.Reversal).Now}
 	var _ *string = &new(ops_tables.Reversal).Table
@@ -153,8 +169,24 @@ func _() {
 	_ = ops_tables.Undone{Kept: new(ops_tables.Undone).Kept}
 	var _ *[]ops_tables.Target = &new(ops_tables.Undone).KeptSample
 	_ = ops_tables.Undone{KeptSample: new(ops_tables.Undone).KeptSample}
+	var _ *[]string = &new(ops_tables.Undone).KeptSettings
+	_ = ops_tables.Undone{KeptSettings: new(ops_tables.Undone).KeptSettings}
+	var _ *bool = &new(ops_tables.Undone).RestoredLimits
+	_ = ops_tables.Undone{RestoredLimits: new(ops_tables.Undone).RestoredLimits}
+	var _ *[]ops_tables.UndoneEntry = &new(ops_tables.Undone).Sample
+	_ = ops_tables.Undone{Sample: new(ops_tables.Undone).Sample}
+	var _ *[]string = &new(ops_tables.Undone).Skipped
+	_ = ops_tables.Undone{Skipped: new(ops_tables.Undone).Skipped}
 	var _ *[]string = &new(ops_tables.Undone).Tables
 	_ = ops_tables.Undone{Tables: new(ops_tables.Undone).Tables}
+	var _ ops_tables.UndoneEntry
+	var _ map[ops_tables.UndoneEntry]bool
+	var _ *string = &new(ops_tables.UndoneEntry).Effect
+	_ = ops_tables.UndoneEntry{Effect: new(ops_tables.UndoneEntry).Effect}
+	var _ *string = &new(ops_tables.UndoneEntry).Entry
+	_ = ops_tables.UndoneEntry{Entry: new(ops_tables.UndoneEntry).Entry}
+	var _ *string = &new(ops_tables.UndoneEntry).Table
+	_ = ops_tables.UndoneEntry{Table: new(ops_tables.UndoneEntry).Table}
 	const _ ops_tables.TableUse = ops_tables.UnknownUse
 	var _ func(op ops_tables.Operation) error = ops_tables.Validate
 	var _ ops_tables.Version

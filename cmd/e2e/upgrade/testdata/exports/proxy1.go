@@ -40,9 +40,11 @@ func _() {
 	var _ func(table string, key []byte) (found bool, err error) = (*proxy.CacheBuffer)(nil).Delete
 	var _ func(table string, key []byte, seen []byte) (found bool, err error) = (*proxy.CacheBuffer)(nil).DeleteIf
 	var _ func(table string, key []byte) = (*proxy.CacheBuffer)(nil).Forget
+	var _ func(table string, addresses [][]byte) (wasRejected bool) = (*proxy.CacheBuffer)(nil).ForgetAddresses
 	var _ func(table string, key []byte) (value []byte, found bool, err error) = (*proxy.CacheBuffer)(nil).Lookup
 	var _ func(table string) = (*proxy.CacheBuffer)(nil).Need
 	var _ func(table string, after []byte) (key []byte, value []byte, found bool, err error) = (*proxy.CacheBuffer)(nil).Next
+	var _ func(table string, addresses [][]byte) map[string]string = (*proxy.CacheBuffer)(nil).Rejections
 	var _ func() = (*proxy.CacheBuffer)(nil).Retry
 	var _ func() []string = (*proxy.CacheBuffer)(nil).TakeNeeded
 	var _ func(table string, key []byte, value []byte) error = (*proxy.CacheBuffer)(nil).Update
@@ -56,6 +58,11 @@ func _() {
 	_ = proxy.CacheCounts{Dropped: new(proxy.CacheCounts).Dropped}
 	var _ *int = &new(proxy.CacheCounts).Waiting
 	_ = proxy.CacheCounts{Waiting: new(proxy.CacheCounts).Waiting}
+	var _ proxy.CachePeers
+	var _ proxy.CachePeers = (interface {
+		ForgetElsewhere(ctx context.Context, table string, key []byte) (wasRejected bool)
+	})(nil)
+	var _ func(ctx context.Context, table string, key []byte) (wasRejected bool) = (proxy.CachePeers)(nil).ForgetElsewhere
 	var _ proxy.CacheTables
 	var _ proxy.CacheTables = (interface {
 		CheckRead(table string) error
@@ -79,6 +86,8 @@ func _() {
 	var _ func(configDir string) proxy_postcmd.Postfix = proxy.Commands
 	var _ proxy.Config
 	var _ map[proxy.Config]bool
+	var _ *proxy.CachePeers = &new(proxy.Config).CachePeers
+	_ = proxy.Config{CachePeers: new(proxy.Config).CachePeers}
 	var _ **proxy.CacheBuffer = &new(proxy.Config).Caches
 	_ = proxy.Config{Caches: new(proxy.Config).Caches}
 	_ = &new(proxy.Config).Catalog
@@ -120,6 +129,8 @@ func _() {
 	_ = proxy.CopyUse{Deferred: new(proxy.CopyUse).Deferred}
 	var _ *time.Time = &new(proxy.CopyUse).FailingSince
 	_ = proxy.CopyUse{FailingSince: new(proxy.CopyUse).FailingSince}
+	var _ *bool = &new(proxy.CopyUse).IsLoginPaused
+	_ = proxy.CopyUse{IsLoginPaused: new(proxy.CopyUse).IsLoginPaused}
 	var _ *time.Time = &new(proxy.CopyUse).LastAnswer
 	_ = proxy.CopyUse{LastAnswer: new(proxy.CopyUse).LastAnswer}
 	var _ *time.Time = &new(proxy.CopyUse).LastServerAnswer
