@@ -73,7 +73,7 @@ func newestIntact(files []snapshotFile, verifier *verifier) snapshotFile {
 // surplusSnapshots returns the snapshots to remove so that keep remain. files must be sorted, oldest first.
 //
 // For example, the series A B B B C C, in which equal letters have equal permanent entries, shrinks to A B B C C, A B C C,
-// A B C, B C and C. Damaged files are removed before intact ones. The newest file always remains.
+// A B C, B C and C. Files that are known to be damaged go first. The newest file always remains.
 func surplusSnapshots(files []snapshotFile, keep int, verifier *verifier) []snapshotFile {
 	files = slices.Clone(files)
 	var surplus []snapshotFile
