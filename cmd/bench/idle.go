@@ -17,7 +17,8 @@ import (
 
 const (
 	// settleFactor is how many times --time is waited for the work that follows a migration, such as the writing of the standby copy.
-	settleFactor = 4
+	// The default must outlast the 15 seconds within which the agent first rehearses an outage.
+	settleFactor = 14
 
 	// changesPerRound is how many arrivals are timed for each of --rounds. The time depends mostly on when the next sync is due.
 	changesPerRound = 4
@@ -38,10 +39,7 @@ func idleSite(b *bench) {
 	last := b.startMigratedSite("last", b.releaseBin)
 	current := b.startMigratedSite("current", b.bin)
 	sites := []*healthySite{last, current}
-	for _, s := range sites {
-		b.awaitCopies(s.agents)
-	}
-	b.sleep(settleFactor * b.time)
+	b.settle(last, current)
 
 	b.row("", "the last release", "this version", "ratio")
 	b.compareIdleLoad(last, current)
@@ -50,6 +48,14 @@ func idleSite(b *bench) {
 	}
 	b.compareArrivals("new mailbox in a source", last, current, (*healthySite).timeNewMailbox)
 	b.compareArrivals("new domain in a copy", last, current, (*healthySite).timeNewDomain)
+}
+
+// settle waits for the work that follows a migration. That would otherwise count as idle load of the site that was migrated last.
+func (b *bench) settle(sites ...*healthySite) {
+	for _, s := range sites {
+		b.awaitCopies(s.agents)
+	}
+	b.sleep(settleFactor * b.time)
 }
 
 // compareIdleLoad prints what the sites consume in each second without mail and without changes.

@@ -38,6 +38,7 @@ func release(b *bench) {
 	plain := b.startHealthySite("plain")
 	last := b.startMigratedSite("last", b.releaseBin)
 	current := b.startMigratedSite("current", b.bin)
+	b.settle(last, current)
 	b.compareCosts(plain, last, current)
 	b.compareVerdicts(plain.contender, last.contender, current.contender)
 }
