@@ -58,7 +58,7 @@ fuzz: ## run each fuzz target for FUZZTIME (60s)
 	  done; \
 	done
 
-bench: static ## compare postraft with the stock proxymap, etcd and postmap (over an hour); BENCH=--help lists the options
+bench: static ## compare postraft with the stock proxymap, etcd and postmap (about an hour); BENCH=--help lists the options
 	@sh .ci/bench
 	@sh .ci/last-release $(LAST_RELEASE) || echo "the scenarios that compare with the last release are left out"
 	@$(BUILD_STATIC) -o bin/postraft-bench ./cmd/bench
