@@ -121,7 +121,3 @@ func (c *fallbacksAdapter) IsDeletedDomain(raftTable string, key []byte) bool {
 func (*fallbacksAdapter) IsLoginRefused(string) bool {
 	return false
 }
-
-func (*fallbacksAdapter) TablesWithSameLogin(raftTable string) []string {
-	return []string{raftTable}
-}

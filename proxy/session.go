@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"time"
 
 	"postraft/dict"
 	"postraft/proxy/internal/failover"
-	"postraft/proxy/internal/stock"
 	"postraft/proxy/internal/wire"
 )
 
@@ -43,9 +41,6 @@ func (l *listener) newSession(ctx context.Context, pid int) *session {
 		Timeout:    l.service.timeout(),
 		Caches:     &l.service.caches,
 		MayForward: l.service.mayForward,
-		WatchReload: func(ctx context.Context, period time.Duration) func() bool {
-			return stock.WatchReload(ctx, l.service.Passthrough, period).HasReloaded
-		},
 		Go: func(work func(context.Context)) {
 			l.running.Go(func() { work(ctx) })
 		},

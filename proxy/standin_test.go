@@ -102,10 +102,6 @@ func (completeCatalog) IsLoginRefused(string) bool {
 	return false
 }
 
-func (completeCatalog) TablesWithSameLogin(raftTable string) []string {
-	return []string{raftTable}
-}
-
 // TestStandIn_Catalog ensures that the safeguards of Config.Catalog apply, even if Config.Fallbacks is set too.
 func TestStandIn_Catalog(t *testing.T) {
 	configure := func(site *recordedSite, config *proxy.Config) {

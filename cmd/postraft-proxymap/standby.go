@@ -198,11 +198,6 @@ func (c *standbyTables) IsLoginRefused(string) bool {
 	return false
 }
 
-// TablesWithSameLogin implements proxy.Config.Catalog. The standby copy has no logins.
-func (c *standbyTables) TablesWithSameLogin(raftTable string) []string {
-	return []string{raftTable}
-}
-
 // State implements proxy.Config.Catalog.
 func (c *standbyTables) State(raftTable string) (fallback.Tables, error) {
 	if c.unavailable != nil {

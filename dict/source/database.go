@@ -145,6 +145,15 @@ func (s Source) Login() string {
 	return table.Login()
 }
 
+// Passwords returns the passwords in Login. There can be several if the hosts are URIs.
+func (s Source) Passwords() []string {
+	table, ok := s.serverTable()
+	if !ok {
+		return nil
+	}
+	return table.Passwords()
+}
+
 // AsksForAll reports whether the source's file has dump_query or dump_filter.
 func (s Source) AsksForAll() bool {
 	text, err := os.ReadFile(s.what)

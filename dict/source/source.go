@@ -36,6 +36,9 @@ var (
 	// ErrLoginRefused means that a server has refused the login, or that the handshake has failed. Trying again may lock Postfix out.
 	ErrLoginRefused = database.ErrLoginRefused
 
+	// ErrUnreachable means that a login has failed without being refused. With several hosts, an error can be both this and ErrLoginRefused.
+	ErrUnreachable = database.ErrUnreachable
+
 	// ErrWrites means that Postfix's query, or one that is derived from it, has tried to change the database.
 	ErrWrites = database.ErrWrites
 

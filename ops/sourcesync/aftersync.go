@@ -63,5 +63,5 @@ func (b *batch) reportLogin(t *tableSync) {
 	} else if b.database != nil && b.readResult.Err == nil {
 		b.database.pause.Reset()
 	}
-	t.src.recordAccount(refusedLogin, b.readResult.Advice)
+	t.src.recordAccount(refusedLogin, b.readResult)
 }

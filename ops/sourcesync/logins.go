@@ -42,14 +42,20 @@ func (c *Coordinator) takeLoginReport(report loginReport) {
 	}
 }
 
-// HasRefused reports whether the server of a table refuses a certain login (see source.Source.Login) to a node that tries to read it.
-// It does not block.
-func (c *Coordinator) HasRefused(table, login string) bool {
+// RefusedNodes returns the IDs of the nodes that cannot read a table because its server refuses a certain login (see source.Source.Login).
+// It leaves out a node that has also found a host unreachable: the login may work there, so that is an outage. It does not block.
+func (c *Coordinator) RefusedNodes(table, login string) []string {
+	var nodes []string
 	for _, d := range c.site.Load().sources[table].definers {
-		isRefused := d.IsAlive && d.Failure != nil && d.RefusedLogin != ""
+		isRefused := d.IsAlive && d.Failure != nil && d.RefusedLogin != "" && !d.HasHostDown
 		if isRefused && d.RefusedLogin == loginHint(c.digestKey(), login) {
-			return true
+			nodes = append(nodes, d.ID)
 		}
 	}
-	return false
+	return nodes
+}
+
+// HasRefused reports whether RefusedNodes returns any node.
+func (c *Coordinator) HasRefused(table, login string) bool {
+	return len(c.RefusedNodes(table, login)) > 0
 }

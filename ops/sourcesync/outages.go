@@ -98,7 +98,8 @@ func (d *database) summary(status *api.Status, mailEffect func(tables []string) 
 	if slices.ContainsFunc(status.StaleTables, func(state api.StaleTable) bool { return d.hasTable(state.Table) }) {
 		line += "; they are stale" + mailEffect(failedTables)
 	}
-	if slices.ContainsFunc(fallbacksInUse(status.Fallbacks), d.hasTable) {
+	isDeferring := slices.ContainsFunc(status.TypedWarnings, reportsRefusedLogin)
+	if !isDeferring && slices.ContainsFunc(fallbacksInUse(status.Fallbacks), d.hasTable) {
 		line += "; fallback copies answer in place of the server"
 	}
 	return line + "; for each table, see: postraft source list"
@@ -119,6 +120,11 @@ func (d *database) explains(warning api.Warning) bool {
 // listsFallbacksInUse recognizes the one warning about fallback copies that does not concern a single table.
 func listsFallbacksInUse(warning api.Warning) bool {
 	return warning.Kind == api.WarnFallback && warning.Table == ""
+}
+
+// reportsRefusedLogin recognizes the warning that mail is deferred because a database refuses Postfix's login.
+func reportsRefusedLogin(warning api.Warning) bool {
+	return warning.Kind == api.WarnFallback && warning.Origin.Kind == api.OriginDatabase
 }
 
 // fallbacksInUse returns the raft tables of the fallback copies that are answering in place of their servers.

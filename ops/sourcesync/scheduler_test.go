@@ -271,6 +271,31 @@ func TestScheduler_WorkingLogin(t *testing.T) {
 	})
 }
 
+// TestScheduler_RefusalBesideOutage ensures that a refusal is not reported while another host of the database is unreachable.
+func TestScheduler_RefusalBesideOutage(t *testing.T) {
+	simulateDatabase(t, 1, func(s *site) {
+		s.define("aliases", "db1 db2", aliasDump)
+		s.database.Server("db2").SetPassword("another")
+		s.startAll()
+		s.awaitNoneStale()
+		relay := s.agent(s.Nodes[0]).coordinator
+		login := s.tables["aliases"].Source.Login()
+
+		s.server.Stop()
+		s.awaitStale("aliases")
+		if nodes := relay.RefusedNodes("aliases", login); len(nodes) != 0 {
+			s.Errorf("the outage of db1 counts as a refusal to %q", nodes)
+		}
+
+		s.server.SetPassword("another")
+		s.server.Start()
+		time.Sleep(2 * time.Minute)
+		if nodes := relay.RefusedNodes("aliases", login); len(nodes) != 1 {
+			s.Errorf("both hosts refuse the login, but the refused nodes are %q", nodes)
+		}
+	})
+}
+
 // TestScheduler_HourlyLimit ensures that the reader waits between its syncs as long as the account's limit demands.
 func TestScheduler_HourlyLimit(t *testing.T) {
 	simulateDatabase(t, 1, func(s *site) {

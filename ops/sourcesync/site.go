@@ -50,6 +50,7 @@ type sourceReport struct {
 	IsEmptied   bool `json:"emptied,omitempty"`
 
 	RefusedLogin  string `json:"refused_login,omitempty"`  // the loginHint of a login that the server has refused to this node
+	HasHostDown   bool   `json:"host_down,omitempty"`      // the last batch has found one of the database's hosts unreachable
 	AccountAdvice string `json:"account_advice,omitempty"` // see source.RoundResult
 
 	Receipt       *receipt `json:"receipt,omitempty"`            // nil only from an earlier release

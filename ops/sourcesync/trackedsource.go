@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/source"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -128,11 +129,12 @@ func (o *trackedSource) currentLogin() string {
 }
 
 // recordAccount records what a batch has learned about the account; see sourceReport.
-func (o *trackedSource) recordAccount(refusedLogin, advice string) {
+func (o *trackedSource) recordAccount(refusedLogin string, result source.RoundResult) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.RefusedLogin = refusedLogin
-	o.state.AccountAdvice = advice
+	o.state.HasHostDown = errors.Is(result.Err, source.ErrUnreachable)
+	o.state.AccountAdvice = result.Advice
 }
 
 func (o *trackedSource) setEmptied(isEmptied bool) {

@@ -1,22 +1,22 @@
 package sources
 
-// This file changes the password of Postfix's account on a MariaDB server that locks it after five failed logins. The relay has more
-// tables than that, and must pause their lookups in time.
+// This file changes the password of Postfix's account on a MariaDB server. A migrated relay must then defer mail as a plain Postfix of the
+// same version does, and must not fail more logins. Its copies must answer again once the change is complete.
 
 import (
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"postraft/dict/testkit"
 )
 
-// A passwordSite is a migrated relay with seven tables that share one account.
+// A passwordSite has a migrated relay and a plain one, with seven tables that share one account.
 type passwordSite struct {
 	*hostingSite
 	relay   *mailRelay
+	plain   *mailRelay
 	mariaDB hostingMariaDB
 	queries map[string]string
 }
@@ -25,18 +25,26 @@ func startPasswordSite(t *testing.T) *passwordSite {
 	const copies = 4
 	s := &passwordSite{hostingSite: startPanelSite(t, "mysql", fixedRandom()), queries: panelQueries("mysql")}
 	s.mariaDB = s.server.(hostingMariaDB)
-	aliasMaps := "virtual_alias_maps = proxy:" + s.table("aliases")
+	s.mariaDB.exec("SET GLOBAL max_password_errors = 1000") // The failures of the two relays together would lock the account.
+
+	// Only with "proxy:" does plain Postfix share one connection among its daemons, as a migrated relay does.
+	settings := "virtual_mailbox_domains = proxy:" + s.table("domains") + "\nvirtual_alias_maps = proxy:" + s.table("aliases")
 	for i := range copies {
 		name := fmt.Sprint("aliases", i)
 		s.queries[name] = fmt.Sprint(s.queries["aliases"], " LIMIT ", i+1)
-		aliasMaps += " proxy:" + s.table(name)
+		settings += " proxy:" + s.table(name)
 	}
 	s.writeFiles(t, s.server, s.queries)
-	s.relay = s.startRelay(defaultAliasDomains, aliasMaps+"\n")
+	s.plain = s.startRelay(defaultAliasDomains, settings+"\n")
+	s.relay = s.startRelay(defaultAliasDomains, settings+"\n")
 	s.startCluster(1, []*mailRelay{s.relay})
 	s.relay.adopt()
 	awaitCurrentCopies(t, s.relay.agent, copies)
 	return s
+}
+
+func (s *passwordSite) knownAddress() string {
+	return s.data.addressOf(s.data.users[0])
 }
 
 func (s *passwordSite) status() string {
@@ -54,55 +62,66 @@ func (s *passwordSite) awaitRefusal() {
 	})
 }
 
-// wantPause sends two messages, for which at most the given number of lookups may reach the server, besides one for each minute since start.
-func (s *passwordSite) wantPause(lookups int, start time.Time) {
+// failedLoginsOf restarts a relay, so that it has no connection and avoids no host. It then sends two messages, which must be deferred, and
+// returns the number of logins that have failed for them.
+func (s *passwordSite) failedLoginsOf(relay *mailRelay) int {
 	s.t.Helper()
+	relay.restartPostfix()
 	before := abortedConnects(s.t, s.mariaDB.admin)
-	s.relay.wantOutcome(delivered, s.data.addressOf(s.data.users[0]))
-	s.relay.wantOutcome(deferred, s.unknownAddress())
-	failed := abortedConnects(s.t, s.mariaDB.admin) - before
-	out := s.status()
-	minutes := int(time.Since(start).Minutes())
+	relay.wantOutcome(deferred, s.knownAddress())
+	relay.wantOutcome(deferred, s.unknownAddress())
+	return abortedConnects(s.t, s.mariaDB.admin) - before
+}
 
-	const loginsPerLookup = 2 // Newer versions of Postfix try a single host twice.
-	s.t.Logf("two messages have caused %d failed logins", failed)
-	if limit := loginsPerLookup * (lookups + minutes); failed > limit {
-		s.t.Errorf("at most %d may fail", limit)
+// wantDeferrals ensures that the migrated relay fares like the plain one, and that its status explains why.
+func (s *passwordSite) wantDeferrals() {
+	s.t.Helper()
+	migrated := s.failedLoginsOf(s.relay)
+	plain := s.failedLoginsOf(s.plain)
+	s.t.Logf("two messages have caused %d failed logins, and %d with plain Postfix", migrated, plain)
+	if migrated == 0 || migrated > plain {
+		s.t.Error("the migrated relay must try the login, but not more often than plain Postfix")
 	}
-	if minutes == 0 && !strings.Contains(out, "end the pause with: postfix reload") {
-		s.t.Errorf("the status does not explain the pause:\n%s", out)
+
+	out := s.status()
+	if !strings.Contains(out, "refuses Postfix's login") || !strings.Contains(out, "postfix reload") {
+		s.t.Errorf("the status does not explain the deferrals:\n%s", out)
+	}
+	if strings.Contains(out, "copies answer") {
+		s.t.Errorf("the status says that the copies answer:\n%s", out)
 	}
 }
 
-// wantRecovery reloads Postfix. The server can then answer only if the account is not locked.
+// wantRecovery reloads Postfix, and stops the server as soon as that has answered. The copies must answer in its place.
 func (s *passwordSite) wantRecovery() {
+	s.t.Helper()
 	s.relay.postfix.Control("reload")
 	s.awaitServerAnswers(s.relay)
-	if out := s.status(); strings.Contains(out, "paused") {
-		s.t.Errorf("the pause continues:\n%s", out)
+	if out := s.status(); strings.Contains(out, "refuses Postfix's login") {
+		s.t.Errorf("the status still reports the refusal:\n%s", out)
 	}
+	s.server.stop()
+	s.relay.wantOutcome(delivered, s.knownAddress())
 }
 
-// TestPassword_ServerFirst ensures that the account survives if the files get the new password later, and Postfix is reloaded later still.
+// TestPassword_ServerFirst changes the password on the server, and only later in Postfix's files.
 func TestPassword_ServerFirst(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	s := startPasswordSite(t)
 	s.account.password = "second"
 	s.mariaDB.setPassword(s.account)
-	s.relay.restartPostfix()
 	s.mariaDB.exec("KILL USER " + s.account.name)
 	s.awaitRefusal()
-	start := time.Now()
-	s.wantPause(2, start)
+	s.wantDeferrals()
 
 	s.writeFiles(t, s.server, s.queries)
 	testkit.Eventually(t, "the agent has the new password", func() error { return s.relay.agent.Said("new settings have passed their test") })
-	s.wantPause(0, start)
 	s.wantRecovery()
 }
 
-// TestPassword_FilesFirst ensures that the account survives if Postfix gets the new password before the server does.
+// TestPassword_FilesFirst gives Postfix the new password before the server has it. The agent does not repeat its refused test in time, so
+// only Postfix's own lookups show that the change is complete.
 func TestPassword_FilesFirst(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -110,9 +129,26 @@ func TestPassword_FilesFirst(t *testing.T) {
 	s.account.password = "second"
 	s.writeFiles(t, s.server, s.queries)
 	s.awaitRefusal()
-	s.relay.restartPostfix()
-	s.wantPause(2, time.Now())
+	s.wantDeferrals()
 
 	s.mariaDB.setPassword(s.account)
+	s.wantRecovery()
+}
+
+// TestPassword_LockedAccount ensures that a change which is made while the account is locked takes effect as soon as Postfix can log in.
+func TestPassword_LockedAccount(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	s := startPasswordSite(t)
+	s.mariaDB.exec("ALTER USER "+s.account.name+" ACCOUNT LOCK", "KILL USER "+s.account.name)
+	s.awaitRefusal()
+	inNewDomain := s.addDomain()
+	s.server.store(s.data.hosting)
+	s.wantDeferrals()
+	s.relay.wantOutcome(deferred, inNewDomain)
+
+	s.mariaDB.exec("ALTER USER " + s.account.name + " ACCOUNT UNLOCK")
+	s.relay.restartPostfix()
+	s.relay.wantOutcome(delivered, inNewDomain)
 	s.wantRecovery()
 }

@@ -17,6 +17,9 @@ type facts struct {
 	server  outcome
 	standIn outcome
 
+	// isLoginRefused says that the server has failed, and is known to refuse Postfix's login.
+	isLoginRefused bool
+
 	// The remaining facts are known once the stand-in has answered.
 
 	// contradiction says whether the server has given this relay another answer for the key, and which.
@@ -69,6 +72,7 @@ const (
 	useStandIn
 	useOverride
 
+	deferRefusedLogin
 	deferUnanswered
 	deferContradicted
 	deferDeletedDomain
@@ -88,6 +92,8 @@ func decide(f facts) action {
 		return useServer
 	case f.server == refused && f.kind == fallbackCopy:
 		return useServer // Postfix should see an error in its own table. For a migrated table, it has not asked for the one that failed.
+	case f.isLoginRefused:
+		return deferRefusedLogin // The server is up, so its rows may have changed since the last sync.
 	default:
 		return decideInOutage(f)
 	}

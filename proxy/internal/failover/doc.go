@@ -3,6 +3,9 @@
 // The server owns the data, so Postfix gets its answer for as long as it gives one, however slowly. While the server fails or hangs, the
 // stand-in answers. If there is a reason to doubt that answer, the lookup gets RETRY, which defers the mail as plain Postfix would.
 //
+// A server that refuses Postfix's login is not down. Its rows can change while the stand-in cannot be synchronized, so such a failure
+// gets RETRY too. Postfix then defers the message at that table, and no further table causes a failed login.
+//
 // # Terms
 //
 // The server is always the SQL or LDAP server. Lookups reach it through the stock service, which is Postfix's own proxymap(8).
@@ -21,7 +24,6 @@
 //	decide.go     who answers one lookup, as one function from facts to an action
 //	query.go      one request: it gathers the facts and performs the actions
 //	server.go     asking the server, with hang.go and trial.go, which notice a hang and a recovery
-//	login.go      leaving the server alone while it refuses the password, with its state in pause.go
 //	knownkey.go   the lookups with which those files test a server
 //	standin.go    asking the stand-in, with compare.go and contradictions.go, which find and remember its outdated answers
 //	miss.go       afterwards, deferring the last miss in Postfix's search for a recipient, in whichever table it occurs

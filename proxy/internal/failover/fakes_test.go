@@ -6,13 +6,10 @@ import (
 	"bytes"
 	"context"
 	"iter"
-	"slices"
 	"sync/atomic"
-	"time"
 
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
-	"postraft/dict/wait"
 	"postraft/proxy/internal/wire"
 )
 
@@ -21,36 +18,19 @@ type fakeDatabase struct {
 	value     string       // of the knownKey; empty if the server does not find it
 	isFailing atomic.Bool  // all queries fail, except those for mysql:other
 	failures  atomic.Int64 // how many queries have failed
-
-	// A test changes these only between two lookups. A request matches if its table or its key contains the text.
-	broken string        // the matching queries fail, even with the right password
-	denied string        // proxymap(8) refuses the matching requests
-	locked string        // the matching queries never end
-	delay  time.Duration // of each reply
 }
 
-func (d *fakeDatabase) Forward(ctx context.Context, dst, request []byte) ([]byte, error) {
-	if d.locked != "" && bytes.Contains(request, []byte(d.locked)) {
-		<-ctx.Done()
-		return dst, ctx.Err()
-	}
-	if d.delay > 0 && !wait.Sleep(ctx, d.delay) {
-		return dst, ctx.Err()
-	}
+func (d *fakeDatabase) Forward(_ context.Context, dst, request []byte) ([]byte, error) {
 	reply := d.replyTo(request)
 	return reply.Append(dst, &wire.Request{Op: wire.Lookup}), nil
 }
 
 func (d *fakeDatabase) replyTo(request []byte) wire.Reply {
 	switch {
-	case d.denied != "" && bytes.Contains(request, []byte(d.denied)):
-		return wire.Reply{Status: wire.Deny}
 	case !bytes.Contains(request, []byte("@")):
 		return wire.Reply{Status: wire.NoKey} // For a query with %d, Postfix answers such a key without the server.
 	case d.isFailing.Load() && !bytes.Contains(request, []byte("mysql:other")):
 		d.failures.Add(1)
-		return wire.Reply{Status: wire.Retry}
-	case d.broken != "" && bytes.Contains(request, []byte(d.broken)):
 		return wire.Reply{Status: wire.Retry}
 	case bytes.Contains(request, []byte(knownKey)) && d.value != "":
 		return wire.Reply{Status: wire.OK, Value: []byte(d.value)}
@@ -64,9 +44,8 @@ const queryDigest = "digest of the query"
 
 // A fakeCatalog is what the agent knows about the stand-ins. It implements Catalog. A test changes it only between two lookups.
 type fakeCatalog struct {
-	rule      *stale.Rule // says which "not found" makes Postfix reject a recipient
-	sameLogin []string    // the tables that share an account and a password
-	content   fakeCopy
+	rule    *stale.Rule // says which "not found" makes Postfix reject a recipient
+	content fakeCopy
 
 	isEmptied       bool // the last sync has found the SQL tables without rows
 	isOverridden    bool // an operator has given the knownKey a value that takes precedence over the server's
@@ -77,9 +56,8 @@ type fakeCatalog struct {
 
 func newFakeCatalog() *fakeCatalog {
 	return &fakeCatalog{
-		rule:      &stale.Rule{Copies: []string{"aliases", "boxes", "other"}},
-		sameLogin: []string{"aliases", "boxes", "migrated"},
-		content:   fakeCopy{listedKeys: []string{knownKey}},
+		rule:    &stale.Rule{Copies: []string{"aliases", "boxes", "other"}},
+		content: fakeCopy{listedKeys: []string{knownKey}},
 	}
 }
 
@@ -120,13 +98,6 @@ func (c *fakeCatalog) IsLoginRefused(string) bool {
 }
 
 func (*fakeCatalog) CompareAnswers(_ fallback.Copy, _ []byte, _, _ fallback.Answer, _ error) {}
-
-func (c *fakeCatalog) TablesWithSameLogin(raftTable string) []string {
-	if slices.Contains(c.sameLogin, raftTable) {
-		return c.sameLogin
-	}
-	return []string{raftTable}
-}
 
 // A fakeCopy is the content of every fallback copy. It implements fallback.Tables.
 type fakeCopy struct {

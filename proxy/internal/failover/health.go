@@ -30,18 +30,17 @@ type serverHealth struct {
 	breaker    breaker.Breaker
 	slotsCh    chan struct{} // has an element for each lookup that counts towards maxServerLookups
 	lastAnswer timestamp     // zero if a lookup has needed a stand-in since
-	loginTest  exclusiveTask // runs while a lookup decides whether a login is paused
 }
 
 // A tableHealth is the state of one table on a server, and of its stand-in.
 type tableHealth struct {
-	lastAnswer      timestamp // when the server has last answered
-	lastUsed        timestamp // when a lookup has last needed the stand-in
-	lastStandInMiss timestamp // when the stand-in has last answered "not found"
-	lastNewKey      timestamp // when the server has last found a key that a mirrored stand-in lacks
+	lastAnswer        timestamp // when the server has last answered
+	lastFailure       timestamp // when a lookup has last got no answer from the server
+	lastLoginDeferral timestamp // when a lookup was last deferred because the login was refused
+	lastStandInMiss   timestamp // when the stand-in has last answered "not found"
+	lastNewKey        timestamp // when the server has last found a key that a mirrored stand-in lacks
 
 	contradictions *answerHistory
-	loginPause     atomic.Pointer[loginPause] // nil unless the server seems to refuse the table's login
 
 	failedKnownKeys atomic.Uint64 // tests with a known key that have failed; selects the next key
 
@@ -104,7 +103,7 @@ func (t *serverTable) noteSuccessfulTrial() {
 }
 
 func (t *serverTable) noteServerFailure(at time.Time) {
-	t.health.lastUsed.store(at)
+	t.health.lastFailure.store(at)
 	t.server.lastAnswer.store(time.Time{})
 }
 

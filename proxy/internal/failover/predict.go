@@ -52,6 +52,8 @@ func (s *Site) Predict(lookup SimulatedLookup, findTargets TargetFinder) Predict
 		return Prediction{}
 	}
 	switch s.decideSimulated(lookup) {
+	case deferRefusedLogin:
+		return Prediction{Deferral: fmt.Errorf("its server refuses Postfix's login: %w", dict.ErrRetry)}
 	case deferContradicted:
 		return Prediction{Deferral: inOutage(errContradicted), IsDueToChange: true}
 	case deferDeletedDomain:
@@ -84,6 +86,10 @@ func (s *Site) decideSimulated(lookup SimulatedLookup) action {
 		isEmptied:    table.config.IsEmptied,
 		isOverridden: kind == migratedTable && s.Catalog.IsOverridden(table.config.Table, key),
 	}
+	// A simulation does not try a login that may be refused, so only Postfix's own lookups show that it fails.
+	hasDeferredMail := table.health.lastLoginDeferral.load().After(table.health.lastAnswer.load())
+	known.isLoginRefused = hasDeferredMail && s.isLoginRefused(table)
+
 	reader := s.newStandInReader(lookup.Instance, table, kind, givenAnswer(lookup.Answer))
 	known.addStandInAnswer(reader.lookUp(&wire.Request{Key: key}))
 	return decide(known)

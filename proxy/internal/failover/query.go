@@ -21,6 +21,7 @@ var ErrInterrupted = errors.New("the request was interrupted")
 
 // The reasons to withhold an answer. In the log, each follows "the server of table NAME fails, and".
 var (
+	errLoginRefused  = errors.New("it refuses the login in that file, so postraft's copy may be outdated and does not answer")
 	errContradicted  = errors.New("its fallback copy has an outdated answer for this key")
 	errDeletedDomain = errors.New("this domain was deleted shortly before")
 	errUncheckedMiss = errors.New("it is not known whether this miss in its fallback copy would reject a recipient")
@@ -163,6 +164,9 @@ func (q *Query) lookUp(ctx context.Context, mode nonblock.Mode) (Result, error) 
 			return q.useStandIn(), nil
 		case useOverride:
 			return Result{Origin: NotForwarded}, nil
+		case deferRefusedLogin:
+			q.table.health.lastLoginDeferral.store(q.request.Arrived)
+			return q.deferLookup(errLoginRefused), nil
 		case deferContradicted:
 			return q.deferLookup(errContradicted), nil
 		case deferDeletedDomain:

@@ -11,7 +11,6 @@ package failover
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,7 +37,6 @@ type testRelay struct {
 
 	service     Service
 	stopService func()
-	reloads     atomic.Int64
 }
 
 // withRelay runs a test on the simulated clock of package synctest, on which time.Sleep takes no real time.
@@ -61,33 +59,16 @@ func (r *testRelay) startService() {
 	ctx, cancel := context.WithCancel(r.t.Context())
 	var running sync.WaitGroup
 	r.service = Service{
-		Stock:       r.database,
-		Timeout:     time.Hour,
-		Caches:      &Caches{},
-		MayForward:  func(string) bool { return true },
-		WatchReload: r.watchReload,
-		Go:          func(work func(context.Context)) { running.Go(func() { work(ctx) }) },
+		Stock:      r.database,
+		Timeout:    time.Hour,
+		Caches:     &Caches{},
+		MayForward: func(string) bool { return true },
+		Go:         func(work func(context.Context)) { running.Go(func() { work(ctx) }) },
 	}
 	r.stopService = func() {
 		cancel()
 		running.Wait()
 	}
-}
-
-func (r *testRelay) watchReload(context.Context, time.Duration) func() bool {
-	before := r.reloads.Load()
-	return func() bool { return r.reloads.Load() > before }
-}
-
-func (r *testRelay) reloadPostfix() {
-	r.reloads.Add(1)
-	r.restartFrontEnd()
-}
-
-// restartFrontEnd replaces the service, as an edit of a table's file does.
-func (r *testRelay) restartFrontEnd() {
-	r.stopService()
-	r.startService()
 }
 
 // queryOf returns what Postfix asks for a key in one of the four tables.

@@ -22,7 +22,12 @@ type Use struct {
 	// LastServerAnswer is when the server has last answered a lookup in any of its tables. It is zero if one has failed since.
 	LastServerAnswer time.Time
 
-	// IsLoginPaused says that the next lookup would not be sent to the server, because that refuses the login.
+	// LastLoginDeferral is when a lookup was last deferred because the server refused Postfix's login.
+	LastLoginDeferral time.Time
+
+	// IsLoginPaused is always false.
+	//
+	// Deprecated: Lookups are no longer kept from a server that refuses the login. See LastLoginDeferral.
 	IsLoginPaused bool
 }
 
@@ -30,15 +35,14 @@ type Use struct {
 func (s *Site) UseOf(standIn fallback.Copy) Use {
 	table := s.health.table(standIn.Table)
 	server := s.health.server(standIn.Server)
-	pause := table.currentPause()
 	return Use{
-		FailingSince:     server.breaker.OpenSince(standIn.Table),
-		LastAnswer:       table.lastAnswer.load(),
-		LastUsed:         table.lastUsed.load(),
-		Answered:         table.answered.Load(),
-		Deferred:         table.deferred.Load(),
-		LastServerAnswer: server.lastAnswer.load(),
-		IsLoginPaused:    pause != nil && !pause.isTrialDue(),
+		FailingSince:      server.breaker.OpenSince(standIn.Table),
+		LastAnswer:        table.lastAnswer.load(),
+		LastUsed:          table.lastFailure.load(),
+		Answered:          table.answered.Load(),
+		Deferred:          table.deferred.Load(),
+		LastServerAnswer:  server.lastAnswer.load(),
+		LastLoginDeferral: table.lastLoginDeferral.load(),
 	}
 }
 

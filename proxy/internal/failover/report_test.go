@@ -38,19 +38,16 @@ func TestUseOf_MissesOfPostfix(t *testing.T) {
 // TestUseOf_RecoveryWithOnlyMisses ensures that a relay notices the end of an outage even if it never looks up an existing key.
 func TestUseOf_RecoveryWithOnlyMisses(t *testing.T) {
 	for _, key := range []string{"nobody@a.test", bareDomain} {
-		for _, isLoginRefused := range []bool{false, true} {
-			withRelay(t, func(r *testRelay) {
-				r.catalog.isLoginRefused = isLoginRefused
-				r.database.isFailing.Store(true)
-				r.want("boxes", "nobody@a.test", FromStandIn)
+		withRelay(t, func(r *testRelay) {
+			r.database.isFailing.Store(true)
+			r.want("boxes", "nobody@a.test", FromStandIn)
 
-				r.database.isFailing.Store(false)
-				time.Sleep(2 * time.Minute) // The simulated clock passes the minute for which a refused login is not repeated.
-				r.want("boxes", key, FromStock)
-				if use := r.useOf("boxes"); !use.FailingSince.IsZero() || !use.LastServerAnswer.Equal(time.Now()) {
-					t.Errorf("after %s, with isLoginRefused %v: %+v", key, isLoginRefused, use)
-				}
-			})
-		}
+			r.database.isFailing.Store(false)
+			time.Sleep(time.Minute)
+			r.want("boxes", key, FromStock)
+			if use := r.useOf("boxes"); !use.FailingSince.IsZero() || !use.LastServerAnswer.Equal(time.Now()) {
+				t.Errorf("after %s: %+v", key, use)
+			}
+		})
 	}
 }

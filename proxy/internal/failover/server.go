@@ -6,7 +6,6 @@ package failover
 // A lookup passes these stages, each of which can end it:
 //
 //	askServer            takes the answer to an identical lookup (share.go)
-//	askUnlessPaused      sends nothing to a server that refuses the login (login.go)
 //	askThroughBreaker    sends only occasional trials to a server that fails (trial.go)
 //	askUnlessHung        gives up when the server is found to hang (hang.go)
 //	forwardAndDiagnose   forwards the lookup to Postfix's own proxymap(8), and tells the breaker the outcome
@@ -41,7 +40,7 @@ func (q *Query) askServer(ctx context.Context, mode nonblock.Mode) error {
 	if mode == nonblock.NoWait {
 		reply, err = q.pollServer(ctx)
 	} else {
-		reply, err = q.askUnlessPaused(ctx)
+		reply, err = q.askThroughBreaker(ctx)
 	}
 	switch {
 	case errors.Is(err, nonblock.ErrWouldBlock):
@@ -52,6 +51,9 @@ func (q *Query) askServer(ctx context.Context, mode nonblock.Mode) error {
 		q.facts.server = failed
 	default:
 		q.setServerReply(reply, FromStock)
+	}
+	if q.facts.server == failed {
+		q.facts.isLoginRefused = q.session.site.isLoginRefused(q.table)
 	}
 	return nil
 }
@@ -83,10 +85,9 @@ func (q *Query) useServer() Result {
 	return q.fromServer
 }
 
-// pollServer is askUnlessPaused without waiting. It sends a lookup only to a healthy server, which needs no precautions.
+// pollServer is askThroughBreaker without waiting. It sends a lookup only to a healthy server, which needs no precautions.
 func (q *Query) pollServer(ctx context.Context) (wire.Reply, error) {
-	needsPrecautions := q.table.server.loginTest.isRunning() || !q.table.isHealthy()
-	if needsPrecautions && !q.call.IsSent() {
+	if !q.table.isHealthy() && !q.call.IsSent() {
 		return wire.Reply{}, nonblock.ErrWouldBlock
 	}
 	reply, err := q.pollStock(ctx)
@@ -100,8 +101,9 @@ func (q *Query) pollServer(ctx context.Context) (wire.Reply, error) {
 
 // askThroughBreaker returns the reply to a lookup. It fails early if the server is known to fail or hang.
 func (q *Query) askThroughBreaker(ctx context.Context) (wire.Reply, error) {
-	if !q.standIn.IsUsable() {
-		return q.forwardAndDiagnose(ctx) // Giving up early would gain nothing, and the server may only be slow.
+	if !q.standIn.IsUsable() || q.session.site.isLoginRefused(q.table) {
+		// The stand-in would not answer, so giving up early gains nothing. The server may only be slow, or accept the login again.
+		return q.forwardAndDiagnose(ctx)
 	}
 	for {
 		route, trial := q.table.server.breaker.Admit(q.table.config.Table)

@@ -46,12 +46,9 @@ type Catalog interface {
 	// only the answers to Postfix, whereas the agent also makes lookups of its own.
 	IsContradicted(c fallback.Copy, key []byte, answer fallback.Answer) bool
 
-	// IsLoginRefused reports whether the server has refused the login in Postfix's file for the table of a stand-in to some agent.
-	// A new login counts as refused for the few seconds until the agent has tested it.
+	// IsLoginRefused reports whether the server is known to refuse the login in Postfix's file for the table of a stand-in. The stand-in
+	// must not answer then.
 	IsLoginRefused(raftTable string) bool
-
-	// TablesWithSameLogin returns a stand-in, and all others for which Postfix's files have the same server, account and password.
-	TablesWithSameLogin(raftTable string) []string
 }
 
 // A Site has what all clients know about the servers. It is safe for concurrent use once its exported fields are set.
@@ -82,10 +79,6 @@ type Service struct {
 
 	// MayForward reports whether the lookups in a migrated table may be sent to its original, which is a maptype:mapname.
 	MayForward func(original string) bool
-
-	// WatchReload returns a function that reports, without blocking, whether Postfix has been reloaded within a period from now. That
-	// function outlasts ctx and the service, which also stops when a table's file is merely edited.
-	WatchReload func(ctx context.Context, period time.Duration) (hasReloaded func() bool)
 
 	// Go runs work that may outlast the client. The context ends when the service stops.
 	Go func(work func(context.Context))

@@ -1,8 +1,6 @@
 package failover
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"postraft/dict"
@@ -50,38 +48,14 @@ func (s *Session) originalOf(raftTable string) (t serverTable, ok bool) {
 	return t, true
 }
 
-// otherTablesWithLogin returns the other tables whose files have the same login as that of t. Those that have answered most recently come
-// first, because proxymap(8) has them open. When it opens another, it may read a newer password than the one that mail is using.
-func (s *Session) otherTablesWithLogin(t serverTable) []serverTable {
-	var tables []serverTable
-	standIns := s.site.Catalog.TablesWithSameLogin(t.config.Table)
-	copies := s.site.Catalog.Copies()
-	for _, name := range slices.Sorted(maps.Keys(copies)) {
-		if slices.Contains(standIns, copies[name].Table) {
-			tables = append(tables, s.site.newServerTable(name, copies[name]))
-		}
-	}
-	for _, standIn := range standIns {
-		if original, ok := s.originalOf(standIn); ok {
-			tables = append(tables, original)
-		}
-	}
-
-	tables = slices.DeleteFunc(tables, func(other serverTable) bool { return other.config.Table == t.config.Table })
-	slices.SortStableFunc(tables, func(a, b serverTable) int {
-		return b.health.lastAnswer.load().Compare(a.health.lastAnswer.load())
-	})
-	return tables
-}
-
-// isPaused reports whether the table's lookups are kept from its server, because that refuses their login.
-func (t *serverTable) isPaused() bool {
-	return t.health.currentPause() != nil
+// isLoginRefused reports whether the server of a table is known to refuse Postfix's login.
+func (s *Site) isLoginRefused(t serverTable) bool {
+	return s.Catalog.IsLoginRefused(t.config.Table)
 }
 
 // isHealthy reports whether lookups can go to the server without precautions.
 func (t *serverTable) isHealthy() bool {
-	return !t.config.IsEmptied && !t.isPaused() && t.server.breaker.IsClosed(t.config.Table)
+	return !t.config.IsEmptied && t.server.breaker.IsClosed(t.config.Table)
 }
 
 // failingSince returns the zero time unless the table's last lookup has failed.

@@ -21,32 +21,25 @@ import (
 // continues in the background.
 func (q *Query) runTrial(trial *breaker.Trial) (wire.Reply, error) {
 	// The trial may outlast the query, so it must refer to none of the query's memory.
-	session := q.session
-	service := session.service.Stock
+	site := q.session.site
+	service := q.session.service.Stock
 	table := q.table
 	forwarded := bytes.Clone(q.forwarded)
-	lookup := requestWithoutKey(q.request.Request)
-	lookup.Key = bytes.Clone(q.request.Key)
 
 	// A table also gets trials while another one on its server hangs. It then has no failure to disprove, and needs no second query.
 	var knownLookup *wire.Request
 	if hasFailed := !q.table.failingSince().IsZero(); hasFailed {
-		knownLookup = q.session.site.knownLookup(q.table, q.request.Request)
+		knownLookup = site.knownLookup(q.table, q.request.Request)
 	}
 
 	replyCh := make(chan wire.Reply, 1)
 	q.session.service.Go(func(ctx context.Context) {
 		reply, diagnosis := probe(ctx, service, forwarded)
-		if reply.Status == wire.Retry {
-			session.pauseIfLoginFails(ctx, table, lookup) // With a wrong password, the known key would be another failed login.
-		}
 		replyCh <- reply
 		mayDependOnKey := diagnosis == breaker.Unproven || diagnosis == breaker.Failed
-		if mayDependOnKey && knownLookup != nil && !table.isPaused() {
+		// The agent may have learned of a refused login during the trial. The known key would then cause another failed login.
+		if mayDependOnKey && knownLookup != nil && !site.isLoginRefused(table) {
 			diagnosis = probeKnownKey(ctx, service, table, knownLookup)
-			if diagnosis != breaker.Works {
-				session.pauseIfLoginFails(ctx, table, knownLookup)
-			}
 		}
 		if diagnosis == breaker.Works {
 			table.noteSuccessfulTrial()

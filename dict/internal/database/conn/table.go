@@ -49,6 +49,18 @@ func (t Table) Login() string {
 	return fmt.Sprintf("%q", parts)
 }
 
+// Passwords returns the passwords of the login: that of the setting, and those in the URIs among the hosts.
+func (t Table) Passwords() []string {
+	passwords := []string{t.File.Get(t.Driver.Traits().Password)}
+	for _, host := range t.Hosts() {
+		account := strings.TrimPrefix(uriLogin.FindString(host), "://")
+		if _, password, hasPassword := strings.Cut(account, ":"); hasPassword {
+			passwords = append(passwords, strings.TrimSuffix(password, "@"))
+		}
+	}
+	return passwords
+}
+
 // isLoginSetting reports whether a setting takes effect at the login. Postfix uses the same names in all its table types.
 func isLoginSetting(name string) bool {
 	for _, prefix := range []string{"tls_", "sasl_", "option_", "bind"} {

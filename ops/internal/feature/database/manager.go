@@ -119,7 +119,7 @@ func (m *Manager) Attach(to Attachment) {
 		Sources:          m.sourcesByTable,
 		Test:             m.testSources,
 		IsFailing:        m.coordinator.IsReaderFailing,
-		HasRefused:       m.coordinator.HasRefused,
+		RefusedNodes:     m.coordinator.RefusedNodes,
 		UseOf:            m.keeper.UseOf,
 		NoteWorkingLogin: m.coordinator.NoteWorkingLogin,
 	})

@@ -40,11 +40,14 @@ func doubtAboutPostfix(status api.Status) string {
 	}
 	isDisconnected := func(state api.PostfixState) bool { return state.Connection == api.PostfixDisconnected }
 	hasNewAddress := func(w api.Warning) bool { return w.Setting == "advertise" }
+	isRefusedLogin := func(w api.Warning) bool { return w.Kind == api.WarnFallback && w.Origin.Kind == api.OriginDatabase }
 	switch {
 	case slices.ContainsFunc(status.TypedWarnings, concernsOwnDisk):
 		return queueMayBeFull
 	case slices.ContainsFunc(status.Postfix, isDisconnected):
 		return "the effect is not known while Postfix is not connected to this agent"
+	case slices.ContainsFunc(status.TypedWarnings, isRefusedLogin):
+		return "mail is deferred while a database refuses Postfix's login"
 	case slices.ContainsFunc(status.TypedWarnings, hasNewAddress):
 		return "if this host has lost its address, Postfix may be unreachable too"
 	default:

@@ -32,6 +32,7 @@ func TestIncidents_NoPromise(t *testing.T) {
 		"read-only data": {Kind: api.WarnTask, Setting: "data_dir"},
 		"seen by leader": {Kind: api.WarnFault, Nodes: []string{"mx1"}, Origin: api.Origin{Kind: api.OriginDisk, Name: "mx1"}},
 		"lost address":   {Kind: api.WarnTask, Setting: "advertise"},
+		"refused login":  {Kind: api.WarnFallback, Table: "alias", Origin: api.Origin{Kind: api.OriginDatabase}, Impact: api.ImpactDeferred},
 		"disconnected":   {Kind: api.WarnDisconnected, Impact: api.ImpactDeferred},
 	} {
 		const firstKind, lastKind = api.WarnCluster, api.WarnDisconnected

@@ -32,8 +32,8 @@ type edit struct {
 	// login identifies the hosts, the account and the password in merged. Before the merge, it is that of the previous edit, or empty.
 	login string
 
-	// postfixLogin is the login in original, or empty if that is not known. It differs from login if the agent has an account of its own.
-	postfixLogin string
+	// postfixLogin is the login in original. It differs from login if the agent has an account of its own.
+	postfixLogin postfixLogin
 }
 
 type editState int

@@ -29,7 +29,7 @@ func (w *Watcher) noteWorkingLogin(ctx context.Context, latest *edit) {
 		return
 	}
 	if w.config.IsFailing(latest.table) {
-		w.config.NoteWorkingLogin(ctx, latest.table, latest.postfixLogin, use.LastAnswer)
+		w.config.NoteWorkingLogin(ctx, latest.table, latest.postfixLogin.id, use.LastAnswer)
 	}
 }
 

@@ -1,6 +1,7 @@
 package dbsettings
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -9,11 +10,28 @@ import (
 	"postraft/proxy/master"
 )
 
-// refuseAgent makes the server refuse the login with which the agent synchronizes the table withSource.
-func (r *relay) refuseAgent() {
+// refuse makes the server refuse to some nodes, and to no others, the login with which the agent synchronizes the table withSource.
+func (r *relay) refuse(nodes ...string) {
 	from := r.sources[withSource]
 	from.Store = r.store
-	r.refusedLogin = from.Login()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.refused = nil
+	for _, node := range nodes {
+		r.refused = append(r.refused, refusalReport{login: from.Login(), node: node})
+	}
+}
+
+func (r *relay) refusedNodes(table, login string) []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var nodes []string
+	for _, report := range r.refused {
+		if table == withSource && login == report.login {
+			nodes = append(nodes, report.node)
+		}
+	}
+	return nodes
 }
 
 // wantRefused checks for which tables Postfix's login counts as refused.
@@ -21,17 +39,17 @@ func (r *relay) wantRefused(tables ...string) {
 	r.t.Helper()
 	r.settle()
 	for table := range r.sources {
-		if got := r.watcher.IsLoginRefused(table); got != slices.Contains(tables, table) {
-			r.t.Errorf("IsLoginRefused(%s) is %v", table, got)
+		if _, got := r.watcher.RefusedSince(table); got != slices.Contains(tables, table) {
+			r.t.Errorf("the login of %s is refused: %v", table, got)
 		}
 	}
 }
 
-// TestIsLoginRefused_ServerFirst ensures that a table shares the refused login of another only until its file gets a new password.
-func TestIsLoginRefused_ServerFirst(t *testing.T) {
+// TestRefusedSince_ServerFirst ensures that a table shares the refused login of another only until its file gets a new password.
+func TestRefusedSince_ServerFirst(t *testing.T) {
 	withRelay(t, func(r *relay) {
 		r.wantRefused()
-		r.refuseAgent()
+		r.refuse("mx1")
 		r.wantRefused(withSource, withFallback)
 
 		r.edit(withFallback, newPassword)
@@ -42,8 +60,8 @@ func TestIsLoginRefused_ServerFirst(t *testing.T) {
 	})
 }
 
-// TestIsLoginRefused_FileFirst ensures that a new password counts as refused if its test has shown that, and not after any failed test.
-func TestIsLoginRefused_FileFirst(t *testing.T) {
+// TestRefusedSince_FileFirst ensures that a new password counts as refused if its test has shown that, and not after any failed test.
+func TestRefusedSince_FileFirst(t *testing.T) {
 	withRelay(t, func(r *relay) {
 		r.setOutcome(source.ErrWrites)
 		r.edit(withSource, "password = second\n")
@@ -57,17 +75,53 @@ func TestIsLoginRefused_FileFirst(t *testing.T) {
 	})
 }
 
-// TestIsLoginRefused_OwnAccount ensures that a refusal of the agent's own account says nothing about Postfix's, in a sync or in a test.
-func TestIsLoginRefused_OwnAccount(t *testing.T) {
+// TestRefusedSince_OwnAccount ensures that a refusal of the agent's own account says nothing about Postfix's, in a sync or in a test.
+func TestRefusedSince_OwnAccount(t *testing.T) {
 	withRelay(t, func(r *relay) {
 		r.editDuplicate(withSource, "user = reader\n")
-		r.refuseAgent()
+		r.refuse("mx1")
 		r.wantRefused()
 
 		r.setOutcome(source.ErrLoginRefused)
 		r.edit(withSource, newQuery)
 		r.wantRefused()
 		r.wantFailures(1)
+	})
+}
+
+// TestRefusedSince_HostDown ensures that a test which finds one host unreachable, and is refused by another, counts as an outage.
+func TestRefusedSince_HostDown(t *testing.T) {
+	withRelay(t, func(r *relay) {
+		r.setOutcome(errors.Join(source.ErrUnreachable, source.ErrLoginRefused))
+		r.edit(withSource, "hosts = db replica\n")
+		r.wantRefused()
+		r.wantFailures(1)
+	})
+}
+
+// TestRefusedSince_Time ensures that a refusal keeps its time for as long as it lasts, and that each new one has its own.
+func TestRefusedSince_Time(t *testing.T) {
+	withRelay(t, func(r *relay) {
+		wantNoticedAfter := func(start time.Time) {
+			t.Helper()
+			time.Sleep(time.Hour)
+			since, _ := r.watcher.RefusedSince(withFallback)
+			if since.Before(start) || since.After(start.Add(checkInterval)) {
+				t.Errorf("the refusal began at %v, and is known since %v", start, since)
+			}
+		}
+		start := time.Now()
+		r.refuse("mx1")
+		wantNoticedAfter(start)
+		wantNoticedAfter(start)
+
+		r.refuse("mx1", "mx2")
+		wantNoticedAfter(time.Now())
+
+		r.refuse()
+		r.wantRefused()
+		r.refuse("mx1")
+		wantNoticedAfter(time.Now())
 	})
 }
 
@@ -78,18 +132,18 @@ func (r *relay) handOver(table string) {
 	r.watcher.Receive([]master.TableFile{{Path: r.path(table), Text: version.Text, Modified: version.Modified}})
 }
 
-// wantUntested checks for which tables Postfix's login counts as untested, without waiting for a check.
+// wantUntested checks for which tables Postfix's password counts as untested, without waiting for a check.
 func (r *relay) wantUntested(tables ...string) {
 	r.t.Helper()
 	for table := range r.sources {
-		if got := r.watcher.IsLoginUntested(table); got != slices.Contains(tables, table) {
-			r.t.Errorf("IsLoginUntested(%s) is %v", table, got)
+		if got := r.watcher.IsPasswordUntested(table); got != slices.Contains(tables, table) {
+			r.t.Errorf("IsPasswordUntested(%s) is %v", table, got)
 		}
 	}
 }
 
-// TestIsLoginUntested ensures that a new password is in doubt from the moment at which Postfix can use it, until a test has any result.
-func TestIsLoginUntested(t *testing.T) {
+// TestIsPasswordUntested ensures that a new password is in doubt from the moment at which Postfix can use it, until a test has any result.
+func TestIsPasswordUntested(t *testing.T) {
 	for _, outcome := range []error{nil, source.ErrLoginRefused, source.ErrWrites} {
 		withRelay(t, func(r *relay) {
 			r.wantUntested()
@@ -111,6 +165,18 @@ func TestIsLoginUntested(t *testing.T) {
 			// The version from the front end is now older than the one that the agent has read.
 			r.edit(withSource, "")
 			r.settle()
+			r.wantUntested()
+		})
+	}
+}
+
+// TestIsPasswordUntested_OtherEdits ensures that no other part of a login counts. During an outage, an operator may add a host, and the
+// copies must keep answering.
+func TestIsPasswordUntested_OtherEdits(t *testing.T) {
+	for _, line := range []string{"hosts = replica", "user = other", "dbname = other", "tls_verify_cert = no"} {
+		withRelay(t, func(r *relay) {
+			r.edit(withSource, line+"\n")
+			r.handOver(withSource)
 			r.wantUntested()
 		})
 	}

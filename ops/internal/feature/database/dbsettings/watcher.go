@@ -50,8 +50,8 @@ type Config struct {
 	// IsFailing reports whether a raft table cannot be read from its server with the settings in effect. It must not block.
 	IsFailing func(table string) bool
 
-	// HasRefused reports whether the syncs of a raft table fail because its server refuses this login. It must not block.
-	HasRefused func(table, login string) bool
+	// RefusedNodes returns the nodes whose syncs of a raft table fail because its server refuses this login. It must not block.
+	RefusedNodes func(table, login string) []string
 
 	// UseOf says how Postfix's lookups in a table such as mysql:/etc/postfix/alias.cf have fared.
 	UseOf func(table string) proxy.CopyUse
@@ -68,19 +68,21 @@ type Watcher struct {
 	edits    map[string]*edit    // the latest edit of each original, by the path of its duplicate
 	refusals map[string]*refusal // the logins that a server has refused, by source.Source.Login
 
-	mu       sync.Mutex                // guards the fields below
-	received map[string]source.Version // the originals from Receive, by path
-	failed   []edit                    // the edits to report, as of the last check
-	logins   map[string]fileLogin      // by raft table, as of the last check
+	mu        sync.Mutex                  // guards the fields below
+	received  map[string]source.Version   // the originals from Receive, by path
+	failed    []edit                      // the edits to report, as of the last check
+	logins    map[string]fileLogin        // by raft table, as of the last check
+	learnedAt map[refusalReport]time.Time // when this agent first saw each report that still stands
 }
 
 // NewWatcher returns a Watcher, which does nothing until Run is called.
 func NewWatcher(config Config) *Watcher {
 	return &Watcher{
-		config:   config,
-		edits:    map[string]*edit{},
-		refusals: map[string]*refusal{},
-		received: map[string]source.Version{},
+		config:    config,
+		edits:     map[string]*edit{},
+		refusals:  map[string]*refusal{},
+		received:  map[string]source.Version{},
+		learnedAt: map[refusalReport]time.Time{},
 	}
 }
 
@@ -122,6 +124,7 @@ func (w *Watcher) check(ctx context.Context) {
 	err := w.config.Store.save(func(path string) bool { return isInUse[path] })
 	w.config.Warnings.Report(task.Failure{Effect: "the settings of SQL and LDAP tables are not saved in the data directory"}, err)
 	w.publishLogins(sources)
+	w.trackRefusals()
 	w.publishFailures()
 }
 

@@ -41,14 +41,13 @@ type relay struct {
 	stop     func()
 	writes   int // gives each version of a file its own time
 
-	refusedLogin string // with which the syncs of withSource fail
-
 	mu        sync.Mutex // guards the fields below
 	outcome   error      // of each test
 	tests     int        // the calls of Config.Test
 	isFailing bool
-	use       proxy.CopyUse // of each table
-	working   []string      // the tables for which the agent's login was reported to work
+	refused   []refusalReport // the failing syncs of withSource
+	use       proxy.CopyUse   // of each table
+	working   []string        // the tables for which the agent's login was reported to work
 }
 
 func withRelay(t *testing.T, test func(*relay)) {
@@ -116,14 +115,14 @@ func (r *relay) start() {
 	log := slog.New(slog.DiscardHandler)
 	r.store = NewStore(r.dir, func(source.Duplicate) bool { return !r.isByHand })
 	r.watcher = NewWatcher(Config{
-		Store:      r.store,
-		Logger:     log,
-		Warnings:   &task.Warnings{Logger: log},
-		Sources:    func() map[string]source.Source { return r.sources },
-		Test:       r.test,
-		IsFailing:  r.isReaderFailing,
-		HasRefused: func(table, login string) bool { return table == withSource && login == r.refusedLogin },
-		UseOf:      r.useOf,
+		Store:        r.store,
+		Logger:       log,
+		Warnings:     &task.Warnings{Logger: log},
+		Sources:      func() map[string]source.Source { return r.sources },
+		Test:         r.test,
+		IsFailing:    r.isReaderFailing,
+		RefusedNodes: r.refusedNodes,
+		UseOf:        r.useOf,
 
 		NoteWorkingLogin: r.noteWorkingLogin,
 	})

@@ -1,7 +1,8 @@
 // Package fallbacks is the agent's part in fallback copies. Package sourcesync fills them, and package proxy decides when they answer.
 // This package tells the proxymap server which copies the relay has (keeper.go), compares them with the answers that Postfix gets from
 // the servers (disputes.go), and describes them in the status (status.go). It also tells the proxymap server which SQL and
-// LDAP tables answer for raft tables (originals.go), and where an operator has overridden those (overrides.go).
+// LDAP tables answer for raft tables (originals.go), where an operator has overridden those (overrides.go), and when a refused login
+// keeps all of them from answering (refusal.go).
 package fallbacks
 
 import (

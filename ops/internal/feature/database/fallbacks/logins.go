@@ -21,18 +21,9 @@ const avoidPause = time.Minute
 // MustAvoid reports whether the agent's own lookups must leave the server of a table alone. Like Postfix, they also avoid an emptied table.
 func (k *Keeper) MustAvoid(table string) bool {
 	standIn := k.standInOf(table)
-	mayBeRefused := k.parts.Logins.IsLoginRefused(standIn.Table) || k.parts.Readers.IsLoginRefused(standIn.Table)
+	_, isRefusedToAgent := k.parts.Logins.RefusedSince(standIn.Table)
+	mayBeRefused := isRefusedToAgent || k.parts.Readers.IsLoginRefused(standIn.Table)
 	return standIn.IsEmptied || k.isPaused(standIn.Server) || mayBeRefused
-}
-
-// IsLoginRefused implements proxy.Config.Catalog, with which the proxymap server protects the account from Postfix's lookups.
-func (k *Keeper) IsLoginRefused(raftTable string) bool {
-	return k.parts.Logins.IsLoginRefused(raftTable) || k.parts.Logins.IsLoginUntested(raftTable)
-}
-
-// TablesWithSameLogin implements proxy.Config.Catalog.
-func (k *Keeper) TablesWithSameLogin(raftTable string) []string {
-	return k.parts.Logins.TablesWithSameLogin(raftTable)
 }
 
 // UseOf says how Postfix's lookups in an SQL or LDAP table have fared, as far as a raft table can answer for it.

@@ -7,7 +7,6 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/testkit"
 	"postraft/fsm"
-	"postraft/ops/internal/feature/database/fallbacks"
 )
 
 // sourceOnHost returns the source of a fallback copy for an SQL table whose server is host.
@@ -21,20 +20,18 @@ func sourceOnHost(t *testing.T, table, host string) source.Source {
 	return from
 }
 
-// keeperOf returns a Keeper for some fallback copies. The keys of both maps are the names of the copies' raft tables.
-func keeperOf(sources map[string]source.Source, isReaderFailing map[string]bool) *fallbacks.Keeper {
-	keeper := newKeeper(&fakeParts{
+// partsWithCopies returns the parts of an agent that has some fallback copies, by raft table, and whose readers work.
+func partsWithCopies(sources map[string]source.Source) *fakeParts {
+	return &fakeParts{
 		fallbackSources: func() map[string]source.Source { return sources },
 		migratedSources: func() map[string]source.Source { return nil },
 		fsm:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
 		saveOriginals:   func(fallback.Originals) {},
 		isEmptied:       func(string) bool { return false },
 		rejectedSource:  func(string) (source.Source, bool) { return source.Source{}, false },
-		isReaderFailing: func(raftTable string) bool { return isReaderFailing[raftTable] },
+		isReaderFailing: func(string) bool { return false },
 		isLoginRefused:  func(string) bool { return false },
-	})
-	keeper.Refresh()
-	return keeper
+	}
 }
 
 // TestKeeper_PausesWholeServer ensures that the pause after a failed lookup begins and ends for all tables of one server, and that other
@@ -52,7 +49,10 @@ func TestKeeper_PausesWholeServer(t *testing.T) {
 		}
 		// Both servers are down. The reader of boxes has no sync during the outage, so it neither fails nor recovers.
 		isReaderFailing := map[string]bool{"copy-of-aliases": true, "copy-of-elsewhere": true}
-		keeper := keeperOf(sources, isReaderFailing)
+		parts := partsWithCopies(sources)
+		parts.isReaderFailing = func(raftTable string) bool { return isReaderFailing[raftTable] }
+		keeper := newKeeper(parts)
+		keeper.Refresh()
 
 		keeper.NoteFailure(boxes)
 		if !keeper.MustAvoid(aliases) {

@@ -6,6 +6,7 @@ package fallbacks
 
 import (
 	"context"
+	"time"
 
 	"postraft/dict/fallback"
 	"postraft/dict/source"
@@ -55,11 +56,11 @@ type Node interface {
 
 // Logins knows the hosts, the account and the password in each of Postfix's files. Its methods must not block.
 type Logins interface {
-	// IsLoginRefused reports whether the server is known to refuse the login in the file for a raft table.
-	IsLoginRefused(raftTable string) bool
+	// RefusedSince reports whether the server refuses the login in the file for a raft table to some agent, and when that became known.
+	RefusedSince(raftTable string) (since time.Time, isRefused bool)
 
-	// IsLoginUntested reports whether that login is new, and its first test has not ended.
-	IsLoginUntested(raftTable string) bool
+	// IsPasswordUntested reports whether the password in that file is new, and its first test has not ended.
+	IsPasswordUntested(raftTable string) bool
 
 	// TablesWithSameLogin returns a raft table, and all others whose files have the same login.
 	TablesWithSameLogin(raftTable string) []string

@@ -4,6 +4,8 @@ package fallbacks_test
 
 import (
 	"context"
+	"sync"
+	"time"
 
 	"postraft/dict/fallback"
 	"postraft/dict/source"
@@ -34,22 +36,36 @@ type fakeParts struct {
 	useOf           func(c fallback.Copy) proxy.CopyUse
 }
 
-// fakeLogins implements fallbacks.Logins for tables that each have their own login.
+// fakeLogins implements fallbacks.Logins. The raft table "copy" is the only one whose login can be refused or untested.
 type fakeLogins struct {
-	refusedTable  string
-	untestedTable string
+	mu           sync.Mutex // guards the fields below
+	refusedSince time.Time  // zero unless the login is refused
+	isUntested   bool
+	sharedWith   []string // the other tables with that login
 }
 
-func (l *fakeLogins) IsLoginUntested(raftTable string) bool {
-	return raftTable != "" && raftTable == l.untestedTable
+func (l *fakeLogins) change(edit func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	edit()
 }
 
-func (l *fakeLogins) IsLoginRefused(raftTable string) bool {
-	return raftTable != "" && raftTable == l.refusedTable
+func (l *fakeLogins) IsPasswordUntested(raftTable string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return raftTable == "copy" && l.isUntested
 }
 
-func (*fakeLogins) TablesWithSameLogin(raftTable string) []string {
-	return []string{raftTable}
+func (l *fakeLogins) RefusedSince(raftTable string) (since time.Time, isRefused bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.refusedSince, raftTable == "copy" && !l.refusedSince.IsZero()
+}
+
+func (l *fakeLogins) TablesWithSameLogin(raftTable string) []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return append([]string{raftTable}, l.sharedWith...)
 }
 
 // newKeeper returns a Keeper that is attached to the fake, and to a real proxymap server without sockets.

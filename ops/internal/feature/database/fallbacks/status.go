@@ -56,30 +56,9 @@ func (k *Keeper) TableUses(node, raftTable string) []api.TableUse {
 // AddTo completes the status of the agent.
 func (k *Keeper) AddTo(status *api.Status) {
 	status.Fallbacks = k.States()
-	for _, warning := range slices.Concat(k.pauseWarnings(), k.outageWarnings(status.Fallbacks), distrustWarnings(status.Fallbacks)) {
+	for _, warning := range slices.Concat(k.refusalWarnings(), k.outageWarnings(status.Fallbacks), distrustWarnings(status.Fallbacks)) {
 		status.AddWarning(warning)
 	}
-}
-
-// pauseWarnings returns one warning for all tables whose lookups are paused because of a refused login.
-func (k *Keeper) pauseWarnings() []api.Warning {
-	tables := slices.Collect(maps.Keys(k.Copies()))
-	for _, original := range k.Originals() {
-		tables = append(tables, original.Name)
-	}
-	paused := slices.DeleteFunc(tables, func(table string) bool { return !k.UseOf(table).IsLoginPaused })
-	if len(paused) == 0 {
-		return nil
-	}
-	example := slices.Min(paused)
-	return []api.Warning{{
-		Kind:  api.WarnFallback,
-		Table: k.standInOf(example).Table,
-		Text: fmt.Sprintf("the server refuses Postfix's login, so lookups in %s and the other tables with that login are paused "+
-			"to protect the account, and postraft's copies answer", example),
-		Advice: "correct the password in those files or on the server; then end the pause with: postfix reload",
-		Impact: api.ImpactNewDeferred,
-	}}
 }
 
 // outageWarnings returns one warning for all copies that are in use, because their tables usually fail together.
@@ -89,7 +68,7 @@ func (k *Keeper) outageWarnings(states []api.FallbackState) []api.Warning {
 	isReaderFailing := false
 	for _, state := range states {
 		isInUse := state.Ready && !state.Distrusted && !state.FailingSince.IsZero()
-		if !isInUse || k.UseOf(state.Table).IsLoginPaused {
+		if !isInUse || k.IsLoginRefused(state.Copy) {
 			continue
 		}
 		start, isOngoing := k.outageOf(k.Copies()[state.Table])

@@ -15,19 +15,18 @@ import (
 type refusedSite struct{ *migratedSite }
 
 func (refusedSite) IsLoginRefused(string) bool                                 { return true }
-func (refusedSite) TablesWithSameLogin(string) []string                        { return migratedNames() }
 func (refusedSite) IsDeletedDomain(string, []byte) bool                        { return false }
 func (refusedSite) IsContradicted(fallback.Copy, []byte, fallback.Answer) bool { return false }
 
 func (refusedSite) CompareAnswers(_ fallback.Copy, _ []byte, _, _ fallback.Answer, _ error) {}
 
-// TestLoop_SignsOfWorkingServer ensures that a quick miss does not count as an answer of the server, and that two failures with a refused
-// login keep the lookups in a third table from that server.
+// TestLoop_SignsOfWorkingServer ensures that a quick miss does not count as an answer of the server, and that a failure with a refused
+// login is deferred, and keeps no other lookup from that server.
 func TestLoop_SignsOfWorkingServer(t *testing.T) {
 	site := &migratedSite{}
 	config := site.config()
 	config.Catalog = refusedSite{migratedSite: site}
-	replies := map[string]string{"a.test": noKey, "fails@a.test": retry, "ann@a.test": retry, "new@a.test": fromServer}
+	replies := map[string]string{"a.test": noKey, "fails@a.test": retry, "new@a.test": fromServer}
 	h := serveWithStockAs(t, config, func(conn net.Conn, key string) { writeReply(conn, replies[key]) }, func(svc *proxy.Service) {
 		svc.Write = false
 		svc.Approve(migratedApproval())
@@ -53,6 +52,6 @@ func TestLoop_SignsOfWorkingServer(t *testing.T) {
 
 	failing := h.dial()
 	failing.send(raftLookup("aliases", "fails@a.test"))
-	failing.want(noKey)
-	want("routes", "new@a.test", noKey)
+	failing.want(retry)
+	want("routes", "new@a.test", fromServer)
 }

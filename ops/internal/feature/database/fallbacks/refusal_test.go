@@ -1,0 +1,136 @@
+package fallbacks_test
+
+// These tests check when a refused login keeps a fallback copy from answering. The reader is the node that fills the copy, and may have
+// another account than Postfix.
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/dict/fallback"
+	"postraft/dict/source"
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+	"postraft/ops/internal/feature/database/fallbacks"
+	"postraft/proxy"
+)
+
+// refuseNow reports that the server has just refused Postfix's login to an agent.
+func (l *fakeLogins) refuseNow() {
+	l.change(func() { l.refusedSince = time.Now() })
+}
+
+// TestRefusal_WhoseLogin ensures that only a refusal of Postfix's login counts, and not one of the reader's own account.
+func TestRefusal_WhoseLogin(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		c.isLoginRefused.Store(true)
+		if keeper.IsLoginRefused("copy") {
+			t.Error("the reader's login counts as that of Postfix")
+		}
+
+		c.isLoginRefused.Store(false)
+		c.logins.refuseNow()
+		if !keeper.IsLoginRefused("copy") || !keeper.MustAvoid(table) {
+			t.Error("the refusal of Postfix's login is ignored")
+		}
+	})
+}
+
+// TestRefusal_UntestedPassword ensures that a new password counts as refused, but does not keep the agent's own lookups from the server.
+func TestRefusal_UntestedPassword(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		c.logins.change(func() { c.logins.isUntested = true })
+		c.use.Store(&proxy.CopyUse{LastAnswer: time.Now()})
+		if !keeper.IsLoginRefused("copy") {
+			t.Error("the account is unprotected until the test of the new password")
+		}
+		if keeper.MustAvoid(table) {
+			t.Error("the server is avoided, although no login has failed")
+		}
+	})
+}
+
+// TestRefusal_EndsWithAnswer ensures that only an answer with the same login, and after the refusal, lets the copy answer again.
+func TestRefusal_EndsWithAnswer(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		answeredAt := map[string]time.Time{} // by raft table
+		parts := partsWithCopies(map[string]source.Source{
+			"copy":        sourceOnHost(t, table, "db.test"),
+			"same-login":  sourceOnHost(t, "mysql:/aliases.cf", "db.test"),
+			"other-login": sourceOnHost(t, "mysql:/sasl.cf", "db.test"),
+		})
+		parts.useOf = func(c fallback.Copy) proxy.CopyUse { return proxy.CopyUse{LastAnswer: answeredAt[c.Table]} }
+		parts.logins.sharedWith = []string{"same-login"}
+		keeper := newKeeper(parts)
+		keeper.Refresh()
+
+		answeredAt["copy"] = time.Now()
+		time.Sleep(time.Second)
+		parts.logins.refuseNow()
+		time.Sleep(time.Second)
+		answeredAt["other-login"] = time.Now()
+		if !keeper.IsLoginRefused("copy") {
+			t.Error("an earlier answer, or one with another login, has ended the refusal")
+		}
+
+		answeredAt["same-login"] = time.Now()
+		time.Sleep(24 * time.Hour)
+		if keeper.IsLoginRefused("copy") {
+			t.Error("the refusal still counts after an answer")
+		}
+	})
+}
+
+// TestRefusal_SurvivingConnection ensures that an answer over an old connection does not let the copy age for longer than the reader
+// needs to try the login again.
+func TestRefusal_SurvivingConnection(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		c.isLoginRefused.Store(true)
+		c.logins.refuseNow()
+		time.Sleep(time.Second)
+		c.use.Store(&proxy.CopyUse{LastAnswer: time.Now()})
+
+		time.Sleep(time.Hour)
+		if keeper.IsLoginRefused("copy") {
+			t.Error("the refusal counts again, although the reader may only be remembering it")
+		}
+		time.Sleep(10 * time.Minute)
+		if !keeper.IsLoginRefused("copy") {
+			t.Error("the copy still answers, although the reader has been refused again")
+		}
+	})
+}
+
+// TestRefusal_InStatus ensures that the status has one warning with the table and the remedy, from the first deferral to the next answer.
+func TestRefusal_InStatus(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		warnings := func() []string {
+			var status api.Status
+			keeper.AddTo(&status)
+			return status.Warnings
+		}
+		c.logins.refuseNow()
+		if got := warnings(); len(got) != 0 {
+			t.Errorf("before any lookup, the warnings are %q", got)
+		}
+
+		deferredAt := time.Now()
+		c.use.Store(&proxy.CopyUse{FailingSince: deferredAt, LastUsed: deferredAt, LastLoginDeferral: deferredAt})
+		got := warnings()
+		if len(got) != 1 {
+			t.Fatalf("after a deferral, the warnings are %q", got)
+		}
+		for _, want := range []string{table, "mail is deferred", "postfix reload"} {
+			if !strings.Contains(got[0], want) {
+				t.Errorf("%q lacks %q", got[0], want)
+			}
+		}
+
+		time.Sleep(time.Second)
+		c.use.Store(&proxy.CopyUse{LastAnswer: time.Now(), LastUsed: deferredAt, LastLoginDeferral: deferredAt})
+		if got := warnings(); len(got) != 0 {
+			t.Errorf("after an answer, the warnings are %q", got)
+		}
+	})
+}
