@@ -32,10 +32,10 @@ type Connection struct {
 	// Received is the counter for Work.Received.
 	Received atomic.Int64
 
-	login  string // see Table.Login
-	host   string // one of Table.Hosts
-	opened time.Time
-	maxAge time.Duration
+	sessionKey string // see Table.sessionKey
+	host       string // one of Table.Hosts
+	opened     time.Time
+	maxAge     time.Duration
 
 	names     []string // the DNS names of the host
 	addresses []string // of those names, just before the login
@@ -57,7 +57,7 @@ func connect(ctx context.Context, table Table, host string) (*Connection, error)
 	return &Connection{
 		Session:    session,
 		LoginNotes: notes,
-		login:      table.Login(),
+		sessionKey: table.sessionKey(),
 		host:       host,
 		opened:     time.Now(),
 		maxAge:     maxConnectionAge,

@@ -68,6 +68,11 @@ type Traits struct {
 	Files   []string // the settings that select a file to read
 	Options []string // all other settings that the driver knows; an unknown one gets a notice
 
+	// DefaultEncoding is the encoding that Postfix asks for if the file sets none. It does so from release 3.EncodingSince on. Both are
+	// zero if the type has no such setting.
+	DefaultEncoding string
+	EncodingSince   int
+
 	// HasTransactions says that a transaction shows one moment of the database, and holds locks until its end.
 	HasTransactions bool
 

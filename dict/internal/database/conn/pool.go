@@ -41,9 +41,9 @@ type Pool struct {
 	readTime  time.Duration // of the last reading that has completed or hung
 
 	// These describe the login of the latest reading.
-	table Table
-	login string
-	hosts []*hostState // in the order of preference
+	table      Table
+	sessionKey string
+	hosts      []*hostState // in the order of preference
 }
 
 // A hostState is what a Pool remembers of one host.
@@ -107,14 +107,16 @@ func (p *Pool) hostLocked(name string) *hostState {
 	return &hostState{}
 }
 
-// beginReading returns the hosts of a table in the order in which to try them. After a change of the login, the Pool starts afresh.
+// beginReading returns the hosts of a table in the order in which to try them. After a change of the login or of the encoding, the Pool
+// starts afresh.
 func (p *Pool) beginReading(table Table) []string {
+	key := table.sessionKey()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if login := table.Login(); login != p.login {
+	if key != p.sessionKey {
 		closeIdle(p.hosts...)
 		p.table = table
-		p.login = login
+		p.sessionKey = key
 		p.hosts = nil
 		for _, name := range table.Hosts() {
 			p.hosts = append(p.hosts, &hostState{name: name})
@@ -188,7 +190,7 @@ func (p *Pool) recentRefusal(name string) error {
 func (p *Pool) recordRefusal(table Table, name string, refusal error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if table.Login() != p.login {
+	if table.sessionKey() != p.sessionKey {
 		return // The file has been edited during the login.
 	}
 	host := p.hostLocked(name)
@@ -212,7 +214,7 @@ func (p *Pool) put(connection *Connection) {
 	defer p.mu.Unlock()
 	host := p.hostLocked(connection.host)
 	host.isDown = false
-	if p.isRunning && connection.login == p.login && host.idle == nil {
+	if p.isRunning && connection.sessionKey == p.sessionKey && host.idle == nil {
 		host.idle = connection
 	} else {
 		connection.Close()

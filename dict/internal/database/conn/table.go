@@ -49,6 +49,21 @@ func (t Table) Login() string {
 	return fmt.Sprintf("%q", parts)
 }
 
+// DefaultEncoding returns the encoding in which this host's Postfix makes its lookups if the file sets none. It is empty if Postfix leaves
+// that to the client library, or is too old to have the setting. So an upgrade of Postfix can change it, and with it any answer.
+func (t Table) DefaultEncoding() string {
+	traits := t.Driver.Traits()
+	if traits.DefaultEncoding == "" || t.File.IsForPostfixBefore(3, traits.EncodingSince) {
+		return ""
+	}
+	return traits.DefaultEncoding
+}
+
+// sessionKey returns a text that changes whenever an existing session would no longer answer as Postfix's own does.
+func (t Table) sessionKey() string {
+	return t.Login() + t.DefaultEncoding()
+}
+
 // Passwords returns the passwords of the login: that of the setting, and those in the URIs among the hosts.
 func (t Table) Passwords() []string {
 	passwords := []string{t.File.Get(t.Driver.Traits().Password)}

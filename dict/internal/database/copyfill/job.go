@@ -24,6 +24,10 @@ type Query struct {
 	// Definition is stored in the copy. When it changes, the copy starts afresh.
 	Definition string
 
+	// Encoding is conn.Table.DefaultEncoding. When it changes, all probes are asked again. It depends on the version of Postfix, and so
+	// cannot be a part of Definition, which must be equal on all relays that share the copy.
+	Encoding string
+
 	// Domains are the names in the setting "domain", outside of which Postfix asks the server nothing.
 	Domains []string
 
@@ -50,6 +54,7 @@ func (q Query) rule(doubt string) *copytable.Rule {
 		HasASCIIKeys:     q.Plan.IsASCIIOnly,
 		HasSecretValues:  q.HasSecretValues,
 		Doubt:            cmp.Or(q.Plan.Doubt, doubt),
+		Encoding:         q.Encoding,
 		ColumnTypes:      xxh3.HashString(strings.Join(q.Plan.ColumnTypes, ",")),
 	}
 	if q.HasDomainSetting && !rule.SplitsAddresses() {

@@ -21,7 +21,7 @@ func (u *update) listProbes(choose keyChooser) error {
 	memory := u.job.Memory.Sibling()
 	defer memory.Release()
 
-	if !u.haveTypesChanged() {
+	if !u.haveTypesChanged() && !u.hasEncodingChanged() {
 		u.oldProofs = u.entries.storedSet(copytable.ProofsPrefix)
 	}
 	choose(u.job, u.rule, u.words, func(key string) { u.addProbeFor(key, memory) })
@@ -34,6 +34,13 @@ func (u *update) listProbes(choose keyChooser) error {
 func (u *update) haveTypesChanged() bool {
 	previous := u.entries.previous.Rule
 	return previous != nil && !u.entries.isFromRelease16() && previous.ColumnTypes != u.rule.ColumnTypes
+}
+
+// hasEncodingChanged reports whether the stored answers may have been given in another encoding, as after an upgrade of Postfix. The server
+// then reads the same key as other characters, so none of them is valid.
+func (u *update) hasEncodingChanged() bool {
+	previous := u.entries.previous.Rule
+	return previous != nil && previous.Encoding != u.rule.Encoding
 }
 
 // addProbeFor lists the probe that has the answer for a key.

@@ -53,6 +53,10 @@ type Rule struct {
 	// ColumnTypes is a digest of the types and collations that the columns had when the answers were given. It is zero in a copy that
 	// release 1.6.0 or an earlier one has written.
 	ColumnTypes uint64 `json:"column_types,omitempty,string"`
+
+	// Encoding is the default encoding of the Postfix whose lookups were imitated. It is empty if that Postfix has none, and in a copy that
+	// release 1.10.0 or an earlier one has written.
+	Encoding string `json:"encoding,omitempty"`
 }
 
 // A Probe is a key or a template to ask, with the state of the rows that can affect its answer.

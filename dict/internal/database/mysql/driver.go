@@ -21,6 +21,8 @@ func (Driver) Traits() conn.Traits {
 	traits := sqltable.Traits("mysql")
 	traits.Options = append(traits.Options, "charset", "require_result_set", "tls_ciphers", "tls_verify_cert")
 	traits.Files = []string{"option_file", "option_group", "tls_cert_file", "tls_key_file", "tls_CAfile", "tls_CApath"}
+	traits.DefaultEncoding = defaultCharset
+	traits.EncodingSince = charsetSince
 	return traits
 }
 

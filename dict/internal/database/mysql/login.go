@@ -120,15 +120,21 @@ func newConfig(file *settings.File, host string, options options) (*gomysql.Conf
 	return config, nil
 }
 
+// Postfix sets defaultCharset for a file without the setting "charset", from release 3.charsetSince on.
+const (
+	defaultCharset = "utf8mb4"
+	charsetSince   = 9
+)
+
 // characterSet returns the name that Postfix passes to SET NAMES, or "" if it keeps the default of its client library.
 //
 // From 3.9 on, Postfix always sets one, and so gets the server's default collation for it. On MySQL 8 and later, that is not the
 // utf8mb4_general_ci of a plain login. The collation decides the comparisons that involve no column, or only converted ones.
 func characterSet(file *settings.File, options options) string {
-	if file.IsForPostfixBefore(3, 9) {
+	if file.IsForPostfixBefore(3, charsetSince) {
 		return cmp.Or(file.Get("charset"), options["default-character-set"])
 	}
-	return cmp.Or(file.Get("charset"), "utf8mb4")
+	return cmp.Or(file.Get("charset"), defaultCharset)
 }
 
 // addressOf returns the network and the address for a word of "hosts".

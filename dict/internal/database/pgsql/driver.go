@@ -19,6 +19,9 @@ import (
 // defaultEncoding is the client encoding of a file without the setting "encoding".
 const defaultEncoding = "UTF8"
 
+// Postfix has the setting "encoding" from release 3.encodingSince on. Earlier releases always use LATIN1.
+const encodingSince = 8
+
 // Driver implements conn.Driver.
 type Driver struct{}
 
@@ -27,6 +30,8 @@ func (Driver) Traits() conn.Traits {
 	traits := sqltable.Traits("pgsql")
 	traits.Lookup = append(traits.Lookup, "select_function")
 	traits.Options = append(traits.Options, "encoding")
+	traits.DefaultEncoding = defaultEncoding
+	traits.EncodingSince = encodingSince
 	return traits
 }
 

@@ -35,7 +35,7 @@ func (Driver) Open(ctx context.Context, file *settings.File, host string, notes 
 
 	s := &session{client: client, loginEncoding: client.ParameterStatus("client_encoding")}
 	s.lookupEncoding = s.loginEncoding
-	if file.IsForPostfixBefore(3, 8) {
+	if file.IsForPostfixBefore(3, encodingSince) {
 		s.lookupEncoding = "LATIN1" // Such a Postfix has no setting "encoding".
 	}
 	ctx, cancel := context.WithTimeout(ctx, config.ConnectTimeout)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/reader"
 )
 
@@ -72,6 +73,51 @@ func TestCopies_ChangedCollation(t *testing.T) {
 		if lookups := lookupsAfterMinute(); lookups != 1 {
 			s.Errorf("the key has been asked %d times", lookups)
 		}
+	})
+}
+
+// A driverWithEncoding is a database whose lookups have a default encoding from Postfix 3.8 on, as those in PostgreSQL do.
+type driverWithEncoding struct {
+	conn.Driver
+}
+
+func (d driverWithEncoding) Traits() conn.Traits {
+	traits := d.Driver.Traits()
+	traits.DefaultEncoding = "UTF8"
+	traits.EncodingSince = 8
+	return traits
+}
+
+// TestCopies_ChangedEncoding ensures that all keys are asked again, in a new session, when another version of Postfix changes the encoding.
+// The stored copy must be enough to tell that, because the agent usually restarts during an upgrade.
+func TestCopies_ChangedEncoding(t *testing.T) {
+	simulate(t, func(s *site) {
+		version := "3.6.4"
+		s.adjust = func(table *reader.Table) {
+			table.Driver = driverWithEncoding{Driver: s.database}
+			table.File = table.File.ForPostfix(func() string { return version })
+		}
+		s.files["aliases"] = aliasQuery
+		s.fill()
+		wantRefills := func(newVersion string, want int) {
+			s.Helper()
+			s.server.TakeUsage()
+			version = newVersion
+			time.Sleep(time.Minute)
+			s.fill()
+			usage := s.server.TakeUsage()
+			if lookups := usage.Count("'info@example.com'"); lookups != want || usage.Logins != want {
+				s.Errorf("Postfix %s has caused %d lookups of the key and %d logins, want %d", version, lookups, usage.Logins, want)
+			}
+		}
+		wantRefills("3.7.11", 0)
+		wantRefills("3.8.0", 1)
+		wantRefills("3.11.7", 0)
+
+		s.reader = &reader.Reader{}
+		wantRefills("3.11.7", 0)
+		s.reader = &reader.Reader{}
+		wantRefills("3.7.11", 1)
 	})
 }
 

@@ -102,7 +102,7 @@ func (a *attempt) hasLookupsDue(t *task) bool {
 
 // inputChecksum returns a checksum of everything on which the update of a copy depends. All tables must have been read.
 func (a *attempt) inputChecksum(t *task) uint64 {
-	sum := xxh3.HashString(fmt.Sprint(t.query.Domains, t.query.Plan.ColumnTypes, t.query.Plan.IsVolatile))
+	sum := xxh3.HashString(fmt.Sprint(t.query.Domains, t.query.Encoding, t.query.Plan.ColumnTypes, t.query.Plan.IsVolatile))
 	for _, use := range t.query.Plan.Uses {
 		sum += a.rows[use.Table].snapshot.Checksum()
 	}

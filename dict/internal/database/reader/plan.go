@@ -20,6 +20,7 @@ const maxPlanAge = time.Minute
 // loadPlan gives the query of a copy its plan. A new plan needs the server's catalog, so the previous one is reused most of the time.
 func (a *attempt) loadPlan(ctx context.Context, t *task) error {
 	t.query = *t.Query
+	t.query.Encoding = t.DefaultEncoding()
 	known := a.history.copyOf(t)
 	if known.plan != nil && time.Since(known.plannedAt) < maxPlanAge && a.request.Effort != OnRequest {
 		t.query.Plan = *known.plan
