@@ -52,6 +52,14 @@ func Login(hosts string) string {
 	return fmt.Sprintf("hosts = %s\nuser = postfix\npassword = %s\ndbname = mail\noption_group =\n", hosts, Password)
 }
 
+// Traits implements conn.Driver. A server in memory has no encodings, so a simulated reader need not ask postconf(1) for its version.
+func (d *Database) Traits() conn.Traits {
+	traits := d.Driver.Traits()
+	traits.DefaultEncoding = ""
+	traits.EncodingSince = 0
+	return traits
+}
+
 // HostNames implements conn.Driver. The name of a server is never resolved.
 func (d *Database) HostNames(*settings.File, string) []string {
 	return nil
