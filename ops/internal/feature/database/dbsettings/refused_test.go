@@ -104,7 +104,7 @@ func TestRefusedSince_Time(t *testing.T) {
 	withRelay(t, func(r *relay) {
 		wantNoticedAfter := func(start time.Time) {
 			t.Helper()
-			time.Sleep(time.Hour)
+			time.Sleep(time.Minute)
 			since, _ := r.watcher.RefusedSince(withFallback)
 			if since.Before(start) || since.After(start.Add(checkInterval)) {
 				t.Errorf("the refusal began at %v, and is known since %v", start, since)

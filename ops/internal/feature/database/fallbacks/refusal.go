@@ -53,6 +53,16 @@ func (k *Keeper) lastAnswerWithLoginOf(raftTable string) time.Time {
 	return latest
 }
 
+// withdrawPromises corrects the warnings about syncs that fail with Postfix's login. They would otherwise say that known mail flows.
+func (k *Keeper) withdrawPromises(warnings []api.Warning) {
+	for i, warning := range warnings {
+		if warning.Origin.Kind == api.OriginDatabase && k.isRefusalInForce(warning.Table) {
+			warnings[i].Impact = api.ImpactUnknown
+			warnings[i].Mail = "mail is deferred unless Postfix can still log in"
+		}
+	}
+}
+
 // refusalWarnings returns a warning once a lookup has been deferred because of a refused login. One table stands for all others.
 func (k *Keeper) refusalWarnings() []api.Warning {
 	tables := slices.Collect(maps.Keys(k.Copies()))

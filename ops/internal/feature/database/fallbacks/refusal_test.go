@@ -134,3 +134,23 @@ func TestRefusal_InStatus(t *testing.T) {
 		}
 	})
 }
+
+// TestRefusal_NoPromise ensures that a failing sync does not promise that known mail flows while the copy would not answer.
+func TestRefusal_NoPromise(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		impactOfFailingSync := func() api.Impact {
+			var status api.Status
+			origin := api.Origin{Kind: api.OriginDatabase}
+			status.AddWarning(api.Warning{Kind: api.WarnTask, Table: "copy", Origin: origin, Impact: api.ImpactOutdated})
+			keeper.AddTo(&status)
+			return status.TypedWarnings[0].Impact
+		}
+		if got := impactOfFailingSync(); got != api.ImpactOutdated {
+			t.Errorf("in an outage, the impact is %q", got)
+		}
+		c.logins.refuseNow()
+		if got := impactOfFailingSync(); got != api.ImpactUnknown {
+			t.Errorf("with a refused login, the impact is %q", got)
+		}
+	})
+}
