@@ -100,7 +100,8 @@ func (n *Notes) Secrets() []string {
 }
 
 // Redact returns an error that may be shown and logged. Servers and libraries quote their input, so the text of err may have a password.
-// The result therefore does not wrap err, but only the sentinel error that says what kind of failure it is.
+// The result therefore does not wrap err, but only the sentinel errors that say what kind of failure it is. There can be several, if
+// the hosts of a table have failed in different ways.
 func (n *Notes) Redact(err error) error {
 	// The error of a login passes here twice. The hint belongs at the end, once.
 	hint := n.strayTextHint()
@@ -117,12 +118,13 @@ func (n *Notes) Redact(err error) error {
 		database.ErrConfig, database.ErrData, database.ErrLoginRefused, database.ErrWrites, database.ErrUnreachable, database.ErrTooSlow,
 		budget.ErrExhausted,
 	}
+	redacted := errors.New(text)
 	for _, kind := range kinds {
 		if errors.Is(err, kind) {
-			return database.WithKind(kind, errors.New(text))
+			redacted = database.WithKind(kind, redacted)
 		}
 	}
-	return errors.New(text)
+	return redacted
 }
 
 // strayTextHint returns a hint for the end of an error if a value has quotes or a comment, which Postfix takes for a part of it. Otherwise

@@ -80,13 +80,13 @@ func TestFormat_Apply(t *testing.T) {
 	}
 }
 
-// TestNotes_Redact ensures that an error loses its passwords, and keeps its kind.
+// TestNotes_Redact ensures that an error loses its passwords, and keeps its kinds.
 func TestNotes_Redact(t *testing.T) {
 	notes := settings.NewNotes(parse(t, `user = "ann"`))
 	notes.AddSecrets("", "hunter2")
 	cause := errors.New("denied for hunter2")
-	redacted := notes.Redact(notes.Redact(fmt.Errorf("%w: %w", database.ErrLoginRefused, cause)))
-	if !errors.Is(redacted, database.ErrLoginRefused) || errors.Is(redacted, cause) {
+	redacted := notes.Redact(notes.Redact(fmt.Errorf("%w, %w: %w", database.ErrUnreachable, database.ErrLoginRefused, cause)))
+	if !errors.Is(redacted, database.ErrLoginRefused) || !errors.Is(redacted, database.ErrUnreachable) || errors.Is(redacted, cause) {
 		t.Errorf("%v wraps the wrong errors", redacted)
 	}
 	if text := redacted.Error(); strings.Contains(text, "hunter2") || strings.Count(text, "value of user") != 1 {
