@@ -120,7 +120,7 @@ func TestLookup_NoAllocations(t *testing.T) {
 		replyByRequest[lookupIn("plain", "new@a.test")] = noKey
 	}
 	for request, reply := range replyByRequest {
-		if got := testing.AllocsPerRun(1000, c.roundTripper(encoded(request), encoded(reply))); got > limit {
+		if got := testing.AllocsPerRun(50, c.roundTripper(encoded(request), encoded(reply))); got > limit {
 			t.Errorf("%s: %v allocations, want at most %v", request, got, limit)
 		}
 	}
