@@ -69,7 +69,7 @@ kubernetes: ## run the commands of the manual on a Kubernetes with one node, fro
 	@sh .ci/kubernetes/run '$(KUBERNETES)' bin/postraft-image.tar bin/site/$(SITE_SUITE)/root bin/kubernetes
 
 POSTFIX_SUITES ?= trixie testing
-postfix-versions: static ## run the Postfix and routing tests with the Postfix of Debian 13 and of Debian testing
+postfix-versions: static ## run the tests of Postfix, routing and databases with the Postfix of Debian 13 and of Debian testing
 	@TEST_BUILT_PROGRAMS='$(abspath $(BIN))' sh .ci/postfix-versions '$(GO)' $(POSTFIX_SUITES)
 
 NEWEST_SERVERS ?= /opt/newest-servers/bin

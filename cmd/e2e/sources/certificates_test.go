@@ -26,17 +26,17 @@ type oddCertificate struct {
 	mayBeRefused bool // Postfix refuses it with some TLS libraries, and a source need not
 }
 
-// oddCertificates returns certificates for a server that is contacted as 127.0.0.1, by their peculiarity.
-func oddCertificates() map[string]oddCertificate {
+// oddCertificates returns certificates for a server that is contacted at an IP address, by their peculiarity.
+func oddCertificates(address string) map[string]oddCertificate {
 	const notCA = "basicConstraints = CA:FALSE\n"
 	return map[string]oddCertificate{
-		"only a CN":             {commonName: "127.0.0.1", extensions: notCA},
-		"version 1":             {commonName: "127.0.0.1"},
-		"Samba's":               {commonName: "127.0.0.1", extensions: notCA + "extendedKeyUsage = serverAuth", serial: "-4711"},
-		"address as a DNS name": {commonName: "db", extensions: "subjectAltName = DNS:127.0.0.1"},
-		"CN and a DNS name":     {commonName: "127.0.0.1", extensions: "subjectAltName = DNS:db.test"},
-		"CN and an address":     {commonName: "127.0.0.1", extensions: "subjectAltName = IP:192.0.2.1"},
-		"for a client":          {commonName: "127.0.0.1", extensions: "extendedKeyUsage = clientAuth", mayBeRefused: true},
+		"only a CN":             {commonName: address, extensions: notCA},
+		"version 1":             {commonName: address},
+		"Samba's":               {commonName: address, extensions: notCA + "extendedKeyUsage = serverAuth", serial: "-4711"},
+		"address as a DNS name": {commonName: "db", extensions: "subjectAltName = DNS:" + address},
+		"CN and a DNS name":     {commonName: address, extensions: "subjectAltName = DNS:db.test"},
+		"CN and an address":     {commonName: address, extensions: "subjectAltName = IP:192.0.2.1"},
+		"for a client":          {commonName: address, extensions: "extendedKeyUsage = clientAuth", mayBeRefused: true},
 		"for another host":      {commonName: "db.test", extensions: notCA},
 	}
 }
@@ -57,11 +57,11 @@ func (c oddCertificate) install(s *server) {
 }
 
 // compareCertificates restarts a server with each odd certificate. A source must then be able to use the settings exactly if Postfix can.
-func compareCertificates(t *testing.T, s *server, kind string, settings ...string) {
+func compareCertificates(t *testing.T, s *server, kind, address string, settings ...string) {
 	postfix := kit.NewPostfix(t)
 	kit.WriteSettled(t, filepath.Join(postfix.Config(), "main.cf"), postfix.BaseSettings())
 	accepted := 0
-	for name, certificate := range oddCertificates() {
+	for name, certificate := range oddCertificates(address) {
 		s.kill()
 		certificate.install(s)
 		s.start()
@@ -83,7 +83,7 @@ func compareCertificates(t *testing.T, s *server, kind string, settings ...strin
 			}
 		}
 	}
-	if accepted == 0 || accepted == len(oddCertificates())*len(settings) {
+	if accepted == 0 || accepted == len(oddCertificates(address))*len(settings) {
 		t.Errorf("Postfix has accepted %d connections, so the settings do not test certificates", accepted)
 	}
 }
@@ -97,8 +97,10 @@ func TestSource_OddCertificates(t *testing.T) {
 	t.Run("MariaDB", func(t *testing.T) {
 		s := startMariaDB(t)
 		s.args = append(s.args, "--ssl-cert="+s.dir+"/cert.pem", "--ssl-key="+s.dir+"/key.pem")
-		common := loginOf(s, "mail") + queries + "tls_CAfile = " + s.dir + "/ca.pem\n"
-		compareCertificates(t, s.server, "mysql", common+"tls_verify_cert = yes", common+"tls_verify_cert = no")
+		const address = "127.0.0.2" // The client library of MariaDB 11 does not verify the name of a server at 127.0.0.1.
+		s.args = append(s.args, "--bind-address=127.0.0.1,"+address)
+		common := strings.Replace(loginOf(s, "mail"), "127.0.0.1", address, 1) + queries + "tls_CAfile = " + s.dir + "/ca.pem\n"
+		compareCertificates(t, s.server, "mysql", address, common+"tls_verify_cert = yes", common+"tls_verify_cert = no")
 	})
 
 	t.Run("PostgreSQL", func(t *testing.T) {
@@ -107,7 +109,7 @@ func TestSource_OddCertificates(t *testing.T) {
 		address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", clitest.ServerPassword), Host: s.address, Path: "postgres"}
 		common := queries + "dbname = postgres\nhosts = " + address.String() + "?sslmode="
 		signer := "&sslrootcert=" + s.dir + "/ca.pem"
-		compareCertificates(t, s.server, "pgsql", common+"require", common+"verify-ca"+signer, common+"verify-full"+signer)
+		compareCertificates(t, s.server, "pgsql", "127.0.0.1", common+"require", common+"verify-ca"+signer, common+"verify-full"+signer)
 	})
 
 	t.Run("OpenLDAP", func(t *testing.T) {
@@ -117,6 +119,6 @@ func TestSource_OddCertificates(t *testing.T) {
 		s.write("slapd.conf", "TLSCertificateFile "+s.dir+"/cert.pem\nTLSCertificateKeyFile "+s.dir+"/key.pem\n"+string(config))
 		common := "server_host = " + s.address + "\nversion = 3\nstart_tls = yes\nsearch_base = dc=example,dc=com\n" +
 			"bind_dn = cn=reader,dc=example,dc=com\nbind_pw = " + clitest.ServerPassword + "\nquery_filter = (cn=%s)\nresult_attribute = sn\n"
-		compareCertificates(t, s, "ldap", common, common+"tls_require_cert = yes\ntls_ca_cert_file = "+s.dir+"/ca.pem")
+		compareCertificates(t, s, "ldap", "127.0.0.1", common, common+"tls_require_cert = yes\ntls_ca_cert_file = "+s.dir+"/ca.pem")
 	})
 }

@@ -160,7 +160,7 @@ func (e *hostingEditor) someDomain() *hostedDomain {
 	return &e.domains[e.random.IntN(len(e.domains))]
 }
 
-// someASCIIUser returns a user whose address Postfix can read from PostgreSQL, which it does as LATIN1.
+// someASCIIUser returns a user whose address Postfix can read from PostgreSQL, which versions before 3.8 do as LATIN1.
 func (e *hostingEditor) someASCIIUser() *hostedUser {
 	for {
 		if user := e.someUser(); dict.IsASCII([]byte(user.login)) && user.login != anyLogin {

@@ -266,14 +266,6 @@ func (s hostingPostgreSQL) setPassword(account databaseAccount) {
 	s.exec(fmt.Sprintf("ALTER USER %s PASSWORD '%s'", account.name, account.password))
 }
 
-// fileFor selects the only encoding that Postfix before 3.8 has, so that all versions get the same answers.
-func (s hostingPostgreSQL) fileFor(account databaseAccount, query string) string {
-	if kit.PostfixIsBefore(s.t, 3, 8) {
-		return s.hostingSQL.fileFor(account, query)
-	}
-	return s.hostingSQL.fileFor(account, query) + "encoding = LATIN1\n"
-}
-
 func (s hostingPostgreSQL) lock() (unlock func()) {
 	conn, err := s.connect()
 	kit.Must(s.t, err)

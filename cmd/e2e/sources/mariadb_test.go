@@ -51,6 +51,7 @@ func startMariaDB(t *testing.T) *sqlServer {
 func (s *server) initMariaDB() {
 	s.t.Helper()
 	s.args = append(s.args, "--innodb-log-file-size=8M")
+	s.args = append(s.args, "--skip-ssl") // From version 11.4 on, the server would offer TLS with a certificate of its own.
 	emptyMariaDB.install(s, func() {
 		text := "CREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket=NULL;\n"
 		for _, path := range systemTableScripts() {

@@ -198,12 +198,16 @@ func TestSource_MySQLParameters(t *testing.T) {
 			must(unix.Mount("tmpfs", dir, "tmpfs", 0, ""))
 		}
 		must(os.Mkdir("/etc/mysql/conf.d", 0o755))
-		must(os.WriteFile("/etc/mysql/conf.d/unread.cnf", []byte("[client]\nsocket = /run/none\n"), 0o644))
 		must(os.WriteFile("/etc/mysql/my.cnf", []byte("[client]\n!includedir /etc/mysql/conf.d/\n"), 0o644))
 		for _, text := range []string{"[client]\nsocket = " + f.dir + "/sock", "[client-server]\nhost=127.0.0.1\nport=" + f.port()} {
 			must(os.WriteFile("/etc/mysql/conf.d/my.cnf", []byte(text+"\n"), 0o644))
 			f.compare(t, sqlCase{lines: "hosts = localhost"}, sqlCase{lines: "hosts =\noption_group =", refused: "no such file"})
 		}
+
+		// Whether Postfix reads the other files of that directory depends on its client library. The agent never does.
+		must(os.WriteFile("/etc/mysql/conf.d/unread.cnf", []byte("[client]\nhost = localhost\nsocket = /run/none\n"), 0o644))
+		f.compare(t, sqlCase{lines: "hosts = localhost\ndump_query = SELECT 'a', 'b'", want: "a\tb"})
+
 		must(os.WriteFile("/etc/mysql/my.cnf", []byte("[client]\nssl-cert = /run/none\n"), 0o644))
 		f.compare(t, sqlCase{lines: "dump_query = SELECT 'a', 'b'", notice: "ssl-cert", want: "a\tb"})
 		must(os.Remove("/etc/mysql/my.cnf"))
