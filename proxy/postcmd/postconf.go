@@ -80,22 +80,6 @@ func readParameters(ctx context.Context, command, configDir string, overrides []
 	return defaults.With(slices.Concat(main.Assignments, options.Assignments))
 }
 
-// AskDefaults returns the unexpanded defaults of the installed Postfix. It works whatever the files of an instance contain. See
-// AskPostfix for command.
-func AskDefaults(ctx context.Context, command string) (map[string]string, error) {
-	var out strings.Builder
-	// Even with -d, postconf parses master.cf. It only warns about a directory that has none.
-	said, err := RunPostfix(ctx, os.DevNull, command, nil, &out, "-d")
-	if err != nil {
-		return nil, CommandError(command, said, err)
-	}
-	defaults := maps.Collect(ParsePostconf(out.String()))
-	if defaults["mail_version"] == "" {
-		return nil, fmt.Errorf("%s -d prints no mail_version", command)
-	}
-	return defaults, nil
-}
-
 // NewInstance returns the settings of an instance, given a function that returns the expanded value of a parameter.
 func NewInstance(value func(parameter string) string) Instance {
 	instance := Instance{

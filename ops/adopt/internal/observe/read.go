@@ -61,7 +61,7 @@ func Read(ctx context.Context, commands postcmd.Postfix) (*Settings, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the configuration of Postfix: %w", err)
 	}
-	defaults, _, err := runPostconf(ctx, commands, "-d")
+	defaults, err := askDefaults(ctx, commands)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func Read(ctx context.Context, commands postcmd.Postfix) (*Settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	release := postfix.Release{Defaults: maps.Collect(postcmd.ParsePostconf(defaults)), IsInstalled: true}
+	release := postfix.Release{Defaults: defaults, IsInstalled: true}
 	files.Dir = cmp.Or(files.Dir, release.DefaultDir())
 	snapshot, err := postfix.NewSnapshot(files, release)
 	if err != nil {
@@ -78,6 +78,15 @@ func Read(ctx context.Context, commands postcmd.Postfix) (*Settings, error) {
 	s := FromSnapshot(snapshot)
 	s.Types = strings.Fields(types)
 	return s, nil
+}
+
+// askDefaults returns the defaults of Postfix. If the name of the host makes "postconf -d" fail, postcmd.AskDefaults still gets them.
+func askDefaults(ctx context.Context, commands postcmd.Postfix) (map[string]string, error) {
+	output, _, err := runPostconf(ctx, commands, "-d")
+	if err != nil {
+		return postcmd.AskDefaults(ctx, "postconf")
+	}
+	return maps.Collect(postcmd.ParsePostconf(output)), nil
 }
 
 // unusedParameter matches a warning of postconf, which shows such a parameter nowhere else.

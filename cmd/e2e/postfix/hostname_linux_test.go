@@ -1,0 +1,57 @@
+package postfix
+
+import (
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+)
+
+// TestAdopt_NumericHostname ensures that the front end, the agent and both directions of adopt work on a host whose name Postfix tolerates
+// only because main.cf sets myhostname.
+func TestAdopt_NumericHostname(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	kit.NeedPostfix(t)
+	kit.Program(t, "postraft") // This may run the compiler, which should see the real name.
+
+	// All processes that this goroutine starts inherit the namespace. The thread is never unlocked, so it ends with the test.
+	runtime.LockOSThread()
+	if err := unix.Unshare(unix.CLONE_NEWUTS); err != nil {
+		t.Skipf("this user may not make namespaces: %v", err)
+	}
+	kit.Must(t, unix.Sethostname([]byte("730615")))
+
+	r := newRelay(t, map[string]string{
+		"virtual_alias_maps": "lmdb:$config_directory/virtual",
+		"header_checks":      "regexp:$config_directory/headers",
+	}, map[string]string{
+		"lmdb:virtual":   "info@alias.test box@relay.test\n",
+		"regexp:headers": "/^Subject: spam/ REJECT\n",
+	})
+	r.Start()
+	r.wantRcpt("a@sender.test", "info@alias.test", "250")
+	original := r.files()
+
+	r.apply("", "--yes", 0)
+	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
+	r.wantRcpt("a@sender.test", "new@alias.test", "250")
+	r.wantRcpt("a@sender.test", "unknown@alias.test", "550")
+	wantAll(t, r.agent.Must("", "route", "new@alias.test"), "box@relay.test")
+	if status := r.agent.Must("", "status", "--verbose"); strings.Contains(status, "postconf") {
+		t.Errorf("the status is:\n%s", status)
+	}
+
+	r.apply("", "--yes --leave", 0)
+	r.agent.End(syscall.SIGTERM)
+	r.wantRcpt("a@sender.test", "new@alias.test", "250")
+	if got := r.files(); got != original {
+		t.Errorf("the configuration is\n%s\nbut it was\n%s", got, original)
+	}
+	r.quiet("unable to use my own hostname")
+}
