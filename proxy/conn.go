@@ -116,7 +116,7 @@ func (c *conn) answerList(list []byte, mode nonblock.Mode) error {
 	if mode == nonblock.NoWait && len(c.out)+len(reply.Value) > maxLoopOutput {
 		return nonblock.ErrWouldBlock
 	}
-	c.out = reply.Append(c.out, &r.Request)
+	c.addReply(&r.Request, &reply)
 	c.batch.count(r, reply.Status)
 	if r.Op == wire.Open && reply.Status == wire.OK && !r.usesCache() {
 		if err := c.createIfMissing(r.table); err != nil {
@@ -126,6 +126,14 @@ func (c *conn) answerList(list []byte, mode nonblock.Mode) error {
 	r.end()
 	c.in.discard(len(list))
 	return c.limitOutput()
+}
+
+// addReply adds a reply to the output, and logs the request if the service wants that.
+func (c *conn) addReply(request *wire.Request, reply *wire.Reply) {
+	c.out = reply.Append(c.out, request)
+	if log := c.session.service.LogRequest; log != nil {
+		log(describeRequest(request, reply))
+	}
 }
 
 // createIfMissing creates a raft table that a client of proxywrite has just opened. The client gets its reply first, because an open must
@@ -147,7 +155,7 @@ func (c *conn) answerMalformed(r *wire.Request, parseErr error) {
 	c.session.warn("malformed", "", "%v, from process %d", parseErr, c.session.pid)
 	if !errors.Is(parseErr, wire.ErrNotRequest) {
 		reply := wire.Reply{Status: wire.Bad}
-		c.out = reply.Append(c.out, r)
+		c.addReply(r, &reply)
 	}
 }
 
@@ -166,7 +174,7 @@ func (c *conn) answerTooLong() error {
 	c.session.warn("request too long", "", "request for table %q has more than %d bytes: the mail is deferred; "+
 		"keep header_size_limit below that, or use the table without proxy:", dict.TrimProxy(string(r.Table)), MaxList)
 	reply := c.session.unavailable(&r)
-	c.out = reply.Append(c.out, &r)
+	c.addReply(&r, &reply)
 	return nil
 }
 

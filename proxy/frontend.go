@@ -47,6 +47,9 @@ func (s *Server) ServeFrontEnd(ctx context.Context, front *master.FrontEnd) {
 	svc.Warn = front.Warn
 	svc.Deferred = front.NoteDeferral
 	svc.frontEnd = front
+	if front.Verbose {
+		svc.LogRequest = front.LogRequest
+	}
 	if front.Passthrough {
 		stock := &Stock{Dial: front.DialStock, Announce: svc.Announce}
 		defer stock.Close()

@@ -48,6 +48,10 @@ type Service struct {
 	// Warn gets each warning in addition to Config.Logger. It may be nil, and should not block.
 	Warn func(text string)
 
+	// LogRequest gets a line with the table, the key and the status of each request. It may be nil. It must not block, because the event
+	// loop calls it.
+	LogRequest func(line string)
+
 	// Deferred is called for each lookup that is answered with RETRY because a table is unavailable. It may be nil, and
 	// should not block.
 	Deferred func()

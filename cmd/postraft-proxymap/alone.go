@@ -98,6 +98,9 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 	if err := s.dropPrivileges(noChroot); err != nil {
 		return nil, err
 	}
+	if s.opts.Chroot {
+		s.log.print(slog.LevelInfo, "running outside the chroot jail until the agent is back, because its socket is not visible from there")
+	}
 
 	tables := unavailableTables(errors.New("the agent is down"))
 	var caches *proxy.CacheBuffer
@@ -155,6 +158,9 @@ func (s *service) newOwnService(exit func()) *proxy.Service {
 	svc := proxy.NewService(s.hello)
 	svc.Warn = s.warn
 	svc.Deferred = func() { s.recordDeferral(time.Now()) }
+	if s.opts.Verbose {
+		svc.LogRequest = s.log.printRequest
+	}
 	svc.RefreshApproval = func() bool {
 		if s.mainCf.version() == s.mainCf.atStart {
 			return false

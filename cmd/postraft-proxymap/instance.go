@@ -62,6 +62,7 @@ func (s *service) newHello(instance postcmd.Instance) (*master.Hello, error) {
 		SMTPUTF8:    instance.SMTPUTF8,
 		Approved:    s.approval(instance).Tables(),
 		Passthrough: passthrough,
+		Verbose:     s.opts.Verbose,
 		IPCTimeout:  instance.IPCTimeout,
 	}, nil
 }

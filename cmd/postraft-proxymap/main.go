@@ -11,8 +11,8 @@
 // settings at its start. postfix reload or a withdrawn approval ends it, and master(8) starts another one for the next client. It also
 // passes the agent the files of the SQL and LDAP tables that the agent reads (tablefiles.go).
 //
-// The agent also sends its warnings about the service, such as unapproved tables. They appear in the log of Postfix with
-// the process name of the front end.
+// The agent also sends its warnings about the service, such as unapproved tables, and with the option -v a line for each
+// request. They appear in the log of Postfix with the process name of the front end.
 package main
 
 import (
@@ -33,6 +33,7 @@ runs it in place of proxymap(8), so do not start it by hand.
 
 Options, besides those of all Postfix daemons:
   -n NAME                the service: proxymap reads, and proxywrite also writes
+  -v                     log the table, the key and the status of each request
   --passthrough SERVICE  forward lookups in other tables than raft tables to
                          Postfix's own proxymap(8), which runs as this service
   --standby              while the agent is down, answer from its copy of the
@@ -70,7 +71,14 @@ func start(argv []string) int {
 	if err == nil {
 		err = argsErr
 	}
-	s := &service{env: env, opts: opts, log: newQueuedLog(newLog(env, opts).Print), findAgentTimeout: findAgentTimeout}
+	mailLog := newLog(env, opts)
+	s := &service{
+		env:              env,
+		opts:             opts,
+		mailLog:          mailLog,
+		log:              newQueuedLog(mailLog.Print),
+		findAgentTimeout: findAgentTimeout,
+	}
 	defer s.log.close()
 	if err == nil {
 		err = s.run()

@@ -3,8 +3,8 @@ package main
 // The stock proxymap(8) picks up a changed main.cf without a reload, because its processes exit after some use. A front end could run
 // for months. So it watches main.cf, and exits when its settings are out of date. master(8) then starts the next one.
 //
-// Only withdrawn approvals, ipc_timeout and the files of tablefiles.go need this. A new approval is noticed when a client asks for the
-// table; see proxy.Service.RefreshApproval.
+// Only withdrawn approvals, ipc_timeout, syslog_facility and the files of tablefiles.go need this. A new approval is noticed when a client
+// asks for the table; see proxy.Service.RefreshApproval.
 
 import (
 	"context"
@@ -76,7 +76,7 @@ func (s *service) settingsAreOutdated(ctx context.Context) bool {
 		}
 		return false
 	}
-	if s.tableFiles.areOutdated() {
+	if s.tableFiles.areOutdated() || instance.SyslogFacility != s.instance.SyslogFacility {
 		return true
 	}
 	approval := s.approval(instance)

@@ -24,12 +24,14 @@ func TestService_SettingsAreOutdated(t *testing.T) {
 	write("main.cf", before)
 	instance, err := f.service.askPostfix(t.Context())
 	f.must(err)
+	f.service.instance = instance
 	f.service.hello, err = f.service.newHello(instance)
 	f.must(err)
 	for line, want := range map[string]bool{
 		"proxy_read_maps = proxy:raft:a proxy:raft:b proxy:raft:c": false,
 		"proxy_read_maps = proxy:raft:a":                           true,
 		"ipc_timeout = 7s":                                         true,
+		"syslog_facility = local3":                                 true,
 		"a line without a value":                                   false,
 	} {
 		write("main.cf", before+line)

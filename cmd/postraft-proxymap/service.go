@@ -34,9 +34,10 @@ type masterStatus interface {
 
 // A service is the process of one service in master.cf.
 type service struct {
-	env  master.Environment
-	opts master.Options
-	log  *queuedLog
+	env     master.Environment
+	opts    master.Options
+	mailLog *master.Log // may block, so all lines go through log
+	log     *queuedLog
 
 	findAgentTimeout time.Duration // see the constant; tests shorten it
 
@@ -90,6 +91,9 @@ func (s *service) run() error {
 	}
 	if err != nil {
 		return err
+	}
+	if err := s.mailLog.SetFacility(s.instance.SyslogFacility); err != nil {
+		s.warn(err.Error() + ": logging to the facility mail instead; correct main.cf, or the option -o in master.cf")
 	}
 	s.hello, err = s.newHello(s.instance)
 	if err != nil {
@@ -165,6 +169,7 @@ func (s *service) serveAgent(ctx context.Context, agent *master.Agent) error {
 		defer private.close()
 		agent.Private = private
 	}
+	agent.RequestLog = s.log
 	agent.ServeWithDeferrals(ctx, dial, s.warn, s.recordDeferral)
 	return nil
 }

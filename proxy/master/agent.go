@@ -27,8 +27,15 @@ type Agent struct {
 	// Private answers FrontEnd.DialPrivate. If it is nil when Serve is called, such requests fail.
 	Private Dialer
 
-	link       link
-	maxSilence time.Duration // see the constant; tests shorten it
+	// RequestLog gets the lines that Hello.Verbose asks for, and the number of lines that the agent has dropped since the previous call.
+	// It must not block. If it is nil when Serve is called, the lines are discarded.
+	RequestLog interface {
+		PrintRequests(lines []string, dropped int)
+	}
+
+	link           link
+	maxSilence     time.Duration // see the constant; tests shorten it
+	ignoresVerbose bool          // the agent is too old to send the lines that the Hello has asked for
 }
 
 // A Dialer connects to a proxymap(8).
@@ -116,6 +123,7 @@ func (a *Agent) offer(hello *Hello, sockets []int) error {
 	case reply.Refused != "":
 		return fmt.Errorf("%w: %s", ErrRefused, reply.Refused)
 	}
+	a.ignoresVerbose = hello.Verbose && !reply.SendsRequests
 	return nil
 }
 
@@ -130,6 +138,9 @@ func (a *Agent) ServeWithDeferrals(ctx context.Context, dial func() (net.Conn, e
 	clients := heldClients{}
 	defer clients.releaseAll()
 	defer a.Close()
+	if a.ignoresVerbose && warn != nil {
+		warn("the option -v logs no requests, because the running agent is older than this program: upgrade and restart the agent")
+	}
 
 	// A working agent answers the end of its input by ending the link. Waiting for that finds out whether it hangs.
 	stop := context.AfterFunc(ctx, func() { a.link.conn.CloseWrite() })
@@ -155,6 +166,8 @@ func (a *Agent) ServeWithDeferrals(ctx context.Context, dial func() (net.Conn, e
 			clients.release(m.Closed)
 		case m.Log != "":
 			warn(m.Log)
+		case len(m.Requests) > 0 && a.RequestLog != nil:
+			a.RequestLog.PrintRequests(m.Requests, m.DroppedRequests)
 		case m.Dial != 0 && m.Private:
 			a.sendStockConn(m.Dial, a.dialPrivate)
 		case m.Dial != 0:

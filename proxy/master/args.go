@@ -22,6 +22,7 @@ type Options struct {
 
 	Unprivileged bool // -u: change to the user mail_owner after the start
 	Chroot       bool // -c: change the root directory to queue_directory
+	Verbose      bool // -v: log each request
 	Standby      bool // --standby: answer from the standby copy while the agent is down
 
 	Parameters  []Parameter       // -o, in the given order; the last one with a name is valid
@@ -59,8 +60,9 @@ func ParseArgs(argv []string, own ...string) (Options, error) {
 	flags.BoolVarP(&o.Chroot, "c", "c", false, "")
 	flags.BoolVar(&o.Standby, "standby", false, "")
 	typ := flags.StringP("t", "t", "unix", "")
+	verbosity := flags.CountP("v", "v", "")
 	parameters := flags.StringArrayP("o", "o", nil, "")
-	for _, name := range []string{"d", "D", "l", "v", "V", "z"} { // accepted without effect
+	for _, name := range []string{"d", "D", "l", "V", "z"} { // accepted without effect
 		flags.CountP(name, name, "")
 	}
 	for _, name := range []string{"i", "m"} { // max_idle and max_use, without effect
@@ -81,6 +83,7 @@ func ParseArgs(argv []string, own ...string) (Options, error) {
 	if *typ != "unix" && *typ != "inet" {
 		return o, fmt.Errorf("service type %q cannot be served: use unix", *typ)
 	}
+	o.Verbose = *verbosity > 0
 	for _, p := range *parameters {
 		name, value, ok := strings.Cut(p, "=")
 		name = strings.TrimSpace(name)

@@ -27,7 +27,7 @@ func TestParseArgs(t *testing.T) {
 		{"-lucz|-ofoo=bar|-o|a = b c", base(func(o *Options) {
 			o.Unprivileged, o.Chroot, o.Parameters = true, true, []Parameter{{"foo", "bar"}, {"a", "b c"}}
 		})},
-		{"-vvuv|-d|-D|-V", base(func(o *Options) { o.Unprivileged = true })},
+		{"-vvuv|-d|-D|-V", base(func(o *Options) { o.Unprivileged, o.Verbose = true, true })},
 		{"-n|a|-t|unix|-nb|-i|30|-m7|-s2", base(func(o *Options) { o.Name, o.Sockets = "b", 2 })},
 		{"-t|unix|--run-dir|/run/x|-o|a=b,c=d", base(func(o *Options) {
 			o.LongOptions["run-dir"], o.Parameters = "/run/x", []Parameter{{"a", "b,c=d"}}

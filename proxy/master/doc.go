@@ -35,5 +35,6 @@
 //
 // The agent accepts links only from root, because it trusts what the front end says about the tables that main.cf
 // approves. The link also carries connections to the stock proxymap(8), whose socket the agent may not be allowed to open,
-// and warnings for the log of Postfix. Its heartbeats let the front end free the clients of a hung agent (clients.go).
+// and lines for the log of Postfix: warnings, and with the option -v also requests (requestlog.go). Its heartbeats let the
+// front end free the clients of a hung agent (clients.go).
 package master

@@ -46,6 +46,7 @@ type FrontEnd struct {
 
 	link      link
 	outbox    *outbox
+	requests  *requestQueue
 	connected time.Time
 	gone      chan struct{} // closed when the link has ended
 
@@ -65,6 +66,7 @@ func newFrontEnd(conn *net.UnixConn, isAgentReady func() bool) *FrontEnd {
 	return &FrontEnd{
 		link:         link{conn: conn},
 		outbox:       newOutbox(),
+		requests:     newRequestQueue(),
 		connected:    time.Now(),
 		gone:         make(chan struct{}),
 		isAgentReady: isAgentReady,
@@ -120,7 +122,7 @@ func (f *FrontEnds) handle(ctx context.Context, front *FrontEnd) {
 		f.refuse(front, ErrNotReady)
 		return
 	}
-	if front.link.send(&message{}) != nil {
+	if front.link.send(&message{SendsRequests: front.Verbose}) != nil {
 		front.close()
 		return
 	}
@@ -150,6 +152,9 @@ func (f *FrontEnds) handle(ctx context.Context, front *FrontEnd) {
 	go func() {
 		defer f.links.Done()
 		front.sendMessages()
+		if unsent := front.requests.unsent(); unsent > 0 {
+			f.Logger.Info("request lines were dropped, because the front end has disconnected", "service", front.Service, "lines", unsent)
+		}
 	}()
 	f.Logger.Info("front end connected", "service", front.Service, "pid", front.PID)
 	f.Serve(ctx, front)

@@ -41,6 +41,9 @@ type Hello struct {
 	// ReadsJournal says that the front end can read a standby copy that has a journal. That of version 1.3 cannot.
 	ReadsJournal bool `json:",omitempty"`
 
+	// Verbose says that the service has the option -v, so the front end wants a line for each request; see requestlog.go.
+	Verbose bool `json:",omitempty"`
+
 	// IPCTimeout is ipc_timeout. It is zero if that is unknown.
 	IPCTimeout time.Duration `json:",omitzero"`
 
@@ -58,8 +61,8 @@ type TableFile struct {
 	Modified time.Time
 }
 
-// A message is sent between front end and agent. An empty one from the agent accepts the sockets; after that it is a
-// heartbeat.
+// A message is sent between front end and agent. The agent's first one accepts the sockets, unless it has Refused. After
+// that, an empty one is a heartbeat. Both sides ignore fields that they do not know.
 type message struct {
 	Hello *Hello `json:",omitempty"` // first message of the front end; the listening sockets are attached
 
@@ -87,6 +90,13 @@ type message struct {
 	// connection to a proxymap(8) that serves nobody else.
 	OffersPrivate bool `json:",omitempty"`
 	Private       bool `json:",omitempty"`
+
+	// SendsRequests accompanies the acceptance of the sockets, if the agent will obey Hello.Verbose. That of version 1.10 does not.
+	SendsRequests bool `json:",omitempty"`
+
+	// Requests are lines from the agent for the log of Postfix. DroppedRequests counts those that the agent had no room for.
+	Requests        []string `json:",omitempty"`
+	DroppedRequests int      `json:",omitempty"`
 }
 
 // A link is the Unix connection between a front end and the agent. On the wire, a message is its length in four bytes

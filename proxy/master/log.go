@@ -1,6 +1,7 @@
 package master
 
 import (
+	"fmt"
 	"log/slog"
 	"log/syslog"
 	"net"
@@ -13,13 +14,35 @@ import (
 // LevelFatal is for the error that ends the process. Postfix logs it as "fatal:".
 const LevelFatal = slog.LevelError + 4
 
-const (
-	maxLogText = 2000 // in bytes; postlogd(8) reads datagrams of up to 4096 bytes
-	logTimeout = time.Second
-)
+// maxLogText is the number of bytes after which a line is cut. postlogd(8) reads datagrams of up to 4096 bytes.
+const maxLogText = 2000
 
-// A Log writes lines in the format of the Postfix daemons, to syslog or to postlogd(8). Lines that cannot be delivered
-// are lost.
+// facilities has the values that syslog_facility can have.
+var facilities = map[string]syslog.Priority{
+	"auth":     syslog.LOG_AUTH,
+	"authpriv": syslog.LOG_AUTHPRIV,
+	"cron":     syslog.LOG_CRON,
+	"daemon":   syslog.LOG_DAEMON,
+	"ftp":      syslog.LOG_FTP,
+	"kern":     syslog.LOG_MAIL, // Its number is 0, which syslog(3) replaces with the default. So Postfix logs to mail too.
+	"local0":   syslog.LOG_LOCAL0,
+	"local1":   syslog.LOG_LOCAL1,
+	"local2":   syslog.LOG_LOCAL2,
+	"local3":   syslog.LOG_LOCAL3,
+	"local4":   syslog.LOG_LOCAL4,
+	"local5":   syslog.LOG_LOCAL5,
+	"local6":   syslog.LOG_LOCAL6,
+	"local7":   syslog.LOG_LOCAL7,
+	"lpr":      syslog.LOG_LPR,
+	"mail":     syslog.LOG_MAIL,
+	"news":     syslog.LOG_NEWS,
+	"syslog":   syslog.LOG_SYSLOG,
+	"user":     syslog.LOG_USER,
+	"uucp":     syslog.LOG_UUCP,
+}
+
+// A Log writes lines in the format of the Postfix daemons, to syslog or to postlogd(8). Lines are lost if neither
+// is running.
 type Log struct {
 	Tag     string // the part before the slash, such as postfix
 	Process string // the part after the slash, see Options.Process
@@ -32,15 +55,37 @@ type Log struct {
 	syslog *syslog.Writer // guarded by mu
 }
 
-// Open connects to syslog. It must be called before the root directory changes.
+// Open connects to syslog, with the facility mail. It must be called before the root directory changes.
 func (l *Log) Open() {
-	if l.PostlogPath == "" {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.syslog, _ = syslog.New(syslog.LOG_MAIL|syslog.LOG_INFO, l.Tag+"/"+l.Process)
-	}
+	l.connect(syslog.LOG_MAIL)
 }
 
+// SetFacility makes later lines go to a facility of syslog, such as "local3". After an error, the facility remains unchanged. Like Open,
+// it must be called before the root directory changes.
+func (l *Log) SetFacility(name string) error {
+	facility, isKnown := facilities[name]
+	if !isKnown {
+		return fmt.Errorf("unknown syslog_facility %q", name)
+	}
+	l.connect(facility)
+	return nil
+}
+
+// connect replaces the connection to syslog, because package syslog cannot change the facility of an existing one.
+func (l *Log) connect(facility syslog.Priority) {
+	if l.PostlogPath != "" {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.syslog != nil {
+		l.syslog.Close()
+	}
+	l.syslog, _ = syslog.New(facility|syslog.LOG_INFO, l.Tag+"/"+l.Process) // A host need not run syslog.
+}
+
+// Print writes one line. It blocks for as long as the receiver stalls. A timeout would lose a warning just because less important lines
+// have filled the socket.
 func (l *Log) Print(level slog.Level, text string) {
 	word, write := "", (*syslog.Writer).Info
 	switch {
@@ -62,13 +107,12 @@ func (l *Log) Print(level slog.Level, text string) {
 }
 
 func (l *Log) postlog(text string) {
-	conn, err := net.DialTimeout("unixgram", l.PostlogPath, logTimeout)
+	conn, err := net.Dial("unixgram", l.PostlogPath)
 	if err != nil {
 		return
 	}
 	defer conn.Close()
 	host, _, _ := strings.Cut(l.PostlogHost, ".")
-	conn.SetWriteDeadline(time.Now().Add(logTimeout))
 	conn.Write([]byte(time.Now().Format(time.Stamp) + " " + host + " " + l.Tag + "/" + l.Process + "[" +
 		strconv.Itoa(l.PID) + "]: " + text))
 }

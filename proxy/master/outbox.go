@@ -81,7 +81,8 @@ func (o *outbox) close() {
 	o.isClosed = true
 }
 
-// sendMessages sends what is in the outbox, and a heartbeat each heartbeatInterval, until the link ends.
+// sendMessages sends what is in the outbox, and a heartbeat each heartbeatInterval, until the link ends. Lines about requests are sent
+// only once the outbox is empty, and one message at a time, so that a flood of them delays nothing else.
 //
 // It waits for a front end without a deadline. Ending the link would stop all mail, because master(8) starts no other front end while
 // this one exists. It ignores errors too, because the reader of the link notices when that has ended.
@@ -96,10 +97,18 @@ func (f *FrontEnd) sendMessages() {
 		case <-heartbeats.C:
 			f.outbox.offer(&message{FirstDeferral: f.firstDeferral()})
 		case <-f.outbox.addedCh:
+		case <-f.requests.readyCh:
+			f.sendOutbox()
+			f.sendRequests()
 		}
-		for next, ok := f.outbox.take(); ok; next, ok = f.outbox.take() {
-			f.link.sendBefore(time.Time{}, next.message, next.fds)
-			closeAll(next.fds)
-		}
+		f.sendOutbox()
+	}
+}
+
+// sendOutbox sends messages until the outbox is empty.
+func (f *FrontEnd) sendOutbox() {
+	for next, ok := f.outbox.take(); ok; next, ok = f.outbox.take() {
+		f.link.sendBefore(time.Time{}, next.message, next.fds)
+		closeAll(next.fds)
 	}
 }

@@ -28,6 +28,7 @@ type Instance struct {
 	QueueDirectory    string
 	ConfigDirectory   string
 	DaemonDirectory   string
+	SyslogFacility    string
 	IPCTimeout        time.Duration // zero if ipc_timeout is malformed
 }
 
@@ -92,6 +93,7 @@ func NewInstance(value func(parameter string) string) Instance {
 		QueueDirectory:    value("queue_directory"),
 		ConfigDirectory:   value("config_directory"),
 		DaemonDirectory:   value("daemon_directory"),
+		SyslogFacility:    value("syslog_facility"),
 		IPCTimeout:        parseTimeout(value("ipc_timeout")),
 	}
 	if AtLeast(instance.MailVersion, 3, 11) {

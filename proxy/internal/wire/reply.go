@@ -2,7 +2,11 @@ package wire
 
 // This file has the replies. The attributes of a reply depend on its request, and not on its status: even a failed lookup has a value.
 
-import "postraft/dict"
+import (
+	"strconv"
+
+	"postraft/dict"
+)
 
 // A Status is the result of a request.
 type Status uint32
@@ -16,6 +20,16 @@ const (
 	Deny   Status = 4 // the table is not approved, or the service is read-only; this ends the client process
 	Config Status = 5 // an error that lasts until somebody corrects it
 )
+
+var statusNames = [...]string{"OK", "NOKEY", "RETRY", "BAD", "DENY", "CONFIG"}
+
+// String returns the name that Postfix uses, or the number of a status that a later version of proxymap(8) has sent.
+func (s Status) String() string {
+	if s > Config {
+		return strconv.FormatUint(uint64(s), 10)
+	}
+	return statusNames[s]
+}
 
 // IsAnswer reports whether a lookup has found its key, or has established that the key does not exist.
 func (s Status) IsAnswer() bool {

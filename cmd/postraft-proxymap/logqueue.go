@@ -1,0 +1,171 @@
+package main
+
+// The front end writes its log in the background. syslog and postlogd(8) can stall, and the same goroutines that have something to
+// report also answer lookups and watch the agent.
+//
+// There are two queues. One has the messages, such as warnings. The other has the lines that the option -v logs for each request, of
+// which there may be many thousands each second. Each queue has its own limit, and messages are written first, so a flood of requests
+// neither displaces nor delays a warning.
+
+import (
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"postraft/dict/wait"
+)
+
+const (
+	// These limit the text that waits for a slow log. Later lines are dropped, and their number is logged.
+	maxMessageBytes = 256 << 10
+	maxRequestBytes = 2 << 20 // about 30,000 usual lines
+
+	// logFlushTimeout is how long an exiting front end waits for the log. master(8) cannot start the next one meanwhile.
+	logFlushTimeout = 500 * time.Millisecond
+)
+
+// A queuedLog never blocks its callers. It is safe for concurrent use.
+type queuedLog struct {
+	write    func(level slog.Level, text string) // may block
+	messages lineQueue
+	requests lineQueue
+
+	addedCh   chan struct{} // wakes the writer; its capacity is 1
+	closedCh  chan struct{} // closed by close
+	doneCh    chan struct{} // closed when the writer has finished
+	isOverdue atomic.Bool   // close has no time left for request lines
+}
+
+// newQueuedLog returns a log that passes its lines to write. The caller must close it.
+func newQueuedLog(write func(level slog.Level, text string)) *queuedLog {
+	l := &queuedLog{
+		write:    write,
+		messages: lineQueue{maxSize: maxMessageBytes},
+		requests: lineQueue{maxSize: maxRequestBytes},
+		addedCh:  make(chan struct{}, 1),
+		closedCh: make(chan struct{}),
+		doneCh:   make(chan struct{}),
+	}
+	go l.run()
+	return l
+}
+
+// print logs a message.
+func (l *queuedLog) print(level slog.Level, text string) {
+	l.messages.add(logLine{level: level, text: text})
+	wait.Wake(l.addedCh)
+}
+
+// printRequest logs a line about a request.
+func (l *queuedLog) printRequest(text string) {
+	l.requests.add(logLine{level: slog.LevelInfo, text: text})
+	wait.Wake(l.addedCh)
+}
+
+// PrintRequests logs the lines that the agent has sent, and counts those that it has dropped. It implements master.Agent.RequestLog.
+func (l *queuedLog) PrintRequests(lines []string, dropped int) {
+	l.requests.countDropped(dropped)
+	for _, text := range lines {
+		l.printRequest(text)
+	}
+}
+
+// close waits for the remaining lines, but no longer than logFlushTimeout, because nothing can interrupt a blocked write. After half
+// of that time it drops the request lines, so that a slow log can still report their number.
+func (l *queuedLog) close() {
+	close(l.closedCh)
+	overdue := time.AfterFunc(logFlushTimeout/2, func() { l.isOverdue.Store(true) })
+	defer overdue.Stop()
+	select {
+	case <-l.doneCh:
+	case <-time.After(logFlushTimeout):
+	}
+}
+
+// run is the writer.
+func (l *queuedLog) run() {
+	defer close(l.doneCh)
+	for {
+		select {
+		case <-l.addedCh:
+			l.writeWaiting()
+		case <-l.closedCh:
+			l.writeWaiting()
+			return
+		}
+	}
+}
+
+// writeWaiting writes both queues. It looks for new messages after each request line.
+func (l *queuedLog) writeWaiting() {
+	l.writeMessages()
+	lines, dropped := l.requests.takeAll()
+	for _, line := range lines {
+		if l.isOverdue.Load() {
+			dropped++
+			continue
+		}
+		l.write(line.level, line.text)
+		l.writeMessages()
+	}
+	if dropped > 0 {
+		l.write(slog.LevelInfo, fmt.Sprintf("%d request lines were dropped, because the log did not keep up", dropped))
+	}
+}
+
+func (l *queuedLog) writeMessages() {
+	lines, dropped := l.messages.takeAll()
+	for _, line := range lines {
+		l.write(line.level, line.text)
+	}
+	if dropped > 0 {
+		l.write(slog.LevelWarn, fmt.Sprintf("%d log lines were dropped, because the log did not keep up", dropped))
+	}
+}
+
+type logLine struct {
+	level slog.Level
+	text  string
+}
+
+// A lineQueue holds lines up to a total size, and counts those that do not fit. It is safe for concurrent use.
+type lineQueue struct {
+	maxSize int // in bytes
+
+	mu      sync.Mutex // guards the fields below
+	lines   []logLine
+	size    int // of the text in lines
+	dropped int
+}
+
+func (q *lineQueue) add(line logLine) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.size >= q.maxSize {
+		q.dropped++
+		return
+	}
+	q.lines = append(q.lines, line)
+	q.size += len(line.text)
+}
+
+// countDropped counts lines that were dropped before they reached this queue.
+func (q *lineQueue) countDropped(count int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.dropped += count
+}
+
+// takeAll empties the queue. It returns the lines, and how many were dropped since the previous call.
+func (q *lineQueue) takeAll() (lines []logLine, dropped int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	lines = q.lines
+	dropped = q.dropped
+	q.lines = nil
+	q.size = 0
+	q.dropped = 0
+	return lines, dropped
+}
