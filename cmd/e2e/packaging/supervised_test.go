@@ -49,6 +49,14 @@ func TestUnit(t *testing.T) {
 	}
 }
 
+// TestUnit_HostName ensures that the agent shares the name of its host. ProtectHostname would keep the name that the host had when the
+// agent started.
+func TestUnit_HostName(t *testing.T) {
+	if protect := unitSetting(t, "ProtectHostname"); len(protect) > 0 {
+		t.Errorf("ProtectHostname=%v", protect)
+	}
+}
+
 // TestSupervised_Left ensures that a node that has left is not started again and again, and that its unit does not fail.
 func TestSupervised_Left(t *testing.T) {
 	t.Parallel()

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"time"
 )
@@ -27,8 +28,9 @@ type Reading struct {
 	// LastGood is the latest snapshot that had no fault, or nil.
 	LastGood *Snapshot
 
-	files  Files // zero if they were unreadable
-	readAt time.Time
+	files    Files  // zero if they were unreadable
+	hostname string // the defaults of myhostname and mydomain are derived from it
+	readAt   time.Time
 }
 
 // Read returns a snapshot of the instance in dir, for a caller that needs it once. It fails for any fault.
@@ -48,8 +50,8 @@ func (r *Reading) Best() *Snapshot {
 	return r.Present
 }
 
-// Renew returns the next reading, which is r itself unless a file has changed. That case costs no more than reading main.cf and
-// master.cf. The caller must discard the result if ctx has ended.
+// Renew returns the next reading, which is r itself unless a file or the name of the host has changed. That case costs no more than
+// reading main.cf and master.cf. The caller must discard the result if ctx has ended.
 func (r *Reading) Renew(ctx context.Context) *Reading {
 	if !r.isCurrent() {
 		return r.Reread(ctx)
@@ -73,9 +75,9 @@ func (r *Reading) Renew(ctx context.Context) *Reading {
 	return &next
 }
 
-// isCurrent reports whether main.cf, master.cf and the installed Postfix are as they were.
+// isCurrent reports whether the name of the host, main.cf, master.cf and the installed Postfix are as they were.
 func (r *Reading) isCurrent() bool {
-	if r.readAt.IsZero() {
+	if r.readAt.IsZero() || r.hostname != currentHostname() {
 		return false
 	}
 	files, err := ReadFiles(r.Dir)
@@ -89,6 +91,12 @@ func (r *Reading) isCurrent() bool {
 	return files == r.files && (r.Present == nil || r.Present.installation.areCurrent())
 }
 
+// currentHostname returns the name of this host, or "" if it is unknown. NewSnapshot reports that error.
+func currentHostname() string {
+	name, _ := os.Hostname()
+	return name
+}
+
 // NeedsRetry reports whether the fault can go away without a change of a file, and is at least of the given age.
 func (r *Reading) NeedsRetry(age time.Duration) bool {
 	return (errors.Is(r.Fault, ErrRefused) || errors.Is(r.Fault, ErrPostconf)) && time.Since(r.readAt) >= age
@@ -96,7 +104,12 @@ func (r *Reading) NeedsRetry(age time.Duration) bool {
 
 // Reread is like Renew, but reads everything again.
 func (r *Reading) Reread(ctx context.Context) *Reading {
-	next := &Reading{Dir: r.Dir, LastGood: r.LastGood, readAt: time.Now()}
+	next := &Reading{
+		Dir:      r.Dir,
+		LastGood: r.LastGood,
+		hostname: currentHostname(),
+		readAt:   time.Now(),
+	}
 	next.files, next.Fault = readSettledFiles(ctx, r.Dir)
 	if next.Fault != nil {
 		return next
