@@ -257,6 +257,73 @@ func TestAgent_AddressChanges(t *testing.T) {
 	}
 }
 
+// stableIPv6 is the address of a host from addPrivateHost that survives a reboot.
+const stableIPv6 = "2001:db8:7::1"
+
+// addPrivateHost makes a host with IPv6 privacy extensions. Beside stableIPv6, it has a temporary address, which the kernel prefers.
+func addPrivateHost(t *testing.T, host, script string) {
+	t.Helper()
+	addHost(t, host, `cable
+		ip netns exec $host sh -ec 'cd /proc/sys/net/ipv6/conf/eth0; echo 0 >accept_dad; echo 2 >use_tempaddr'
+		ip -n $host address add `+stableIPv6+`/64 dev eth0 mngtmpaddr nodad
+		`+script)
+	testkit.Eventually(t, "the host has a temporary address", func() error {
+		out, err := exec.Command("ip", "-n", host, "-6", "address", "show", "temporary", "-tentative").CombinedOutput()
+		if err != nil || len(out) == 0 {
+			return fmt.Errorf("ip has printed %q, with the error %v", out, err)
+		}
+		return nil
+	})
+}
+
+// TestCheckConfig_StableAddress ensures that a host with a temporary IPv6 address advertises its stable one, however it finds it.
+func TestCheckConfig_StableAddress(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		script string
+		flags  []string
+	}{
+		"route to a member": {flags: []string{"--join", "2001:db8:7::2"}},
+		"default route":     {script: "ip -n $host -6 route add default via 2001:db8:7::fe"},
+		"no route":          {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ownHosts(t)
+			addPrivateHost(t, "n1", tt.script)
+			enter(t, "n1")
+			dir := kit.ShortDir(t)
+			clitest.WriteFile(t, filepath.Join(dir, "secret"), []byte(trust.NewSecret()))
+			args := []string{"agent", "--check-config", "--name", "n1", "--data-dir", dir, "--run-dir", filepath.Join(dir, "run"),
+				"--secret-file", filepath.Join(dir, "secret"), "--http", ""}
+			check := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, append(args, tt.flags...)...)
+			if code := check.Exit(); code != cli.ExitOK {
+				t.Errorf("exit %d", code)
+			}
+			clitest.Has(t, check.Out.String(), "the other nodes reach this one at "+stableIPv6+"\n")
+		})
+	}
+}
+
+// TestAgent_LeavesTemporaryAddress ensures that a node which had to start with a temporary IPv6 address moves to the stable one once the
+// kernel offers that, although the cluster works.
+func TestAgent_LeavesTemporaryAddress(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	ownHosts(t)
+	// The kernel avoids a source address whose label differs from that of the destination.
+	const label = "prefix " + stableIPv6 + "/128 label 99"
+	addPrivateHost(t, "n1", "ip -n $host -6 route add default via 2001:db8:7::fe; ip -n $host addrlabel add "+label)
+	enter(t, "n1")
+	c, _ := addressAgent(t, "n1", trust.NewSecret(), "--bootstrap-expect", "1")
+	isStable := at("[" + stableIPv6 + "]")
+	if isStable(c.Object("status")) {
+		t.Fatal("the node has not started with the temporary address")
+	}
+
+	shell(t, "ip -n n1 addrlabel del "+label)
+	c.WaitFor("the agent has the stable address", isStable)
+}
+
 // TestAgent_WithoutDNS ensures that an agent starts while nobody knows the host name in advertise, with a warning, and takes the
 // address of that name once it is known.
 func TestAgent_WithoutDNS(t *testing.T) {

@@ -108,11 +108,13 @@ func lookUpIPs(ctx context.Context, host string) ([]net.IP, error) {
 }
 
 // detectAddress returns the source address of this host's route to the other nodes. If there is no
-// such route, it returns the address of any suitable interface.
+// such route, it returns the address of any suitable interface. It avoids temporary IPv6
+// addresses, because the other nodes must still find this one after a reboot.
 func detectAddress(ctx context.Context, config *cluster.Config) (net.IP, error) {
+	dialer := net.Dialer{Control: preferStableSource}
 	for _, target := range routeTargets(ctx, config) {
 		// Connecting a UDP socket sends nothing, but makes the kernel choose the source address.
-		conn, err := net.Dial("udp", target)
+		conn, err := dialer.Dial("udp", target)
 		if err != nil {
 			continue
 		}
@@ -130,7 +132,7 @@ func detectAddress(ctx context.Context, config *cluster.Config) (net.IP, error) 
 		}
 		addresses, _ := iface.Addrs()
 		for _, ip := range ipsOf(addresses) {
-			if ip.IsGlobalUnicast() {
+			if ip.IsGlobalUnicast() && !isTemporary(ip) {
 				return ip, nil
 			}
 		}

@@ -58,7 +58,8 @@ func (w *Watcher) Check(ctx context.Context) error {
 func (w *Watcher) isInDoubt(isLocal bool) bool {
 	isFallback := w.Advertised.fallbackErr != nil
 	hasLeader := w.Node.Status().Leader != ""
-	return isFallback || isLocal != w.Advertised.wasLocal || !hasLeader
+	// A temporary IPv6 address may have been the only usable one at the start, while the kernel was still testing the stable one.
+	return isFallback || isLocal != w.Advertised.wasLocal || !hasLeader || isTemporary(w.Advertised.IP)
 }
 
 // resolveAgain determines the address with which the node would start now, and restarts the node if that keeps being another one.
