@@ -18,6 +18,9 @@ import (
 
 // Import replaces the content of a table with entries, whose keys must be in strictly ascending
 // order. If opts has a Digest, the entries are sent only if the table does not have it yet.
+//
+// It does not fold the keys, and Postfix never finds a key with capital letters. For a hash table,
+// apply [dict.Fold] to each key before you sort them.
 func (c *Client) Import(ctx context.Context, table string, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
 	if opts.NoUTF8 && !opts.DryRun {
@@ -68,7 +71,8 @@ func (c *Client) checkNoUTF8Support(ctx context.Context, table, typ string) erro
 	return nil
 }
 
-// Diff calls emit for each change that an import of the entries would make, in key order.
+// Diff calls emit for each change that an import of the entries would make, in key order. Like
+// [Client.Import], it does not fold the keys.
 func (c *Client) Diff(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte], emit func(fsm.Change) error) error {
 	upload, stop := encodeEntries(nil, entries)
 	defer stop()
@@ -84,6 +88,7 @@ func (c *Client) Diff(ctx context.Context, table string, entries iter.Seq2[[]byt
 }
 
 // DiffAnnotated returns the changes that an import of the entries and of at least one annotation would make, in key order.
+// Like [Client.Import], it does not fold the keys.
 func (c *Client) DiffAnnotated(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte],
 	annotations []dict.Annotation) ([]api.EntryChange, error) {
 	if err := c.requireNotes(ctx); err != nil {

@@ -37,7 +37,8 @@ func ParsePercent(text string) (float64, error) {
 }
 
 // Import implements api.Importer. It counts the changes in a dry run first, so it iterates over the
-// entries twice, and does not account for what others write between the two passes.
+// entries twice, and does not account for what others write between the two passes. Like
+// [Client.Import], it does not fold the keys.
 func (l ChangeLimit) Import(ctx context.Context, table string, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
 	if l.Force {

@@ -7,6 +7,18 @@
 //
 // A request waits a few seconds for an agent that is being restarted, and is repeated only if that
 // cannot apply a change twice.
+//
+// # Keys
+//
+// Postfix folds a key to lower case before it looks it up in a hash table, so it never finds a
+// stored key such as Sales@example.com. The postraft command and plain HTTP requests therefore fold
+// their keys. Most methods of this package do not, and say so in their comments. Pass them the
+// result of [dict.Fold], or of [dict.AppendFoldAs] for a table with the setting NoUTF8.
+//
+// # Rights
+//
+// Snapshots and changes of the membership are not available with a token. They need a client from
+// [New], in a program that runs on a node as root or as the agent's user.
 package client
 
 import (

@@ -104,7 +104,7 @@ func firstLookupBatch(keys [][]byte) [][]byte {
 }
 
 // Entries calls emit for each entry whose key starts with prefix, in key order. The slices are valid
-// only during the call. After an error, entries may be missing.
+// only during the call. After an error, entries may be missing. It does not fold the prefix.
 func (c *Client) Entries(ctx context.Context, table string, prefix []byte, emit func(key, value []byte) error) error {
 	req := request{
 		path:      apiPath("tables", table, "entries"),
@@ -118,7 +118,7 @@ func (c *Client) Entries(ctx context.Context, table string, prefix []byte, emit 
 	})
 }
 
-// Items is Entries with the notes and the expiries.
+// Items is Entries with the notes and the expiries. It does not fold the prefix.
 func (c *Client) Items(ctx context.Context, table string, prefix []byte, emit func(key []byte, item dict.Item) error) error {
 	req := request{
 		path:      apiPath("tables", table, "entries"),

@@ -13,6 +13,7 @@ import (
 )
 
 // SaveSnapshot writes a snapshot of all tables to w. After an error, the data is incomplete.
+// It is not available with a token.
 func (c *Client) SaveSnapshot(ctx context.Context, w io.Writer) error {
 	return c.download(ctx, request{path: apiPath("snapshot")}, w)
 }

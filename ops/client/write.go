@@ -13,11 +13,12 @@ import (
 	"postraft/ops/tables"
 )
 
-// The methods in this file do not fold keys. Where they take force, it allows a change to a table
-// that is synchronized from a source, although the next sync will overwrite it. It also overrides the
-// policy of a table that refuses changes with problems.
-
-// Put writes one entry.
+// Put writes one entry. It does not fold the key, and Postfix never finds a key with capital letters,
+// so pass the result of [dict.Fold].
+//
+// force allows a change to a table that is synchronized from a source, although the next sync will
+// overwrite it. It also overrides the policy of a table that refuses changes with problems. It has
+// the same meaning for the other methods that change entries.
 func (c *Client) Put(ctx context.Context, table string, key, value []byte, force bool) error {
 	req := entryRequest(http.MethodPut, table, key, force)
 	if err := req.setJSON(fsm.NewEntry(key, value)); err != nil {
@@ -26,7 +27,8 @@ func (c *Client) Put(ctx context.Context, table string, key, value []byte, force
 	return c.change(ctx, req)
 }
 
-// PutWithDetails writes one entry with a note or an expiry.
+// PutWithDetails writes one entry with a note or an expiry. It does not fold the key, and Postfix never finds a key with capital
+// letters, so pass the result of [dict.Fold].
 func (c *Client) PutWithDetails(ctx context.Context, table string, key, value []byte, details api.EntryDetails, force bool) error {
 	if details == (api.EntryDetails{}) {
 		return c.Put(ctx, table, key, value, force)
@@ -61,7 +63,7 @@ type MemberEdit struct {
 }
 
 // EditMembers changes the recipients of one alias, and keeps the others as they are written. The error has the kind api.NotFound if
-// there is no such alias.
+// there is no such alias. It does not fold the key, so pass the result of [dict.Fold] to reach the alias that Postfix uses.
 func (c *Client) EditMembers(ctx context.Context, table string, key []byte, edit MemberEdit, force bool) error {
 	// JSON would silently turn invalid bytes into replacement characters.
 	for _, address := range slices.Concat(edit.Add, edit.Remove) {
@@ -76,12 +78,14 @@ func (c *Client) EditMembers(ctx context.Context, table string, key []byte, edit
 	return c.change(ctx, req)
 }
 
-// Delete deletes one entry, and reports whether it existed.
+// Delete deletes one entry, and reports whether it existed. It does not fold the key, so pass the result of [dict.Fold] to delete the
+// entry that Postfix uses.
 func (c *Client) Delete(ctx context.Context, table string, key []byte, force bool) (found bool, err error) {
 	return c.delete(ctx, entryRequest(http.MethodDelete, table, key, force))
 }
 
 // DeleteTemporary ends the temporary value of an entry early, and reports whether there was one. A permanent value returns.
+// It does not fold the key, so pass the result of [dict.Fold] to reach the entry that Postfix uses.
 func (c *Client) DeleteTemporary(ctx context.Context, table string, key []byte, force bool) (found bool, err error) {
 	if err := c.requireNotes(ctx); err != nil {
 		return false, err
@@ -129,8 +133,8 @@ func entryRequest(method, table string, key []byte, force bool) request {
 	}
 }
 
-// Batch makes several changes atomically, and returns the raft index of the batch. Unlike the other
-// methods, it lets the agent fold the keys.
+// Batch makes several changes atomically, and returns the raft index of the batch. Unlike
+// [Client.Put], it lets the agent fold the keys.
 func (c *Client) Batch(ctx context.Context, changes []api.BatchChange) (index uint64, err error) {
 	hasDetails := func(change api.BatchChange) bool { return change.Note != nil || change.Expires != "" }
 	if slices.ContainsFunc(changes, hasDetails) {
@@ -171,6 +175,7 @@ func (c *Client) Replace(ctx context.Context, replacement tables.Replacement) (t
 
 // Undo reverts the change of one entry at a raft index, or its newest change if index is 0. It
 // returns the reverted change, and fails with the kind api.Changed if the entry was modified since.
+// It does not fold the key, so pass the result of [dict.Fold] to reach the entry that Postfix uses.
 func (c *Client) Undo(ctx context.Context, table string, key []byte, index uint64, force bool) (tables.Event, error) {
 	return call[tables.Event](ctx, c, request{
 		method: http.MethodPost,
