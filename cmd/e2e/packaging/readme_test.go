@@ -271,12 +271,13 @@ func TestReadme_Deploy(t *testing.T) {
 	}
 	fmt.Fprintf(&script, "readme_session=$(cat <<'END'\n%sEND\n)\n", readSession(t, readme, sessionHeadings...))
 	fmt.Fprintf(&script, "connect_postfix=$(cat <<'END'\n%sEND\n)\n", readSession(t, connectPostfix.page, connectPostfix.heading))
+	script.WriteString(byHandFunctions(t))
 	script.Write(clitest.ReadFile(t, "testdata/deploy"))
 	clitest.WriteFile(t, filepath.Join(c.dir, "steps"), script.Bytes())
 
 	// These steps make no upgrade, so one package serves as both the old and the new one.
 	const oldAndNewPackage = "bin/packages/*.deb bin/packages/*.deb"
-	for _, way := range []string{"readme", "without-systemd", "without-package", "installation"} {
+	for _, way := range []string{"readme", "by-hand", "without-systemd", "without-package", "installation"} {
 		c.install(oldAndNewPackage, "STEPS=steps", "WAY="+way)
 	}
 }

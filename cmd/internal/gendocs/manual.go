@@ -70,7 +70,7 @@ var manPages = []manPage{
 		section: 8,
 		volume:  "System Administration",
 		whatis:  "postraft_proxymap, postraft-proxymap - Postfix proxymap service for replicated tables",
-		pages:   []string{"postfix.md", "caches.md"},
+		pages:   []string{"postfix.md", "by-hand.md", "caches.md"},
 	},
 }
 
