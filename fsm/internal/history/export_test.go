@@ -22,14 +22,14 @@ var (
 )
 
 // Limits are the fields of limits.
-type Limits struct{ MaxChanges, MaxOlder, MaxAll int64 }
+type Limits struct{ MaxChanges, MaxOlder, MaxDropped, MaxAll int64 }
 
 func (h *History) Limits() Limits {
-	return Limits{MaxChanges: h.maxChanges, MaxOlder: h.maxOlder, MaxAll: h.maxAll}
+	return Limits{MaxChanges: h.maxChanges, MaxOlder: h.maxOlder, MaxDropped: h.maxDropped, MaxAll: h.maxAll}
 }
 
 func (h *History) SetLimits(l Limits) {
-	h.limits = limits{maxChanges: l.MaxChanges, maxOlder: l.MaxOlder, maxAll: l.MaxAll}
+	h.limits = limits{maxChanges: l.MaxChanges, maxOlder: l.MaxOlder, maxDropped: l.MaxDropped, maxAll: l.MaxAll}
 }
 
 func (h *History) SetMaxChanges(size int64) { h.maxChanges = size }

@@ -13,6 +13,7 @@ import (
 const (
 	defaultMaxChanges = 32 << 20
 	defaultMaxOlder   = 64 << 20
+	defaultMaxDropped = 64 << 20
 
 	// maxHistory limits the history whatever memory the node has. All of it then fits into the first frame of a snapshot, whose
 	// length has 32 bits, so no snapshot has to leave anything out.
@@ -37,6 +38,7 @@ const (
 type limits struct {
 	maxChanges int64 // for classChange and classCache
 	maxOlder   int64 // for classOlderVersion
+	maxDropped int64 // for the last versions of dropped tables; see dropped.go
 	maxAll     int64 // for classProtected, and again for the other classes together with the tables; 0 means no limit
 	keepAll    bool  // no limit applies
 }
@@ -66,6 +68,7 @@ func (l limits) maxProtected() int64 {
 func (h Recorder) FinishEntry(index uint64, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	dropsTable := slices.ContainsFunc(h.uncounted, (*tableHistory).isDropped)
 	h.countEntryLocked(index)
 	if h.needsRecount {
 		h.recountLocked()
@@ -73,6 +76,9 @@ func (h Recorder) FinishEntry(index uint64, now time.Time) {
 	}
 	if h.keepAll {
 		return
+	}
+	if dropsTable {
+		h.limitDroppedLocked()
 	}
 	h.limitProtectedLocked(index, now)
 	h.limitChangesLocked(now)
@@ -191,7 +197,7 @@ func (h *History) addUnprotectedVersionsLocked(v victims, t *tableHistory) {
 func (h *History) forgetDroppedLocked(before time.Time) {
 	evicted := victims{}
 	for _, t := range h.tables {
-		last := &t.records[len(t.records)-1]
+		last := t.lastRecord()
 		if last.Dropped && last.Time.Before(before) {
 			evicted.addEntry(t, last.Index)
 		}

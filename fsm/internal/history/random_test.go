@@ -45,6 +45,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 		MaxChanges: pick(s, []int64{3000, 10_000, 30_000}),
 		MaxOlder:   pick(s, []int64{0, 4000, 20_000}),
 		MaxAll:     pick(s, []int64{0, 0, 0, 6000, 30_000}),
+		MaxDropped: []int64{0, 2000, 1 << 20}[seed%3],
 	})
 	s.replica.History().SetLimits(s.f.History().Limits())
 	for _, name := range simulatedTables {

@@ -20,7 +20,12 @@ func NewRecorder(maxTableBytes int64, logger *slog.Logger) Recorder {
 		logger = slog.New(slog.DiscardHandler)
 	}
 	return Recorder{History: &History{
-		limits:      limits{maxChanges: defaultMaxChanges, maxOlder: defaultMaxOlder, maxAll: maxTableBytes},
+		limits: limits{
+			maxChanges: defaultMaxChanges,
+			maxOlder:   defaultMaxOlder,
+			maxDropped: defaultMaxDropped,
+			maxAll:     maxTableBytes,
+		},
 		logger:      logger,
 		tables:      map[string]*tableHistory{},
 		lastRefresh: map[string]Record{},
