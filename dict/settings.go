@@ -76,7 +76,7 @@ func (s Settings) IsPostfixCache() bool {
 }
 
 // MayBePostfixCache reports whether the settings have either sign of IsPostfixCache. It is also true for a block list whose entries
-// expire, and for a table that postmap(1) has created.
+// expire, and for a table of aliases that postmap(1) has created, so it is no reason to leave a table out of a backup or an edit.
 func (s Settings) MayBePostfixCache() bool {
 	return s.IsCache() || s.WriteDeadline == CacheWriteDeadline
 }

@@ -23,7 +23,7 @@ func BackupContentOf(tables []fsm.TableInfo) BackupContent {
 		if table.Entries == 0 || dict.IsReserved(table.Name) {
 			continue
 		}
-		if table.Entries > table.Temporary && !table.Settings.MayBePostfixCache() {
+		if table.Entries > table.Temporary && !table.Settings.IsCache() {
 			return PermanentEntries
 		}
 		content = TransientEntries

@@ -20,36 +20,14 @@ import (
 //	not protected, not yet a cache   yes         yes             no
 //	not protected, already a cache   yes         no              no
 
-// A TableUse says what Postfix does with a table.
-type TableUse int
-
-// The uses.
-const (
-	UnknownUse TableUse = iota // no relay is known to use it
-	CacheUse                   // a daemon keeps its cache in it
-	MailUse                    // its entries decide about mail
-)
-
 // isProtected reports whether evictions from a table need the same care as deletions. Without a known use, that is so if the operator
 // has asked for guards, or deploys the table from a file.
 func (p *Plan) isProtected(name string) bool {
-	if p.useOf != nil {
-		if use := p.useOf(name); use != UnknownUse {
-			return use == MailUse
-		}
+	if use := p.tableUse(name); use != UnknownUse {
+		return use == MailUse
 	}
 	table := p.Peek(name)
 	return table.Settings.MaxRemoval != 0 || table.Settings.OnProblem == dict.RefuseProblems || table.Base() != nil
-}
-
-// isPostfixCache reports whether a daemon of Postfix keeps its cache in any version of a table, according to its settings or its use on
-// the relays. It is false for an operator's table whose entries expire, and for nil.
-func (p *Plan) isPostfixCache(name string, table *fsm.Table) bool {
-	if table == nil {
-		return false
-	}
-	isUsedAsCache := p.useOf != nil && p.useOf(name) == CacheUse
-	return isUsedAsCache || table.Settings.IsPostfixCache()
 }
 
 // addSettings adds the change that gives a table other settings, with the entries that those delete.
@@ -57,7 +35,7 @@ func (p *Plan) addSettings(name string, settings dict.Settings) error {
 	current := p.Peek(name)
 	table := p.addReplacement(name, fsm.ActionRestore, current)
 	isProtected := tightensLimits(settings, current.Settings) && p.isProtected(name)
-	if current.Settings.MayBePostfixCache() && !isProtected {
+	if current.Settings.IsCache() && !isProtected {
 		table.changes = evictions(current, surplusOf(current.Len(), settings), nil)
 		return nil
 	}

@@ -90,7 +90,7 @@ type ExecuteOptions struct {
 	// every plan.
 	Check func(*Plan) error
 
-	// UseOf says what Postfix does with a table. It is called only for one that may evict entries. Nil knows no use.
+	// UseOf says what Postfix does with a table. It is called only if the plan depends on the answer. Nil knows no use.
 	UseOf func(table string) TableUse
 }
 

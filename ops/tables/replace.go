@@ -259,7 +259,7 @@ func (op *ReplaceRecipient) skipReason(name string, table *fsm.Table) string {
 	if dict.IsPattern(table.Type) {
 		return "the table holds rules"
 	}
-	if table.Settings.MayBePostfixCache() {
+	if table.Settings.IsCache() {
 		return "the table is a cache"
 	}
 	return op.SkipReason(name)

@@ -29,3 +29,29 @@ func TestHistory_HidesCaches(t *testing.T) {
 	clitest.Has(t, n.RunOnTerminal("", "history", "--json").Out, "cached")
 	clitest.Has(t, n.OK("history"), "cached")
 }
+
+// TestCaches_WriteDeadlineIsNoSign ensures that exports, replace and the undo of a limit cover a table that a client of proxywrite has
+// created.
+func TestCaches_WriteDeadlineIsNoSign(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.OK("table", "create", "mapped", "--write-deadline", "100ms")
+	d.OK("table", "create", "cache", "--write-deadline", "100ms", "--max-entries", "10")
+	for _, table := range []string{"mapped", "cache"} {
+		d.OK("put", table, "jobs@example.com", "bob@example.com")
+		d.OK("put", table, "sales@example.com", "bob@example.com")
+	}
+
+	d.OK("snapshot", "save", d.Path("backup"))
+	clitest.Has(t, d.OK("snapshot", "export", d.Path("backup"), "--all", d.Path("saved")), "have a source: cache\n", "wrote mapped, virtual")
+	clitest.Has(t, d.OK("table", "export", "--all", d.Path("live")), "have a source: cache\n", "wrote mapped, virtual")
+
+	d.Run("replace", "bob@example.com", "robert@example.com")
+	d.Finds("mapped", "sales@example.com", "robert@example.com")
+	d.Finds("cache", "sales@example.com", "bob@example.com")
+
+	limited := d.RunOnTerminal("", "table", "set", "mapped", "--max-entries", "1")
+	d.OK(strings.Fields(clitest.UndoArguments(limited.Out))...)
+	d.Finds("mapped", "jobs@example.com", "robert@example.com")
+	d.Finds("mapped", "sales@example.com", "robert@example.com")
+}

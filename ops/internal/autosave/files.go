@@ -46,7 +46,7 @@ func tablesFingerprint(tables []fsm.TableInfo) string {
 		lastChange = max(lastChange, table.Version)
 		settings, _ := json.Marshal(table.Settings) // cannot fail for this type
 		fmt.Fprintf(checksum, "%s %s\n", table.Name, settings)
-		if !table.Settings.MayBePostfixCache() {
+		if !table.Settings.IsCache() {
 			fmt.Fprintln(checksum, table.Digest)
 		}
 	}

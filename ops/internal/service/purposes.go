@@ -8,7 +8,6 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/tables"
 )
 
 // Purposes says what each table that the caller may read is for.
@@ -25,12 +24,12 @@ func (s *Session) Purposes(ctx context.Context) ([]api.TablePurpose, error) {
 		}
 		slices.Sort(users)
 		current, exists := s.node.FSM().State().Table(table)
-		hasCacheSettings := exists && current.Settings.IsPostfixCache()
+		isCache := exists && UseOf(usage, table).IsPostfixCache(current.Settings)
 		purposes = append(purposes, api.TablePurpose{
 			Table:   table,
 			UsedBy:  slices.Compact(users),
 			Source:  s.service.sourceType(table),
-			IsCache: hasCacheSettings || UseOf(usage, table) == tables.CacheUse,
+			IsCache: isCache,
 		})
 	}
 	return purposes, nil

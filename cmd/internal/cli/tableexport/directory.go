@@ -38,7 +38,7 @@ func Select(infos []fsm.TableInfo, sources map[string]string) (Selection, error)
 		if dict.IsReserved(info.Name) {
 			continue
 		}
-		if _, hasSource := sources[info.Name]; hasSource || info.Settings.MayBePostfixCache() {
+		if _, hasSource := sources[info.Name]; hasSource || info.Settings.IsCache() {
 			selection.leftOut = append(selection.leftOut, info.Name)
 			continue
 		}
