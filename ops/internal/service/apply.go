@@ -6,12 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"path"
 
 	"postraft/dict"
 	"postraft/dict/tablefile"
-	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/board"
@@ -61,7 +59,7 @@ func (s *Session) Apply(ctx context.Context, dir Directory, req ApplyRequest) (a
 		return api.ApplyReply{}, nil, err
 	}
 	if req.DryRun {
-		err = s.listPlan(result.Review.Preview, result.Preview)
+		err = s.listPlan(result.Review.Preview, result.plan)
 	} else if result.Changed {
 		s.service.logger.Info("directory applied", "tables", result.Tables, "index", result.Index, "reverted", result.Applied.Drift.Len())
 	}
@@ -151,10 +149,10 @@ func invalidFileError(file tablefile.DirFile, err error) error {
 }
 
 // listPlan gives the preview of an apply more entries than that of other changes, because people review a deployment by it.
-func (s *Session) listPlan(preview *api.Preview, changes iter.Seq2[string, fsm.Change]) error {
+func (s *Session) listPlan(preview *api.Preview, plan *tables.Plan) error {
 	total := len(preview.Entries) + preview.MoreEntries
 	preview.Entries = []api.PreviewEntry{}
-	for table, change := range changes {
+	for table, change := range plan.Preview() {
 		if len(preview.Entries) == maxPlanEntries {
 			break
 		}
@@ -164,6 +162,7 @@ func (s *Session) listPlan(preview *api.Preview, changes iter.Seq2[string, fsm.C
 		preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
 	}
 	preview.MoreEntries = total - len(preview.Entries)
+	showUncoveredValues(preview, plan)
 	return nil
 }
 

@@ -68,6 +68,8 @@ type Result struct {
 
 	// Tokens is set only by RestoreSnapshot. It lists the tokens that change.
 	Tokens []api.RestoredToken
+
+	plan *tables.Plan // set only after a dry run
 }
 
 // A Validation has the flaws in the entries that a change writes.
@@ -127,6 +129,7 @@ func (s *Session) submitWith(ctx context.Context, op tables.Operation, opts Writ
 		}
 		result.Refusal = refusal
 		result.Preview = plan.Preview()
+		result.plan = plan
 		return nil
 	}
 	executed, err := s.node.Execute(ctx, op, tables.ExecuteOptions{
@@ -143,6 +146,7 @@ func (s *Session) submitWith(ctx context.Context, op tables.Operation, opts Writ
 	s.replyIndex.Store(executed.ReplyIndex)
 	if opts.DryRun {
 		result.Review.Preview = newPreview(result.Preview, result.Refusal)
+		showUncoveredValues(result.Review.Preview, result.plan)
 	}
 	for _, adviser := range advisers {
 		adviser.Report(ctx, &result)
@@ -197,6 +201,23 @@ func AddToPreview(preview *api.Preview, table string, change fsm.Change) {
 		preview.MoreEntries++
 	default:
 		preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
+	}
+}
+
+// showUncoveredValues corrects the entries of a preview whose temporary value ends while the key has a permanent one. Such a key is not
+// deleted: the permanent value applies again, as when a holiday forward ends.
+func showUncoveredValues(preview *api.Preview, plan *tables.Plan) {
+	for i := range preview.Entries {
+		entry := &preview.Entries[i]
+		endsTemporary := !entry.OldExpires.IsZero() && entry.New == nil
+		if !endsTemporary {
+			continue
+		}
+		key := fsm.ToBytes(entry.Key, entry.KeyBase64)
+		remaining := api.NewEntryChange(fsm.NewChange(key, dict.Item{}, plan.ItemAfter(entry.Table, key)))
+		entry.New = remaining.New
+		entry.NewBase64 = remaining.NewBase64
+		entry.NewNote = remaining.NewNote
 	}
 }
 
