@@ -4,6 +4,7 @@ package tables
 // table "virtual"`, and a hint. A command shows these on a terminal, whereas a log gets the whole text of the error.
 
 import (
+	"errors"
 	"fmt"
 
 	"postraft/cluster"
@@ -25,6 +26,20 @@ func (e summarizedError) Unwrap() error {
 // Summary returns the cause and the hint.
 func (e summarizedError) Summary() (cause, hint string) {
 	return e.cause, e.hint
+}
+
+// withHint returns an error whose text and summary both end with a hint. That hint precedes any that the error has already.
+func withHint(err error, hint string) error {
+	hinted := summarizedError{error: fmt.Errorf("%w; %s", err, hint), cause: err.Error(), hint: hint}
+	var summarized interface{ Summary() (cause, hint string) }
+	if errors.As(err, &summarized) {
+		var earlierHint string
+		hinted.cause, earlierHint = summarized.Summary()
+		if earlierHint != "" {
+			hinted.hint += "; " + earlierHint
+		}
+	}
+	return hinted
 }
 
 // refusedError returns a cluster.ErrRefused with a cause, and a hint that may be empty.

@@ -2,44 +2,13 @@ package tables
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
+	"postraft/dict"
 	"postraft/fsm"
 )
-
-// Undone is the result of an UndoChange.
-type Undone struct {
-	Index   uint64   `json:"index"` // of the undo, which can be undone in turn
-	Tables  []string `json:"tables"`
-	Entries int      `json:"entries"` // that were restored or deleted
-
-	// Kept is the number of entries that were left as they are, because they had been modified again; see UndoChange.KeepModified.
-	Kept int `json:"kept,omitempty"`
-
-	KeptSample []Target `json:"-"` // the first of those entries
-
-	Sample []UndoneEntry `json:"sample,omitempty"` // the first entries that were reverted
-
-	// RestoredLimits is true if the change was a new max-entries or expire-after. Undoing this undo would not set that limit again.
-	RestoredLimits bool `json:"restored_limits,omitempty"`
-
-	// These name the tables whose entries, and those whose settings, the undo of a snapshot restore has not reverted.
-	Skipped      []string `json:"skipped,omitempty"`
-	KeptSettings []string `json:"kept_settings,omitempty"`
-}
-
-// maxKeptSample limits Undone.KeptSample.
-const maxKeptSample = 200
-
-// add adds the outcome for further tables.
-func (u *Undone) add(other Undone) {
-	u.Tables = append(u.Tables, other.Tables...)
-	u.Entries += other.Entries
-	u.Kept += other.Kept
-	room := maxKeptSample - len(u.KeptSample)
-	u.KeptSample = append(u.KeptSample, other.KeptSample[:min(room, len(other.KeptSample))]...)
-}
 
 // A Guard returns an error for each table or key that the caller may not change. Both functions must be set.
 type Guard struct {
@@ -57,7 +26,7 @@ type UndoChange struct {
 	Index uint64
 
 	// KeepModified reverts the rest of the change if some of its entries have been modified again. It does not apply to rules
-	// other than networks, or to a table that the change has dropped.
+	// other than networks, or to a table that the change has dropped, unless the change is a snapshot restore; see undomerge.go.
 	KeepModified bool
 
 	// Guard is asked before an error is built that would name a table or key. Only the history
@@ -87,9 +56,12 @@ func (op *UndoChange) plan(p *Plan) error {
 	if err != nil {
 		return err
 	}
-	if parts[0].kind == limitedTable {
+	switch {
+	case parts[0].kind == limitedTable:
 		err = op.planLimitUndo(p, parts[0])
-	} else {
+	case parts[0].isFromSnapshot() && op.KeepModified:
+		err = op.planMerge(p, reverted)
+	default:
 		err = op.planParts(p, reverted)
 	}
 	if err != nil {
@@ -97,6 +69,7 @@ func (op *UndoChange) plan(p *Plan) error {
 	}
 
 	p.result.Undone.Sample = p.sampleOfUndo()
+	p.result.Undone.KeptKeys = keysByTable(p.result.Undone.KeptSample)
 	if parts[0].isFromSnapshot() {
 		isHidden := func(table string) bool { return op.Guard.Table(table) != nil }
 		p.result.Undone.KeptSettings = slices.DeleteFunc(p.tablesWithOtherSettings(parts), isHidden)
@@ -109,16 +82,9 @@ func (op *UndoChange) planParts(p *Plan, parts []tablePart) error {
 	undone := &p.result.Undone
 	var undos []tableUndo
 	for _, part := range parts {
-		outcome, err := op.checkPart(p, part)
+		undo, outcome, err := op.prepareUndo(p, part)
 		if err != nil {
-			return err
-		}
-		undo := tableUndo{tablePart: part, entries: outcome.Entries, canRestore: op.canRestore(part)}
-		if part.isStructural() && part.before != nil {
-			undo.reverted, err = op.revertedTable(p, part, &outcome)
-			if err != nil {
-				return err
-			}
+			return op.adviseKeepModified(part, err)
 		}
 		undos = append(undos, undo)
 		undone.add(outcome)
@@ -131,6 +97,32 @@ func (op *UndoChange) planParts(p *Plan, parts []tablePart) error {
 	}
 	p.way = fsm.WayUndo
 	return op.planUndos(p, undos, undone.Entries)
+}
+
+// prepareUndo returns the undo of one part and its outcome, or why the part cannot be undone.
+func (op *UndoChange) prepareUndo(p *Plan, part tablePart) (tableUndo, Undone, error) {
+	outcome, err := op.checkPart(p, part)
+	if err != nil {
+		return tableUndo{}, Undone{}, err
+	}
+	undo := tableUndo{tablePart: part, entries: outcome.Entries, canRestore: op.canRestore(part)}
+	if part.isStructural() && part.before != nil {
+		undo.reverted, err = op.revertedTable(p, part, &outcome)
+		if err != nil {
+			return tableUndo{}, Undone{}, err
+		}
+	}
+	return undo, outcome, nil
+}
+
+// adviseKeepModified adds the remedy to the error about a part, if KeepModified would avoid that error.
+func (op *UndoChange) adviseKeepModified(part tablePart, err error) error {
+	_, isAboutEntry := errors.AsType[entryChangedError](err)
+	isLaterChange := errors.Is(err, ErrChanged) || errors.Is(err, dict.ErrNoTable)
+	if isAboutEntry || isLaterChange && part.isFromSnapshot() {
+		return withHint(err, "to keep the later changes and undo the rest, add --keep-modified")
+	}
+	return err
 }
 
 // canRestore returns tableUndo.canRestore.
@@ -287,20 +279,22 @@ func (op *UndoChange) checkPart(p *Plan, part tablePart) (Undone, error) {
 	return outcome, nil
 }
 
+// An entryChangedError is the ErrChanged for a single entry that was modified after the change to undo.
+type entryChangedError struct {
+	summarizedError
+}
+
 // keepModified records in outcome that an entry has been modified again, or fails because of that.
 func (op *UndoChange) keepModified(p *Plan, entry Target, outcome *Undone) error {
 	if !op.KeepModified {
 		who := p.node.whoChanged(entry.Table, entry.Key, op.Index)
-		return summarizedError{
+		return entryChangedError{summarizedError: summarizedError{
 			error: fmt.Errorf("table %s, key %q: %w: %s", entry.Table, entry.Key, ErrChanged, who),
 			cause: fmt.Sprintf("the entry %q in %s was changed again after change %d", entry.Key, entry.Table, op.Index),
 			hint:  "see: postraft history " + entry.Table,
-		}
+		}}
 	}
-	outcome.Kept++
-	if len(outcome.KeptSample) < maxKeptSample {
-		outcome.KeptSample = append(outcome.KeptSample, entry)
-	}
+	outcome.keep(entry)
 	return nil
 }
 

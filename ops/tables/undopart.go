@@ -96,10 +96,15 @@ func findPart(history *fsm.History, state *fsm.State, name string, index uint64)
 	part.kind = kindOfReplacement(part.before, after)
 	if part.kind == createdTable && part.promisesOneUndo() && !part.isModifiedSince() && part.hasLaterTemporary() {
 		// Dropping the table would lift the bans of others, so the undo only takes the entries out of it.
-		part.before = fsm.DraftTable(&packed.Table{}, after.Type, after.Settings)
+		part.before = emptyLike(after)
 		part.kind = kindOfReplacement(part.before, after)
 	}
 	return part, true
+}
+
+// emptyLike returns a table without entries that has the type and the settings of another.
+func emptyLike(table *fsm.Table) *fsm.Table {
+	return fsm.DraftTable(&packed.Table{}, table.Type, table.Settings)
 }
 
 // kindOfReplacement compares two versions of a table. Nil stands for no table.

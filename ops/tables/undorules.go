@@ -1,6 +1,8 @@
 package tables
 
 import (
+	"net/netip"
+
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
@@ -29,6 +31,7 @@ func (op *UndoChange) revertedTable(p *Plan, part tablePart, outcome *Undone) (*
 	if err != nil {
 		return nil, err
 	}
+	var hidden []netip.Prefix // networks whose previous rule in the text could never match again
 	for change := range rules.Theirs() {
 		if !change.Network.IsValid() {
 			return nil, changedError(part.name)
@@ -43,12 +46,31 @@ func (op *UndoChange) revertedTable(p *Plan, part tablePart, outcome *Undone) (*
 		item := editor.Item(key)
 		item.Permanent = part.current.Item(key).Permanent
 		editor.Set(key, item)
+		if change.Conflicts() && item.Permanent.Rank > 0 {
+			hidden = append(hidden, change.Network)
+		}
 	}
 	lines, err := part.revertedText(p)
 	if err != nil {
 		return nil, err
 	}
+	lines, err = p.withoutNetworks(lines, hidden)
+	if err != nil {
+		return nil, err
+	}
 	return editor.Table().WithText(lines), nil
+}
+
+// withoutNetworks returns the text of a cidr table without the rules for some networks.
+func (p *Plan) withoutNetworks(lines *packed.Table, networks []netip.Prefix) (*packed.Table, error) {
+	if len(networks) == 0 {
+		return lines, nil
+	}
+	text := pattern.Text(lines.After(nil))
+	for _, network := range networks {
+		text = pattern.RewriteNetwork(text, network, nil)
+	}
+	return changeset.Pack(p.node.Memory, pattern.Entries(text))
 }
 
 // revertedText returns the previous text of a cidr table, with the networks that others have rewritten in the text since.

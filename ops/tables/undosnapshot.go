@@ -21,7 +21,6 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/fsm/packed"
 	"postraft/ops/tables/internal/changeset"
 )
 
@@ -67,19 +66,24 @@ func (p *Plan) restoresPostfixCache(name string, before, later *fsm.Table) bool 
 // isDropReverted reports whether a table that the restore has dropped exists again with its previous content. That happens if the operator
 // has already brought it back with "postraft table restore".
 func (part tablePart) isDropReverted() bool {
-	if part.kind != droppedTable || part.current == nil || part.current.Type != part.before.Type {
-		return false
-	}
-	return !changeset.HasAny(fsm.DiffItems(part.before, part.current))
+	return part.kind == droppedTable && hasSameContent(part.before, part.current)
+}
+
+// hasSameContent reports whether two versions of a table both exist, and have the same type and the same items.
+func hasSameContent(a, b *fsm.Table) bool {
+	return a != nil && b != nil && a.Type == b.Type && !changeset.HasAny(fsm.DiffItems(a, b))
 }
 
 // isReimported reports whether a source or a watched file has changed a table since the restore.
 func (p *Plan) isReimported(part tablePart) bool {
-	restoreIndex := part.records[0].Index
+	// An import that is missing from the history only means that the table is not skipped.
+	return slices.ContainsFunc(p.changesSince(part), isAutomaticImport)
+}
 
-	// The second result tells whether the history has a gap. An import that is missing there only means that the table is not skipped.
-	laterChanges, _ := p.node.FSM().History().Since(p.state, part.name, restoreIndex)
-	return slices.ContainsFunc(laterChanges, isAutomaticImport)
+// changesSince returns the records of a table after the restore, oldest first. If the history has a gap, they start after that gap.
+func (p *Plan) changesSince(part tablePart) []fsm.Record {
+	records, _ := p.node.FSM().History().Since(p.state, part.name, part.records[0].Index)
+	return records
 }
 
 // isAutomaticImport reports whether a change came from a table's source, such as an SQL server, or from its watched file.
@@ -95,7 +99,7 @@ func (part tablePart) onlyAnnotations() (reduced tablePart, ok bool) {
 	}
 	if !hasSameKindOfKeys(part.after, part.current) {
 		// The restore has dropped or converted the table, so it has left none of the annotations.
-		part.after = fsm.DraftTable(&packed.Table{}, part.current.Type, part.current.Settings)
+		part.after = emptyLike(part.current)
 	}
 
 	// An undo writes the difference between after and before. Both get the values of the latest import, so that only their notes and

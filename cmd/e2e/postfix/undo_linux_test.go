@@ -6,6 +6,7 @@ package postfix
 //   - After the undo, all entries, notes, expiries, settings and tokens are as before the change.
 //   - An undo prints an undo too, which leads to the state after the change.
 //   - The writes of verify(8) to its cache prevent neither.
+//   - Nor do changes that people make between a restore and its undo, and none of them is lost (undobusy_linux_test.go).
 //   - The cluster that the shell reaches by default never changes.
 
 import (
@@ -36,6 +37,7 @@ func TestPrintedUndo(t *testing.T) {
 			rounds := testkit.Size(1, 5)
 			for range rounds {
 				s.runRound()
+				s.undoRestoreOnBusySite()
 			}
 			if now := s.versions(s.bystander); now != untouched {
 				t.Errorf("the default cluster has changed from %s to %s", untouched, now)

@@ -184,14 +184,19 @@ func (s *undoSite) mustRun(arguments string) {
 	kit.Must(s.t, err)
 }
 
-// state describes all tables except the cache, with one line for each table and entry. The tokens are one of those tables.
-func (s *undoSite) state() []string {
+// tables returns all tables of the agent.
+func (s *undoSite) tables() *fsm.State {
 	var file bytes.Buffer
 	kit.Must(s.t, s.agent.Admin(testkit.Patience).SaveSnapshot(s.t.Context(), &file))
 	snapshot, err := fsm.ReadSnapshot(&file)
 	kit.Must(s.t, err)
+	return snapshot.State
+}
+
+// state describes all tables except the cache, with one line for each table and entry. The tokens are one of those tables.
+func (s *undoSite) state() []string {
 	var lines []string
-	for name, table := range snapshot.State.Each() {
+	for name, table := range s.tables().Each() {
 		if name == undoCache {
 			continue
 		}

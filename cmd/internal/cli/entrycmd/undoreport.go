@@ -9,6 +9,7 @@ package entrycmd
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -22,19 +23,51 @@ import (
 
 // warnOfOmissions says what an undo leaves as it is.
 func (c *undoCommand) warnOfOmissions(undone tables.Undone) {
-	if undone.Kept > 0 {
-		c.Warnf("kept as modified since: %s", plural.Count(undone.Kept, "entry", "entries"))
+	c.warnOfKeptEntries(undone)
+	for _, table := range undone.KeptTables {
+		c.Warnf("kept the table %s, whose later changes cannot be merged; to revert it too, and lose those changes, run: %s",
+			table.Table, c.revertCommands(table))
 	}
 	if slices.Contains(undone.Skipped, dict.TokenTable) {
 		c.Warnf("this command does not revert the tokens; see: %s", c.Suggest("token list"))
 	}
 	if rewritten := slices.DeleteFunc(slices.Clone(undone.Skipped), dict.IsReserved); len(rewritten) > 0 {
 		c.Warnf("this command skips the entries that Postfix, a source or a watched file keeps up to date, in: %s", strings.Join(rewritten, ", "))
-		c.Warnf("if such a table still lacks notes or temporary entries, restore all of it with: %s", c.RestoreByVersion("TABLE", c.index-1))
+		c.Warnf("to return such a table to its state before the restore, run: %s", c.RestoreByVersion("TABLE", c.index-1))
 	}
 	// Scripts are not told, because an undo has never promised them the settings.
 	if len(undone.KeptSettings) > 0 && c.ShowsConfirmations() {
 		c.Warnf("this command does not revert the settings of: %s", strings.Join(undone.KeptSettings, ", "))
+	}
+}
+
+// warnOfKeptEntries names the entries that keep a later change. The agent names only the first ones, and an older agent names none.
+func (c *undoCommand) warnOfKeptEntries(undone tables.Undone) {
+	unnamed := undone.Kept
+	for _, table := range slices.Sorted(maps.Keys(undone.KeptKeys)) {
+		var keys []string
+		for _, key := range undone.KeptKeys[table] {
+			keys = append(keys, screen.FormatField([]byte(key)))
+		}
+		c.Warnf("kept as modified since: %s of %s: %s", plural.Count(len(keys), "entry", "entries"), table, strings.Join(keys, ", "))
+		unnamed -= len(keys)
+	}
+	if unnamed > 0 {
+		c.Warnf("kept as modified since: %s in all; see: %s", plural.Count(undone.Kept, "entry", "entries"), c.Suggest("history"))
+	}
+}
+
+// revertCommands returns a line for the shell that gives a kept table its state before the restore.
+func (c *undoCommand) revertCommands(table tables.KeptTable) string {
+	drop := c.Suggest("table drop", table.Table).String()
+	restore := c.RestoreByVersion(table.Table, c.index-1).String()
+	switch {
+	case !table.Existed:
+		return drop
+	case table.HasOtherType:
+		return drop + " && " + restore
+	default:
+		return restore
 	}
 }
 

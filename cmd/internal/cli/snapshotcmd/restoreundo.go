@@ -3,11 +3,14 @@ package snapshotcmd
 // This file works out the commands that revert a restore. They run in this order:
 //
 //	postraft table set virtual --max-entries off              loosens a restored limit, which would evict the returning entries
-//	postraft undo --index 64                                  reverts the entries, and the creation and removal of tables
+//	postraft undo --index 64 --keep-modified                  reverts the entries, and the creation and removal of tables
 //	postraft table restore postraft.tokens --at-version 63    reverts the tokens, which "undo" skips
+//	postraft table restore verify_cache --at-version 63       reverts a cache of Postfix, which "undo" skips too
 //	postraft table set virtual --on-problem refuse            reverts the other settings
 //
-// All entries return with one command, because between two commands a domain could exist without its recipients.
+// All entries return with one command, because between two commands a domain could exist without its recipients. That command has
+// --keep-modified, because on a busy site some entry has always changed again. A cache follows it, because restoring a cache also makes the
+// relays forget the addresses that they have rejected while the entries were missing.
 
 import (
 	"fmt"
@@ -30,7 +33,7 @@ type restoreUndo struct {
 	needsForce     bool             // a guard could refuse "undo --index"
 	last           []app.Suggestion // follow "undo --index"
 
-	omissions []string // what the commands do not revert, such as "the entries of the cache verify_cache"
+	omissions []string // what the commands do not revert, such as "the fallback copy mailboxes"
 }
 
 func newRestoreUndo(a *app.App, report api.RestoreReport) *restoreUndo {
@@ -49,7 +52,7 @@ func (u *restoreUndo) commands() []app.Suggestion {
 	if !u.revertsEntries {
 		return slices.Concat(u.first, u.last)
 	}
-	undo := u.app.UndoByIndex(u.index)
+	undo := u.app.UndoByIndex(u.index).With("--keep-modified")
 	if u.needsForce {
 		undo = undo.With("--force")
 	}
@@ -70,10 +73,10 @@ func (u *restoreUndo) addContent(table tables.RestoredTable) {
 		u.omit("the fallback copy %s", table.Table)
 	case holdsTokens && table.Created:
 		u.last = append(u.last, u.app.Suggest("table drop", table.Table))
-	case holdsTokens, table.Cache && table.Dropped:
+	case holdsTokens, table.Cache && !table.Created:
 		u.last = append(u.last, u.app.RestoreByVersion(table.Table, u.index-1))
 	case table.Cache:
-		u.omit("the entries of the cache %s", table.Table)
+		u.omit("the new cache %s", table.Table)
 	default:
 		u.revertsEntries = true
 		if table.Synchronized {

@@ -21,33 +21,42 @@ func TestRestoreUndo(t *testing.T) {
 		want, wantOmission string
 	}{
 		"unchanged": {table: tables.RestoredTable{Table: "t"}},
-		"created":   {table: tables.RestoredTable{Table: "t", Created: true}, restored: dict.Settings{MaxEntries: 5}, want: "undo --index 9"},
-		"dropped":   {table: tables.RestoredTable{Table: "t", Dropped: true}, previous: dict.Settings{MaxEntries: 5}, want: "undo --index 9"},
 		"tokens":    {table: tables.RestoredTable{Table: dict.TokenTable, Added: 1}, want: "table restore postraft.tokens --at-version 8"},
 		"no tokens": {table: tables.RestoredTable{Table: dict.TokenTable, Created: true}, want: "table drop postraft.tokens"},
-		"cache":     {table: tables.RestoredTable{Table: "t", Removed: 1, Cache: true}, wantOmission: "cache t"},
+		"cache":     {table: tables.RestoredTable{Table: "t", Removed: 1, Cache: true}, want: "table restore t --at-version 8"},
+		"new cache": {table: tables.RestoredTable{Table: "t", Created: true, Cache: true}, wantOmission: "cache t"},
 		"fallback":  {table: tables.RestoredTable{Table: "t", Created: true, Fallback: true}, wantOmission: "copy t"},
+		"created": {
+			table:    tables.RestoredTable{Table: "t", Created: true},
+			restored: dict.Settings{MaxEntries: 5},
+			want:     "undo --index 9 --keep-modified",
+		},
+		"dropped": {
+			table:    tables.RestoredTable{Table: "t", Dropped: true},
+			previous: dict.Settings{MaxEntries: 5},
+			want:     "undo --index 9 --keep-modified",
+		},
 		"converted": {
 			table:    tables.RestoredTable{Table: "t", PreviousType: dict.TypeCIDR, Type: dict.TypeHash},
 			restored: dict.Settings{WriteDeadline: time.Second},
-			want:     "table set t --write-deadline off; undo --index 9",
+			want:     "table set t --write-deadline off; undo --index 9 --keep-modified",
 		},
 		"limits": {
 			table:    tables.RestoredTable{Table: "t", Removed: 1},
 			previous: dict.Settings{MaxEntries: 50, ExpireAfter: dict.Day},
 			restored: dict.Settings{MaxEntries: 5},
-			want:     "table set t --max-entries 50; undo --index 9; table set t --expire-after 1d --force",
+			want:     "table set t --max-entries 50; undo --index 9 --keep-modified; table set t --expire-after 1d --force",
 		},
 		"guards": {
 			table:        tables.RestoredTable{Table: "t", Added: 1},
 			restored:     dict.Settings{MaxRemoval: 10, OnProblem: dict.RefuseProblems},
-			want:         "undo --index 9 --force; table set t --on-problem warn",
+			want:         "undo --index 9 --keep-modified --force; table set t --on-problem warn",
 			wantOmission: "max-removal of t",
 		},
 		"dropped source": {
 			table:        tables.RestoredTable{Table: "t", Dropped: true, Synchronized: true},
 			previous:     dict.Settings{MaxRemoval: 10},
-			want:         "undo --index 9 --force; table set t --max-removal 10%",
+			want:         "undo --index 9 --keep-modified --force; table set t --max-removal 10%",
 			wantOmission: "imports into t",
 		},
 		"dropped cache": {

@@ -55,6 +55,9 @@ func (p *undoPage) preview(r *request) (*review, error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.key == nil && len(result.Undone.Tables) == 0 {
+		return nil, api.Errorf(api.Changed, "nothing is left to undo of change %d", p.index).Because(api.ReasonUndoConflict)
+	}
 	if intent.Undo == people.UndoNewest {
 		result.Validation = service.Validation{} // Nobody has typed these entries now.
 	}
@@ -64,7 +67,10 @@ func (p *undoPage) preview(r *request) (*review, error) {
 		entry := fsm.NewItemEntry(kept.Key, r.Session.Item(kept.Table, kept.Key))
 		p.KeptFirst = append(p.KeptFirst, tables.Hit{Table: kept.Table, Entry: entry})
 	}
-	p.IsSingle = p.key != nil || p.Entries == 1 && p.Kept == 0
+	for _, kept := range result.Undone.KeptTables {
+		p.Remarks = append(p.Remarks, "The table "+kept.Table+" has been changed since, and will stay as it is now.")
+	}
+	p.IsSingle = p.key != nil || p.Entries == 1 && p.Kept == 0 && len(result.Undone.KeptTables) == 0
 	if refusal != nil || p.IsSingle || intent.Undo == people.UndoNewest {
 		return &p.review, refusal
 	}
