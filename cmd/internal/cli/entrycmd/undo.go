@@ -12,6 +12,7 @@ import (
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
+	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -56,10 +57,11 @@ func NewUndo(a *app.App) *cobra.Command {
 the whole change: a replace, batch, import, apply, restore or drop. On a terminal, it names the first entries that it has reverted.
 
 The undo of "snapshot restore" skips the tokens, the caches of Postfix, and entries that a source or a watched file has imported
-since. The restore prints separate commands for tokens and settings.
+since. The restore prints separate commands for tokens, caches and settings.
 
 Exits 1 without changing anything if an affected entry has been modified since, or if the change is no longer in this node's history.
-With --keep-modified, such entries keep their newer values, and the rest of the change is reverted.`,
+With --keep-modified, such entries keep their newer values and are named, and the rest of the change is reverted. The undo of
+"snapshot restore" then also keeps and names each table whose later changes it cannot merge, such as an edited regexp table.`,
 		Example: `  postraft undo virtual_alias info@example.com
   postraft undo --index 1234`,
 		Args:              c.checkArgs,
@@ -109,6 +111,10 @@ func (c *undoCommand) undoEntry(ctx context.Context, table, typedKey string) err
 		return err
 	}
 
+	if table == dict.TokenTable {
+		c.warnOfTokenUndo(event)
+	}
+
 	state := "has no entry"
 	if event.Old != nil {
 		state = "is " + screen.FormatField(event.Old)
@@ -138,7 +144,10 @@ func (c *undoCommand) describeEntryUndo(ctx context.Context, table string, resul
 			WithUndo(entryUndoCommand(c.App, table, reverted.Key))
 	}
 	done := app.Confirmationf("Undid change %d, so %s has no entry for %s.", reverted.Index, table, key)
-	if undo.New != nil {
+	switch {
+	case table == dict.TokenTable:
+		done = app.Confirmationf("Undid change %d of the token %s.", reverted.Index, key) // The value has the hash of the secret.
+	case undo.New != nil:
 		done = app.Confirmationf("Undid change %d, so %s in %s is %s.", reverted.Index, key, table, describeItem(undo.NewItem(), time.Now()))
 	}
 	return done.WithUndo(undoCommandForEvent(ctx, c.App, table, undo))

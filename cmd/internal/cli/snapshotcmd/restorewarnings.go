@@ -18,7 +18,7 @@ import (
 func sideEffects(report api.RestoreReport) []string {
 	var warnings []string
 	for _, token := range report.Tokens {
-		warnings = append(warnings, describeRestoredToken(token))
+		warnings = append(warnings, "the restore "+describe.TokenChange(token))
 	}
 	if len(report.Tokens) == 0 && slices.ContainsFunc(report.Changes, changesTokens) {
 		// The agent is too old to name them.
@@ -34,19 +34,6 @@ func sideEffects(report api.RestoreReport) []string {
 
 func changesTokens(table tables.RestoredTable) bool {
 	return table.Table == dict.TokenTable && table.Added+table.Changed+table.Removed > 0
-}
-
-func describeRestoredToken(token api.RestoredToken) string {
-	switch {
-	case token.Before == nil:
-		return fmt.Sprintf("the restore revives token %s with its old secret, even if it was revoked (%s)",
-			token.After.Name, describe.TokenRights(*token.After))
-	case token.After == nil:
-		return fmt.Sprintf("the restore revokes the present token %s, whose secret is not in the snapshot", token.Before.Name)
-	default:
-		return fmt.Sprintf("the restore changes the rights of token %s from (%s) to (%s)",
-			token.After.Name, describe.TokenRights(*token.Before), describe.TokenRights(*token.After))
-	}
 }
 
 // describeNewSettings returns a phrase such as "on-problem from refuse to warn" for each setting that changes in an existing table.
