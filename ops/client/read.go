@@ -179,6 +179,9 @@ func (c *Client) Changes(ctx context.Context, filter tables.Filter) ([]fsm.Table
 	if filter.Except != "" {
 		query.Set("except", filter.Except)
 	}
+	if filter.ExpandRestores {
+		query.Set("expand_restores", "true")
+	}
 	if filter.Key != nil {
 		query.Set("key", string(filter.Key))
 	}

@@ -127,6 +127,9 @@ type Filter struct {
 	NoCaches bool          // see fsm.Record.ByCache
 	Limit    uint          // the maximum number of changes, counted from the newest
 	Except   string        // the tables to leave out, separated by commas
+
+	// ExpandRestores lists what a restore or an undo has changed in a table, instead of one record that says it has replaced the table.
+	ExpandRestores bool
 }
 
 // matches applies the fields By, Since and NoCaches.
@@ -184,15 +187,25 @@ func (n Node) tableChanges(state *fsm.State, table string, filter Filter) []fsm.
 			continue
 		}
 		change := record.In(table)
-		if dict.IsReserved(table) {
-			// The values contain the hashes of tokens.
-			redacted := *record
-			redacted.Old = nil
-			redacted.New = nil
-			redacted.Items = nil
-			change.Record = &redacted
+		if filter.ExpandRestores && filter.Key == nil && isRestoreOfTable(change) {
+			changes = append(changes, n.expandRestore(state, change)...)
+		} else {
+			changes = append(changes, change)
 		}
-		changes = append(changes, change)
+	}
+	if dict.IsReserved(table) {
+		redactValues(changes)
 	}
 	return changes
+}
+
+// redactValues removes the values from changes of the tokens, because they contain the hashes of the secrets.
+func redactValues(changes []fsm.TableRecord) {
+	for i, change := range changes {
+		redacted := *change.Record
+		redacted.Old = nil
+		redacted.New = nil
+		redacted.Items = nil
+		changes[i].Record = &redacted
+	}
 }

@@ -1,11 +1,15 @@
 package tables
 
 import (
+	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/cli/describe"
+	"postraft/ops/api"
 )
 
 // TestSnapshotRestore_TokensAndSettings ensures that every form of a restore names a changed token or setting once, that a person is asked
@@ -72,5 +76,117 @@ func TestSnapshotRestore_UndoBesideSource(t *testing.T) {
 	clitest.Has(t, warnings, "does not revert the tokens", "synced")
 	if after := d.Everything(); after != before {
 		t.Errorf("the undo says %q, and leaves\n%swant\n%s", warnings, after, before)
+	}
+}
+
+// TestSnapshotRestore_UndoNamesWhatItKeeps ensures that the refusal of a plain undo leads to --keep-modified, which names each kept entry,
+// and each kept table with commands that work.
+func TestSnapshotRestore_UndoNamesWhatItKeeps(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.Must("/old/ REJECT\n", "table", "import", "retired", "-", "--type", "regexp")
+	d.OK("snapshot", "save", d.Path("backup"))
+	d.OK("table", "drop", "retired")
+	d.Must("/new/ REJECT\n", "table", "import", "rules", "-", "--type", "regexp")
+	d.Must("a 1\n", "table", "import", "retyped", "-")
+	d.OK("put", "virtual", "jobs@example.com", "bob@example.com")
+	d.OK("put", "virtual", "sales@example.com", "bob@example.com")
+	before := d.Everything()
+
+	undo := clitest.UndoArguments(d.RunOnTerminal("yes", "snapshot", "restore", d.Path("backup")).Out)
+	plainUndo := strings.Replace(undo, "--keep-modified", "", 1)
+	d.OK("put", "virtual", "sales@example.com", "bob@example.com")
+	d.sees(plainUndo, cli.ExitNotFound, `... the entry "sales@example.com" in virtual was changed again ... add --keep-modified; ...`)
+	d.Fails(cli.ExitNotFound, []string{"--keep-modified"}, strings.Fields(plainUndo)...)
+
+	d.Must("/later/ REJECT\n", "table", "import", "retired", "-", "--force")
+	d.Must("/later/ REJECT\n", "table", "import", "rules", "-", "--type", "regexp")
+	d.OK("table", "create", "retyped", "--type", "cidr")
+	undone := d.Run(strings.Fields(undo)...)
+	if undone.Code != cli.ExitOK {
+		t.Fatalf("%s: %+v", undo, undone)
+	}
+	clitest.Has(t, undone.Err, "1 entry of virtual: sales@example.com", "table retired,", "table retyped,", "table rules,")
+	d.Finds("virtual", "jobs@example.com", "bob@example.com")
+
+	for line := range strings.Lines(undone.Err) {
+		_, commands, _ := strings.Cut(line, "run: ")
+		for command := range strings.SplitSeq(commands, "&&") {
+			if words := strings.Fields(command); len(words) > 0 {
+				d.OK(words[1:]...)
+			}
+		}
+	}
+	if after := d.Everything(); after != before {
+		t.Errorf("the commands in %q leave\n%swant\n%s", undone.Err, after, before)
+	}
+}
+
+// TestSnapshotRestore_History ensures that a terminal shows what a restore has changed, and that a pipe still gets a line for each table.
+func TestSnapshotRestore_History(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.OK("table", "create", "unchanged")
+	d.OK("table", "create", "large")
+	d.OK("snapshot", "save", d.Path("backup"))
+	d.OK("delete", "virtual", "info@example.com")
+	d.Must(manyEntries(30), "table", "import", "large", "-")
+	d.Restore(d.Path("backup"))
+
+	screen := d.sees("history --limit 1", cli.ExitOK, `CHANGE WHEN WHO TABLE WHAT
+		... large entries: 30 removed (restore)
+		... virtual added info@example.com: ann@example.com (restore) There are older changes. ...`)
+	if strings.Contains(screen, "unchanged") {
+		t.Errorf("the history lists a table that has not changed:\n%s", screen)
+	}
+	if piped := d.OK("history"); strings.Count(piped, " restore ") != 3 {
+		t.Errorf("want a line for each of three tables:\n%s", piped)
+	}
+}
+
+// TestRestore_PreviewOfTemporaryValue ensures that a preview calls a key deleted only if it has no permanent value that applies again.
+func TestRestore_PreviewOfTemporaryValue(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.Must("192.0.2.1 OK\n", "table", "import", "clients", "-", "--type", "cidr")
+	version := fmt.Sprint(d.Object("table", "info", "clients")["version"])
+	d.OK("snapshot", "save", d.Path("backup"))
+	d.OK("put", "virtual", "info@example.com", "bob@example.com", "--expires", "1h")
+	d.OK("put", "virtual", "event@example.com", "bob@example.com", "--expires", "1h")
+	d.OK("put", "clients", "192.0.2.1", "REJECT", "--expires", "1h")
+
+	aliases := map[string]string{"info@example.com": "ann@example.com", "event@example.com": "(deleted)"}
+	for command, want := range map[string]map[string]string{
+		"snapshot restore --table virtual " + d.Path("backup"): aliases,
+		"table restore virtual --at-version " + version:        aliases,
+		"table restore clients --at-version " + version:        {"192.0.2.1": "OK"},
+		"delete --temporary virtual info@example.com":          {"info@example.com": "ann@example.com"},
+	} {
+		var result struct{ Preview api.Preview }
+		d.Document(&result, append(strings.Fields(command), "--dry-run")...)
+		got := map[string]string{}
+		for _, entry := range result.Preview.Entries {
+			got[entry.Key] = describe.ValueOr(entry.New, "(deleted)")
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", command, got, want)
+		}
+	}
+}
+
+// TestUndo_Token ensures that the undo of a token's change says what becomes of the token, and shows no hash on a terminal.
+func TestUndo_Token(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.OK("token", "create", "anna", "--admin")
+	d.OK("token", "revoke", "anna")
+	const revived = "the undo revives token anna with its old secret, even if it was revoked (may read,admin;"
+	clitest.Has(t, d.Run("undo", "postraft.tokens", "anna", "--dry-run").Err, revived)
+	clitest.Has(t, d.Run("undo", "postraft.tokens", "anna", "--json").Err, revived)
+
+	d.OK("token", "set", "anna", "--admin=false")
+	screen := d.sees("undo postraft.tokens anna", cli.ExitOK, "... the undo changes the rights of token anna ... To undo: ...")
+	if strings.Contains(screen, "hash") {
+		t.Errorf("the screen has the stored token:\n%s", screen)
 	}
 }

@@ -38,6 +38,11 @@ type recordJSON struct {
 	Note         string    `json:"note,omitempty"`
 	Expires      time.Time `json:"expires,omitzero"`
 	Permanent    string    `json:"permanent,omitempty"`
+
+	// These are those of a TableRecord.
+	Added   int `json:"added,omitempty"`
+	Changed int `json:"changed,omitempty"`
+	Removed int `json:"removed,omitempty"`
 }
 
 // itemFromJSON is the inverse of entryjson.FromItem, except for the note of a hidden permanent value.
@@ -61,9 +66,12 @@ func (r Record) Op() string {
 }
 
 // MarshalJSON implements json.Marshaler. It leaves out the previous version of the table.
-func (r Record) MarshalJSON() ([]byte, error) { return r.marshal("", r.Op()) }
+func (r Record) MarshalJSON() ([]byte, error) {
+	return TableRecord{Op: r.Op(), Record: &r}.MarshalJSON()
+}
 
-func (r Record) marshal(name, op string) ([]byte, error) {
+// MarshalJSON implements json.Marshaler.
+func (r TableRecord) MarshalJSON() ([]byte, error) {
 	text := func(b []byte) *string {
 		if b == nil {
 			return nil
@@ -76,10 +84,10 @@ func (r Record) marshal(name, op string) ([]byte, error) {
 	before := entryjson.FromItem(r.Key, r.OldItem())
 	after := entryjson.FromItem(r.Key, r.NewItem())
 	err := encoder.Encode(recordJSON{
-		Table:        name,
+		Table:        r.Table,
 		Index:        r.Index,
 		Time:         r.Time,
-		Op:           op,
+		Op:           r.Op,
 		Node:         r.Node,
 		Token:        r.Token,
 		User:         r.User,
@@ -98,6 +106,9 @@ func (r Record) marshal(name, op string) ([]byte, error) {
 		Note:         after.Note,
 		Expires:      after.Expires,
 		Permanent:    after.Permanent,
+		Added:        r.Added,
+		Changed:      r.Changed,
+		Removed:      r.Removed,
 	})
 	return out.Bytes(), err
 }
@@ -145,6 +156,11 @@ type TableRecord struct {
 	Table string
 	Op    string // put or delete; with Whole: create, replace, drop or rename
 	*Record
+
+	// These count the entries that a replacement of the table has affected. They are zero unless the reader has asked for them.
+	Added   int
+	Changed int
+	Removed int
 }
 
 // In returns r as a change of a table.
@@ -165,15 +181,19 @@ func (r *Record) In(name string) TableRecord {
 	return TableRecord{Table: name, Op: op, Record: r}
 }
 
-// MarshalJSON implements json.Marshaler.
-func (r TableRecord) MarshalJSON() ([]byte, error) { return r.marshal(r.Table, r.Op) }
-
 // UnmarshalJSON implements json.Unmarshaler.
 func (r *TableRecord) UnmarshalJSON(text []byte) error {
 	var j recordJSON
 	if err := json.Unmarshal(text, &j); err != nil {
 		return err
 	}
-	*r = TableRecord{Table: j.Table, Op: j.Op, Record: &Record{}}
+	*r = TableRecord{
+		Table:   j.Table,
+		Op:      j.Op,
+		Record:  &Record{},
+		Added:   j.Added,
+		Changed: j.Changed,
+		Removed: j.Removed,
+	}
 	return r.Record.UnmarshalJSON(text)
 }

@@ -36,7 +36,8 @@ func NewHistory(a *app.App) *cobra.Command {
 		Long: `Shows the recent changes of all tables, of one table, or of one key, as far as they are in this node's history.
 
 On a terminal, it lists them newest first, with local times, and says how to undo a change or restore an earlier state. Without
---limit or --since, it shows the newest 20. The caches of Postfix are left out, unless you name one.
+--limit or --since, it shows the newest 20. The caches of Postfix are left out, unless you name one. A restore is shown
+with the entries that it has changed.
 
 In a pipe or with --json, the times are in UTC, and the column WAY says how a change was made. The list then depends on
 the arguments:
@@ -111,7 +112,9 @@ func (c *historyCommand) run(ctx context.Context, args []string) error {
 }
 
 // showOnTerminal leaves out the caches of Postfix unless a table is named, because their writes would push all other changes off the screen.
+// For the same reason, it lists only those tables of a restore that have changed.
 func (c *historyCommand) showOnTerminal(ctx context.Context) error {
+	c.filter.ExpandRestores = true
 	var caches []string
 	if c.filter.Table == "" {
 		caches = postfixCaches(ctx, c.App)

@@ -7,7 +7,7 @@ package entrycmd
 //	13      30 Dec 09:15  on mx1  entries: 9 added, 3 removed (import)
 //
 // A change is everything that has happened at one raft index. The agent sends a record for each of its entries, or one record for a
-// table that was created, replaced, renamed or dropped as a whole.
+// table that was created, replaced, renamed or dropped as a whole. For a restore, it sends the entries that differ, or their number.
 
 import (
 	"cmp"
@@ -174,6 +174,10 @@ func describeRecords(records []fsm.TableRecord, now time.Time) []string {
 func describeRecord(record fsm.TableRecord, now time.Time) string {
 	if record.Old != nil || record.New != nil {
 		return describeEntryChange(record.Change, now)
+	}
+	counts := describe.EntryCounts{Added: record.Added, Changed: record.Changed, Removed: record.Removed}
+	if counts != (describe.EntryCounts{}) {
+		return "entries: " + counts.String()
 	}
 	key := screen.FormatField(record.Key)
 	if record.Table == dict.TokenTable {

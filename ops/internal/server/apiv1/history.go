@@ -81,6 +81,8 @@ func parseFilter(r *gate.Request) (tables.Filter, error) {
 		Except:   r.Query("except"),
 		By:       r.Query("by"),
 		NoCaches: r.Flag("no_caches"),
+
+		ExpandRestores: r.Flag("expand_restores"),
 	}
 	if since := r.Query("since"); since != "" {
 		var err error

@@ -250,7 +250,8 @@ func fieldsOfSample(t *testing.T, prefix string, typ reflect.Type) []string {
 		Origin: fsm.Origin{Node: "n", Token: "t", User: "u", Way: fsm.WayUndo},
 		Change: fsm.NewChange(binary, item, item),
 	}
-	for _, sample := range []any{record, record.In("t"), fsm.TableSettings{Settings: dict.Settings{NoUTF8: true, OnProblem: "refuse"}}} {
+	counted := fsm.TableRecord{Table: "t", Op: "replace", Record: &record, Added: 1, Changed: 1, Removed: 1}
+	for _, sample := range []any{record, counted, fsm.TableSettings{Settings: dict.Settings{NoUTF8: true, OnProblem: "refuse"}}} {
 		if reflect.TypeOf(sample) != typ {
 			continue
 		}

@@ -17,9 +17,9 @@ const maxNamedParameters = 5
 
 // knownParameters are the query parameters of all endpoints, in both versions of the API.
 var knownParameters = strings.Fields(`dry_run force merge address after all annotated by client columns config_dir consistent dates digest
-	do duplicates encoding exact except explain fingerprint format from have header helo index keep_modified key limit local login
-	max_change may_be_empty name no_caches no_utf8 notes on prefix report separator service since table temporary text type utf8
-	value version wait_index way`)
+	do duplicates encoding exact except expand_restores explain fingerprint format from have header helo index keep_modified key limit
+	local login max_change may_be_empty name no_caches no_utf8 notes on prefix report separator service since table temporary text type
+	utf8 value version wait_index way`)
 
 // IsKnownParameter reports whether some endpoint of the API reads a query parameter.
 func IsKnownParameter(name string) bool {
