@@ -95,7 +95,7 @@ func configureNetwork(resolvConf string) error {
 func (n *network) dial(from netip.Addr, to string) (conn net.Conn, err error) {
 	dialer := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
 	err = n.Do(func() (err error) {
-		conn, err = dialer.Dial("tcp4", to)
+		conn, err = dialer.Dial("tcp", to)
 		return err
 	})
 	return conn, err

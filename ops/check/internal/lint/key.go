@@ -61,6 +61,9 @@ func (c *Checker) keyFlaw(e model.Entry, u model.Use) flaw {
 	if u.Role == catalog.LocalAliases {
 		return paddingFlaw(e.Key) // The keys of aliases(5) have a syntax of their own, which the other checks do not know.
 	}
+	if u.Keys == catalog.HostKeys && u.Role == catalog.Access && isIPv6Network(e.Key) {
+		return flaw{} // The colons in a key such as "fd00:" would look like a mistake to the other checks.
+	}
 	if found := paddingFlaw(e.Key); found.exists() {
 		return found
 	}
@@ -91,7 +94,7 @@ func (c *Checker) searchFlaw(e model.Entry, u model.Use) flaw {
 	case u.Keys == catalog.DomainKeys:
 		return c.domainKeyFlaw(e, u)
 	case u.Keys == catalog.HostKeys:
-		return clientListKeyFlaw(e.Key, u)
+		return c.clientListKeyFlaw(e, u)
 	default:
 		return flaw{}
 	}
@@ -310,11 +313,25 @@ func networkKeyFlaw(key string) flaw {
 }
 
 // clientListKeyFlaw checks a key in a list of clients such as mynetworks, which unlike an access table does not shorten an address.
-func clientListKeyFlaw(key string, u model.Use) flaw {
-	if isIPv4Network(key) {
-		return flaw{why: u.Parameter + " looks up only whole IP addresses", hint: "put the network into a cidr table"}
+func (c *Checker) clientListKeyFlaw(e model.Entry, u model.Use) flaw {
+	if found := networkKeyFlaw(e.Key); found.exists() {
+		return found
 	}
-	return networkKeyFlaw(key)
+	if _, err := netip.ParseAddr(e.Key); err == nil || !looksUpHosts(u) {
+		return flaw{}
+	}
+	// A key such as "cafe" is the start of an IPv6 address, but may also be the name of a host.
+	isNetwork := isIPv4Network(e.Key) || (isIPv6Network(e.Key) && !mailaddr.IsHostname(e.Key))
+	switch {
+	case isNetwork:
+		return flaw{why: u.Parameter + " looks up only whole IP addresses", hint: "put the network into a cidr table"}
+	case u.Role == catalog.Postscreen:
+		return flaw{why: u.Parameter + " looks up only IP addresses", hint: "write the client's address, or put its network into a cidr table"}
+	case u.Role == catalog.Networks && strings.HasPrefix(e.Key, "."):
+		return c.patternKeyFlaw(e, u, u.Parameter)
+	default:
+		return flaw{}
+	}
 }
 
 // hasWildcard reports whether a key has a * in its domain, or as its whole local part. Elsewhere it is a valid character.

@@ -32,7 +32,8 @@ var (
 func tagFlaw(key string, u model.Use) flaw {
 	parts := taggedKey.FindStringSubmatch(key)
 	isSocket := strings.HasPrefix(u.Parameter, "lmtp_") && (strings.HasPrefix(key, "inet:") || strings.HasPrefix(key, "unix:"))
-	if parts == nil || isSocket || hexGroups.MatchString(key) {
+	_, isIP := model.FirstAddressOf(key) // The first group of fd00::/8 looks like a tag.
+	if parts == nil || isSocket || isIP || hexGroups.MatchString(key) {
 		return flaw{}
 	}
 	return flaw{why: "Postfix looks up keys without the prefix " + parts[1], hint: "write " + findings.Shorten(parts[2])}
@@ -77,14 +78,18 @@ func domainFormFlaw(domain string) flaw {
 func hostFormFlaw(key string, u model.Use) flaw {
 	addr, err := netip.ParseAddr(key)
 	switch {
+	case err == nil && addr.Zone() != "":
+		return flaw{why: "Postfix looks up an IP address without its zone", hint: "write " + addr.WithZone("").String()}
 	case err == nil && !strings.EqualFold(key, addr.Unmap().String()):
 		return flaw{why: "Postfix looks up an IP address only in its shortest form", hint: "write " + addr.Unmap().String()}
 	case err == nil:
 		return flaw{}
 	case (hexGroups.MatchString(key) || isNumeric(key)) && leadingZero.MatchString(key):
 		return flaw{why: "Postfix looks up an IP address without leading zeros", hint: "remove them"}
-	case hexGroups.MatchString(key), isIPv4Network(key):
+	case isIPv4Network(key), isIPv6Network(strings.ToLower(key)):
 		return flaw{}
+	case hexGroups.MatchString(key):
+		return flaw{why: "no IPv6 address starts like that in its shortest form", hint: "put the network into a cidr table"}
 	case !isNumeric(key) && mailaddr.IsHostname(strings.TrimPrefix(key, ".")):
 		return flaw{}
 	default:
@@ -107,6 +112,21 @@ func isIPv4Network(key string) bool {
 	if missing <= 0 {
 		return false
 	}
-	_, err := netip.ParseAddr(key + strings.Repeat(".0", missing))
-	return err == nil
+	addr, err := netip.ParseAddr(key + strings.Repeat(".0", missing))
+	return err == nil && addr.Is4()
+}
+
+// isIPv6Network reports whether access(5) finds a key by shortening an IPv6 address. Postfix writes the address in its shortest form, and
+// then cuts it at one colon after another. So for 2001:db8::1, it also looks up "2001:db8:", "2001:db8" and "2001".
+func isIPv6Network(key string) bool {
+	const groups = 8
+	missing := max(1, groups-len(strings.Split(key, ":")))
+	// If any address starts with the key, one of these does. The last one has a run of zeros, which keeps those in the key from becoming "::".
+	for _, rest := range []string{":", strings.Repeat(":1", missing), ":1::"} {
+		addr, err := netip.ParseAddr(key + rest)
+		if err == nil && addr.Zone() == "" && addr.String() == key+rest {
+			return true
+		}
+	}
+	return false
 }

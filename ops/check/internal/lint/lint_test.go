@@ -91,6 +91,41 @@ func TestReview_KeyForms(t *testing.T) {
 	})
 }
 
+// TestReview_ClientKeys ensures that each kind of table for clients is judged by its own lookups. TestClientKeys_LikePostfix in
+// cmd/e2e/routing compares the verdicts with Postfix.
+func TestReview_ClientKeys(t *testing.T) {
+	site := checktest.Site{
+		Params: checktest.Params{
+			"mynetworks":                       "127.0.0.0/8 proxy:raft:trusted",
+			"parent_domain_matches_subdomains": "mynetworks",
+		},
+		More: checktest.Texts{"trusted": ""},
+	}
+	checktest.CheckHints(t, site, api.IneffectiveKey, map[string]string{
+		"trusted 2001:db8::1 OK":         "",
+		"trusted ::1 OK":                 "",
+		"trusted fd00:: OK":              "",
+		"trusted 10.0.0.1 OK":            "",
+		"trusted corp.test OK":           "",
+		"trusted .corp.test OK":          "write corp.test",
+		"trusted 10.0.0 OK":              "cidr table",
+		"trusted 2001 OK":                "cidr table",
+		"trusted 2001:db8 OK":            "cidr table",
+		"trusted 2001:db8:1:2:3 OK":      "cidr table",
+		"trusted fd00::/8 OK":            "cidr table",
+		"trusted [2001:db8::1] OK":       "write 2001:db8::1",
+		"trusted 2001:db8:0::1 OK":       "write 2001:db8::1",
+		"trusted fe80::1%eth0 OK":        "write fe80::1",
+		"hosts 2001 REJECT":              "",
+		"hosts fd00: REJECT":             "",
+		"hosts 2001:db8: REJECT":         "",
+		"hosts 2001:db8:0:0 REJECT":      "",
+		"hosts 2001:db8:0:0:0 REJECT":    "cidr table",
+		"hosts 2001:db8:::1 REJECT":      "cidr table",
+		"hosts 1:2:3:4:5:6:7:8:9 REJECT": "cidr table",
+	})
+}
+
 // TestReview_KeyOfSeveralUses ensures that a key passes if any use of its table can look it up.
 func TestReview_KeyOfSeveralUses(t *testing.T) {
 	site := checktest.Site{Params: checktest.Params{"smtpd_helo_restrictions": "check_helo_access proxy:raft:hosts"}}
