@@ -30,11 +30,7 @@ func newPostscreen(svc *services) *postscreen {
 
 // screen returns the rejection of a client on the denylist, or nil. It records the tests that another client must pass.
 func (p *postscreen) screen(client smtpClient) *rejection {
-	// The parameter had another name before Postfix 3.6.
-	actionParameter := "postscreen_denylist_action"
-	if !p.config.isSet(actionParameter) {
-		actionParameter = "postscreen_blacklist_action"
-	}
+	actionParameter := p.config.service.NameInVersion("postscreen_denylist_action")
 
 	result := notListed
 	if client.specified() {

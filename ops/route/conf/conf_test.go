@@ -121,6 +121,39 @@ func TestConfig_Check(t *testing.T) {
 	}
 }
 
+// TestConfig_RenamedParameters ensures that each version of Postfix is judged by the name that it reads, and that a problem has the name
+// that is in main.cf.
+func TestConfig_RenamedParameters(t *testing.T) {
+	const services = `smtp inet n - n - 1 postscreen
+smtpd pass - - n - - smtpd
+lmtp unix - - n - - lmtp
+`
+	for _, renamed := range []struct{ oldName, newName, valid, lastOld, firstNew string }{
+		{"postscreen_blacklist_action", "postscreen_denylist_action", "drop", "3.5.25", "3.6.0"},
+		{"postscreen_dnsbl_whitelist_threshold", "postscreen_dnsbl_allowlist_threshold", "-1", "3.5.25", "3.6.0"},
+		{"smtpd_per_record_deadline", "smtpd_per_request_deadline", "yes", "3.6.4", "3.7.0"},
+		{"smtp_per_record_deadline", "smtp_per_request_deadline", "yes", "3.6.4", "3.7.0"},
+		{"lmtp_per_record_deadline", "lmtp_per_request_deadline", "yes", "3.6.4", "3.7.0"},
+	} {
+		for _, test := range []struct{ version, oldValue, newValue, want string }{
+			{version: renamed.lastOld, oldValue: "wrong", newValue: renamed.valid, want: renamed.oldName},
+			{version: renamed.lastOld, oldValue: renamed.valid, newValue: "wrong"},
+			{version: renamed.firstNew, oldValue: "wrong", newValue: "wrong", want: renamed.oldName},
+			{version: renamed.firstNew, oldValue: "wrong", newValue: renamed.valid},
+			{version: renamed.firstNew, oldValue: renamed.valid, newValue: "wrong", want: renamed.newName},
+		} {
+			mainCF := "mail_version=" + test.version + "\n" + renamed.oldName + "=" + test.oldValue + "\n" + renamed.newName + "=" + test.newValue
+			var got []string
+			for _, problem := range load(t, mainCF, services).Check(nil) {
+				got = append(got, problem.Parameter)
+			}
+			if strings.Join(got, " ") != test.want {
+				t.Errorf("%q: the problems are about %q, want %q", mainCF, got, test.want)
+			}
+		}
+	}
+}
+
 // smtpServices returns entries of master.cf for smtpd(8). Each argument is a name, optionally followed by options.
 func smtpServices(services ...string) string {
 	var text strings.Builder

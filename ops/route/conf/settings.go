@@ -130,9 +130,10 @@ func (s *Service) checkSettings() {
 func (s *Service) checkSyntax(daemon string) {
 	for _, typ := range valueTypes {
 		for _, name := range strings.Fields(forDaemon(namesByType[typ.name], daemon)) {
+			name = s.NameInVersion(name)
 			value, ok := s.lookup(name)
 			if ok && !typ.isValid(value) {
-				s.addBadValue(name, typ.want)
+				s.addBadValue(s.nameAsWritten(name), typ.want)
 			}
 		}
 	}
@@ -142,9 +143,10 @@ func (s *Service) checkSyntax(daemon string) {
 			continue
 		}
 		keywords := strings.Fields(p.keywords)
-		for _, word := range dict.Words(strings.ToLower(s.Value(p.parameter))) {
+		name := s.NameInVersion(p.parameter)
+		for _, word := range dict.Words(strings.ToLower(s.Value(name))) {
 			if !slices.Contains(keywords, word) {
-				s.addBadValue(p.parameter, "only the words "+strings.Join(keywords, ", "))
+				s.addBadValue(s.nameAsWritten(name), "only the words "+strings.Join(keywords, ", "))
 			}
 		}
 	}
