@@ -66,6 +66,34 @@ func TestConsole_HandOverInWarning(t *testing.T) {
 	r.hasValue("aliases", "jobs@example.com", "bob@example.com")
 }
 
+// TestConsole_HandOverChoices ensures that a departure has one checkbox for each address about which there is a choice, and no others.
+func TestConsole_HandOverChoices(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDesk(t)
+	r.put("aliases", "jobs@example.com", anna)
+	r.put("aliases", "careers@example.com", "jobs@example.com")
+	r.put("aliases", "postmaster@example.com", anna)
+	r.put("aliases", "hostmaster@example.com", "postmaster@example.com")
+	box := regexp.MustCompile(`name="hand_over" value="(\w+)@example.com"( checked)?`)
+
+	for _, test := range []struct{ fields, boxes, says string }{
+		{fields: "outcome reject", boxes: "careers, jobs", says: "If you name a successor, they also get the mail for"},
+		{fields: "outcome reject successor bob@example.com", boxes: "careers, jobs", says: "so it passes to"},
+		{fields: "outcome reject heir bob@example.com hand_over careers@example.com", boxes: "careers checked, jobs", says: "end too"},
+		{fields: "outcome reject heir bob@example.com hand_over jobs@example.com", boxes: "jobs checked", says: "so it passes to"},
+		{fields: "outcome moved successor anna@far.example", boxes: "careers, hostmaster, jobs, postmaster", says: "Nobody is left"},
+	} {
+		page := r.send(200, test.says, "/departure", append(strings.Fields(test.fields), "address", anna, "preview", "")...)
+		var boxes []string
+		for _, match := range box.FindAllStringSubmatch(page, -1) {
+			boxes = append(boxes, match[1]+match[2])
+		}
+		if got := strings.Join(boxes, ", "); got != test.boxes {
+			t.Errorf("%s: the checkboxes are %q, want %q", test.fields, got, test.boxes)
+		}
+	}
+}
+
 // TestConsole_TraceOfDeleted ensures that a trace links to the deletion of its address, as long as that matters and the reader may see it.
 func TestConsole_TraceOfDeleted(t *testing.T) {
 	t.Parallel()

@@ -14,15 +14,20 @@ type departurePage struct {
 	lastDay
 	Event people.Departure
 
-	// These are the checkboxes for Event.HandOver and Event.SamePerson.
-	Transferable []checkbox
-	Doubtful     []checkbox
+	handOver *handOverOffer // for Event.HandOver; nil if the person has no aliases to give away
+	Doubtful []checkbox     // for Event.SamePerson
 }
 
-// A handOverOffer lets the person who is warned that addresses end give them to a successor instead.
+// A handOverOffer lets the user give the aliases of a departing person to a successor. A page shows it once: in the warning that addresses
+// end if there is one, and otherwise among the fields of the form.
 type handOverOffer struct {
 	Addresses []checkbox
-	Successor string // if this is empty, the offer asks for one in the field "heir"
+
+	// NeedsSuccessor is true while none is entered. The warning then asks for one in the field "heir".
+	NeedsSuccessor bool
+
+	// Automatic has the addresses that would pass to a successor without a tick. Once one is entered, the preview says that instead.
+	Automatic []string
 }
 
 type checkbox struct {
@@ -63,9 +68,29 @@ func (p *departurePage) offerAddresses(r *request) error {
 		person := directory.Find(address)
 		p.Doubtful, p.Event.SamePerson = checkboxes(person.Doubtful(), r.Form["same_person"])
 		person = directory.Find(address, p.Event.SamePerson...)
-		p.Transferable, p.Event.HandOver = checkboxes(person.Transferable(), r.Form["hand_over"])
+		p.offerHandOver(directory.ChoicesFor(person, p.Event.Outcome, r.Form["hand_over"]), r.Form["hand_over"])
 		return nil
 	})
+}
+
+func (p *departurePage) offerHandOver(choices people.HandOverChoices, submitted []string) {
+	offer := &handOverOffer{NeedsSuccessor: p.Event.Successor == ""}
+	offer.Addresses, p.Event.HandOver = checkboxes(choices.Optional, submitted)
+	if offer.NeedsSuccessor {
+		offer.Automatic = choices.Automatic
+	}
+	if len(offer.Addresses) > 0 || len(offer.Automatic) > 0 {
+		p.handOver = offer
+	}
+}
+
+// HandOverInForm returns the offer for the fields of the form, or nil if there is none or a warning has it.
+func (p *departurePage) HandOverInForm() *handOverOffer {
+	isInWarning := slices.ContainsFunc(p.Warnings, func(w *warning) bool { return w.HandOver != nil })
+	if isInWarning && p.Entries > 0 {
+		return nil
+	}
+	return p.handOver
 }
 
 // checkboxes ignores a submitted value that is not offered. That is left from a preview for another address.
@@ -93,7 +118,11 @@ func (p *departurePage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 
-	p.offerHandOver()
+	for _, w := range p.Warnings {
+		if w.Field == endingAddressesField {
+			w.HandOver = p.handOver
+		}
+	}
 	for _, target := range p.Report.Targets {
 		p.Remarks = append(p.Remarks, "The address has led to "+target+", which stays. If that is the same person, tick it in the form.")
 	}
@@ -101,17 +130,6 @@ func (p *departurePage) preview(r *request) (*review, error) {
 		p.Lead = "This would remove " + e.Address + ". Nobody is known to gain or lose mail by that."
 	}
 	return current, nil
-}
-
-// offerHandOver repeats the checkboxes for a hand-over in the warning that addresses end. It leaves out the ticked ones, which
-// would have to be cleared in two places.
-func (p *departurePage) offerHandOver() {
-	unticked := slices.DeleteFunc(slices.Clone(p.Transferable), func(box checkbox) bool { return box.IsTicked })
-	for _, w := range p.Warnings {
-		if w.Field == endingAddressesField && len(unticked) > 0 {
-			w.HandOver = &handOverOffer{Addresses: unticked, Successor: p.Event.Successor}
-		}
-	}
 }
 
 func (p *departurePage) commit(r *request) (response, error) {

@@ -1,7 +1,6 @@
 package people
 
 import (
-	"maps"
 	"slices"
 
 	"postraft/dict/mailaddr"
@@ -35,13 +34,7 @@ func (p *departurePlanner) decideHandOver() error {
 	if err := p.checkHandOver(); err != nil {
 		return err
 	}
-	if len(p.HandOver) == 0 {
-		return nil
-	}
-	// Once jobs@ is the successor's, a list that names it no longer concerns the person. So the search is repeated.
-	id := p.person.owners.identity
-	id.handedOver = setOf(p.HandOver)
-	p.person = p.findByIdentity(id)
+	p.person = p.withoutAliases(p.person, p.HandOver)
 	return nil
 }
 
@@ -55,18 +48,70 @@ func (e Departure) heir() string {
 }
 
 func (p *departurePlanner) handOverRoleAddresses() {
-	isHandedOver := setOf(p.HandOver)
-	for _, alias := range slices.Concat(p.person.Aliases, p.person.Colleagues) {
-		if !isRoleAddress(alias.Key) || !p.Writable(alias.Table) || isHandedOver[alias.Key] {
+	for _, key := range p.roleAliases(p.person) {
+		if !slices.Contains(p.HandOver, key) {
+			p.remark("Somebody must get the mail for " + key + ", so it passes to " + p.Successor + " permanently.")
+		}
+	}
+	p.HandOver = distinct(p.HandOver, p.roleAliases(p.person))
+}
+
+// roleAliases returns the sorted keys of a person's aliases that pass to any heir, such as postmaster@.
+func (d *Directory) roleAliases(person Person) []string {
+	var keys []string
+	for _, alias := range slices.Concat(person.Aliases, person.Colleagues) {
+		if !isRoleAddress(alias.Key) || !d.Writable(alias.Table) {
 			continue
 		}
-		if !isRoot(alias.Key) && p.permanentHop(p.addressOf(alias.Place)).Mailbox == route.MailboxListed {
+		if !isRoot(alias.Key) && d.permanentHop(d.addressOf(alias.Place)).Mailbox == route.MailboxListed {
 			continue // The mail returns to that mailbox.
 		}
-		isHandedOver[alias.Key] = true
-		p.remark("Somebody must get the mail for " + alias.Key + ", so it passes to " + p.Successor + " permanently.")
+		keys = append(keys, alias.Key)
 	}
-	p.HandOver = slices.Sorted(maps.Keys(isHandedOver))
+	return distinct(keys)
+}
+
+// HandOverChoices divides the aliases that lead only to a departing person by who decides about them. Both lists are sorted.
+type HandOverChoices struct {
+	Optional  []string // pass to the successor only if they are in Departure.HandOver
+	Automatic []string // pass to any successor, such as postmaster@
+}
+
+// ChoicesFor returns the choices in a person's departure, of which the caller has already chosen some.
+//
+// An alias that leads to another one follows it to the successor. So once jobs@ is chosen, there is no choice about careers@, which leads
+// to jobs@, and neither list has it.
+func (d *Directory) ChoicesFor(person Person, outcome Outcome, chosen []string) HandOverChoices {
+	var automatic []string
+	if outcome != Moved {
+		automatic = d.roleAliases(person)
+	}
+	var optional []string
+	for _, key := range person.Transferable() {
+		if slices.Contains(chosen, key) && !slices.Contains(automatic, key) {
+			optional = append(optional, key)
+		}
+	}
+
+	// The search still finds the aliases that are handed over, but no longer those that lead to them.
+	remaining := d.withoutAliases(person, slices.Concat(automatic, optional))
+	for _, alias := range slices.Concat(remaining.Aliases, remaining.Colleagues) {
+		if d.Writable(alias.Table) && !slices.Contains(automatic, alias.Key) {
+			optional = append(optional, alias.Key)
+		}
+	}
+	return HandOverChoices{Optional: distinct(optional), Automatic: automatic}
+}
+
+// withoutAliases returns a person after some of their aliases have passed to somebody else. Once jobs@ is the successor's, a list that names
+// it no longer concerns the person, so the search is repeated.
+func (d *Directory) withoutAliases(person Person, keys []string) Person {
+	if len(keys) == 0 {
+		return person
+	}
+	id := person.owners.identity
+	id.handedOver = setOf(keys)
+	return d.findByIdentity(id)
 }
 
 // checkHandOver returns an error unless the successor is somebody else, and gets something that the person can give.
