@@ -19,6 +19,9 @@ func (n *Node) Suspend(d time.Duration) {
 	n.lookups.setLeaderTime(time.Now().Add(d))
 }
 
+// ReportsTwoClusters reports whether this node tells new nodes that a second cluster keeps them out.
+func (n *Node) ReportsTwoClusters() bool { return n.report.Load().TwoClusters.Text != "" }
+
 // RunNumber returns the number that identifies this run of the node.
 func (n *Node) RunNumber() uint64 { return n.lookups.statement().Run }
 

@@ -72,6 +72,7 @@ func TestWaiting_ExistingCluster(t *testing.T) {
 }
 
 // TestWaiting_TwoClusters ensures that a node which a second cluster keeps out soon names both, and gives up only an empty one.
+// The leader stops reporting two clusters once the other has gone.
 func TestWaiting_TwoClusters(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, clustertest.Growing)
@@ -103,8 +104,18 @@ func TestWaiting_TwoClusters(t *testing.T) {
 		other.Put("t", "key", "value")
 		awaitReason(c, n, "decide which to keep")
 
+		if !first.ReportsTwoClusters() {
+			t.Error("the leader does not report the second cluster")
+		}
+
 		other.Kill()
 		n.WaitReady()
+		c.Eventually("the leader stops reporting the second cluster", func() error {
+			if first.ReportsTwoClusters() {
+				return errors.New("it still does")
+			}
+			return nil
+		})
 	})
 }
 

@@ -93,6 +93,31 @@ func TestCache_DeletionByOtherClient(t *testing.T) {
 	c.want("status|1|value|||")
 }
 
+// TestCache_DeletionOfWaitingWrite ensures that "postmap -d" withdraws a buffered write of its key before it deletes the key from the raft
+// table. A write that was sent during that deletion could be committed after it, and would bring the key back.
+func TestCache_DeletionOfWaitingWrite(t *testing.T) {
+	buffer := proxy.NewCacheBuffer(nil, proxy.DefaultCacheBufferBytes)
+	h := serve(t, proxy.Config{Caches: buffer}, nil)
+	sentCh := make(chan []proxy.CacheWrite, 1)
+	h.tables.set("c", table{
+		kind:     dict.Fixed,
+		entries:  map[string]string{"k": "old"},
+		onDelete: func() { sentCh <- buffer.BeginUpdates() },
+	})
+	c := h.dial()
+	for _, key := range []string{"k", "other"} {
+		c.send("request|update|table|raft:c|flags|65920|key|" + key + "|value|new||")
+		c.want("status|0||")
+	}
+
+	c.send("request|delete|table|raft:c|flags|0|key|k||")
+	c.want("status|0||")
+	want := []proxy.CacheWrite{{Table: "c", Key: "other", Value: "new"}}
+	if sent := <-sentCh; !slices.Equal(sent, want) {
+		t.Errorf("during the deletion, the buffer sends %v, want %v", sent, want)
+	}
+}
+
 // A peersFunc implements proxy.CachePeers.
 type peersFunc func(ctx context.Context, table string, key []byte) bool
 

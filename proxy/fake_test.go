@@ -51,6 +51,7 @@ type table struct {
 	vanish  bool                 // the next update finds it dropped
 
 	onUpdate    func() // called at the start of each update, if not nil
+	onDelete    func() // called at the start of each deletion, if not nil
 	onExpensive func() // called by a lookup of the key "expensive", if not nil
 }
 
@@ -178,6 +179,9 @@ func (t *table) wait(ctx context.Context) error {
 }
 
 func (t *table) Delete(ctx context.Context, key []byte) (bool, error) {
+	if t.onDelete != nil {
+		t.onDelete()
+	}
 	t.set.mu.Lock()
 	defer t.set.mu.Unlock()
 	if err := t.ready(); err != nil {

@@ -29,6 +29,8 @@ func TestWriteDir_Passwords(t *testing.T) {
 		{table: "logins", usedBy: passwords, want: 0o600, warns: true},
 		{table: "exposed", usedBy: passwords, existing: 0o644, want: 0o644, warns: true},
 		{table: "protected", usedBy: passwords, existing: 0o640, want: 0o640},
+		{table: "also_before", usedBy: []string{"sender_dependent_relayhost_maps", "smtp_sasl_password_maps"}, want: 0o600, warns: true},
+		{table: "also_after", usedBy: []string{"smtp_sasl_password_maps", "smtp_tls_policy_maps"}, want: 0o600, warns: true},
 		{table: "relay_passwd", want: 0o600, warns: true},
 		{table: "sasl_access", usedBy: []string{"check_sasl_access"}, want: 0o644},
 		{table: "unused", want: 0o644},

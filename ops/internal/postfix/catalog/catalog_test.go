@@ -82,6 +82,11 @@ func TestHoldSecrets(t *testing.T) {
 	if !catalog.HoldSecrets(catalog.Use{Parameter: "transport_maps"}, catalog.Use{Parameter: "tls_server_sni_maps"}) {
 		t.Error("a second use makes private keys public")
 	}
+	passwords := catalog.Use{Parameter: "smtp_sasl_password_maps"}
+	relayhosts := catalog.Use{Parameter: "sender_dependent_relayhost_maps"}
+	if !catalog.HoldSecrets(passwords, relayhosts) || !catalog.HoldSecrets(relayhosts, passwords) {
+		t.Error("a second use makes passwords public")
+	}
 }
 
 // TestValidatesRecipients ensures that a transport table counts only if it also lists domains.
