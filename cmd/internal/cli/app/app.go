@@ -46,6 +46,7 @@ type App struct {
 	fingerprint  string
 	Timeout      time.Duration
 	TimeoutGiven bool
+	agentGiven   bool // a flag has selected the agent, and not just the environment
 
 	// These are flags that several commands have.
 	Local   bool

@@ -5,6 +5,7 @@ package app
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,6 +46,7 @@ func (a *App) AddGlobalFlags(flags *pflag.FlagSet) {
 // CheckGlobalFlags validates the global flags, and reads the token if one is needed.
 func (a *App) CheckGlobalFlags(cmd *cobra.Command, _ []string) error {
 	a.TimeoutGiven = cmd.Flags().Changed("timeout")
+	a.agentGiven = slices.ContainsFunc([]string{"run-dir", "api", "token-file", "api-fingerprint"}, cmd.Flags().Changed)
 	if a.Timeout <= 0 {
 		return fmt.Errorf("--timeout %v: must be greater than 0", a.Timeout)
 	}

@@ -80,6 +80,19 @@ func looksLikeFlag(arg string) bool {
 	return strings.HasPrefix(arg, "-") && arg != StdioName
 }
 
+// GivenAgentFlags returns the words that a command needs in order to reach the present agent from the same shell. It returns "" unless
+// a flag has selected that agent.
+func (a *App) GivenAgentFlags() string {
+	if !a.agentGiven {
+		return ""
+	}
+	var words []string
+	for _, word := range a.agentFlags() {
+		words = append(words, screen.ShellWord(word))
+	}
+	return strings.Join(words, " ")
+}
+
 // agentFlags returns the flags that select the present agent, both with the present environment variables and without them. So a flag
 // with its default value is needed too if it has overridden a variable.
 func (a *App) agentFlags() []string {

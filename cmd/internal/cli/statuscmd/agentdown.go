@@ -60,6 +60,7 @@ func (c *statusCommand) printAgentDown(err error) {
 	failure := api.Classify(err)
 	if failure.Reason == api.ReasonNodeLeft && !c.postfixNeedsAgent() {
 		c.PrintWrapped("This node has left its cluster or was removed, so its agent stays stopped.")
+		c.printAgentFlags(failure.Next)
 		c.PrintSteps("  ", failure.Next)
 		return
 	}

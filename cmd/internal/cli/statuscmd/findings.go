@@ -54,6 +54,7 @@ func (c *statusCommand) quickCheck(ctx context.Context, status api.Status) findi
 func (c *statusCommand) printFindings(found findings, first int) {
 	for i, problem := range found.problems[:min(len(found.problems), maxShownFindings)] {
 		c.PrintBlankLine()
+		c.printAgentFlags(problem.Hint)
 		c.PrintItem(itemNumber(first+i), problem.Fact())
 		c.PrintItem("   found  ", "by postraft check, as "+string(problem.Kind))
 		c.PrintSteps("   do     ", problem.Hint)

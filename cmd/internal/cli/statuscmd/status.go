@@ -4,6 +4,7 @@ package statuscmd
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -24,6 +25,8 @@ type statusCommand struct {
 	ready     bool
 	check     bool
 	verbose   bool
+
+	hasPrintedAgentFlags bool
 }
 
 // New returns the command "postraft status".
@@ -147,6 +150,7 @@ func (c *statusCommand) showStatus(ctx context.Context) error {
 	c.printVerdict(incidents, c.quickCheck(ctx, status))
 	c.PrintBlankLine()
 	if c.verbose {
+		c.printAgentFlags(slices.Concat(status.Warnings, status.Notes)...)
 		c.printText(status)
 	} else {
 		c.printOverview(status)

@@ -117,6 +117,7 @@ func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
 
 	for i, incident := range incidents {
 		c.PrintBlankLine()
+		c.printAgentFlags(incident.Summary, incident.Cause, incident.Action)
 		c.PrintItem(itemNumber(i+1), incident.Summary)
 		if !incident.Since.IsZero() {
 			c.PrintItem("   since  ", incident.Since.Local().Format(time.DateTime))
