@@ -11,10 +11,11 @@ import (
 	"postraft/fsm"
 )
 
-// An alterResult is the JSON result of "postraft table create" and "postraft table set".
-type alterResult struct {
-	Index   uint64 `json:"index"`
-	Changed bool   `json:"changed"`
+// A createResult is the JSON result of "postraft table create".
+type createResult struct {
+	Index   uint64   `json:"index"`
+	Changed bool     `json:"changed"`
+	Notices []string `json:"notices,omitempty"` // as in api.Review
 }
 
 // createCommand implements "postraft table create".
@@ -30,6 +31,8 @@ func newCreateCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create an empty table",
+		Long: `Creates an empty table. If Postfix already expects its recipients or domains in that table, it then rejects the mail that it has
+deferred so far, and the command warns of that. Use "postraft table import" or "postraft table restore" for such a table instead.`,
 		Example: `  postraft table create client_access --type cidr
   postraft table create verify_cache --max-entries 100000 --expire-after 31d`,
 		Args: app.ExactArgs(1),
@@ -54,7 +57,7 @@ func (c *createCommand) run(ctx context.Context, args []string) error {
 		return err
 	}
 
-	agent := c.Client()
+	agent := c.Reviewed(c.Client())
 	err := agent.ChangeTable(ctx, &fsm.Create{
 		Table:        name,
 		Type:         fsm.TableType(c.tableType),
@@ -64,12 +67,19 @@ func (c *createCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	result := alterResult{Index: agent.Index(), Changed: agent.Changed()}
+	result := createResult{Index: agent.Index(), Changed: agent.Changed(), Notices: c.Review.Notices}
 	if !result.Changed {
 		done := app.Confirmationf("Nothing was changed, because table %s already exists.", name)
 		return c.PrintChange(done, result, "%s: exists already", name)
 	}
 	done := app.Confirmationf("Created table %s (%s in main.cf).", name, describe.PostfixName(name)).
 		WithUndo(c.Suggest("table drop", name))
-	return c.PrintChange(done, result, "%s: created; Postfix names it %s", name, describe.PostfixName(name))
+	if err := c.PrintChange(done, result, "%s: created; Postfix names it %s", name, describe.PostfixName(name)); err != nil {
+		return err
+	}
+	// The notices are printed after this method has returned. They come from the agent, so their commands lack the flags that select it.
+	if flags := c.GivenAgentFlags(); flags != "" && len(result.Notices) > 0 {
+		c.Tell("For this agent, add: "+flags, "")
+	}
+	return nil
 }

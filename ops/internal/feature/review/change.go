@@ -31,6 +31,7 @@ type Change struct {
 	attempts int      // calls of Inspect so far
 	policy   policy   // for the latest plan
 	findings findings // for the latest plan
+	notices  []string // for the latest plan; see emptytable.go
 }
 
 // Advise starts the review of a change. It is a service.NewAdviser.
@@ -42,6 +43,7 @@ func (r *Reviewer) Advise(session *service.Session, opts service.WriteOptions) s
 func (c *Change) Inspect(ctx context.Context, plan *tables.Plan) error {
 	c.attempts++
 	c.policy = policyFor(plan, c.request)
+	c.notices = c.emptyTableNotices(ctx, plan)
 	if !c.findings.applyTo(plan) {
 		c.findings = c.examine(ctx, plan)
 	}

@@ -74,7 +74,11 @@ func (c *Change) logUnseen(changed []string) {
 
 // summary returns what the replies to a dry run and to a committed change have in common.
 func (c *Change) summary() api.Review {
-	review := api.Review{Problems: c.findings.report.Problems, Unchecked: c.findings.report.Unchecked}
+	review := api.Review{
+		Problems:  c.findings.report.Problems,
+		Unchecked: c.findings.report.Unchecked,
+		Notices:   c.notices,
+	}
 	if c.findings.view == nil || !c.policy.expectsCompleteness() {
 		return review
 	}

@@ -22,11 +22,7 @@ type setting struct {
 
 // Uses returns each use of a table in main.cf and in the options of master.cf, without duplicates.
 func (s Setup) Uses() []catalog.Use {
-	settings := settingsOf(s.Config.Parameters())
-	for _, service := range s.Config.Services() {
-		settings = append(settings, settingsOf(service.Overrides())...)
-	}
-
+	settings := s.settings()
 	var uses []catalog.Use
 	for _, setting := range settings {
 		for _, use := range setting.uses() {
@@ -47,6 +43,24 @@ func (s Setup) RaftTableUses() map[string][]catalog.Use {
 		}
 	}
 	return uses
+}
+
+// UsesAmongEmptyTables returns the uses of a raft table in those parameters whose other tables, if there are any, are all empty raft tables.
+// Any other kind of table may have entries.
+func (s Setup) UsesAmongEmptyTables(name string, isEmpty func(raftTable string) bool) []catalog.Use {
+	mayHaveEntries := func(use catalog.Use) bool {
+		table := s.raftTableOf(use.Table)
+		return table == "" || (table != name && !isEmpty(table))
+	}
+	var found []catalog.Use
+	for _, setting := range s.settings() {
+		uses := setting.uses()
+		position := slices.IndexFunc(uses, func(use catalog.Use) bool { return s.raftTableOf(use.Table) == name })
+		if position >= 0 && !slices.ContainsFunc(uses, mayHaveEntries) {
+			found = append(found, uses[position])
+		}
+	}
+	return found
 }
 
 // FirstParameters returns the first parameter that needs each raft table. A daemon creates its cache itself.
@@ -109,6 +123,15 @@ func (s Setup) isReadByPostfix(parameter string) bool {
 	_, isList := restrictionListOf(parameter)
 	isClass := slices.Contains(dict.Words(s.Config.Value("smtpd_restriction_classes")), parameter)
 	return isList || isClass || catalog.Lists(parameter)
+}
+
+// settings returns the settings that may use tables: first those of main.cf, and then those of each service.
+func (s Setup) settings() []setting {
+	settings := settingsOf(s.Config.Parameters())
+	for _, service := range s.Config.Services() {
+		settings = append(settings, settingsOf(service.Overrides())...)
+	}
+	return settings
 }
 
 // settingsOf returns the parameters that may use tables, sorted by name.
