@@ -6,6 +6,8 @@ package app
 // sentence such as "Imported FILE into TABLE: 2 added.", usually with the command that undoes the change.
 
 import (
+	"fmt"
+
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
@@ -23,18 +25,36 @@ func (a *App) PrintSync(result tables.ImportResult) error {
 func (a *App) PrintImport(done Confirmation, reply api.ImportReply) error {
 	result := reply.ImportResult
 	reply.Review = a.Review
+	isForPerson := result.DryRun && a.PreviewsForPerson()
 	// Scripts expect standard output to have only the counts, and standard error to be empty without a reason.
-	if a.Review.Preview != nil && !a.JSON && (a.Review.Preview.AffectsMail || a.IsInteractive()) {
+	if a.Review.Preview != nil && a.Review.Preview.AffectsMail && !a.JSON && !isForPerson {
 		a.WritePreviewEntries(screen.ResultWriter(a.Stderr))
 		a.WritePreviewRoutes(screen.ResultWriter(a.Stderr))
 	}
 	if result.Refused != "" {
 		a.Warnf("without --dry-run this would be refused: %s", result.Refused)
 	}
+	if isForPerson {
+		a.PrintPreview(describePlannedImport(result))
+		return nil
+	}
 	if result.DryRun {
 		return a.PrintResult(reply, "%s: %s (dry run: nothing was changed)", result.Table, describe.ImportCounts(result))
 	}
 	return a.PrintChange(done, reply, "%s: %s", result.Table, describe.ImportCounts(result))
+}
+
+// describePlannedImport says what the import of a dry run would do to its table.
+func describePlannedImport(result tables.ImportResult) string {
+	counts := describe.EntryCounts{Added: result.Added, Changed: result.Changed, Removed: result.Removed}
+	switch {
+	case !hasChangedTable(result):
+		return fmt.Sprintf("The table %s already has that content.", result.Table)
+	case result.Was == 0:
+		return describe.PlannedCreation(result.Table, result.Added)
+	default:
+		return describe.PlannedChange(result.Table, counts)
+	}
 }
 
 // DescribeImport returns the confirmation of an import, with its undo. action starts the sentence, as in "Imported FILE into TABLE".

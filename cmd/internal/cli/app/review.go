@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
@@ -76,16 +75,36 @@ func (a *App) WarnOfProblems(review api.Review) {
 	}
 }
 
-// PrintDryRun prints the result of a dry run: the document with --json, and otherwise the preview.
-func (a *App) PrintDryRun(document any) error {
+// PrintDryRun prints the result of a dry run: the document with --json, and otherwise the preview. Only a terminal gets the sentences in
+// lead; see PrintPreview.
+func (a *App) PrintDryRun(document any, lead ...string) error {
 	a.WarnOfRefusal()
-	if a.JSON {
+	switch {
+	case a.JSON:
 		return a.PrintJSON(document)
+	case a.PreviewsForPerson():
+		a.PrintPreview(lead...)
+	default:
+		a.WritePreviewEntries(a.Out)
+		a.WritePreviewRoutes(a.Out)
+		a.Printf("dry run: nothing was changed")
 	}
-	a.WritePreviewEntries(a.Out)
-	a.WritePreviewRoutes(a.Out)
-	a.Printf("dry run: nothing was changed")
 	return nil
+}
+
+// PreviewsForPerson reports whether a dry run must use PrintPreview. Otherwise it keeps to the lines that scripts parse.
+func (a *App) PreviewsForPerson() bool {
+	return !a.JSON && screen.IsTerminal(a.Stdout)
+}
+
+// PrintPreview prints the whole result of a dry run for a person. It opens with the sentences in lead, which say what the command would do
+// to whole tables.
+func (a *App) PrintPreview(lead ...string) {
+	var preview api.Preview
+	if a.Review.Preview != nil {
+		preview = *a.Review.Preview
+	}
+	describe.PrintPreview(a.Screen, lead, preview)
 }
 
 // WarnOfRefusal says why the change of a dry run would be refused, if it would.
@@ -95,7 +114,7 @@ func (a *App) WarnOfRefusal() {
 	}
 }
 
-// WritePreviewEntries writes the line TABLE<tab>KEY<tab>OLD -> NEW for each entry in the preview.
+// WritePreviewEntries writes the line TABLE<tab>KEY<tab>OLD -> NEW for each entry in the preview. Scripts parse it.
 func (a *App) WritePreviewEntries(out io.Writer) {
 	preview := a.Review.Preview
 	if preview == nil {
@@ -112,7 +131,7 @@ func (a *App) WritePreviewEntries(out io.Writer) {
 	}
 }
 
-// WritePreviewRoutes writes what becomes of mail for the addresses in the preview.
+// WritePreviewRoutes writes what becomes of mail for the addresses in the preview. Scripts parse it.
 func (a *App) WritePreviewRoutes(out io.Writer) {
 	if a.Review.Preview == nil {
 		return
@@ -120,39 +139,5 @@ func (a *App) WritePreviewRoutes(out io.Writer) {
 	for _, route := range a.Review.Preview.Routes {
 		fmt.Fprintf(out, "mail for %s\n  before: %s\n  after:  %s\n",
 			screen.OneLine(route.Address), screen.OneLine(route.Before), screen.OneLine(route.After))
-	}
-	if a.IsInteractive() {
-		a.writeEffects(screen.ResultWriter(a.Stderr))
-	}
-}
-
-// writeEffects writes who gains and who loses mail. That is for people; a script finds it in the JSON.
-func (a *App) writeEffects(out io.Writer) {
-	const maxShown = 20
-	effects := a.Review.Preview.Effects
-	for _, effect := range effects[:min(len(effects), maxShown)] {
-		subject := "the mail for " + screen.OneLine(effect.Address)
-		writeShift(out, subject, effect.Now)
-		if effect.AfterExpiry != nil {
-			writeShift(out, subject+" after an expiry", *effect.AfterExpiry)
-		}
-		if effect.Unknown {
-			fmt.Fprintf(out, "who gets %s is not known\n", subject)
-		}
-		if effect.Caution == api.BlocksDomain {
-			fmt.Fprintf(out, "this blocks the hosted domain %s\n", screen.OneLine(effect.Address))
-		}
-	}
-	if len(effects) > maxShown || len(effects) > 0 && a.Review.Preview.MoreEffects {
-		fmt.Fprintln(out, "the mail for further addresses may change too")
-	}
-}
-
-func writeShift(out io.Writer, subject string, shift api.Shift) {
-	if len(shift.Gains) > 0 {
-		fmt.Fprintf(out, "gains %s: %s\n", subject, screen.OneLine(strings.Join(shift.Gains, ", ")))
-	}
-	if len(shift.Loses) > 0 {
-		fmt.Fprintf(out, "loses %s: %s\n", subject, screen.OneLine(strings.Join(shift.Loses, ", ")))
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
+	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict/plural"
 	"postraft/ops/api"
@@ -74,11 +75,14 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if c.JSON {
+	switch {
+	case c.JSON:
 		if err := c.PrintJSON(replaceResult{Replaced: result, Review: c.Review}); err != nil {
 			return err
 		}
-	} else {
+	case result.DryRun && len(result.Changes) > 0 && c.PreviewsForPerson():
+		c.printPreview(result)
+	default:
 		c.printText(result)
 		c.WritePreviewRoutes(screen.ResultWriter(c.Stderr))
 	}
@@ -93,6 +97,33 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 			Advise("search for the address with: %s", c.Suggest("find", c.request.Old))
 	}
 	return c.WaitAllIfRequested(ctx, result.Index)
+}
+
+// printPreview prints a dry run for a person. It lists all entries, whereas the agent's preview has only the first ones.
+func (c *replaceCommand) printPreview(result tables.Replaced) {
+	var preview api.Preview
+	if c.Review.Preview != nil {
+		preview = *c.Review.Preview
+	}
+	preview.Entries = nil
+	preview.MoreEntries = 0
+	for _, change := range result.Changes {
+		entry := api.EntryChange{
+			Key:        change.Key,
+			KeyBase64:  change.KeyBase64,
+			Old:        &change.Old,
+			OldExpires: change.Expires,
+			NewExpires: change.Expires,
+		}
+		if change.Value != "" {
+			entry.New = &change.Value
+		}
+		preview.Entries = append(preview.Entries, api.PreviewEntry{Table: change.Table, EntryChange: entry})
+	}
+	describe.PrintPreview(c.Screen, nil, preview)
+	for _, skipped := range result.Skipped {
+		c.PrintWrappedf("This would skip %s of %s: %s.", plural.Count(skipped.Entries, "entry", "entries"), skipped.Table, skipped.Why)
+	}
 }
 
 // printText prints each change, the tables that were skipped, and a summary.

@@ -270,6 +270,10 @@ func withoutFindingsOf(review, earlier api.Review) api.Review {
 }
 
 func (c *restoreCommand) printChanges(report api.RestoreReport) {
+	if c.PreviewsForPerson() {
+		c.PrintPreview(describePlannedRestore(report)...)
+		return
+	}
 	for _, table := range report.Changes {
 		c.Printf("%s", describeRestoredTable(table))
 	}

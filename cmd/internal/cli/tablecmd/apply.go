@@ -126,6 +126,10 @@ func (c *applyCommand) print(reply api.ApplyReply) error {
 	for _, line := range reply.Summary {
 		c.Printf("%s", screen.OneLine(line))
 	}
+	if c.dryRun && c.PreviewsForPerson() {
+		c.PrintPreview(describePlannedApply(reply)...)
+		return nil
+	}
 	c.WritePreviewEntries(c.Out)
 	c.WritePreviewRoutes(c.Out)
 	for _, table := range reply.Tables {
@@ -144,6 +148,27 @@ func (c *applyCommand) print(reply api.ApplyReply) error {
 		return c.PrintChange(done, reply, "applied; to revert it: %s", c.UndoByIndex(reply.Index))
 	}
 	return nil
+}
+
+// describePlannedApply returns a sentence for each table that the files would change, and one about the tables that have no file.
+func describePlannedApply(reply api.ApplyReply) []string {
+	var sentences []string
+	for _, table := range reply.Tables {
+		switch {
+		case table.Created:
+			sentences = append(sentences, describe.PlannedCreation(table.Table, table.Added))
+		case table.Modified:
+			counts := describe.EntryCounts{Added: table.Added, Changed: table.Changed, Removed: table.Removed}
+			sentences = append(sentences, describe.PlannedChange(table.Table, counts))
+		}
+	}
+	if !reply.Changed {
+		sentences = append(sentences, "The tables already equal the directory.")
+	}
+	if len(reply.WithoutFile) > 0 {
+		sentences = append(sentences, "These tables have no file, and would be left alone: "+strings.Join(reply.WithoutFile, ", ")+".")
+	}
+	return sentences
 }
 
 func describeApplied(table tables.AppliedTable) string {

@@ -10,6 +10,7 @@ import (
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/client"
 )
 
@@ -42,7 +43,11 @@ func (c *dropOrRenameCommand) runDrop(ctx context.Context, args []string) error 
 
 	// The client has stored the agent's findings about the change in c.Review, such as its effect on mail.
 	if c.dryRun {
-		return c.PrintDryRun(app.ChangeResult{Changed: agent.Changed(), DryRun: true, Review: c.Review})
+		var deleted api.Preview
+		if preview := c.Review.Preview; preview != nil {
+			deleted = api.Preview{Entries: preview.Entries, MoreEntries: preview.MoreEntries}
+		}
+		return c.printDryRun(agent, "This would drop the table "+name+".", deleted)
 	}
 	if c.JSON {
 		return c.PrintJSON(app.ChangeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.Review})

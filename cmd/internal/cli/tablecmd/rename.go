@@ -9,6 +9,7 @@ import (
 	"postraft/cmd/internal/cli/describe"
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/api"
 )
 
 func newRenameCommand(a *app.App) *cobra.Command {
@@ -42,7 +43,7 @@ func (c *dropOrRenameCommand) runRename(ctx context.Context, args []string) erro
 		return err
 	}
 	if c.dryRun {
-		return c.PrintDryRun(app.ChangeResult{Changed: agent.Changed(), DryRun: true, Review: c.Review})
+		return c.printDryRun(agent, "This would rename the table "+oldName+" to "+newName+".", api.Preview{})
 	}
 	result := app.ChangeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.Review}
 	done := app.Confirmationf("Renamed table %s to %s (%s in main.cf).", oldName, newName, describe.PostfixName(newName)).

@@ -30,6 +30,17 @@ func (c *dropOrRenameCommand) addFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&c.force, "force", false, app.ForceProblemsHelp+"; this does not replace --yes")
 }
 
+// printDryRun prints the result of a dry run. A person gets the sentence and the details instead of the agent's preview. That shows who
+// would lose mail if the table were empty, whereas Postfix defers the mail while it is missing, as the warnings of the review say.
+func (c *dropOrRenameCommand) printDryRun(agent *client.Client, sentence string, details api.Preview) error {
+	if !c.PreviewsForPerson() {
+		return c.PrintDryRun(app.ChangeResult{Changed: agent.Changed(), DryRun: true, Review: c.Review})
+	}
+	c.WarnOfRefusal()
+	describe.PrintPreview(c.Screen, []string{sentence}, details)
+	return nil
+}
+
 // confirmUnused asks for confirmation if Postfix has recently used a table. Scripts only get a warning.
 func (c *dropOrRenameCommand) confirmUnused(ctx context.Context, agent *client.Client, table string) error {
 	uses, err := agent.TableUses(ctx, table)

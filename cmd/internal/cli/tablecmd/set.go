@@ -57,7 +57,11 @@ func (c *setCommand) run(ctx context.Context, args []string) error {
 		return err
 	}
 	if c.dryRun {
-		return c.PrintDryRun(app.ChangeResult{Changed: agent.Changed(), DryRun: true, Review: c.Review})
+		result := app.ChangeResult{Changed: agent.Changed(), DryRun: true, Review: c.Review}
+		if !result.Changed {
+			return c.PrintDryRun(result, "The table "+name+" already has those settings.")
+		}
+		return c.PrintDryRun(result, "This would change the settings of "+name+".")
 	}
 	if c.JSON {
 		return c.PrintJSON(app.ChangeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.Review})
