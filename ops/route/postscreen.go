@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/internal/postfix/parameter"
 	"postraft/ops/route/internal/smtp"
 )
 
@@ -30,7 +31,7 @@ func newPostscreen(svc *services) *postscreen {
 
 // screen returns the rejection of a client on the denylist, or nil. It records the tests that another client must pass.
 func (p *postscreen) screen(client smtpClient) *rejection {
-	actionParameter := p.config.service.NameInVersion("postscreen_denylist_action")
+	actionParameter := parameter.NameIn(p.config.peek("mail_version"), "postscreen_denylist_action")
 
 	result := notListed
 	if client.specified() {

@@ -130,7 +130,7 @@ func (s *Service) checkSettings() {
 func (s *Service) checkSyntax(daemon string) {
 	for _, typ := range valueTypes {
 		for _, name := range strings.Fields(forDaemon(namesByType[typ.name], daemon)) {
-			name = s.NameInVersion(name)
+			name = s.nameInVersion(name)
 			value, ok := s.lookup(name)
 			if ok && !typ.isValid(value) {
 				s.addBadValue(s.nameAsWritten(name), typ.want)
@@ -143,7 +143,7 @@ func (s *Service) checkSyntax(daemon string) {
 			continue
 		}
 		keywords := strings.Fields(p.keywords)
-		name := s.NameInVersion(p.parameter)
+		name := s.nameInVersion(p.parameter)
 		for _, word := range dict.Words(strings.ToLower(s.Value(name))) {
 			if !slices.Contains(keywords, word) {
 				s.addBadValue(s.nameAsWritten(name), "only the words "+strings.Join(keywords, ", "))

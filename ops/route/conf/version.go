@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/ops/internal/postfix/parameter"
 	"postraft/proxy/postcmd"
 )
 
@@ -30,38 +31,18 @@ func (s *Service) Replacement(name string) string {
 	return replacement
 }
 
-// A rename is the earlier name of a parameter, and the version of Postfix 3 that has replaced it.
-type rename struct {
-	oldName string
-	minor   int
-}
-
-// renames lists, by their present names, the modelled parameters that Postfix has renamed since version 3.5. An earlier version ignores
-// the new name. A later one reads only that, but takes its default from the old name.
-var renames = map[string]rename{
-	"postscreen_denylist_action":           {oldName: "postscreen_blacklist_action", minor: 6},
-	"postscreen_dnsbl_allowlist_threshold": {oldName: "postscreen_dnsbl_whitelist_threshold", minor: 6},
-	"lmtp_per_request_deadline":            {oldName: "lmtp_per_record_deadline", minor: 7},
-	"smtp_per_request_deadline":            {oldName: "smtp_per_record_deadline", minor: 7},
-	"smtpd_per_request_deadline":           {oldName: "smtpd_per_record_deadline", minor: 7},
-}
-
-// NameInVersion returns the name under which this version of Postfix reads a parameter, given its present name.
-func (s *Service) NameInVersion(parameter string) string {
-	renamed, isRenamed := renames[parameter]
-	if isRenamed && !s.atLeast(3, renamed.minor) {
-		return renamed.oldName
-	}
-	return parameter
+// nameInVersion returns the name under which this version of Postfix reads the parameter with a present name.
+func (s *Service) nameInVersion(name string) string {
+	return parameter.NameIn(s.Value("mail_version"), name)
 }
 
 // nameAsWritten returns the name under which the operator has set a parameter. That is its old name if the value comes from there.
-func (s *Service) nameAsWritten(parameter string) string {
-	renamed, isRenamed := renames[parameter]
-	if isRenamed && s.Value(parameter) != "" && s.Value(parameter) == s.Value(renamed.oldName) {
-		return renamed.oldName
+func (s *Service) nameAsWritten(name string) string {
+	oldName, isRenamed := parameter.OldName(name)
+	if isRenamed && s.Value(name) != "" && s.Value(name) == s.Value(oldName) {
+		return oldName
 	}
-	return parameter
+	return name
 }
 
 // FiltersRejections reports whether the daemon passes its 4xx and 5xx replies through smtpd_reject_filter_maps.
