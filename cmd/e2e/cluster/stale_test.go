@@ -28,8 +28,7 @@ func TestStale_WithoutLeader(t *testing.T) {
 	relay.Start()
 	other.Start()
 	relay.WaitFor("a leader", func(s map[string]any) bool { return s["ready"] == true && s["leader"] != "" })
-	relay.OK("table", "create", "users")
-	relay.OK("put", "users", "ann@relay.test", "OK")
+	relay.Must("ann@relay.test OK\n", "table", "import", "users", "-")
 
 	expectRule := func(reason string) {
 		t.Helper()

@@ -74,7 +74,7 @@ func TestProblems_Commands(t *testing.T) {
 	config := filepath.Join(dir, "postraft.cf")
 	writeOldFile(t, config, "")
 	n := startMailSite(t, dir, "--config", config)
-	n.OK("table", "create", "aliases")
+	createUsedTable(t, n, "aliases")
 	if r := n.Run("check", "--json"); r.Code != 0 || r.Err != "" || !strings.Contains(r.Out, `"problems": []`) {
 		t.Errorf("a sound site gives %+v", r)
 	}
@@ -224,7 +224,7 @@ func TestProblems_LocalTables(t *testing.T) {
 	writeOldFile(t, dir+"/main.cf", local.Replace(mailSiteMainCF))
 	writeOldFile(t, dir+"/master.cf", mailSiteMasterCF+"smtp unix - - n - - smtp\n")
 	n := clitest.StartAgent(t, "--postfix-config", dir)
-	n.OK("table", "create", "recipients")
+	createUsedTable(t, n, "recipients")
 	n.OK("table", "set", "recipients", "--on-problem", "refuse")
 	n.OK("put", "recipients", "ann@example.com", "OK")
 
@@ -239,7 +239,7 @@ func TestProblems_LocalTables(t *testing.T) {
 func TestProblems_UndoOfRestore(t *testing.T) {
 	t.Parallel()
 	n := startMailSite(t, kit.ShortDir(t))
-	n.OK("table", "create", "aliases")
+	createUsedTable(t, n, "aliases")
 	n.OK("table", "set", "aliases", "--on-problem", "refuse")
 	snapshot := filepath.Join(t.TempDir(), "snapshot")
 	n.OK("snapshot", "save", snapshot)
@@ -268,4 +268,12 @@ func TestProblems_UndoOfRestore(t *testing.T) {
 	n.OK("put", "newer", "key", "value")
 	restoreAndUndo()
 	n.OK("get", "newer", "key")
+}
+
+// createUsedTable creates an empty table in which Postfix already expects recipients. That must succeed, with a warning.
+func createUsedTable(t *testing.T, n *clitest.Node, table string) {
+	t.Helper()
+	if r := n.Run("table", "create", table); r.Code != cli.ExitOK || !strings.Contains(r.Err, "table "+table+" is empty") {
+		t.Fatalf("table create %s: %+v", table, r)
+	}
 }
