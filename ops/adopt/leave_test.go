@@ -8,7 +8,7 @@ import (
 
 // TestPlan_WrongDirection ensures that the methods for a revert neither panic nor do anything for the plan of a migration.
 func TestPlan_WrongDirection(t *testing.T) {
-	p, err := plainSite().inspect(t).NewPlan(Options{})
+	p, err := inspect(t, adopttest.PlainSite()).NewPlan(Options{})
 	adopttest.Must(t, err)
 
 	adopttest.WantFailure(t, p.CompareFiles(t.Context(), silentPostfix(), nil), notARevert)
@@ -23,7 +23,7 @@ func TestPlan_WrongDirection(t *testing.T) {
 
 // TestPlan_ForceAfterPlanning ensures that an option which the caller sets on a finished revert takes effect.
 func TestPlan_ForceAfterPlanning(t *testing.T) {
-	p, err := migratedSite().inspect(t).NewLeave(nil)
+	p, err := inspect(t, adopttest.MigratedSite()).NewLeave(nil)
 	adopttest.Must(t, err)
 	p.Tables[0].planned.Check = &Check{Error: "it cannot be read"}
 	adopttest.WantError(t, "without Force", p.CheckOriginals(), "it cannot be read")

@@ -6,7 +6,6 @@ package adopt
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,20 +18,20 @@ import (
 func TestRelay_RecordedMigrations(t *testing.T) {
 	agent := adopttest.Agent(t) // It has no tables. Only --watch asks it for one.
 	for name, test := range map[string]struct {
-		site    site
+		site    adopttest.Site
 		options Options
 	}{
-		"first":       {site: plainSite()},
-		"first-alias": {site: plainSite(), options: Options{Alias: true, NoMirrors: true}},
-		"first-watch": {site: plainSite(), options: Options{Watch: []string{"virtual"}, Except: []string{"alias_maps"}}},
-		"drift":       {site: driftedSite(), options: Options{Repair: true}},
-		"lost-record": {site: driftedSite().withoutRecord()},
-		"retyped":     {site: retypedSite(), options: Options{Repair: true}},
-		"later-watch": {site: migratedSite(), options: Options{Watch: []string{"nets"}}},
+		"first":       {site: adopttest.PlainSite()},
+		"first-alias": {site: adopttest.PlainSite(), options: Options{Alias: true, NoMirrors: true}},
+		"first-watch": {site: adopttest.PlainSite(), options: Options{Watch: []string{"virtual"}, Except: []string{"alias_maps"}}},
+		"drift":       {site: adopttest.DriftedSite(), options: Options{Repair: true}},
+		"lost-record": {site: adopttest.DriftedSite().WithoutRecord()},
+		"retyped":     {site: adopttest.RetypedSite(), options: Options{Repair: true}},
+		"later-watch": {site: adopttest.MigratedSite(), options: Options{Watch: []string{"nets"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			relay := test.site.inspect(t)
+			relay := inspect(t, test.site)
 			relay.config.Agent = agent
 			p, err := relay.NewPlan(test.options)
 			adopttest.Must(t, err)
@@ -46,9 +45,9 @@ func TestRelay_RecordedMigrations(t *testing.T) {
 
 // TestRelay_RecordedByHand ensures that the commands for a migration by hand are as recorded.
 func TestRelay_RecordedByHand(t *testing.T) {
-	for name, site := range map[string]site{"by-hand": plainSite(), "by-hand-drift": driftedSite()} {
+	for name, site := range map[string]adopttest.Site{"by-hand": adopttest.PlainSite(), "by-hand-drift": adopttest.DriftedSite()} {
 		t.Run(name, func(t *testing.T) {
-			relay := site.inspect(t)
+			relay := inspect(t, site)
 			p, err := relay.NewPlanByHand(Options{Only: []string{"virtual_alias_maps", "mynetworks"}})
 			adopttest.Must(t, err)
 			adopttest.Must(t, p.Load(t.Context(), silentPostfix()))
@@ -62,19 +61,19 @@ func TestRelay_RecordedByHand(t *testing.T) {
 // TestRelay_RecordedReverts ensures that reverts are planned as recorded.
 func TestRelay_RecordedReverts(t *testing.T) {
 	for name, test := range map[string]struct {
-		site  site
+		site  adopttest.Site
 		names map[string]string
 	}{
-		"leave":         {site: migratedSite()},
-		"leave-drift":   {site: driftedSite()},
-		"leave-retyped": {site: retypedSite()},
+		"leave":         {site: adopttest.MigratedSite()},
+		"leave-drift":   {site: adopttest.DriftedSite()},
+		"leave-retyped": {site: adopttest.RetypedSite()},
 		"leave-lost-record": {
-			site:  driftedSite().withoutRecord(),
+			site:  adopttest.DriftedSite().WithoutRecord(),
 			names: map[string]string{"hash:/new/aliases": "aliases", "mysql:/new/routes.cf": "routes"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			relay := test.site.inspect(t)
+			relay := inspect(t, test.site)
 			p, err := relay.NewLeave(test.names)
 			adopttest.Must(t, err)
 			wantRecorded(t, name, describePlan(t, p, p.LeaveSteps(relay.config.Steps)))
@@ -108,25 +107,11 @@ func describePlan(t *testing.T, p *Plan, steps *Steps) string {
 		}
 		fmt.Fprintf(&text, "== record\n%s", change.Record.Bytes())
 	}
-	return withoutDir(text.String(), p.Settings.Value("config_directory"))
+	return adopttest.WithoutDir(text.String(), p.Settings.Value("config_directory"))
 }
 
-// wantRecorded fails a test at the first line in which a text differs from its recording.
+// wantRecorded compares a text with its file in testdata/plans.
 func wantRecorded(t *testing.T, name, text string) {
 	t.Helper()
-	path := filepath.Join("testdata", "plans", name+".txt")
-	if os.Getenv("UPDATE_GOLDEN") != "" {
-		adopttest.Must(t, os.WriteFile(path, []byte(text), 0o644))
-	}
-	recorded, err := os.ReadFile(path)
-	adopttest.Must(t, err)
-
-	got := strings.Split(text, "\n")
-	want := strings.Split(string(recorded), "\n")
-	for i := range min(len(got), len(want)) {
-		if got[i] != want[i] {
-			t.Fatalf("%s:%d:\n got %s\nwant %s", path, i+1, got[i], want[i])
-		}
-	}
-	adopttest.WantEqual(t, "the number of lines", len(got), len(want))
+	adopttest.WantRecorded(t, filepath.Join("testdata", "plans", name+".txt"), text)
 }

@@ -2,6 +2,7 @@ package adopttest
 
 import (
 	"encoding/json"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -22,6 +23,13 @@ import (
 // ScriptedAgent returns a client of an agent whose replies come from a function. That gets requests such as "GET status", one at a time.
 func ScriptedAgent(t *testing.T, reply func(request string) any) *client.Client {
 	t.Helper()
+	return ScriptedAgentWithBodies(t, func(request string, _ []byte) any { return reply(request) })
+}
+
+// ScriptedAgentWithBodies is like ScriptedAgent, but the function also gets the body of each request. A reply of the type []byte is sent as
+// it is, and any other as JSON.
+func ScriptedAgentWithBodies(t *testing.T, reply func(request string, body []byte) any) *client.Client {
+	t.Helper()
 	socket := filepath.Join(opstest.ShortDir(t), "s")
 	listener, err := net.Listen("unix", socket)
 	if err != nil {
@@ -33,7 +41,13 @@ func ScriptedAgent(t *testing.T, reply func(request string) any) *client.Client 
 		defer mu.Unlock()
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Postraft-Api", "1")
-		json.NewEncoder(w).Encode(reply(r.Method + " " + strings.TrimPrefix(r.URL.Path, "/v1/")))
+		body, _ := io.ReadAll(r.Body) // A client that has given up ignores the reply.
+		result := reply(r.Method+" "+strings.TrimPrefix(r.URL.Path, "/v1/"), body)
+		if raw, isRaw := result.([]byte); isRaw {
+			w.Write(raw)
+			return
+		}
+		json.NewEncoder(w).Encode(result)
 	})}
 	var serving sync.WaitGroup
 	serving.Go(func() { server.Serve(listener) })

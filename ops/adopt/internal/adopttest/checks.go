@@ -2,6 +2,7 @@ package adopttest
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -53,4 +54,24 @@ func WantFailure(t *testing.T, err error, message string) {
 	if err == nil || err.Error() != message {
 		t.Errorf("the error:\n got %v\nwant %s", err, message)
 	}
+}
+
+// WantRecorded fails a test at the first line in which a text differs from the file with its recording. With UPDATE_GOLDEN=1
+// in the environment, it first writes the text to that file.
+func WantRecorded(t *testing.T, path, text string) {
+	t.Helper()
+	if os.Getenv("UPDATE_GOLDEN") != "" {
+		Must(t, os.WriteFile(path, []byte(text), 0o644))
+	}
+	recorded, err := os.ReadFile(path)
+	Must(t, err)
+
+	got := strings.Split(text, "\n")
+	want := strings.Split(string(recorded), "\n")
+	for i := range min(len(got), len(want)) {
+		if got[i] != want[i] {
+			t.Fatalf("%s:%d:\n got %s\nwant %s", path, i+1, got[i], want[i])
+		}
+	}
+	WantEqual(t, "the number of lines", len(got), len(want))
 }
