@@ -33,23 +33,31 @@ func NewLeaveWithOptions(s *Settings, o Options, aliases []api.Alias) (*Plan, er
 	return publishRevert(plan.ForRevertAsRecorded(host, o, aliases))
 }
 
-// publishRevert is publish for a revert.
+// publishRevert is publishMigration for a revert.
 func publishRevert(revert *plan.Revert, err error) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return publish(revert.AsPlan(), nil)
+	p := newPublicPlan(&revert.Baseline, revert.Options, revert.Tables)
+	p.revert = revert
+	return p, nil
+}
+
+// currentRevert returns the internal plan of a revert, with the caller's changes. The plan must be one for a revert.
+func (p *Plan) currentRevert() *plan.Revert {
+	p.revert.Options = p.Options
+	p.copyCallersChanges(&p.revert.Baseline)
+	return p.revert
 }
 
 // CompareFiles reads the raft tables, and compares the original tables with them, including those on SQL and LDAP servers. It
 // needs neither quorum nor a running agent.
 func (p *Plan) CompareFiles(ctx context.Context, postfix postcmd.Postfix, agent *client.Client) error {
-	revert := p.current().Revert
-	if revert == nil {
+	if p.revert == nil {
 		return api.Errorf(api.Usage, notARevert)
 	}
 	defer p.refresh()
-	export, err := exporter.Prepare(ctx, revert, postfix, agent)
+	export, err := exporter.Prepare(ctx, p.currentRevert(), postfix, agent)
 	if err != nil {
 		return err
 	}
@@ -70,27 +78,24 @@ func (p *Plan) Export(ctx context.Context, postfix postcmd.Postfix, agent *clien
 
 // CheckOriginals returns an error for the first original table that has failed its verification, unless Options.Force is set.
 func (p *Plan) CheckOriginals() error {
-	revert := p.current().Revert
-	if revert == nil {
+	if p.revert == nil {
 		return nil // A migration restores no original.
 	}
-	return revert.CheckOriginals()
+	return p.currentRevert().CheckOriginals()
 }
 
 // LeaveSteps returns the commands that make Postfix use the original tables, without postraft. Postfix works after each of them.
 func (p *Plan) LeaveSteps(c StepsConfig) *Steps {
-	revert := p.current().Revert
-	if revert == nil {
+	if p.revert == nil {
 		return &Steps{Warnings: []string{notARevert}}
 	}
-	return diff.ForRevert(revert, c)
+	return diff.ForRevert(p.currentRevert(), c)
 }
 
 // Leftovers returns notes about the files that Postfix needs after a revert, and that still depend on postraft.
 func (p *Plan) Leftovers(ctx context.Context, postfix postcmd.Postfix, c StepsConfig, mirrors []api.MirrorState) (notes []string) {
-	revert := p.current().Revert
-	if revert == nil {
+	if p.revert == nil {
 		return nil
 	}
-	return apply.Leftovers(ctx, revert, postfix, c, mirrors)
+	return apply.Leftovers(ctx, p.currentRevert(), postfix, c, mirrors)
 }

@@ -82,14 +82,14 @@ func (r *Relay) NewPlan(options Options) (*Plan, error) {
 	if err == nil && r.locked != nil {
 		planned.ExcludeUnsyncable()
 	}
-	return publish(planned, err)
+	return publishMigration(planned, err)
 }
 
 // NewPlanByHand is like NewPlan, but leaves out what only Apply can do. Import then copies no table that Plan.Steps would not use.
 func (r *Relay) NewPlanByHand(options Options) (*Plan, error) {
 	options.Apply = false
 	options.Mirrors = r.Status.Mirrors
-	return publish(plan.New(r.host, options))
+	return publishMigration(plan.New(r.host, options))
 }
 
 // NewLeave plans a revert. With names, the operator chooses original tables, as in Options.Names.
@@ -100,18 +100,30 @@ func (r *Relay) NewLeave(names map[string]string) (*Plan, error) {
 // Steps returns what Apply would change. If Apply would certainly fail, that is an error, or in a preview a note.
 func (r *Relay) Steps(ctx context.Context, p *Plan) (*Steps, error) {
 	defer p.refresh()
-	steps, err := diff.ForApply(ctx, p.current(), r.config.Agent, r.config.Steps)
+	if p.revert != nil {
+		revert := p.currentRevert()
+		steps := diff.ForRevert(revert, r.config.Steps)
+		return r.afterPreflight(steps, apply.PreflightRevert(revert, steps))
+	}
+	migration := p.currentMigration()
+	steps, err := diff.ForApply(ctx, migration, r.config.Agent, r.config.Steps)
 	if err != nil {
 		return nil, err
 	}
-	if err := apply.Preflight(p.current(), steps); err != nil {
-		if r.locked != nil {
-			return nil, err
-		}
-		note := "--apply would stop: " + api.Classify(err).Text
-		steps.Notes = append(steps.Notes, note)
-		steps.Advice = append(steps.Advice, note)
+	return r.afterPreflight(steps, apply.PreflightMigration(migration, steps))
+}
+
+// afterPreflight returns the steps, or the obstacle at which Apply would fail. A preview gets the steps with a note about the obstacle.
+func (r *Relay) afterPreflight(steps *Steps, obstacle error) (*Steps, error) {
+	if obstacle == nil {
+		return steps, nil
 	}
+	if r.locked != nil {
+		return nil, obstacle
+	}
+	note := "--apply would stop: " + api.Classify(obstacle).Text
+	steps.Notes = append(steps.Notes, note)
+	steps.Advice = append(steps.Advice, note)
 	return steps, nil
 }
 
@@ -150,15 +162,30 @@ func (r *Relay) Apply(ctx context.Context, p *Plan, steps *Steps) (*Outcome, err
 	if r.locked == nil {
 		return nil, api.Errorf(api.Usage, "a relay from InspectRelay cannot be changed")
 	}
-	outcome, err := r.locked.Apply(ctx, p.current(), steps)
+	if p.revert != nil {
+		return r.revert(ctx, p, steps)
+	}
+	return r.migrate(ctx, p, steps)
+}
+
+// migrate is Apply for a migration.
+func (r *Relay) migrate(ctx context.Context, p *Plan, steps *Steps) (*Outcome, error) {
+	outcome, err := r.locked.Migrate(ctx, p.currentMigration(), steps)
 	if unfillable, ok := errors.AsType[*apply.UnfillableError](err); ok {
-		outcome, err = r.applyWithout(ctx, p, steps, unfillable)
+		outcome, err = r.migrateWithout(ctx, p, steps, unfillable)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if !p.current().IsRevert() {
-		r.locked.AddStaleLimits(ctx, p.current(), outcome)
+	r.locked.AddStaleLimits(ctx, p.currentMigration(), outcome)
+	return outcome, nil
+}
+
+// revert is Apply for a revert.
+func (r *Relay) revert(ctx context.Context, p *Plan, steps *Steps) (*Outcome, error) {
+	outcome, err := r.locked.Revert(ctx, p.currentRevert(), steps)
+	if err != nil {
+		return nil, err
 	}
 	if p.export != nil {
 		outcome.Notes = append(outcome.Notes, p.export.LateChanges(ctx, r.config.Agent)...)
@@ -169,19 +196,19 @@ func (r *Relay) Apply(ctx context.Context, p *Plan, steps *Steps) (*Outcome, err
 // Discard removes the raft tables and sources that a migration has created, after its import or Apply has failed. It returns notes about
 // what it could not remove.
 func (r *Relay) Discard(ctx context.Context, p *Plan) []string {
-	if r.locked == nil {
+	if r.locked == nil || p.revert != nil {
 		return nil
 	}
-	return r.locked.Discard(ctx, p.current())
+	return r.locked.Discard(ctx, p.currentMigration())
 }
 
-// applyWithout repeats Apply without the fallback copies that the agent cannot fill. It replaces the steps by those that it carries out.
-func (r *Relay) applyWithout(ctx context.Context, p *Plan, steps *Steps, unfillable *apply.UnfillableError) (*Outcome, error) {
+// migrateWithout repeats a migration without the fallback copies that the agent cannot fill. It replaces the steps by those that it carries out.
+func (r *Relay) migrateWithout(ctx context.Context, p *Plan, steps *Steps, unfillable *apply.UnfillableError) (*Outcome, error) {
 	defer p.refresh()
 	var notes []string
-	for _, t := range p.current().Tables {
+	for _, t := range p.currentMigration().Tables {
 		if cause := unfillable.Causes[t]; cause != nil {
-			notes = append(notes, p.current().WithdrawFallback(t, cause))
+			notes = append(notes, p.currentMigration().WithdrawFallback(t, cause))
 		}
 	}
 	remaining, err := r.Steps(ctx, p)
@@ -189,7 +216,7 @@ func (r *Relay) applyWithout(ctx context.Context, p *Plan, steps *Steps, unfilla
 		return nil, err
 	}
 	*steps = *remaining
-	outcome, err := r.locked.Apply(ctx, p.current(), steps)
+	outcome, err := r.locked.Migrate(ctx, p.currentMigration(), steps)
 	if err != nil {
 		return nil, err
 	}

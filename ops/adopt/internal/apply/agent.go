@@ -11,6 +11,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/lagfilter"
@@ -27,11 +28,8 @@ import (
 // settingsHeader starts the file with the agent's settings.
 const settingsHeader = "# Written by postraft adopt for this relay. The agent adds these lists to those of its configuration file.\n"
 
-// stagesBeforePostfix returns the stage that provides what Postfix is going to need, or none if that is already in place.
-func (r *Relay) stagesBeforePostfix(p *plan.Plan, c *diff.Change) []rollout.Stage {
-	if p.IsRevert() {
-		return nil
-	}
+// configureAgentStages returns the stage that provides what Postfix needs after a migration, or none if that is already in place.
+func (r *Relay) configureAgentStages(p *plan.Plan, c *diff.Change) []rollout.Stage {
 	files := rollout.Files{r.Host.RecordPath(): r.initialRecord(p, c).Bytes()}
 	if c.NeedsLagFilter(r.Host.Settings) {
 		files[r.lagFilterPath()] = []byte(lagfilter.FileContent)
@@ -76,34 +74,49 @@ func (r *Relay) settingsAfter(removed, added []observe.AgentSetting) []byte {
 	return settings.Bytes()
 }
 
-// stagesAfterPostfix returns the stages that remove what Postfix no longer needs once it reads original tables again, or none if that is gone.
-func (r *Relay) stagesAfterPostfix(p *plan.Plan, c *diff.Change) []rollout.Stage {
-	if !p.IsRevert() && len(p.ObsoleteMirrors()) == 0 {
+// removeMirrorsStages returns the stages with which a migration removes the settings of obsolete mirrors, once Postfix no longer reads them.
+// A mirror is a local file that the agent keeps equal to a raft table.
+func (r *Relay) removeMirrorsStages(c *diff.Change, obsolete []api.MirrorState) []rollout.Stage {
+	if len(obsolete) == 0 {
 		return nil
 	}
-	removal := rollout.Stage{Name: "remove what Postfix no longer needs", Files: r.filesAfterRemoval(c)}
-	if !p.IsRevert() {
-		removal.Files[r.Host.Agent.SettingsFile()] = r.settingsAfter(c.RemovedSettings, c.AddedSettings)
-	}
-	if len(c.RemovedSettings) == 0 && r.disk.Has(removal.Files) {
+	files := r.filesAfterRemoval(c)
+	files[r.Host.Agent.SettingsFile()] = r.settingsAfter(c.RemovedSettings, c.AddedSettings)
+	return r.removalStages(c, files, withoutMirrors(c.Record, obsolete))
+}
+
+// removeAllSettingsStages returns the stages with which a revert removes all that the migration has added to the agent's settings.
+func (r *Relay) removeAllSettingsStages(c *diff.Change, obsoleteMirrors []api.MirrorState) []rollout.Stage {
+	record := withoutMirrors(c.Record, obsoleteMirrors)
+	clear(record.Published)
+	return r.removalStages(c, r.filesAfterRemoval(c), record)
+}
+
+// removalStages returns one stage that writes the agent's files, and another that writes the record. It returns none if there is nothing to
+// remove.
+//
+// A mirror leaves the record only after it has left the agent. After an interruption between the two, the next run would otherwise take it
+// for one that the operator has set up, and keep it.
+func (r *Relay) removalStages(c *diff.Change, agentFiles rollout.Files, record *adopted.Record) []rollout.Stage {
+	if len(c.RemovedSettings) == 0 && r.disk.Has(agentFiles) {
 		return nil
 	}
+	removal := rollout.Stage{Name: "remove what Postfix no longer needs", Files: agentFiles}
 	if r.Host.Agent.Err == nil {
 		removal.Reload = r.config.Agent.Reload
-	}
-
-	// A mirror leaves the record only after it has left the agent. After an interruption between the two, the next run would otherwise take
-	// it for one that the operator has set up, and keep it.
-	record := c.Record.Clone()
-	for _, m := range p.ObsoleteMirrors() {
-		delete(record.Mirrors, m.Target)
-	}
-	if p.IsRevert() {
-		clear(record.Published)
 	}
 	recording := rollout.Stage{Name: "record the removal", Files: rollout.Files{}}
 	r.addRecord(recording.Files, record)
 	return []rollout.Stage{removal, recording}
+}
+
+// withoutMirrors returns a copy of a record that lacks some mirrors.
+func withoutMirrors(record *adopted.Record, mirrors []api.MirrorState) *adopted.Record {
+	record = record.Clone()
+	for _, m := range mirrors {
+		delete(record.Mirrors, m.Target)
+	}
+	return record
 }
 
 // filesAfterRemoval returns the agent's files without the obsolete settings. As always in rollout.Files, a nil content deletes its file.

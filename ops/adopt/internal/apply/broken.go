@@ -43,19 +43,19 @@ func editsOfBrokenServices(c *diff.Change) []diff.Edit {
 
 // stagesWithoutFrontEnd returns the stages that finish a revert whose test has found the front end broken. master.cf does not show every
 // fault, such as a damaged program. After any other failure, it returns the cause.
-func (r *Relay) stagesWithoutFrontEnd(ctx context.Context, p *plan.Plan, c *diff.Change, cause error) ([]rollout.Stage, error) {
-	if !p.IsRevert() || !errors.Is(cause, errServiceFailed) {
+func (r *Relay) stagesWithoutFrontEnd(ctx context.Context, p *plan.Revert, c *diff.Change, cause error) ([]rollout.Stage, error) {
+	if !errors.Is(cause, errServiceFailed) {
 		return nil, cause
 	}
 
 	// Only proxymap has been tested, but proxywrite runs the same program. The stages after Postfix do not depend on what is broken.
 	withBrokenServices := *c
 	withBrokenServices.Broken = r.Host.Settings.ProxymapServices()
-	stages, err := r.stagesWhileRunning(ctx, p, &withBrokenServices)
+	stages, err := r.stagesWhileRunning(ctx, r.switchToOriginals(p, &withBrokenServices))
 	if err != nil {
 		return nil, err
 	}
-	return append(stages, r.stagesAfterPostfix(p, c)...), nil
+	return append(stages, r.removeAllSettingsStages(c, p.ObsoleteMirrors())...), nil
 }
 
 // awaitThrottledService waits until master(8) has started the service for lookups, if that was broken before a change.

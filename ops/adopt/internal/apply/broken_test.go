@@ -62,13 +62,10 @@ func TestStagesWhileRunning_Broken(t *testing.T) {
 	relay := openStopped(t, postfix, "")
 	revert, err := plan.ForRevert(relay.Host, optionsFor(postfix))
 	adopttest.Must(t, err)
-	p := revert.AsPlan()
-	steps, err := diff.ForApply(t.Context(), p, relay.config.Agent, relay.config.Steps)
-	adopttest.Must(t, err)
-	change := diff.ChangeOf(steps)
+	change := diff.ChangeOf(diff.ForRevert(revert, relay.config.Steps))
 
 	change.Broken = []string{"proxywrite"}
-	stages, err := relay.stagesWhileRunning(t.Context(), p, change)
+	stages, err := relay.stagesWhileRunning(t.Context(), relay.switchToOriginals(revert, change))
 	adopttest.Must(t, err)
 	adopttest.WantList(t, "with a broken proxywrite", describeStages(relay, stages),
 		[]string{"front ends: 2, tests", "front ends: 1, drains", "front ends: 0, tests"})

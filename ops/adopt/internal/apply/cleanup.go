@@ -18,22 +18,17 @@ import (
 	"postraft/ops/internal/postfix/stamp"
 )
 
-// When a revert has succeeded, nothing reads the mirrors and duplicates any more, and they are deleted. Postfix already works
-// without postraft by then, so a failure here is only a note for the operator.
+// This file deletes what nothing uses any more once Postfix is switched, above all after a revert:
+//
+//   - mirrors, which are local files that the agent has kept equal to raft tables;
+//   - the agent's duplicates of the files of SQL and LDAP tables, such as alias.cf.postraft;
+//   - the cluster's memory that a raft table is synchronized from such a server, which is called its source.
+//
+// Postfix already works without them, so a failure here is only a note for the operator.
 
-// cleanUp removes what a revert has made obsolete, and returns notes for the operator.
-func (r *Relay) cleanUp(ctx context.Context, revert *plan.Revert) []string {
-	notes := deleteDuplicates(revert)
-	hasQuorum := r.Host.Agent.Status.Leader != "" && revert.StaleWarning == ""
-	if hasQuorum {
-		r.retireSources(ctx, revert)
-	}
-	return notes
-}
-
-// deleteMirrors deletes the files of the mirrors that this run has removed from the agent. It returns notes about failures.
-func (r *Relay) deleteMirrors(ctx context.Context, p *plan.Plan) (notes []string) {
-	for _, m := range p.ObsoleteMirrors() {
+// deleteMirrors deletes the files of the mirrors that the agent no longer writes. It returns notes about failures.
+func (r *Relay) deleteMirrors(ctx context.Context, mirrors []api.MirrorState) (notes []string) {
+	for _, m := range mirrors {
 		target, _ := dict.ParseName(m.Target)                  // The agent has accepted it.
 		databaseType, _ := r.postfix.DatabaseType(ctx, target) // After an error, only the text is deleted.
 		paths := []string{target.Map, target.Map + dict.DatabaseSuffix(databaseType), mirror.ModelPath(target.Map)}
@@ -76,6 +71,10 @@ func deleteDuplicates(revert *plan.Revert) (notes []string) {
 // otherwise warn that nobody synchronizes it. A failure needs no note: either another node still has the source, or that warning says
 // what to do.
 func (r *Relay) retireSources(ctx context.Context, revert *plan.Revert) {
+	hasQuorum := r.Host.Agent.Status.Leader != "" && revert.StaleWarning == ""
+	if !hasQuorum {
+		return
+	}
 	for _, t := range revert.Tables {
 		if !load.IsServerTable(t.Name) || r.mayBeUsedElsewhere(ctx, t.RaftTable) {
 			continue

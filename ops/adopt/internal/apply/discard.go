@@ -25,7 +25,7 @@ const discardTimeout = 30 * time.Second
 // Discard removes what a failed migration has created, and returns notes about what it could not remove. It removes nothing if the
 // configuration has not been restored, because Postfix or the agent may then use the tables.
 func (r *Relay) Discard(ctx context.Context, p *plan.Plan) (notes []string) {
-	if p.IsRevert() || !r.isRestored() {
+	if !r.isRestored() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), discardTimeout)

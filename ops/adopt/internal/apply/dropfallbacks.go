@@ -13,6 +13,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // A fallback copy is a raft table that answers for an SQL or LDAP table while its server is down. One that no relay needs would stay for
@@ -25,11 +26,11 @@ import (
 // Relays share their copies, so none is dropped while another relay has a source for it.
 
 // removeFallbacks deletes the files of obsolete copies, which have passwords, and drops those copies that no other relay has a source
-// for. It returns notes about failures.
-func (r *Relay) removeFallbacks(ctx context.Context, p *plan.Plan, obsolete []plan.Fallback) (notes []string) {
+// for. A file stays if one of the planned tables needs it for a new copy. The result has notes about failures.
+func (r *Relay) removeFallbacks(ctx context.Context, obsolete []plan.Fallback, planned []*plan.Table) (notes []string) {
 	deadline := time.Now().Add(forgetTimeout)
 	for _, f := range obsolete {
-		isFileInUse := slices.ContainsFunc(p.Tables, func(t *plan.Table) bool {
+		isFileInUse := slices.ContainsFunc(planned, func(t *plan.Table) bool {
 			return t.Fallback != nil && t.Name == f.Source.FallbackFor()
 		})
 		if !isFileInUse {
@@ -47,10 +48,10 @@ func (r *Relay) removeFallbacks(ctx context.Context, p *plan.Plan, obsolete []pl
 
 // forgetUnfillable removes the new copies that have failed from the cluster, which would otherwise warn that nobody synchronizes them.
 // That warning also says what to do if this step fails.
-func (r *Relay) forgetUnfillable(ctx context.Context, p *plan.Plan) {
+func (r *Relay) forgetUnfillable(ctx context.Context, record *adopted.Record, unfillable *UnfillableError) {
 	deadline := time.Now().Add(forgetTimeout)
-	for t := range r.unfillable.Causes {
-		if p.Record.Fallbacks[t.Name.String()] != t.Fallback.RaftTable {
+	for t := range unfillable.Causes {
+		if record.Fallbacks[t.Name.String()] != t.Fallback.RaftTable {
 			r.dropUnusedFallback(ctx, t.Fallback.RaftTable, deadline)
 		}
 	}

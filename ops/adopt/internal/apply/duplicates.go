@@ -38,9 +38,6 @@ func (r *Relay) grantDuplicateDirs(ctx context.Context, p *plan.Plan) error {
 
 // duplicateDirs returns the directories of the duplicates that the agent uses after a plan, each once.
 func duplicateDirs(p *plan.Plan) []string {
-	if p.IsRevert() {
-		return nil
-	}
 	var dirs []string
 	for _, file := range p.ActiveDuplicates() {
 		dirs = append(dirs, filepath.Dir(file.Name.Map))

@@ -33,7 +33,7 @@ const (
 )
 
 // An UnfillableError says that the agent cannot fill the copies of some tables whose server answers Postfix, for example because of peer
-// authentication, or for lack of memory. Apply has then restored the configuration, and can be repeated without those copies.
+// authentication, or for lack of memory. Migrate has then restored the configuration, and can be repeated without those copies.
 type UnfillableError struct {
 	Causes map[*plan.Table]error
 }
@@ -66,8 +66,7 @@ func (r *Relay) verifyFallbacks(ctx context.Context, p *plan.Plan) error {
 		}
 	}
 	if len(causes) > 0 {
-		r.unfillable = &UnfillableError{Causes: causes}
-		return r.unfillable
+		return &UnfillableError{Causes: causes}
 	}
 	return nil
 }
@@ -98,12 +97,12 @@ func (r *Relay) hasFailedSince(ctx context.Context, table string, start time.Tim
 	})
 }
 
-// awaitFallbacks returns when the copies of a plan can answer, or cannot be filled now. It returns notes about the latter.
-func (r *Relay) awaitFallbacks(ctx context.Context, p *plan.Plan) (notes []string) {
+// awaitFallbacks returns when the copies of some tables can answer, or cannot be filled now. It returns notes about the latter.
+func (r *Relay) awaitFallbacks(ctx context.Context, planned []*plan.Table) (notes []string) {
 	ctx, cancel := context.WithTimeoutCause(ctx, fillTimeout, fmt.Errorf("it was not filled within %v", fillTimeout))
 	defer cancel()
 	isAnnounced := false
-	for _, t := range p.Tables {
+	for _, t := range planned {
 		if t.Fallback == nil || r.isFilled(ctx, t) {
 			continue
 		}

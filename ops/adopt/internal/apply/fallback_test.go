@@ -11,6 +11,7 @@ import (
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/baseline"
+	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
@@ -41,7 +42,7 @@ func TestRelay_RemoveFallbacks(t *testing.T) {
 	} {
 		adopttest.Must(t, os.WriteFile(path, nil, 0o600))
 		relay := &Relay{Host: &observe.Host{}}
-		notes := relay.removeFallbacks(t.Context(), &plan.Plan{Tables: []*plan.Table{test.remaining}}, []plan.Fallback{*obsolete.Fallback})
+		notes := relay.removeFallbacks(t.Context(), []plan.Fallback{*obsolete.Fallback}, []*plan.Table{test.remaining})
 		adopttest.WantLines(t, name, notes, "was not dropped: the cluster is unavailable")
 		if _, exists := ownerOf(path); exists != test.wantFile {
 			t.Errorf("%s: the file exists: %v", name, exists)
@@ -60,8 +61,11 @@ func TestRelay_FailureRemovesNewFiles(t *testing.T) {
 	host.Agent.RunDir = t.TempDir()
 	relay := &Relay{Host: host, disk: rollout.NewDisk(rollout.Files{filepath.Join(t.TempDir(), "main.cf"): []byte("deleted since")})}
 
+	planned := planFor(t, "transport_maps = hash:/new")
 	p := &plan.Plan{Tables: []*plan.Table{existing, added}, Baseline: baseline.Baseline{Record: &adopted.Record{}}}
-	_, err := relay.reconfigureWithFiles(t.Context(), p, nil)
+	steps, err := diff.ByHand(t.Context(), planned, planned.Shared(), diff.StepsConfig{Approved: adopttest.ApproveAll})
+	adopttest.Must(t, err)
+	_, err = relay.Migrate(t.Context(), p, steps)
 
 	if !api.HasKind(err, api.Retry) {
 		t.Fatalf("got the error %v, want one about the changed main.cf", err)

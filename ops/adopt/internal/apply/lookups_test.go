@@ -26,8 +26,8 @@ func TestRelay_VerifyServer(t *testing.T) {
 			"direct":  {},
 		} {
 			table := &plan.Table{Uses: []*plan.Use{&test.use}, ProbeKeys: []string{"ann"}, SkipsEntries: true}
-			p := &plan.Plan{Options: test.options, Tables: []*plan.Table{table}}
-			adopttest.WantError(t, name, relay.verifyLookups(t.Context(), p), test.wantError)
+			p := &plan.Revert{Options: test.options, Tables: []*plan.Table{table}}
+			adopttest.WantError(t, name, relay.verifyOriginalLookups(t.Context(), p), test.wantError)
 		}
 	})
 }

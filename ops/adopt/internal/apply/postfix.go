@@ -14,30 +14,53 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 )
 
-// This file has the stages that change main.cf and master.cf. Postfix's processes keep the configuration with which they have started, and
-// an SMTP session can last minutes. So a running Postfix is changed in up to three stages, each of which suits the processes of the one before:
+// This file has the stages that change main.cf and master.cf, in a migration and in a revert. Postfix's processes keep the configuration with
+// which they have started, and an SMTP session can last minutes. So a running Postfix is changed in up to three stages, each of which suits the
+// processes of the one before:
 //
-//	prepare   adds the front end (Change.Connect), which is postraft's proxymap(8), in the form for its test (Change.Trial);
-//	          proxy_read_maps temporarily approves both the old and the new tables
-//	switch    replaces the tables (Change.Tables), and drains Postfix: it waits until the old processes have exited
-//	finish    removes the temporary approvals, and after a revert the front end (Change.Disconnect)
+//	prepare   lets proxy_read_maps temporarily approve both the old and the new tables, and tests the new ones;
+//	          a migration also adds the front end, which is postraft's proxymap(8)
+//	switch    replaces the tables, and drains Postfix: it waits until the old processes have exited
+//	finish    removes the temporary approvals; a revert also removes the front end
 //
 // If no running process can lose a table, nothing needs draining, and the last stage replaces the tables too. Undoing the stage that has
 // replaced them also drains, because new processes use the new tables by then.
 //
-// A Postfix that is stopped gets its final configuration at once. broken.go has the differences for a front end that does not work.
+// A Postfix that is stopped gets its final configuration at once.
+
+// A postfixSwitch has all in which the stages of a migration differ from those of a revert. switchToRaftTables and switchToOriginals return
+// one for each direction.
+type postfixSwitch struct {
+	change *diff.Change // all its edits are in effect after the last stage
+
+	prepareEdits []diff.Edit       // are in effect while the new tables are tested
+	switchEdits  []diff.Edit       // are in effect while the old processes exit
+	approvals    observe.Approvals // are in effect until the last stage
+
+	// needsDrain is true if a running process would lose a table without the temporary approvals.
+	needsDrain bool
+
+	// replacesBrokenFrontEnd omits the stage "prepare", whose test could not pass. The stage "switch" then makes that test; see broken.go.
+	replacesBrokenFrontEnd bool
+
+	testNewTables func(ctx context.Context) error // tests the proxymap service and the new tables, before Postfix uses those
+	verifyLookups func(ctx context.Context) error // tests the new tables in the final configuration
+
+	// recoverFromTest is the rollout.Stage.Recover of the stage "prepare". It may be nil.
+	recoverFromTest func(ctx context.Context, cause error) ([]rollout.Stage, error)
+}
 
 // postfixStages returns the stages that change main.cf and master.cf, and reports whether Postfix is running.
-func (r *Relay) postfixStages(ctx context.Context, p *plan.Plan, c *diff.Change) (stages []rollout.Stage, isRunning bool, err error) {
+func (r *Relay) postfixStages(ctx context.Context, s postfixSwitch) (stages []rollout.Stage, isRunning bool, err error) {
 	isRunning, err = r.master.IsRunning(ctx)
 	if err != nil {
 		return nil, false, fmt.Errorf("ask whether Postfix is running: %w", err)
 	}
 	if isRunning {
-		stages, err = r.stagesWhileRunning(ctx, p, c)
+		stages, err = r.stagesWhileRunning(ctx, s)
 		return stages, true, err
 	}
-	files, err := r.finalFiles(ctx, c)
+	files, err := r.finalFiles(ctx, s.change)
 	if err != nil {
 		return nil, false, err
 	}
@@ -56,32 +79,27 @@ func (r *Relay) finalFiles(ctx context.Context, c *diff.Change) (rollout.Files, 
 
 // stagesWhileRunning returns the stages "prepare" and "switch" if the change needs them. There always is a last one that reloads
 // Postfix, because an earlier run may have been killed just before it did.
-func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Change) ([]rollout.Stage, error) {
+func (r *Relay) stagesWhileRunning(ctx context.Context, s postfixSwitch) ([]rollout.Stage, error) {
+	c := s.change
 	drain := func(ctx context.Context) error { return r.master.Drain(ctx, r.config.Wait+r.throttleTime(c)) }
-	verifyNewTables := func(ctx context.Context) error { return r.verifyPrepared(ctx, p, c) }
-	approvals := temporaryApprovals(p)
-	switchesAtOnce := p.IsRevert() && r.hasBrokenLookups(c)
-	needsPreparation := len(c.Connect)+len(c.Tables)+len(c.Disconnect) > 0 && !switchesAtOnce
-	needsDrain := removesTablesInUse(p, c)
+	needsPreparation := len(c.Connect)+len(c.Tables)+len(c.Disconnect) > 0 && !s.replacesBrokenFrontEnd
 
 	var stages []rollout.Stage
 	if needsPreparation {
-		files, err := c.FilesAfter(ctx, r.Host.Settings, slices.Concat(c.Connect, c.Trial, earlyEdits(p, c)), approvals)
+		files, err := c.FilesAfter(ctx, r.Host.Settings, s.prepareEdits, s.approvals)
 		if err != nil {
 			return nil, err
 		}
 		stages = append(stages, rollout.Stage{
-			Name:   "prepare Postfix, and test the new tables",
-			Files:  files,
-			Reload: r.master.Reload,
-			Verify: verifyNewTables,
-			Recover: func(ctx context.Context, cause error) ([]rollout.Stage, error) {
-				return r.stagesWithoutFrontEnd(ctx, p, c, cause)
-			},
+			Name:    "prepare Postfix, and test the new tables",
+			Files:   files,
+			Reload:  r.master.Reload,
+			Verify:  s.testNewTables,
+			Recover: s.recoverFromTest,
 		})
 	}
-	if needsDrain {
-		files, err := c.FilesAfter(ctx, r.Host.Settings, switchEdits(p, c), approvals)
+	if s.needsDrain {
+		files, err := c.FilesAfter(ctx, r.Host.Settings, s.switchEdits, s.approvals)
 		if err != nil {
 			return nil, err
 		}
@@ -93,9 +111,9 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Ch
 			Drain:       drain,
 			DrainOnUndo: drain,
 		}
-		if switchesAtOnce {
+		if s.replacesBrokenFrontEnd {
 			stage.Name = "replace the broken front end, and switch Postfix"
-			stage.Verify = verifyNewTables
+			stage.Verify = s.testNewTables
 		}
 		stages = append(stages, stage)
 	}
@@ -108,54 +126,30 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Ch
 		Name:   "reload Postfix, and verify its lookups",
 		Files:  files,
 		Reload: r.master.Reload,
-		Verify: func(ctx context.Context) error { return r.verifyLookups(ctx, p) },
+		Verify: s.verifyLookups,
 	}
-	if needsPreparation && !needsDrain {
+	if needsPreparation && !s.needsDrain {
 		last.DrainOnUndo = drain // This is the stage that switches the tables.
 	}
 	return append(stages, last), nil
 }
 
-// switchEdits returns the edits that are in effect while the old processes exit.
-func switchEdits(p *plan.Plan, c *diff.Change) []diff.Edit {
-	if p.IsRevert() {
-		return slices.Concat(c.Trial, c.Tables, editsOfBrokenServices(c))
-	}
-	return slices.Concat(c.Connect, c.Tables)
+// mayHaveOutdatedProxiedTables reports whether a running process may use a proxied table that the baseline of a plan does not show. An
+// interrupted run may have left processes with any of its tables, and a template may have restored an original table with "proxy:".
+func mayHaveOutdatedProxiedTables(base *baseline.Baseline) bool {
+	return base.Settings.IsUnfinished() || slices.ContainsFunc(base.Drifts, func(drift baseline.Drift) bool { return drift.Use.Proxied })
 }
 
-// removesTablesInUse reports whether processes that are running now may lose a table by a change. They keep the files that they
-// have opened, but a proxied table stops working when its approval is withdrawn.
-func removesTablesInUse(p *plan.Plan, c *diff.Change) bool {
-	// An interrupted migration may have left processes with any of its tables.
-	if p.Settings.IsUnfinished() {
-		return true
-	}
-	repairsProxiedTable := slices.ContainsFunc(p.Drifts, func(drift baseline.Drift) bool { return drift.Use.Proxied })
-	if repairsProxiedTable || p.LosesPrefix() || len(p.PutBack) > 0 {
-		return true
-	}
-	if p.IsRevert() {
-		return len(c.Tables)+len(c.Disconnect) > 0
-	}
-	return slices.ContainsFunc(p.Tables, replacesProxiedTable)
-}
-
-// replacesProxiedTable reports whether a table that Postfix reads through proxymap(8) gets another name.
-func replacesProxiedTable(t *plan.Table) bool {
-	isUpgraded := slices.ContainsFunc(t.Uses, func(u *plan.Use) bool { return u.UpgradedName != "" })
-	return t.IsProxied() && t.PublishedAs == "" && (t.RaftTable != "" || isUpgraded)
-}
-
-// temporaryApprovals returns the proxied tables that Postfix uses before or after the change, or that the verification looks up.
-func temporaryApprovals(p *plan.Plan) observe.Approvals {
+// temporaryApprovals returns the proxied tables that Postfix uses before or after a change, or that the verification looks up. tables are
+// those of the plan, and newlyProxied those among them that get the prefix "proxy:".
+func temporaryApprovals(base *baseline.Baseline, tables, newlyProxied []*plan.Table) observe.Approvals {
 	approvals := observe.Approvals{}
-	for param, tables := range p.Settings.TemporaryApprovals { // These are from an interrupted migration.
+	for param, tables := range base.Settings.TemporaryApprovals { // These are from an interrupted migration.
 		approvals[param] = slices.Clone(tables)
 	}
 	approvals.Add("proxy_read_maps", probeTable) // The verification tests proxymap(8) itself with this.
-	for _, t := range p.Tables {
-		if p.GainsPrefix(t) {
+	for _, t := range tables {
+		if slices.Contains(newlyProxied, t) {
 			approvals.Add("proxy_read_maps", proxiedInMainCF(t.Name.String()))
 		}
 		for _, u := range t.Uses {
@@ -167,10 +161,10 @@ func temporaryApprovals(p *plan.Plan) observe.Approvals {
 			}
 		}
 	}
-	for _, prefix := range p.Record.Prefixes {
+	for _, prefix := range base.Record.Prefixes {
 		approvals.Add("proxy_read_maps", proxiedInMainCF(prefix.Table))
 	}
-	for _, drift := range p.Drifts {
+	for _, drift := range base.Drifts {
 		if drift.Use.Proxied {
 			approvals.Add(drift.Use.ApprovalParam(), proxiedInMainCF(drift.Table.Name.String()))
 		}
@@ -181,21 +175,4 @@ func temporaryApprovals(p *plan.Plan) observe.Approvals {
 // proxiedInMainCF returns a table with "proxy:" in front, and with each "$" escaped for main.cf.
 func proxiedInMainCF(table string) string {
 	return "proxy:" + strings.ReplaceAll(table, "$", "$$")
-}
-
-// earlyEdits returns the edits that override the tables of a delivery agent. They must be in effect before main.cf changes,
-// because a new process reads main.cf at once, but gets its options only after a reload.
-func earlyEdits(p *plan.Plan, c *diff.Change) []diff.Edit {
-	if p.IsRevert() {
-		return nil
-	}
-	var edits []diff.Edit
-	for _, e := range c.Tables {
-		parameter := observe.NewParameter(e.Target, e.Value)
-		service, _ := p.Settings.Service(parameter.Service)
-		if !e.IsGone && parameter.Name == service.RecipientList() {
-			edits = append(edits, e)
-		}
-	}
-	return edits
 }

@@ -10,9 +10,9 @@ import (
 
 // These tests cover what protects the processes of a running Postfix while its configuration changes.
 
-// TestRemovesTablesInUse ensures that a migration waits for running sessions only if they can lose a table. A process keeps a file that
+// TestMigrationNeedsDrain ensures that a migration waits for running sessions only if they can lose a table. A process keeps a file that
 // it has opened, but a table with proxy: stops working once the configuration no longer names it.
-func TestRemovesTablesInUse(t *testing.T) {
+func TestMigrationNeedsDrain(t *testing.T) {
 	for name, test := range map[string]struct {
 		mainCF string
 		want   bool
@@ -26,7 +26,7 @@ func TestRemovesTablesInUse(t *testing.T) {
 		"a proxied table is not migrated":        {mainCF: "transport_maps = proxy:nis:routes", want: false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := removesTablesInUse(planFor(t, test.mainCF), &diff.Change{})
+			got := migrationNeedsDrain(planFor(t, test.mainCF))
 			adopttest.WantEqual(t, "removes a table in use", got, test.want)
 		})
 	}
@@ -40,7 +40,7 @@ func TestEarlyEdits(t *testing.T) {
 	newOverride := diff.Edit{Target: "virtual/unix/virtual_mailbox_maps", Value: "hash:/mirrors/boxes"}
 	removedOverride := diff.Edit{Target: "virtual/unix/virtual_mailbox_maps", IsGone: true}
 
-	got := earlyEdits(planFor(t), &diff.Change{Tables: []diff.Edit{inMainCF, otherOverride, newOverride, removedOverride}})
+	got := earlyEdits(adopttest.Settings(t), &diff.Change{Tables: []diff.Edit{inMainCF, otherOverride, newOverride, removedOverride}})
 
 	if want := []diff.Edit{newOverride}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

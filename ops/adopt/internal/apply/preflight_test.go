@@ -43,11 +43,11 @@ func TestPreflight(t *testing.T) {
 	})
 }
 
-// preflightWith runs Preflight for a main.cf with these lines and one table to migrate. The agent has only the raft table "existing".
+// preflightWith runs PreflightMigration for a main.cf with these lines and one table to migrate. The agent has only the raft table "existing".
 func preflightWith(t *testing.T, mainCF ...string) error {
 	t.Helper()
 	p := planFor(t, append(mainCF, "virtual_alias_maps = hash:/virtual")...)
 	steps, err := diff.ByHand(t.Context(), p, p.Shared(), diff.StepsConfig{Approved: adopttest.ApproveAll})
 	adopttest.Must(t, err)
-	return Preflight(p, steps)
+	return PreflightMigration(p, steps)
 }

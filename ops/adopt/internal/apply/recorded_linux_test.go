@@ -58,7 +58,7 @@ func TestRelay_RecordedMigrations(t *testing.T) {
 			adopttest.Must(t, err)
 
 			recorder.start()
-			outcome, err := relay.Apply(t.Context(), p, steps)
+			outcome, err := relay.Migrate(t.Context(), p, steps)
 			adopttest.WantRecorded(t, filepath.Join("testdata", "runs", name+".txt"), recorder.finish(outcome, err))
 		})
 	}
@@ -98,7 +98,7 @@ func TestRelay_RecordedReverts(t *testing.T) {
 			steps := diff.ForRevert(revert, relay.config.Steps)
 
 			recorder.start()
-			outcome, err := relay.Apply(t.Context(), revert.AsPlan(), steps)
+			outcome, err := relay.Revert(t.Context(), revert, steps)
 			adopttest.WantRecorded(t, filepath.Join("testdata", "runs", name+".txt"), recorder.finish(outcome, err))
 		})
 	}

@@ -1,9 +1,10 @@
-// Package apply carries out the steps of a migration on a running relay, in stages between which mail flows:
+// Package apply carries out a migration or a revert on a running relay, in stages between which mail flows. Relay.Migrate and Relay.Revert
+// each list their steps from top to bottom, and are the places to start reading:
 //
-//  1. The agent gets its new settings, and writes the mirrors.
-//  2. Postfix gets the front end, and approves both the previous and the new tables. The new ones are verified before any use.
-//  3. Postfix switches to the new tables, and its processes with the previous ones exit.
-//  4. What only those processes needed is removed: approvals, and in a revert the front end and the mirrors.
+//	Migrate   the agent gets its new settings, and writes the mirrors; then Postfix gets the front end and the raft tables
+//	Revert    Postfix gets its original tables, and loses the front end; then the agent loses its settings and the mirrors
+//
+// The front end is postraft's replacement for proxymap(8), and a mirror is a local file that the agent keeps equal to a raft table.
 //
 // If a stage fails, all are undone. If the process is killed, the next run observes how far it came, and does the rest.
 package apply
@@ -18,7 +19,6 @@ import (
 
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
@@ -30,7 +30,7 @@ type Config struct {
 	Steps   diff.StepsConfig
 	Agent   *client.Client    // connects to the agent on this host
 	Wait    time.Duration     // limits the wait for the SMTP sessions that use the previous tables
-	OnStage func(name string) // is called before each stage of Apply
+	OnStage func(name string) // is called before each stage
 	DataDir string            // the data directory that the settings of the agent name, in case it is down
 }
 
@@ -44,8 +44,6 @@ type Relay struct {
 	master  rollout.Master
 	disk    *rollout.Disk
 	lock    *os.File // the configuration directory
-
-	unfillable *UnfillableError // why the present call of Apply is rolled back; nil for any other reason
 }
 
 // Open reads the configurations, and keeps other migrations from changing them until Close. It needs root.
@@ -116,28 +114,4 @@ func lockDirectory(path string) (*os.File, error) {
 	}
 	// Other errors mean that the file system has no locks. rollout.Disk still notices the changes of others.
 	return dir, nil
-}
-
-// Preflight returns an error if Apply would certainly fail, so that the operator learns it before anything is imported.
-func Preflight(p *plan.Plan, steps *diff.Steps) error {
-	host := p.Observed
-	c := diff.ChangeOf(steps)
-	if revert := p.Revert; revert != nil {
-		if err := revert.CheckOriginals(); err != nil {
-			return err
-		}
-		return host.Agent.CheckWritable(c.RemovedSettings)
-	}
-	program := host.Settings.FrontEndProgram()
-	if len(c.Connect) > 0 && !host.Settings.HasDaemon(program) {
-		return api.Errorf(api.Config, "the front end %s is missing", host.Settings.DaemonPath(program)).
-			Advise("nothing was changed; install it with the package or make install")
-	}
-	if host.Agent.Err != nil {
-		return nil // This is a preview, which knows no raft tables.
-	}
-	if err := p.CheckTablesExist(); err != nil {
-		return err
-	}
-	return host.Agent.CheckWritable(c.AddedSettings)
 }

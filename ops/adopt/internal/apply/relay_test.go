@@ -93,7 +93,11 @@ func migrateStopped(t *testing.T, postfix *adopttest.Postfix, mirrorError string
 	for _, table := range p.Shared() {
 		table.Mirror = mirrorOf(postfix)
 	}
-	return applyPlan(t, relay, p)
+	steps, err := diff.ForApply(t.Context(), p, relay.config.Agent, relay.config.Steps)
+	adopttest.Must(t, err)
+	relay.config.OnStage = func(name string) { stages = append(stages, name) }
+	outcome, err = relay.Migrate(t.Context(), p, steps)
+	return outcome, stages, err
 }
 
 // revertStopped undoes the migration, but exports nothing.
@@ -101,7 +105,8 @@ func revertStopped(t *testing.T, postfix *adopttest.Postfix) (stages []string) {
 	relay := openStopped(t, postfix, "")
 	revert, err := plan.ForRevert(relay.Host, optionsFor(postfix))
 	adopttest.Must(t, err)
-	_, stages, err = applyPlan(t, relay, revert.AsPlan())
+	relay.config.OnStage = func(name string) { stages = append(stages, name) }
+	_, err = relay.Revert(t.Context(), revert, diff.ForRevert(revert, relay.config.Steps))
 	adopttest.Must(t, err)
 	return stages
 }
@@ -121,14 +126,6 @@ func openStopped(t *testing.T, postfix *adopttest.Postfix, mirrorError string) *
 		master:  rollout.Master{ConfigDir: postfix.Dir, QueueDir: postfix.Dir},
 		disk:    rollout.NewDisk(host.Files),
 	}
-}
-
-func applyPlan(t *testing.T, relay *Relay, p *plan.Plan) (outcome *Outcome, stages []string, err error) {
-	relay.config.OnStage = func(name string) { stages = append(stages, name) }
-	steps, err := diff.ForApply(t.Context(), p, relay.config.Agent, relay.config.Steps)
-	adopttest.Must(t, err)
-	outcome, err = relay.Apply(t.Context(), p, steps)
-	return outcome, stages, err
 }
 
 // replyAsAgent plays an agent that reports the mirror as soon as its settings have it.

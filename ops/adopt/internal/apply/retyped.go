@@ -49,8 +49,8 @@ func (r *Relay) buildRetypedStamps(ctx context.Context, p *plan.Plan) error {
 }
 
 // deleteSupersededDatabases deletes the mirrors of the previous type, which would only grow outdated. It returns notes about failures.
-func deleteSupersededDatabases(p *plan.Plan) (notes []string) {
-	for _, path := range p.SupersededDatabases() {
+func deleteSupersededDatabases(paths []string) (notes []string) {
+	for _, path := range paths {
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			notes = append(notes, fmt.Sprintf("a mirror is no longer in use, but could not be deleted: %v", err))
 		}

@@ -108,12 +108,9 @@ func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config Step
 	return steps, nil
 }
 
-// ForApply returns the steps that package apply carries out. Unlike those of ByHand, they add the front end even if there is no table to
-// migrate, and they repair what has been undone of an earlier migration.
+// ForApply returns the steps of a migration that package apply carries out. Unlike those of ByHand, they add the front end even if there is
+// no table to migrate, and they repair what has been undone of an earlier migration.
 func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config StepsConfig) (*Steps, error) {
-	if revert := p.Revert; revert != nil {
-		return ForRevert(revert, config), nil
-	}
 	if err := p.KeepWatchedInUse(); err != nil {
 		return nil, err
 	}

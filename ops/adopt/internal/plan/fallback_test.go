@@ -40,7 +40,7 @@ func TestRevert_ObsoleteFallbacks(t *testing.T) {
 		opstest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), other+"\n", 0o644)
 		p, err := ForRevert(host, Options{Apply: true})
 		adopttest.Must(t, err)
-		if got := p.AsPlan().ObsoleteFallbacks(); len(got) != want {
+		if got := p.ObsoleteFallbacks(); len(got) != want {
 			t.Errorf("beside %q: got %v", ofOther, got)
 		}
 	}

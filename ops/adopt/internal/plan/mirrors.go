@@ -62,16 +62,8 @@ func (b *builder) addMirrors(tables []*Table) {
 	}
 }
 
-// ObsoleteMirrors returns the mirrors that the migration has added, and that Postfix does not use after this run.
+// ObsoleteMirrors returns the mirrors of earlier runs that nothing reads any more, because Postfix reads their watched originals again.
 func (p *Plan) ObsoleteMirrors() []api.MirrorState {
-	if revert := p.Revert; revert != nil {
-		return revert.ObsoleteMirrors()
-	}
-	return p.mirrorsOfPublished()
-}
-
-// mirrorsOfPublished returns the recorded mirrors that nothing reads any more, because their originals were put back.
-func (p *Plan) mirrorsOfPublished() []api.MirrorState {
 	var mirrors []api.MirrorState
 	for _, target := range slices.Sorted(maps.Keys(p.Record.Mirrors)) {
 		raftTable := p.Record.Mirrors[target]

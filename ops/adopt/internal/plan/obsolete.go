@@ -82,13 +82,18 @@ func (r *Revert) MustKeepDuplicate(file Duplicate) bool {
 
 // addObsoleteFallbacks lists the settings for the fallback copies of SQL and LDAP tables.
 func (r *Revert) addObsoleteFallbacks(wanted *Wanted) {
-	for _, obsolete := range unusedFallbacks(&r.Baseline, r.Tables) {
+	for _, obsolete := range r.ObsoleteFallbacks() {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, obsolete.setting())
 		if !r.Options.Apply {
 			wanted.Notes = append(wanted.Notes, fmt.Sprintf("afterwards, remove the source of %s from the agent's settings, drop that table, "+
 				"and delete %s, which has a copy of the server's password", obsolete.RaftTable, obsolete.Source.FallbackFile()))
 		}
 	}
+}
+
+// ObsoleteFallbacks returns the fallback copies that the migration has set up, and that no other instance of this host needs.
+func (r *Revert) ObsoleteFallbacks() []Fallback {
+	return unusedFallbacks(&r.Baseline, r.Tables)
 }
 
 // addObsoleteMirrors lists the settings for the mirrors that Postfix no longer reads.

@@ -69,15 +69,7 @@ type Plan struct {
 	// Tables are ordered by the name of their first parameter. Those that only master.cf uses are last.
 	Tables []*Table
 
-	// Revert is nil unless the plan comes from Revert.AsPlan.
-	Revert *Revert
-
 	recoveredSources []string // the raft tables whose sources this relay gets from the cluster; see templatesources.go
-}
-
-// IsRevert reports whether the plan restores the original tables.
-func (p *Plan) IsRevert() bool {
-	return p.Revert != nil
 }
 
 // Shared returns the tables that become raft tables.
@@ -106,8 +98,12 @@ func sourcesOf(tables []*Table) []*load.Source {
 }
 
 // TotalBytes returns the size of the content of all shared tables.
-func (p *Plan) TotalBytes() (bytes int64) {
-	for _, source := range p.Sources() {
+func (p *Plan) TotalBytes() int64 {
+	return totalBytes(p.Sources())
+}
+
+func totalBytes(sources []*load.Source) (bytes int64) {
+	for _, source := range sources {
 		bytes += source.Bytes
 	}
 	return bytes

@@ -10,6 +10,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // This file plans a revert, which is what "adopt --leave" does. It replaces each raft table by its original,
@@ -76,20 +77,26 @@ func newRevert(base *baseline.Baseline, options Options, aliases []api.Alias) (*
 	return r, nil
 }
 
-// AsPlan returns the revert in the form that package apply takes, which has one engine and one rollback for both directions. The result
-// shares the tables of the revert, and has a copy of its present options.
-func (r *Revert) AsPlan() *Plan {
-	return &Plan{
-		Baseline: r.Baseline,
-		Options:  r.Options,
-		Tables:   r.Tables,
-		Revert:   r,
-	}
+// Verified returns the original tables without a known difference.
+func (r *Revert) Verified() []*Table {
+	return slices.DeleteFunc(slices.Clone(r.Tables), func(t *Table) bool { return !t.Check.Equal() })
 }
 
 // Sources returns the content of all original tables that have been read.
 func (r *Revert) Sources() []*load.Source {
 	return sourcesOf(r.Tables)
+}
+
+// TotalBytes returns the size of the content of all original tables that have been read.
+func (r *Revert) TotalBytes() int64 {
+	return totalBytes(r.Sources())
+}
+
+// LosesPrefix reports whether the migration has put "proxy:" before one of the original tables, which it does for a fallback copy.
+func (r *Revert) LosesPrefix() bool {
+	return slices.ContainsFunc(r.Record.Prefixes, func(entry adopted.Prefix) bool {
+		return !baseline.IsApproval(entry) && findTable(r.Tables, entry.Table) != nil
+	})
 }
 
 // Wanted returns the configuration in which Postfix uses its original tables, without postraft.

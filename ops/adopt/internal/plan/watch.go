@@ -231,7 +231,7 @@ func (p *Plan) willWatch(wanted *Wanted, raftTable string) bool {
 
 // retirePutBackSettings marks the agent's settings for mirrors and aliases as obsolete where Postfix reads the original again.
 func (b *builder) retirePutBackSettings() {
-	for _, m := range b.plan.mirrorsOfPublished() {
+	for _, m := range b.plan.ObsoleteMirrors() {
 		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, baseline.MirrorSpellings(m.Table, m.Target)...)
 	}
 	for _, raftTable := range b.plan.PutBack {

@@ -44,13 +44,31 @@ type Stage struct {
 	DrainOnUndo func(ctx context.Context) error
 }
 
+// A StageError says that a stage has failed, and whether the previous configuration was restored.
+type StageError struct {
+	// Cause is the error of the stage. Unwrap does not return it, because its kind and its advice do not apply after the rollback.
+	Cause error
+
+	description error // an api.Error for the operator
+}
+
+func (e *StageError) Error() string {
+	return e.description.Error()
+}
+
+// Unwrap returns the description for the operator.
+func (e *StageError) Unwrap() error {
+	return e.description
+}
+
 // A step is a stage that has begun, with the files that it has replaced.
 type step struct {
 	Stage
 	previous Files
 }
 
-// Run carries out the stages in order, and calls report before each. If one fails or ctx ends, it undoes them in reverse order.
+// Run carries out the stages in order, and calls report before each. If one fails or ctx ends, it undoes them in reverse order, and
+// returns a StageError.
 //
 // If Drain fails, the new configuration already works. Run then stops without undoing anything, and returns an ErrBusy.
 func Run(ctx context.Context, disk *Disk, stages []Stage, report func(name string)) error {
@@ -66,7 +84,8 @@ func Run(ctx context.Context, disk *Disk, stages []Stage, report func(name strin
 		}
 		if err != nil {
 			report("restore the previous configuration")
-			return describeFailure(stage, err, undo(context.WithoutCancel(ctx), disk, begun))
+			undoErr := undo(context.WithoutCancel(ctx), disk, begun)
+			return &StageError{Cause: err, description: describeFailure(stage, err, undoErr)}
 		}
 		if stage.Drain == nil {
 			continue
