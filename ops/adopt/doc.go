@@ -7,7 +7,7 @@
 //	baseline  says what earlier migrations have done, and derives the configuration from which a plan starts
 //	plan      decides what becomes of each table, and derives the wanted configuration
 //	diff      turns the difference between the two into edits, which a preview shows
-//	apply     carries those edits out while mail flows
+//	apply     carries those edits out while mail flows; its Migrate and Revert each list the steps of one direction
 //
 // Four more deal with the content of the tables: load reads it, importer copies it into the cluster, exporter writes it back to the
 // files, and verify compares the answers. This package only connects them.
@@ -18,13 +18,15 @@
 //	raft table      the table in the cluster that replaces it: proxy:raft:virtual
 //	use             one occurrence of a table in main.cf or master.cf: the word in virtual_alias_maps
 //	mirror          a local file that the agent keeps equal to a raft table, for programs that cannot use proxymap(8)
+//	reload stamp    an empty database beside a mirror, whose replacement makes Postfix read the mirror again: nets.stamp
+//	watched file    an original that Postfix keeps reading, and whose changes the agent imports; the record calls it "published"
 //	source          the query with which the agent synchronizes a raft table from the server of box.cf
-//	duplicate       the agent's own version of box.cf, with that query: box.cf.postraft
+//	.cf copy        the agent's own version of box.cf, with that query: box.cf.postraft
 //	fallback copy   a raft table that answers for box.cf only while its server is down
 //	front end       postraft's replacement for proxymap(8) in master.cf
 //	record          the file postraft.adopted, in which each migration lists its changes
 //	drift           an original that a template has put back in place of its raft table
-//	revert          the migration back to the originals, by "adopt --leave"
+//	revert          the migration back to the originals, by "adopt --leave"; the record then says "left"
 //
 // A caller gets a Plan from a Relay, copies the tables with the methods of the Plan, and passes the Steps to Relay.Apply. Without a
 // Relay, NewPlan and NewLeave give plans for a migration by hand.

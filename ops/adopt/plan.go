@@ -203,12 +203,12 @@ func (p *Plan) RecordFiles(ctx context.Context, agent *client.Client) {
 	importer.RecordFiles(ctx, p.currentMigration(), agent)
 }
 
-// WriteCopies writes the agent's duplicates of the files of SQL and LDAP tables. The group of runDir can read them.
+// WriteCopies writes the agent's copies of the .cf files of SQL and LDAP tables. The group of runDir can read them.
 func (p *Plan) WriteCopies(runDir string) error {
 	if p.revert != nil {
 		return nil
 	}
-	return importer.WriteDuplicates(p.currentMigration(), runDir)
+	return importer.WriteCFCopies(p.currentMigration(), runDir)
 }
 
 // Steps returns the commands that migrate these tables of the plan by hand. They set up no mirrors and no fallback copies.

@@ -10,7 +10,7 @@ import (
 
 // These types describe a plan. The internal packages document their fields.
 type (
-	// Options are the wishes of the operator.
+	// Options are the choices of the operator.
 	Options = plan.Options
 
 	// A State compares a Postfix table with the raft table of its name.

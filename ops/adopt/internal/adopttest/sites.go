@@ -98,8 +98,8 @@ func DriftedSite() Site {
 	return s
 }
 
-// RetypedSite is a MigratedSite whose operator has replaced hash: with lmdb: in master.cf.
-func RetypedSite() Site {
+// NewTypeSite is a MigratedSite whose operator has replaced hash: with lmdb: in master.cf.
+func NewTypeSite() Site {
 	s := MigratedSite()
 	s.MasterCF = strings.ReplaceAll(s.MasterCF, "hash:", "lmdb:")
 	return s

@@ -55,7 +55,7 @@ func (r *Relay) configureAgentStages(p *plan.Plan, c *diff.Change) []rollout.Sta
 // migration its state is Started, because the agent would otherwise warn that Postfix does not use the raft tables yet.
 func (r *Relay) initialRecord(p *plan.Plan, c *diff.Change) *adopted.Record {
 	record := c.Record.Clone()
-	if !p.Live(r.Host.Agent.Status.Aliases).IsMigrated(p.Record) {
+	if !p.CurrentConfiguration(r.Host.Agent.Status.Aliases).IsMigrated(p.Record) {
 		record.State = adopted.Started
 	}
 	return record
@@ -88,7 +88,7 @@ func (r *Relay) removeMirrorsStages(c *diff.Change, obsolete []api.MirrorState) 
 // removeAllSettingsStages returns the stages with which a revert removes all that the migration has added to the agent's settings.
 func (r *Relay) removeAllSettingsStages(c *diff.Change, obsoleteMirrors []api.MirrorState) []rollout.Stage {
 	record := withoutMirrors(c.Record, obsoleteMirrors)
-	clear(record.Published)
+	clear(record.WatchedFiles)
 	return r.removalStages(c, r.filesAfterRemoval(c), record)
 }
 
@@ -165,7 +165,7 @@ func (r *Relay) lagFilterPath() string {
 // addRecord adds the record to the files of a stage. Reverting a relay that was never migrated creates no record.
 func (r *Relay) addRecord(files rollout.Files, record *adopted.Record) {
 	path := r.Host.RecordPath()
-	isReverted := record.State == adopted.Left
+	isReverted := record.State == adopted.Reverted
 	wasMigrated := r.disk.Original(path) != nil || r.Host.HasLostRecord
 	if !isReverted || wasMigrated {
 		files[path] = record.Bytes()

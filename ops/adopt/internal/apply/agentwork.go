@@ -83,7 +83,7 @@ func (r *Relay) verifyAgent(ctx context.Context, p *plan.Plan) error {
 }
 
 func (r *Relay) verifySource(ctx context.Context, raftTable string) error {
-	if err := r.verifyDuplicate(ctx, raftTable); err != nil {
+	if err := r.verifyCFCopy(ctx, raftTable); err != nil {
 		return err
 	}
 	_, err := r.config.Agent.SyncSource(ctx, raftTable, tables.ImportOptions{DryRun: true}, func(int64) {})
@@ -125,7 +125,7 @@ func isWritePending(mirror api.MirrorState, since time.Time) bool {
 // verifyStamps fails unless Postfix can read the stamps of a plan. A missing one would make all lookups in its list fail.
 func (r *Relay) verifyStamps(ctx context.Context, p *plan.Plan) error {
 	for _, t := range p.Tables {
-		name := p.StampOf(t)
+		name := p.ReloadStampOf(t)
 		if name == "" {
 			continue
 		}

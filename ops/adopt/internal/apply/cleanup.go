@@ -21,7 +21,7 @@ import (
 // This file deletes what nothing uses any more once Postfix is switched, above all after a revert:
 //
 //   - mirrors, which are local files that the agent has kept equal to raft tables;
-//   - the agent's duplicates of the files of SQL and LDAP tables, such as alias.cf.postraft;
+//   - the agent's copies of the .cf files of SQL and LDAP tables, such as alias.cf.postraft;
 //   - the cluster's memory that a raft table is synchronized from such a server, which is called its source.
 //
 // Postfix already works without them, so a failure here is only a note for the operator.
@@ -47,10 +47,10 @@ func (r *Relay) deleteMirrors(ctx context.Context, mirrors []api.MirrorState) (n
 // forgetTimeout limits the wait for the cluster to learn that this node no longer has a source.
 const forgetTimeout = 3 * time.Second
 
-// deleteDuplicates deletes the agent's duplicates of the files of SQL and LDAP tables, and returns notes for the operator.
-func deleteDuplicates(revert *plan.Revert) (notes []string) {
-	for _, file := range revert.ObsoleteDuplicates() {
-		if revert.MustKeepDuplicate(file) {
+// deleteCFCopies deletes the agent's copies of the .cf files of SQL and LDAP tables, and returns notes for the operator.
+func deleteCFCopies(revert *plan.Revert) (notes []string) {
+	for _, file := range revert.ObsoleteCFCopies() {
+		if revert.MustKeepCFCopy(file) {
 			continue
 		}
 		// The operator may have written the query for all entries, and would need it for another migration.

@@ -17,7 +17,7 @@ import (
 
 // A migration creates raft tables before it changes any configuration. If it then fails, nothing keeps those tables current, and they would
 // conflict with the next attempt, on this relay or on another. So this file removes what the failed run has created: its raft tables, the
-// cluster's memory of their sources, and the agent's duplicates of the files of SQL and LDAP tables.
+// cluster's memory of their sources, and the agent's copies of the .cf files of SQL and LDAP tables.
 
 // discardTimeout limits the whole removal, which also runs after the operator has interrupted the command.
 const discardTimeout = 30 * time.Second
@@ -37,7 +37,7 @@ func (r *Relay) Discard(ctx context.Context, p *plan.Plan) (notes []string) {
 		if t.NeedsSource() && !hadSource && !t.IsCreated {
 			r.forgetSource(ctx, t.RaftTable, deadline) // The table stays, because it is older than this run.
 		}
-		if t.HasNewDuplicate {
+		if t.HasNewCFCopy {
 			if err := os.Remove(t.Source.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				notes = append(notes, fmt.Sprintf("delete the copy of the server's password yourself: %v", err))
 			}

@@ -55,7 +55,7 @@ func (r *Relay) verifyFallbacks(ctx context.Context, p *plan.Plan) error {
 		if t.Fallback == nil || !t.ServerAnswers {
 			continue
 		}
-		if err := r.verifyDuplicate(ctx, t.Fallback.RaftTable); err != nil && ctx.Err() == nil {
+		if err := r.verifyCFCopy(ctx, t.Fallback.RaftTable); err != nil && ctx.Err() == nil {
 			causes[t] = err
 			continue
 		}

@@ -115,8 +115,8 @@ func (r *Relay) carryOverEdits(ctx context.Context, steps *diff.Steps) error {
 	return edits.Commit(ctx, r.config.OnStage)
 }
 
-// prepareAgentFiles lets the agent write the mirrors of a plan, and read its .cf files and the files that it is to watch. It returns a note
-// for each watched file that has needed an additional right.
+// prepareAgentFiles lets the agent write the mirrors of a plan, and read its copies of .cf files and the files that it is to watch. It
+// returns a note for each watched file that has needed an additional right.
 func (r *Relay) prepareAgentFiles(ctx context.Context, p *plan.Plan, watched []api.AdoptedFile) (notes []string, err error) {
 	if err := r.checkUnchanged(); err != nil {
 		return nil, err
@@ -132,10 +132,10 @@ func (r *Relay) prepareAgentFiles(ctx context.Context, p *plan.Plan, watched []a
 	if err != nil {
 		return nil, err
 	}
-	if err := r.grantDuplicateDirs(ctx, p); err != nil {
+	if err := r.grantCFCopyDirs(ctx, p); err != nil {
 		return nil, err
 	}
-	if err := r.buildRetypedStamps(ctx, p); err != nil {
+	if err := r.buildStampsOfNewType(ctx, p); err != nil {
 		return nil, err
 	}
 	importer.RecordWatchedFiles(ctx, p, r.config.Agent)

@@ -153,10 +153,10 @@ func temporaryApprovals(base *baseline.Baseline, tables, newlyProxied []*plan.Ta
 			approvals.Add("proxy_read_maps", proxiedInMainCF(t.Name.String()))
 		}
 		for _, u := range t.Uses {
-			if raftTable := cmp.Or(t.AnsweredBy(), t.PublishedAs); raftTable != "" {
+			if raftTable := cmp.Or(t.AnsweredBy(), t.WatchedFor); raftTable != "" {
 				approvals.Add(u.ApprovalParam(), observe.RaftPrefix+raftTable)
 			}
-			if (t.RaftTable != "" || t.PublishedAs != "") && u.Proxied {
+			if (t.RaftTable != "" || t.WatchedFor != "") && u.Proxied {
 				approvals.Add(u.ApprovalParam(), proxiedInMainCF(t.Name.String()))
 			}
 		}

@@ -39,7 +39,7 @@ func TestRelay_RecordedMigrations(t *testing.T) {
 		},
 		"again":        {site: adopttest.MigratedSite()},
 		"drift":        {site: adopttest.DriftedSite(), options: plan.Options{Repair: true}},
-		"new-type":     {site: adopttest.RetypedSite(), options: plan.Options{Repair: true}},
+		"new-type":     {site: adopttest.NewTypeSite(), options: plan.Options{Repair: true}},
 		"later-watch":  {site: adopttest.MigratedSite(), options: plan.Options{Watch: []string{"nets"}, Keep: true}, isShort: true},
 		"later-except": {site: adopttest.MigratedSite(), options: plan.Options{Except: []string{"relocated_maps"}}},
 		"mistyped":     {site: mistypedSite(), options: plan.Options{Repair: true}},
@@ -80,7 +80,7 @@ func TestRelay_RecordedReverts(t *testing.T) {
 		"leave-detached":   {site: adopttest.MigratedSite(), faults: faults{isFrontEndDetached: true}},
 		"leave-damaged":    {site: adopttest.MigratedSite(), faults: faults{isFrontEndDamaged: true}},
 		"leave-drift":      {site: adopttest.DriftedSite()},
-		"leave-new-type":   {site: adopttest.RetypedSite()},
+		"leave-new-type":   {site: adopttest.NewTypeSite()},
 		"leave-mistyped":   {site: mistypedSite()},
 		"leave-watched":    {site: watchedSite()},
 		"leave-unmigrated": {site: adopttest.PlainSite()},
@@ -115,7 +115,7 @@ func mistypedSite() adopttest.Site {
 func watchedSite() adopttest.Site {
 	site := adopttest.MigratedSite()
 	site.MainCF += "relay_recipient_maps = texthash:DIR/lists\n"
-	site.Record.Published = map[string]string{"lists": "texthash:DIR/lists"}
+	site.Record.WatchedFiles = map[string]string{"lists": "texthash:DIR/lists"}
 	site.AgentSettings += "watch_file = lists=DIR/lists\n"
 	return site
 }

@@ -57,7 +57,7 @@ func TestRelay_ApplyAndRevert(t *testing.T) {
 	adopttest.WantEqual(t, "the mirror", textIn(postfix, "mirrors/peers.db"), "")
 	record, err := adopted.ReadRecord(postfix.Dir)
 	adopttest.Must(t, err)
-	adopttest.WantEqual(t, "the recorded state", record.State, adopted.Left)
+	adopttest.WantEqual(t, "the recorded state", record.State, adopted.Reverted)
 	adopttest.WantEqual(t, "the number of recorded mirrors", len(record.Mirrors), 0)
 }
 

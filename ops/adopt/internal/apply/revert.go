@@ -66,7 +66,7 @@ func (r *Relay) Revert(ctx context.Context, p *plan.Revert, steps *diff.Steps) (
 	outcome.addNotes(r.accountNotes(ctx)...)
 	r.askForCheck(ctx)
 	outcome.addNotes(r.dropOrphanedFallbacks(ctx)...)
-	outcome.addNotes(deleteDuplicates(p)...)
+	outcome.addNotes(deleteCFCopies(p)...)
 	r.retireSources(ctx, p)
 	return outcome, nil
 }

@@ -32,7 +32,7 @@ func TestRecordRollback_Noticed(t *testing.T) {
 
 	record, err := adopted.ReadRecord(relay.Host.Settings.Dir())
 	adopttest.Must(t, err)
-	adopttest.WantEqual(t, "the recorded state", record.State, adopted.Left)
+	adopttest.WantEqual(t, "the recorded state", record.State, adopted.Reverted)
 }
 
 // TestRecordRollback_LostBefore ensures that a true alarm is not silenced: a record that was lost before this migration stays lost.

@@ -58,7 +58,7 @@ func (r *Relay) recordRollback(ctx context.Context) error {
 	if !r.Host.AgentHasSeenMigration() {
 		return nil
 	}
-	record := adopted.Record{State: adopted.Left}
+	record := adopted.Record{State: adopted.Reverted}
 	if err := r.disk.Write(rollout.Files{path: record.Bytes()}); err != nil {
 		return fmt.Errorf("record the rollback: %w", err)
 	}

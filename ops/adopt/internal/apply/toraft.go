@@ -30,7 +30,7 @@ func (r *Relay) switchToRaftTables(p *plan.Plan, c *diff.Change) postfixSwitch {
 // migrationNeedsDrain reports whether processes that are running now may lose a table by a migration. They keep the files that they have
 // opened, but a proxied table stops working when proxy_read_maps no longer approves it.
 func migrationNeedsDrain(p *plan.Plan) bool {
-	if mayHaveOutdatedProxiedTables(&p.Baseline) || p.LosesPrefix() || len(p.PutBack) > 0 {
+	if mayHaveOutdatedProxiedTables(&p.Baseline) || p.LosesPrefix() || len(p.RestoredForWatch) > 0 {
 		return true
 	}
 	return slices.ContainsFunc(p.Tables, replacesProxiedTable)
@@ -39,7 +39,7 @@ func migrationNeedsDrain(p *plan.Plan) bool {
 // replacesProxiedTable reports whether a table that Postfix reads through proxymap(8) gets another name.
 func replacesProxiedTable(t *plan.Table) bool {
 	isUpgraded := slices.ContainsFunc(t.Uses, func(u *plan.Use) bool { return u.UpgradedName != "" })
-	return t.IsProxied() && t.PublishedAs == "" && (t.RaftTable != "" || isUpgraded)
+	return t.IsProxied() && t.WatchedFor == "" && (t.RaftTable != "" || isUpgraded)
 }
 
 // earlyEdits returns the edits that override the tables of a delivery agent. They must be in effect before main.cf changes,

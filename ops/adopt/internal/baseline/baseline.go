@@ -1,27 +1,29 @@
-// Package baseline derives the configuration from which a first migration, a repair and a revert are all planned. It also says what the
-// relay had before its migration. It writes no file, and leaves the observed host as it is.
+// Package baseline derives the starting point from which a migration, a repair and a revert are all planned. It writes no file, and leaves
+// the observed host as it is.
 //
 // A migration replaces an original table, such as hash:/etc/postfix/virtual, by a raft table, such as proxy:raft:virtual. It lists its
-// changes in a file called the record. A baseline is a copy of that record and of main.cf and master.cf, after up to four steps:
+// changes in the record, which is the file postraft.adopted. Afterwards, people and tools may edit main.cf, or delete the record. The
+// baseline is a copy of main.cf, master.cf and the record in memory, in which such accidents are corrected:
 //
-//  1. completeRecord rebuilds what the record has lost from the configuration.
-//  2. undoDerivedValues removes what a migration has written besides the raft tables, because each plan derives that again.
-//  3. undoDrifts puts a raft table back where a template has restored its original. Such a place is called a drift.
-//  4. putBackWatched restores an original that the operator now wants to keep in use, with --watch.
+//	main.cf    virtual_alias_maps = hash:/etc/postfix/virtual     a template has overwritten the migrated line
+//	record     the raft table "virtual" has replaced that file
+//	baseline   virtual_alias_maps = proxy:raft:virtual
 //
-// Each step works on the result of the previous one. The constructors differ in the steps that they take:
+// A plan adds its own changes to the baseline, and then edits whatever differs from the files on disk. So a repair needs no steps of its own.
+//
+// There are four corrections. Each needs the result of the one before, so their order matters:
+//
+//  1. completeRecord adds to the record what it has lost, as far as the configuration shows that (recognize.go).
+//  2. undoDerivedValues removes what a migration has written besides the names of raft tables. Each plan derives that again (undo.go).
+//  3. undoDrifts names a raft table again where its original has returned by accident, as in the example (drift.go).
+//  4. restoreWatchedOriginals names an original again if the operator asks for that with --watch (watch.go).
+//
+// The constructors differ in the corrections that they make:
 //
 //	ForMigration          1 2 3 4
 //	ForRevert             1 2 3
 //	ForRevertAsRecorded     2 3
 //	ForInspection         1
-//
-// A plan derives the wanted configuration from the baseline, and the edits are its difference from the observed one. A repair therefore
-// needs no steps of its own. In this example there is no table to migrate, so the baseline is what is wanted, and one edit results:
-//
-//	observed   virtual_alias_maps = hash:/etc/postfix/virtual
-//	record     the raft table "virtual" has replaced that file
-//	baseline   virtual_alias_maps = proxy:raft:virtual
 package baseline
 
 import (
@@ -31,15 +33,16 @@ import (
 	"postraft/ops/internal/feature/adopted"
 )
 
-// Wishes are the options of a plan that affect its baseline. A mirror is a local file that the agent keeps equal to a raft table.
-type Wishes struct {
+// Options are the choices of the operator that affect a baseline. A mirror is a local file that the agent keeps equal to a raft table, such
+// as cidr:/var/lib/postraft-mirrors/nets.
+type Options struct {
 	Names   map[string]string // names of raft tables, by type:name of the Postfix table
 	Except  []string          // keep these parameters, tables or raft tables local
 	Watch   []string          // keep the files of these tables or raft tables in use
 	Replace bool              // import the original tables again
 	Apply   bool              // package apply will carry out the plan; otherwise the operator runs its commands
 
-	Mirrors   []api.MirrorState // those that the agent has; nil if it was not asked
+	Mirrors   []api.MirrorState // the mirrors that the agent writes; nil if the agent was not asked
 	MirrorDir string            // directory for new mirrors; empty means the default
 	NoMirrors bool              // set up no new mirror
 }
@@ -52,50 +55,49 @@ type Baseline struct {
 	Settings *observe.Settings
 	Record   *adopted.Record
 
-	// Drifts has the parameters in which an original table has displaced its raft table again.
+	// Drifts are the places in which an original table has returned by accident, and in which the baseline names its raft table again.
 	Drifts []Drift
 
-	// RetypedMirrors are the mirrors of earlier runs that Postfix now names with another type. They have their previous names.
-	RetypedMirrors []api.MirrorState
+	// MirrorsOfOldType has hash:PATH if the agent writes that mirror, but the operator has changed it to lmdb:PATH in main.cf or master.cf.
+	MirrorsOfOldType []api.MirrorState
 
-	// PutBack has the raft tables that are replaced by their originals again, because Wishes.Watch names them; see putback.go.
-	PutBack []string
+	// RestoredForWatch has the names of the raft tables whose originals the baseline names again, because of Options.Watch.
+	RestoredForWatch []string
 
-	// Mirrors are those that the agent has. A revert adds those that only the record has.
+	// Mirrors are the mirrors that the agent writes. In a revert, they include those that only the record lists.
 	Mirrors []api.MirrorState
 
 	// MirrorDir is the directory for new mirrors, or empty if there can be none. In a migration, WhyNoMirrors then has the reason.
 	MirrorDir    string
 	WhyNoMirrors string
 
-	wishes Wishes
+	options Options
 }
 
 // ForMigration returns the baseline of a migration or a repair. It fails if main.cf cannot name the directory for mirrors.
-func ForMigration(host *observe.Host, wishes Wishes) (*Baseline, error) {
-	b := asObserved(host, wishes)
+func ForMigration(host *observe.Host, options Options) (*Baseline, error) {
+	b := asObserved(host, options)
 	if err := b.chooseMirrorDir(); err != nil {
 		return nil, err
 	}
 	b.completeRecord()
-	wasReverted := b.Record.State == adopted.Left
+	wasReverted := b.Record.State == adopted.Reverted
 	if wasReverted {
-		// Published lists the files that the agent was importing into raft tables. Those tables may have changed since the revert, and
-		// must be compared with the files again.
-		clear(b.Record.Published)
+		// The agent has imported no file since the revert. So the plan must compare each file with its raft table again.
+		clear(b.Record.WatchedFiles)
 	}
 
 	b.undoDerivedValues()
 	b.undoDrifts(b.driftsToRepair())
-	if wishes.Apply {
-		b.putBackWatched()
+	if options.Apply {
+		b.restoreWatchedOriginals()
 	}
 	return b, nil
 }
 
 // ForRevert returns the baseline of a revert.
-func ForRevert(host *observe.Host, wishes Wishes) *Baseline {
-	b := asObserved(host, wishes)
+func ForRevert(host *observe.Host, options Options) *Baseline {
+	b := asObserved(host, options)
 	b.completeRecord()
 	b.undoForRevert(host.Agent.Status.Aliases)
 	return b
@@ -103,33 +105,35 @@ func ForRevert(host *observe.Host, wishes Wishes) *Baseline {
 
 // ForRevertAsRecorded is like ForRevert for a host whose agent was not observed. The caller gives the agent's aliases, and the record is
 // taken as it is.
-func ForRevertAsRecorded(host *observe.Host, wishes Wishes, aliases []api.Alias) *Baseline {
-	b := asObserved(host, wishes)
+func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alias) *Baseline {
+	b := asObserved(host, options)
 	b.undoForRevert(aliases)
 	return b
 }
 
-// ForInspection returns a baseline that still names every mirror that Postfix reads, even in a value that a revert removes.
-func ForInspection(host *observe.Host, wishes Wishes) *Baseline {
-	b := asObserved(host, wishes)
+// ForInspection returns a baseline with a complete record, but with all values that a migration has derived. It thus names every mirror that
+// Postfix reads.
+func ForInspection(host *observe.Host, options Options) *Baseline {
+	b := asObserved(host, options)
 	b.completeRecord()
 	return b
 }
 
 // asObserved returns a baseline without any correction.
-func asObserved(host *observe.Host, wishes Wishes) *Baseline {
+func asObserved(host *observe.Host, options Options) *Baseline {
 	return &Baseline{
 		Observed:  host,
 		Settings:  host.Settings.Clone(),
 		Record:    host.Record.Clone(),
-		Mirrors:   wishes.Mirrors,
-		MirrorDir: wishes.MirrorDir,
-		wishes:    wishes,
+		Mirrors:   options.Mirrors,
+		MirrorDir: options.MirrorDir,
+		options:   options,
 	}
 }
 
 // undoDerivedValues removes the values that a migration has assigned, such as "-o alias_maps=..." in master.cf, and each "proxy:" that it
-// has put before a table. An assigned value is recognized by its text, so it is undone before anything else edits that.
+// has put before a table. An assigned value is recognized by its exact text, so undoAssignments must precede undoProxyPrefixes and undoDrifts,
+// which edit that text.
 func (b *Baseline) undoDerivedValues() {
 	b.undoAssignments()
 	b.undoProxyPrefixes()
@@ -139,15 +143,16 @@ func (b *Baseline) undoDerivedValues() {
 // current entries too.
 func (b *Baseline) undoForRevert(aliases []api.Alias) {
 	b.undoDerivedValues()
-	if live := b.Live(aliases); live.IsMigrated(b.Record) {
-		b.undoDrifts(b.findDrifts(live))
+	current := b.CurrentConfiguration(aliases)
+	if current.IsMigrated(b.Record) {
+		b.undoDrifts(b.findDrifts(current))
 	}
 
 	// The agent may be down, or may have lost its settings, so the record adds to what it has reported.
 	b.Mirrors = observe.WithRecordedMirrors(b.Mirrors, b.Record)
 }
 
-// Scanner returns a scanner that allows mirrors if there is a directory for them.
+// Scanner returns a scanner for the tables of a configuration. It proposes mirrors only if there is a directory for them.
 func (b *Baseline) Scanner() usage.Scanner {
 	return usage.Scanner{Host: b.Observed, AllowMirrors: b.MirrorDir != "", WhyNoMirrors: b.WhyNoMirrors}
 }

@@ -38,9 +38,9 @@ func migratedHost(t *testing.T, config ...string) *observe.Host {
 	return host
 }
 
-func mustDerive(t *testing.T, host *observe.Host, wishes Wishes) *Baseline {
+func mustDerive(t *testing.T, host *observe.Host, options Options) *Baseline {
 	t.Helper()
-	b, err := ForMigration(host, wishes)
+	b, err := ForMigration(host, options)
 	adopttest.Must(t, err)
 	return b
 }
@@ -68,9 +68,9 @@ func TestBaseline_DerivedValues(t *testing.T) {
 		host := migratedHost(t, test.parameter+" = "+test.observed)
 		record := string(host.Record.Bytes())
 
-		wantValue(t, mustDerive(t, host, Wishes{}).Settings, test.parameter, test.want)
-		wantValue(t, ForRevert(host, Wishes{}).Settings, test.parameter, test.want)
-		wantValue(t, ForInspection(host, Wishes{}).Settings, test.parameter, test.observed)
+		wantValue(t, mustDerive(t, host, Options{}).Settings, test.parameter, test.want)
+		wantValue(t, ForRevert(host, Options{}).Settings, test.parameter, test.want)
+		wantValue(t, ForInspection(host, Options{}).Settings, test.parameter, test.observed)
 
 		wantValue(t, host.Settings, test.parameter, test.observed)
 		adopttest.WantEqual(t, "the observed record", string(host.Record.Bytes()), record)
@@ -82,23 +82,23 @@ func TestForMigration_Drift(t *testing.T) {
 	config := []string{"virtual_alias_maps = hash:/users", "debug_peer_list = hash:/users", "canonical_maps = hash:/users"}
 	host := migratedHost(t, config...)
 
-	b := mustDerive(t, host, Wishes{Apply: true})
+	b := mustDerive(t, host, Options{Apply: true})
 	wantValue(t, b.Settings, "virtual_alias_maps", "proxy:raft:users")
 	wantValue(t, b.Settings, "debug_peer_list", "hash:/m/users")
 	wantValue(t, b.Settings, "canonical_maps", "hash:/users") // The migration has not replaced it there.
-	adopttest.WantEqual(t, "the original, as it is spelled now", b.OriginalSpelling("virtual_alias_maps", "users"), "hash:/users")
+	adopttest.WantEqual(t, "the original, as it is spelled now", b.OriginalAsWritten("virtual_alias_maps", "users"), "hash:/users")
 
-	for name, wishes := range map[string]Wishes{
+	for name, options := range map[string]Options{
 		"by hand":   {},
 		"--replace": {Apply: true, Replace: true},
 		"--except":  {Apply: true, Except: []string{"users"}},
 		"--name":    {Apply: true, Names: map[string]string{"hash:/users": "people"}},
 	} {
-		adopttest.WantEqual(t, name+": drifts", len(mustDerive(t, host, wishes).Drifts), 0)
+		adopttest.WantEqual(t, name+": drifts", len(mustDerive(t, host, options).Drifts), 0)
 	}
 
 	host.Agent.Status.Tables = nil
-	adopttest.WantEqual(t, "drifts of a dropped table", len(mustDerive(t, host, Wishes{Apply: true}).Drifts), 0)
+	adopttest.WantEqual(t, "drifts of a dropped table", len(mustDerive(t, host, Options{Apply: true}).Drifts), 0)
 }
 
 // TestForRevert_AgentDown ensures that the record alone gives a revert its drifts and mirrors.
@@ -106,7 +106,7 @@ func TestForRevert_AgentDown(t *testing.T) {
 	host := migratedHost(t, "virtual_alias_maps = hash:/users")
 	host.Agent = observe.Agent{Err: errors.New("down")}
 
-	for _, b := range []*Baseline{ForRevert(host, Wishes{}), ForRevertAsRecorded(host, Wishes{}, nil)} {
+	for _, b := range []*Baseline{ForRevert(host, Options{}), ForRevertAsRecorded(host, Options{}, nil)} {
 		wantValue(t, b.Settings, "virtual_alias_maps", "proxy:raft:users")
 		adopttest.WantEqual(t, "the number of mirrors", len(b.Mirrors), 1)
 		adopttest.WantEqual(t, "new mirrors are allowed", b.Scanner().AllowMirrors, false)
@@ -116,36 +116,36 @@ func TestForRevert_AgentDown(t *testing.T) {
 // TestForMigration_MirrorDir ensures that new mirrors go beside the earlier ones, unless the operator decides otherwise.
 func TestForMigration_MirrorDir(t *testing.T) {
 	host := migratedHost(t)
-	adopttest.WantEqual(t, "by default", mustDerive(t, host, Wishes{}).MirrorPath("t"), "/m/t")
-	adopttest.WantEqual(t, "--mirror-dir", mustDerive(t, host, Wishes{MirrorDir: "/own"}).MirrorPath("t"), "/own/t")
-	adopttest.WantEqual(t, "--no-mirrors", mustDerive(t, host, Wishes{MirrorDir: "/own", NoMirrors: true}).MirrorDir, "")
+	adopttest.WantEqual(t, "by default", mustDerive(t, host, Options{}).MirrorPath("t"), "/m/t")
+	adopttest.WantEqual(t, "--mirror-dir", mustDerive(t, host, Options{MirrorDir: "/own"}).MirrorPath("t"), "/own/t")
+	adopttest.WantEqual(t, "--no-mirrors", mustDerive(t, host, Options{MirrorDir: "/own", NoMirrors: true}).MirrorDir, "")
 
-	_, err := ForMigration(host, Wishes{MirrorDir: "/a,b"})
+	_, err := ForMigration(host, Options{MirrorDir: "/a,b"})
 	adopttest.WantError(t, "a comma", err, "main.cf cannot hold the directory")
 }
 
-// TestForMigration_PutBack ensures that --watch restores the original in place of both its raft table and its mirror.
-func TestForMigration_PutBack(t *testing.T) {
+// TestForMigration_RestoredForWatch ensures that --watch restores the original in place of both its raft table and its mirror.
+func TestForMigration_RestoredForWatch(t *testing.T) {
 	host := migratedHost(t, "virtual_alias_maps = proxy:raft:users", "debug_peer_list = hash:/m/users")
 
-	b := mustDerive(t, host, Wishes{Apply: true, Watch: []string{"hash:/users"}})
+	b := mustDerive(t, host, Options{Apply: true, Watch: []string{"hash:/users"}})
 
 	wantValue(t, b.Settings, "virtual_alias_maps", "proxy:hash:/users")
 	wantValue(t, b.Settings, "debug_peer_list", "hash:/users")
-	adopttest.WantList(t, "PutBack", b.PutBack, []string{"users"})
-	adopttest.WantEqual(t, "the published file", b.Record.Published["users"], "hash:/users")
+	adopttest.WantList(t, "RestoredForWatch", b.RestoredForWatch, []string{"users"})
+	adopttest.WantEqual(t, "the published file", b.Record.WatchedFiles["users"], "hash:/users")
 	adopttest.WantList(t, "the active replacements", b.Record.ActiveReplacements(), nil)
 }
 
-// TestForInspection_RetypedMirror ensures that the record and an overlooked use follow a mirror from hash: to lmdb:.
-func TestForInspection_RetypedMirror(t *testing.T) {
+// TestForInspection_MirrorWithNewType ensures that the record and an overlooked use follow a mirror from hash: to lmdb:.
+func TestForInspection_MirrorWithNewType(t *testing.T) {
 	host := migratedHost(t, "debug_peer_list = lmdb:/m/users", "mynetworks = hash:/m/users")
 
-	b := ForInspection(host, Wishes{})
+	b := ForInspection(host, Options{})
 
 	wantValue(t, b.Settings, "mynetworks", "lmdb:/m/users")
 	adopttest.WantEqual(t, "the mirror", b.RecordedMirror("users"), "lmdb:/m/users")
-	adopttest.WantEqual(t, "the original", b.OriginalSpelling("debug_peer_list", "users"), "lmdb:/users")
+	adopttest.WantEqual(t, "the original", b.OriginalAsWritten("debug_peer_list", "users"), "lmdb:/users")
 	adopttest.WantList(t, "the files to delete", b.SupersededDatabases(), []string{"/m/users.db"})
 }
 
@@ -161,7 +161,7 @@ func TestForInspection_LostRecord(t *testing.T) {
 	host.Files[host.Agent.AdoptFile] = []byte("mirror = aliases:users=hash:/m/users\n")
 	adopttest.TrackOriginals(t, host, adopted.Original{AdoptedFile: api.AdoptedFile{Table: "users", Path: "/users"}})
 
-	b := ForInspection(host, Wishes{})
+	b := ForInspection(host, Options{})
 
 	adopttest.WantList(t, "mirrors", slices.Sorted(maps.Keys(b.Record.Mirrors)), []string{"hash:/m/users"})
 	adopttest.WantList(t, "assignments", b.Record.Assignments, []adopted.Assignment{

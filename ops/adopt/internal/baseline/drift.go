@@ -16,7 +16,7 @@ import (
 // This file handles drifts in three steps:
 //
 //  1. The record, in which the migration has listed its changes, says that the raft table "virtual" has replaced hash:/etc/postfix/virtual.
-//  2. findDrifts sees that the live configuration, which is what the host has now, says virtual_alias_maps = hash:/etc/postfix/virtual.
+//  2. findDrifts sees that main.cf on disk says virtual_alias_maps = hash:/etc/postfix/virtual.
 //  3. undoDrifts writes virtual_alias_maps = proxy:raft:virtual to the baseline, which is the copy of main.cf from which a plan starts.
 
 // A Drift is a use of an original table in a parameter that should have its raft table.
@@ -27,12 +27,12 @@ type Drift struct {
 }
 
 // findDrifts returns the drifts of the baseline. If several raft tables have replaced one use over time, the latest counts.
-func (b *Baseline) findDrifts(live adopted.Live) []Drift {
+func (b *Baseline) findDrifts(current adopted.Live) []Drift {
 	tables := b.Scan()
 	var found []Drift
 	isFound := map[*usage.Use]bool{}
 	for _, replacement := range slices.Backward(b.Record.ActiveReplacements()) {
-		original := tables.Named(live.RevertedTo(b.Record, replacement))
+		original := tables.Named(current.RevertedTo(b.Record, replacement))
 		if original == nil {
 			continue
 		}
@@ -49,32 +49,32 @@ func (b *Baseline) findDrifts(live adopted.Live) []Drift {
 
 // driftsToRepair returns the drifts whose raft tables are put back as they are. The others are planned like new tables.
 func (b *Baseline) driftsToRepair() []Drift {
-	if b.wishes.Replace {
+	if b.options.Replace {
 		return nil // The operator wants the originals to be imported again.
 	}
-	if !b.wishes.Apply {
+	if !b.options.Apply {
 		// Somebody may have edited an original since its drift. Only --apply copies such edits to the raft table, so any other plan
 		// must compare the two tables again.
 		return nil
 	}
-	live := b.Live(b.Observed.Agent.Status.Aliases)
-	if !live.IsMigrated(b.Record) {
+	current := b.CurrentConfiguration(b.Observed.Agent.Status.Aliases)
+	if !current.IsMigrated(b.Record) {
 		return nil
 	}
 	referrers := b.Settings.Referrers()
-	return slices.DeleteFunc(b.findDrifts(live), func(drift Drift) bool {
+	return slices.DeleteFunc(b.findDrifts(current), func(drift Drift) bool {
 		isAgentReachable := b.Observed.Agent.Err == nil
 		isDropped := isAgentReachable && !b.Observed.Agent.HasTable(drift.RaftTable)
-		return isDropped || drift.isOverruledBy(b.wishes, referrers)
+		return isDropped || drift.isOverruledBy(b.options, referrers)
 	})
 }
 
 // isOverruledBy reports whether the operator wants another raft table for the original (--name), or none (--except).
-func (drift Drift) isOverruledBy(wishes Wishes, referrers map[string][]*observe.Parameter) bool {
-	if name, isNamed := wishes.Names[drift.Table.Name.String()]; isNamed && name != drift.RaftTable {
+func (drift Drift) isOverruledBy(options Options, referrers map[string][]*observe.Parameter) bool {
+	if name, isNamed := options.Names[drift.Table.Name.String()]; isNamed && name != drift.RaftTable {
 		return true
 	}
-	return slices.ContainsFunc(wishes.Except, func(word string) bool {
+	return slices.ContainsFunc(options.Except, func(word string) bool {
 		return word == drift.RaftTable || drift.Table.Matches(word, referrers)
 	})
 }
@@ -104,9 +104,10 @@ func (drift Drift) previousTable(mirror string) string {
 	return observe.RaftPrefix + drift.RaftTable
 }
 
-// Live returns what Postfix and the agent are configured with now, in the form in which package adopted compares that with the record.
-func (b *Baseline) Live(aliases []api.Alias) adopted.Live {
-	live := adopted.Live{
+// CurrentConfiguration returns the uncorrected configuration of Postfix and the agent, in the form that package adopted compares with the
+// record.
+func (b *Baseline) CurrentConfiguration(aliases []api.Alias) adopted.Live {
+	current := adopted.Live{
 		Parameter: func(name string) string {
 			value, _ := b.Observed.Settings.Expand("${" + name + "}")
 			return value
@@ -117,10 +118,26 @@ func (b *Baseline) Live(aliases []api.Alias) adopted.Live {
 		DataDir: b.Observed.Agent.ConfirmedDataDir(),
 	}
 	for _, m := range b.Mirrors {
-		live.Mirrors[m.Target] = m.Table
+		current.Mirrors[m.Target] = m.Table
 	}
 	for _, alias := range aliases {
-		live.Aliases[alias.Name] = alias.Table
+		current.Aliases[alias.Name] = alias.Table
 	}
-	return live
+	return current
+}
+
+// DifferencesFromRecord returns what has been undone of an earlier migration, if there was one.
+func (b *Baseline) DifferencesFromRecord(aliases []api.Alias) []adopted.Difference {
+	record := b.Observed.Record // This is the record as it is stored. b.Record has been corrected, which could hide a difference.
+	current := b.CurrentConfiguration(aliases)
+	wasAgentAsked := b.Mirrors != nil
+	if !wasAgentAsked {
+		// The agent's settings are unknown, so they are assumed to be as recorded.
+		current.Mirrors = record.Mirrors
+		current.Aliases = record.Aliases
+	}
+	if !current.IsMigrated(record) {
+		return nil
+	}
+	return adopted.Compare(record, current)
 }

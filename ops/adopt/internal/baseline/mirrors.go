@@ -23,7 +23,7 @@ import (
 // chooseMirrorDir sets MirrorDir to the directory for new mirrors. If there can be none, it clears that, and sets WhyNoMirrors.
 func (b *Baseline) chooseMirrorDir() error {
 	b.WhyNoMirrors = b.Observed.Agent.WhyReadOnly("mirror")
-	if b.wishes.NoMirrors {
+	if b.options.NoMirrors {
 		b.WhyNoMirrors = "--no-mirrors was given"
 	}
 	if b.WhyNoMirrors != "" {
@@ -31,7 +31,7 @@ func (b *Baseline) chooseMirrorDir() error {
 		return nil
 	}
 
-	dir := cmp.Or(b.wishes.MirrorDir, b.recordedMirrorDir(), b.Observed.Agent.MirrorDir())
+	dir := cmp.Or(b.options.MirrorDir, b.recordedMirrorDir(), b.Observed.Agent.MirrorDir())
 	if !observe.IsPlain(dir) || strings.Contains(dir, ",") {
 		return api.Errorf(api.Config, "main.cf cannot hold the directory %q", dir).
 			Advise("choose one without white space and special characters with --mirror-dir")
@@ -66,8 +66,8 @@ func (b *Baseline) MirrorPath(raft string) string {
 	return filepath.Join(b.MirrorDir, raft+b.Settings.InstanceSuffix())
 }
 
-// IsStamp reports whether a table is the stamp of a recorded mirror: the empty database that makes Postfix notice its changes.
-func (b *Baseline) IsStamp(table string) bool {
+// IsReloadStamp reports whether a table is the empty database that makes Postfix notice the changes of a recorded mirror.
+func (b *Baseline) IsReloadStamp(table string) bool {
 	for target := range b.Record.Mirrors {
 		if stamp.IsFor(table, target) {
 			return true
@@ -76,8 +76,8 @@ func (b *Baseline) IsStamp(table string) bool {
 	return false
 }
 
-// MirrorSpellings returns both forms that the setting of a mirror can have. Neither the record nor the status says which it has.
-func MirrorSpellings(raft, target string) []observe.AgentSetting {
+// PossibleMirrorSettings returns both forms that the setting of a mirror can have. Neither the record nor the status says which it has.
+func PossibleMirrorSettings(raft, target string) []observe.AgentSetting {
 	return []observe.AgentSetting{
 		{Name: "mirror", Value: raft + "=" + target},
 		{Name: "mirror", Value: dict.TypeAliases + ":" + raft + "=" + target},

@@ -36,7 +36,7 @@ func (b *Baseline) completeRecord() {
 		b.Record.State = adopted.Migrated
 	}
 
-	b.followRetypedMirrors()
+	b.followTypeChanges()
 	b.recognizeMirrors()
 	if len(b.Record.Mirrors) > 0 {
 		b.recognizeMirrorLists()
@@ -67,7 +67,7 @@ func (b *Baseline) recognizeRunningMirrors() {
 	host := b.Observed
 	isInAdoptFile := func(s observe.AgentSetting) bool { return host.FileHas(host.Agent.AdoptFile, s) }
 	for _, mirror := range host.Agent.Status.Mirrors {
-		possibleSettings := MirrorSpellings(mirror.Table, mirror.Target)
+		possibleSettings := PossibleMirrorSettings(mirror.Table, mirror.Target)
 		isFromMigration := slices.ContainsFunc(possibleSettings, isInAdoptFile)
 		isOfInstance := filepath.Base(mirror.Target) == mirror.Table+host.Settings.InstanceSuffix()
 		if isFromMigration && isOfInstance {
@@ -131,7 +131,7 @@ func (b *Baseline) isMirroredList(parameter *observe.Parameter, param string) bo
 		return false
 	}
 	tables := dict.Words(maincf.Replace(parameter.Expanded, replacements))
-	tables = slices.DeleteFunc(tables, b.IsStamp) // A stamp is an empty database that accompanies a mirror.
+	tables = slices.DeleteFunc(tables, b.IsReloadStamp) // A stamp is an empty database that accompanies a mirror.
 	return slices.Equal(tables, dict.Words(b.Settings.Value(param)))
 }
 
@@ -168,7 +168,7 @@ func (b *Baseline) recognizeOriginals() {
 			name := t.Name.String()
 			isSameFile := original.Path == t.Name.Map || original.Database == name
 			if isSameFile && isWatched {
-				b.Record.Published[original.Table] = name
+				b.Record.WatchedFiles[original.Table] = name
 			} else if isSameFile && !original.IsRetired {
 				b.recordUses(t, original.Table)
 			}

@@ -25,8 +25,8 @@ func (r Renames) Remove(parameter *observe.Parameter, from, to int) {
 	r[parameter] = append(r[parameter], maincf.Replacement{From: from, To: to})
 }
 
-// RemoveStamp removes a stamp, together with any pipemap that shields it, and with the separator before its mirror.
-func (r Renames) RemoveStamp(parameter *observe.Parameter, word *maincf.TableWord) {
+// RemoveReloadStamp removes a stamp, together with any pipemap that shields it, and with the separator before its mirror.
+func (r Renames) RemoveReloadStamp(parameter *observe.Parameter, word *maincf.TableWord) {
 	if word.Compound != nil && word.Compound.Text == stamp.Shielded(word.Text) {
 		word = word.Compound
 	}

@@ -31,7 +31,7 @@ import (
 //	ForRevert  a revert; its commands are in Steps.Change, and Steps.Back is empty
 
 // notMigratedLine is the line of the record which says that the relay no longer uses postraft.
-const notMigratedLine = string(adopted.Left)
+const notMigratedLine = string(adopted.Reverted)
 
 // Steps are the commands, notes and warnings for one migration or its revert. The JSON names are part of the output of adopt --json.
 type Steps struct {

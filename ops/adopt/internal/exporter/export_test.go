@@ -144,7 +144,7 @@ func TestPrepare_Server(t *testing.T) {
 		}
 
 		p.Options.Force = true
-		isKept := p.MustKeepDuplicate(p.ObsoleteDuplicates()[0])
+		isKept := p.MustKeepCFCopy(p.ObsoleteCFCopies()[0])
 		if err := p.CheckOriginals(); err != nil || isKept != (test.wantError != "") {
 			t.Errorf("%s, forced: %v; the copy is kept: %v", name, err, isKept)
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // An SQL or LDAP table gets no entries in a revert, because its server has them. But Postfix has not used its file for that table
-// since the migration. The password may have been changed only in the agent's duplicate, or Postfix's driver may have been removed. After
+// since the migration. The password may have been changed only in the agent's .cf copy, or Postfix's driver may have been removed. After
 // the switch, every lookup would then fail. So the table is tested first, with Postfix's own file and driver.
 
 // maxProbeKeys limits the keys of a raft table that are looked up on its server. Each one costs a query.

@@ -31,7 +31,7 @@ func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		switch {
 		case t.IsKept():
 			continue
-		case t.OnlyComments && !p.Options.Replace && t.PublishedAs == "":
+		case t.OnlyComments && !p.Options.Replace && t.WatchedFor == "":
 			t.Counts = tables.ImportResult{} // The raft table keeps its comments.
 		case t.SkipsEntries && t.State == plan.Absent:
 			err = createCache(ctx, agent, t.RaftTable)

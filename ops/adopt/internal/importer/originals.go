@@ -22,7 +22,7 @@ import (
 //   - FindOriginalEdits and Commit carry the edits over in a repeated migration.
 //
 // An edit is either a change of the entries in a table file (fileedits.go), or a new password or query in the file of an SQL or LDAP
-// table, of which the agent has a duplicate (duplicates.go).
+// table, of which the agent has a .cf copy (cfcopies.go).
 
 // OriginalEdits has the edits of original files that the cluster lacks.
 type OriginalEdits struct {
@@ -33,9 +33,9 @@ type OriginalEdits struct {
 	agent   *client.Client
 	runDir  string // of the agent
 
-	duplicateUpdates []duplicateUpdate // for SQL and LDAP tables
-	fileEdits        []fileEdit        // for table files
-	lostTables       []lostTable       // for watched files; see losttables.go
+	cfCopyUpdates []cfCopyUpdate // for SQL and LDAP tables
+	fileEdits     []fileEdit     // for table files
+	lostTables    []lostTable    // for watched files; see losttables.go
 }
 
 // FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.
@@ -64,10 +64,10 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record
 
 // Commit carries the edits over, and calls report before each. One that fails does not hold up the others.
 func (o *OriginalEdits) Commit(ctx context.Context, report func(step string)) error {
-	duplicateErr := o.updateDuplicates(ctx, report)
+	cfCopyErr := o.updateCFCopies(ctx, report)
 	fileErr := o.commitFileEdits(ctx, report)
 	creationErr := o.createLostTables(ctx)
-	return cmp.Or(duplicateErr, fileErr, creationErr)
+	return cmp.Or(cfCopyErr, fileErr, creationErr)
 }
 
 // AskForCheck makes the agent look for edited originals and for undone parts of the migration now. An error is ignored, because the

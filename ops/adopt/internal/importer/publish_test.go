@@ -80,7 +80,7 @@ func TestAddWatchedFiles_AfterReset(t *testing.T) {
 		opstest.WriteOldFile(t, file.Path, test.inFile, 0o644)
 		p := mustPlan(t, test.options)
 		p.Options.Apply = true
-		p.Tables = []*plan.Table{{PublishedAs: name}}
+		p.Tables = []*plan.Table{{WatchedFor: name}}
 
 		edits := &OriginalEdits{agent: agent}
 		adopttest.WantError(t, name, edits.AddWatchedFiles(t.Context(), p, []api.AdoptedFile{file}), test.wantError)

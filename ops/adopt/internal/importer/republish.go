@@ -27,7 +27,7 @@ import (
 // of them may not overwrite its raft table. Nothing changes in the cluster until Commit.
 func (o *OriginalEdits) AddWatchedFiles(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) error {
 	for _, file := range files {
-		if !isPutBack(p, file.Table) && !isResumed(p, file.Table) {
+		if !isRestoredForWatch(p, file.Table) && !isResumed(p, file.Table) {
 			continue
 		}
 		if err := o.addWatchedFile(ctx, p, file); err != nil {
@@ -37,8 +37,8 @@ func (o *OriginalEdits) AddWatchedFiles(ctx context.Context, p *plan.Plan, files
 	return nil
 }
 
-func isPutBack(p *plan.Plan, raftTable string) bool {
-	return slices.Contains(p.PutBack, raftTable)
+func isRestoredForWatch(p *plan.Plan, raftTable string) bool {
+	return slices.Contains(p.RestoredForWatch, raftTable)
 }
 
 // isResumed reports whether --watch names a file that this host has published before, but that its agent has never imported. That is the
@@ -46,7 +46,7 @@ func isPutBack(p *plan.Plan, raftTable string) bool {
 func isResumed(p *plan.Plan, raftTable string) bool {
 	agent := p.Observed.Agent
 	isNamedAgain := slices.ContainsFunc(p.Tables, func(t *plan.Table) bool {
-		return t.PublishedAs == raftTable && t.RaftTable == "" && p.IsToBeWatched(t)
+		return t.WatchedFor == raftTable && t.RaftTable == "" && p.IsToBeWatched(t)
 	})
 	return isNamedAgain && adopted.Store(agent.DataDir).ImportedDigest(raftTable) == ""
 }
@@ -80,8 +80,8 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 	}
 
 	edit := fileEdit{Edit: adopted.Edit{Base: inTable, File: inFile}, original: file, replacesTable: true}
-	if isPutBack(p, file.Table) {
-		return o.addPutBack(p, edit, table)
+	if isRestoredForWatch(p, file.Table) {
+		return o.addRestoredFile(p, edit, table)
 	}
 	if isUnchangedSinceMigration(p, file.Table, inTable) {
 		return nil
@@ -89,8 +89,8 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 	return o.addOverwrite(p, edit, table)
 }
 
-// addPutBack is addOverwrite for a file that Postfix has not read since an earlier run.
-func (o *OriginalEdits) addPutBack(p *plan.Plan, edit fileEdit, table *fsm.Table) error {
+// addRestoredFile is addOverwrite for a file that Postfix has not read since an earlier run.
+func (o *OriginalEdits) addRestoredFile(p *plan.Plan, edit fileEdit, table *fsm.Table) error {
 	file := edit.original
 	if lagsBehindText(file, edit.File) {
 		return overwriteError(file, "that database differs from its text, so rebuild it with postmap or postalias, and repeat the command")

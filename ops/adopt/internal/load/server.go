@@ -21,9 +21,9 @@ import (
 // table, and a source.Source stands for each:
 //
 //	the original    /etc/postfix/virtual.cf            Postfix's file, with a query for one key
-//	the duplicate   /etc/postfix/virtual.cf.postraft   the agent's file, which adds a query for all entries
+//	the .cf copy    /etc/postfix/virtual.cf.postraft   the agent's file, which adds a query for all entries
 //
-// The duplicate need not exist yet, and nothing is written here. Its text is derived in memory, and returned in Source.DuplicateText.
+// The .cf copy need not exist yet, and nothing is written here. Its text is derived in memory, and returned in Source.CFCopyText.
 
 // IsServerTable reports whether a raft table can be synchronized from the server of a Postfix table.
 func IsServerTable(name dict.Name) bool {
@@ -37,32 +37,32 @@ func loadServer(ctx context.Context, postfix postcmd.Postfix, name dict.Name, sm
 	if err != nil {
 		return nil, err
 	}
-	duplicate, err := AgentSource(name)
+	cfCopy, err := AgentSource(name)
 	if err != nil {
 		return nil, err
 	}
-	duplicate.FoldsUTF8 = smtputf8
-	return ReadServer(ctx, postfix, duplicate, original)
+	cfCopy.FoldsUTF8 = smtputf8
+	return ReadServer(ctx, postfix, cfCopy, original)
 }
 
-// AgentSource returns the source that reads a table with the agent's duplicate of its file. If that is missing or outdated, the result
+// AgentSource returns the source that reads a table with the agent's copy of its .cf file. If that is missing or outdated, the result
 // carries the right text, and can be read all the same.
 func AgentSource(name dict.Name) (source.Source, error) {
 	from, err := source.Parse(name.String() + source.CopySuffix)
 	if err != nil {
 		return source.Source{}, err
 	}
-	duplicate, _ := from.Duplicate()
-	updated, _, err := duplicate.Update() // Update only computes the text.
+	cfCopy, _ := from.Duplicate()
+	updated, _, err := cfCopy.Update() // Update only computes the text.
 	return updated, err
 }
 
-// ReadServer reads all entries with the query of duplicate. It also uses the query of original to find keys that those entries may lack,
+// ReadServer reads all entries with the query of cfCopy. It also uses the query of original to find keys that those entries may lack,
 // so that a later comparison with Postfix tests them.
-func ReadServer(ctx context.Context, postfix postcmd.Postfix, duplicate, original source.Source) (*Source, error) {
+func ReadServer(ctx context.Context, postfix postcmd.Postfix, cfCopy, original source.Source) (*Source, error) {
 	start := time.Now()
 	progress := new(atomic.Int64) // Nothing displays it here.
-	entries, err := duplicate.Read(ctx, dict.TypeHash, progress, sourcesync.PostmapFinder(postfix))
+	entries, err := cfCopy.Read(ctx, dict.TypeHash, progress, sourcesync.PostmapFinder(postfix))
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func ReadServer(ctx context.Context, postfix postcmd.Postfix, duplicate, origina
 	// Notices call for a correction, and remarks help to interpret a comparison. The operator sees both. The note of the table has
 	// only those about the entries, and the report of a comparison also those about the test keys.
 	aboutEntries := slices.Concat(entries.Notices, entries.Remarks)
-	_, path, _ := strings.Cut(duplicate.String(), ":")
+	_, path, _ := strings.Cut(cfCopy.String(), ":")
 	return &Source{
 		Kind:           SourceServer,
 		File:           path,
@@ -84,8 +84,8 @@ func ReadServer(ctx context.Context, postfix postcmd.Postfix, duplicate, origina
 		Entries:        entries.Len(),
 		Bytes:          entries.Bytes(),
 		Note:           strings.Join(aboutEntries, "; "),
-		Server:         duplicate,
-		DuplicateText:  duplicate.Text,
+		Server:         cfCopy,
+		CFCopyText:     cfCopy.Text,
 		ReadTime:       readTime,
 		Notices:        slices.Concat(aboutEntries, sample.Remarks),
 		IgnoresAccents: sample.IgnoresAccents,

@@ -54,10 +54,10 @@ type Source struct {
 	Rules *pattern.Rules // compiled from Text
 
 	// These are set only for SourceServer.
-	Server        source.Source // the query with which the agent will synchronize the raft table
-	DuplicateText string        // the text that must be written to File; empty if that is up to date
-	ReadTime      time.Duration // how long the query for all entries took
-	Notices       []string      // the ways in which its result may differ from Postfix's lookups
+	Server     source.Source // the query with which the agent will synchronize the raft table
+	CFCopyText string        // the text that must be written to File; empty if that is up to date
+	ReadTime   time.Duration // how long the query for all entries took
+	Notices    []string      // the ways in which its result may differ from Postfix's lookups
 
 	// IgnoresAccents is true if the server finds a key under spellings with other accents, which the raft table will not.
 	IgnoresAccents bool

@@ -35,7 +35,7 @@ func (o *overrider) keepAliasDatabase(replacements []adopted.Replacement) {
 			continue
 		}
 		isChanged = true
-		if original := record.OriginalAnywhere("alias_maps", raftTable); original != "" {
+		if original := record.OriginalInAnyParameter("alias_maps", raftTable); original != "" {
 			tables = append(tables, dict.TrimProxy(original))
 		}
 	}

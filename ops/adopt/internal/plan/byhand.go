@@ -26,7 +26,7 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 	b := p.newBuilder(p.Observed.Record)
 	observed := p.Scanner().Scan(p.Observed.Settings)
 	for _, t := range p.withRestoredOriginals(tables) {
-		if p.IsToBeWatched(t) || p.Record.PublishedAs(t.Name.String()) != "" {
+		if p.IsToBeWatched(t) || p.Record.WatchedFor(t.Name.String()) != "" {
 			continue
 		}
 		for _, u := range usesWithoutMirror(observed.Named(t.Name.String())) {
@@ -49,7 +49,7 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 func (b *builder) adviseOfUnsharedFiles() {
 	var files []string
 	for _, t := range b.plan.Tables {
-		isLocalFile := t.MigratedTo == "" && t.PublishedAs == "" && filepath.IsAbs(t.Name.Map) && !load.IsServerTable(t.Name)
+		isLocalFile := t.MigratedTo == "" && t.WatchedFor == "" && filepath.IsAbs(t.Name.Map) && !load.IsServerTable(t.Name)
 		requiresMirror := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.RequiresMirror })
 		if isLocalFile && requiresMirror && b.plan.clusterHasTableFor(t) {
 			files = append(files, t.Name.String())

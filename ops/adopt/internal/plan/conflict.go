@@ -129,7 +129,7 @@ func (p *Plan) CheckConflicts() error {
 func (p *Plan) ExcludeDifferingAliasFiles() {
 	isReplacedElsewhere := func(u *Use) bool { return !u.IsInAliasMaps && u.StaysBecause == "" }
 	for _, t := range p.Shared() {
-		if !p.isUnsettled(t) || t.PublishedAs != "" || slices.ContainsFunc(t.Uses, isReplacedElsewhere) {
+		if !p.isUnsettled(t) || t.WatchedFor != "" || slices.ContainsFunc(t.Uses, isReplacedElsewhere) {
 			continue
 		}
 		// The earlier notes describe a migration that no longer takes place.

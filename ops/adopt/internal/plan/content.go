@@ -46,7 +46,7 @@ func (p *Plan) Load(ctx context.Context, postfix postcmd.Postfix) error {
 				t.keepInUse()
 			}
 			p.decideByContent(t)
-			if t.RaftTable != "" && t.PublishedAs == "" {
+			if t.RaftTable != "" && t.WatchedFor == "" {
 				p.chooseMirror(t)
 			}
 		}
@@ -118,7 +118,7 @@ func (p *Plan) decideByContent(t *Table) {
 
 // isNamedByOperator reports whether --only or --watch names the table itself.
 func (t *Table) isNamedByOperator() bool {
-	return t.chosenByName || t.PublishedAs != ""
+	return t.chosenByName || t.WatchedFor != ""
 }
 
 // The permission bits for users who are neither the owner nor in the group.
@@ -154,7 +154,7 @@ func (p *Plan) whyHidden(paths ...string) string {
 func (p *Plan) PrivateOriginal(t *Table) string {
 	original := t.Name
 	if t.MigratedTo != "" {
-		_, original = p.ResolveServedName(dict.RaftType + ":" + t.MigratedTo)
+		_, original = p.FindRaftTableAndOriginal(dict.RaftType + ":" + t.MigratedTo)
 	}
 	path := original.Map + dict.DatabaseSuffix(original.Type)
 	isPrivate := t.HasPasswords() || p.whyHidden(original.Map, path) != ""

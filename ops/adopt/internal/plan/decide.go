@@ -119,10 +119,10 @@ func (p *Plan) excludeMigrated(t *Table) bool {
 		p.noteUnusableUses(t)
 		return true
 	}
-	if raftTable := p.Record.PublishedAs(name); raftTable != "" {
+	if raftTable := p.Record.WatchedFor(name); raftTable != "" {
 		t.exclude("a watched file, published as the raft table "+raftTable, "")
-		t.PublishedAs = raftTable
-		if slices.Contains(p.PutBack, raftTable) {
+		t.WatchedFor = raftTable
+		if slices.Contains(p.RestoredForWatch, raftTable) {
 			t.AddAdvice("Postfix will read this file again, in place of the raft table " + raftTable)
 		}
 		return true

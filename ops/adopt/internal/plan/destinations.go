@@ -49,7 +49,7 @@ func checkDestinations(base *baseline.Baseline) error {
 // hasDestination reports whether the record or --name says to which table a raft table is exported.
 func hasDestination(base *baseline.Baseline, raftTable string) bool {
 	const anyParameter = ""
-	return base.OriginalSpelling(anyParameter, raftTable) != ""
+	return base.OriginalAsWritten(anyParameter, raftTable) != ""
 }
 
 // proposeDestination returns the local table that should replace a raft table whose original is unknown.

@@ -38,7 +38,7 @@ const fallbackPrefix = "fallback."
 type Fallback struct {
 	RaftTable string
 
-	// Source has the text for the agent's duplicate of Postfix's file. That text is empty if the file cannot be read now.
+	// Source has the text for the agent's copy of Postfix's .cf file. That text is empty if the file cannot be read now.
 	Source source.Source
 }
 
@@ -255,6 +255,6 @@ func unusedFallbacks(base *baseline.Baseline, tables []*Table) []Fallback {
 func isFallbackOfOtherInstance(base *baseline.Baseline, table, raft string) bool {
 	return slices.ContainsFunc(adopted.Store(base.Observed.AgentDataDir()).Instances(), func(dir string) bool {
 		record, err := adopted.ReadRecord(dir)
-		return dir != base.Settings.Dir() && err == nil && record.State != adopted.Left && record.Fallbacks[table] == raft
+		return dir != base.Settings.Dir() && err == nil && record.State != adopted.Reverted && record.Fallbacks[table] == raft
 	})
 }

@@ -15,7 +15,7 @@ import (
 // A server locks an account after a few failed logins, and the tables of a site usually share one account. This file therefore keeps a
 // plan from repeating a failed login for each table. A login is a string made of the hosts, the account and the password.
 //
-// A table has two files of settings, whose logins may differ: Postfix's original, and the agent's duplicate of it, in which the operator
+// A table has two files of settings, whose logins may differ: Postfix's original, and the agent's copy of it, in which the operator
 // can name another account.
 
 // refusedLogins has the error of each login that a server has refused to this process.

@@ -57,8 +57,8 @@ func (b *builder) addMirrors(tables []*Table) {
 			b.wanted.Record.Mirrors[t.Mirror] = raft
 		}
 	}
-	for _, m := range b.plan.RetypedMirrors {
-		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, baseline.MirrorSpellings(m.Table, m.Target)...)
+	for _, m := range b.plan.MirrorsOfOldType {
+		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, baseline.PossibleMirrorSettings(m.Table, m.Target)...)
 	}
 }
 
@@ -68,7 +68,7 @@ func (p *Plan) ObsoleteMirrors() []api.MirrorState {
 	for _, target := range slices.Sorted(maps.Keys(p.Record.Mirrors)) {
 		raftTable := p.Record.Mirrors[target]
 		isInUse := slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.MigratedTo == raftTable })
-		if p.Record.Published[raftTable] != "" && !isInUse {
+		if p.Record.WatchedFiles[raftTable] != "" && !isInUse {
 			mirrors = append(mirrors, api.MirrorState{Table: raftTable, Target: target})
 		}
 	}

@@ -44,7 +44,7 @@ func (p *Plan) nameRaftTables() error {
 func (p *Plan) checkChosenNames() error {
 	for table := range p.Options.Names {
 		t := findTable(p.Tables, table)
-		needsName := t != nil && (t.RaftTable != "" || t.PublishedAs != "" || p.mayGetFallback(t))
+		needsName := t != nil && (t.RaftTable != "" || t.WatchedFor != "" || p.mayGetFallback(t))
 		isRepeated := p.Options.Apply && p.HasMigrated(table)
 		if !needsName && !isRepeated {
 			return api.Errorf(api.Usage, "--name %s: no shareable table has this name", table)

@@ -13,21 +13,25 @@ import (
 	"postraft/ops/internal/feature/adopted"
 )
 
-// After a revert, the agent no longer needs the settings that the migration has given it. This file lists them for removal:
+// A revert switches Postfix back to its original tables. The agent then no longer needs the settings that the migration has given it. There
+// are four kinds:
 //
-//	source = virtual=mysql:/etc/postfix/virtual.cf.postraft       a source; its file is a duplicate of Postfix's, with the password
-//	source = fallback.box.3f9c01=fallback:mysql:/etc/box.cf       a fallback copy, which answers while its server is down
-//	mirror = nets=cidr:/var/lib/postraft-mirrors/nets             a mirror, which is a local file with the entries of a raft table
-//	watch_file = lists=hash:/var/lib/mailman3/data/lists          a watch, which imports the changes of a file
+//	source = virtual=mysql:/etc/postfix/virtual.cf.postraft    synchronizes a raft table from an SQL or LDAP server
+//	source = fallback.box.3f9c01=fallback:mysql:/etc/box.cf    fills a fallback copy: a raft table that answers while its server is down
+//	mirror = nets=cidr:/var/lib/postraft-mirrors/nets          writes a mirror: a local file with the entries of a raft table
+//	watch_file = lists=hash:/var/lib/mailman3/data/lists       imports each change of a watched file into a raft table
 //
-// Nothing is removed here. Each add method appends one kind to Wanted.ObsoleteSettings, along with messages for the operator. Options.Apply
-// affects only those messages: with --apply, package apply removes the settings and their files, and otherwise the operator has to.
+// In the first line, virtual.cf.postraft is a .cf copy: the agent's copy of Postfix's virtual.cf. It contains the server's password, so a
+// revert deletes it too.
+//
+// This file removes nothing. Each add method appends one kind of setting to Wanted.ObsoleteSettings, along with messages for the operator.
+// With --apply, package apply then removes the settings and their files. Without it, the messages tell the operator to do that.
 
-// addObsoleteSources lists the settings for the ObsoleteDuplicates, and tells the operator what becomes of each file.
+// addObsoleteSources lists the settings for the ObsoleteCFCopies, and tells the operator what becomes of each file.
 func (r *Revert) addObsoleteSources(wanted *Wanted) {
-	for _, file := range r.ObsoleteDuplicates() {
+	for _, file := range r.ObsoleteCFCopies() {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, file.setting())
-		if r.MustKeepDuplicate(file) {
+		if r.MustKeepCFCopy(file) {
 			wanted.Notes = append(wanted.Notes, fmt.Sprintf("%s is kept, because it may have the only working settings; "+
 				"it has a password, so delete it once the original works", file.Name.Map))
 			continue
@@ -42,13 +46,13 @@ func (r *Revert) addObsoleteSources(wanted *Wanted) {
 	}
 }
 
-// ObsoleteDuplicates returns the duplicates that a revert leaves unused, and that no other migrated instance of this host needs.
-func (r *Revert) ObsoleteDuplicates() []Duplicate {
-	finder := duplicateFinder{base: &r.Baseline}
+// ObsoleteCFCopies returns the .cf copies that a revert leaves unused, and that no other migrated instance of this host needs.
+func (r *Revert) ObsoleteCFCopies() []CFCopy {
+	finder := cfCopyFinder{base: &r.Baseline}
 	files := finder.findAll(r.Record.Replacements, r.aliases)
 	for _, replacement := range r.replacementsOfOtherInstances() {
-		files = slices.DeleteFunc(files, func(file Duplicate) bool {
-			return file.mayBeDuplicateOf(replacement.Original)
+		files = slices.DeleteFunc(files, func(file CFCopy) bool {
+			return file.mayBeCopyOf(replacement.Original)
 		})
 	}
 	return files
@@ -67,16 +71,16 @@ func (r *Revert) replacementsOfOtherInstances() []adopted.Replacement {
 	return replacements
 }
 
-// MustKeepDuplicate reports whether a duplicate may have the only valid password. A revert verifies the original, which is Postfix's own
-// file, with some lookups. If those fail, it continues only with --force, and must not delete the duplicate.
-func (r *Revert) MustKeepDuplicate(file Duplicate) bool {
+// MustKeepCFCopy reports whether a .cf copy may have the only valid password. A revert tests Postfix's own .cf file with some
+// lookups. If they fail, the revert continues only with --force, and must not delete the agent's copy.
+func (r *Revert) MustKeepCFCopy(file CFCopy) bool {
 	for _, t := range r.Tables {
 		if t.Name.Map+source.CopySuffix == file.Name.Map {
 			return !t.Check.Equal()
 		}
 	}
-	// The original is not in the plan, because an interrupted run has already switched Postfix to it. Whether it passed its verification
-	// then is unknown. An operator who repeats the command with --force probably needed that for a failure, so the file is kept.
+	// The table is not in the plan, because an interrupted run has already switched Postfix to it. The result of that run's test is unknown.
+	// If the operator repeats the command with --force, the test has probably failed, so the copy is kept.
 	return r.Options.Force
 }
 
@@ -99,7 +103,7 @@ func (r *Revert) ObsoleteFallbacks() []Fallback {
 // addObsoleteMirrors lists the settings for the mirrors that Postfix no longer reads.
 func (r *Revert) addObsoleteMirrors(wanted *Wanted) {
 	for _, m := range r.ObsoleteMirrors() {
-		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, baseline.MirrorSpellings(m.Table, m.Target)...)
+		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, baseline.PossibleMirrorSettings(m.Table, m.Target)...)
 		note := fmt.Sprintf("afterwards, remove the mirror %s from the agent's settings", m.Target)
 		if r.Options.Apply {
 			note = fmt.Sprintf("the mirror %s is removed from the agent's settings, and its files are deleted", m.Target)
@@ -113,15 +117,15 @@ func (r *Revert) ObsoleteMirrors() []api.MirrorState {
 	obsolete := slices.DeleteFunc(slices.Clone(r.Mirrors), func(m api.MirrorState) bool {
 		return !r.Record.HasMirror(m.Target, m.Table) || r.stillInUse[m.Target]
 	})
-	return append(obsolete, r.RetypedMirrors...)
+	return append(obsolete, r.MirrorsOfOldType...)
 }
 
-// addObsoleteWatches lists the settings for all watches of this instance.
+// addObsoleteWatches lists the settings for all watched files of this instance.
 func (r *Revert) addObsoleteWatches(wanted *Wanted) {
 	files := map[string]string{} // the type:path of each file that may be watched, by raft table
-	maps.Copy(files, r.Record.Published)
+	maps.Copy(files, r.Record.WatchedFiles)
 
-	// Version 1.6 also watched files that it had replaced, which the record does not list as published.
+	// Version 1.6 also watched files that it had replaced in main.cf, and did not record them as watched.
 	for _, t := range r.Tables {
 		files[t.RaftTable] = t.Name.String()
 	}

@@ -91,8 +91,8 @@ func (r *Revert) revert(o occurrence, aliases []api.Alias) error {
 		}
 		return nil
 	}
-	if r.IsStamp(o.table) {
-		r.renames.RemoveStamp(o.parameter, o.word)
+	if r.IsReloadStamp(o.table) {
+		r.renames.RemoveReloadStamp(o.parameter, o.word)
 		return nil
 	}
 	if isRaft {
@@ -132,7 +132,7 @@ func (r *Revert) revertRaftTable(o occurrence, raftTable string) error {
 	if cache := r.proxiedCaches[raftTable]; cache != "" {
 		return r.replaceByOriginal(o, cache, raftTable)
 	}
-	original := r.OriginalSpelling(o.parameter.String(), raftTable)
+	original := r.OriginalAsWritten(o.parameter.String(), raftTable)
 	if original == "" {
 		return api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table",
 			o.parameter, o.table, r.Observed.RecordPath()).
@@ -144,7 +144,7 @@ func (r *Revert) revertRaftTable(o occurrence, raftTable string) error {
 // revertMirror replaces a mirror by the original of its raft table, if a migration has put it there. Otherwise the mirror stays in use.
 func (r *Revert) revertMirror(o occurrence, raftTable string) error {
 	isFromMigration := r.Record.HasMirror(o.table, raftTable) || r.Record.OriginalIn(o.parameter.String(), raftTable) != ""
-	original := r.OriginalSpelling(o.parameter.String(), raftTable)
+	original := r.OriginalAsWritten(o.parameter.String(), raftTable)
 	expanded, _ := r.Settings.Expand(original)
 	isWrittenToOriginal := expanded == o.table
 	if !isFromMigration || original == "" || isWrittenToOriginal {

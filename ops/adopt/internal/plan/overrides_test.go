@@ -102,7 +102,7 @@ func wantedWithMirrors(t *testing.T, postfix *adopttest.Postfix) map[string]stri
 	}
 
 	shared := p.Shared()[0]
-	shorten := strings.NewReplacer(p.StampOf(shared), "STAMP", shared.Mirror, "MIRROR")
+	shorten := strings.NewReplacer(p.ReloadStampOf(shared), "STAMP", shared.Mirror, "MIRROR")
 	changed := map[string]string{}
 	for name, value := range p.Wanted(p.Shared()).Values {
 		if value != host.Settings.Parameter(name).Raw {

@@ -22,7 +22,7 @@ import (
 	"postraft/ops/api"
 )
 
-// Options are the wishes of the operator. The mirrors and the directory that result from them are in the baseline.
+// Options are the choices of the operator. The mirrors and the directory that result from them are in the baseline.
 type Options struct {
 	Only    []string          // import only these parameters, tables or raft tables; empty means all
 	Except  []string          // keep these parameters, tables or raft tables local
@@ -44,9 +44,9 @@ type Options struct {
 	NoMirrors bool   // leave the tables that require a mirror as they are, and use proxy:raft: for all others
 }
 
-// wishes returns the options that affect the baseline.
-func (o Options) wishes() baseline.Wishes {
-	return baseline.Wishes{
+// forBaseline returns the options that affect the baseline.
+func (o Options) forBaseline() baseline.Options {
+	return baseline.Options{
 		Names:     o.Names,
 		Except:    o.Except,
 		Watch:     o.Watch,
@@ -112,9 +112,9 @@ func totalBytes(sources []*load.Source) (bytes int64) {
 // ForApply is New for a migration that package apply carries out.
 func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	options.Apply = true
-	wishes := options.wishes()
-	wishes.Mirrors = host.Mirrors()
-	base, err := baseline.ForMigration(host, wishes)
+	forBaseline := options.forBaseline()
+	forBaseline.Mirrors = host.Mirrors()
+	base, err := baseline.ForMigration(host, forBaseline)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func ForApply(host *observe.Host, options Options) (*Plan, error) {
 // New plans a migration. With Options.Apply, it also repairs and upgrades what earlier migrations have done. The plan knows only the
 // configuration, until Load reads the tables. Planning changes neither files nor the cluster.
 func New(host *observe.Host, options Options) (*Plan, error) {
-	base, err := baseline.ForMigration(host, options.wishes())
+	base, err := baseline.ForMigration(host, options.forBaseline())
 	if err != nil {
 		return nil, err
 	}

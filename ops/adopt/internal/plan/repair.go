@@ -26,7 +26,7 @@ import (
 // checkRepairable refuses a repair of a relay that was migrated back. Repairs run unattended, from the hooks of panels, and one would
 // make Postfix depend on the agent again. If a template has brought back a part of the migration, Postfix needs the rest too.
 func (p *Plan) checkRepairable() error {
-	if !p.Options.Repair || p.Observed.Record.State != adopted.Left {
+	if !p.Options.Repair || p.Observed.Record.State != adopted.Reverted {
 		return nil
 	}
 	hasFrontEnd := slices.ContainsFunc(p.Observed.Settings.ProxymapServices(), func(name string) bool {
@@ -86,7 +86,7 @@ func (p *Plan) mirrorsInConfigFile() []observe.AgentSetting {
 		if !p.Record.HasMirror(mirror.Target, mirror.Table) {
 			continue // The operator has set it up.
 		}
-		for _, setting := range baseline.MirrorSpellings(mirror.Table, mirror.Target) {
+		for _, setting := range baseline.PossibleMirrorSettings(mirror.Table, mirror.Target) {
 			if p.Observed.FileHas(p.Observed.Agent.ConfigFile, setting) {
 				settings = append(settings, setting)
 			}
@@ -98,7 +98,7 @@ func (p *Plan) mirrorsInConfigFile() []observe.AgentSetting {
 // lostSources returns the settings for SQL and LDAP sources that postraft-adopt.cf lacks, although the cluster still lists the same
 // query. A source that was ended or replaced on purpose must not return, because its next sync would delete entries.
 func (p *Plan) lostSources(ctx context.Context, agent *client.Client) ([]observe.AgentSetting, error) {
-	unconfigured := slices.DeleteFunc(p.ActiveDuplicates(), func(file Duplicate) bool { return p.IsInSettingsFile(file.setting()) })
+	unconfigured := slices.DeleteFunc(p.ActiveCFCopies(), func(file CFCopy) bool { return p.IsInSettingsFile(file.setting()) })
 	if len(unconfigured) == 0 {
 		return nil, nil
 	}

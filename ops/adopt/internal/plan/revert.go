@@ -47,18 +47,18 @@ type Revert struct {
 
 // ForRevert plans a revert for a host from observe.ReadHost. Of the options, it uses Names, Force and Apply.
 func ForRevert(host *observe.Host, options Options) (*Revert, error) {
-	wishes := options.wishes()
-	wishes.Mirrors = host.Agent.Status.Mirrors
-	if err := checkDestinations(baseline.ForInspection(host, wishes)); err != nil {
+	forBaseline := options.forBaseline()
+	forBaseline.Mirrors = host.Agent.Status.Mirrors
+	if err := checkDestinations(baseline.ForInspection(host, forBaseline)); err != nil {
 		return nil, err
 	}
-	return newRevert(baseline.ForRevert(host, wishes), options, host.Agent.Status.Aliases)
+	return newRevert(baseline.ForRevert(host, forBaseline), options, host.Agent.Status.Aliases)
 }
 
 // ForRevertAsRecorded is like ForRevert for a host whose agent was not observed. The caller gives the agent's mirrors and aliases, and the
 // record is taken as it is.
 func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alias) (*Revert, error) {
-	return newRevert(baseline.ForRevertAsRecorded(host, options.wishes(), aliases), options, aliases)
+	return newRevert(baseline.ForRevertAsRecorded(host, options.forBaseline(), aliases), options, aliases)
 }
 
 // newRevert finds the originals of the tables in a baseline. aliases are those that the agent has reported.
@@ -106,7 +106,7 @@ func (r *Revert) Wanted() *Wanted {
 		Record:   r.Record.Clone(),
 		Warnings: r.exportWarnings(),
 	}
-	wanted.Record.MarkLeft() // The agent then no longer expects Postfix to use raft tables.
+	wanted.Record.MarkReverted() // The agent then no longer expects Postfix to use raft tables.
 
 	r.addObsoleteSources(wanted)
 	r.addObsoleteFallbacks(wanted)
@@ -153,7 +153,7 @@ func (r *Revert) CheckOriginals() error {
 			continue
 		}
 		fix := "correct the table"
-		if hasDuplicate(t) {
+		if hasCFCopy(t) {
 			fix = fmt.Sprintf("check the server, and compare %s with the agent's file %[1]s%s", t.Name.Map, source.CopySuffix)
 		}
 		return api.Errorf(api.Config, "%s does not work in place of the raft table %s: %s", t.Name, t.RaftTable, t.Check.Failure()).

@@ -33,16 +33,16 @@ func TestForRevert_Unknown(t *testing.T) {
 	}
 }
 
-// TestMustKeepDuplicate_Repeated ensures that a forced revert keeps a duplicate also when it is repeated to finish.
-func TestMustKeepDuplicate_Repeated(t *testing.T) {
+// TestMustKeepCFCopy_Repeated ensures that a forced revert keeps a .cf copy also when it is repeated to finish.
+func TestMustKeepCFCopy_Repeated(t *testing.T) {
 	host := adopttest.Host(t, "virtual_alias_maps mysql:/v.cf=v\nleft\n", "virtual_alias_maps = mysql:/v.cf")
-	file := Duplicate{RaftTable: "v", Name: dict.Name{Type: "mysql", Map: "/v.cf.postraft"}}
+	file := CFCopy{RaftTable: "v", Name: dict.Name{Type: "mysql", Map: "/v.cf.postraft"}}
 	for _, isForced := range []bool{false, true} {
 		p, err := ForRevertAsRecorded(host, Options{Force: isForced}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if isKept := p.MustKeepDuplicate(file); isKept != isForced {
+		if isKept := p.MustKeepCFCopy(file); isKept != isForced {
 			t.Errorf("forced %v: kept %v", isForced, isKept)
 		}
 	}

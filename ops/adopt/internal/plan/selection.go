@@ -15,7 +15,7 @@ import (
 
 // isNamedBy reports whether a word is the name of a table or of its raft table.
 func (t *Table) isNamedBy(word string) bool {
-	raftTable := cmp.Or(t.RaftTable, t.PublishedAs)
+	raftTable := cmp.Or(t.RaftTable, t.WatchedFor)
 	return dict.TrimProxy(word) == t.Name.String() || raftTable != "" && word == raftTable
 }
 
@@ -70,7 +70,7 @@ func (p *Plan) resolveOnly() (map[*Table]bool, error) {
 			return nil, api.Errorf(api.Usage, "--only %s: no table or table parameter has this name", word)
 		}
 		for _, t := range tables {
-			if t.isNamedBy(word) && t.StaysBecause != "" && t.PublishedAs == "" && !p.mayGetFallback(t) {
+			if t.isNamedBy(word) && t.StaysBecause != "" && t.WatchedFor == "" && !p.mayGetFallback(t) {
 				return nil, api.Errorf(api.Usage, "--only %s: it cannot be shared: %s", word, t.StaysBecause)
 			}
 			chosen[t] = true
@@ -88,7 +88,7 @@ func (p *Plan) recordException(word string) error {
 	if len(tables) == 0 && !p.HasMigrated(word) {
 		return api.Errorf(api.Usage, "--except %s: no table or table parameter has this name", word)
 	}
-	local := slices.DeleteFunc(tables, func(t *Table) bool { return t.MigratedTo != "" || t.PublishedAs != "" })
+	local := slices.DeleteFunc(tables, func(t *Table) bool { return t.MigratedTo != "" || t.WatchedFor != "" })
 	if len(local) == 0 {
 		return api.Errorf(api.Usage, "--except %s: it is already migrated", word).
 			Advise("migrate back with --leave, which writes the current entries to its file, and then repeat this command")

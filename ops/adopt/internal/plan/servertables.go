@@ -31,7 +31,7 @@ import (
 func (p *Plan) Originals(tables []*Table) map[string]dict.Name {
 	originals := map[string]dict.Name{}
 	// The settings of each earlier source are in a file that is named after Postfix's, such as alias.cf.postraft after alias.cf.
-	for _, file := range p.ActiveDuplicates() {
+	for _, file := range p.ActiveCFCopies() {
 		originals[file.RaftTable] = dict.Name{Type: file.Name.Type, Map: strings.TrimSuffix(file.Name.Map, source.CopySuffix)}
 	}
 	for _, t := range tables {

@@ -19,41 +19,41 @@ import (
 )
 
 // This file plans the sources of the raft tables that come from SQL and LDAP tables. A source is a setting that makes the agent
-// synchronize a raft table from the server. It names the duplicate, which is the agent's own version of Postfix's file:
+// synchronize a raft table from the server. It names the .cf copy, which is the agent's own version of Postfix's file:
 //
 //	original   mysql:/etc/postfix/virtual.cf
 //	setting    source = virtual=mysql:/etc/postfix/virtual.cf.postraft
 //
-// The duplicate has the server's password. Nobody would think of it when a password is rotated or a host is handed on, so reverting
+// The .cf copy has the server's password. Nobody would think of it when a password is rotated or a host is handed on, so reverting
 // the migration removes both the setting and the file. There are two exceptions: another Postfix instance may still need the file, and
 // it may have the only password that works.
 
-// A Duplicate is the agent's own version of Postfix's file for an SQL or LDAP table. It contains the server's password.
-type Duplicate struct {
+// A CFCopy is the agent's own version of Postfix's file for an SQL or LDAP table. It contains the server's password.
+type CFCopy struct {
 	RaftTable string
 	Name      dict.Name // the type and the path of the file
 }
 
 // setting returns the agent's setting that makes the file the source of its raft table.
-func (file Duplicate) setting() observe.AgentSetting {
+func (file CFCopy) setting() observe.AgentSetting {
 	return observe.AgentSetting{Name: "source", Value: file.RaftTable + "=" + file.Name.String()}
 }
 
 // Source returns the source that reads the file.
-func (file Duplicate) Source() source.Source {
-	from, _ := source.Parse(file.Name.String()) // duplicateFinder has checked the name.
+func (file CFCopy) Source() source.Source {
+	from, _ := source.Parse(file.Name.String()) // cfCopyFinder has checked the name.
 	return from
 }
 
 // selectsSameEntriesAs reports whether the file has the same query as a source of the cluster, now or once it has got the edits of its
 // original. The agents may have followed those by themselves. An unreadable file does not.
-func (file Duplicate) selectsSameEntriesAs(state api.SourceState) bool {
+func (file CFCopy) selectsSameEntriesAs(state api.SourceState) bool {
 	if state.Table != file.RaftTable {
 		return false
 	}
 	versions := []source.Source{file.Source()}
-	duplicate, _ := file.Source().Duplicate()
-	if updated, _, err := duplicate.Update(); err == nil {
+	cfCopy, _ := file.Source().Duplicate()
+	if updated, _, err := cfCopy.Update(); err == nil {
 		versions = append(versions, updated)
 	}
 	return slices.ContainsFunc(versions, func(from source.Source) bool {
@@ -62,9 +62,9 @@ func (file Duplicate) selectsSameEntriesAs(state api.SourceState) bool {
 	})
 }
 
-// mayBeDuplicateOf reports whether the file may be the duplicate of an original table, as the main.cf of another instance spells that. Its
+// mayBeCopyOf reports whether the file may be the .cf copy of an original table, as the main.cf of another instance spells that. Its
 // parameters are not known here, so for a name such as mysql:$sql/alias.cf only the base name is compared.
-func (file Duplicate) mayBeDuplicateOf(original string) bool {
+func (file CFCopy) mayBeCopyOf(original string) bool {
 	name := original + source.CopySuffix
 	if strings.Contains(original, "$") {
 		return strings.HasSuffix(name, filepath.Base(file.Name.Map))
@@ -72,21 +72,21 @@ func (file Duplicate) mayBeDuplicateOf(original string) bool {
 	return strings.HasSuffix(name, file.Name.String()) // The original may have "proxy:" in front.
 }
 
-// ActiveDuplicates returns the duplicates of the tables that the instance should use now.
-func (p *Plan) ActiveDuplicates() []Duplicate {
-	finder := duplicateFinder{base: &p.Baseline, recoveredSources: p.recoveredSources}
+// ActiveCFCopies returns the .cf copies of the tables that the instance should use now.
+func (p *Plan) ActiveCFCopies() []CFCopy {
+	finder := cfCopyFinder{base: &p.Baseline, recoveredSources: p.recoveredSources}
 	return finder.findAll(p.Record.ActiveReplacements(), p.RecordedAliases())
 }
 
-// A duplicateFinder finds the duplicates of original tables.
-type duplicateFinder struct {
+// A cfCopyFinder finds the .cf copies of original tables.
+type cfCopyFinder struct {
 	base             *baseline.Baseline
-	recoveredSources []string // the raft tables whose duplicates this run will write; see templatesources.go
+	recoveredSources []string // the raft tables whose .cf copies this run will write; see templatesources.go
 }
 
-// findAll returns the duplicates for the original tables of some replacements and aliases, each once.
-func (f duplicateFinder) findAll(replacements []adopted.Replacement, aliases []api.Alias) []Duplicate {
-	var files []Duplicate
+// findAll returns the .cf copies for the original tables of some replacements and aliases, each once.
+func (f cfCopyFinder) findAll(replacements []adopted.Replacement, aliases []api.Alias) []CFCopy {
+	var files []CFCopy
 	add := func(original, raftTable string) {
 		file, isFound := f.find(original, raftTable)
 		if isFound && !slices.Contains(files, file) {
@@ -102,14 +102,14 @@ func (f duplicateFinder) findAll(replacements []adopted.Replacement, aliases []a
 	return files
 }
 
-// find returns the duplicate of an original table, which is given as type:path. A file that is lost counts as long as the
+// find returns the .cf copy of an original table, which is given as type:path. A file that is lost counts as long as the
 // agent's settings name it.
-func (f duplicateFinder) find(original, raftTable string) (file Duplicate, isFound bool) {
+func (f cfCopyFinder) find(original, raftTable string) (file CFCopy, isFound bool) {
 	name, err := dict.ParseName(original + source.CopySuffix)
 	if err != nil || !load.IsServerTable(name) {
-		return Duplicate{}, false
+		return CFCopy{}, false
 	}
-	file = Duplicate{RaftTable: raftTable, Name: name}
+	file = CFCopy{RaftTable: raftTable, Name: name}
 	if _, err := os.Stat(name.Map); err == nil || slices.Contains(f.recoveredSources, raftTable) {
 		return file, true
 	}
@@ -123,7 +123,7 @@ func (b *builder) addSources(tables []*Table) {
 		if !t.NeedsSource() {
 			continue
 		}
-		file := Duplicate{RaftTable: t.RaftTable, Name: dict.Name{Type: t.Name.Type, Map: t.Source.File}}
+		file := CFCopy{RaftTable: t.RaftTable, Name: dict.Name{Type: t.Name.Type, Map: t.Source.File}}
 		b.wanted.addSetting(file.setting())
 		delay := sourcesync.IntervalFor(t.Source.ReadTime) + t.Source.ReadTime.Round(time.Second)
 		delays = append(delays, fmt.Sprintf("%s for %s", dict.FormatDuration(delay), t.RaftTable))
@@ -142,8 +142,8 @@ func (t *Table) NeedsSource() bool {
 	return t.RaftTable != "" && t.IsOnServer() && t.OtherSource == ""
 }
 
-// hasDuplicate reports whether the agent has a duplicate of a table's file.
-func hasDuplicate(t *Table) bool {
+// hasCFCopy reports whether the agent has a copy of a table's .cf file.
+func hasCFCopy(t *Table) bool {
 	_, err := os.Stat(t.Name.Map + source.CopySuffix)
 	return load.IsServerTable(t.Name) && err == nil
 }

@@ -15,7 +15,7 @@ import (
 	"postraft/ops/internal/opstest"
 )
 
-// A source is an SQL table from which the agent fills a raft table. The agent reads the query and the password from a duplicate, which
+// A source is an SQL table from which the agent fills a raft table. The agent reads the query and the password from a .cf copy, which
 // the migration puts beside Postfix's own file: users.cf.postraft beside users.cf.
 
 // TestPlan_WhyNoSource ensures that the operator learns when the parameter rules out a source. "source check" would find no fault then.
@@ -25,9 +25,9 @@ func TestPlan_WhyNoSource(t *testing.T) {
 	adopttest.WantList(t, "notes", p.Tables[0].Notes, []string{"no source in virtual_mailbox_maps: virtual(8) refuses proxy: here"})
 }
 
-// TestRevert_ObsoleteDuplicates ensures that undoing a migration deletes a duplicate and its setting, unless another Postfix instance
+// TestRevert_ObsoleteCFCopies ensures that undoing a migration deletes a .cf copy and its setting, unless another Postfix instance
 // of the host may still need them.
-func TestRevert_ObsoleteDuplicates(t *testing.T) {
+func TestRevert_ObsoleteCFCopies(t *testing.T) {
 	table := sqlTable(t) // mysql:DIR/users.cf
 	sourceFile := strings.TrimPrefix(table, "mysql:") + source.CopySuffix
 	opstest.WriteOldFile(t, sourceFile, "", 0o600)

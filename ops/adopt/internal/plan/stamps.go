@@ -25,9 +25,9 @@ import (
 // The second and third save time, since cleanup(8) searches its checks for each line of a message. It opens a shielded stamp, but the
 // pipemap ends before any lookup gets there. It searches nested_header_checks only for attached messages.
 
-// StampOf returns the stamp of a table's mirror as type:path, or "" if it has none. Unless Postfix names one already, it has the type
+// ReloadStampOf returns the stamp of a table's mirror as type:path, or "" if it has none. Unless Postfix names one already, it has the type
 // that the agent chooses.
-func (p *Plan) StampOf(t *Table) string {
+func (p *Plan) ReloadStampOf(t *Table) string {
 	mirror, err := dict.ParseName(t.Mirror)
 	if err != nil || !stamp.IsNeeded(t.Mirror) {
 		return ""
@@ -46,7 +46,7 @@ func (p *Plan) StampOf(t *Table) string {
 
 // stampedMirror returns the mirror of a table as a list names it: after its stamp, if it has one.
 func (p *Plan) stampedMirror(t *Table) string {
-	if name := p.StampOf(t); name != "" {
+	if name := p.ReloadStampOf(t); name != "" {
 		return name + "," + t.Mirror
 	}
 	return t.Mirror
@@ -54,7 +54,7 @@ func (p *Plan) stampedMirror(t *Table) string {
 
 // mirrorIn returns the text that replaces one use of a table: its mirror, preceded by the stamp if that belongs there.
 func (p *Plan) mirrorIn(t *Table, u *Use) string {
-	stampName := p.StampOf(t)
+	stampName := p.ReloadStampOf(t)
 	isStampMoved := u.Parameter.String() == stamp.BodyChecks && p.canMoveBodyStamps()
 	if stampName == "" || isStampMoved || !p.hasRoomForStamp(t, u) {
 		return t.Mirror
@@ -113,7 +113,7 @@ func (o *overrider) addBodyStamps() {
 	valueOf := func(param string) string { return o.expand(inMainCF, o.rawValue(o.parameterOf(inMainCF, param))) }
 	nested := o.parameterOf(inMainCF, stamp.NestedHeaderChecks)
 	for _, t := range o.mirrored {
-		stampName := o.plan.StampOf(t)
+		stampName := o.plan.ReloadStampOf(t)
 		if stampName == "" || !isListMember(valueOf(stamp.BodyChecks), t.Mirror) {
 			continue
 		}

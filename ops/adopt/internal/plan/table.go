@@ -46,9 +46,9 @@ type Table struct {
 	// MigratedTo is the name of a raft table if this table already is that raft table, or its mirror. Such a table stays.
 	MigratedTo string
 
-	// PublishedAs is the name of a raft table if Postfix keeps reading this table, and the agent imports its changes; see watch.go. Only the
+	// WatchedFor is the name of a raft table if Postfix keeps reading this table, and the agent imports its changes; see watch.go. Only the
 	// run that creates or compares that raft table also sets RaftTable.
-	PublishedAs string
+	WatchedFor string
 
 	// Mirror is the type:path of the mirror that some of its uses get, or empty.
 	Mirror string
@@ -69,9 +69,9 @@ type Table struct {
 	// IsCompared is true if Plan.Load has already compared the entries of an SQL or LDAP table with Postfix's answers.
 	IsCompared bool
 
-	// IsCreated and HasNewDuplicate say that this run has created the raft table, and the agent's duplicate of the table's file.
-	IsCreated       bool
-	HasNewDuplicate bool
+	// IsCreated and HasNewCFCopy say that this run has created the raft table, and the agent's copy of the table's .cf file.
+	IsCreated    bool
+	HasNewCFCopy bool
 
 	// Packages importer and exporter set these as they compare and copy the content.
 	State        State
@@ -148,7 +148,7 @@ func (t *Table) AddAdvice(note string) {
 // exclude makes the table stay as it is.
 func (t *Table) exclude(reason, help string) {
 	t.RaftTable = ""
-	t.PublishedAs = ""
+	t.WatchedFor = ""
 	t.Mirror = ""
 	t.StaysBecause = reason
 	t.Help = help

@@ -57,7 +57,7 @@ func (p *Plan) recoverOriginals(ctx context.Context, postfix postcmd.Postfix, lo
 func (p *Plan) originalInCluster(t *Table) (original dict.Name, isKnown bool) {
 	raftTable := t.MigratedTo // the name after "raft:" in main.cf
 	const anyParameter = ""
-	isRecorded := p.Record.OriginalAnywhere(anyParameter, raftTable) != ""
+	isRecorded := p.Record.OriginalInAnyParameter(anyParameter, raftTable) != ""
 	if t.Name.Type != dict.RaftType || isRecorded {
 		return dict.Name{}, false
 	}

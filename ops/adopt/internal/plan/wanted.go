@@ -93,7 +93,7 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b.approveOriginals(tables)
 	b.addMirrors(tables)
 	b.addUpgrades()
-	b.retirePutBackSettings()
+	b.retireSettingsOfRestored()
 	b.addFallbacks()
 
 	// The overrides are derived from the values with the new names, so they come last.

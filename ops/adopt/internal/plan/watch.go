@@ -71,10 +71,10 @@ func (p *Plan) KeepWatchedInUse() error {
 
 // keepInUse marks a table as published, so that its raft table replaces none of its uses.
 func (t *Table) keepInUse() {
-	if t.PublishedAs != "" {
+	if t.WatchedFor != "" {
 		return
 	}
-	t.PublishedAs = t.RaftTable
+	t.WatchedFor = t.RaftTable
 	t.Mirror = ""
 	for _, u := range t.Uses {
 		u.StaysBecause = "Postfix keeps reading a watched file"
@@ -86,7 +86,7 @@ func (t *Table) keepInUse() {
 func (p *Plan) checkWatchable(t *Table) error {
 	watchers := p.DescribeOtherWatchers(t.RaftTable)
 	switch {
-	case t.RaftTable == "" && t.PublishedAs != "":
+	case t.RaftTable == "" && t.WatchedFor != "":
 		return nil // An earlier run has imported it.
 	case t.RaftTable == "" && t.Help != "":
 		return fmt.Errorf("it is not migrated: %s; %s", t.StaysBecause, t.Help)
@@ -115,7 +115,7 @@ func OverwriteAdvice(raftTable string) string {
 // AddWatches adds what the published tables need to wanted, and what the operator should know about the other files that programs write.
 func (p *Plan) AddWatches(ctx context.Context, postfix postcmd.Postfix, wanted *Wanted) error {
 	for _, t := range p.Tables {
-		if t.PublishedAs == "" || p.hasNamesakeInRecord(t) {
+		if t.WatchedFor == "" || p.hasNamesakeInRecord(t) {
 			continue
 		}
 		file, err := p.fileToWatch(ctx, postfix, t)
@@ -134,13 +134,13 @@ func (p *Plan) AddWatches(ctx context.Context, postfix postcmd.Postfix, wanted *
 
 // hasNamesakeInRecord reports whether Postfix reads the file of a table under a second type too, under which it is already published.
 func (p *Plan) hasNamesakeInRecord(t *Table) bool {
-	recorded := findTable(p.Tables, p.Record.Published[t.PublishedAs])
+	recorded := findTable(p.Tables, p.Record.WatchedFiles[t.WatchedFor])
 	return recorded != nil && recorded != t
 }
 
 // addWatch publishes one table.
 func (p *Plan) addWatch(wanted *Wanted, t *Table, file api.AdoptedFile) {
-	wanted.Record.Published[file.Table] = t.Name.String()
+	wanted.Record.WatchedFiles[file.Table] = t.Name.String()
 	wanted.Proxied.Add("proxy_read_maps", observe.RaftPrefix+file.Table) // With postmap -q, the operator can see what the other relays get.
 
 	setting := observe.AgentSetting{Name: baseline.WatchSetting, Value: adopted.WatchSetting(file)}
@@ -166,7 +166,7 @@ func (p *Plan) addWatch(wanted *Wanted, t *Table, file api.AdoptedFile) {
 // reads the database if it may, and the text otherwise. Only --watch replaces that setting, because lasting access to a private cdb file
 // can take a further step by the operator.
 func (p *Plan) watchesTextOfCDB(t *Table, file api.AdoptedFile) bool {
-	if t.Name.Type != "cdb" || p.Record.Published[file.Table] != t.Name.String() {
+	if t.Name.Type != "cdb" || p.Record.WatchedFiles[file.Table] != t.Name.String() {
 		return false
 	}
 	text := api.AdoptedFile{Table: file.Table, Path: t.Name.Map, Type: file.Type}
@@ -176,7 +176,7 @@ func (p *Plan) watchesTextOfCDB(t *Table, file api.AdoptedFile) bool {
 
 // fileToWatch returns the file that Postfix reads for a published table. For an indexed table that is its database.
 func (p *Plan) fileToWatch(ctx context.Context, postfix postcmd.Postfix, t *Table) (api.AdoptedFile, error) {
-	file := api.AdoptedFile{Table: t.PublishedAs, Path: t.Name.Map, Type: t.Name.Type, NoUTF8: !p.Settings.UTF8()}
+	file := api.AdoptedFile{Table: t.WatchedFor, Path: t.Name.Map, Type: t.Name.Type, NoUTF8: !p.Settings.UTF8()}
 	if dict.IsPattern(t.Name.Type) {
 		return file, nil
 	}
@@ -226,16 +226,16 @@ func (p *Plan) UnwatchedOriginals(wanted *Wanted) []api.AdoptedFile {
 
 // willWatch reports whether this relay's agent watches a file for a raft table after this run.
 func (p *Plan) willWatch(wanted *Wanted, raftTable string) bool {
-	return wanted.Record.Published[raftTable] != "" || p.IsWatchedHere(raftTable)
+	return wanted.Record.WatchedFiles[raftTable] != "" || p.IsWatchedHere(raftTable)
 }
 
-// retirePutBackSettings marks the agent's settings for mirrors and aliases as obsolete where Postfix reads the original again.
-func (b *builder) retirePutBackSettings() {
+// retireSettingsOfRestored marks the agent's settings for mirrors and aliases as obsolete where Postfix reads the original again.
+func (b *builder) retireSettingsOfRestored() {
 	for _, m := range b.plan.ObsoleteMirrors() {
-		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, baseline.MirrorSpellings(m.Table, m.Target)...)
+		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, baseline.PossibleMirrorSettings(m.Table, m.Target)...)
 	}
-	for _, raftTable := range b.plan.PutBack {
-		name := b.plan.Record.Published[raftTable]
+	for _, raftTable := range b.plan.RestoredForWatch {
+		name := b.plan.Record.WatchedFiles[raftTable]
 		if b.plan.Observed.Record.Aliases[name] == raftTable {
 			b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, AliasSetting(api.Alias{Name: name, Table: raftTable}))
 		}

@@ -75,8 +75,8 @@ func TestAddWatches_TextOfCDB(t *testing.T) {
 		"with --watch": {watch: []string{"cdb:/lists"}, want: []observe.AgentSetting{{Name: "watch_file", Value: "lists=cdb:/lists"}}},
 	} {
 		p := planWithoutTables(testRelay{}.host(t), Options{Apply: true, Watch: test.watch})
-		p.Tables = []*Table{{Name: dict.Name{Type: "cdb", Map: "/lists"}, PublishedAs: "lists"}}
-		p.Record.Published = map[string]string{"lists": "cdb:/lists"}
+		p.Tables = []*Table{{Name: dict.Name{Type: "cdb", Map: "/lists"}, WatchedFor: "lists"}}
+		p.Record.WatchedFiles = map[string]string{"lists": "cdb:/lists"}
 		p.Observed.Files = map[string][]byte{p.Observed.Agent.AdoptFile: []byte("watch_file = lists=/lists\n")}
 
 		wanted := p.Wanted(p.Shared())
@@ -90,9 +90,9 @@ func silentPostfix() postcmd.Postfix {
 	return adopttest.Scripted(func(string, []string, string) (string, string, error) { return "", "", nil })
 }
 
-// TestPutBackWatched ensures that --watch puts an original back in place of its raft table, its mirror and the stamp of that, and that a
+// TestRestoreWatchedOriginals ensures that --watch puts an original back in place of its raft table, its mirror and the stamp of that, and that a
 // later run leaves it there.
-func TestPutBackWatched(t *testing.T) {
+func TestRestoreWatchedOriginals(t *testing.T) {
 	record := recordOf(
 		adopted.Replacement{Parameter: "mynetworks", Original: "cidr:/nets", RaftTable: "nets"},
 		adopted.Replacement{Parameter: "smtpd_client_restrictions", Original: "proxy:cidr:/nets", RaftTable: "nets"},
@@ -118,7 +118,7 @@ func TestPutBackWatched(t *testing.T) {
 		wanted := p.Wanted(p.Shared())
 		adopttest.Must(t, p.AddWatches(t.Context(), silentPostfix(), wanted))
 		adopttest.WantList(t, "new settings", wanted.NewSettings, []observe.AgentSetting{{Name: "watch_file", Value: "nets=/nets"}})
-		adopttest.WantList(t, "obsolete settings", wanted.ObsoleteSettings, baseline.MirrorSpellings("nets", "cidr:/m/nets"))
+		adopttest.WantList(t, "obsolete settings", wanted.ObsoleteSettings, baseline.PossibleMirrorSettings("nets", "cidr:/m/nets"))
 
 		relay.record = *wanted.Record
 		relay.config = nil
@@ -129,9 +129,9 @@ func TestPutBackWatched(t *testing.T) {
 	}
 }
 
-// TestPutBackWatched_Alias ensures that the agent stops answering for a file that is put back, and that no later run restores that alias.
+// TestRestoreWatchedOriginals_Alias ensures that the agent stops answering for a file that is put back, and that no later run restores that alias.
 // Postfix would otherwise get the raft table where main.cf names the file.
-func TestPutBackWatched_Alias(t *testing.T) {
+func TestRestoreWatchedOriginals_Alias(t *testing.T) {
 	for _, word := range []string{"lists", "texthash:/lists", "proxy:texthash:/lists"} {
 		record := recordOf()
 		record.Aliases = map[string]string{"texthash:/lists": "lists", "texthash:/routes": "routes"}

@@ -52,7 +52,7 @@ func Server(ctx context.Context, postfix postcmd.Postfix, table string, moreKeys
 	tableType, path, _ := strings.Cut(table, ":")
 	queryForAll := original
 	if !original.AsksForAll() {
-		// A migration would add that query in the agent's duplicate of the file.
+		// A migration would add that query in the agent's copy of the .cf file.
 		queryForAll, err = load.AgentSource(dict.Name{Type: tableType, Map: path})
 		if err != nil {
 			return nil, api.Errorf(api.Config, "%v", err)
@@ -78,8 +78,8 @@ func Server(ctx context.Context, postfix postcmd.Postfix, table string, moreKeys
 		Notices: append([]string{}, content.Notices...), // This encodes as [] instead of null.
 		Check:   check,
 	}
-	if content.DuplicateText != "" {
-		result.Source = table // The duplicate was derived from this file, and has not been written.
+	if content.CFCopyText != "" {
+		result.Source = table // The .cf copy was derived from this file, and has not been written.
 	}
 	return result, nil
 }

@@ -100,7 +100,7 @@ func TestOriginalsReadBy(t *testing.T) {
 		"unmigrated":      {parameter: "virtual_alias_maps", want: map[string]string{table: "mx_virtual"}},
 		"no local domain": {parameter: "local_recipient_maps"},
 		"excepted":        {parameter: "virtual_alias_maps", record: Record{Excepted: []string{table}}},
-		"migrated back":   {parameter: "virtual_alias_maps", record: Record{State: Left}},
+		"migrated back":   {parameter: "virtual_alias_maps", record: Record{State: Reverted}},
 	} {
 		dir := t.TempDir()
 		opstest.WriteOldFile(t, filepath.Join(dir, RecordFile), string(test.record.Bytes()), 0o644)

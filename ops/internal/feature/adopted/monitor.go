@@ -283,13 +283,13 @@ func (m *Monitor) discoverOriginalsLocked(instances []instance) {
 // retireOriginalsLocked ends the warnings about files that Postfix reads again on purpose. That a table is not in dirByTable does not
 // prove that, because a migration by hand may leave no record. A record must also name the table, or say that it was migrated back.
 func (m *Monitor) retireOriginalsLocked(instances []instance, dirByTable map[string]string) {
-	hasLeft := slices.ContainsFunc(instances, func(in instance) bool { return in.record.State == Left })
+	isReverted := slices.ContainsFunc(instances, func(in instance) bool { return in.record.State == Reverted })
 	isRecorded := map[string]bool{}
 	for _, in := range instances {
 		for _, replacement := range in.record.Replacements {
 			isRecorded[replacement.RaftTable] = true
 		}
-		for raft := range in.record.Published {
+		for raft := range in.record.WatchedFiles {
 			isRecorded[raft] = true
 		}
 	}
@@ -297,7 +297,7 @@ func (m *Monitor) retireOriginalsLocked(instances []instance, dirByTable map[str
 		switch {
 		case dirByTable[raft] != "":
 			f.IsRetired = false
-		case isRecorded[raft], hasLeft:
+		case isRecorded[raft], isReverted:
 			f.IsRetired = true
 		}
 	}
@@ -345,11 +345,11 @@ func (m *Monitor) compareWithPeersLocked(ctx context.Context, settings Settings)
 		if err != nil || m.isOfOtherAgent(record) || m.differed[dir] {
 			continue // An instance that differs from its own record has a finding with a better repair.
 		}
-		hasLeft := record.State == Left || record.State == Unknown && len(record.Replacements) > 0 && !slices.Contains(m.migrated, dir)
-		if hasLeft {
+		isReverted := record.State == Reverted || record.State == Unknown && len(record.Replacements) > 0 && !slices.Contains(m.migrated, dir)
+		if isReverted {
 			continue
 		}
-		readOnPurpose := slices.AppendSeq(record.Excepted, maps.Values(record.Published))
+		readOnPurpose := slices.AppendSeq(record.Excepted, maps.Values(record.WatchedFiles))
 		if renamed := findRenamed(instance{record: record, setup: in.Setup}, readOnPurpose, peers); len(renamed) > 0 {
 			findings = append(findings, m.renameFinding(dir, renamed[0]))
 		} else if unshared := m.peers.compare(in.Setup, readOnPurpose, peers); len(unshared) > 0 {

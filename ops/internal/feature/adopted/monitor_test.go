@@ -29,7 +29,7 @@ func TestMonitor(t *testing.T) {
 func testPublishedFile(t *testing.T, posts *board.Board) {
 	r := newMonitoredRelay(t, posts)
 	r.watched = []string{"virtual"}
-	r.writeRecord(Record{State: Migrated, Published: map[string]string{"virtual": "texthash:" + filepath.Join(r.dir, "virtual")}})
+	r.writeRecord(Record{State: Migrated, WatchedFiles: map[string]string{"virtual": "texthash:" + filepath.Join(r.dir, "virtual")}})
 	r.write("main.cf", originalMainCF)
 	r.write("virtual", "b 2\nc 3\n")
 	r.check()
@@ -159,7 +159,7 @@ func testDeliberateChange(t *testing.T, posts *board.Board) {
 			change: func(r *monitoredRelay) {
 				r.write("main.cf", originalMainCF)
 				r.write("virtual", originalEntries+"added 2\n")
-				r.writeRecord(Record{State: Left})
+				r.writeRecord(Record{State: Reverted})
 			},
 		},
 		"one replacement is undone and the file is edited": {

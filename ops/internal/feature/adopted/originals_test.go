@@ -5,11 +5,11 @@ import (
 	"testing"
 )
 
-// TestRecord_OriginalAnywhere ensures that a revert restores the latest known original of the right table.
-func TestRecord_OriginalAnywhere(t *testing.T) {
+// TestRecord_OriginalInAnyParameter ensures that a revert restores the latest known original of the right table.
+func TestRecord_OriginalInAnyParameter(t *testing.T) {
 	record := ParseRecord([]byte("a hash:/old=t\na hash:/new=t\nb hash:/b=t\nb hash:/u=u\n" + `uses "c" "t"`))
 	for parameter, want := range map[string]string{"a": "hash:/new", "b": "hash:/b", "c": "hash:/b", "d": "hash:/b"} {
-		if got := record.OriginalAnywhere(parameter, "t"); got != want {
+		if got := record.OriginalInAnyParameter(parameter, "t"); got != want {
 			t.Errorf("%s: got %q, want %q", parameter, got, want)
 		}
 	}

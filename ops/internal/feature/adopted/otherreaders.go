@@ -59,7 +59,7 @@ func FindOtherReaders(ctx context.Context, host *mta.Host, originals []api.Adopt
 // originalsReadBy returns OtherReader.Tables for an instance.
 func originalsReadBy(config *conf.Config, originals []api.AdoptedFile) map[string]string {
 	record, err := ReadRecord(config.Dir())
-	if err != nil || record.State == Left {
+	if err != nil || record.State == Reverted {
 		return nil
 	}
 	tables := map[string]string{}

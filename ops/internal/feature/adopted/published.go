@@ -2,7 +2,7 @@ package adopted
 
 // A published file is a table that a program writes on this host, such as hash:/var/lib/mailman3/data/postfix_lmtp. Postfix keeps reading
 // it here, and the agent imports each of its changes into a raft table for the other relays. "postraft adopt --watch" sets that up, and
-// lists the file in Record.Published.
+// lists the file in Record.WatchedFiles.
 //
 // This relay never reads that raft table. So it does not notice by itself if the raft table is no longer kept current, and it misses any
 // change that is made there. This file reports both.
@@ -27,16 +27,16 @@ import (
 // publishedSubject is where each relay posts the names of the raft tables that it publishes.
 const publishedSubject board.Subject = "published"
 
-// PublishedAs returns the raft table into which a file is imported, or "". If no recorded file has the same type and path, the path alone
+// WatchedFor returns the raft table into which a file is imported, or "". If no recorded file has the same type and path, the path alone
 // decides, because the site may have moved from hash to lmdb since.
-func (r *Record) PublishedAs(file string) string {
+func (r *Record) WatchedFor(file string) string {
 	_, path, _ := strings.Cut(file, ":")
 	var withOtherType string
-	for _, raftTable := range slices.Sorted(maps.Keys(r.Published)) {
-		if r.Published[raftTable] == file {
+	for _, raftTable := range slices.Sorted(maps.Keys(r.WatchedFiles)) {
+		if r.WatchedFiles[raftTable] == file {
 			return raftTable
 		}
-		if strings.HasSuffix(r.Published[raftTable], ":"+path) {
+		if strings.HasSuffix(r.WatchedFiles[raftTable], ":"+path) {
 			withOtherType = raftTable
 		}
 	}
@@ -46,17 +46,17 @@ func (r *Record) PublishedAs(file string) string {
 // publishedInUse returns the type:path under which an instance reads each of its published files, by raft table. If it reads
 // one path with several types, the recorded type wins, because the agent still imports that one.
 func publishedInUse(in instance) map[string]string {
-	if len(in.record.Published) == 0 {
+	if len(in.record.WatchedFiles) == 0 {
 		return nil
 	}
 	inUse := map[string]string{}
 	for _, use := range in.setup.Uses() {
 		file := dict.TrimProxy(use.Table)
-		raftTable := in.record.PublishedAs(file)
+		raftTable := in.record.WatchedFor(file)
 		if raftTable == "" {
 			continue
 		}
-		hasFoundRecordedType := inUse[raftTable] == in.record.Published[raftTable]
+		hasFoundRecordedType := inUse[raftTable] == in.record.WatchedFiles[raftTable]
 		if !hasFoundRecordedType {
 			inUse[raftTable] = file
 		}
@@ -70,7 +70,7 @@ func withPublishedAsMirrors(in instance) mta.Setup {
 	setup := in.setup
 	setup.Mirrors = map[string]string{}
 	maps.Copy(setup.Mirrors, in.setup.Mirrors)
-	for raftTable, file := range in.record.Published {
+	for raftTable, file := range in.record.WatchedFiles {
 		setup.Mirrors[file] = raftTable
 	}
 	return setup
@@ -82,7 +82,7 @@ func comparePublished(in instance, watched []string) []Difference {
 	var differences []Difference
 	inUse := publishedInUse(in)
 	for _, raftTable := range slices.Sorted(maps.Keys(inUse)) {
-		hasNewType := inUse[raftTable] != in.record.Published[raftTable]
+		hasNewType := inUse[raftTable] != in.record.WatchedFiles[raftTable]
 		var text string
 		switch {
 		case !slices.Contains(watched, raftTable):
@@ -107,7 +107,7 @@ func findRenamed(in instance, readOnPurpose []string, peers []*site.Member) []un
 		for _, parameter := range comparedParameters() {
 			for _, raftTable := range peer.RaftTablesOf(parameter) {
 				isRead := inUse[raftTable] != "" || slices.Contains(in.setup.RaftTablesOf(parameter), raftTable)
-				if in.record.Published[raftTable] == "" || isRead {
+				if in.record.WatchedFiles[raftTable] == "" || isRead {
 					continue
 				}
 				for _, file := range localFiles(in.setup, parameter) {
@@ -136,7 +136,7 @@ func (m *Monitor) renameFinding(dir string, u unsharedTable) finding {
 func (m *Monitor) postPublished(instances []instance) error {
 	published := map[string]string{}
 	for _, in := range instances {
-		if in.record.State != Left {
+		if in.record.State != Reverted {
 			maps.Copy(published, publishedInUse(in))
 		}
 	}

@@ -36,8 +36,8 @@ type Record struct {
 	// Fallbacks maps the type:name of an SQL or LDAP table to the raft table with its fallback copy.
 	Fallbacks map[string]string
 
-	// Published maps a raft table to the type:path of the file from which the agent imports it, and which Postfix keeps reading.
-	Published map[string]string
+	// WatchedFiles maps a raft table to the type:path of the file from which the agent imports it, and which Postfix keeps reading.
+	WatchedFiles map[string]string
 
 	// Prefixes lists where those tables have got "proxy:".
 	Prefixes []Prefix
@@ -68,8 +68,8 @@ const (
 	// Migrated means that Postfix should be using the raft tables.
 	Migrated State = "migrated"
 
-	// Left means that the operator has undone the migration with "postraft adopt --leave".
-	Left State = "left"
+	// Reverted means that the operator has undone the migration with "postraft adopt --leave".
+	Reverted State = "left"
 )
 
 // A Replacement says that a raft table, or its mirror, has replaced an original table in one parameter.
@@ -131,7 +131,7 @@ func (r *Record) ActiveReplacements() []Replacement {
 // UsesTable reports whether the instance should be using the entries of a raft table: in a parameter, under an alias, or in the file that
 // is published as that table.
 func (r *Record) UsesTable(raftTable string) bool {
-	if r.Published[raftTable] != "" {
+	if r.WatchedFiles[raftTable] != "" {
 		return true
 	}
 	for _, x := range r.ActiveReplacements() {
@@ -163,9 +163,9 @@ func (r *Record) OriginalIn(parameter, raftTable string) string {
 	return ""
 }
 
-// OriginalAnywhere is like OriginalIn, but searches the other parameters if the preferred one has no original. That is the case if the
+// OriginalInAnyParameter is like OriginalIn, but searches the other parameters if the preferred one has no original. That is the case if the
 // operator has added the raft table to a further parameter after the migration.
-func (r *Record) OriginalAnywhere(preferred, raftTable string) string {
+func (r *Record) OriginalInAnyParameter(preferred, raftTable string) string {
 	if original := r.OriginalIn(preferred, raftTable); original != "" {
 		return original
 	}
@@ -183,7 +183,7 @@ func (r *Record) OriginalAnywhere(preferred, raftTable string) string {
 // is recorded.
 func (r *Record) AddReplacement(added Replacement) {
 	if mirrored, isMirror := r.Mirrors[added.Original]; isMirror {
-		added.Original = r.OriginalAnywhere(added.Parameter, mirrored)
+		added.Original = r.OriginalInAnyParameter(added.Parameter, mirrored)
 	}
 	if added.Original == "" {
 		return
@@ -220,10 +220,10 @@ func (r *Record) MarkUndone(parameter, raftTable string) {
 	}
 }
 
-// MarkLeft records that the whole migration has been undone. The replacements and mirrors stay, because both invariants need them if the
+// MarkReverted records that the whole migration has been undone. The replacements and mirrors stay, because both invariants need them if the
 // instance is migrated again. The published files stay until the agent has lost their settings.
-func (r *Record) MarkLeft() {
-	r.State = Left
+func (r *Record) MarkReverted() {
+	r.State = Reverted
 	r.Assignments = nil
 	clear(r.Aliases)
 	clear(r.Fallbacks)

@@ -36,10 +36,10 @@ func ReadRecord(configDir string) (*Record, error) {
 // ParseRecord parses a record. It skips the lines that it does not know, which a later version may have written.
 func ParseRecord(text []byte) *Record {
 	r := &Record{
-		Mirrors:   map[string]string{},
-		Aliases:   map[string]string{},
-		Fallbacks: map[string]string{},
-		Published: map[string]string{},
+		Mirrors:      map[string]string{},
+		Aliases:      map[string]string{},
+		Fallbacks:    map[string]string{},
+		WatchedFiles: map[string]string{},
 	}
 	var others []string
 	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
@@ -63,8 +63,8 @@ func (r *Record) parseLine(line string) {
 	original, raft, isPair := cutPair(rest)
 	switch {
 	case strings.HasPrefix(line, "#"):
-	case State(line) == Left:
-		r.MarkLeft()
+	case State(line) == Reverted:
+		r.MarkReverted()
 	case State(line) == Started || State(line) == Migrated:
 		r.State = State(line)
 	case strings.HasPrefix(rest, `"`):
@@ -88,7 +88,7 @@ func (r *Record) parseQuoted(keyword string, args []string) {
 	case keyword == "fallback" && len(args) == 2:
 		r.Fallbacks[args[0]] = args[1]
 	case keyword == "published" && len(args) == 2:
-		r.Published[args[0]] = args[1]
+		r.WatchedFiles[args[0]] = args[1]
 	case keyword == "proxied" && len(args) == 2:
 		r.AddPrefix(Prefix{Parameter: args[0], Table: args[1]})
 	case keyword == "set" && len(args) == 2:
@@ -180,8 +180,8 @@ func (r *Record) Bytes() []byte {
 	for _, name := range slices.Sorted(maps.Keys(r.Fallbacks)) {
 		lines = append(lines, quotedLine("fallback", name, r.Fallbacks[name]))
 	}
-	for _, raft := range slices.Sorted(maps.Keys(r.Published)) {
-		lines = append(lines, quotedLine("published", raft, r.Published[raft]))
+	for _, raft := range slices.Sorted(maps.Keys(r.WatchedFiles)) {
+		lines = append(lines, quotedLine("published", raft, r.WatchedFiles[raft]))
 	}
 	for _, prefix := range r.Prefixes {
 		lines = append(lines, quotedLine("proxied", prefix.Parameter, prefix.Table))

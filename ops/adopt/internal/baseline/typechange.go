@@ -32,18 +32,18 @@ func (c typeChange) apply(text string) string {
 	return regexp.MustCompile(`\b`+c.from+`:`).ReplaceAllString(text, c.to+":")
 }
 
-// followRetypedMirrors finds the recorded mirrors that the baseline names with another type, and lists them in Baseline.RetypedMirrors. For
+// followTypeChanges finds the recorded mirrors that the baseline names with another type, and lists them in Baseline.MirrorsOfOldType. For
 // each, it first completes the operator's edit in the baseline, and then updates the record to match that baseline.
-func (b *Baseline) followRetypedMirrors() {
+func (b *Baseline) followTypeChanges() {
 	for _, oldName := range slices.Sorted(maps.Keys(b.Record.Mirrors)) {
 		tables := b.Scan() // An edit of the baseline outdates the previous scan.
-		change, isRetyped := findTypeChange(oldName, tables)
-		if !isRetyped {
+		change, hasNewType := findTypeChange(oldName, tables)
+		if !hasNewType {
 			continue
 		}
 		newName := change.apply(oldName)
 		raftTable := b.Record.Mirrors[oldName]
-		b.RetypedMirrors = append(b.RetypedMirrors, api.MirrorState{Table: raftTable, Target: oldName})
+		b.MirrorsOfOldType = append(b.MirrorsOfOldType, api.MirrorState{Table: raftTable, Target: oldName})
 
 		// The operator may have overlooked some uses of the mirror. They must follow, because the agent writes only one type for a path.
 		if overlooked := tables.Named(oldName); overlooked != nil {
@@ -52,13 +52,13 @@ func (b *Baseline) followRetypedMirrors() {
 
 		delete(b.Record.Mirrors, oldName)
 		b.Record.Mirrors[newName] = raftTable
-		b.retypeAssignments(change)
-		b.retypeOriginals(change, raftTable)
+		b.changeTypeInAssignments(change)
+		b.changeTypeOfOriginals(change, raftTable)
 	}
 }
 
 // findTypeChange looks for a database among tables that has the path of a mirror, but another type.
-func findTypeChange(target string, tables usage.Tables) (change typeChange, isRetyped bool) {
+func findTypeChange(target string, tables usage.Tables) (change typeChange, hasNewType bool) {
 	mirror, isDatabase := dbfile.ParseName(target)
 	if !isDatabase {
 		return typeChange{}, false
@@ -83,9 +83,9 @@ func (b *Baseline) renameInBaseline(t *usage.Found, name string) {
 	b.rename(renames)
 }
 
-// retypeAssignments updates the recorded values that differ from the present ones only by a change of type. Any other difference means that
+// changeTypeInAssignments updates the recorded values that differ from the present ones only by a change of type. Any other difference means that
 // the operator has taken the parameter over.
-func (b *Baseline) retypeAssignments(change typeChange) {
+func (b *Baseline) changeTypeInAssignments(change typeChange) {
 	for i, assigned := range b.Record.Assignments {
 		parameter := b.Settings.ByName[assigned.Parameter]
 		if parameter == nil {
@@ -100,9 +100,9 @@ func (b *Baseline) retypeAssignments(change typeChange) {
 	}
 }
 
-// retypeOriginals changes the type of the tables that a raft table has replaced, and that a revert would restore. If the site no longer
+// changeTypeOfOriginals changes the type of the tables that a raft table has replaced, and that a revert would restore. If the site no longer
 // uses the previous type at all, Postfix may be unable to read it, so the originals of all other raft tables change too.
-func (b *Baseline) retypeOriginals(change typeChange, raftTable string) {
+func (b *Baseline) changeTypeOfOriginals(change typeChange, raftTable string) {
 	isTypeGivenUp := !usesType(b.Scan(), change.from)
 	for i, replacement := range b.Record.Replacements {
 		if replacement.RaftTable == raftTable || isTypeGivenUp {
@@ -123,10 +123,10 @@ func usesType(tables usage.Tables, tableType string) bool {
 	return false
 }
 
-// SupersededDatabases returns the files of the RetypedMirrors that their new types do not use.
+// SupersededDatabases returns the files of the MirrorsOfOldType that their new types do not use.
 func (b *Baseline) SupersededDatabases() []string {
 	var paths []string
-	for _, m := range b.RetypedMirrors {
+	for _, m := range b.MirrorsOfOldType {
 		path := dbfile.FileOf(m.Target)
 		isStillUsed := func(target string) bool { return dbfile.FileOf(target) == path } // Both hash and btree use NAME.db.
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(b.Record.Mirrors)), isStillUsed) {

@@ -17,29 +17,30 @@ import (
 	"postraft/ops/sourcesync"
 )
 
-// The agent reads an SQL or LDAP table with its own file of settings, which is a duplicate of Postfix's original. This file writes those.
+// The agent reads an SQL or LDAP table with its own copy of Postfix's .cf file, such as alias.cf.postraft for alias.cf. This file writes
+// those .cf copies.
 //
-// The agent follows later edits of those originals by itself. A repeated migration still updates the duplicates, and restores lost ones,
+// The agent follows later edits of those originals by itself. A repeated migration still updates the .cf copies, and restores lost ones,
 // because an agent that cannot see an original, or that has lost its data directory, depends on them.
 //
-// Invariant: a duplicate that is in use gets new settings only if they have just worked. If they make a source select other entries than
+// Invariant: a .cf copy that is in use gets new settings only if they have just worked. If they make a source select other entries than
 // before, they must also give the answers that Postfix gets from the original.
 
-// WriteDuplicates writes the duplicates for new sources. The group of the agent's runDir can read them.
-func WriteDuplicates(p *plan.Plan, runDir string) error {
+// WriteCFCopies writes the .cf copies for new sources. The group of the agent's runDir can read them.
+func WriteCFCopies(p *plan.Plan, runDir string) error {
 	for _, t := range p.Verified() {
-		if t.Source == nil || t.Source.DuplicateText == "" {
+		if t.Source == nil || t.Source.CFCopyText == "" {
 			continue
 		}
-		t.HasNewDuplicate = fsutil.IsMissing(t.Source.File)
-		if err := writeDuplicate(t.Source.File, t.Source.DuplicateText, runDir); err != nil {
+		t.HasNewCFCopy = fsutil.IsMissing(t.Source.File)
+		if err := writeCFCopy(t.Source.File, t.Source.CFCopyText, runDir); err != nil {
 			return fmt.Errorf("copy the file of %s: %w", t.Name, err)
 		}
 	}
 	return nil
 }
 
-// WriteFallbackFiles writes the duplicates for new fallback copies. It returns the paths that did not exist, even after an error.
+// WriteFallbackFiles writes the .cf copies for new fallback copies. It returns the paths that did not exist, even after an error.
 func WriteFallbackFiles(p *plan.Plan, runDir string) (created []string, err error) {
 	for _, t := range p.Tables {
 		if t.Fallback == nil || p.HasRecordedFallback(t) {
@@ -47,7 +48,7 @@ func WriteFallbackFiles(p *plan.Plan, runDir string) (created []string, err erro
 		}
 		path := t.Fallback.Source.FallbackFile()
 		isNew := fsutil.IsMissing(path)
-		if err := writeDuplicate(path, t.Fallback.Source.Text, runDir); err != nil {
+		if err := writeCFCopy(path, t.Fallback.Source.Text, runDir); err != nil {
 			return created, fmt.Errorf("copy the file of %s: %w", t.Name, err)
 		}
 		if isNew {
@@ -57,9 +58,9 @@ func WriteFallbackFiles(p *plan.Plan, runDir string) (created []string, err erro
 	return created, nil
 }
 
-// writeDuplicate replaces a file atomically, because the agent reads it every second. It contains a password, so only its owner and the
+// writeCFCopy replaces a file atomically, because the agent reads it every second. It contains a password, so only its owner and the
 // group of runDir can read it at any time.
-func writeDuplicate(path, text, runDir string) error {
+func writeCFCopy(path, text, runDir string) error {
 	info, err := os.Stat(runDir)
 	if err != nil {
 		return err
@@ -71,71 +72,71 @@ func writeDuplicate(path, text, runDir string) error {
 	})
 }
 
-// A duplicateUpdate is the pending update of one duplicate.
-type duplicateUpdate struct {
+// A cfCopyUpdate is the pending update of one .cf copy.
+type cfCopyUpdate struct {
 	raftTable string
-	duplicate source.Duplicate
+	cfCopy    source.Duplicate
 	isLost    bool
 
-	// rereadsOriginal says that the update takes settings from the original, because the duplicate is lost or older. Such an update is
-	// tested even if no setting differs from the duplicate: the agent may have followed an edit that was undone since.
+	// rereadsOriginal says that the update takes settings from the original, because the .cf copy is lost or older. Such an update is
+	// tested even if no setting differs from the .cf copy: the agent may have followed an edit that was undone since.
 	rereadsOriginal bool
 
-	updated source.Source // its Text is what the duplicate gets
+	updated source.Source // its Text is what the .cf copy gets
 	edited  []string      // the names of the settings that change; none if the original was rewritten with the same values
 	err     error         // why the update is not made
 }
 
-// newDuplicateUpdate derives the new version of a source's duplicate from its original, in memory.
-func newDuplicateUpdate(raftTable string, from source.Source) duplicateUpdate {
+// newCFCopyUpdate derives the new version of a source's .cf copy from its original, in memory.
+func newCFCopyUpdate(raftTable string, from source.Source) cfCopyUpdate {
 	d, _ := from.Duplicate() // Each source of a migration has one.
-	u := duplicateUpdate{raftTable: raftTable, duplicate: d, isLost: fsutil.IsMissing(d.Path)}
+	u := cfCopyUpdate{raftTable: raftTable, cfCopy: d, isLost: fsutil.IsMissing(d.Path)}
 	u.updated, u.edited, u.err = d.Update()
-	u.rereadsOriginal = u.updated.Text != "" // Update returns no text for a duplicate that is up to date, or after an error.
+	u.rereadsOriginal = u.updated.Text != "" // Update returns no text for a .cf copy that is up to date, or after an error.
 	return u
 }
 
-// findSourceUpdates adds an update for each source whose duplicate is lost, or older than its original.
+// findSourceUpdates adds an update for each source whose .cf copy is lost, or older than its original.
 func (o *OriginalEdits) findSourceUpdates(p *plan.Plan) {
-	for _, file := range p.ActiveDuplicates() {
-		u := newDuplicateUpdate(file.RaftTable, file.Source())
+	for _, file := range p.ActiveCFCopies() {
+		u := newCFCopyUpdate(file.RaftTable, file.Source())
 		switch {
 		case u.isLost && u.err != nil:
 			// The agent normally still has the settings, so this must not make every later run fail.
-			o.Warnings = append(o.Warnings, fmt.Sprintf("%s is missing, and cannot be restored: %v", u.duplicate.Path, u.err))
+			o.Warnings = append(o.Warnings, fmt.Sprintf("%s is missing, and cannot be restored: %v", u.cfCopy.Path, u.err))
 		case u.err != nil || u.rereadsOriginal:
 			o.addUpdate(u, "the source of "+u.raftTable)
 		}
 	}
 }
 
-// findFallbackUpdates adds an update for each existing fallback copy whose duplicate differs from the text that the plan has for it.
+// findFallbackUpdates adds an update for each existing fallback copy whose .cf copy differs from the text that the plan has for it.
 func (o *OriginalEdits) findFallbackUpdates(p *plan.Plan) {
 	for _, t := range p.Tables {
 		hasPlannedText := t.Fallback != nil && t.Fallback.Source.Text != "" // A copy whose original is unusable keeps its settings.
 		if !hasPlannedText || !p.HasRecordedFallback(t) {
 			continue
 		}
-		u := newDuplicateUpdate(t.Fallback.RaftTable, t.Fallback.Source)
+		u := newCFCopyUpdate(t.Fallback.RaftTable, t.Fallback.Source)
 		// The plan has derived the same text, but may have added secret_values. That setting cannot make a query fail, so it needs no test.
 		u.updated = t.Fallback.Source
-		if present, _ := os.ReadFile(u.duplicate.Path); string(present) != u.updated.Text {
+		if present, _ := os.ReadFile(u.cfCopy.Path); string(present) != u.updated.Text {
 			o.addUpdate(u, "its fallback copy")
 		}
 	}
 }
 
-func (o *OriginalEdits) addUpdate(u duplicateUpdate, target string) {
-	o.duplicateUpdates = append(o.duplicateUpdates, u)
-	o.Descriptions = append(o.Descriptions, fmt.Sprintf("%s to %s: %s", u.duplicate.Original.Map, target, u.summary()))
+func (o *OriginalEdits) addUpdate(u cfCopyUpdate, target string) {
+	o.cfCopyUpdates = append(o.cfCopyUpdates, u)
+	o.Descriptions = append(o.Descriptions, fmt.Sprintf("%s to %s: %s", u.cfCopy.Original.Map, target, u.summary()))
 }
 
-func (u duplicateUpdate) summary() string {
+func (u cfCopyUpdate) summary() string {
 	switch {
 	case u.err != nil:
 		return fmt.Sprintf("not possible: %v", u.err)
 	case u.isLost:
-		return fmt.Sprintf("all settings, because %s is missing", u.duplicate.Path)
+		return fmt.Sprintf("all settings, because %s is missing", u.cfCopy.Path)
 	case len(u.edited) == 0:
 		return "it was rewritten, but needs no new setting"
 	default:
@@ -143,21 +144,21 @@ func (u duplicateUpdate) summary() string {
 	}
 }
 
-// updateDuplicates replaces the duplicates whose new settings work. One that fails does not hold up the others.
-func (o *OriginalEdits) updateDuplicates(ctx context.Context, report func(step string)) error {
-	for _, u := range o.duplicateUpdates {
-		report("carry over the edit of " + u.duplicate.Original.Map)
+// updateCFCopies replaces the .cf copies whose new settings work. One that fails does not hold up the others.
+func (o *OriginalEdits) updateCFCopies(ctx context.Context, report func(step string)) error {
+	for _, u := range o.cfCopyUpdates {
+		report("carry over the edit of " + u.cfCopy.Original.Map)
 	}
 	o.testUpdates(ctx)
 
 	var failures []string
-	for _, u := range o.duplicateUpdates {
+	for _, u := range o.cfCopyUpdates {
 		err := u.err
 		if err == nil {
-			err = writeDuplicate(u.duplicate.Path, u.updated.Text, o.runDir)
+			err = writeCFCopy(u.cfCopy.Path, u.updated.Text, o.runDir)
 		}
 		if err != nil {
-			failures = append(failures, fmt.Sprintf("the edit of %s was not taken over: %v", u.duplicate.Original.Map, err))
+			failures = append(failures, fmt.Sprintf("the edit of %s was not taken over: %v", u.cfCopy.Original.Map, err))
 		}
 	}
 	if len(failures) == 0 {
@@ -169,10 +170,10 @@ func (o *OriginalEdits) updateDuplicates(ctx context.Context, report func(step s
 
 // testUpdates sets the error of each update whose settings do not work.
 func (o *OriginalEdits) testUpdates(ctx context.Context) {
-	var tested []*duplicateUpdate
+	var tested []*cfCopyUpdate
 	var candidates []source.Source
-	for i := range o.duplicateUpdates {
-		u := &o.duplicateUpdates[i]
+	for i := range o.cfCopyUpdates {
+		u := &o.cfCopyUpdates[i]
 		if u.rereadsOriginal {
 			tested = append(tested, u)
 			candidates = append(candidates, u.updated)
@@ -189,16 +190,16 @@ func (o *OriginalEdits) testUpdates(ctx context.Context) {
 }
 
 // selectsSameEntries reports whether an update is known to change only the connection settings, such as the address or the password.
-func (u duplicateUpdate) selectsSameEntries() bool {
-	before, errBefore := u.duplicate.Source(nil).Definition(u.raftTable)
+func (u cfCopyUpdate) selectsSameEntries() bool {
+	before, errBefore := u.cfCopy.Source(nil).Definition(u.raftTable)
 	after, errAfter := u.updated.Definition(u.raftTable)
 	return errBefore == nil && errAfter == nil && before == after
 }
 
 // compareWithPostfix returns an error unless the updated source gives the answers of the original.
-func (o *OriginalEdits) compareWithPostfix(ctx context.Context, u *duplicateUpdate) error {
+func (o *OriginalEdits) compareWithPostfix(ctx context.Context, u *cfCopyUpdate) error {
 	// verify.Server derives the same settings from the original.
-	check, err := verify.Server(ctx, o.postfix, u.duplicate.Original.String(), nil)
+	check, err := verify.Server(ctx, o.postfix, u.cfCopy.Original.String(), nil)
 	if err != nil {
 		return err
 	}

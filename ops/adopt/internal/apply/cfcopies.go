@@ -1,11 +1,11 @@
 package apply
 
-// The agent takes the settings of an SQL or LDAP table from a duplicate of Postfix's file, which lies beside that file:
+// The agent takes the settings of an SQL or LDAP table from a copy of Postfix's .cf file, which lies beside that file:
 //
 //	/etc/postfix/sql/alias.cf                     Postfix's file
-//	/etc/postfix/sql/alias.cf.postraft-fallback   the duplicate
+//	/etc/postfix/sql/alias.cf.postraft-fallback   the .cf copy
 //
-// Every relay needs its duplicates in an outage, even if another node fills the raft tables. But many sites let only Postfix enter such a
+// Every relay needs its .cf copies in an outage, even if another node fills the raft tables. But many sites let only Postfix enter such a
 // directory. So this file lets the agent in too, and then asks the agent of this host whether it can use its settings.
 
 import (
@@ -19,10 +19,10 @@ import (
 	"postraft/ops/api"
 )
 
-// grantDuplicateDirs lets the agent's user enter the directories that have its duplicates. That user still cannot list them, or read a
+// grantCFCopyDirs lets the agent's user enter the directories that have its .cf copies. That user still cannot list them, or read a
 // private file in them.
-func (r *Relay) grantDuplicateDirs(ctx context.Context, p *plan.Plan) error {
-	for _, dir := range duplicateDirs(p) {
+func (r *Relay) grantCFCopyDirs(ctx context.Context, p *plan.Plan) error {
+	for _, dir := range cfCopyDirs(p) {
 		agent, err := r.Host.Agent.User()
 		if err != nil {
 			return err
@@ -36,10 +36,10 @@ func (r *Relay) grantDuplicateDirs(ctx context.Context, p *plan.Plan) error {
 	return nil
 }
 
-// duplicateDirs returns the directories of the duplicates that the agent uses after a plan, each once.
-func duplicateDirs(p *plan.Plan) []string {
+// cfCopyDirs returns the directories of the .cf copies that the agent uses after a plan, each once.
+func cfCopyDirs(p *plan.Plan) []string {
 	var dirs []string
-	for _, file := range p.ActiveDuplicates() {
+	for _, file := range p.ActiveCFCopies() {
 		dirs = append(dirs, filepath.Dir(file.Name.Map))
 	}
 	for _, t := range p.Tables {
@@ -51,9 +51,9 @@ func duplicateDirs(p *plan.Plan) []string {
 	return slices.Compact(dirs)
 }
 
-// verifyDuplicate fails unless the agent of this host can use its settings for a raft table. A sync would not show that, because it runs on
+// verifyCFCopy fails unless the agent of this host can use its settings for a raft table. A sync would not show that, because it runs on
 // the node that reads the database for the cluster.
-func (r *Relay) verifyDuplicate(ctx context.Context, raftTable string) error {
+func (r *Relay) verifyCFCopy(ctx context.Context, raftTable string) error {
 	configuration, err := r.config.Agent.Configuration(ctx)
 	if err != nil {
 		return err

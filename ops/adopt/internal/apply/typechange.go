@@ -27,11 +27,11 @@ umask 022
 "$postmap" -c "$config_dir" "$table"
 rm "$source_text"`
 
-// buildRetypedStamps builds the stamps that Postfix names with a new type, such as lmdb, while only the file of the previous type exists.
+// buildStampsOfNewType builds the stamps that Postfix names with a new type, such as lmdb, while only the file of the previous type exists.
 // From then on, the agent replaces the files of both types whenever the mirror changes.
-func (r *Relay) buildRetypedStamps(ctx context.Context, p *plan.Plan) error {
+func (r *Relay) buildStampsOfNewType(ctx context.Context, p *plan.Plan) error {
 	for _, t := range p.Tables {
-		name := p.StampOf(t)
+		name := p.ReloadStampOf(t)
 		if !stamp.IsRetyped(name) {
 			continue
 		}

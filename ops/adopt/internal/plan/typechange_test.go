@@ -10,8 +10,8 @@ import (
 	"postraft/ops/internal/feature/adopted"
 )
 
-// retypedHost returns a relay on which the raft table "peers" has the mirror hash:/m/peers, and whose operator has since edited main.cf.
-func retypedHost(t *testing.T, config ...string) *observe.Host {
+// hostWithNewType returns a relay on which the raft table "peers" has the mirror hash:/m/peers, and whose operator has since edited main.cf.
+func hostWithNewType(t *testing.T, config ...string) *observe.Host {
 	record := recordOf(
 		adopted.Replacement{Parameter: "debug_peer_list", Original: "hash:/peers", RaftTable: "peers"},
 		adopted.Replacement{Parameter: "authorized_submit_users", Original: "hash:/peers", RaftTable: "peers"},
@@ -23,22 +23,22 @@ func retypedHost(t *testing.T, config ...string) *observe.Host {
 	return host
 }
 
-// TestForApply_RetypedMirror ensures that a repair replaces the agent's mirror, also in a parameter that the operator has overlooked.
-func TestForApply_RetypedMirror(t *testing.T) {
-	host := retypedHost(t, "debug_peer_list = lmdb:/m/peers", "authorized_submit_users = hash:/m/peers")
+// TestForApply_MirrorWithNewType ensures that a repair replaces the agent's mirror, also in a parameter that the operator has overlooked.
+func TestForApply_MirrorWithNewType(t *testing.T) {
+	host := hostWithNewType(t, "debug_peer_list = lmdb:/m/peers", "authorized_submit_users = hash:/m/peers")
 	p := mustPlanForApply(t, host, Options{Repair: true})
 
 	wanted := wantedWithoutImports(p)
 	adopttest.WantEqual(t, "authorized_submit_users", wanted.Values["authorized_submit_users"], "lmdb:/m/peers")
 	adopttest.WantList(t, "the new settings", wanted.NewSettings, []observe.AgentSetting{{Name: "mirror", Value: "peers=lmdb:/m/peers"}})
-	adopttest.WantList(t, "the obsolete settings", wanted.ObsoleteSettings, baseline.MirrorSpellings("peers", "hash:/m/peers"))
+	adopttest.WantList(t, "the obsolete settings", wanted.ObsoleteSettings, baseline.PossibleMirrorSettings("peers", "hash:/m/peers"))
 	adopttest.WantList(t, "the files to delete", p.SupersededDatabases(), []string{"/m/peers.db"})
 }
 
-// TestForRevert_RetypedMirror ensures that the original of a mirror gets its new type, and the others only if the site has left the old one.
-func TestForRevert_RetypedMirror(t *testing.T) {
+// TestForRevert_MirrorWithNewType ensures that the original of a mirror gets its new type, and the others only if the site has left the old one.
+func TestForRevert_MirrorWithNewType(t *testing.T) {
 	for ownTable, wantRoutes := range map[string]string{"lmdb:/own": "lmdb:/routes", "hash:/own": "hash:/routes"} {
-		p, err := ForRevert(retypedHost(t, "debug_peer_list = lmdb:/m/peers", "canonical_maps = "+ownTable), Options{Apply: true})
+		p, err := ForRevert(hostWithNewType(t, "debug_peer_list = lmdb:/m/peers", "canonical_maps = "+ownTable), Options{Apply: true})
 		adopttest.Must(t, err)
 
 		wanted := p.Wanted()

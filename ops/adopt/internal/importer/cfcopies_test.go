@@ -13,9 +13,9 @@ import (
 	"postraft/ops/adopt/internal/plan"
 )
 
-// TestWriteDuplicates_Private ensures that other users cannot read the copy of a password, whatever was in its place before, and that
+// TestWriteCFCopies_Private ensures that other users cannot read the copy of a password, whatever was in its place before, and that
 // the agent's group can.
-func TestWriteDuplicates_Private(t *testing.T) {
+func TestWriteCFCopies_Private(t *testing.T) {
 	const text = "password = secret\n"
 	for name, prepare := range map[string]func(path string) error{
 		"nothing":       func(string) error { return nil },
@@ -38,8 +38,8 @@ func TestWriteDuplicates_Private(t *testing.T) {
 		}
 
 		p := mustPlan(t, plan.Options{}, "virtual_alias_maps = mysql:/virtual.cf")
-		p.Tables[0].Source = &load.Source{Kind: load.SourceServer, File: path, DuplicateText: text}
-		if err := WriteDuplicates(p, runDir); err != nil {
+		p.Tables[0].Source = &load.Source{Kind: load.SourceServer, File: path, CFCopyText: text}
+		if err := WriteCFCopies(p, runDir); err != nil {
 			t.Fatal(err)
 		}
 		info, err := os.Lstat(path)
@@ -52,18 +52,18 @@ func TestWriteDuplicates_Private(t *testing.T) {
 	}
 }
 
-// TestUpdateDuplicates_Private ensures that a copy is still private after an edit of its original was carried over.
-func TestUpdateDuplicates_Private(t *testing.T) {
+// TestUpdateCFCopies_Private ensures that a copy is still private after an edit of its original was carried over.
+func TestUpdateCFCopies_Private(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "virtual.cf.postraft")
 	if err := os.WriteFile(path, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	update := duplicateUpdate{
-		duplicate: source.Duplicate{Path: path},
-		updated:   source.Source{Text: "password = new\n"},
+	update := cfCopyUpdate{
+		cfCopy:  source.Duplicate{Path: path},
+		updated: source.Source{Text: "password = new\n"},
 	}
-	edits := OriginalEdits{runDir: t.TempDir(), duplicateUpdates: []duplicateUpdate{update}}
-	if err := edits.updateDuplicates(t.Context(), func(string) {}); err != nil {
+	edits := OriginalEdits{runDir: t.TempDir(), cfCopyUpdates: []cfCopyUpdate{update}}
+	if err := edits.updateCFCopies(t.Context(), func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode() != 0o640 || info.Size() == 0 {
@@ -71,7 +71,7 @@ func TestUpdateDuplicates_Private(t *testing.T) {
 	}
 }
 
-// TestWriteFallbackFiles ensures that only a new copy gets untested settings, and that a rollback would delete only a new duplicate.
+// TestWriteFallbackFiles ensures that only a new copy gets untested settings, and that a rollback would delete only a new .cf copy.
 func TestWriteFallbackFiles(t *testing.T) {
 	dir := t.TempDir()
 	table := "mysql:" + filepath.Join(dir, "q.cf")

@@ -1,0 +1,90 @@
+package baseline
+
+import (
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/internal/feature/adopted"
+)
+
+// This file finds the original of a raft table, which is the table that an earlier migration has replaced by it. The answers come from the
+// record, in which each migration lists its changes. One migrated table has these names:
+//
+//	raft table            virtual
+//	original              hash:/etc/postfix/virtual
+//	original as written   proxy:hash:$config_directory/virtual   the text that main.cf had, and that a revert restores
+
+// OriginalAsWritten returns the text that should replace a raft table in a parameter, or "" if that is unknown. The operator's --name takes
+// precedence over the record.
+func (b *Baseline) OriginalAsWritten(parameter, raftTable string) string {
+	for table, name := range b.options.Names {
+		if name == raftTable {
+			return table
+		}
+	}
+	return b.Record.OriginalInAnyParameter(parameter, raftTable)
+}
+
+// ExpandOriginal returns the type:name of the original in an entry of the record, without "proxy:".
+func (b *Baseline) ExpandOriginal(replacement adopted.Replacement) string {
+	return dict.TrimProxy(b.expandIfPossible(replacement.Original))
+}
+
+// expandIfPossible replaces each $name in a text by its value. A text with a condition, such as ${stress?a}, is returned as it is.
+func (b *Baseline) expandIfPossible(text string) string {
+	expanded, _ := b.Settings.Expand(text)
+	return expanded
+}
+
+// FindRaftTableAndOriginal returns the raft table from which Postfix gets the entries of a table, and the original of that raft table. The
+// table has one of these forms, without "proxy:":
+//
+//	raft:virtual                             the raft table itself
+//	hash:/var/lib/postraft-mirrors/virtual   a mirror, which is a local file that the agent keeps equal to the raft table
+//	mysql:/etc/postfix/virtual.cf            an original for which the agent answers from the raft table, because of its setting "alias"
+//
+// For any other table, both results are zero. The original is also zero if it is not known.
+func (b *Baseline) FindRaftTableAndOriginal(table string) (raftTable string, original dict.Name) {
+	if aliased := b.Record.Aliases[table]; aliased != "" {
+		return aliased, parseNameOrZero(table)
+	}
+	raftTable, isRaft := strings.CutPrefix(table, dict.RaftType+":")
+	if !isRaft {
+		raftTable = b.Record.Mirrors[table]
+	}
+	const anyParameter = ""
+	expanded := b.expandIfPossible(b.OriginalAsWritten(anyParameter, raftTable))
+	return raftTable, parseNameOrZero(dict.TrimProxy(expanded))
+}
+
+func parseNameOrZero(table string) dict.Name {
+	name, err := dict.ParseName(table)
+	if err != nil {
+		return dict.Name{}
+	}
+	return name
+}
+
+// TrackedOriginals returns the original files that Postfix no longer reads, and whose edits the agent reports.
+func (b *Baseline) TrackedOriginals() []adopted.Original {
+	originals, err := adopted.Store(b.Observed.Agent.DataDir).Originals()
+	if err != nil {
+		return nil // A plan can do without the list. Package importer reads it too, and reports the error.
+	}
+	return slices.DeleteFunc(originals, func(o adopted.Original) bool { return o.IsRetired })
+}
+
+// HasMigrated reports whether an earlier run has migrated the table or raft table with this name.
+func (b *Baseline) HasMigrated(name string) bool {
+	return slices.ContainsFunc(b.Record.Replacements, func(replacement adopted.Replacement) bool {
+		return name == replacement.RaftTable || dict.TrimProxy(name) == b.ExpandOriginal(replacement)
+	})
+}
+
+// RefersToRaftTable reports whether a word from the command line means the given raft table, by its own name or by that of its original.
+func (b *Baseline) RefersToRaftTable(word, raftTable string) bool {
+	return word == raftTable || slices.ContainsFunc(b.Record.Replacements, func(replacement adopted.Replacement) bool {
+		return replacement.RaftTable == raftTable && dict.TrimProxy(word) == b.ExpandOriginal(replacement)
+	})
+}
