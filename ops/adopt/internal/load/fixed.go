@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/proxy/postcmd"
@@ -19,7 +20,7 @@ import (
 //
 //	text          database                        result
 //	readable      has the same entries            the text
-//	readable      has other entries               the database, with a note for the operator
+//	readable      has other entries               the database, with the keys that differ
 //	unreadable    can be listed                   the database
 //	any           cannot be listed                see rescueText
 
@@ -40,20 +41,54 @@ func Fixed(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf
 	if textErr != nil {
 		return fromDatabase, nil
 	}
-	return preferText(name, fromText, fromDatabase), nil
+	return preferText(fromText, fromDatabase)
 }
 
 // preferText returns the content of the text if the database agrees with it. Otherwise it returns that of the database, with the
 // comments and the test keys of the text.
-func preferText(name dict.Name, fromText, fromDatabase *Source) *Source {
+func preferText(fromText, fromDatabase *Source) (*Source, error) {
 	if packed.DigestOf(fromDatabase.All) == packed.DigestOf(fromText.All) {
-		return fromText
+		return fromText, nil
 	}
-	fromDatabase.Note = fmt.Sprintf("%s does not match its database; the raft table gets the entries of the database, which Postfix uses; "+
-		"to import the text instead, first run: %s %s", name.Map, fromText.Builder(), name)
+	mismatch, err := findMismatch(fromText, fromDatabase)
+	if err != nil {
+		return nil, err
+	}
+	fromDatabase.TextMismatch = mismatch
 	fromDatabase.ExtraKeys = fromText.ExtraKeys
 	fromDatabase.Comments = fromText.Comments
-	return fromDatabase
+	return fromDatabase, nil
+}
+
+// A TextMismatch has the keys in which the text of a table differs from its database.
+type TextMismatch struct {
+	OnlyInText     []string
+	OnlyInDatabase []string
+	OtherValue     []string
+}
+
+func findMismatch(fromText, fromDatabase *Source) (*TextMismatch, error) {
+	inText, err := packed.Build(fromText.All)
+	if err != nil {
+		return nil, err
+	}
+	inDatabase, err := packed.Build(fromDatabase.All)
+	if err != nil {
+		return nil, err
+	}
+	mismatch := &TextMismatch{}
+	for change := range fsm.Diff(inDatabase, inText) {
+		key := string(change.Key)
+		switch {
+		case change.Old == nil:
+			mismatch.OnlyInText = append(mismatch.OnlyInText, key)
+		case change.New == nil:
+			mismatch.OnlyInDatabase = append(mismatch.OnlyInDatabase, key)
+		default:
+			mismatch.OtherValue = append(mismatch.OtherValue, key)
+		}
+	}
+	return mismatch, nil
 }
 
 // parseFixed returns the content of a source text. kind and file say where the text came from.

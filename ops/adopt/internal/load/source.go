@@ -43,6 +43,9 @@ type Source struct {
 	Note     string         // what is unusual about the table, or empty
 	Warnings []dict.Problem // the lines that Postfix ignores
 
+	// TextMismatch is nil unless the table has both a database and a text, and their entries differ.
+	TextMismatch *TextMismatch
+
 	// These are set only for a table in a file.
 	Private   bool   // it has passwords, or not all users can read it
 	Aliases   bool   // it has the format of aliases(5), and postalias(1) has made its database

@@ -34,7 +34,7 @@ func TestLoad_Genuine(t *testing.T) {
 	odd := g.Write("odd", "/a(*COMMIT)/ b\n")
 	for _, test := range []struct{ table, want string }{
 		{"hash:" + same, "text 3 entries, 36 bytes, 2 warnings"},
-		{"lmdb:" + stale, "database 3 entries, 6 bytes, 0 warnings; the raft table gets the entries of the database"},
+		{"lmdb:" + stale, "database 3 entries, 6 bytes, 0 warnings; {OnlyInText:[d] OnlyInDatabase:[c] OtherValue:[b]}"},
 		{"btree:" + gone, "database 1 entries, 2 bytes, 0 warnings"},
 		{"hash:" + never, "error: open database " + never + ".db: No such file"},
 		{"hash:" + empty, "text 0 entries, 0 bytes, 0 warnings"},
@@ -51,8 +51,8 @@ func TestLoad_Genuine(t *testing.T) {
 			got = "error: " + err.Error()
 		} else {
 			got = fmt.Sprintf("%s %d entries, %d bytes, %d warnings", s.Kind, s.Entries, s.Bytes, len(s.Warnings))
-			if _, n, ok := strings.Cut(s.Note, "does not match its database;"); ok {
-				got += ";" + n
+			if s.TextMismatch != nil {
+				got += fmt.Sprintf("; %+v", *s.TextMismatch)
 			}
 		}
 		if !strings.HasPrefix(got, test.want) || err == nil && s.Note == "" && got != test.want {

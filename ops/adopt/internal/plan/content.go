@@ -12,6 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/verify"
 	"postraft/proxy/postcmd"
 )
 
@@ -111,9 +112,26 @@ func (p *Plan) decideByContent(t *Table) {
 			fmt.Sprintf("to see whether Postfix finds any, run: postraft source check %s", t.Name))
 	case t.Source.Kind == load.SourceServer:
 		t.Notes = append(t.Notes, t.Source.Notices...)
+	case t.Source.TextMismatch != nil:
+		t.AddAdvice(describeTextMismatch(t))
 	case t.Source.Note != "":
 		t.Notes = append(t.Notes, t.Source.Note)
 	}
+}
+
+// describeTextMismatch tells the operator in which keys the text of a table differs from the database that is imported.
+func describeTextMismatch(t *Table) string {
+	var differences []string
+	list := func(label string, keys []string) {
+		if len(keys) > 0 {
+			differences = append(differences, label+": "+verify.Abridge(keys))
+		}
+	}
+	list("only in the text", t.Source.TextMismatch.OnlyInText)
+	list("only in the database", t.Source.TextMismatch.OnlyInDatabase)
+	list("with different values", t.Source.TextMismatch.OtherValue)
+	return fmt.Sprintf("%s does not match its database (%s); the raft table gets the entries of the database, which Postfix uses; "+
+		"to import the text instead, first run: %s %s", t.Name.Map, strings.Join(differences, "; "), t.Source.Builder(), t.Name)
 }
 
 // isNamedByOperator reports whether --only or --watch names the table itself.

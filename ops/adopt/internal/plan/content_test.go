@@ -64,3 +64,18 @@ func TestPlan_PrivateTables(t *testing.T) {
 		}
 	}
 }
+
+// TestPlan_TextMismatch ensures that the operator is advised of each key in which a text differs from the database that is imported.
+func TestPlan_TextMismatch(t *testing.T) {
+	t.Parallel()
+	postfix := adopttest.NewPostfix(t)
+	table := "hash:" + postfix.Write("virtual", "same 1\nchanged 1\ndeleted 1\n")
+	postfix.Postmap(table)
+	postfix.Write("virtual", "same 1\nchanged 2\nadded 1\n")
+	p := mustPlan(t, Options{}, "config_directory = "+postfix.Dir, "virtual_alias_maps = "+table)
+
+	adopttest.Must(t, p.Load(t.Context(), postfix.Run))
+
+	adopttest.WantLines(t, "the advice", p.Tables[0].Advice,
+		`(only in the text: "added"; only in the database: "deleted"; with different values: "changed")`)
+}
