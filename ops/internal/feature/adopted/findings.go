@@ -154,11 +154,14 @@ func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 	if f.Type == dict.TypeAliases {
 		builder = "newaliases"
 	}
-	verb := "edited"
-	if f.WasRemoved || len(f.merge.Spared) > 0 {
-		verb = "replaced"
+	event := "it was edited after the migration"
+	switch {
+	case f.WasRebuilt:
+		event = "its database got these changes only after the migration"
+	case f.WasRemoved || len(f.merge.Spared) > 0:
+		event = "it was replaced after the migration"
 	}
-	details := fmt.Sprintf("it was %s after the migration, and %s does not update the table (%s)", verb, builder, f.merge.Counts())
+	details := fmt.Sprintf("%s, and %s does not update the table (%s)", event, builder, f.merge.Counts())
 	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`,
 		m.adoptCommand(configDir, "--repair"))
 

@@ -17,6 +17,7 @@ import (
 	"postraft/ops/internal/feature/database/dbsettings"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/site"
 	"postraft/proxy/postcmd"
@@ -271,11 +272,18 @@ func (m *Monitor) dirsByTableLocked(instances []instance) map[string]string {
 	return dirByTable
 }
 
-// discoverOriginalsLocked starts tracking the original files that only the records know.
+// discoverOriginalsLocked starts tracking the original files that only the records know, and tells the tracker the database of each file.
 func (m *Monitor) discoverOriginalsLocked(instances []instance) {
 	for _, in := range instances {
 		for _, replacement := range m.replacementsLocked(in) {
-			m.originals.discover(replacement.RaftTable, in.live.OriginalOf(replacement))
+			original := in.live.OriginalOf(replacement)
+			m.originals.discover(replacement.RaftTable, original)
+			m.originals.setDatabase(replacement.RaftTable, original)
+		}
+		for table, raftTable := range in.record.Aliases {
+			if original, isDatabase := dbfile.ParseName(table); isDatabase {
+				m.originals.setDatabase(raftTable, original)
+			}
 		}
 	}
 }

@@ -39,6 +39,11 @@ type Original struct {
 
 	// WasRemoved is true if the file has been missing since its base was made. A file in its place is then no edit of that base.
 	WasRemoved bool `json:"removed,omitempty"`
+
+	// WasRebuilt is true if the file already differed from its base at the migration, and postmap has since built the database from it. The
+	// file then counts as edited, although it has the stamp of its base. DatabaseStamp is the version of that database at the last check.
+	WasRebuilt    bool  `json:"rebuilt,omitempty"`
+	DatabaseStamp stamp `json:"database_stamp,omitzero"`
 }
 
 // A stamp identifies a version of a file without reading it.

@@ -23,7 +23,7 @@ import (
 //
 // The base of a file is the last version whose edits the table has. Each check takes these steps:
 //
-//  1. If the file has the size and modification time of its base, it is unchanged.
+//  1. If the file has the size and modification time of its base, it is unchanged. rebuilt.go has one exception.
 //  2. Otherwise the difference from the base is merged into the table, as a trial. If that has an effect, the table lacks the edit.
 //  3. If it has none, the table has got the edit by some means, and the file becomes the new base.
 //
@@ -48,7 +48,8 @@ type trackedFile struct {
 	Original
 	pendingEdit
 
-	isBaseUnsaved bool // the base is new, and saveBase has yet to store its entries
+	isBaseUnsaved bool      // the base is new, and saveBase has yet to store its entries
+	database      dict.Name // the table that postmap builds from the file; zero if there is none, or no record names it
 }
 
 // A pendingEdit caches the comparison of an edited file, so that a check reads and merges only after a change. It is zero until the file
@@ -150,7 +151,12 @@ func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 		return saveErr
 	case current == f.stamp:
 		f.WasRemoved = false // The base itself may have been moved back.
-		return saveErr
+		if !f.WasRebuilt {
+			saveErr = errors.Join(saveErr, t.checkDatabase(f))
+		}
+		if !f.WasRebuilt {
+			return saveErr
+		}
 	}
 	if current != f.editStamp {
 		t.readEdit(f, current)
@@ -234,6 +240,7 @@ func (f *trackedFile) rebase(digest string) {
 	f.stamp = f.editStamp
 	f.Digest = digest
 	f.WasRemoved = false
+	f.WasRebuilt = false
 	f.pendingEdit = pendingEdit{}
 	f.isBaseUnsaved = true
 }
