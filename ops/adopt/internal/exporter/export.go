@@ -67,6 +67,7 @@ func Prepare(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, 
 		if err := e.compareFile(ctx, t); err != nil {
 			return nil, err
 		}
+		e.warnOfLostLines(t)
 	}
 	for _, t := range onServers {
 		e.testServer(ctx, t)
@@ -81,8 +82,7 @@ func Prepare(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, 
 // Postfix does not use the original tables yet, so a Write that fails can be repeated.
 func (e *Export) Write(ctx context.Context, configDir string) error {
 	for _, t := range e.files {
-		isUpToDate := t.State == plan.Equal && t.MissingNotes == 0
-		if isUpToDate {
+		if isUpToDate(t) {
 			continue
 		}
 		if err := e.backUpFiles(ctx, t); err != nil {
@@ -105,6 +105,11 @@ func (e *Export) Write(ctx context.Context, configDir string) error {
 		t.Check = verify.FailedCheck(errors.New(api.Classify(err).Text))
 	}
 	return nil
+}
+
+// isUpToDate reports whether the files of a table need not be written.
+func isUpToDate(t *plan.Table) bool {
+	return t.State == plan.Equal && t.MissingNotes == 0
 }
 
 // Verify sets the Check of each original table that has its entries, by looking up keys as Postfix will.

@@ -100,6 +100,7 @@ func (e *Export) backUpFiles(ctx context.Context, t *plan.Table) error {
 		}
 		t.AddNote(fmt.Sprintf("the previous content of %s is saved in %s", t.Name.Map+suffix, backup+suffix))
 	}
+	e.noteBackupOfLostLines(t, backup)
 	return nil
 }
 
