@@ -103,6 +103,8 @@ func TestTracker_ForgottenPostmap(t *testing.T) {
 	s.setTable("a=1 c=3")
 	s.postmap()
 	s.expect("after a deletion from the table, and another postmap", "")
+	s.writeFile("", "a 1\nb 2\nc 3\nd 4\n")
+	s.expect("after a later edit", "edited after the migration, and postmap does not update the table (1 added")
 }
 
 // TestTracker_PostmapBeforeFirstCheck ensures that a rebuild is found without an earlier version of the database, as after an upgrade.
