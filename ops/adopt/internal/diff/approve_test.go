@@ -34,6 +34,16 @@ func TestChange_TemporaryApprovals(t *testing.T) {
 	}
 }
 
+// TestChange_ApprovalFirst ensures that a table is approved before any parameter names it.
+func TestChange_ApprovalFirst(t *testing.T) {
+	observed := adopttest.Settings(t, "transport_maps = hash:/routes")
+	change := &Change{Tables: []Edit{writeMainCFLine("transport_maps", "proxy:raft:routes")}}
+
+	change.appendToList(observed, approvalLists(observed)[0], []string{"proxy:raft:routes"})
+
+	adopttest.WantEqual(t, "the first edit", change.Tables[0].Target, "proxy_read_maps")
+}
+
 // filesApproving returns the observed main.cf and master.cf with exactly these temporary approvals, and no other change.
 func filesApproving(t *testing.T, observed *observe.Settings, temporary observe.Approvals) rollout.Files {
 	t.Helper()

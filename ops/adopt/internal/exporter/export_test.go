@@ -88,6 +88,26 @@ func TestExport_Write(t *testing.T) {
 	}
 }
 
+// TestExport_SharedText ensures that a revert stops if the export of one table overwrites the text of another that was written before.
+func TestExport_SharedText(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	importTable(t, agent, map[string]string{"ann": "1"})
+	_, err := agent.Import(t.Context(), "u", tables.ImportOptions{Type: dict.TypeHash}, tableOf(map[string]string{"bob": "2"}).All())
+	adopttest.Must(t, err)
+	postfix := adopttest.NewPostfix(t)
+	path := postfix.Write("shared", "old 0\n")
+	postfix.Postmap("hash:" + path)
+	host := adopttest.Host(t, "canonical_maps texthash:"+path+"=t\nvirtual_alias_maps hash:"+path+"=u\n",
+		"canonical_maps = proxy:raft:t", "virtual_alias_maps = proxy:raft:u")
+	p, err := plan.ForRevertAsRecorded(host, plan.Options{Apply: true}, nil)
+	adopttest.Must(t, err)
+	export, err := Prepare(t.Context(), p, postfix.Run, agent)
+	adopttest.Must(t, err)
+
+	adopttest.WantError(t, "the export", export.Write(t.Context(), postfix.Dir), "differs from the raft table t")
+}
+
 // TestExport_UnwritableEntry ensures that an entry which a file cannot hold stops a revert, unless it is forced.
 func TestExport_UnwritableEntry(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,7 @@
 package observe_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/feature/adopted"
+	"postraft/proxy/postcmd"
 )
 
 // TestReadHost_Settings ensures that a migration changes only those settings of the agent that would take effect.
@@ -47,6 +49,24 @@ func readHost(t *testing.T, instance *adopttest.Postfix, configuration api.Agent
 	host, err := observe.ReadHost(t.Context(), observe.HostConfig{ConfigDir: instance.Dir, RunDir: instance.Dir, Client: agent})
 	adopttest.Must(t, err)
 	return host
+}
+
+// TestReadHost_EditWhileReading ensures that Host.Files lacks an edit which postconf(1) has missed, so that a migration notices that edit.
+func TestReadHost_EditWhileReading(t *testing.T) {
+	instance := adopttest.NewPostfix(t)
+	mainCF := filepath.Join(instance.Dir, "main.cf")
+	before, err := os.ReadFile(mainCF)
+	adopttest.Must(t, err)
+	edited := instance.Write("edited.cf", string(before)+"biff = no\n")
+	script := fmt.Sprintf("#!/bin/sh\n'%s' \"$@\" || exit\ncase $* in *' -n') cp -p '%s' '%s' ;; esac\n",
+		postcmd.PostfixCommand("postconf"), edited, mainCF)
+	programs := t.TempDir()
+	adopttest.Must(t, os.WriteFile(filepath.Join(programs, "postconf"), []byte(script), 0o755))
+	t.Setenv("PATH", programs+":"+os.Getenv("PATH"))
+
+	host := readHost(t, instance, api.AgentConfiguration{})
+
+	adopttest.WantEqual(t, "main.cf", string(host.Files[mainCF]), string(before))
 }
 
 // TestReadHost_LostRecord ensures that a missing record counts as lost only if the agent has seen the instance migrated.

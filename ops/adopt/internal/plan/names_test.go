@@ -14,3 +14,14 @@ func TestForApply_UnusedName(t *testing.T) {
 		adopttest.WantError(t, table, err, want)
 	}
 }
+
+// TestNew_NamesByHand ensures that a table gets the same name by hand as with --apply, although only --apply can migrate its namesake.
+func TestNew_NamesByHand(t *testing.T) {
+	host := adopttest.Host(t, "", "transport_maps = hash:/a/peers", "debug_peer_list = hash:/b/peers")
+	adopttest.AddAgent(t, host)
+	for _, options := range []Options{{}, {Apply: true}} {
+		p, err := New(host, options)
+		adopttest.Must(t, err)
+		adopttest.WantEqual(t, "the raft table", findTable(p.Tables, "hash:/a/peers").RaftTable, "a_peers")
+	}
+}

@@ -144,7 +144,7 @@ func newPlan(base *baseline.Baseline, options Options) (*Plan, error) {
 		return nil, err
 	}
 
-	// These steps work on the tables that were found. Fallback copies are for the tables that remain excluded, so they come last.
+	// These steps work on the tables that were found. Load plans the fallback copies again, because it may exclude additional tables.
 	p.noteRepairs()
 	p.planUpgrades()
 	p.ExcludeAliased(p.RecordedAliases())
