@@ -2,6 +2,9 @@ package failover
 
 // These tests check the lookups while the SQL server refuses Postfix's password. The server is up then, so its rows may change, and the
 // raft table that answers in an outage (the stand-in) may be outdated. Each lookup that fails is a failed login.
+//
+// The tables "boxes" and "aliases" have a fallback copy as their stand-in. The table "migrated" is a raft table that has replaced an SQL
+// table in main.cf. The field catalog.isLoginRefused is what the agent knows, and database.isFailing is what the server does.
 
 import (
 	"errors"
@@ -51,7 +54,7 @@ func TestRefusedLogin_DuringOutage(t *testing.T) {
 	withRelay(t, func(r *testRelay) {
 		r.database.isFailing.Store(true)
 		r.want("boxes", knownKey, FromStandIn)
-		r.want("boxes", knownKey, FromStandIn) // This trial fails, so the next one has to wait.
+		r.want("boxes", knownKey, FromStandIn) // After this second failure, the breaker holds lookups back for a second.
 		if use := r.useOf("boxes"); use.Answered != 2 || !use.LastLoginDeferral.IsZero() {
 			t.Errorf("before the refusal, the use is %+v", use)
 		}

@@ -62,27 +62,26 @@ type Config struct {
 
 // A Watcher puts the edits of originals into effect. Its methods are safe for concurrent use.
 type Watcher struct {
-	config Config
+	config       Config
+	refusalTimes refusalTimes
 
 	// Only the goroutine of Run uses these.
 	edits    map[string]*edit    // the latest edit of each original, by the path of its duplicate
 	refusals map[string]*refusal // the logins that a server has refused, by source.Source.Login
 
-	mu        sync.Mutex                  // guards the fields below
-	received  map[string]source.Version   // the originals from Receive, by path
-	failed    []edit                      // the edits to report, as of the last check
-	logins    map[string]fileLogin        // by raft table, as of the last check
-	learnedAt map[refusalReport]time.Time // when this agent first saw each report that still stands
+	mu       sync.Mutex                // guards the fields below
+	received map[string]source.Version // the originals from Receive, by path
+	failed   []edit                    // the edits to report, as of the last check
+	logins   map[string]fileLogin      // by raft table, as of the last check
 }
 
 // NewWatcher returns a Watcher, which does nothing until Run is called.
 func NewWatcher(config Config) *Watcher {
 	return &Watcher{
-		config:    config,
-		edits:     map[string]*edit{},
-		refusals:  map[string]*refusal{},
-		received:  map[string]source.Version{},
-		learnedAt: map[refusalReport]time.Time{},
+		config:   config,
+		edits:    map[string]*edit{},
+		refusals: map[string]*refusal{},
+		received: map[string]source.Version{},
 	}
 }
 
@@ -124,7 +123,7 @@ func (w *Watcher) check(ctx context.Context) {
 	err := w.config.Store.save(func(path string) bool { return isInUse[path] })
 	w.config.Warnings.Report(task.Failure{Effect: "the settings of SQL and LDAP tables are not saved in the data directory"}, err)
 	w.publishLogins(sources)
-	w.trackRefusals()
+	w.observeRefusals()
 	w.publishFailures()
 }
 

@@ -1,12 +1,18 @@
 package fallbacks
 
 // postraft's copy of an SQL or LDAP table may answer while the server is down, because nobody can change the rows then. A server that
-// refuses the login is up: its rows change, and no sync sees that. So the copy must not answer, and mail waits as it would with plain
-// Postfix. This file decides when that applies.
+// refuses the login is up: its rows change, and the copy cannot be updated. So the copy must not answer, and mail waits as it would with
+// plain Postfix. This file decides when a login counts as refused, and says so in the status.
 //
-// Postfix does not say why a lookup has failed, so the evidence is that the server has refused the same login to an agent. That evidence
-// can be outdated, because an agent repeats a refused login only rarely. It can also be wrong for this relay, for example if the server has
-// blocked the host of another node. So it stops counting when the server next answers one of Postfix's lookups with that login.
+// The evidence is that the server has refused Postfix's login to an agent, usually the reader, which is the node that updates the copy. The
+// reader repeats a refused login only once an hour, so the evidence can be outdated. A successful lookup by Postfix therefore overrules it:
+//
+//	10:00   the reader is refused                          a failed lookup is deferred
+//	10:05   the server answers one of Postfix's lookups    a failed lookup is an outage, and the copy answers
+//	11:00   the reader tries again, and is refused again
+//	11:10   there has been no answer since 10:05           a failed lookup is deferred
+//
+// The last step covers an answer over a connection that had survived a change of the password. Without it, the copy could age forever.
 
 import (
 	"fmt"
@@ -17,8 +23,8 @@ import (
 	"postraft/ops/api"
 )
 
-// readerRetryPeriod is a little longer than the hour after which the node that reads a database repeats a refused login.
-const readerRetryPeriod = 65 * time.Minute
+// answerValidity is how long an answer overrules a refusal of the reader. It is a little longer than the reader's wait of an hour.
+const answerValidity = 65 * time.Minute
 
 // IsLoginRefused implements proxy.Config.Catalog. A new password counts as refused until the agent has tested it, because the mail of
 // those few seconds could otherwise try it in every table, and lock the account.
@@ -33,11 +39,11 @@ func (k *Keeper) isRefusalInForce(raftTable string) bool {
 		return false
 	}
 	answeredAt := k.lastAnswerWithLoginOf(raftTable)
-
-	// An answer may have come over a connection that has survived a change of the password. It must not let the copy age without a limit,
-	// so it no longer counts once the reader has been refused again.
-	isRefusedAgain := k.parts.Readers.IsLoginRefused(raftTable) && time.Since(answeredAt) > readerRetryPeriod
-	return answeredAt.Before(refusedSince) || isRefusedAgain
+	if answeredAt.Before(refusedSince) {
+		return true
+	}
+	isReaderRefused := k.parts.Readers.IsLoginRefused(raftTable)
+	return isReaderRefused && time.Since(answeredAt) > answerValidity
 }
 
 // lastAnswerWithLoginOf returns when the server has last answered Postfix in any table that has the same login as the given one.
@@ -53,8 +59,9 @@ func (k *Keeper) lastAnswerWithLoginOf(raftTable string) time.Time {
 	return latest
 }
 
-// withdrawPromises corrects the warnings about syncs that fail with Postfix's login. They would otherwise say that known mail flows.
-func (k *Keeper) withdrawPromises(warnings []api.Warning) {
+// correctSyncWarnings changes the effect on mail in the warnings about syncs that fail with Postfix's login. A failing sync normally
+// means that known mail flows, which does not hold while the copies may not answer.
+func (k *Keeper) correctSyncWarnings(warnings []api.Warning) {
 	for i, warning := range warnings {
 		if warning.Origin.Kind == api.OriginDatabase && k.isRefusalInForce(warning.Table) {
 			warnings[i].Impact = api.ImpactUnknown
@@ -76,7 +83,8 @@ func (k *Keeper) refusalWarnings() []api.Warning {
 		if !k.isRefusalInForce(raftTable) {
 			continue
 		}
-		if hasDeferredMail := k.UseOf(table).LastLoginDeferral.After(k.lastAnswerWithLoginOf(raftTable)); !hasDeferredMail {
+		hasDeferredMail := k.UseOf(table).LastLoginDeferral.After(k.lastAnswerWithLoginOf(raftTable))
+		if !hasDeferredMail {
 			continue
 		}
 		return []api.Warning{{

@@ -1,7 +1,14 @@
 package fallbacks_test
 
-// These tests check when a refused login keeps a fallback copy from answering. The reader is the node that fills the copy, and may have
-// another account than Postfix.
+// A fallback copy answers while its SQL server is down, but not while that server refuses Postfix's login. Keeper.IsLoginRefused tells the
+// two apart, by these rules:
+//
+//  1. The login is refused once the server has refused it to an agent. A new password counts as refused until the agent has tested it.
+//  2. The refusal ends when the server answers Postfix with that login.
+//  3. That answer counts for only 65 minutes if the server keeps refusing the reader, which is the node that fills the copy.
+//
+// Keeper.MustAvoid is another question: whether the agent's own lookups, such as those of "postraft route", must stay away from the server.
+// The tests run on a simulated clock. In them, c.use has what Postfix's lookups have shown, and c.isLoginRefused is the state of the reader.
 
 import (
 	"strings"
@@ -51,7 +58,7 @@ func TestRefusal_UntestedPassword(t *testing.T) {
 	})
 }
 
-// TestRefusal_EndsWithAnswer ensures that only an answer with the same login, and after the refusal, lets the copy answer again.
+// TestRefusal_EndsWithAnswer checks rule 2. The answer may be in any table with the same login, but must come after the refusal.
 func TestRefusal_EndsWithAnswer(t *testing.T) {
 	testkit.InBubble(t, func(t *testing.T) {
 		answeredAt := map[string]time.Time{} // by raft table
@@ -82,8 +89,7 @@ func TestRefusal_EndsWithAnswer(t *testing.T) {
 	})
 }
 
-// TestRefusal_SurvivingConnection ensures that an answer over an old connection does not let the copy age for longer than the reader
-// needs to try the login again.
+// TestRefusal_SurvivingConnection checks rule 3. Postfix's connection has survived a change of the password, and got one more answer.
 func TestRefusal_SurvivingConnection(t *testing.T) {
 	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
 		c.isLoginRefused.Store(true)
@@ -135,7 +141,7 @@ func TestRefusal_InStatus(t *testing.T) {
 	})
 }
 
-// TestRefusal_NoPromise ensures that a failing sync does not promise that known mail flows while the copy would not answer.
+// TestRefusal_NoPromise ensures that the status stops saying "known mail flows" once the login is refused.
 func TestRefusal_NoPromise(t *testing.T) {
 	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
 		impactOfFailingSync := func() api.Impact {

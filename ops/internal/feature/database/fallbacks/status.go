@@ -56,7 +56,7 @@ func (k *Keeper) TableUses(node, raftTable string) []api.TableUse {
 // AddTo completes the status of the agent.
 func (k *Keeper) AddTo(status *api.Status) {
 	status.Fallbacks = k.States()
-	k.withdrawPromises(status.TypedWarnings)
+	k.correctSyncWarnings(status.TypedWarnings)
 	for _, warning := range slices.Concat(k.refusalWarnings(), k.outageWarnings(status.Fallbacks), distrustWarnings(status.Fallbacks)) {
 		status.AddWarning(warning)
 	}
