@@ -202,7 +202,8 @@ func (r *Relay) Discard(ctx context.Context, p *Plan) []string {
 	return r.locked.Discard(ctx, p.currentMigration())
 }
 
-// migrateWithout repeats a migration without the fallback copies that the agent cannot fill. It replaces the steps by those that it carries out.
+// migrateWithout repeats a migration without the fallback copies that the agent cannot fill. It replaces the steps by those that it carries
+// out.
 func (r *Relay) migrateWithout(ctx context.Context, p *Plan, steps *Steps, unfillable *apply.UnfillableError) (*Outcome, error) {
 	defer p.refresh()
 	var notes []string

@@ -14,9 +14,9 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 )
 
-// This file has the stages that change main.cf and master.cf, in a migration and in a revert. Postfix's processes keep the configuration with
-// which they have started, and an SMTP session can last minutes. So a running Postfix is changed in up to three stages, each of which suits the
-// processes of the one before:
+// This file has the stages that change main.cf and master.cf, in a migration and in a revert. Postfix's processes keep the configuration
+// with which they have started, and an SMTP session can last minutes. So a running Postfix is changed in up to three stages, each of which
+// suits the processes of the one before:
 //
 //	prepare   lets proxy_read_maps temporarily approve both the old and the new tables, and tests the new ones;
 //	          a migration also adds the front end, which is postraft's proxymap(8)

@@ -83,8 +83,8 @@ func (b *Baseline) renameInBaseline(t *usage.Found, name string) {
 	b.rename(renames)
 }
 
-// changeTypeInAssignments updates the recorded values that differ from the present ones only by a change of type. Any other difference means that
-// the operator has taken the parameter over.
+// changeTypeInAssignments updates the recorded values that differ from the present ones only by a change of type. Any other difference
+// means that the operator has taken the parameter over.
 func (b *Baseline) changeTypeInAssignments(change typeChange) {
 	for i, assigned := range b.Record.Assignments {
 		parameter := b.Settings.ByName[assigned.Parameter]

@@ -62,8 +62,8 @@ func (b *Baseline) recordWatchedOriginal(raftTable, original string) {
 // renamesToOriginal returns the edits that replace a raft table by its original.
 //
 // Postfix may also read the raft table from a mirror, which is a local file that the agent keeps equal to the raft table. The original
-// replaces the mirror too. The mirror may have a reload stamp, which is an empty database whose only purpose is to make Postfix read the mirror
-// again after a change. That stamp is removed.
+// replaces the mirror too. The mirror may have a reload stamp, which is an empty database whose only purpose is to make Postfix read the
+// mirror again after a change. That stamp is removed.
 func (b *Baseline) renamesToOriginal(raftTable string) Renames {
 	edits := Renames{}
 	mirror := b.RecordedMirror(raftTable)

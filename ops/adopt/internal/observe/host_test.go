@@ -51,15 +51,14 @@ func readHost(t *testing.T, instance *adopttest.Postfix, configuration api.Agent
 	return host
 }
 
-// TestReadHost_EditWhileReading ensures that Host.Files lacks an edit which postconf(1) has missed, so that a migration notices that edit.
+// TestReadHost_EditWhileReading ensures that Host.Files lacks an edit that is made while the settings are read, so that a migration notices it.
 func TestReadHost_EditWhileReading(t *testing.T) {
 	instance := adopttest.NewPostfix(t)
 	mainCF := filepath.Join(instance.Dir, "main.cf")
 	before, err := os.ReadFile(mainCF)
 	adopttest.Must(t, err)
 	edited := instance.Write("edited.cf", string(before)+"biff = no\n")
-	script := fmt.Sprintf("#!/bin/sh\n'%s' \"$@\" || exit\ncase $* in *' -n') cp -p '%s' '%s' ;; esac\n",
-		postcmd.PostfixCommand("postconf"), edited, mainCF)
+	script := fmt.Sprintf("#!/bin/sh\ncp -p '%s' '%s'\nexec '%s' \"$@\"\n", edited, mainCF, postcmd.PostfixCommand("postconf"))
 	programs := t.TempDir()
 	adopttest.Must(t, os.WriteFile(filepath.Join(programs, "postconf"), []byte(script), 0o755))
 	t.Setenv("PATH", programs+":"+os.Getenv("PATH"))
@@ -67,6 +66,9 @@ func TestReadHost_EditWhileReading(t *testing.T) {
 	host := readHost(t, instance, api.AgentConfiguration{})
 
 	adopttest.WantEqual(t, "main.cf", string(host.Files[mainCF]), string(before))
+	after, err := os.ReadFile(mainCF)
+	adopttest.Must(t, err)
+	adopttest.WantEqual(t, "main.cf on disk", string(after), string(before)+"biff = no\n")
 }
 
 // TestReadHost_LostRecord ensures that a missing record counts as lost only if the agent has seen the instance migrated.

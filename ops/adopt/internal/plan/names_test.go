@@ -23,5 +23,6 @@ func TestNew_NamesByHand(t *testing.T) {
 		p, err := New(host, options)
 		adopttest.Must(t, err)
 		adopttest.WantEqual(t, "the raft table", findTable(p.Tables, "hash:/a/peers").RaftTable, "a_peers")
+		adopttest.WantEqual(t, "the namesake is migrated", findTable(p.Tables, "hash:/b/peers").RaftTable != "", options.Apply)
 	}
 }

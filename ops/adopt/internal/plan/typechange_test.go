@@ -35,7 +35,8 @@ func TestForApply_MirrorWithNewType(t *testing.T) {
 	adopttest.WantList(t, "the files to delete", p.SupersededDatabases(), []string{"/m/peers.db"})
 }
 
-// TestForRevert_MirrorWithNewType ensures that the original of a mirror gets its new type, and the others only if the site has left the old one.
+// TestForRevert_MirrorWithNewType ensures that the original of a mirror gets its new type, and the others only if the site has left the old
+// one.
 func TestForRevert_MirrorWithNewType(t *testing.T) {
 	for ownTable, wantRoutes := range map[string]string{"lmdb:/own": "lmdb:/routes", "hash:/own": "hash:/routes"} {
 		p, err := ForRevert(hostWithNewType(t, "debug_peer_list = lmdb:/m/peers", "canonical_maps = "+ownTable), Options{Apply: true})

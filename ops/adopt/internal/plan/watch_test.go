@@ -90,8 +90,8 @@ func silentPostfix() postcmd.Postfix {
 	return adopttest.Scripted(func(string, []string, string) (string, string, error) { return "", "", nil })
 }
 
-// TestRestoreWatchedOriginals ensures that --watch puts an original back in place of its raft table, its mirror and the stamp of that, and that a
-// later run leaves it there.
+// TestRestoreWatchedOriginals ensures that --watch puts an original back in place of its raft table, its mirror and the stamp of that, and
+// that a later run leaves it there.
 func TestRestoreWatchedOriginals(t *testing.T) {
 	record := recordOf(
 		adopted.Replacement{Parameter: "mynetworks", Original: "cidr:/nets", RaftTable: "nets"},
@@ -129,8 +129,8 @@ func TestRestoreWatchedOriginals(t *testing.T) {
 	}
 }
 
-// TestRestoreWatchedOriginals_Alias ensures that the agent stops answering for a file that is put back, and that no later run restores that alias.
-// Postfix would otherwise get the raft table where main.cf names the file.
+// TestRestoreWatchedOriginals_Alias ensures that the agent stops answering for a file that is put back, and that no later run restores that
+// alias. Postfix would otherwise get the raft table where main.cf names the file.
 func TestRestoreWatchedOriginals_Alias(t *testing.T) {
 	for _, word := range []string{"lists", "texthash:/lists", "proxy:texthash:/lists"} {
 		record := recordOf()

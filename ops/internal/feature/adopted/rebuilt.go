@@ -22,8 +22,8 @@ func (t *tracker) setDatabase(raftTable string, original dict.Name) {
 	}
 }
 
-// checkDatabase sets WasRebuilt of an unchanged text that differs from its base, if the database now has the entries of that text. It reads the
-// files only after a change of the database.
+// checkDatabase sets WasRebuilt of an unchanged text that differs from its base, if the database now has the entries of that text. It reads
+// the files only after a change of the database.
 func (t *tracker) checkDatabase(f *trackedFile) error {
 	previous := f.DatabaseStamp
 	current, exists := stampOfDatabase(f.database)

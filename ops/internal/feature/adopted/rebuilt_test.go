@@ -126,7 +126,7 @@ func TestTracker_OlderText(t *testing.T) {
 	s.expect("after postmap", "(0 added, 0 changed, 1 deleted)")
 }
 
-// TestTracker_BaseFromDatabase ensures that a relay whose files were outdated does not bring back an entry that the cluster has deleted.
+// TestTracker_BaseFromDatabase ensures that a relay whose files were outdated does not restore an entry that the cluster has deleted.
 func TestTracker_BaseFromDatabase(t *testing.T) {
 	s := newIndexedSite(t, withNewerText)
 	s.setTable("a=1")
