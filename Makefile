@@ -12,7 +12,8 @@ PROGRAMS   = ./cmd/postraft ./cmd/postraft-proxymap
 BUILDFLAGS = -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 
 # PKGS and RUN select tests, as in: make test PKGS=./fsm/... RUN=Snapshot
-PKGS ?= ./...
+# The tests of ./proxy mostly wait for timeouts. They come first, because at the end they would leave the processors idle.
+PKGS ?= ./proxy ./...
 RUN  ?=
 # Many tests wait for other programs, so more of them run at a time than there are processors.
 TESTFLAGS = -vet=off -count=1 -shuffle=on -p 4 -parallel 4 -timeout 45m $(if $(RUN),-run '$(value RUN)')
