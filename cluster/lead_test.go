@@ -20,26 +20,26 @@ import (
 // TestNode_LeadsOnceItCanWrite ensures that a leader whose disk was full when it was elected does a leader's work
 // when there is room again, though it was never deposed: it answers consistent reads and takes nodes in.
 func TestNode_LeadsOnceItCanWrite(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
-	disk := &testkit.Disk{}
-	c := clustertest.New(t, 1, clustertest.Growing, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault })
-	n := c.Nodes[0]
-	n.Create("t")
-	n.Put("t", "k", "v")
-	n.Kill()
-	disk.Fail(syscall.ENOSPC)
-	n.Start()
-	c.Leader()
-	time.Sleep(2500 * time.Millisecond) // longer than raft is given to take an entry
-	disk.Heal()
-	c.Eventually("a consistent read is answered", func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		_, _, err := lookupConsistent(ctx, n, []byte("k"))
-		return err
+	testkit.Simulate(t, func(t *testing.T) {
+		disk := &testkit.Disk{}
+		c := clustertest.New(t, 1, clustertest.Growing, func(cfg *cluster.Config) { cfg.LogFault = disk.Fault })
+		n := c.Nodes[0]
+		n.Create("t")
+		n.Put("t", "k", "v")
+		n.Kill()
+		disk.Fail(syscall.ENOSPC)
+		n.Start()
+		c.Leader()
+		time.Sleep(2500 * time.Millisecond) // longer than raft is given to take an entry
+		disk.Heal()
+		c.Eventually("a consistent read is answered", func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_, _, err := lookupConsistent(ctx, n, []byte("k"))
+			return err
+		})
+		c.Add().WaitReady()
 	})
-	c.Add().WaitReady()
 }
 
 // TestNode_LeaderRefusesOne ensures that a voter which a firewall keeps from the leader's port does not take the leader for dead.
