@@ -96,10 +96,11 @@ func (r *relay) wantLookup(table, key, want string) {
 	}
 }
 
-// wantStatus checks that "postraft status" fails, and says the given text.
+// wantStatus checks that "postraft status" fails while the agent is down, and says the given text. The timeout keeps the command from
+// waiting five seconds for a restart.
 func (r *relay) wantStatus(text string) {
 	r.t.Helper()
-	if out, code := r.agent.Command("", "status"); code == 0 || !strings.Contains(out, text) {
+	if out, code := r.agent.Command("", "status", "--timeout", "100ms"); code == 0 || !strings.Contains(out, text) {
 		r.t.Errorf("status exits %d, and should say %q:\n%s", code, text, out)
 	}
 }
