@@ -181,7 +181,7 @@ func TestScheduler_RetriesDatabase(t *testing.T) {
 		s.server.Start()
 		s.within(4*time.Second, "aliases", "alias1@example.com", "box1@example.com")
 
-		time.Sleep(10 * time.Minute)
+		time.Sleep(5 * time.Minute) // The pause between retries has then grown to its limit of a minute.
 		s.server.TakeUsage()
 		time.Sleep(10 * time.Minute)
 		if usage := s.server.TakeUsage(); usage.Count("alias") > 0 || usage.Count("mailbox") < 9 || usage.Count("mailbox") > 11 {
