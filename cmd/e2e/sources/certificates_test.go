@@ -97,10 +97,15 @@ func TestSource_OddCertificates(t *testing.T) {
 	t.Run("MariaDB", func(t *testing.T) {
 		s := startMariaDB(t)
 		s.args = append(s.args, "--ssl-cert="+s.dir+"/cert.pem", "--ssl-key="+s.dir+"/key.pem")
-		const address = "127.0.0.2" // The client library of MariaDB 11 does not verify the name of a server at 127.0.0.1.
+
+		// The client library of MariaDB 11 ignores tls_verify_cert when it decides whether to verify the server's name: it does so for every
+		// address but 127.0.0.1. These two combinations mean the same with all libraries.
+		const address = "127.0.0.2"
 		s.args = append(s.args, "--bind-address=127.0.0.1,"+address)
-		common := strings.Replace(loginOf(s, "mail"), "127.0.0.1", address, 1) + queries + "tls_CAfile = " + s.dir + "/ca.pem\n"
-		compareCertificates(t, s.server, "mysql", address, common+"tls_verify_cert = yes", common+"tls_verify_cert = no")
+		common := loginOf(s, "mail") + queries + "tls_CAfile = " + s.dir + "/ca.pem\n"
+		withName := strings.Replace(common, "127.0.0.1", address, 1) + "tls_verify_cert = yes"
+		withoutName := common + "tls_verify_cert = no"
+		compareCertificates(t, s.server, "mysql", address, withName, withoutName)
 	})
 
 	t.Run("PostgreSQL", func(t *testing.T) {
