@@ -1,6 +1,7 @@
 package config
 
 import (
+	"net/netip"
 	"os"
 	"strings"
 	"time"
@@ -94,11 +95,20 @@ func (s *Settings) addNetworkFlags() {
 		"CA that signs the certificates of all nodes")
 }
 
+// defaultNodeName returns the short form of a host name. A name that is an IP address stays whole, because its first number is the same on
+// all hosts of a network.
+func defaultNodeName(hostname string) string {
+	if _, err := netip.ParseAddr(hostname); err == nil {
+		return hostname
+	}
+	short, _, _ := strings.Cut(hostname, ".")
+	return short
+}
+
 func (s *Settings) addMembershipFlags() {
 	node := &s.Node
 	hostname, _ := os.Hostname()
-	shortHostname, _, _ := strings.Cut(hostname, ".")
-	s.Flags.Var(single(&node.Name, "NAME", shortHostname, text(checkNodeName)), "name",
+	s.Flags.Var(single(&node.Name, "NAME", defaultNodeName(hostname), text(checkNodeName)), "name",
 		"name of this node, unique in the cluster")
 	s.Flags.Var(list(&node.Join, "HOST[:PORT]", text()), "join",
 		"gossip or raft address of any member, or an SRV name; retried until it succeeds (repeatable)")
