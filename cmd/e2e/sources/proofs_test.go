@@ -167,8 +167,8 @@ func (s *catalogSite) compareRandomQuery(table string) (found, inferred int) {
 	key := s.wrap(pickOne(s.random, []string{"'%s'", "'%s'", "'%u'"}))
 	condition := pickOne(s.random, []string{column + " = " + key, key + " IN (SELECT " + column + " FROM " + table + ")"})
 	query := fmt.Sprintf("SELECT id FROM %s WHERE %s ORDER BY id", table, condition)
-	if strings.Contains(query, "tsquery") {
-		return 0, 0 // PostgreSQL reports an unfit key as a syntax error there. That looks like a wrong query, so the table gets no copy.
+	if strings.Contains(query, "tsquery") || strings.Contains(query, "ts_") {
+		return 0, 0 // Text search reports an unfit key as a syntax error. That looks like a wrong query, so the table gets no copy.
 	}
 	computed, err := s.run("SELECT " + column + " FROM " + table)
 	if err != nil {

@@ -118,6 +118,7 @@ func (s *hostingSite) whileRowsChange(work func()) {
 // lookUpLive looks up some keys while the server works, from which the copies may learn.
 func (s *hostingSite) lookUpLive() {
 	client := s.relays[0].postfix.Proxymap("proxymap")
+	client.TableKind = dict.Fixed
 	defer client.Close()
 	keys := s.allKeys()
 	for _, table := range s.copiedTables() {
@@ -143,6 +144,7 @@ func (s *hostingSite) endDisputes(query int, values map[string]string) {
 	kit.Must(s.t, s.agents[0].Admin(testkit.Patience).Entries(s.t.Context(), described.Table, nil, stored.add))
 
 	client := s.relays[0].postfix.Proxymap("proxymap")
+	client.TableKind = dict.Fixed
 	defer client.Close()
 	for _, key := range s.knownKeys() {
 		value, isFound := values[key]
@@ -268,6 +270,7 @@ func (s *hostingSite) compareInOutage() {
 // compareCopy describes each key for which the relay's answer breaks an invariant. values has what the server has found.
 func (s *hostingSite) compareCopy(table string, query randomQuery, keys []string, values map[string]string) (faults []string) {
 	client := s.relays[0].postfix.Proxymap("proxymap")
+	client.TableKind = dict.Fixed
 	defer client.Close()
 	known := s.knownKeys()
 	for _, key := range keys {

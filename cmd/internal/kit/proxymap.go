@@ -53,6 +53,10 @@ type Proxymap struct {
 	// each write is sent at most once.
 	Pause time.Duration
 
+	// TableKind is dict.Fixed or dict.Pattern, if the test knows it. A client of Postfix 3.11 learns that from its open, and repeats it in
+	// each request. Without dict.Fixed, the proxymap(8) of that version folds no key.
+	TableKind dict.Flags
+
 	conn   *net.UnixConn
 	reader *bufio.Reader
 }
@@ -120,8 +124,8 @@ func (c *Proxymap) request(name, table string, flags dict.Flags, attributes ...s
 	head := []string{"request", name, "table", table}
 	if c.Dialect == Postfix311 {
 		head = append(head, "instance_flags", fmt.Sprint(uint32(flags)))
-		// The flags of a request replace those of the table. A genuine client has learned these two from its open.
-		flags |= dict.Try0Null | dict.Try1Null
+		// The flags of a request replace those of the table. A genuine client has learned these from its open.
+		flags |= dict.Try0Null | dict.Try1Null | c.TableKind
 	}
 	head = append(head, "flags", fmt.Sprint(uint32(flags)))
 
