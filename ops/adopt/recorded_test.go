@@ -26,7 +26,7 @@ func TestRelay_RecordedMigrations(t *testing.T) {
 		"first-watch": {site: adopttest.PlainSite(), options: Options{Watch: []string{"virtual"}, Except: []string{"alias_maps"}}},
 		"drift":       {site: adopttest.DriftedSite(), options: Options{Repair: true}},
 		"lost-record": {site: adopttest.DriftedSite().WithoutRecord()},
-		"retyped":     {site: adopttest.NewTypeSite(), options: Options{Repair: true}},
+		"retyped":     {site: adopttest.SiteChangedToLMDB(), options: Options{Repair: true}},
 		"later-watch": {site: adopttest.MigratedSite(), options: Options{Watch: []string{"nets"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -66,7 +66,7 @@ func TestRelay_RecordedReverts(t *testing.T) {
 	}{
 		"leave":         {site: adopttest.MigratedSite()},
 		"leave-drift":   {site: adopttest.DriftedSite()},
-		"leave-retyped": {site: adopttest.NewTypeSite()},
+		"leave-retyped": {site: adopttest.SiteChangedToLMDB()},
 		"leave-lost-record": {
 			site:  adopttest.DriftedSite().WithoutRecord(),
 			names: map[string]string{"hash:/new/aliases": "aliases", "mysql:/new/routes.cf": "routes"},
@@ -107,7 +107,7 @@ func describePlan(t *testing.T, p *Plan, steps *Steps) string {
 		}
 		fmt.Fprintf(&text, "== record\n%s", change.Record.Bytes())
 	}
-	return adopttest.WithoutDir(text.String(), p.Settings.Value("config_directory"))
+	return adopttest.WithPlaceholders(text.String(), p.Settings.Value("config_directory"))
 }
 
 // wantRecorded compares a text with its file in testdata/plans.

@@ -1,6 +1,8 @@
 package postfix
 
-// These tests migrate a relay on which the text of a table differs from its database.
+// These tests migrate a relay on which the text of a table, /etc/postfix/virtual, differs from the database that postmap has built from it.
+// Plain Postfix reads only the database. So the migration must import the database, tell the operator about the difference, and treat the
+// difference as an edit only after the next postmap.
 
 import (
 	"regexp"
@@ -21,12 +23,28 @@ func newAliasRelay(t *testing.T) *relay {
 	return newRelay(t, map[string]string{"virtual_alias_maps": "lmdb:$config_directory/virtual"}, map[string]string{"lmdb:virtual": infoAlias})
 }
 
+// An adoptRun is a run of "postraft adopt --apply" that must succeed without reading any input.
+type adoptRun struct {
+	flags      string
+	wantOutput string // a part of the output; empty accepts any output
+}
+
+func (r *relay) mustAdopt(run adoptRun) {
+	r.t.Helper()
+	const (
+		noInput     = ""
+		exitSuccess = 0
+	)
+	r.apply(noInput, run.flags, exitSuccess, run.wantOutput)
+}
+
+// postmapVirtual rebuilds the database of the table "virtual" from its text.
 func (r *relay) postmapVirtual() {
 	r.shell("postmap -c " + r.Config() + " lmdb:" + r.path("virtual"))
 }
 
-// TestAdopt_ForgottenPostmap ensures that a person is told of an alias that only the text has, and that it is carried over after postmap, but
-// not before.
+// TestAdopt_ForgottenPostmap ensures that the operator is told of an alias that only the text contains, and that a repair imports the alias
+// only after postmap.
 func TestAdopt_ForgottenPostmap(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -34,12 +52,16 @@ func TestAdopt_ForgottenPostmap(t *testing.T) {
 	r.write(r.path("virtual"), infoAlias+workshopAlias)
 	r.start()
 
+	// The migration reports the alias on a terminal.
 	screen := clitest.NewCLI(t, r.agent.Path("run")).RunOnTerminal("yes", "adopt", "--apply", "--config-dir", r.Config()).Out
 	wantAll(t, strings.Join(strings.Fields(screen), " "), `only in the text: "workshop@alias.test"`, "Postfix uses the raft tables")
-	r.apply("", "--yes --repair", 0, "nothing to change")
+
+	// Before postmap, the status recommends no repair, and Postfix rejects the alias.
+	r.mustAdopt(adoptRun{flags: "--yes --repair", wantOutput: "nothing to change"})
 	r.wantNoRepair()
 	r.wantRcpt("a@sender.test", "workshop@alias.test", "550")
 
+	// After postmap, the status warns of the edit. followWarning runs the repair command that the warning recommends.
 	r.postmapVirtual()
 	r.followWarning("1 added, 0 changed, 0 deleted")
 	r.wantRcpt("a@sender.test", "workshop@alias.test", "250")
@@ -55,20 +77,20 @@ func TestAdopt_TextOlderThanDatabase(t *testing.T) {
 	}
 	addToDatabase(workshopAlias)
 
-	r.apply("", "--yes", 0, `only in the database: "workshop@alias.test"`)
-	r.apply("", "--yes", 0, "nothing to change")
+	r.mustAdopt(adoptRun{flags: "--yes", wantOutput: `only in the database: "workshop@alias.test"`})
+	r.mustAdopt(adoptRun{flags: "--yes", wantOutput: "nothing to change"})
 	addToDatabase("later@alias.test box@relay.test")
-	r.apply("", "--yes", 0, "nothing to change")
+	r.mustAdopt(adoptRun{flags: "--yes", wantOutput: "nothing to change"})
 	r.agent.Must("", "get", "virtual", "workshop@alias.test")
 }
 
-// TestAdoptLeave_ForgottenPostmap ensures that the way back names the backup with a line that never took effect.
+// TestAdoptLeave_ForgottenPostmap ensures that "adopt --leave" reports the backup that contains an alias which was never imported.
 func TestAdoptLeave_ForgottenPostmap(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := newAliasRelay(t)
 	r.write(r.path("virtual"), infoAlias+workshopAlias)
-	r.apply("", "--yes", 0)
+	r.mustAdopt(adoptRun{flags: "--yes"})
 
 	out := r.agent.Must("", "adopt", "--leave", "--apply", "--yes", "--config-dir", r.Config())
 	backup := regexp.MustCompile(`now only in (\S+): "workshop@alias.test"`).FindStringSubmatch(out)

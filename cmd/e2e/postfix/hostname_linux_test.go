@@ -1,5 +1,8 @@
 package postfix
 
+// Postfix's programs refuse to run on a host whose name is only a number, unless main.cf sets myhostname. So every Postfix command that
+// postraft runs on such a host needs the site's value of myhostname.
+
 import (
 	"runtime"
 	"strings"
@@ -12,14 +15,14 @@ import (
 	"postraft/dict/testkit"
 )
 
-// TestAdopt_NumericHostname ensures that the front end, the agent and both directions of adopt work on a host whose name Postfix tolerates
-// only because main.cf sets myhostname.
+// TestAdopt_NumericHostname ensures that a migration, lookups and a revert work on a host named 730615. newRelay sets myhostname.
 func TestAdopt_NumericHostname(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	kit.NeedPostfix(t)
-	kit.Program(t, "postraft") // This may run the compiler, which should see the real name.
+	kit.Program(t, "postraft") // Build the program now, while the compiler still sees the real host name.
 
+	// A UTS namespace gives this thread its own host name.
 	// All processes that this goroutine starts inherit the namespace. The thread is never unlocked, so it ends with the test.
 	runtime.LockOSThread()
 	if err := unix.Unshare(unix.CLONE_NEWUTS); err != nil {
@@ -38,7 +41,8 @@ func TestAdopt_NumericHostname(t *testing.T) {
 	r.wantRcpt("a@sender.test", "info@alias.test", "250")
 	original := r.files()
 
-	r.apply("", "--yes", 0)
+	// After the migration, Postfix and the commands of postraft see a new alias.
+	r.mustAdopt(adoptRun{flags: "--yes"})
 	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
 	r.wantRcpt("a@sender.test", "unknown@alias.test", "550")
@@ -47,11 +51,12 @@ func TestAdopt_NumericHostname(t *testing.T) {
 		t.Errorf("the status is:\n%s", status)
 	}
 
-	r.apply("", "--yes --leave", 0)
+	// After the revert, the new alias works without the agent, and the configuration is as it was.
+	r.mustAdopt(adoptRun{flags: "--yes --leave"})
 	r.agent.End(syscall.SIGTERM)
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
 	if got := r.files(); got != original {
 		t.Errorf("the configuration is\n%s\nbut it was\n%s", got, original)
 	}
-	r.quiet("unable to use my own hostname")
+	r.quiet("unable to use my own hostname") // The mail log must not contain this error.
 }

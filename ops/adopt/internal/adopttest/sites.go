@@ -19,15 +19,19 @@ import (
 type Site struct {
 	MainCF        string
 	MasterCF      string
-	Record        adopted.Record
+	Record        adopted.Record // lists the changes of the migration
 	HasLostRecord bool
 
-	AgentSettings string
-	RaftTables    []string
-	Mirrors       []api.MirrorState
+	AgentSettings string            // the content of postraft-adopt.cf
+	RaftTables    []string          // the tables that the agent reports
+	Mirrors       []api.MirrorState // the mirrors that the agent reports
 }
 
-// PlainSite has a file with proxy:, two files that need mirrors, and an SQL table whose server is down.
+// PlainSite returns a relay before its migration. Its tables need different treatments:
+//
+//	aliases, nets   need mirrors, which are local files with the entries of a raft table, because a daemon reads them without "proxy:"
+//	moved.cf        is an SQL table whose server is down
+//	virtual         already has the prefix "proxy:"
 func PlainSite() Site {
 	return Site{
 		MainCF: `alias_maps = texthash:DIR/aliases
@@ -43,7 +47,14 @@ proxywrite unix - - n - 1 proxymap
 	}
 }
 
-// MigratedSite has every kind of change that a migration records.
+// MigratedSite returns a relay with every kind of change that a migration records:
+//
+//	virtual     a file was replaced by a raft table
+//	routes      an SQL table was replaced by a raft table, which the agent synchronizes from the server
+//	aliases     a file was replaced by a raft table, and an override in master.cf gives local(8) a mirror
+//	nets        a file was replaced by a mirror, after an empty database (nets.stamp) that makes Postfix reload the mirror
+//	canonical   a file has kept its name, and the agent redirects its lookups to a raft table (Record.Aliases)
+//	moved       an SQL table has gained "proxy:" (Record.Prefixes), and a fallback copy that answers while the server is down
 func MigratedSite() Site {
 	return Site{
 		MainCF: `alias_maps = proxy:raft:aliases
@@ -98,8 +109,8 @@ func DriftedSite() Site {
 	return s
 }
 
-// NewTypeSite is a MigratedSite whose operator has replaced hash: with lmdb: in master.cf.
-func NewTypeSite() Site {
+// SiteChangedToLMDB is a MigratedSite whose operator has replaced hash: with lmdb: in master.cf.
+func SiteChangedToLMDB() Site {
 	s := MigratedSite()
 	s.MasterCF = strings.ReplaceAll(s.MasterCF, "hash:", "lmdb:")
 	return s
@@ -131,8 +142,9 @@ func WriteSiteFiles(t *testing.T, dir string) {
 	Must(t, os.Mkdir(filepath.Join(dir, "data"), 0o755))
 }
 
-// WithoutDir replaces the directory of a site in a text, and also the digest in the name of a fallback copy, which depends on it.
-func WithoutDir(text, dir string) string {
+// WithPlaceholders makes a text independent of the test's temporary directory. It replaces the directory by DIR, and the digest in the name of
+// a fallback copy, which depends on the directory, by DIGEST.
+func WithPlaceholders(text, dir string) string {
 	text = regexp.MustCompile(`(fallback\.\w+)\.[0-9a-f]{6}`).ReplaceAllString(text, "$1.DIGEST")
 	return strings.ReplaceAll(text, dir, "DIR")
 }

@@ -27,7 +27,7 @@ func (r *Relay) grantCFCopyDirs(ctx context.Context, p *plan.Plan) error {
 		if err != nil {
 			return err
 		}
-		err = openDirTo(ctx, agent, dir)
+		err = grantSearchAccess(ctx, agent, dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // A missing directory is harmless: the agent has stored the settings.
 			return api.Errorf(api.Config, "let the agent's user %s enter %s: %v", agent.Name, dir, err).
 				Advise("the configuration was not changed; give that user access yourself, and repeat the command")

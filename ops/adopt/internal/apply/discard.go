@@ -49,7 +49,7 @@ func (r *Relay) Discard(ctx context.Context, p *plan.Plan) (notes []string) {
 				"run: postraft table drop %[1]s", table, err))
 		}
 	}
-	r.askForCheck(ctx)
+	r.requestDriftCheck(ctx)
 	return notes
 }
 

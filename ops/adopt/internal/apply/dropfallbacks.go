@@ -46,9 +46,9 @@ func (r *Relay) removeFallbacks(ctx context.Context, obsolete []plan.Fallback, p
 	return notes
 }
 
-// forgetUnfillable removes the new copies that have failed from the cluster, which would otherwise warn that nobody synchronizes them.
+// dropUnfillableFallbacks removes the new copies that have failed from the cluster, which would otherwise warn that nobody synchronizes them.
 // That warning also says what to do if this step fails.
-func (r *Relay) forgetUnfillable(ctx context.Context, record *adopted.Record, unfillable *UnfillableError) {
+func (r *Relay) dropUnfillableFallbacks(ctx context.Context, record *adopted.Record, unfillable *UnfillableError) {
 	deadline := time.Now().Add(forgetTimeout)
 	for t := range unfillable.Causes {
 		if record.Fallbacks[t.Name.String()] != t.Fallback.RaftTable {

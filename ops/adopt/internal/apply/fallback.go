@@ -136,8 +136,8 @@ func (r *Relay) awaitReader(ctx context.Context, t *plan.Table, isDone func() bo
 	return nil
 }
 
-// accountNotes returns a note for each database account whose limits are too low for the agent beside Postfix.
-func (r *Relay) accountNotes(ctx context.Context) (notes []string) {
+// databaseLimitNotes returns a note for each database account whose limits are too low for the agent beside Postfix.
+func (r *Relay) databaseLimitNotes(ctx context.Context) (notes []string) {
 	states, _ := r.config.Agent.SourceStates(ctx) // The status has the same warning.
 	for _, state := range states {
 		note := "a database account has too low a limit: " + state.AccountAdvice

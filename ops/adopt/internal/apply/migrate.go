@@ -5,9 +5,16 @@ package apply
 //	before   virtual_alias_maps = hash:/etc/postfix/virtual
 //	after    virtual_alias_maps = proxy:raft:virtual
 //
-// A repair takes the same steps. Their core is a list of stages, each of which replaces some files, reloads a daemon and verifies the result.
-// Two kinds of copies of a table occur: a mirror is a local file that the agent keeps equal to a raft table, and a fallback copy is a raft
-// table that answers while an SQL or LDAP server is down. revert.go has the opposite direction.
+// A repair takes the same steps, and revert.go has the opposite direction. Invariant: if step 2 or 3 fails, the configurations of Postfix
+// and the agent are as they were before. Once step 3 has succeeded, no failure undoes the migration.
+//
+// The steps use these terms:
+//
+//	stage           replaces some configuration files, reloads a daemon, and verifies the result
+//	mirror          a local file that the agent keeps in sync with a raft table, for daemons that cannot use "proxy:"
+//	fallback copy   a raft table that answers while an SQL or LDAP server is down
+//	.cf copy        the agent's copy of the settings of an SQL or LDAP table, such as box.cf.postraft for box.cf
+//	watched file    a table file that Postfix keeps reading, and whose changes the agent imports into a raft table
 
 import (
 	"context"
@@ -33,7 +40,7 @@ func PreflightMigration(p *plan.Plan, steps *diff.Steps) error {
 			Advise("nothing was changed; install it with the package or make install")
 	}
 	if host.Agent.Err != nil {
-		return nil // This is a preview, which knows no raft tables.
+		return nil // The agent was not reached, so the remaining checks are impossible.
 	}
 	if err := p.CheckTablesExist(); err != nil {
 		return err
@@ -41,67 +48,52 @@ func PreflightMigration(p *plan.Plan, steps *diff.Steps) error {
 	return host.Agent.CheckWritable(change.AddedSettings)
 }
 
-// Migrate switches Postfix to the raft tables of a plan, which must have been imported and verified. If that fails, it restores the
-// configurations of Postfix and the agent. After an UnfillableError, the caller can repeat it without the fallback copies that have failed.
-//
-// If an edit of an original file is refused, Migrate still repairs the configuration, and then returns that error.
+// Migrate switches Postfix to the raft tables of a plan, which must have been imported and verified. An UnfillableError means that the agent
+// cannot fill some fallback copies. The caller can then repeat the migration without them.
 func (r *Relay) Migrate(ctx context.Context, p *plan.Plan, steps *diff.Steps) (*Outcome, error) {
 	change := diff.ChangeOf(steps)
 	obsoleteFallbacks := p.ObsoleteFallbacks()
 	obsoleteMirrors := p.ObsoleteMirrors()
 
-	// 1. Copy the edits of original files to their raft tables. Mail may depend on them once Postfix is switched.
+	// 1. Copy the edits of original files to their raft tables, because mail may depend on them once Postfix is switched. A refused edit must
+	// not prevent the repair of the configuration, so its error waits until step 5.
 	carryOverErr := r.carryOverEdits(ctx, steps)
 
 	// 2. Provide the files and the permissions that the agent needs for its new settings.
-	newFiles, err := importer.WriteFallbackFiles(p, r.Host.Agent.RunDir)
+	prepared, err := r.prepareAgent(ctx, p, change)
 	if err != nil {
-		return nil, r.abandonMigration(ctx, p, newFiles, err)
-	}
-	accessNotes, err := r.prepareAgentFiles(ctx, p, change.Watches)
-	if err != nil {
-		return nil, r.abandonMigration(ctx, p, newFiles, err)
+		return nil, r.abandonMigration(ctx, p, prepared.newCFCopies, err)
 	}
 
-	// 3. Configure the agent, switch Postfix, and remove the mirrors that Postfix has stopped reading from the agent's settings.
-	postfixStages, isRunning, err := r.postfixStages(ctx, r.switchToRaftTables(p, change))
+	// 3. Configure the agent, and switch Postfix.
+	switched, err := r.runMigrationStages(ctx, p, change, obsoleteMirrors)
 	if err != nil {
-		return nil, r.abandonMigration(ctx, p, newFiles, err)
+		return nil, r.abandonMigration(ctx, p, prepared.newCFCopies, err)
 	}
-	if err := r.addDeliveryCheck(ctx, postfixStages); err != nil {
-		return nil, r.abandonMigration(ctx, p, newFiles, err)
-	}
-	err = r.runStages(ctx, slices.Concat(
-		r.configureAgentStages(p, change),
-		postfixStages,
-		r.removeMirrorsStages(change, obsoleteMirrors),
-	))
-	hasOldSessions := errors.Is(err, rollout.ErrBusy) // They keep the previous tables, which still work.
-	if err != nil && !hasOldSessions {
-		return nil, r.abandonMigration(ctx, p, newFiles, err)
-	}
-	outcome := r.newOutcome(isRunning)
-	outcome.Changed = outcome.Changed || len(accessNotes) > 0 || len(steps.FileEdits) > 0
-	outcome.addNotes(accessNotes...)
+	outcome := r.newOutcome(switched.isPostfixRunning)
+	outcome.Changed = outcome.Changed || len(prepared.accessNotes) > 0 || len(steps.FileEdits) > 0
+	outcome.addNotes(prepared.accessNotes...)
 
 	// 4. Delete what nothing uses any more, and wait for the new fallback copies. Postfix already works, so a failure is only a note.
-	if hasOldSessions {
-		outcome.addNotes(fmt.Sprintf("%v; their tables remain approved until you run this command again", err))
+	if switched.drainErr != nil {
+		outcome.addNotes(fmt.Sprintf("%v; their tables remain approved until you run this command again", switched.drainErr))
 	} else {
 		outcome.addNotes(r.deleteMirrors(ctx, obsoleteMirrors)...)
 	}
 	outcome.noteIfUnverified()
 	outcome.addNotes(r.removeFallbacks(ctx, obsoleteFallbacks, p.Tables)...)
 	outcome.addNotes(r.awaitFallbacks(ctx, p.Tables)...)
-	outcome.addNotes(r.accountNotes(ctx)...)
-	r.askForCheck(ctx)
+	outcome.addNotes(r.databaseLimitNotes(ctx)...)
+	r.requestDriftCheck(ctx)
 	outcome.addNotes(r.dropOrphanedFallbacks(ctx)...)
+
+	// 5. Fail if step 1 has refused an edit. Postfix stays switched.
 	if carryOverErr != nil {
 		return nil, carryOverErr
 	}
-	outcome.addNotes(deleteSupersededDatabases(p.SupersededDatabases())...)
 
-	// 5. Find out what keeps working during an outage.
+	// 6. Delete the files that a change from hash: to lmdb: has left behind, and find out what keeps working during an outage.
+	outcome.addNotes(deleteMirrorFilesOfOldType(p.MirrorFilesOfOldType())...)
 	outcome.Dependencies = r.awaitDependencies(ctx)
 	return outcome, nil
 }
@@ -115,8 +107,24 @@ func (r *Relay) carryOverEdits(ctx context.Context, steps *diff.Steps) error {
 	return edits.Commit(ctx, r.config.OnStage)
 }
 
-// prepareAgentFiles lets the agent write the mirrors of a plan, and read its copies of .cf files and the files that it is to watch. It
-// returns a note for each watched file that has needed an additional right.
+// An agentPreparation is the result of step 2.
+type agentPreparation struct {
+	newCFCopies []string // the paths of the .cf copies that this run has created for fallback copies
+	accessNotes []string // tell the operator about the agent's access to watched files
+}
+
+// prepareAgent writes the .cf copies for new fallback copies, and gives the agent access to its files. Even after an error, the result lists
+// the new .cf copies, so that the caller can delete them.
+func (r *Relay) prepareAgent(ctx context.Context, p *plan.Plan, change *diff.Change) (agentPreparation, error) {
+	newCFCopies, err := importer.WriteFallbackCFCopies(p, r.Host.Agent.RunDir)
+	if err != nil {
+		return agentPreparation{newCFCopies: newCFCopies}, err
+	}
+	accessNotes, err := r.prepareAgentFiles(ctx, p, change.Watches)
+	return agentPreparation{newCFCopies: newCFCopies, accessNotes: accessNotes}, err
+}
+
+// prepareAgentFiles lets the agent write its mirrors, and read its .cf copies and watched files. The notes concern the watched files.
 func (r *Relay) prepareAgentFiles(ctx context.Context, p *plan.Plan, watched []api.AdoptedFile) (notes []string, err error) {
 	if err := r.checkUnchanged(); err != nil {
 		return nil, err
@@ -128,7 +136,7 @@ func (r *Relay) prepareAgentFiles(ctx context.Context, p *plan.Plan, watched []a
 		return nil, api.Errorf(api.Config, "keep a mirror private: %v", err).
 			Advise("the configuration was not changed; choose a directory that supports ACLs with --mirror-dir")
 	}
-	notes, err = r.openWatchedFiles(ctx, watched)
+	notes, err = r.grantAccessToWatchedFiles(ctx, watched)
 	if err != nil {
 		return nil, err
 	}
@@ -142,11 +150,41 @@ func (r *Relay) prepareAgentFiles(ctx context.Context, p *plan.Plan, watched []a
 	return notes, nil
 }
 
-// abandonMigration removes what a failed run has created for its fallback copies, and returns the error for the caller of Migrate. newFiles
-// are the agent's files for those copies, which contain passwords.
-func (r *Relay) abandonMigration(ctx context.Context, p *plan.Plan, newFiles []string, cause error) error {
+// A switchResult is the result of step 3.
+type switchResult struct {
+	isPostfixRunning bool
+
+	// drainErr is set if some SMTP sessions have outlasted the wait. They keep the previous tables, which still work, so the migration
+	// succeeds. The next run completes the remaining stages.
+	drainErr error
+}
+
+// runMigrationStages configures the agent, switches Postfix, and then removes the obsolete mirrors from the agent's settings. If a stage
+// fails, all stages are undone.
+func (r *Relay) runMigrationStages(ctx context.Context, p *plan.Plan, change *diff.Change, obsolete []api.MirrorState) (switchResult, error) {
+	postfixStages, isRunning, err := r.postfixStages(ctx, r.switchToRaftTables(p, change))
+	if err != nil {
+		return switchResult{}, err
+	}
+	if err := r.addDeliveryCheck(ctx, postfixStages); err != nil {
+		return switchResult{}, err
+	}
+	err = r.runStages(ctx, slices.Concat(
+		r.configureAgentStages(p, change),
+		postfixStages,
+		r.removeMirrorsStages(change, obsolete),
+	))
+	if errors.Is(err, rollout.ErrOldProcesses) {
+		return switchResult{isPostfixRunning: isRunning, drainErr: err}, nil
+	}
+	return switchResult{isPostfixRunning: isRunning}, err
+}
+
+// abandonMigration cleans up after a failure of step 2 or 3, and returns the error for the caller of Migrate. It deletes the new .cf copies,
+// because they contain passwords, and drops the new fallback copies that the agent cannot fill.
+func (r *Relay) abandonMigration(ctx context.Context, p *plan.Plan, newCFCopies []string, cause error) error {
 	err := cause
-	for _, path := range newFiles {
+	for _, path := range newCFCopies {
 		err = errors.Join(err, os.Remove(path))
 	}
 	failure, isFromStage := errors.AsType[*rollout.StageError](cause)
@@ -157,6 +195,6 @@ func (r *Relay) abandonMigration(ctx context.Context, p *plan.Plan, newFiles []s
 	if !isUnfillable {
 		return err
 	}
-	r.forgetUnfillable(ctx, p.Record, unfillable)
+	r.dropUnfillableFallbacks(ctx, p.Record, unfillable)
 	return unfillable
 }

@@ -1,6 +1,7 @@
 package apply
 
-// This file has what a migration or a revert reports to the operator.
+// This file defines the Outcome, which is what a successful migration or revert reports to the operator. The command prints it as text, or as
+// JSON. Package adopt exports the type, so the names of its fields must not change.
 
 import (
 	"context"
@@ -18,17 +19,21 @@ type Outcome struct {
 	Verified bool     `json:"verified"` // Postfix is running, and has answered as expected
 	Backups  []string `json:"backups"`  // files with the previous configuration
 
-	// Dependencies say what keeps working without the quorum, the agent and each database. A revert has none.
+	// Dependencies say what keeps working on this relay if the quorum is lost, the agent is down, or a database is down. A revert has none.
 	Dependencies []api.Dependency `json:"dependencies,omitempty"`
 
-	Notes   []string `json:"-"` // the operator should act on these
-	Remarks []string `json:"-"` // these describe limits that most sites have
+	// Notes require an action of the operator, for example "Postfix is not running; to verify its lookups, start it".
+	Notes []string `json:"-"`
 
-	// GapCommands make a relay with watched files defer unknown recipients during an outage. They are left to the operator.
+	// Remarks require no action. They describe minor limits that most sites have.
+	Remarks []string `json:"-"`
+
+	// GapCommands are shell commands that the operator may run after a migration with --watch. They close this gap: during an outage, the
+	// relay would reject a recipient that was added on another relay. After the commands, it defers the recipient instead.
 	GapCommands []string `json:"gap_commands,omitempty"`
 }
 
-// newOutcome returns the outcome of stages that have succeeded. They verify the lookups only if Postfix is running.
+// newOutcome returns the outcome after all stages have succeeded. The stages can verify lookups only if Postfix is running.
 func (r *Relay) newOutcome(isPostfixRunning bool) *Outcome {
 	return &Outcome{
 		Changed:  r.disk.IsChanged(),
@@ -53,17 +58,24 @@ const rehearsalTimeout = time.Minute
 // awaitDependencies returns what keeps working on the relay, once the agent has rehearsed the outage of each database. After the timeout,
 // the result says that a rehearsal is pending.
 func (r *Relay) awaitDependencies(ctx context.Context) []api.Dependency {
+	isOfOtherInstance := func(d api.Dependency) bool { return d.Instance != r.Host.Settings.Dir() }
 	var dependencies []api.Dependency
+
+	// The error of Retry is ignored, because the last result is reported even after a timeout.
 	rollout.Retry(ctx, rehearsalTimeout, func() error {
 		status, err := r.config.Agent.Status(ctx)
 		if err != nil {
 			return nil // The migration has succeeded all the same.
 		}
-		dependencies = slices.DeleteFunc(status.Dependencies, func(d api.Dependency) bool { return d.Instance != r.Host.Settings.Dir() })
-		if slices.ContainsFunc(dependencies, func(d api.Dependency) bool { return d.Rehearsal != nil && d.Rehearsal.Pending }) {
+		dependencies = slices.DeleteFunc(status.Dependencies, isOfOtherInstance)
+		if slices.ContainsFunc(dependencies, isRehearsalPending) {
 			return errors.New("a rehearsal is pending")
 		}
 		return nil
 	})
 	return dependencies
+}
+
+func isRehearsalPending(d api.Dependency) bool {
+	return d.Rehearsal != nil && d.Rehearsal.Pending
 }

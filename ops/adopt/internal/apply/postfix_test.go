@@ -40,7 +40,7 @@ func TestEarlyEdits(t *testing.T) {
 	newOverride := diff.Edit{Target: "virtual/unix/virtual_mailbox_maps", Value: "hash:/mirrors/boxes"}
 	removedOverride := diff.Edit{Target: "virtual/unix/virtual_mailbox_maps", IsGone: true}
 
-	got := earlyEdits(adopttest.Settings(t), &diff.Change{Tables: []diff.Edit{inMainCF, otherOverride, newOverride, removedOverride}})
+	got := deliveryAgentOverrides(adopttest.Settings(t), &diff.Change{Tables: []diff.Edit{inMainCF, otherOverride, newOverride, removedOverride}})
 
 	if want := []diff.Edit{newOverride}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -3,6 +3,9 @@ package apply
 // These tests compare whole runs of a migration or a revert with the files in testdata/runs. Each file lists, in their order, the stages, the
 // changes of files, the commands for Postfix and the requests that change something in the agent. It ends with the outcome. After a
 // deliberate change, run the tests with UPDATE_GOLDEN=1, and read the difference.
+//
+// The name of a case is the name of its file. "first" is a first migration, "later" a repeated one with other options, and "leave" a revert.
+// In "first-unfillable", the agent cannot fill a fallback copy, which is the raft table that answers while an SQL server is down.
 
 import (
 	"path/filepath"
@@ -17,9 +20,13 @@ import (
 	"postraft/ops/internal/opstest"
 )
 
+// lastStageReload is the number of the "postfix reload" in the last stage. The stage "prepare" reloads once before it, and "switch" twice.
+// A failure at this point makes the rollback undo every stage.
+const lastStageReload = 4
+
 // TestRelay_RecordedMigrations ensures that migrations, repairs and their failures take the recorded steps in the recorded order.
 func TestRelay_RecordedMigrations(t *testing.T) {
-	standIn := installStandIn(t)
+	scriptPath := installFakePostfixScript(t)
 	for name, test := range map[string]struct {
 		site    adopttest.Site
 		options plan.Options
@@ -28,9 +35,9 @@ func TestRelay_RecordedMigrations(t *testing.T) {
 	}{
 		"first":            {site: adopttest.PlainSite(), isShort: true},
 		"first-stopped":    {site: adopttest.PlainSite(), faults: faults{isPostfixStopped: true}},
-		"first-fails":      {site: adopttest.PlainSite(), faults: faults{failingReload: 4}},
+		"first-fails":      {site: adopttest.PlainSite(), faults: faults{failingReload: lastStageReload}},
 		"first-busy":       {site: adopttest.PlainSite(), faults: faults{hasLongSession: true}},
-		"first-unfillable": {site: adopttest.PlainSite(), faults: faults{cannotFillCopy: true}, isShort: true},
+		"first-unfillable": {site: adopttest.PlainSite(), faults: faults{cannotFillFallback: true}, isShort: true},
 		"first-detached":   {site: adopttest.PlainSite(), faults: faults{isFrontEndDetached: true}},
 		"first-watch": {
 			site:    adopttest.PlainSite(),
@@ -39,7 +46,7 @@ func TestRelay_RecordedMigrations(t *testing.T) {
 		},
 		"again":        {site: adopttest.MigratedSite()},
 		"drift":        {site: adopttest.DriftedSite(), options: plan.Options{Repair: true}},
-		"new-type":     {site: adopttest.NewTypeSite(), options: plan.Options{Repair: true}},
+		"new-type":     {site: adopttest.SiteChangedToLMDB(), options: plan.Options{Repair: true}},
 		"later-watch":  {site: adopttest.MigratedSite(), options: plan.Options{Watch: []string{"nets"}, Keep: true}, isShort: true},
 		"later-except": {site: adopttest.MigratedSite(), options: plan.Options{Except: []string{"relocated_maps"}}},
 		"mistyped":     {site: mistypedSite(), options: plan.Options{Repair: true}},
@@ -49,7 +56,7 @@ func TestRelay_RecordedMigrations(t *testing.T) {
 				testkit.Long(t)
 			}
 			t.Parallel()
-			recorder := newRecorder(t, standIn, test.site, test.faults)
+			recorder := newRecorder(t, scriptPath, test.site, test.faults)
 			relay := recorder.openRelay()
 			p, err := plan.ForApply(relay.Host, test.options)
 			adopttest.Must(t, err)
@@ -57,16 +64,16 @@ func TestRelay_RecordedMigrations(t *testing.T) {
 			steps, err := diff.ForApply(t.Context(), p, relay.config.Agent, relay.config.Steps)
 			adopttest.Must(t, err)
 
-			recorder.start()
+			recorder.transcript.start()
 			outcome, err := relay.Migrate(t.Context(), p, steps)
-			adopttest.WantRecorded(t, filepath.Join("testdata", "runs", name+".txt"), recorder.finish(outcome, err))
+			adopttest.WantRecorded(t, filepath.Join("testdata", "runs", name+".txt"), recorder.transcript.finish(outcome, err))
 		})
 	}
 }
 
 // TestRelay_RecordedReverts ensures that reverts and their failures take the recorded steps in the recorded order.
 func TestRelay_RecordedReverts(t *testing.T) {
-	standIn := installStandIn(t)
+	scriptPath := installFakePostfixScript(t)
 	for name, test := range map[string]struct {
 		site    adopttest.Site
 		faults  faults
@@ -75,12 +82,12 @@ func TestRelay_RecordedReverts(t *testing.T) {
 		"leave":            {site: adopttest.MigratedSite(), isShort: true},
 		"leave-stopped":    {site: adopttest.MigratedSite(), faults: faults{isPostfixStopped: true}},
 		"leave-agent-down": {site: adopttest.MigratedSite(), faults: faults{isAgentDown: true}},
-		"leave-fails":      {site: adopttest.MigratedSite(), faults: faults{failingReload: 4}},
+		"leave-fails":      {site: adopttest.MigratedSite(), faults: faults{failingReload: lastStageReload}},
 		"leave-busy":       {site: adopttest.MigratedSite(), faults: faults{hasLongSession: true}},
 		"leave-detached":   {site: adopttest.MigratedSite(), faults: faults{isFrontEndDetached: true}},
 		"leave-damaged":    {site: adopttest.MigratedSite(), faults: faults{isFrontEndDamaged: true}},
 		"leave-drift":      {site: adopttest.DriftedSite()},
-		"leave-new-type":   {site: adopttest.NewTypeSite()},
+		"leave-new-type":   {site: adopttest.SiteChangedToLMDB()},
 		"leave-mistyped":   {site: mistypedSite()},
 		"leave-watched":    {site: watchedSite()},
 		"leave-unmigrated": {site: adopttest.PlainSite()},
@@ -90,16 +97,16 @@ func TestRelay_RecordedReverts(t *testing.T) {
 				testkit.Long(t)
 			}
 			t.Parallel()
-			recorder := newRecorder(t, standIn, test.site, test.faults)
+			recorder := newRecorder(t, scriptPath, test.site, test.faults)
 			relay := recorder.openRelay()
 			revert, err := plan.ForRevert(relay.Host, plan.Options{Apply: true})
 			adopttest.Must(t, err)
-			markExported(revert)
+			simulateExport(revert)
 			steps := diff.ForRevert(revert, relay.config.Steps)
 
-			recorder.start()
+			recorder.transcript.start()
 			outcome, err := relay.Revert(t.Context(), revert, steps)
-			adopttest.WantRecorded(t, filepath.Join("testdata", "runs", name+".txt"), recorder.finish(outcome, err))
+			adopttest.WantRecorded(t, filepath.Join("testdata", "runs", name+".txt"), recorder.transcript.finish(outcome, err))
 		})
 	}
 }
@@ -120,9 +127,9 @@ func watchedSite() adopttest.Site {
 	return site
 }
 
-// markExported sets what package exporter would: the content of each file, and a key that each server has found. It also makes the
-// servers proxied tables, which a revert tests again.
-func markExported(revert *plan.Revert) {
+// simulateExport stands in for package exporter, which runs before a real revert. Each file gets an empty content. Each SQL table gets a test
+// key and the prefix "proxy:", so that the revert tests the table through proxymap(8).
+func simulateExport(revert *plan.Revert) {
 	for _, table := range revert.Tables {
 		if load.IsServerTable(table.Name) {
 			table.ProbeKeys = []string{"example.com"}

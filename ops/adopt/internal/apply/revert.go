@@ -49,7 +49,7 @@ func (r *Relay) Revert(ctx context.Context, p *plan.Revert, steps *diff.Steps) (
 		postfixStages,
 		r.removeAllSettingsStages(change, obsoleteMirrors),
 	))
-	if errors.Is(err, rollout.ErrBusy) {
+	if errors.Is(err, rollout.ErrOldProcesses) {
 		// Postfix is switched, but its old sessions still need the agent. So the command must not report success.
 		return nil, api.Errorf(api.Retry, "%v", err).
 			Advise("new sessions use the original tables, but keep the agent running, and run the command again to finish")
@@ -63,8 +63,8 @@ func (r *Relay) Revert(ctx context.Context, p *plan.Revert, steps *diff.Steps) (
 	outcome.addNotes(r.deleteMirrors(ctx, obsoleteMirrors)...)
 	outcome.noteIfUnverified()
 	outcome.addNotes(r.removeFallbacks(ctx, obsoleteFallbacks, p.Tables)...)
-	outcome.addNotes(r.accountNotes(ctx)...)
-	r.askForCheck(ctx)
+	outcome.addNotes(r.databaseLimitNotes(ctx)...)
+	r.requestDriftCheck(ctx)
 	outcome.addNotes(r.dropOrphanedFallbacks(ctx)...)
 	outcome.addNotes(deleteCFCopies(p)...)
 	r.retireSources(ctx, p)

@@ -1,10 +1,12 @@
 package apply
 
-// A migration and a revert both run a list of stages, each of which replaces some files, reloads a daemon, and verifies the result. If a
-// stage fails, package rollout undoes all of them.
+// A migration and a revert both run a list of stages. Each stage replaces some configuration files, reloads a daemon, and verifies the result.
+// If a stage fails, package rollout restores the files of all stages.
 //
-// The record is the file postraft.adopted, which lists what a migration has changed. The agent compares it with main.cf and master.cf. So it
-// must agree with them whatever happens to the stages, or the agent raises a false alarm.
+// One of the files is the record, postraft.adopted, which lists the changes of a migration. The agent regularly makes a drift check: it
+// compares the record with main.cf and master.cf, and warns if they disagree, or if a record that it has seen is missing.
+//
+// Invariant: a rollback leaves nothing that makes the drift check raise a false alarm.
 
 import (
 	"context"
@@ -26,11 +28,13 @@ func (r *Relay) checkUnchanged() error {
 	return nil
 }
 
-// runStages runs stages, and undoes them if one fails. The exception is rollout.ErrBusy, which means that Postfix is switched, that some old
-// sessions still use the previous tables, and that the remaining stages have not run.
+// runStages runs the stages in order, and undoes all of them if one fails.
+//
+// The error rollout.ErrOldProcesses is an exception, after which nothing is undone. It means that Postfix uses the new tables, but that some
+// SMTP sessions still use the previous ones. The remaining stages have not run.
 func (r *Relay) runStages(ctx context.Context, stages []rollout.Stage) error {
 	err := rollout.Run(ctx, r.disk, stages, r.config.OnStage)
-	if err == nil || errors.Is(err, rollout.ErrBusy) {
+	if err == nil || errors.Is(err, rollout.ErrOldProcesses) {
 		return err
 	}
 	if recordErr := r.recordRollback(ctx); recordErr != nil {
@@ -39,22 +43,33 @@ func (r *Relay) runStages(ctx context.Context, stages []rollout.Stage) error {
 	return err
 }
 
-// askForCheck makes a running agent compare the relay with its record now.
-func (r *Relay) askForCheck(ctx context.Context) {
-	if r.Host.Agent.Err == nil {
+// requestDriftCheck makes the agent run its drift check now, and waits for the check to end. It does nothing if the agent is down.
+func (r *Relay) requestDriftCheck(ctx context.Context) {
+	isAgentRunning := r.Host.Agent.Err == nil
+	if isAgentRunning {
 		importer.AskForCheck(ctx, r.config.Agent)
 	}
 }
 
-// recordRollback completes the rollback of a first migration, which has deleted the record again. If the agent has seen that record in the
-// meantime, it would report it as lost. A record which says that the relay is not migrated prevents that.
+// recordRollback prevents a false alarm after the rollback of a first migration. The alarm would come about as follows:
+//
+//  1. A stage creates the record.
+//  2. The agent reads the record, and remembers that the relay is migrated.
+//  3. A later stage fails, and the rollback deletes the record.
+//  4. The agent warns that the record is lost.
+//
+// So if step 2 has happened, recordRollback writes a record with the state "reverted".
 func (r *Relay) recordRollback(ctx context.Context) error {
 	path := r.Host.RecordPath()
-	if _, err := os.Stat(path); err == nil || r.Host.HasLostRecord {
-		return nil
+	if _, err := os.Stat(path); err == nil {
+		return nil // The relay had a record before this run, and the rollback has restored it.
 	}
-	// The agent may be reading the deleted record right now. After a check of its own, it has finished that and saved what it saw.
-	r.askForCheck(context.WithoutCancel(ctx))
+	if r.Host.HasLostRecord {
+		return nil // The record was lost before this run, so the warning is correct.
+	}
+
+	// The agent may be in the middle of step 2. Once a new drift check has ended, the agent has saved the result of the earlier one too.
+	r.requestDriftCheck(context.WithoutCancel(ctx))
 	if !r.Host.AgentHasSeenMigration() {
 		return nil
 	}

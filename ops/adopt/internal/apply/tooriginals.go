@@ -1,10 +1,20 @@
 package apply
 
-// This file says how a revert switches a running Postfix from raft tables back to its original tables, and how it tests them. postfix.go makes
-// stages of that. The front end is postraft's replacement for proxymap(8). Nothing here depends on the agent, which may be down.
+// This file describes how a revert switches a running Postfix from raft tables back to its original tables. postfixStages, in postfix.go,
+// turns the description into stages. Nothing here depends on the agent, which may be down.
 //
-// Package exporter has already tested the originals as root. So only those that proxymap(8) opens are tested again here, such as
-// proxy:hash:/etc/postfix/virtual: that daemon may deny a table, or be unable to read its file or to reach its server.
+// The edits of main.cf and master.cf come in three groups, which are fields of diff.Change, and take effect in this order:
+//
+//	Trial        adds the option --passthrough, if it is missing, to the front end, which is postraft's replacement for proxymap(8)
+//	Tables       restores the originals, for example proxy:hash:/etc/postfix/virtual in place of proxy:raft:virtual
+//	Disconnect   removes the front end from master.cf
+//
+// With --passthrough, the front end hands other tables to Postfix's own proxymap(8), so the originals can be tested after Trial.
+// After Tables, Postfix is drained: the revert waits until the old processes have exited, because they keep using the raft tables through
+// the front end. broken.go has the order for a front end that does not work.
+//
+// Package exporter has already tested each original as root. Only the originals with "proxy:" are tested again here, because proxymap(8) may
+// deny a table, or be unable to read its file or to reach its server.
 
 import (
 	"context"
@@ -18,16 +28,20 @@ import (
 	"postraft/ops/adopt/internal/verify"
 )
 
-// switchToOriginals returns the switch of a revert. It keeps the front end until the last stage, because the old processes need it for the
-// raft tables. broken.go has the exception.
+// switchToOriginals describes the switch of a revert.
 func (r *Relay) switchToOriginals(p *plan.Revert, c *diff.Change) postfixSwitch {
-	hasEdits := len(c.Tables)+len(c.Disconnect) > 0
+	// Postfix needs a drain if a running process may be using a table with "proxy:" that the revert takes away.
+	removesTablesOrFrontEnd := len(c.Tables)+len(c.Disconnect) > 0
+	removesProxyPrefix := p.LosesPrefix() // as in proxy:mysql:/etc/postfix/box.cf, if the migration has added the prefix
+	needsDrain := removesTablesOrFrontEnd || removesProxyPrefix || mayHaveOutdatedProxiedTables(&p.Baseline)
+
+	var newlyProxied []*plan.Table // A revert adds "proxy:" to no table.
 	return postfixSwitch{
 		change:                 c,
 		prepareEdits:           c.Trial,
 		switchEdits:            slices.Concat(c.Trial, c.Tables, editsOfBrokenServices(c)),
-		approvals:              temporaryApprovals(&p.Baseline, p.Tables, nil),
-		needsDrain:             hasEdits || mayHaveOutdatedProxiedTables(&p.Baseline) || p.LosesPrefix(),
+		approvals:              temporaryApprovals(&p.Baseline, p.Tables, newlyProxied),
+		needsDrain:             needsDrain,
 		replacesBrokenFrontEnd: r.hasBrokenLookups(c),
 		testNewTables:          func(ctx context.Context) error { return r.testOriginals(ctx, p, c) },
 		verifyLookups:          func(ctx context.Context) error { return r.verifyOriginalLookups(ctx, p) },
@@ -37,8 +51,9 @@ func (r *Relay) switchToOriginals(p *plan.Revert, c *diff.Change) postfixSwitch 
 	}
 }
 
-// testOriginals fails unless Postfix could use the proxymap service, and the original tables through it.
+// testOriginals fails unless the proxymap service answers, and can use the original tables.
 func (r *Relay) testOriginals(ctx context.Context, p *plan.Revert, c *diff.Change) error {
+	// After a service has failed to start, master(8) makes no new attempt for a while.
 	if err := r.awaitThrottledService(ctx, c); err != nil {
 		return err
 	}
@@ -51,23 +66,32 @@ func (r *Relay) testOriginals(ctx context.Context, p *plan.Revert, c *diff.Chang
 // verifyOriginalLookups fails unless proxymap(8) can use each original table that has the prefix "proxy:".
 func (r *Relay) verifyOriginalLookups(ctx context.Context, p *plan.Revert) error {
 	for _, t := range p.Tables {
-		isAcceptedByForce := !t.Check.Equal()
-		if isAcceptedByForce || !t.IsProxied() {
+		if !t.IsProxied() {
 			continue
 		}
-		if len(t.ProbeKeys) > 0 && !p.Options.Force {
+		if t.HasFailedComparison() {
+			continue // The revert has come this far only because the operator has accepted the failure with --force.
+		}
+		isOnServer := len(t.ProbeKeys) > 0 // Package exporter chooses test keys only for SQL and LDAP tables.
+		if isOnServer && !p.Options.Force {
 			if err := r.verifyProxiedServer(ctx, t); err != nil {
 				return err
 			}
 		}
-		hasProxiedLookups := slices.ContainsFunc(t.Uses, func(u *plan.Use) bool { return u.Proxied && !u.IsCache })
-		if hasProxiedLookups && !t.SkipsEntries {
+		if isProxiedFile(t) {
 			if err := rollout.Retry(ctx, settleTimeout, func() error { return r.verifyProxiedFile(ctx, t) }); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// isProxiedFile reports whether Postfix reads the exported entries of a table through proxymap(8). A revert exports no entries to a cache,
+// or to a table on a server.
+func isProxiedFile(t *plan.Table) bool {
+	hasProxiedLookups := slices.ContainsFunc(t.Uses, func(use *plan.Use) bool { return use.Proxied && !use.IsCache })
+	return hasProxiedLookups && !t.SkipsEntries
 }
 
 // verifyProxiedServer fails unless proxymap(8) can look up keys in a table on an SQL or LDAP server.

@@ -1,7 +1,15 @@
 package apply
 
-// This file says how a migration switches a running Postfix from its own tables to raft tables. postfix.go makes stages of that, and
-// verifyraft.go has their tests. The front end is postraft's replacement for proxymap(8).
+// This file describes how a migration switches a running Postfix from its own tables to raft tables. postfixStages, in postfix.go, turns the
+// description into stages. The edits of main.cf and master.cf come in three groups, which are fields of diff.Change:
+//
+//	Connect   adds the front end, which is postraft's replacement for proxymap(8), to master.cf
+//	Trial     removes the option --standby during the test, so that the front end cannot pass by answering from its copy on disk
+//	Tables    replaces the tables, for example hash:/etc/postfix/virtual by proxy:raft:virtual
+//
+// A Postfix process keeps the tables with which it has started. A file that it has opened stays usable, but a table with "proxy:" fails as
+// soon as proxy_read_maps no longer lists it. If the migration removes a table from that list, it must first drain Postfix: it keeps the old
+// table listed, and waits until the old processes have exited.
 
 import (
 	"context"
@@ -12,13 +20,18 @@ import (
 	"postraft/ops/adopt/internal/plan"
 )
 
-// switchToRaftTables returns the switch of a migration. It adds the front end first, so that the raft tables can be tested through it while
-// Postfix still uses the originals.
+// switchToRaftTables describes the switch of a migration. The front end is added first, so that the raft tables can be tested through it
+// while Postfix still uses its own tables.
 func (r *Relay) switchToRaftTables(p *plan.Plan, c *diff.Change) postfixSwitch {
-	newlyProxied := slices.DeleteFunc(slices.Clone(p.Tables), func(t *plan.Table) bool { return !p.GainsPrefix(t) })
+	var newlyProxied []*plan.Table // SQL and LDAP tables that keep their names, but gain the prefix "proxy:"
+	for _, t := range p.Tables {
+		if p.GainsPrefix(t) {
+			newlyProxied = append(newlyProxied, t)
+		}
+	}
 	return postfixSwitch{
 		change:        c,
-		prepareEdits:  slices.Concat(c.Connect, c.Trial, earlyEdits(p.Settings, c)),
+		prepareEdits:  slices.Concat(c.Connect, c.Trial, deliveryAgentOverrides(p.Settings, c)),
 		switchEdits:   slices.Concat(c.Connect, c.Tables),
 		approvals:     temporaryApprovals(&p.Baseline, p.Tables, newlyProxied),
 		needsDrain:    migrationNeedsDrain(p),
@@ -27,30 +40,40 @@ func (r *Relay) switchToRaftTables(p *plan.Plan, c *diff.Change) postfixSwitch {
 	}
 }
 
-// migrationNeedsDrain reports whether processes that are running now may lose a table by a migration. They keep the files that they have
-// opened, but a proxied table stops working when proxy_read_maps no longer approves it.
+// migrationNeedsDrain reports whether a running process may be using a table with "proxy:" that the migration removes from proxy_read_maps.
 func migrationNeedsDrain(p *plan.Plan) bool {
-	if mayHaveOutdatedProxiedTables(&p.Baseline) || p.LosesPrefix() || len(p.RestoredForWatch) > 0 {
-		return true
+	switch {
+	case mayHaveOutdatedProxiedTables(&p.Baseline):
+		return true // An interrupted run or a restored main.cf may have given processes tables that the plan does not show.
+	case p.LosesPrefix():
+		return true // For example, proxy:mysql:/etc/postfix/box.cf becomes mysql:/etc/postfix/box.cf again.
+	case len(p.NewlyWatchedTables) > 0:
+		return true // Because of --watch, proxy:raft:lists becomes hash:/etc/postfix/lists again.
+	default:
+		return slices.ContainsFunc(p.Tables, replacesProxiedTable)
 	}
-	return slices.ContainsFunc(p.Tables, replacesProxiedTable)
 }
 
-// replacesProxiedTable reports whether a table that Postfix reads through proxymap(8) gets another name.
+// replacesProxiedTable reports whether the migration gives another name to a table that has the prefix "proxy:".
 func replacesProxiedTable(t *plan.Table) bool {
-	isUpgraded := slices.ContainsFunc(t.Uses, func(u *plan.Use) bool { return u.UpgradedName != "" })
-	return t.IsProxied() && t.WatchedFor == "" && (t.RaftTable != "" || isUpgraded)
+	isWatchedFile := t.WatchedFor != "" // The agent imports a watched file, but Postfix keeps reading it under the same name.
+	if !t.IsProxied() || isWatchedFile {
+		return false
+	}
+	becomesRaftTable := t.RaftTable != ""
+	renamesEarlierMigration := slices.ContainsFunc(t.Uses, func(use *plan.Use) bool { return use.UpgradedName != "" })
+	return becomesRaftTable || renamesEarlierMigration
 }
 
-// earlyEdits returns the edits that override the tables of a delivery agent. They must be in effect before main.cf changes,
-// because a new process reads main.cf at once, but gets its options only after a reload.
-func earlyEdits(settings *observe.Settings, c *diff.Change) []diff.Edit {
+// deliveryAgentOverrides returns the edits of master.cf that give local(8) or virtual(8) its own tables, such as "-o alias_maps=...". They
+// must be in effect before main.cf changes, because a new process reads main.cf at once, but gets its -o options only after a reload.
+func deliveryAgentOverrides(settings *observe.Settings, c *diff.Change) []diff.Edit {
 	var edits []diff.Edit
-	for _, e := range c.Tables {
-		parameter := observe.NewParameter(e.Target, e.Value)
-		service, _ := settings.Service(parameter.Service)
-		if !e.IsGone && parameter.Name == service.RecipientList() {
-			edits = append(edits, e)
+	for _, edit := range c.Tables {
+		parameter := observe.NewParameter(edit.Target, edit.Value)
+		service, _ := settings.Service(parameter.Service) // A parameter of main.cf has no service, and so no recipient list.
+		if !edit.IsGone && parameter.Name == service.RecipientList() {
+			edits = append(edits, edit)
 		}
 	}
 	return edits

@@ -1,8 +1,14 @@
 package apply
 
-// A site may replace hash: with lmdb: in Postfix's configuration. That renames its mirrors, which are local files that the agent keeps equal
-// to raft tables, and their stamps, which are empty databases whose replacement makes Postfix read a mirror again. The plan gives the agent
-// the new type of each mirror. This file does the rest.
+// A site may replace hash: with lmdb: throughout Postfix's configuration. Postfix then expects other file names for two kinds of files that
+// the agent writes:
+//
+//	         before           after
+//	mirror   aliases.db       aliases.lmdb      a local file that the agent keeps in sync with a raft table
+//	stamp    nets.stamp.db    nets.stamp.lmdb   an empty database; the agent replaces it to make Postfix reload the text mirror "nets"
+//
+// The agent builds aliases.lmdb itself once its settings contain the new type. This file does the two remaining jobs: it builds
+// nets.stamp.lmdb before Postfix is switched, and deletes aliases.db afterwards.
 
 import (
 	"context"
@@ -27,29 +33,39 @@ umask 022
 "$postmap" -c "$config_dir" "$table"
 rm "$source_text"`
 
-// buildStampsOfNewType builds the stamps that Postfix names with a new type, such as lmdb, while only the file of the previous type exists.
-// From then on, the agent replaces the files of both types whenever the mirror changes.
+// buildStampsOfNewType builds each stamp that Postfix refers to with a new type, but that exists only with the previous type. From then on,
+// the agent replaces the files of both types whenever the mirror changes.
 func (r *Relay) buildStampsOfNewType(ctx context.Context, p *plan.Plan) error {
 	for _, t := range p.Tables {
-		name := p.ReloadStampOf(t)
-		if !stamp.IsRetyped(name) {
+		stampTable := p.ReloadStampOf(t) // for example lmdb:/var/lib/postraft-mirrors/nets.stamp
+		existsOnlyWithOldType := stamp.IsRetyped(stampTable)
+		if !existsOnlyWithOldType {
 			continue
 		}
-		agent, err := r.Host.Agent.User()
-		if err != nil {
+		if err := r.buildStamp(ctx, p.Settings.Dir(), stampTable); err != nil {
 			return err
-		}
-		// The directory belongs to the agent, so the script runs as the agent's user: root must not write there.
-		build := agent.Command(ctx, "sh", "-c", buildStampScript, "sh", postcmd.PostfixCommand("postmap"), p.Settings.Dir(), name)
-		if out, err := build.CombinedOutput(); err != nil {
-			return fmt.Errorf("build %s: %w", name, postcmd.CommandError("postmap", string(out), err))
 		}
 	}
 	return nil
 }
 
-// deleteSupersededDatabases deletes the mirrors of the previous type, which would only grow outdated. It returns notes about failures.
-func deleteSupersededDatabases(paths []string) (notes []string) {
+// buildStamp runs buildStampScript as the agent's user. That user owns the directory, so it would be unsafe for root to write there.
+func (r *Relay) buildStamp(ctx context.Context, configDir, stampTable string) error {
+	agentUser, err := r.Host.Agent.User()
+	if err != nil {
+		return err
+	}
+	const scriptName = "sh" // This becomes $0.
+	postmap := postcmd.PostfixCommand("postmap")
+	build := agentUser.Command(ctx, "sh", "-c", buildStampScript, scriptName, postmap, configDir, stampTable)
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("build %s: %w", stampTable, postcmd.CommandError("postmap", string(out), err))
+	}
+	return nil
+}
+
+// deleteMirrorFilesOfOldType deletes files such as aliases.db, which the agent no longer updates. It returns a note for each failure.
+func deleteMirrorFilesOfOldType(paths []string) (notes []string) {
 	for _, path := range paths {
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			notes = append(notes, fmt.Sprintf("a mirror is no longer in use, but could not be deleted: %v", err))

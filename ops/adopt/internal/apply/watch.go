@@ -26,8 +26,8 @@ const (
 	groupMayRead = 0o040
 )
 
-// openWatchedFiles makes sure that the agent can read some files. It returns a note for each that has needed a further right.
-func (r *Relay) openWatchedFiles(ctx context.Context, files []api.AdoptedFile) (notes []string, err error) {
+// grantAccessToWatchedFiles makes sure that the agent can read some files. It returns a note for each that has needed a further right.
+func (r *Relay) grantAccessToWatchedFiles(ctx context.Context, files []api.AdoptedFile) (notes []string, err error) {
 	for _, file := range files {
 		agent, err := r.Host.Agent.User()
 		if err != nil {
@@ -37,7 +37,7 @@ func (r *Relay) openWatchedFiles(ctx context.Context, files []api.AdoptedFile) (
 		if err != nil {
 			return nil, err
 		}
-		isLasting, err := openTo(ctx, agent, file)
+		survivesReplacement, err := grantWatchAccess(ctx, agent, file)
 		if err != nil {
 			return nil, api.Errorf(api.Config, "let the agent's user %s read %s: %v", agent.Name, file.Path, err).
 				Advise("the configuration was not changed; give that user access yourself, and repeat the command")
@@ -48,7 +48,7 @@ func (r *Relay) openWatchedFiles(ctx context.Context, files []api.AdoptedFile) (
 		if !couldRead {
 			notes = append(notes, fmt.Sprintf("an ACL now lets the agent's user %s read %s", agent.Name, file.Path))
 		}
-		if !isLasting {
+		if !survivesReplacement {
 			advice := adopted.LastingAccessAdvice(cmp.Or(file.Database, file.Path), "the user "+agent.Name)
 			notes = append(notes, fmt.Sprintf("%s; otherwise, run this after each update: setfacl -m u:%s:r %s",
 				advice, agent.Name, tablefile.ShellQuote(file.Path)))
@@ -77,10 +77,10 @@ func (r *Relay) checkAgentAccess(ctx context.Context, file api.AdoptedFile) erro
 			"in a container, mount that directory", filepath.Dir(file.Path))
 }
 
-// openTo grants a user what it lacks to watch a file: the rights to search each directory on the way, to list the last of those, and to read
-// the file itself. isLasting is false if the user would be unable to read a new file that is renamed into its place.
-func openTo(ctx context.Context, agent observe.User, file api.AdoptedFile) (isLasting bool, err error) {
-	if err := openDirTo(ctx, agent, filepath.Dir(file.Path)); err != nil {
+// grantWatchAccess grants a user what it lacks to watch a file: the rights to search each directory on the way, to list the file's directory,
+// and to read the file. survivesReplacement is false if the user would be unable to read a new file that is renamed into its place.
+func grantWatchAccess(ctx context.Context, agent observe.User, file api.AdoptedFile) (survivesReplacement bool, err error) {
+	if err := grantSearchAccess(ctx, agent, filepath.Dir(file.Path)); err != nil {
 		return false, err
 	}
 	dir, err := filepath.EvalSymlinks(filepath.Dir(file.Path))
@@ -103,15 +103,15 @@ func openTo(ctx context.Context, agent observe.User, file api.AdoptedFile) (isLa
 	if err != nil || mayRead {
 		return mayRead, err
 	}
-	isLasting, err = grantSuccessors(agent, dir, file) // This takes the mode of the file before the grant widens its mask.
+	survivesReplacement, err = grantSuccessors(agent, dir, file) // This takes the mode of the file before the grant widens its mask.
 	if err != nil {
 		return false, err
 	}
-	return isLasting, grant(agent, file.Path, acl.Read)
+	return survivesReplacement, grant(agent, file.Path, acl.Read)
 }
 
-// openDirTo grants a user the right to search a directory and those on the way to it, where it lacks that.
-func openDirTo(ctx context.Context, agent observe.User, dir string) error {
+// grantSearchAccess grants a user the right to search a directory and those on the way to it, where it lacks that.
+func grantSearchAccess(ctx context.Context, agent observe.User, dir string) error {
 	resolved, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		return err

@@ -1,7 +1,10 @@
 package apply
 
+// The agent imports each change of a watched file, such as the address list that a list manager generates. grantWatchAccess lets the agent
+// read the file with an access control list (ACL). But the list manager updates the file by renaming a new one into its place. If the new file
+// has the mode 600, the agent loses its access, and the operator needs a warning.
+
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -10,18 +13,23 @@ import (
 	"postraft/ops/api"
 )
 
-// TestOpenTo_PrivateFile ensures that access to a file with the mode 600 does not count as lasting, although the ACL makes that mode 640.
-func TestOpenTo_PrivateFile(t *testing.T) {
-	const generatorID = agentID + 1
+// TestGrantWatchAccess_PrivateFile ensures that the access to a file with the mode 600 is reported as lost at the next replacement. Adding
+// the ACL changes the mode to 640, so the result is wrong if the mode is read too late.
+func TestGrantWatchAccess_PrivateFile(t *testing.T) {
+	const listManagerID = agentID + 1 // any user and group other than those of root and the agent
 	host := adopttest.HostWithAgentUser(t, agentID)
-	agent, err := host.Agent.User()
+	agentUser, err := host.Agent.User()
 	adopttest.Must(t, err)
-	dir := host.Settings.Path("lists")
-	path := filepath.Join(dir, "addresses")
-	adopttest.Must(t, errors.Join(os.Mkdir(dir, 0o755), os.Chown(dir, generatorID, generatorID), os.WriteFile(path, nil, 0o600)))
+	listDir := host.Settings.Path("lists")
+	adopttest.Must(t, os.Mkdir(listDir, 0o755))
+	adopttest.Must(t, os.Chown(listDir, listManagerID, listManagerID))
+	privateFile := filepath.Join(listDir, "addresses")
+	adopttest.Must(t, os.WriteFile(privateFile, nil, 0o600))
 
-	isLasting, err := openTo(t.Context(), agent, api.AdoptedFile{Path: path})
+	survivesReplacement, err := grantWatchAccess(t.Context(), agentUser, api.AdoptedFile{Path: privateFile})
 
 	adopttest.Must(t, err)
-	adopttest.WantEqual(t, "the access is lasting", isLasting, false)
+	if survivesReplacement {
+		t.Error("the access is reported to survive a replacement of the file")
+	}
 }

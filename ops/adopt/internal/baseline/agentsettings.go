@@ -1,6 +1,7 @@
 package baseline
 
-// A migration gives the agent settings in the file postraft-adopt.cf. This file says which of them the agent has from earlier runs:
+// A migration gives the agent settings in the file postraft-adopt.cf. A later run must know the existing settings, so that it can keep
+// or remove them. This file finds two kinds:
 //
 //	alias = mysql:/etc/postfix/box.cf=box                  the agent answers lookups in that Postfix table from the raft table "box"
 //	watch_file = lists=hash:/var/lib/mailman3/data/lists   the agent imports each change of that file into the raft table "lists"
@@ -28,7 +29,8 @@ func (b *Baseline) RecordedAliases() []api.Alias {
 	return aliases
 }
 
-// IsInSettingsFile reports whether postraft-adopt.cf has a setting.
+// IsInSettingsFile reports whether a setting is in the file to which a migration writes. That file is postraft-adopt.cf, or postraft.cf for an
+// agent of version 1.2.
 func (b *Baseline) IsInSettingsFile(setting observe.AgentSetting) bool {
 	return b.Observed.FileHas(b.Observed.Agent.SettingsFile(), setting)
 }
@@ -43,11 +45,22 @@ func (b *Baseline) IsWatchedHere(raftTable string) bool {
 
 // WatchSettingOf returns the setting with which an earlier migration has made the agent watch a file for a raft table.
 func (b *Baseline) WatchSettingOf(raftTable string) (setting observe.AgentSetting, exists bool) {
-	for _, value := range cfedit.ParseMain(b.Observed.Files[b.Observed.Agent.AdoptFile]).Members(WatchSetting) {
-		table, _, _ := strings.Cut(dict.Unbrace(value), "=")
-		if strings.TrimPrefix(table, dict.TypeAliases+":") == raftTable {
+	path := b.Observed.Agent.AdoptFile // postraft-adopt.cf
+	settings := cfedit.ParseMain(b.Observed.Files[path])
+	for _, value := range settings.Members(WatchSetting) { // The setting is a list, with one member for each file.
+		if watchedRaftTable(value) == raftTable {
 			return observe.AgentSetting{Name: WatchSetting, Value: value}, true
 		}
 	}
 	return observe.AgentSetting{}, false
+}
+
+// watchedRaftTable returns the raft table in one member of watch_file. It returns "lists" for each of these forms:
+//
+//	lists=/etc/lists
+//	{lists=/etc/mailing lists}   the braces protect white space
+//	aliases:lists=/etc/lists     the prefix says that the file has the format of aliases(5), and is not part of the name
+func watchedRaftTable(value string) string {
+	table, _, _ := strings.Cut(dict.Unbrace(value), "=")
+	return strings.TrimPrefix(table, dict.TypeAliases+":")
 }

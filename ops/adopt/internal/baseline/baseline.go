@@ -13,16 +13,17 @@
 //
 // There are four corrections. Each needs the result of the one before, so their order matters:
 //
-//  1. completeRecord adds to the record what it has lost, as far as the configuration shows that (recognize.go).
-//  2. undoDerivedValues removes what a migration has written besides the names of raft tables. Each plan derives that again (undo.go).
-//  3. undoDrifts names a raft table again where its original has returned by accident, as in the example (drift.go).
-//  4. restoreWatchedOriginals names an original again if the operator asks for that with --watch (watch.go).
+//  1. completeRecord reconstructs the lost entries of the record from the configuration (recognize.go).
+//  2. undoDerivedValues removes the extras that a migration adds to its raft tables, such as "-o alias_maps=..." in master.cf, or "proxy:"
+//     before an SQL table. Each plan derives the extras again (undo.go).
+//  3. undoDrifts puts a raft table back where its original has returned by accident, as in the example (drift.go).
+//  4. restoreWatchedOriginals puts an original back if the operator requests that with --watch (watch.go).
 //
 // The constructors differ in the corrections that they make:
 //
-//	ForMigration          1 2 3 4
+//	ForMigration          1 2 3 4   correction 4 only with Options.Apply
 //	ForRevert             1 2 3
-//	ForRevertAsRecorded     2 3
+//	ForRevertAsRecorded     2 3     trusts the record, because the agent was not observed
 //	ForInspection         1
 package baseline
 
@@ -55,14 +56,14 @@ type Baseline struct {
 	Settings *observe.Settings
 	Record   *adopted.Record
 
-	// Drifts are the places in which an original table has returned by accident, and in which the baseline names its raft table again.
+	// Drifts are the places in which an original table has returned by accident, and in which correction 3 has put its raft table back.
 	Drifts []Drift
 
 	// MirrorsOfOldType has hash:PATH if the agent writes that mirror, but the operator has changed it to lmdb:PATH in main.cf or master.cf.
 	MirrorsOfOldType []api.MirrorState
 
-	// RestoredForWatch has the names of the raft tables whose originals the baseline names again, because of Options.Watch.
-	RestoredForWatch []string
+	// NewlyWatchedTables lists the raft tables whose originals correction 4 has put back, because of Options.Watch.
+	NewlyWatchedTables []string
 
 	// Mirrors are the mirrors that the agent writes. In a revert, they include those that only the record lists.
 	Mirrors []api.MirrorState
@@ -74,7 +75,7 @@ type Baseline struct {
 	options Options
 }
 
-// ForMigration returns the baseline of a migration or a repair. It fails if main.cf cannot name the directory for mirrors.
+// ForMigration returns the baseline of a migration or a repair. It fails if main.cf cannot refer to the directory for mirrors.
 func ForMigration(host *observe.Host, options Options) (*Baseline, error) {
 	b := asObserved(host, options)
 	if err := b.chooseMirrorDir(); err != nil {
@@ -111,8 +112,8 @@ func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alia
 	return b
 }
 
-// ForInspection returns a baseline with a complete record, but with all values that a migration has derived. It thus names every mirror that
-// Postfix reads.
+// ForInspection returns a baseline with a complete record, but without the other corrections. The overrides in master.cf remain, so the
+// baseline contains every mirror that Postfix reads.
 func ForInspection(host *observe.Host, options Options) *Baseline {
 	b := asObserved(host, options)
 	b.completeRecord()
@@ -157,7 +158,7 @@ func (b *Baseline) Scanner() usage.Scanner {
 	return usage.Scanner{Host: b.Observed, AllowMirrors: b.MirrorDir != "", WhyNoMirrors: b.WhyNoMirrors}
 }
 
-// Scan returns the tables that the baseline names.
+// Scan returns the tables that the baseline refers to.
 func (b *Baseline) Scan() usage.Tables {
 	return b.Scanner().Scan(b.Settings)
 }

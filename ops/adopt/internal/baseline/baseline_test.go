@@ -124,15 +124,15 @@ func TestForMigration_MirrorDir(t *testing.T) {
 	adopttest.WantError(t, "a comma", err, "main.cf cannot hold the directory")
 }
 
-// TestForMigration_RestoredForWatch ensures that --watch restores the original in place of both its raft table and its mirror.
-func TestForMigration_RestoredForWatch(t *testing.T) {
+// TestForMigration_NewlyWatchedTables ensures that --watch restores the original in place of both its raft table and its mirror.
+func TestForMigration_NewlyWatchedTables(t *testing.T) {
 	host := migratedHost(t, "virtual_alias_maps = proxy:raft:users", "debug_peer_list = hash:/m/users")
 
 	b := mustDerive(t, host, Options{Apply: true, Watch: []string{"hash:/users"}})
 
 	wantValue(t, b.Settings, "virtual_alias_maps", "proxy:hash:/users")
 	wantValue(t, b.Settings, "debug_peer_list", "hash:/users")
-	adopttest.WantList(t, "RestoredForWatch", b.RestoredForWatch, []string{"users"})
+	adopttest.WantList(t, "NewlyWatchedTables", b.NewlyWatchedTables, []string{"users"})
 	adopttest.WantEqual(t, "the published file", b.Record.WatchedFiles["users"], "hash:/users")
 	adopttest.WantList(t, "the active replacements", b.Record.ActiveReplacements(), nil)
 }
@@ -146,7 +146,7 @@ func TestForInspection_MirrorWithNewType(t *testing.T) {
 	wantValue(t, b.Settings, "mynetworks", "lmdb:/m/users")
 	adopttest.WantEqual(t, "the mirror", b.RecordedMirror("users"), "lmdb:/m/users")
 	adopttest.WantEqual(t, "the original", b.OriginalAsWritten("debug_peer_list", "users"), "lmdb:/users")
-	adopttest.WantList(t, "the files to delete", b.SupersededDatabases(), []string{"/m/users.db"})
+	adopttest.WantList(t, "the files to delete", b.MirrorFilesOfOldType(), []string{"/m/users.db"})
 }
 
 // TestForInspection_LostRecord ensures that the agent's files and the configuration stand in for a deleted record.

@@ -18,11 +18,12 @@ import (
 // OriginalAsWritten returns the text that should replace a raft table in a parameter, or "" if that is unknown. The operator's --name takes
 // precedence over the record.
 func (b *Baseline) OriginalAsWritten(parameter, raftTable string) string {
-	for table, name := range b.options.Names {
-		if name == raftTable {
-			return table
+	for original, chosenName := range b.options.Names {
+		if chosenName == raftTable {
+			return original
 		}
 	}
+	// The record prefers the given parameter, but searches the others too: the operator may have added the raft table to this one later.
 	return b.Record.OriginalInAnyParameter(parameter, raftTable)
 }
 
@@ -37,8 +38,8 @@ func (b *Baseline) expandIfPossible(text string) string {
 	return expanded
 }
 
-// FindRaftTableAndOriginal returns the raft table from which Postfix gets the entries of a table, and the original of that raft table. The
-// table has one of these forms, without "proxy:":
+// FindRaftTableAndOriginal takes a table from main.cf or master.cf, and returns two results: the raft table that provides its entries, and
+// the original that the raft table has replaced. The argument has one of these forms, without "proxy:":
 //
 //	raft:virtual                             the raft table itself
 //	hash:/var/lib/postraft-mirrors/virtual   a mirror, which is a local file that the agent keeps equal to the raft table
@@ -51,7 +52,7 @@ func (b *Baseline) FindRaftTableAndOriginal(table string) (raftTable string, ori
 	}
 	raftTable, isRaft := strings.CutPrefix(table, dict.RaftType+":")
 	if !isRaft {
-		raftTable = b.Record.Mirrors[table]
+		raftTable = b.Record.Mirrors[table] // This is empty for any other table, and the record then has no original.
 	}
 	const anyParameter = ""
 	expanded := b.expandIfPossible(b.OriginalAsWritten(anyParameter, raftTable))
@@ -72,7 +73,8 @@ func (b *Baseline) TrackedOriginals() []adopted.Original {
 	if err != nil {
 		return nil // A plan can do without the list. Package importer reads it too, and reports the error.
 	}
-	return slices.DeleteFunc(originals, func(o adopted.Original) bool { return o.IsRetired })
+	isReadByPostfixAgain := func(original adopted.Original) bool { return original.IsRetired }
+	return slices.DeleteFunc(originals, isReadByPostfixAgain)
 }
 
 // HasMigrated reports whether an earlier run has migrated the table or raft table with this name.

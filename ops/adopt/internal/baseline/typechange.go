@@ -6,9 +6,14 @@ package baseline
 //	the record of the migration   hash:/var/lib/postraft-mirrors/aliases
 //	master.cf                     lmdb:/var/lib/postraft-mirrors/aliases
 //
-// This file brings two things in line with such an edit: the record, which says what earlier runs have changed, and the
-// baseline, which is the copy of main.cf and master.cf from which the plan starts. A repair then has the agent write the new type, and a
-// revert restores the original tables with it.
+// A plan starts from the baseline, which is a copy of main.cf and master.cf in memory, and from the record, which lists the changes of earlier
+// runs. This file updates both for each mirror that has a new type:
+//
+//  1. In the baseline, the uses of the mirror that the operator has overlooked get the new type.
+//  2. In the record, the mirror and the values that the migration has assigned get the new type.
+//  3. In the record, the original table gets the new type. The original is the table that the migration has replaced, and a revert restores.
+//
+// Step 3 must follow step 1, because it checks whether the baseline still uses the old type. A repair then makes the agent write the new type.
 
 import (
 	"maps"
@@ -32,34 +37,39 @@ func (c typeChange) apply(text string) string {
 	return regexp.MustCompile(`\b`+c.from+`:`).ReplaceAllString(text, c.to+":")
 }
 
-// followTypeChanges finds the recorded mirrors that the baseline names with another type, and lists them in Baseline.MirrorsOfOldType. For
-// each, it first completes the operator's edit in the baseline, and then updates the record to match that baseline.
+// followTypeChanges updates the baseline and the record for each recorded mirror whose type the operator has changed.
 func (b *Baseline) followTypeChanges() {
 	for _, oldName := range slices.Sorted(maps.Keys(b.Record.Mirrors)) {
-		tables := b.Scan() // An edit of the baseline outdates the previous scan.
-		change, hasNewType := findTypeChange(oldName, tables)
-		if !hasNewType {
-			continue
+		tables := b.Scan() // The previous iteration may have edited the baseline.
+		if change, hasNewType := findTypeChange(oldName, tables); hasNewType {
+			b.changeTypeOfMirror(oldName, change, tables)
 		}
-		newName := change.apply(oldName)
-		raftTable := b.Record.Mirrors[oldName]
-		b.MirrorsOfOldType = append(b.MirrorsOfOldType, api.MirrorState{Table: raftTable, Target: oldName})
-
-		// The operator may have overlooked some uses of the mirror. They must follow, because the agent writes only one type for a path.
-		if overlooked := tables.Named(oldName); overlooked != nil {
-			b.renameInBaseline(overlooked, newName)
-		}
-
-		delete(b.Record.Mirrors, oldName)
-		b.Record.Mirrors[newName] = raftTable
-		b.changeTypeInAssignments(change)
-		b.changeTypeOfOriginals(change, raftTable)
 	}
 }
 
+// changeTypeOfMirror takes the three steps for one mirror, and lists the mirror in Baseline.MirrorsOfOldType. tables is the result of Scan.
+func (b *Baseline) changeTypeOfMirror(oldName string, change typeChange, tables usage.Tables) {
+	newName := change.apply(oldName)
+	raftTable := b.Record.Mirrors[oldName]
+	b.MirrorsOfOldType = append(b.MirrorsOfOldType, api.MirrorState{Table: raftTable, Target: oldName})
+
+	// 1. The overlooked uses must change too, because the agent writes only one type for a path.
+	if overlooked := tables.Named(oldName); overlooked != nil {
+		b.renameUses(overlooked.Uses, newName)
+	}
+
+	// 2. Record the new name of the mirror.
+	delete(b.Record.Mirrors, oldName)
+	b.Record.Mirrors[newName] = raftTable
+	b.changeTypeInAssignments(change)
+
+	// 3. Let a revert restore the new type.
+	b.changeTypeOfOriginals(change, raftTable)
+}
+
 // findTypeChange looks for a database among tables that has the path of a mirror, but another type.
-func findTypeChange(target string, tables usage.Tables) (change typeChange, hasNewType bool) {
-	mirror, isDatabase := dbfile.ParseName(target)
+func findTypeChange(mirrorName string, tables usage.Tables) (change typeChange, hasNewType bool) {
+	mirror, isDatabase := dbfile.ParseName(mirrorName)
 	if !isDatabase {
 		return typeChange{}, false
 	}
@@ -72,10 +82,10 @@ func findTypeChange(target string, tables usage.Tables) (change typeChange, hasN
 	return typeChange{}, false
 }
 
-// renameInBaseline gives all uses of a table another name.
-func (b *Baseline) renameInBaseline(t *usage.Found, name string) {
+// renameUses writes another table name into the baseline at each of the given places.
+func (b *Baseline) renameUses(uses []*usage.Use, name string) {
 	renames := Renames{}
-	for _, u := range t.Uses {
+	for _, u := range uses {
 		if !u.IsInExpression() {
 			renames.Add(u.Parameter, u.Word, name)
 		}
@@ -83,17 +93,20 @@ func (b *Baseline) renameInBaseline(t *usage.Found, name string) {
 	b.rename(renames)
 }
 
-// changeTypeInAssignments updates the recorded values that differ from the present ones only by a change of type. Any other difference
-// means that the operator has taken the parameter over.
+// changeTypeInAssignments updates the values that the migration has assigned, such as "-o alias_maps=hash:PATH" in master.cf. The value from
+// before the migration, which a revert restores, gets the new type too. If the operator has changed more than the type, the parameter now
+// belongs to the operator, and its entry in the record stays as it is.
 func (b *Baseline) changeTypeInAssignments(change typeChange) {
 	for i, assigned := range b.Record.Assignments {
 		parameter := b.Settings.ByName[assigned.Parameter]
 		if parameter == nil {
 			continue
 		}
+		// A list may be separated by commas or by spaces, so both values are normalized.
 		present := observe.WithCommas(parameter.Raw)
 		recorded := observe.WithCommas(assigned.Value)
-		if present != recorded && change.apply(present) == change.apply(recorded) {
+		differsOnlyInType := present != recorded && change.apply(present) == change.apply(recorded)
+		if differsOnlyInType {
 			b.Record.Assignments[i].Value = parameter.Raw
 			b.Record.Assignments[i].Before = change.apply(assigned.Before)
 		}
@@ -123,12 +136,13 @@ func usesType(tables usage.Tables, tableType string) bool {
 	return false
 }
 
-// SupersededDatabases returns the files of the MirrorsOfOldType that their new types do not use.
-func (b *Baseline) SupersededDatabases() []string {
+// MirrorFilesOfOldType returns the files that a change of type leaves unused, such as aliases.db after a change from hash to lmdb. A change
+// from hash to btree leaves none, because both types use aliases.db.
+func (b *Baseline) MirrorFilesOfOldType() []string {
 	var paths []string
 	for _, m := range b.MirrorsOfOldType {
 		path := dbfile.FileOf(m.Target)
-		isStillUsed := func(target string) bool { return dbfile.FileOf(target) == path } // Both hash and btree use NAME.db.
+		isStillUsed := func(target string) bool { return dbfile.FileOf(target) == path }
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(b.Record.Mirrors)), isStillUsed) {
 			paths = append(paths, path)
 		}

@@ -1,16 +1,20 @@
 package baseline
 
-// With "postraft adopt --watch", Postfix reads a file itself, and the agent imports each change of that file into a raft table for the other
-// relays. But an earlier run may have replaced the file by the raft table in main.cf: either it had no --watch, or it was of version 1.6.
+// With "postraft adopt --watch", Postfix reads a table file directly, and the agent imports each change of the file into a raft table for the
+// other relays. The file is then called a watched file.
 //
-// This file reverses that replacement in the baseline, which is the copy of main.cf and master.cf from which a plan starts:
+// An earlier run may already have replaced the file by its raft table, because the run had no --watch, or was of version 1.6. This file puts
+// the original table back. For "--watch lists", the result is:
 //
-//	main.cf    transport_maps = proxy:raft:lists
-//	record     the raft table "lists" has replaced hash:/var/lib/mailman3/data/lists, which is called its original
-//	baseline   transport_maps = hash:/var/lib/mailman3/data/lists
+//	main.cf on disk   transport_maps = proxy:raft:lists
+//	baseline          transport_maps = hash:/var/lib/mailman3/data/lists
 //
-// The record is the list of all changes of earlier runs. It then has the original among its watched files, so the plan treats the original
-// like a file that was never replaced.
+// The baseline is the copy of main.cf and master.cf, in memory, from which a plan starts. The baseline includes the record, which lists the
+// changes of earlier runs, and so knows the original of each raft table. The steps are:
+//
+//  1. Find the replaced files that --watch specifies.
+//  2. Write each original into the baseline in place of its raft table.
+//  3. Mark the original as a watched file in the record, so that the plan treats the file as if it had never been replaced.
 
 import (
 	"maps"
@@ -22,26 +26,27 @@ import (
 	"postraft/ops/internal/postfix/stamp"
 )
 
-// restoreWatchedOriginals restores the originals that Options.Watch names, and lists their raft tables in Baseline.RestoredForWatch.
+// restoreWatchedOriginals takes the steps above, and lists the affected raft tables in Baseline.NewlyWatchedTables.
 func (b *Baseline) restoreWatchedOriginals() {
 	originals := b.watchedOriginals()
-	b.RestoredForWatch = slices.Sorted(maps.Keys(originals))
-	for _, raftTable := range b.RestoredForWatch {
+	b.NewlyWatchedTables = slices.Sorted(maps.Keys(originals))
+	for _, raftTable := range b.NewlyWatchedTables {
 		b.rename(b.renamesToOriginal(raftTable))
 		b.recordWatchedOriginal(raftTable, originals[raftTable])
 	}
 }
 
-// watchedOriginals returns the type:path of each replaced file that Options.Watch names, by the raft table that has replaced it.
+// watchedOriginals maps each raft table to the type:path of its original, if Options.Watch specifies either of the two. An original on an SQL
+// or LDAP server cannot be watched, and is omitted.
 func (b *Baseline) watchedOriginals() map[string]string {
 	originals := map[string]string{}
 	for _, t := range b.Scan() {
 		raftTable, original := b.FindRaftTableAndOriginal(t.Name.String())
-		isNamed := slices.ContainsFunc(b.options.Watch, func(word string) bool {
+		isRequested := slices.ContainsFunc(b.options.Watch, func(word string) bool {
 			return word == raftTable || dict.TrimProxy(word) == original.String()
 		})
 		isFile := original.Map != "" && !load.IsServerTable(original)
-		if isNamed && isFile {
+		if isRequested && isFile {
 			originals[raftTable] = original.String()
 		}
 	}
@@ -51,7 +56,10 @@ func (b *Baseline) watchedOriginals() map[string]string {
 // recordWatchedOriginal notes in the record that Postfix reads the original again, and no longer the raft table.
 func (b *Baseline) recordWatchedOriginal(raftTable, original string) {
 	b.Record.WatchedFiles[raftTable] = original
-	delete(b.Record.Aliases, original) // With an alias, the agent would still answer for the original from the raft table.
+
+	// The agent's setting "alias" redirects the lookups in an original to its raft table, which a watched file must not have.
+	delete(b.Record.Aliases, original)
+
 	for _, replacement := range b.Record.ActiveReplacements() {
 		if replacement.RaftTable == raftTable {
 			b.Record.MarkUndone(replacement.Parameter, raftTable)
@@ -59,18 +67,18 @@ func (b *Baseline) recordWatchedOriginal(raftTable, original string) {
 	}
 }
 
-// renamesToOriginal returns the edits that replace a raft table by its original.
+// renamesToOriginal returns the edits that restore the original of a raft table. They affect three kinds of tables:
 //
-// Postfix may also read the raft table from a mirror, which is a local file that the agent keeps equal to the raft table. The original
-// replaces the mirror too. The mirror may have a reload stamp, which is an empty database whose only purpose is to make Postfix read the
-// mirror again after a change. That stamp is removed.
+//	raft:nets                                   the raft table is replaced by the original
+//	cidr:/var/lib/postraft-mirrors/nets         its mirror, a local file with the same entries, is replaced too
+//	hash:/var/lib/postraft-mirrors/nets.stamp   its reload stamp, an empty database that makes Postfix reread the mirror, is removed
 func (b *Baseline) renamesToOriginal(raftTable string) Renames {
 	edits := Renames{}
 	mirror := b.RecordedMirror(raftTable)
 	hasMirror := mirror != ""
 	for _, parameter := range lookupParameters(b.Settings) {
 		original := b.OriginalAsWritten(parameter.String(), raftTable)
-		for _, word := range b.Settings.TableWords(parameter) {
+		for _, word := range b.Settings.TableWords(parameter) { // Each word is the text of one table in the value.
 			table := b.expandIfPossible(word.Text)
 			isReloadStamp := hasMirror && stamp.IsFor(table, mirror)
 			switch {
@@ -90,8 +98,8 @@ func (b *Baseline) renamesToOriginal(raftTable string) Renames {
 func lookupParameters(settings *observe.Settings) []*observe.Parameter {
 	var parameters []*observe.Parameter
 	for _, parameter := range settings.Parameters {
-		isOnlyList := observe.OnlyListsTables(parameter.Name) // as proxy_read_maps is
-		isPartOfName := settings.NameParts[parameter.Name]    // as "indexed" is in ${indexed}transport
+		isOnlyList := observe.OnlyListsTables(parameter.Name) // For example, proxy_read_maps lists tables without using them.
+		isPartOfName := settings.NameParts[parameter.Name]    // For example, $indexed is only a part of ${indexed}transport.
 		if !isOnlyList && !isPartOfName {
 			parameters = append(parameters, parameter)
 		}

@@ -1,8 +1,16 @@
 package exporter
 
-// A revert overwrites the text of an original table, such as /etc/postfix/virtual, with the entries of its raft table. That text may have
-// lines which the raft table never got: somebody has added them after the migration, or before it without running postmap. This file finds
-// those lines, so that the operator learns where they remain.
+// A revert exports each raft table to the source file of its original table, such as /etc/postfix/virtual. The source file may contain lines
+// that were never imported: somebody has added them after the migration, or before it without running postmap. The export removes or
+// overwrites these lost lines, so the operator must learn that only a backup still contains them.
+//
+// Three versions of the table are compared:
+//
+//	imported   source file   exported
+//	ann 1      ann 1         ann 2      not lost: the line was imported, and the cluster has changed it since
+//	           bob 1         bob 1      not lost: somebody has added the same entry to the raft table
+//	           eve 1                    lost
+//	joe 1      joe 2         joe 1      lost
 
 import (
 	"bytes"
@@ -15,32 +23,38 @@ import (
 	"postraft/ops/internal/feature/adopted"
 )
 
-// keysOfLostLines returns the keys of the lines that were never imported from the text of a table, and that an export would remove or change.
-// The agent keeps the entries that were imported. Without those, or for a pattern table, the result is empty.
+// keysOfLostLines returns the keys of the lost lines of a table. The result is empty if the imported entries are unknown, and for a table of
+// patterns, such as regexp.
 func (e *Export) keysOfLostLines(t *plan.Table) []string {
+	// The agent tracks each original file, and saves the imported entries in its data directory.
 	original := e.trackedOriginal(t)
-	imported := adopted.Store(e.revert.Observed.AgentDataDir()).Base(original)
+	agentStore := adopted.Store(e.revert.Observed.AgentDataDir())
+	imported := agentStore.Base(original)
 	if imported == nil || dict.IsPattern(t.Name.Type) {
 		return nil
 	}
-	inText, err := adopted.ReadEntries(original.AdoptedFile)
+	inSourceFile, err := adopted.ReadEntries(original.AdoptedFile)
 	if err != nil {
-		return nil // The table has no text, or one that is replaced as a whole.
+		return nil // Without a readable source file, there are no lines to compare.
 	}
 	var keys []string
-	for change := range fsm.Diff(imported, inText) {
-		exported, _ := e.contents[t].entries.Get(change.Key)
-		if change.New != nil && !bytes.Equal(change.New, exported) {
-			keys = append(keys, string(change.Key))
+	for edit := range fsm.Diff(imported, inSourceFile) {
+		isInSourceFile := edit.New != nil
+		exportedValue, _ := e.contents[t].entries.Get(edit.Key)
+		if isInSourceFile && !bytes.Equal(edit.New, exportedValue) {
+			keys = append(keys, string(edit.Key))
 		}
 	}
 	return keys
 }
 
-// warnOfLostLines adds a note to a table whose export will remove lines. An edit that the agent has reported has a note already.
+// warnOfLostLines adds a note about the lost lines to the preview of a revert.
 func (e *Export) warnOfLostLines(t *plan.Table) {
-	if isUpToDate(t) || e.trackedOriginal(t).IsEdited {
-		return
+	if isUpToDate(t) {
+		return // The export does not rewrite the source file.
+	}
+	if e.trackedOriginal(t).IsEdited {
+		return // The agent has reported the edit, so the table already has a note.
 	}
 	if keys := e.keysOfLostLines(t); len(keys) > 0 {
 		t.AddNote(fmt.Sprintf("its text has lines that the raft table lacks, and that stay only in a backup: %s; "+
@@ -48,7 +62,7 @@ func (e *Export) warnOfLostLines(t *plan.Table) {
 	}
 }
 
-// noteBackupOfLostLines adds a note that names the backup with the lines that an export removes. Call it before the text is written.
+// noteBackupOfLostLines adds a note with the path of the backup that contains the lost lines. Call it before the source file is overwritten.
 func (e *Export) noteBackupOfLostLines(t *plan.Table, backup string) {
 	if keys := e.keysOfLostLines(t); len(keys) > 0 {
 		t.AddNote(fmt.Sprintf("the lines that the raft table lacks are now only in %s: %s", backup, verify.Abridge(keys)))

@@ -1,5 +1,10 @@
 package importer
 
+// A .cf copy is the agent's copy of the settings of an SQL or LDAP table, such as virtual.cf.postraft for virtual.cf. It contains a password,
+// so only its owner and the agent's group may read it. The agent's group is the group of its run directory.
+//
+// A fallback table is a raft table that answers while the server is down. The agent fills it with the settings in a .cf copy.
+
 import (
 	"errors"
 	"os"
@@ -13,89 +18,101 @@ import (
 	"postraft/ops/adopt/internal/plan"
 )
 
-// TestWriteCFCopies_Private ensures that other users cannot read the copy of a password, whatever was in its place before, and that
-// the agent's group can.
+// TestWriteCFCopies_Private ensures that a .cf copy gets the mode 640 and the agent's group, whatever file was in its place before.
 func TestWriteCFCopies_Private(t *testing.T) {
 	const text = "password = secret\n"
-	for name, prepare := range map[string]func(path string) error{
+	for name, createPrevious := range map[string]func(path string) error{
 		"nothing":       func(string) error { return nil },
 		"a public file": func(path string) error { return os.WriteFile(path, nil, 0o666) },
 		"a link to a public file": func(path string) error {
 			return errors.Join(os.WriteFile(path+".public", nil, 0o666), os.Symlink(path+".public", path))
 		},
 	} {
-		runDir := t.TempDir()
-		path := filepath.Join(t.TempDir(), "virtual.cf.postraft")
-		if err := prepare(path); err != nil {
-			t.Fatal(err)
-		}
-		group := os.Getegid()
-		if os.Geteuid() == 0 {
-			group = 4711
-		}
-		if err := os.Chown(runDir, -1, group); err != nil {
-			t.Fatal(err)
-		}
+		t.Run(name, func(t *testing.T) {
+			runDir, agentGroup := newRunDir(t)
+			path := filepath.Join(t.TempDir(), "virtual.cf.postraft")
+			adopttest.Must(t, createPrevious(path))
+			p := mustPlan(t, plan.Options{}, "virtual_alias_maps = mysql:/virtual.cf")
+			p.Tables[0].Source = &load.Source{Kind: load.SourceServer, File: path, CFCopyText: text}
 
-		p := mustPlan(t, plan.Options{}, "virtual_alias_maps = mysql:/virtual.cf")
-		p.Tables[0].Source = &load.Source{Kind: load.SourceServer, File: path, CFCopyText: text}
-		if err := WriteCFCopies(p, runDir); err != nil {
-			t.Fatal(err)
-		}
-		info, err := os.Lstat(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if info.Mode() != 0o640 || int(info.Sys().(*syscall.Stat_t).Gid) != group || info.Size() != int64(len(text)) {
-			t.Errorf("after %s, the copy has the mode %v and %d bytes", name, info.Mode(), info.Size())
-		}
+			adopttest.Must(t, WriteCFCopies(p, runDir))
+
+			info, err := os.Lstat(path)
+			adopttest.Must(t, err)
+			adopttest.WantEqual(t, "the mode", info.Mode(), 0o640)
+			adopttest.WantEqual(t, "the group", int(info.Sys().(*syscall.Stat_t).Gid), agentGroup)
+			adopttest.WantEqual(t, "the size", info.Size(), int64(len(text)))
+		})
 	}
 }
 
-// TestUpdateCFCopies_Private ensures that a copy is still private after an edit of its original was carried over.
-func TestUpdateCFCopies_Private(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "virtual.cf.postraft")
-	if err := os.WriteFile(path, nil, 0o644); err != nil {
-		t.Fatal(err)
+// newRunDir returns a run directory and its group. Root chooses a group other than its own, which a new file would have anyway.
+func newRunDir(t *testing.T) (dir string, group int) {
+	const (
+		otherGroup = 4711
+		keepOwner  = -1
+	)
+	dir = t.TempDir()
+	group = os.Getegid()
+	if os.Geteuid() == 0 {
+		group = otherGroup
 	}
+	adopttest.Must(t, os.Chown(dir, keepOwner, group))
+	return dir, group
+}
+
+// TestUpdateCFCopies_Private ensures that an update makes a .cf copy private, even if its previous version was public.
+func TestUpdateCFCopies_Private(t *testing.T) {
+	const text = "password = new\n"
+	path := filepath.Join(t.TempDir(), "virtual.cf.postraft")
+	adopttest.Must(t, os.WriteFile(path, nil, 0o644))
 	update := cfCopyUpdate{
 		cfCopy:  source.Duplicate{Path: path},
-		updated: source.Source{Text: "password = new\n"},
+		updated: source.Source{Text: text},
 	}
 	edits := OriginalEdits{runDir: t.TempDir(), cfCopyUpdates: []cfCopyUpdate{update}}
-	if err := edits.updateCFCopies(t.Context(), func(string) {}); err != nil {
-		t.Fatal(err)
-	}
-	if info, err := os.Stat(path); err != nil || info.Mode() != 0o640 || info.Size() == 0 {
-		t.Errorf("the copy is %+v, %v", info, err)
-	}
+	ignoreProgress := func(string) {}
+
+	adopttest.Must(t, edits.updateCFCopies(t.Context(), ignoreProgress))
+
+	info, err := os.Stat(path)
+	adopttest.Must(t, err)
+	adopttest.WantEqual(t, "the mode", info.Mode(), 0o640)
+	adopttest.WantEqual(t, "the size", info.Size(), int64(len(text)))
 }
 
-// TestWriteFallbackFiles ensures that only a new copy gets untested settings, and that a rollback would delete only a new .cf copy.
-func TestWriteFallbackFiles(t *testing.T) {
+// TestWriteFallbackCFCopies ensures that the planned settings, which are untested, never overwrite the .cf copy of a fallback table that is
+// in use. It also ensures that only a new file is reported as created, because a rollback deletes the created files.
+func TestWriteFallbackCFCopies(t *testing.T) {
 	dir := t.TempDir()
-	table := "mysql:" + filepath.Join(dir, "q.cf")
-	from, err := source.Parse("fallback:" + table)
+	sqlTable := "mysql:" + filepath.Join(dir, "q.cf")
+	fallbackSource, err := source.Parse("fallback:" + sqlTable)
 	adopttest.Must(t, err)
-	for _, step := range []struct {
-		name, text  string
-		recorded    string // the copy from an earlier run
-		want        string
-		wantCreated []string
+	cfCopyPath := fallbackSource.FallbackFile()
+
+	// Each run finds the file that the previous run has left.
+	for _, run := range []struct {
+		name          string
+		plannedText   string
+		fallbackInUse string // the fallback table that a completed migration has set up
+		wantText      string
+		wantCreated   []string
 	}{
-		{name: "new", text: "first", want: "first", wantCreated: []string{from.FallbackFile()}},
-		{name: "after an interrupted run", text: "second", want: "second"},
-		{name: "in use", text: "third", recorded: "copy", want: "second"},
+		{name: "the first run", plannedText: "first", wantText: "first", wantCreated: []string{cfCopyPath}},
+		{name: "after an interrupted run", plannedText: "second", wantText: "second"},
+		{name: "after a completed run", plannedText: "third", fallbackInUse: "fallback.q", wantText: "second"},
 	} {
-		from.Text = step.text
-		p := mustPlan(t, plan.Options{}, "virtual_alias_maps = "+table)
-		p.Tables[0].Fallback = &plan.Fallback{Source: from}
-		p.Record.Fallbacks[table] = step.recorded
-		created, err := WriteFallbackFiles(p, dir)
+		fallbackSource.Text = run.plannedText
+		p := mustPlan(t, plan.Options{}, "virtual_alias_maps = "+sqlTable)
+		p.Tables[0].Fallback = &plan.Fallback{Source: fallbackSource}
+		p.Record.Fallbacks[sqlTable] = run.fallbackInUse
+
+		created, err := WriteFallbackCFCopies(p, dir)
+
 		adopttest.Must(t, err)
-		adopttest.WantLines(t, step.name, created, step.wantCreated...)
-		if got, _ := os.ReadFile(from.FallbackFile()); string(got) != step.want {
-			t.Errorf("%s: got %q, want %q", step.name, got, step.want)
-		}
+		adopttest.WantLines(t, run.name, created, run.wantCreated...)
+		text, err := os.ReadFile(cfCopyPath)
+		adopttest.Must(t, err)
+		adopttest.WantEqual(t, run.name, string(text), run.wantText)
 	}
 }

@@ -86,7 +86,7 @@ func (o *OriginalEdits) warnOfKeptEdits(ctx context.Context, p *plan.Plan) {
 	AskForCheck(ctx, o.agent)
 	originals, _ := adopted.Store(p.Observed.Agent.DataDir).Originals() // The agent's status has the same warning.
 	for _, original := range originals {
-		if original.IsEdited && !slices.Contains(p.RestoredForWatch, original.Table) {
+		if original.IsEdited && !slices.Contains(p.NewlyWatchedTables, original.Table) {
 			o.Warnings = append(o.Warnings, fmt.Sprintf("%s has changes that Postfix does not see, and --keep does not carry them over; "+
 				"repeat the command without --keep, and to import all later changes too, add --watch %s", original.Path, original.Table))
 		}

@@ -22,7 +22,7 @@ import (
 //   - FindOriginalEdits and Commit carry the edits over in a repeated migration.
 //
 // An edit is either a change of the entries in a table file (fileedits.go), or a new password or query in the file of an SQL or LDAP
-// table, of which the agent has a .cf copy (cfcopies.go).
+// table, of which the agent has a .cf copy (cfcopyupdates.go).
 
 // OriginalEdits has the edits of original files that the cluster lacks.
 type OriginalEdits struct {

@@ -27,7 +27,7 @@ import (
 // of them may not overwrite its raft table. Nothing changes in the cluster until Commit.
 func (o *OriginalEdits) AddWatchedFiles(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) error {
 	for _, file := range files {
-		if !isRestoredForWatch(p, file.Table) && !isResumed(p, file.Table) {
+		if !isNewlyWatchedTables(p, file.Table) && !isResumed(p, file.Table) {
 			continue
 		}
 		if err := o.addWatchedFile(ctx, p, file); err != nil {
@@ -37,8 +37,8 @@ func (o *OriginalEdits) AddWatchedFiles(ctx context.Context, p *plan.Plan, files
 	return nil
 }
 
-func isRestoredForWatch(p *plan.Plan, raftTable string) bool {
-	return slices.Contains(p.RestoredForWatch, raftTable)
+func isNewlyWatchedTables(p *plan.Plan, raftTable string) bool {
+	return slices.Contains(p.NewlyWatchedTables, raftTable)
 }
 
 // isResumed reports whether --watch names a file that this host has published before, but that its agent has never imported. That is the
@@ -80,7 +80,7 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 	}
 
 	edit := fileEdit{Edit: adopted.Edit{Base: inTable, File: inFile}, original: file, replacesTable: true}
-	if isRestoredForWatch(p, file.Table) {
+	if isNewlyWatchedTables(p, file.Table) {
 		return o.addRestoredFile(p, edit, table)
 	}
 	if isUnchangedSinceMigration(p, file.Table, inTable) {

@@ -158,7 +158,7 @@ func sorted(s []string) []string { return slices.Sorted(slices.Values(s)) }
 
 // TestOptions_OnlyInput ensures that no plan stores the mirrors or the directory that it has found in its options.
 func TestOptions_OnlyInput(t *testing.T) {
-	host := hostWithNewType(t, "debug_peer_list = hash:/m/peers", "mynetworks = cidr:/nets")
+	host := hostWithHashMirror(t, "debug_peer_list = hash:/m/peers", "mynetworks = cidr:/nets")
 	wantUnchanged := func(name string, got, given Options) {
 		if !reflect.DeepEqual(got, given) {
 			t.Errorf("%s: the options are %+v, want %+v", name, got, given)

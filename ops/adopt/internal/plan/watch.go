@@ -234,7 +234,7 @@ func (b *builder) retireSettingsOfRestored() {
 	for _, m := range b.plan.ObsoleteMirrors() {
 		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, baseline.PossibleMirrorSettings(m.Table, m.Target)...)
 	}
-	for _, raftTable := range b.plan.RestoredForWatch {
+	for _, raftTable := range b.plan.NewlyWatchedTables {
 		name := b.plan.Record.WatchedFiles[raftTable]
 		if b.plan.Observed.Record.Aliases[name] == raftTable {
 			b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, AliasSetting(api.Alias{Name: name, Table: raftTable}))

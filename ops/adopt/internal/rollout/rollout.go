@@ -14,8 +14,8 @@ import (
 	"postraft/ops/api"
 )
 
-// ErrBusy means that processes of a previous configuration are still running.
-var ErrBusy = errors.New("some processes of Postfix still have the previous configuration")
+// ErrOldProcesses means that processes of a previous configuration are still running.
+var ErrOldProcesses = errors.New("some processes of Postfix still have the previous configuration")
 
 // undoTimeout limits the wait for a server when one stage is undone. The operator cannot interrupt that wait, and the failure that
 // has caused it may have left the server hanging.
@@ -70,7 +70,7 @@ type step struct {
 // Run carries out the stages in order, and calls report before each. If one fails or ctx ends, it undoes them in reverse order, and
 // returns a StageError.
 //
-// If Drain fails, the new configuration already works. Run then stops without undoing anything, and returns an ErrBusy.
+// If Drain fails, the new configuration already works. Run then stops without undoing anything, and returns ErrOldProcesses.
 func Run(ctx context.Context, disk *Disk, stages []Stage, report func(name string)) error {
 	var begun []step
 	for len(stages) > 0 {
@@ -91,7 +91,7 @@ func Run(ctx context.Context, disk *Disk, stages []Stage, report func(name strin
 			continue
 		}
 		if err := stage.Drain(ctx); err != nil {
-			return fmt.Errorf("%w: %w", ErrBusy, err)
+			return fmt.Errorf("%w: %w", ErrOldProcesses, err)
 		}
 	}
 	return nil

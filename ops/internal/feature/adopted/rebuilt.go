@@ -1,70 +1,87 @@
 package adopted
 
-// A migration imports the database of a table, such as virtual.db, because that is what Postfix reads. The source text, /etc/postfix/virtual,
-// may have other entries at that time:
+// This file detects that somebody has run postmap on a table whose files already disagreed at its migration. It uses these terms:
 //
-//	somebody has added an alias to the text, and forgotten postmap      the text is newer
-//	a program has added an alias with "postmap -i"                      the text is older, and must not delete that alias
+//	text       the source file of a table, such as /etc/postfix/virtual
+//	database   the file that postmap builds from the text, and that Postfix read before the migration, such as virtual.db
+//	base       the last version of the entries that counts as imported into the raft table; an edit is a change since the base
+//	stamp      the size and modification time of a file, which reveal a change without reading the file
 //
-// So the difference is not an edit. It becomes one when somebody rebuilds the database from the text, because plain Postfix would then start
-// to use the text. This file notices that. The base of a text is the set of entries that the raft table has got from it; see tracker.go.
+// A migration imports the database, so the first base equals the database. The text may already differ from both:
+//
+//   - somebody has added an alias to the text, and forgotten postmap; or
+//   - a program has added an alias to the database with "postmap -i", and the text must not delete that alias.
+//
+// Plain Postfix ignores the difference until postmap rebuilds the database from the text. So only a rebuild turns the difference into an
+// edit. The tracker, in tracker.go, then reports the edit to the operator.
 
 import (
 	"postraft/dict"
 	"postraft/ops/api"
 )
 
-// setDatabase tells the tracker which Postfix table a raft table has replaced. Only the record of a migration has its type.
+// setDatabase tells the tracker which Postfix table, such as hash:/etc/postfix/virtual, a raft table has replaced. The tracker needs the type
+// to find the database. A type without a database, such as cidr, is ignored.
 func (t *tracker) setDatabase(raftTable string, original dict.Name) {
-	f := t.files[raftTable]
-	if f != nil && f.Path == original.Map && dict.DatabaseSuffix(original.Type) != "" {
-		f.database = original
+	file := t.files[raftTable]
+	hasDatabase := dict.DatabaseSuffix(original.Type) != ""
+	if file != nil && file.Path == original.Map && hasDatabase {
+		file.database = original
 	}
 }
 
-// checkDatabase sets WasRebuilt of an unchanged text that differs from its base, if the database now has the entries of that text. It reads
-// the files only after a change of the database.
-func (t *tracker) checkDatabase(f *trackedFile) error {
-	previous := f.DatabaseStamp
-	current, exists := stampOfDatabase(f.database)
-	if !exists || current == previous {
+// detectRebuild sets file.WasRebuilt if postmap has turned an old difference into an edit. The caller has checked that the text is
+// unchanged. The first case that applies decides:
+//
+//	the database is missing or unchanged   no rebuild; neither file is read
+//	the text equals the base               no rebuild, because there is no difference
+//	a file is unreadable                   a rebuild if the text is newer than the previous database
+//	the database equals the base           no rebuild
+//	the database equals the text           a rebuild
+//	the database equals neither            no rebuild, as after "postmap -i"
+func (t *tracker) detectRebuild(file *trackedFile) error {
+	previousStamp := file.DatabaseStamp
+	currentStamp, exists := stampOfDatabase(file.database)
+	if !exists || currentStamp == previousStamp {
 		return nil
 	}
-	f.DatabaseStamp = current
+	file.DatabaseStamp = currentStamp
 
-	// If the agent may not read the files, only their times show that postmap was overdue. Root can then compare the entries.
-	wasOverdue := previous != stamp{} && previous.Modified < f.Modified
-	inText, err := t.read(f.AdoptedFile)
+	// If the agent may not read a file, it can only guess from the modification times. "postraft adopt" runs as root, and compares the entries.
+	hasPreviousStamp := previousStamp != stamp{}
+	textWasNewer := hasPreviousStamp && previousStamp.Modified < file.Modified
+
+	textEntries, err := t.read(file.AdoptedFile)
 	if err != nil {
-		f.WasRebuilt = wasOverdue
+		file.WasRebuilt = textWasNewer
 		return nil
 	}
-	if f.isBase(inText) {
+	if file.matchesBase(textEntries) {
 		return nil
 	}
-	inDatabase, err := t.read(api.AdoptedFile{Database: f.database.String(), NoUTF8: f.NoUTF8})
+	databaseEntries, err := t.read(api.AdoptedFile{Database: file.database.String(), NoUTF8: file.NoUTF8})
 	if err != nil {
-		f.WasRebuilt = wasOverdue
+		file.WasRebuilt = textWasNewer
 		return nil
 	}
-	if f.isBase(inDatabase) {
-		// If the raft table came from another relay, only the database has the base. A rebuild would destroy it.
-		return t.store.saveBase(f.Table, inDatabase)
+	if file.matchesBase(databaseEntries) {
+		// If another relay has filled the raft table, only the database contains the base. Save the base before a rebuild overwrites it.
+		return t.store.saveBase(file.Table, databaseEntries)
 	}
-	f.WasRebuilt = inDatabase.Digest() == inText.Digest()
+	file.WasRebuilt = databaseEntries.Digest() == textEntries.Digest()
 	return nil
 }
 
-// stampOfDatabase returns the version of a database. Postfix 3.11 can redirect the types hash and btree to lmdb or cdb, so the newest of the
+// stampOfDatabase returns the stamp of a database. Postfix 3.11 can redirect the types hash and btree to lmdb or cdb, so the newest of the
 // possible files counts.
 func stampOfDatabase(database dict.Name) (newest stamp, exists bool) {
 	if database.Map == "" {
 		return stamp{}, false
 	}
 	for _, databaseType := range []string{database.Type, "lmdb", "cdb"} {
-		version, err := stampOf(database.Map + dict.DatabaseSuffix(databaseType))
-		if err == nil && version.Modified >= newest.Modified {
-			newest = version
+		candidate, err := stampOf(database.Map + dict.DatabaseSuffix(databaseType))
+		if err == nil && candidate.Modified >= newest.Modified {
+			newest = candidate
 			exists = true
 		}
 	}

@@ -1,5 +1,15 @@
 package adopted
 
+// After a migration, the tracker warns about edits of a Postfix table that its raft table lacks. These tests cover a table whose files already
+// disagreed at the migration. They use three versions of its entries:
+//
+//	text       the source file, such as /etc/postfix/virtual, with lines such as "a 1"
+//	database   the file that postmap builds from the text, and that the migration has imported, such as virtual.db
+//	table      the raft table, whose entries setTable takes as "a=1 b=2"
+//
+// The rule is that the difference causes no warning until postmap rebuilds the database from the text. Each call of wantWarning runs one check
+// of the tracker. Its arguments are a label for the moment, and a part of the expected warning.
+
 import (
 	"os"
 	"path/filepath"
@@ -12,21 +22,25 @@ import (
 	"postraft/ops/api"
 )
 
-// An indexedSite is a trackedSite whose file has a database. That is a text file too, so that these tests need no Postfix.
-type indexedSite struct {
+// noWarning makes wantWarning fail if there is any warning.
+const noWarning = ""
+
+// A databaseSite adds a database to the text, the table and the tracker of a trackedSite. The database has the format of a text, so that
+// these tests need no Postfix.
+type databaseSite struct {
 	*trackedSite
 	clock     time.Time // advances with each write, so that no test depends on the resolution of file times
 	isPrivate bool      // the agent can read neither file
-	reads     int
+	reads     int       // how often the tracker has read a file
 }
 
-// newIndexedSite returns a site that has just been migrated: its table has the entries of its database.
-func newIndexedSite(t *testing.T, prepare func(*indexedSite)) *indexedSite {
-	s := &indexedSite{
+// newDatabaseSite returns a site that has just been migrated: its table has the entries of its database.
+func newDatabaseSite(t *testing.T, writeFiles func(*databaseSite)) *databaseSite {
+	s := &databaseSite{
 		trackedSite: &trackedSite{t: t, path: filepath.Join(t.TempDir(), "virtual")},
 		clock:       time.Unix(1_700_000_000, 0),
 	}
-	prepare(s)
+	writeFiles(s)
 	imported, err := ReadEntries(api.AdoptedFile{Path: s.path + ".db", Type: dict.TypeHash})
 	if err != nil {
 		t.Fatal(err)
@@ -37,14 +51,16 @@ func newIndexedSite(t *testing.T, prepare func(*indexedSite)) *indexedSite {
 	}
 	s.setTable(strings.Join(entries, " "))
 	s.restart()
-	if err := s.tracker.track(api.AdoptedFile{Table: "t", Path: s.path, Type: dict.TypeHash, Digest: imported.Digest().String()}); err != nil {
+	text := api.AdoptedFile{Table: "t", Path: s.path, Type: dict.TypeHash, Digest: imported.Digest().String()}
+	if err := s.tracker.track(text); err != nil {
 		t.Fatal(err)
 	}
 	s.tracker.setDatabase("t", dict.Name{Type: "hash", Map: s.path})
 	return s
 }
 
-func (s *indexedSite) restart() {
+// restart replaces the tracker, as a restart of the agent does.
+func (s *databaseSite) restart() {
 	s.trackedSite.restart()
 	s.tracker.setDatabase("t", dict.Name{Type: "hash", Map: s.path})
 	s.tracker.read = func(file api.AdoptedFile) (*packed.Table, error) {
@@ -59,114 +75,128 @@ func (s *indexedSite) restart() {
 	}
 }
 
-// writeFile writes the text if suffix is empty, and otherwise the database.
-func (s *indexedSite) writeFile(suffix, text string) {
+func (s *databaseSite) writeText(entries string) {
+	s.writeFile(s.path, entries)
+}
+
+func (s *databaseSite) writeDatabase(entries string) {
+	s.writeFile(s.path+".db", entries)
+}
+
+// writeFile writes a file with a later modification time than all previous files.
+func (s *databaseSite) writeFile(path, text string) {
 	s.clock = s.clock.Add(time.Second)
-	if err := os.WriteFile(s.path+suffix, []byte(text), 0o644); err != nil {
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		s.t.Fatal(err)
 	}
-	if err := os.Chtimes(s.path+suffix, s.clock, s.clock); err != nil {
+	if err := os.Chtimes(path, s.clock, s.clock); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-func (s *indexedSite) postmap() {
+// postmap rebuilds the database from the text.
+func (s *databaseSite) postmap() {
 	text, err := os.ReadFile(s.path)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.writeFile(".db", string(text))
+	s.writeDatabase(string(text))
 }
 
-func withNewerText(s *indexedSite) {
-	s.writeFile(".db", "a 1\nc 3\n")
-	s.writeFile("", "a 1\nb 2\nc 3\n")
+// withNewerText writes the files of a site on which somebody has added "b" to the text, and forgotten postmap.
+func withNewerText(s *databaseSite) {
+	s.writeDatabase("a 1\nc 3\n")
+	s.writeText("a 1\nb 2\nc 3\n")
 }
 
-func withOlderText(s *indexedSite) {
-	s.writeFile("", "a 1\nc 3\n")
-	s.writeFile(".db", "a 1\nb 2\nc 3\n")
+// withOlderText writes the files of a site on which a program has added "b" only to the database, with "postmap -i".
+func withOlderText(s *databaseSite) {
+	s.writeText("a 1\nc 3\n")
+	s.writeDatabase("a 1\nb 2\nc 3\n")
 }
 
-// TestTracker_ForgottenPostmap ensures that a line which the database lacked at the migration is reported from the next postmap on, even
-// across a restart, and only until the table has it.
+// TestTracker_ForgottenPostmap ensures that the warning about "b" starts with postmap, survives a restart, and ends once the table has "b".
 func TestTracker_ForgottenPostmap(t *testing.T) {
-	s := newIndexedSite(t, withNewerText)
-	s.expect("after the migration", "")
+	s := newDatabaseSite(t, withNewerText)
+	s.wantWarning("after the migration", noWarning)
 	s.postmap()
-	s.expect("after postmap", "only after the migration, and postmap does not update the table (1 added, 0 changed, 0 deleted)")
+	s.wantWarning("after postmap", "only after the migration, and postmap does not update the table (1 added, 0 changed, 0 deleted)")
 	s.restart()
-	s.expect("after a restart", "1 added")
+	s.wantWarning("after a restart", "1 added")
 
 	s.setTable("a=1 b=2 c=3")
-	s.expect("after the repair", "")
+	s.wantWarning("after the repair", noWarning)
+
+	// The tracker must not report "b" a second time, but must still report a new edit.
 	s.setTable("a=1 c=3")
 	s.postmap()
-	s.expect("after a deletion from the table, and another postmap", "")
-	s.writeFile("", "a 1\nb 2\nc 3\nd 4\n")
-	s.expect("after a later edit", "edited after the migration, and postmap does not update the table (1 added")
+	s.wantWarning("after a deletion from the table, and another postmap", noWarning)
+	s.writeText("a 1\nb 2\nc 3\nd 4\n")
+	s.wantWarning("after a later edit", "edited after the migration, and postmap does not update the table (1 added")
 }
 
-// TestTracker_PostmapBeforeFirstCheck ensures that a rebuild is found without an earlier version of the database, as after an upgrade.
+// TestTracker_PostmapBeforeFirstCheck ensures that a rebuild is detected even if the tracker never saw the old database, as after an upgrade.
 func TestTracker_PostmapBeforeFirstCheck(t *testing.T) {
-	s := newIndexedSite(t, withNewerText)
+	s := newDatabaseSite(t, withNewerText)
 	s.postmap()
-	s.expect("after postmap", "1 added")
+	s.wantWarning("after postmap", "1 added")
 }
 
-// TestTracker_OlderText ensures that the entries which only the database has count as deleted only once it is rebuilt from the text.
+// TestTracker_OlderText ensures that "b" counts as deleted only after postmap, and not after other writes to the database.
 func TestTracker_OlderText(t *testing.T) {
-	s := newIndexedSite(t, withOlderText)
-	s.expect("after the migration", "")
-	s.writeFile(".db", "a 1\nb 2\nc 3\n")
-	s.expect("after a restore of the same database", "")
-	s.writeFile(".db", "a 1\nb 2\nc 3\nd 4\n")
-	s.expect("after postmap -i", "")
+	s := newDatabaseSite(t, withOlderText)
+	s.wantWarning("after the migration", noWarning)
+	s.writeDatabase("a 1\nb 2\nc 3\n")
+	s.wantWarning("after a restore of the same database", noWarning)
+	s.writeDatabase("a 1\nb 2\nc 3\nd 4\n")
+	s.wantWarning("after postmap -i", noWarning)
 	s.postmap()
-	s.expect("after postmap", "(0 added, 0 changed, 1 deleted)")
+	s.wantWarning("after postmap", "(0 added, 0 changed, 1 deleted)")
 }
 
-// TestTracker_BaseFromDatabase ensures that a relay whose files were outdated does not restore an entry that the cluster has deleted.
-func TestTracker_BaseFromDatabase(t *testing.T) {
-	s := newIndexedSite(t, withNewerText)
+// TestTracker_EntryDeletedByCluster ensures that only "b" counts as added. The table lacks "c" too, but the database contained "c" at the
+// migration, so the cluster has deleted it on purpose.
+func TestTracker_EntryDeletedByCluster(t *testing.T) {
+	s := newDatabaseSite(t, withNewerText)
 	s.setTable("a=1")
-	s.expect("after the migration", "")
+	s.wantWarning("after the migration", noWarning)
 	s.postmap()
-	s.expect("after postmap", "(1 added, 0 changed, 0 deleted)")
+	s.wantWarning("after postmap", "(1 added, 0 changed, 0 deleted)")
 }
 
 // TestTracker_PostmapOnHealthySite ensures that postmap alone raises no alarm, and that files are not read while they are unchanged.
 func TestTracker_PostmapOnHealthySite(t *testing.T) {
-	s := newIndexedSite(t, func(s *indexedSite) {
-		s.writeFile("", "a 1\nb 2\n")
+	s := newDatabaseSite(t, func(s *databaseSite) {
+		s.writeText("a 1\nb 2\n")
 		s.postmap()
 	})
-	s.expect("after the migration", "")
+	s.wantWarning("after the migration", noWarning)
 	s.setTable("a=9")
 	s.postmap()
-	s.expect("after a change of the table, and postmap", "")
+	s.wantWarning("after a change of the table, and postmap", noWarning)
 
 	s.reads = 0
 	s.restart()
-	s.expect("after a restart", "")
+	s.wantWarning("after a restart", noWarning)
 	if s.reads > 0 {
 		t.Errorf("unchanged files were read %d times", s.reads)
 	}
 }
 
-// TestTracker_PostmapOnPrivateFiles ensures that files which the agent cannot read are reported only if postmap was overdue.
+// TestTracker_PostmapOnPrivateFiles ensures that, if the agent cannot read the files, postmap causes a warning only if the text was newer than
+// the database.
 func TestTracker_PostmapOnPrivateFiles(t *testing.T) {
 	for name, test := range map[string]struct {
-		prepare func(*indexedSite)
-		want    string
+		writeFiles func(*databaseSite)
+		want       string
 	}{
-		"newer text": {prepare: withNewerText, want: "cannot read"},
-		"older text": {prepare: withOlderText},
+		"newer text": {writeFiles: withNewerText, want: "cannot read"},
+		"older text": {writeFiles: withOlderText, want: noWarning},
 	} {
-		s := newIndexedSite(t, test.prepare)
+		s := newDatabaseSite(t, test.writeFiles)
 		s.isPrivate = true
-		s.expect(name+", after the migration", "")
+		s.wantWarning(name+", after the migration", noWarning)
 		s.postmap()
-		s.expect(name+", after postmap", test.want)
+		s.wantWarning(name+", after postmap", test.want)
 	}
 }

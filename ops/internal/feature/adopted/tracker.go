@@ -152,7 +152,7 @@ func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 	case current == f.stamp:
 		f.WasRemoved = false // The base itself may have been moved back.
 		if !f.WasRebuilt {
-			saveErr = errors.Join(saveErr, t.checkDatabase(f))
+			saveErr = errors.Join(saveErr, t.detectRebuild(f))
 		}
 		if !f.WasRebuilt {
 			return saveErr
@@ -197,16 +197,16 @@ func (t *tracker) saveBase(f *trackedFile, table *fsm.Table) error {
 
 // findBase returns the entries of the base, or nil if neither the table nor the file still has them.
 func (t *tracker) findBase(f *trackedFile, table *fsm.Table) *packed.Table {
-	if entries := table.Permanent(); f.isBase(entries) {
+	if entries := table.Permanent(); f.matchesBase(entries) {
 		return entries
 	}
-	if entries, err := t.read(f.AdoptedFile); err == nil && f.isBase(entries) {
+	if entries, err := t.read(f.AdoptedFile); err == nil && f.matchesBase(entries) {
 		return entries
 	}
 	return nil
 }
 
-func (f *trackedFile) isBase(entries *packed.Table) bool {
+func (f *trackedFile) matchesBase(entries *packed.Table) bool {
 	return entries.Digest().String() == f.Digest
 }
 
@@ -222,7 +222,7 @@ func (t *tracker) readEdit(f *trackedFile, current stamp) {
 // compareWith makes the trial merge. It stays empty if the file has the entries of its base, as after an edit of a comment.
 func (f *trackedFile) compareWith(table *fsm.Table) {
 	f.tableVersion = table.Version
-	if f.edit.File != nil && !f.isBase(f.edit.File) {
+	if f.edit.File != nil && !f.matchesBase(f.edit.File) {
 		f.merge = f.edit.ApplyTo(table)
 	}
 }

@@ -50,8 +50,8 @@ func (s *trackedSite) setTable(entries string) {
 	s.table.Version = s.version
 }
 
-// expect fails unless the finding about the file contains a text, or there is none and the text is empty. It returns the finding.
-func (s *trackedSite) expect(when, want string) string {
+// wantWarning fails unless the finding about the file contains a text, or there is none and the text is empty. It returns the finding.
+func (s *trackedSite) wantWarning(when, want string) string {
 	s.t.Helper()
 	if err := s.tracker.check(func(api.AdoptedFile) bool { return s.isManaged }); err != nil {
 		s.t.Fatal(err)
@@ -72,31 +72,31 @@ func (s *trackedSite) expect(when, want string) string {
 func TestTracker(t *testing.T) {
 	s := newTrackedSite(t)
 	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
-	s.expect("at first", "")
+	s.wantWarning("at first", "")
 	s.write("# generated again\na: 1\n")
-	s.expect("after a new comment", "")
+	s.wantWarning("after a new comment", "")
 
 	s.write("a: 1\nb: 2\n")
-	s.expect("after a new entry", "watch_file = {aliases:t="+s.path+"}")
+	s.wantWarning("after a new entry", "watch_file = {aliases:t="+s.path+"}")
 	s.setTable("a=3 put=1")
 	s.restart()
-	if got := s.expect("after a put and a restart", "(1 added, 0 changed, 0 deleted)"); strings.Contains(got, "watch_file") {
+	if got := s.wantWarning("after a put and a restart", "(1 added, 0 changed, 0 deleted)"); strings.Contains(got, "watch_file") {
 		t.Errorf("the advice would delete an entry: %s", got)
 	}
 	s.isManaged = true
-	s.expect("with watch_file", "")
+	s.wantWarning("with watch_file", "")
 	s.isManaged = false
 
 	s.setTable("a=1 b=2 put=1")
-	s.expect("after the same change of the table", "")
+	s.wantWarning("after the same change of the table", "")
 	s.setTable("a=1 put=1")
-	s.expect("after the next change of the table", "")
+	s.wantWarning("after the next change of the table", "")
 	s.write("b: 2\n")
-	s.expect("after the next edit", "(0 added, 0 changed, 1 deleted)")
+	s.wantWarning("after the next edit", "(0 added, 0 changed, 1 deleted)")
 	if err := os.Remove(s.path); err != nil {
 		t.Fatal(err)
 	}
-	s.expect("without the file", "")
+	s.wantWarning("without the file", "")
 }
 
 // TestTracker_RecreatedFile ensures that a file which is removed and created again deletes and changes nothing, even across a restart,
@@ -106,24 +106,24 @@ func TestTracker_RecreatedFile(t *testing.T) {
 	s.write("a: 1\nb: 1\nc: 1\n")
 	s.setTable("a=1 b=1 c=1")
 	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
-	s.expect("at first", "")
+	s.wantWarning("at first", "")
 	recreate := func(text string) {
 		if err := os.Remove(s.path); err != nil {
 			t.Fatal(err)
 		}
-		s.expect("without the file", "")
+		s.wantWarning("without the file", "")
 		s.restart()
 		s.write(text)
 	}
 
 	recreate("a: stub\nb: 1\n")
-	s.expect("with a stub", "")
+	s.wantWarning("with a stub", "")
 	s.write("a: stub\nb: 22\n")
-	if advice := s.expect("after an edit of the stub", "(0 added, 1 changed, 0 deleted)"); strings.Contains(advice, "--yes") {
+	if advice := s.wantWarning("after an edit of the stub", "(0 added, 1 changed, 0 deleted)"); strings.Contains(advice, "--yes") {
 		t.Errorf("the advice skips the confirmation: %s", advice)
 	}
 	recreate("a: 1\nlist: 1\n")
-	s.expect("with a new entry", "replaced after the migration, and newaliases does not update the table (1 added, 0 changed, 0 deleted)")
+	s.wantWarning("with a new entry", "replaced after the migration, and newaliases does not update the table (1 added, 0 changed, 0 deleted)")
 }
 
 // TestTracker_Database ensures that a changed database is reported until its table changes.
@@ -132,18 +132,18 @@ func TestTracker_Database(t *testing.T) {
 	if err := s.tracker.track(api.AdoptedFile{Table: "t", Path: s.path, Database: "hash:/lists"}); err != nil {
 		t.Fatal(err)
 	}
-	s.expect("at first", "")
+	s.wantWarning("at first", "")
 	s.write("\x00larger database")
-	s.expect("after a change of the database", "--repair")
+	s.wantWarning("after a change of the database", "--repair")
 	s.setTable("d=4")
-	s.expect("after an import", "")
+	s.wantWarning("after an import", "")
 }
 
 // TestTracker_RetriesStore ensures that a repair, which reads the store, learns of an edit that was noticed while writes failed.
 func TestTracker_RetriesStore(t *testing.T) {
 	s := newTrackedSite(t)
 	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
-	s.expect("at first", "")
+	s.wantWarning("at first", "")
 
 	store := s.tracker.store
 	s.tracker.store = Store(s.path) // This is no directory.
@@ -153,7 +153,7 @@ func TestTracker_RetriesStore(t *testing.T) {
 	}
 
 	s.tracker.store = store
-	s.expect("once the store works again", "1 added")
+	s.wantWarning("once the store works again", "1 added")
 	originals, err := store.Originals()
 	if err != nil || len(originals) != 1 || !originals[0].IsEdited {
 		t.Errorf("the store has %+v, %v; want one edited file", originals, err)
@@ -164,10 +164,10 @@ func TestTracker_RetriesStore(t *testing.T) {
 func TestTracker_UnreadableFile(t *testing.T) {
 	s := newTrackedSite(t)
 	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
-	s.expect("at first", "")
+	s.wantWarning("at first", "")
 	s.tracker.read = func(api.AdoptedFile) (*packed.Table, error) { return nil, os.ErrPermission }
 	s.write("# generated again\na: 1\n")
-	s.expect("after a rewrite", "cannot read")
+	s.wantWarning("after a rewrite", "cannot read")
 
 	found := new(Monitor).editFinding(s.tracker.files["t"], "")
 	if strings.Contains(found.Summary, "differs") || found.Impact != api.ImpactUnknown {

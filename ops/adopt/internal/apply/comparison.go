@@ -1,0 +1,141 @@
+package apply
+
+// A migration tests a name such as proxy:raft:virtual by looking up the same keys twice: through Postfix, and directly in the raft table.
+// Some of the keys exist in the raft table, and some are missing from it. Normally, all answers must be equal. But a healthy relay can give
+// other answers for these reasons, and the test must not fail because of them:
+//
+//   - The raft table is synchronized from an SQL or LDAP table, which is called its original. Postfix's lookup can reach the original,
+//     whose entries may have changed since the last sync.
+//   - The raft table is stale: it may lack recent changes. The relay then defers an unknown recipient with a temporary failure.
+//   - The SQL or LDAP server of another table has had an outage. The relay then defers an unknown recipient in every table.
+//
+// chooseComparison decides how much can be compared, and verifyName makes the comparison.
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/api"
+)
+
+// A comparison says how much of Postfix's answers must equal those of a raft table.
+type comparison int
+
+const (
+	// compareAllKeys requires equal answers for both existing and missing keys.
+	compareAllKeys comparison = iota
+
+	// compareExistingKeys requires equal answers for the keys that exist in the raft table. Postfix is not queried for missing keys.
+	compareExistingKeys
+
+	// probeAndCompareExistingKeys also requires that a lookup of probeKey does not fail. This tests even an empty table.
+	probeAndCompareExistingKeys
+
+	// lookUpExistingKeys requires only that the lookups of existing keys do not fail. Postfix's answers are ignored.
+	lookUpExistingKeys
+)
+
+// verifyName fails unless Postfix gets the answers of a table's raft table under the given name.
+func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, name string) error {
+	sample, err := r.sampleOf(ctx, t)
+	if err != nil {
+		return err
+	}
+	raftTable := t.AnsweredBy()
+	askRaft := func(keys []string) ([]load.Answer, error) {
+		return load.Raft(ctx, r.config.Agent, raftTable, keys, r.Host.Settings.UTF8())
+	}
+	askPostfix := verify.AskPostfix(ctx, r.postfix, name)
+
+	var actual verify.Lookup
+	switch r.chooseComparison(ctx, p, raftTable, name) {
+	case compareAllKeys:
+		actual = askPostfix
+	case compareExistingKeys:
+		actual = askPostfixForExistingKeys(askRaft, askPostfix)
+	case probeAndCompareExistingKeys:
+		if _, err := askPostfix([]string{probeKey}); err != nil {
+			return err
+		}
+		actual = askPostfixForExistingKeys(askRaft, askPostfix)
+	case lookUpExistingKeys:
+		actual = askPostfixForErrorsOnly(askRaft, askPostfix)
+	}
+	return compareAnswers(name, sample, actual, askRaft)
+}
+
+// chooseComparison returns the strictest comparison that a healthy relay passes when Postfix looks up a raft table under the given name.
+func (r *Relay) chooseComparison(ctx context.Context, p *plan.Plan, raftTable, name string) comparison {
+	tablesToMigrate := p.Shared()
+	originalsOnServers := p.Originals(tablesToMigrate) // by raft table, including those of earlier migrations
+	_, hasOriginalOnServer := originalsOnServers[raftTable]
+	namesRaftTable := strings.HasPrefix(name, observe.RaftPrefix)
+	isStale, hasFallbackCopies := r.causesOfDeferral(ctx, raftTable)
+	relayUsesServers := len(originalsOnServers) > 0 || hasFallbackCopies
+
+	switch {
+	case hasOriginalOnServer && namesRaftTable:
+		return lookUpExistingKeys // The answers may come from the original.
+	case hasOriginalOnServer || isStale:
+		return compareExistingKeys // A missing key may be found in the original, or be deferred.
+	case relayUsesServers:
+		return probeAndCompareExistingKeys // A missing key may be deferred because of an outage.
+	default:
+		return compareAllKeys
+	}
+}
+
+// causesOfDeferral queries the agent for two reasons why a missing key may be deferred. The raft table may be stale, for example because an
+// import was refused. Or the relay may have fallback copies, which are raft tables that answer during the outage of an SQL or LDAP server.
+func (r *Relay) causesOfDeferral(ctx context.Context, raftTable string) (isStale, hasFallbackCopies bool) {
+	status, err := r.config.Agent.Status(ctx)
+	if err != nil {
+		return false, false // The lookups that follow report the failure of the agent.
+	}
+	isStale = slices.ContainsFunc(status.StaleTables, func(stale api.StaleTable) bool { return stale.Table == raftTable })
+	return isStale, len(status.Fallbacks) > 0
+}
+
+// askPostfixForExistingKeys returns a lookup that gives Postfix's answer for each key that exists in the raft table, and "not found" for
+// each other key.
+func askPostfixForExistingKeys(askRaft, askPostfix verify.Lookup) verify.Lookup {
+	return func(keys []string) ([]load.Answer, error) {
+		answers, err := askRaft(keys)
+		if err != nil {
+			return nil, err
+		}
+		var existingKeys []string
+		var positions []int // the index of each existing key in keys
+		for i, answer := range answers {
+			if answer.Found {
+				existingKeys = append(existingKeys, keys[i])
+				positions = append(positions, i)
+			}
+		}
+		fromPostfix, err := askPostfix(existingKeys)
+		if err != nil {
+			return nil, err
+		}
+		for i, position := range positions {
+			answers[position] = fromPostfix[i]
+		}
+		return answers, nil
+	}
+}
+
+// askPostfixForErrorsOnly returns a lookup that fails if Postfix cannot look up the existing keys, and otherwise gives the answers of the
+// raft table.
+func askPostfixForErrorsOnly(askRaft, askPostfix verify.Lookup) verify.Lookup {
+	askForExistingKeys := askPostfixForExistingKeys(askRaft, askPostfix)
+	return func(keys []string) ([]load.Answer, error) {
+		if _, err := askForExistingKeys(keys); err != nil {
+			return nil, err
+		}
+		return askRaft(keys)
+	}
+}
