@@ -1,9 +1,12 @@
 package tables
 
-// This file finds out what a restore has changed, for Filter.ExpandRestores.
+// This file lets the history show what a restore has really changed, for Filter.ExpandRestores.
 //
-// A restore replaces whole tables, even those that it leaves as they were. For each of them, the history has one record with the previous
-// version. Comparing that version with the result of the restore turns the record into one of these:
+// A restore replaces whole tables, even tables that it leaves as they were, and the history has one record for each. So restoring one alias
+// from a snapshot of eight tables gives eight records, none of which names the alias.
+//
+// Each record holds the previous version of its table. To "expand" the record is to compare the previous version with the result of the
+// restore, and to show this in its place:
 //
 //	no entry differs          nothing
 //	a few entries differ      one record for each, as for a put or a delete
@@ -22,41 +25,54 @@ import (
 // maxExpandedEntries is how many entries of one table a restore may change before they are only counted.
 const maxExpandedEntries = 20
 
-// isRestoreOfTable reports whether a restore or an undo has replaced a table that existed.
+// isRestoreOfTable reports whether a record says that a snapshot restore, a table restore or an undo has replaced an existing table.
 func isRestoreOfTable(record fsm.TableRecord) bool {
-	replacesTable := record.Whole && record.Before != nil && !record.Dropped
-	return replacesTable && slices.Contains([]fsm.Way{fsm.WaySnapshot, fsm.WayRestore, fsm.WayUndo}, record.Way)
+	coversWholeTable := record.Whole
+	existedBeforeAndAfter := record.Before != nil && !record.Dropped
+	isRestoreOrUndo := record.Way == fsm.WaySnapshot || record.Way == fsm.WayRestore || record.Way == fsm.WayUndo
+	return coversWholeTable && existedBeforeAndAfter && isRestoreOrUndo
 }
 
-// expandRestore returns the records that take the place of one for which isRestoreOfTable holds, with the last key first. The record stays
-// as it is if the history lacks the result of the restore, or if the restore has changed the type or the key folding of the table.
+// expandRestore returns the records to show in place of the record of a restore. The caller has checked isRestoreOfTable.
 func (n Node) expandRestore(state *fsm.State, record fsm.TableRecord) []fsm.TableRecord {
 	after, isKnown := n.FSM().History().At(state, record.Table, record.Index)
 	if !isKnown || !hasSameKindOfKeys(record.Before, after) {
+		// The versions cannot be compared: the history lacks the result, or the restore has changed the type or the key folding.
 		return []fsm.TableRecord{record}
 	}
-	owns := n.Owner(record.Table)
-	changes := changeset.Filter(changeset.Between(record.Before, after), func(change fsm.Change) bool { return owns(change.Key) })
 
-	// The key of a rule is only its line number.
+	// A caller whose token is limited to some domains must not see the keys of other domains, nor even their number.
+	isInCallersDomains := n.Owner(record.Table)
+	isVisible := func(change fsm.Change) bool { return isInCallersDomains(change.Key) }
+	changes := changeset.Filter(changeset.Between(record.Before, after), isVisible)
+
+	summary := withCounts(record, changes)
+	total := summary.Added + summary.Changed + summary.Removed
+	if total == 0 {
+		return nil
+	}
+	// Rules, as in a regexp table, are only counted, because the key of a rule is just its line number.
 	changesRules := dict.IsPattern(after.Type) && record.Before.Digest() != after.Digest()
-	counted := withCounts(record, changes)
-	total := counted.Added + counted.Changed + counted.Removed
-	if total > maxExpandedEntries || changesRules && total > 0 {
-		return []fsm.TableRecord{counted}
+	if changesRules || total > maxExpandedEntries {
+		return []fsm.TableRecord{summary}
 	}
-
-	var entries []fsm.TableRecord
-	for change := range changes {
-		change.Key = bytes.Clone(change.Key)
-		entry := &fsm.Record{Index: record.Index, Time: record.Time, Origin: record.Origin, Change: change}
-		entries = append(entries, entry.In(record.Table))
-	}
-	slices.Reverse(entries)
-	return entries
+	return recordsByEntry(record, changes)
 }
 
-// withCounts returns a record with the numbers of the added, changed and removed entries among some changes.
+// recordsByEntry returns one record for each change, with the index, time and origin of the restore. The last key comes first, because the
+// history is listed newest first.
+func recordsByEntry(restore fsm.TableRecord, changes iter.Seq[fsm.Change]) []fsm.TableRecord {
+	var records []fsm.TableRecord
+	for change := range changes {
+		change.Key = bytes.Clone(change.Key) // A key is valid only until the next iteration.
+		record := &fsm.Record{Index: restore.Index, Time: restore.Time, Origin: restore.Origin, Change: change}
+		records = append(records, record.In(restore.Table))
+	}
+	slices.Reverse(records)
+	return records
+}
+
+// withCounts returns a copy of the record that counts the changes in its fields Added, Changed and Removed.
 func withCounts(record fsm.TableRecord, changes iter.Seq[fsm.Change]) fsm.TableRecord {
 	for change := range changes {
 		switch {

@@ -1,20 +1,24 @@
 package tables
 
-// This file undoes a snapshot restore on a site that has kept changing, which is what UndoChange.KeepModified asks for.
+// This file undoes a snapshot restore on a site that has kept changing: "postraft undo --keep-modified".
 //
-// A restore covers all tables, so some have usually changed again before it is undone: jails keep banning, and colleagues begin to repair
-// the damage. No such change may block the undo, and none may be lost. So each key keeps its later change if it has one, and otherwise
-// returns to its state before the restore:
+// A restore covers all tables, so some have usually changed again before it is undone: fail2ban keeps banning, and colleagues begin to
+// repair the damage. Invariant: a later change neither blocks the undo nor is lost. A key keeps its later change if it has one, and
+// otherwise returns to its state before the restore:
 //
-//	key     before the restore   after it   now     after the undo
-//	info    ann                  bob        bob     ann
-//	sales   bob                  -          carol   carol
-//	jobs    -                    -          eve     eve
+//	key     before the restore   after the restore   current   after the undo
+//	info    ann                  bob                 bob       ann
+//	sales   bob                  -                   carol     carol
+//	jobs    -                    -                   eve       eve
 //
-// A tablePart is what the restore has done to one table. Its fields before, after and current are the first three of these columns.
+// A "part" (tablePart) is what the restore has done to one table. Its fields before, after and current are the first three versions above.
+// The steps for each part are:
 //
-// Some tables cannot be merged by key, such as a regexp table whose rules were edited, or a table that was dropped since. The undo leaves
-// those as they are, and lists them in Undone.KeptTables.
+//  1. Skip the table if somebody has already reverted it by hand (wasRevertedByHand).
+//  2. Choose the versions for a three-way merge (chooseMerge). If the table cannot be merged by key, such as a regexp table whose rules
+//     were edited, leave it as it is and list it in Undone.KeptTables.
+//  3. Exempt the keys whose later change only the history shows (keepReeditedKeys).
+//  4. Merge, as for any other undo (prepareUndo).
 
 import (
 	"errors"
@@ -25,8 +29,16 @@ import (
 	"postraft/ops/tables/internal/changeset"
 )
 
-// planMerge adds the undo of the parts of a restore to the plan. It succeeds even if nothing is left to undo, because the operator runs
-// further commands after this one.
+// A tableMerge has the inputs of the three-way merge that undoes the restore of one table. A key that still has its value from base gets
+// its value from target. Any other key has changed since the restore, and keeps its current value.
+type tableMerge struct {
+	base   *fsm.Table // usually the table after the restore; nil if the undo creates the table
+	target *fsm.Table // usually the table before the restore; nil if the undo drops the table
+	kind   partKind   // of the change from target to base
+}
+
+// planMerge adds the undo of a restore to the plan. It succeeds even if nothing is left to undo, because the printed undo of a restore
+// may have additional commands, which the operator runs next.
 func (op *UndoChange) planMerge(p *Plan, parts []tablePart) error {
 	undone := &p.result.Undone
 	var undos []tableUndo
@@ -37,7 +49,7 @@ func (op *UndoChange) planMerge(p *Plan, parts []tablePart) error {
 		undo, outcome, err := op.prepareMerge(p, part)
 		switch {
 		case errors.Is(err, ErrChanged):
-			if err := op.Guard.Key(part.name, nil); err != nil {
+			if err := op.authorizeWholeTable(part.name); err != nil {
 				return err
 			}
 			undone.KeptTables = append(undone.KeptTables, part.asKeptTable())
@@ -50,40 +62,59 @@ func (op *UndoChange) planMerge(p *Plan, parts []tablePart) error {
 			undone.add(outcome)
 		}
 	}
-	p.way = fsm.WayUndo
+	p.way = fsm.WayUndo // The history labels the change as an undo.
 	return op.planUndos(p, undos, undone.Entries)
 }
 
-// wasRevertedByHand reports whether somebody has dropped a table that the restore has created, or has brought back a table that it has
-// dropped. Whatever has happened to the table after that is a later change, so the undo has nothing to do.
+// authorizeWholeTable returns an error unless the caller may change the table as a whole.
+func (op *UndoChange) authorizeWholeTable(table string) error {
+	return op.Guard.Key(table, nil)
+}
+
+// authorizeKey returns an error unless the caller may change the key.
+func (op *UndoChange) authorizeKey(table string, key []byte) error {
+	return op.Guard.Key(table, key)
+}
+
+// wasRevertedByHand reports whether somebody has already reverted the creation or the drop of a table by the restore.
 func (p *Plan) wasRevertedByHand(part tablePart) bool {
-	if part.kind == createdTable {
+	switch part.kind {
+	case createdTable:
 		return part.current == nil
-	}
-	if part.kind != droppedTable || part.current == nil {
+	case droppedTable:
+		return part.current != nil && p.wasRecreatedAsBefore(part)
+	default:
 		return false
 	}
+}
+
+// wasRecreatedAsBefore reports whether the first change after the restore has recreated a dropped table with its previous content.
+func (p *Plan) wasRecreatedAsBefore(part tablePart) bool {
 	laterChanges := p.changesSince(part)
 	if len(laterChanges) == 0 {
 		return false
 	}
-	recreated, isKnown := p.node.FSM().History().At(p.state, part.name, laterChanges[0].Index)
-	return isKnown && hasSameContent(withoutExpired(part.before, laterChanges[0].Time), recreated)
+	first := laterChanges[0]
+	recreated, isKnown := p.node.FSM().History().At(p.state, part.name, first.Index)
+	return isKnown && hasSameContent(withoutExpired(part.before, first.Time), recreated)
 }
 
-// prepareMerge is prepareUndo for a table that may have changed in any way. It returns ErrChanged if the table cannot be merged.
+// prepareMerge returns the undo of one table, and what to report about it. The error is ErrChanged if the table cannot be merged by key.
 func (op *UndoChange) prepareMerge(p *Plan, part tablePart) (tableUndo, Undone, error) {
-	part, err := part.asChangeOfEntries()
+	merge, err := chooseMerge(part)
 	if err != nil {
 		return tableUndo{}, Undone{}, err
 	}
-	part, reedited := p.withoutReeditedKeys(part)
-	undo, outcome, err := op.prepareUndo(p, part)
+	var reeditedKeys []string
+	if merge.kind == replacedEntries {
+		merge.target, reeditedKeys = keepReeditedKeys(merge, part.current, p.changesSince(part))
+	}
+	undo, outcome, err := op.prepareUndo(p, merge.asPart(part))
 	if err != nil {
 		return tableUndo{}, Undone{}, err
 	}
-	for _, key := range reedited {
-		if err := op.Guard.Key(part.name, []byte(key)); err != nil {
+	for _, key := range reeditedKeys {
+		if err := op.authorizeKey(part.name, []byte(key)); err != nil {
 			return tableUndo{}, Undone{}, err
 		}
 		outcome.keep(Target{Table: part.name, Key: []byte(key)})
@@ -91,76 +122,98 @@ func (op *UndoChange) prepareMerge(p *Plan, part tablePart) (tableUndo, Undone, 
 	return undo, outcome, nil
 }
 
-// asChangeOfEntries lets an empty table stand for the missing one, if the restore has created or dropped a table that has changed since.
-// The undo then adds and deletes entries, whereas dropping or replacing the table would lose those changes. The error is ErrChanged if the
-// table no longer has the kind of keys that the restore has left.
-func (part tablePart) asChangeOfEntries() (tablePart, error) {
-	if part.kind == droppedTable && part.current == nil {
-		return part, nil
-	}
-	if part.kind == droppedTable {
-		part.after = emptyLike(part.before)
-		part.kind = kindOfReplacement(part.before, part.after)
-	}
-	if !hasSameKindOfKeys(part.after, part.current) {
-		return tablePart{}, changedError(part.name)
-	}
-	if part.kind != createdTable {
-		return part, nil
-	}
+// chooseMerge returns the merge that undoes the restore of one table. The error is ErrChanged if the table has since been dropped, or has
+// been given another type or key folding.
+//
+// Dropping or replacing a table would lose the entries that were written to it after the restore. So if the restore has created or dropped
+// a table that was written later, an empty table stands for "no table", and the undo adds and deletes single entries.
+func chooseMerge(part tablePart) (tableMerge, error) {
+	switch {
+	case part.kind == droppedTable && part.current == nil:
+		return tableMerge{base: nil, target: part.before, kind: droppedTable}, nil
 
-	if changeset.HasAny(changeset.Filter(changeset.Between(part.after, part.current), writesValue)) {
-		part.before = emptyLike(part.after)
-		part.kind = kindOfReplacement(part.before, part.after)
-	} else {
-		// At most deletions have followed, and dropping the table keeps those. An empty table would bounce mail that a missing one defers.
-		part.after = part.current
+	case part.kind == droppedTable:
+		// Somebody has created the table again, so the undo adds the previous entries to the new table.
+		empty := emptyLike(part.before)
+		if !hasSameKindOfKeys(empty, part.current) {
+			return tableMerge{}, changedError(part.name)
+		}
+		return tableMerge{base: empty, target: part.before, kind: kindOfReplacement(part.before, empty)}, nil
+
+	case !hasSameKindOfKeys(part.after, part.current):
+		return tableMerge{}, changedError(part.name)
+
+	case part.kind == createdTable && hasLaterWrites(part):
+		// The undo deletes only the entries that came from the snapshot.
+		empty := emptyLike(part.after)
+		return tableMerge{base: part.after, target: empty, kind: kindOfReplacement(empty, part.after)}, nil
+
+	case part.kind == createdTable:
+		// At most deletions have followed, so the undo drops the table. An empty table would bounce mail, whereas a missing one defers it.
+		return tableMerge{base: part.current, target: nil, kind: createdTable}, nil
+
+	default:
+		return tableMerge{base: part.after, target: part.before, kind: part.kind}, nil
 	}
-	return part, nil
 }
 
-// writesValue reports whether a change does more than delete an entry or end its temporary value.
-func writesValue(change fsm.Change) bool {
-	return change.New != nil && !change.NewItem().Equal(change.OldItem().WithoutTemporary())
+// asPart returns the merge in the form that prepareUndo takes: a change from target to base, in the table of the original part.
+func (merge tableMerge) asPart(original tablePart) tablePart {
+	part := original
+	part.before = merge.target
+	part.after = merge.base
+	part.kind = merge.kind
+	return part
 }
 
-// withoutReeditedKeys takes those keys out of the undo of a hash table that people have edited back to what the restore has left. For
-// example, the restore deletes an alias, and a colleague adds it again, but then deletes it because its owner has left. The three versions
-// of the table do not show that change, but the history does.
-func (p *Plan) withoutReeditedKeys(part tablePart) (reduced tablePart, keys []string) {
-	if part.kind != replacedEntries {
-		return part, nil
+// hasLaterWrites reports whether an entry was added or modified after the restore. Deleting an entry or ending its temporary value does
+// not count.
+func hasLaterWrites(part tablePart) bool {
+	isWrite := func(change fsm.Change) bool {
+		return change.New != nil && !change.NewItem().Equal(change.OldItem().WithoutTemporary())
 	}
-	editor := part.before.EditItems()
-	edited := editedValues(p.changesSince(part))
+	return changeset.HasAny(changeset.Filter(changeset.Between(part.after, part.current), isWrite))
+}
+
+// keepReeditedKeys returns a target in which each re-edited key of a hash table keeps its value from base, and a sorted list of the keys.
+//
+// A key is "re-edited" if people have changed it after the restore, and it has ended up with its value from base again. For example, the
+// restore deletes an alias, and a colleague adds it again, but then deletes it because its owner has left. The undo must not revive the
+// alias. Comparing base with current shows no later change, but the history does.
+func keepReeditedKeys(merge tableMerge, current *fsm.Table, laterChanges []fsm.Record) (target *fsm.Table, keys []string) {
+	editor := merge.target.EditItems()
+	edited := editedValues(laterChanges)
 	for _, key := range slices.Sorted(maps.Keys(edited)) {
-		wanted := part.before.Item([]byte(key))
-		restored := part.after.Item([]byte(key)).Permanent
-		current := part.current.Item([]byte(key)).Permanent
-		wasEditedBack := changeset.SameValue(edited[key], restored.Value) && changeset.SameValue(current.Value, restored.Value)
-		if wasEditedBack && !changeset.SameValue(wanted.Permanent.Value, restored.Value) {
-			wanted.Permanent = restored
-			editor.Set([]byte(key), wanted)
+		inBase := merge.base.Item([]byte(key)).Permanent
+		inCurrent := current.Item([]byte(key)).Permanent
+		targetItem := merge.target.Item([]byte(key))
+
+		isReedited := changeset.SameValue(edited[key], inBase.Value) && changeset.SameValue(inCurrent.Value, inBase.Value)
+		undoWouldChangeKey := !changeset.SameValue(targetItem.Permanent.Value, inBase.Value)
+		if isReedited && undoWouldChangeKey {
+			targetItem.Permanent = inBase
+			editor.Set([]byte(key), targetItem)
 			keys = append(keys, key)
 		}
 	}
-	if len(keys) > 0 {
-		part.before = editor.Table()
+	if len(keys) == 0 {
+		return merge.target, nil
 	}
-	return part, keys
+	return editor.Table(), keys
 }
 
-// editedValues returns the permanent value of each key whose last change in some records was a put or a delete. The value of a deleted key
-// is nil. An edit that was undone does not count.
+// editedValues returns, for each key whose last change was a put or a delete, the permanent value that the change has left. The value of a
+// deleted key is nil. The records must be oldest first.
 func editedValues(records []fsm.Record) map[string][]byte {
 	values := map[string][]byte{}
 	for _, record := range records {
-		switch {
-		case record.Whole || !changesPermanentValue(record.Change):
-		case record.Way == fsm.WayCommand:
+		if record.Whole || !changesPermanentValue(record.Change) {
+			continue
+		}
+		if record.Way == fsm.WayCommand {
 			values[string(record.Key)] = record.NewItem().Permanent.Value
-		default:
-			delete(values, string(record.Key))
+		} else {
+			delete(values, string(record.Key)) // Another kind of change, such as an undo, has superseded the edit.
 		}
 	}
 	return values

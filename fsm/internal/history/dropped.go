@@ -2,67 +2,78 @@ package history
 
 // This file limits the memory that dropped tables take.
 //
-// The record of a drop holds the whole table, so that it can be restored. That record is the newest change of its table, which the other
-// limits spare. A script that imports list-0101, list-0102 and so on, and drops each after a day, would therefore fill the memory.
+// The record of a drop holds the whole table, so that the table can be restored. The other limits of the history spare the newest change
+// of each table, which for a dropped table is the drop. A script that imports list-0101, list-0102 and so on, and drops each after a day,
+// would therefore fill the memory.
 //
-// So the history forgets a dropped table once the tables that were dropped after it exceed limits.maxDropped. With a limit of 64 MiB and
-// tables of 10 MB, the last seven remain. The latest drop can always be undone, however large it was.
+// So a dropped table is "displaced" once the tables that were dropped after it take more than maxDropped bytes, and the history then
+// forgets it. With a limit of 64 MiB and tables of 10 MB, the last seven remain. The latest drop is never displaced, however large it was.
+//
+// There is one exception, because an undo is refused unless the history has the records of all tables that its log entry has changed:
+//
+//	log index   change
+//	50          a restore replaces the table "aliases", and drops the table "old"
+//	51 to 80    other tables are dropped, and displace "old"
+//	81          a put changes "aliases"
+//
+// Until index 81, the restore is the newest change of an existing table, and must remain undoable. So "old" stays until then.
 
 import (
 	"cmp"
 	"slices"
 )
 
-// limitDroppedLocked forgets the tables that later drops have displaced. It spares a table that has a part of the newest change of an
-// existing table, such as a restore that has replaced one table and dropped another. An undo is refused unless it finds all parts.
+// limitDroppedLocked forgets the displaced tables, unless the undo of the newest change of an existing table needs their records.
 func (h *History) limitDroppedLocked() {
-	displaced := h.displacedTablesLocked()
+	displaced := h.displacedTablesLocked(h.maxDropped)
 	if len(displaced) == 0 {
 		return
 	}
-	isNewest := h.newestChangesOfExistingTablesLocked()
-	evicted := victims{}
-	for _, t := range displaced {
-		isNeeded := slices.ContainsFunc(t.records, func(r Record) bool { return isNewest[r.Index] })
-		if !isNeeded {
-			evicted.addEntry(t, t.lastRecord().Index) // The earlier records of a table are removed together with its drop.
+	undoableIndexes := h.newestIndexesOfExistingTablesLocked()
+	isNeededForUndo := func(r Record) bool { return undoableIndexes[r.Index] }
+	toRemove := victims{}
+	for _, table := range displaced {
+		if !slices.ContainsFunc(table.records, isNeededForUndo) {
+			drop := table.lastRecord()
+			toRemove.markRecordsAt(table, drop.Index) // Removing the drop also removes the earlier records of the table.
 		}
 	}
-	h.removeLocked(evicted)
+	h.removeLocked(toRemove)
 }
 
-// displacedTablesLocked returns the dropped tables after which more than maxDropped bytes were dropped. The tables that one log entry has
-// dropped do not displace each other.
-func (h *History) displacedTablesLocked() []*tableHistory {
+// displacedTablesLocked returns the dropped tables after which more than maxBytes were dropped. Tables that were dropped by the same log
+// entry do not displace each other.
+func (h *History) displacedTablesLocked(maxBytes int64) []*tableHistory {
 	var dropped []*tableHistory
-	for _, t := range h.tables {
-		if t.isDropped() {
-			dropped = append(dropped, t)
+	for _, table := range h.tables {
+		if table.isDropped() {
+			dropped = append(dropped, table)
 		}
 	}
 	newestFirst := func(a, b *tableHistory) int { return cmp.Compare(b.lastRecord().Index, a.lastRecord().Index) }
 	slices.SortFunc(dropped, newestFirst)
 
-	var size int64
-	var previousIndex uint64
-	for i, t := range dropped {
-		drop := t.lastRecord()
-		if size > h.maxDropped && drop.Index != previousIndex {
+	var keptBytes int64
+	var lastKeptIndex uint64
+	for i, table := range dropped {
+		drop := table.lastRecord()
+		if keptBytes > maxBytes && drop.Index != lastKeptIndex {
 			return dropped[i:]
 		}
-		size += drop.size()
-		previousIndex = drop.Index
+		keptBytes += drop.size()
+		lastKeptIndex = drop.Index
 	}
 	return nil
 }
 
-// newestChangesOfExistingTablesLocked returns the set of the log entries that have last changed or created a table that still exists.
-func (h *History) newestChangesOfExistingTablesLocked() map[uint64]bool {
+// newestIndexesOfExistingTablesLocked returns a set with one log index for each existing table: the index that has last changed or created
+// the table.
+func (h *History) newestIndexesOfExistingTablesLocked() map[uint64]bool {
 	changesOrCreates := func(r *Record) bool { return r.isUndoable() || r.kind() == tableCreated }
 	indexes := map[uint64]bool{}
-	for _, t := range h.tables {
-		if !t.isDropped() {
-			indexes[lastIndex(t.records, changesOrCreates)] = true
+	for _, table := range h.tables {
+		if !table.isDropped() {
+			indexes[lastIndex(table.records, changesOrCreates)] = true
 		}
 	}
 	return indexes

@@ -13,8 +13,8 @@ func (v victims) of(t *tableHistory) []bool {
 	return v[t]
 }
 
-// addEntry marks all records that a table has of the log entry at index.
-func (v victims) addEntry(t *tableHistory, index uint64) {
+// markRecordsAt marks all records that a table has of the log entry at index.
+func (v victims) markRecordsAt(t *tableHistory, index uint64) {
 	evicted := v.of(t)
 	end := firstAfter(t.records, index)
 	for i := firstAfter(t.records, index-1); i < end; i++ {

@@ -168,7 +168,7 @@ func (h *History) limitProtectedLocked(index uint64, now time.Time) {
 		}
 		excess -= change.size
 		for _, t := range h.protected[change.index].tables {
-			evicted.addEntry(t, change.index)
+			evicted.markRecordsAt(t, change.index)
 			if t.newestChange == change.index {
 				h.addUnprotectedVersionsLocked(evicted, t)
 				h.reportLossLocked(t.name, fmt.Sprintf("change %d can no longer be undone, because the newest changes of "+
@@ -199,7 +199,7 @@ func (h *History) forgetDroppedLocked(before time.Time) {
 	for _, t := range h.tables {
 		last := t.lastRecord()
 		if last.Dropped && last.Time.Before(before) {
-			evicted.addEntry(t, last.Index)
+			evicted.markRecordsAt(t, last.Index)
 		}
 	}
 	h.removeLocked(evicted)

@@ -42,8 +42,8 @@ func Read(ctx context.Context, dir string) (*Snapshot, error) {
 	return reading.Present, nil
 }
 
-// Best returns the last good snapshot. If there has never been one, it returns what can be made of the present files, which may be nil.
-func (r *Reading) Best() *Snapshot {
+// LastGoodOrPresent returns the last good snapshot. If there has never been one, it returns Present, which may be nil.
+func (r *Reading) LastGoodOrPresent() *Snapshot {
 	if r.LastGood != nil {
 		return r.LastGood
 	}
@@ -56,7 +56,7 @@ func (r *Reading) Renew(ctx context.Context) *Reading {
 	if !r.isCurrent() {
 		return r.Reread(ctx)
 	}
-	best := r.Best()
+	best := r.LastGoodOrPresent()
 	if best == nil || best.lists.areCurrent() {
 		return r
 	}

@@ -10,10 +10,13 @@ import (
 	"postraft/ops/internal/postfix"
 )
 
-// TestReading_RenamedHost ensures that the defaults follow the name of the host, and that the files are not read again without a reason.
+// TestReading_RenamedHost ensures that the default of myhostname follows the name of the host. A Reading is the result of reading main.cf
+// and master.cf. Renew must return a new Reading after each rename, and the same Reading if nothing has changed.
 func TestReading_RenamedHost(t *testing.T) {
 	dir := opstest.PostfixConfig(t, "compatibility_level = 3.6\n", opstest.SiteMasterCF)
-	runtime.LockOSThread() // The thread is never unlocked, so it ends with the test, and takes its namespace along.
+
+	// Only this thread sees the new host names. It stays locked, so that Go ends it with the test instead of reusing it.
+	runtime.LockOSThread()
 	if err := unix.Unshare(unix.CLONE_NEWUTS); err != nil {
 		t.Skipf("this user may not make namespaces: %v", err)
 	}
@@ -25,9 +28,9 @@ func TestReading_RenamedHost(t *testing.T) {
 		}
 		reading = reading.Renew(t.Context())
 		if reading.Fault != nil {
-			t.Fatal(reading.Fault)
+			t.Fatalf("the configuration cannot be read: %v", reading.Fault)
 		}
-		if got := reading.Best().Parameters["myhostname"]; got != name {
+		if got := reading.LastGoodOrPresent().Parameters["myhostname"]; got != name {
 			t.Errorf("myhostname is %s, want %s", got, name)
 		}
 		if reading.Renew(t.Context()) != reading {

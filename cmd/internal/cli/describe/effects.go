@@ -1,13 +1,18 @@
 package describe
 
-// This file says who would gain and who would lose mail by a change. The agent reports one effect for each address. A reader wants to know
-// what happens to each person, so the sentences here have the people as their subject, and list all addresses with the same effect:
+// This file says who would gain and who would lose mail by a change. The agent reports one effect for each address to which mail is sent.
+// A reader wants to know what happens to each person, so a sentence starts with the recipients, at whom the mail finally arrives:
 //
 //	erin@example.com would get the mail for abuse@example.com and info@example.com (also in example.net).
 //	alice@example.com would no longer get the mail for info@example.com.
 //
-// A twin is an address whose mail changes in the same way as that for the same name in another domain, such as info@example.net above.
-// A sentence names only the domains of the twins, because an alias domain would otherwise double each list.
+// The steps are:
+//
+//  1. Set the twins aside. A "twin" is an address whose mail changes just as for the same name in another domain, such as info@example.net
+//     above. A sentence lists only the domains of the twins, because an alias domain would otherwise double each list.
+//  2. Group the recipients who gain the same addresses for the same period, and write one sentence for each group.
+//  3. Do the same for the recipients who lose mail.
+//  4. Add warnings, such as "Nobody would get the mail for info@example.com."
 
 import (
 	"cmp"
@@ -22,10 +27,10 @@ import (
 )
 
 const (
-	// maxNamed is how many recipients, and how many addresses, a sentence names.
+	// maxNamed is how many recipients, and how many addresses, a sentence lists.
 	maxNamed = 10
 
-	// maxSentences limits the sentences about those who gain mail, and those about the others.
+	// maxSentences is how many groups that gain mail, and how many that lose mail, get a sentence of their own.
 	maxSentences = 10
 )
 
@@ -38,17 +43,36 @@ const (
 	afterExpiry period = ", once a temporary entry has expired"
 )
 
-// A share is the mail that some recipients gain, or lose, for one period.
-type share struct {
+// A direction is either gaining or losing mail.
+type direction struct {
+	verb       string                   // such as "would get"
+	recipients func(api.Shift) []string // returns the sorted recipients who gain, or who lose, the mail for one address
+}
+
+// A recipientGroup has the recipients who gain, or who lose, the mail for the same addresses for the same period.
+type recipientGroup struct {
 	recipients []string
 	effects    []api.Effect // one for each address
-	when       period
+	period     period
 }
+
+// twinDomains has the domains of the twins of each address. In the example above, it maps "info@example.com" to "example.net".
+type twinDomains map[string][]string
 
 // Effects returns the sentences about the effects of a planned change. It returns none if no mail is known to go elsewhere.
 func Effects(effects []api.Effect) []string {
-	twins := map[string][]string{} // the domains in which an address has twins
-	var originals []api.Effect
+	originals, twins := separateTwins(effects)
+	gaining := direction{verb: "would get", recipients: func(shift api.Shift) []string { return shift.Gains }}
+	losing := direction{verb: "would no longer get", recipients: func(shift api.Shift) []string { return shift.Loses }}
+	return slices.Concat(
+		describeGroups(groupRecipients(originals, gaining), gaining.verb, twins),
+		describeGroups(groupRecipients(originals, losing), losing.verb, twins),
+		warningsAbout(originals, twins))
+}
+
+// separateTwins returns the effects that are not about twins, and the domains of the twins.
+func separateTwins(effects []api.Effect) (originals []api.Effect, twins twinDomains) {
+	twins = twinDomains{}
 	for _, effect := range effects {
 		if effect.SameAs == "" {
 			originals = append(originals, effect)
@@ -56,110 +80,120 @@ func Effects(effects []api.Effect) []string {
 			twins[effect.SameAs] = append(twins[effect.SameAs], mailaddr.Domain(effect.Address))
 		}
 	}
-	gains := sharesOf(originals, func(shift api.Shift) []string { return shift.Gains })
-	losses := sharesOf(originals, func(shift api.Shift) []string { return shift.Loses })
-	return slices.Concat(
-		describeShares(gains, "would get", twins),
-		describeShares(losses, "would no longer get", twins),
-		remarksOn(originals, twins))
+	return originals, twins
 }
 
-// sharesOf returns the shares of those whom side selects, who either gain or lose mail. The share with the most addresses comes first.
-func sharesOf(effects []api.Effect, side func(api.Shift) []string) []share {
-	var shares []share
+// groupRecipients returns the groups that gain mail, or the groups that lose mail. The group with the most addresses comes first.
+func groupRecipients(effects []api.Effect, gainOrLoss direction) []recipientGroup {
+	var groups []recipientGroup
 	for _, when := range []period{permanently, untilExpiry, afterExpiry} {
-		byRecipient := map[string][]api.Effect{}
+		effectsByRecipient := map[string][]api.Effect{}
 		for _, effect := range effects {
-			for _, recipient := range recipientsDuring(when, effect, side) {
-				byRecipient[recipient] = append(byRecipient[recipient], effect)
+			for _, recipient := range recipientsByPeriod(effect, gainOrLoss)[when] {
+				effectsByRecipient[recipient] = append(effectsByRecipient[recipient], effect)
 			}
 		}
-
-		positions := map[string]int{} // in shares, by the list of addresses
-		for _, recipient := range slices.Sorted(maps.Keys(byRecipient)) {
-			addresses := strings.Join(addressesOf(byRecipient[recipient]), "\n")
-			position, exists := positions[addresses]
-			if !exists {
-				position = len(shares)
-				positions[addresses] = position
-				shares = append(shares, share{effects: byRecipient[recipient], when: when})
-			}
-			shares[position].recipients = append(shares[position].recipients, recipient)
-		}
+		groups = append(groups, groupByAddresses(effectsByRecipient, when)...)
 	}
-	slices.SortStableFunc(shares, func(a, b share) int { return cmp.Compare(len(b.effects), len(a.effects)) })
-	return shares
+	slices.SortStableFunc(groups, func(a, b recipientGroup) int { return cmp.Compare(len(b.effects), len(a.effects)) })
+	return groups
 }
 
-// recipientsDuring returns the recipients on one side of an effect who are there for exactly one period.
-func recipientsDuring(when period, effect api.Effect, side func(api.Shift) []string) []string {
-	now := side(effect.Now)
-	later := now
-	if effect.AfterExpiry != nil {
-		later = side(*effect.AfterExpiry)
+// recipientsByPeriod says for how long each recipient gains, or loses, the mail for one address. For example, if bob gains the mail now,
+// but no longer once a holiday forward has expired, bob is listed under untilExpiry.
+func recipientsByPeriod(effect api.Effect, gainOrLoss direction) map[period][]string {
+	now := gainOrLoss.recipients(effect.Now)
+	if effect.AfterExpiry == nil {
+		return map[period][]string{permanently: now}
 	}
-	switch when {
-	case untilExpiry:
-		return without(now, later)
-	case afterExpiry:
-		return without(later, now)
-	default:
-		return without(now, without(now, later))
+	later := gainOrLoss.recipients(*effect.AfterExpiry)
+	onlyNow := without(now, later)
+	return map[period][]string{
+		permanently: without(now, onlyNow),
+		untilExpiry: onlyNow,
+		afterExpiry: without(later, now),
 	}
 }
 
-// without returns the elements of a list that a sorted list lacks.
-func without(list, sorted []string) []string {
+// without returns the elements of list that are not in excluded, which must be sorted.
+func without(list, excluded []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(element string) bool {
-		_, isFound := slices.BinarySearch(sorted, element)
-		return isFound
+		_, isExcluded := slices.BinarySearch(excluded, element)
+		return isExcluded
 	})
 }
 
-// describeShares returns a sentence for each of the first shares, and one that counts the recipients of the others.
-func describeShares(shares []share, verb string, twins map[string][]string) []string {
-	var sentences []string
-	unnamed := map[string]bool{}
-	for i, s := range shares {
-		if i < maxSentences {
-			mail := nameMail(s.effects, twins)
-			if len(s.recipients) == 1 && slices.Equal(s.recipients, addressesOf(s.effects)) {
-				mail = "their own mail" + nameTwins(s.effects, twins)
-			}
-			sentences = append(sentences, nameRecipients(s.recipients)+" "+verb+" "+mail+string(s.when)+".")
-			continue
+// groupByAddresses puts recipients into one group if their effects are about the same addresses. The groups are sorted by their first
+// recipient.
+func groupByAddresses(effectsByRecipient map[string][]api.Effect, when period) []recipientGroup {
+	var groups []recipientGroup
+	groupIndexes := map[string]int{} // by the joined addresses of the group
+	for _, recipient := range slices.Sorted(maps.Keys(effectsByRecipient)) {
+		effects := effectsByRecipient[recipient]
+		addresses := strings.Join(addressesOf(effects), "\n")
+		i, exists := groupIndexes[addresses]
+		if !exists {
+			i = len(groups)
+			groupIndexes[addresses] = i
+			groups = append(groups, recipientGroup{effects: effects, period: when})
 		}
-		for _, recipient := range s.recipients {
-			unnamed[recipient] = true
+		groups[i].recipients = append(groups[i].recipients, recipient)
+	}
+	return groups
+}
+
+// describeGroups returns a sentence for each of the first maxSentences groups, and one that counts the recipients of the other groups.
+func describeGroups(groups []recipientGroup, verb string, twins twinDomains) []string {
+	shown := min(len(groups), maxSentences)
+	var sentences []string
+	for _, group := range groups[:shown] {
+		sentences = append(sentences, describeGroup(group, verb, twins))
+	}
+
+	omitted := map[string]bool{}
+	for _, group := range groups[shown:] {
+		for _, recipient := range group.recipients {
+			omitted[recipient] = true
 		}
 	}
-	if len(unnamed) > 0 {
-		sentences = append(sentences, plural.Count(len(unnamed), "more recipient ", "more recipients ")+verb+" some mail; --json lists them.")
+	if len(omitted) > 0 {
+		sentences = append(sentences, plural.Count(len(omitted), "more recipient ", "more recipients ")+verb+" some mail; --json lists them.")
 	}
 	return sentences
 }
 
-// remarksOn returns the sentences about the addresses that would reach nobody, or that need a caution for another reason.
-func remarksOn(effects []api.Effect, twins map[string][]string) []string {
-	var ending, unknown []api.Effect
-	var blocked []string
+// describeGroup returns a sentence such as "erin@example.com would get the mail for info@example.com."
+func describeGroup(group recipientGroup, verb string, twins twinDomains) string {
+	mail := nameMail(group.effects, twins)
+	isOwnMail := len(group.recipients) == 1 && slices.Equal(group.recipients, addressesOf(group.effects))
+	if isOwnMail {
+		mail = "their own mail" + nameTwins(group.effects, twins)
+	}
+	return nameRecipients(group.recipients) + " " + verb + " " + mail + string(group.period) + "."
+}
+
+// warningsAbout returns the sentences about mail that would reach nobody, about blocked domains, and about effects that are unknown.
+func warningsAbout(effects []api.Effect, twins twinDomains) []string {
+	var undeliverable, unknown []api.Effect
+	var blockedDomains []string
 	for _, effect := range effects {
 		switch {
 		case effect.Caution == api.BlocksDomain:
-			blocked = append(blocked, effect.Address)
+			blockedDomains = append(blockedDomains, effect.Address)
 		case effect.Unknown:
 			unknown = append(unknown, effect)
-		case len(effect.Now.Loses) > 0 && len(effect.Now.Recipients) == 0 && !effect.Now.Internal:
-			ending = append(ending, effect)
+		case losesLastRecipient(effect.Now):
+			undeliverable = append(undeliverable, effect)
 		}
 	}
 
 	var sentences []string
-	if len(ending) > 0 {
-		sentences = append(sentences, "Nobody would get "+nameMail(ending, twins)+".")
+	if len(undeliverable) > 0 {
+		sentences = append(sentences, "Nobody would get "+nameMail(undeliverable, twins)+".")
 	}
-	if len(blocked) > 0 {
-		sentences = append(sentences, "This would block the hosted "+plural.Form(len(blocked), "domain ", "domains ")+joinFirst(blocked)+".")
+	if len(blockedDomains) > 0 {
+		noun := plural.Form(len(blockedDomains), "domain ", "domains ")
+		sentences = append(sentences, "This would block the hosted "+noun+joinNames(blockedDomains)+".")
 	}
 	if len(unknown) > 0 {
 		sentences = append(sentences, "It is not known who would get "+nameMail(unknown, twins)+", because a table cannot be read.")
@@ -167,28 +201,33 @@ func remarksOn(effects []api.Effect, twins map[string][]string) []string {
 	return sentences
 }
 
+// losesLastRecipient reports whether mail that has reached somebody would reach nobody, not even if it comes from an internal sender.
+func losesLastRecipient(shift api.Shift) bool {
+	return len(shift.Loses) > 0 && len(shift.Recipients) == 0 && !shift.Internal
+}
+
 // nameMail returns a text such as "the mail for info@example.com (also in example.net)".
-func nameMail(effects []api.Effect, twins map[string][]string) string {
+func nameMail(effects []api.Effect, twins twinDomains) string {
 	return "the mail for " + nameAddresses(addressesOf(effects)) + nameTwins(effects, twins)
 }
 
-// nameTwins returns the remark that follows some addresses if they have twins, and otherwise "".
-func nameTwins(effects []api.Effect, twins map[string][]string) string {
+// nameTwins returns a text such as " (also in example.net)", or "" if none of the addresses has a twin.
+func nameTwins(effects []api.Effect, twins twinDomains) string {
 	var domains []string
 	for _, effect := range effects {
 		domains = append(domains, twins[effect.Address]...)
 	}
 	twinCount := len(domains)
+	if twinCount == 0 {
+		return ""
+	}
 	slices.Sort(domains)
 	domains = slices.Compact(domains)
-	switch {
-	case twinCount == 0:
-		return ""
-	case twinCount < len(effects)*len(domains):
-		return " (some also in " + joinFirst(domains) + ")"
-	default:
-		return " (also in " + joinFirst(domains) + ")"
+	eachAddressIsInEachDomain := twinCount >= len(effects)*len(domains)
+	if eachAddressIsInEachDomain {
+		return " (also in " + joinNames(domains) + ")"
 	}
+	return " (some also in " + joinNames(domains) + ")"
 }
 
 func addressesOf(effects []api.Effect) []string {
@@ -199,18 +238,19 @@ func addressesOf(effects []api.Effect) []string {
 	return addresses
 }
 
-// nameAddresses lists the addresses to which mail is sent. @DOMAIN stands for those that have no entry of their own.
+// nameAddresses lists the addresses to which mail is sent. "@example.com" becomes "any unlisted address in example.com".
 func nameAddresses(addresses []string) string {
-	return joinFirst(spellOutDomains(addresses, "any unlisted address in "))
+	return joinNames(spellOutDomains(addresses, "any unlisted address in "))
 }
 
-// nameRecipients lists the addresses at which mail arrives, as the start of a sentence. @DOMAIN is where an alias domain leads.
+// nameRecipients lists the addresses at which mail arrives, as the start of a sentence. The target of an alias domain, such as
+// "@example.com", becomes "the same name in example.com".
 func nameRecipients(recipients []string) string {
 	names := spellOutDomains(recipients, "the same name in ")
 	if domain, isDomain := strings.CutPrefix(recipients[0], "@"); isDomain {
 		names[0] = "The same name in " + domain
 	}
-	return joinFirst(names)
+	return joinNames(names)
 }
 
 // spellOutDomains replaces the @ of each address of the form @DOMAIN with a phrase.
@@ -224,8 +264,8 @@ func spellOutDomains(addresses []string, phrase string) []string {
 	return names
 }
 
-// joinFirst joins names as in "a, b and c". It counts those beyond maxNamed.
-func joinFirst(names []string) string {
+// joinNames joins names as in "a, b and c". After maxNamed names, it ends with a count, as in "and 15 more".
+func joinNames(names []string) string {
 	if len(names) > maxNamed {
 		names = append(slices.Clone(names[:maxNamed]), screen.GroupDigits(len(names)-maxNamed)+" more")
 	}

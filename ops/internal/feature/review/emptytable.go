@@ -7,8 +7,9 @@ package review
 // each lookup fails while the table is missing, so Postfix defers all mail, and none is lost. Once "table create recipients" has run, each
 // lookup finds nothing, so Postfix rejects all mail.
 //
-// The other checks cannot find that, because they trace the entries that a change touches, and this change has none. The warning is a notice
-// and not a problem, so it never refuses the change: a new site may start with an empty table on purpose.
+// The other checks miss this danger, because they trace the entries that a change touches, and creating an empty table touches none. The
+// warning is a "notice": a sentence in the reply that, unlike a problem, never refuses the change. A new site may start with an empty table
+// on purpose.
 
 import (
 	"context"
@@ -22,7 +23,8 @@ import (
 
 // emptyTableNotices returns a notice for each empty table that a plan creates, if Postfix rejects mail because of it.
 func (c *Change) emptyTableNotices(ctx context.Context, plan *tables.Plan) []string {
-	if c.viewer.IsJob() {
+	submitter := c.viewer
+	if submitter.IsJob() {
 		return nil // Nobody reads the reply to a background job.
 	}
 	var notices []string
@@ -41,27 +43,35 @@ func (c *Change) emptyTableNotices(ctx context.Context, plan *tables.Plan) []str
 	return notices
 }
 
+// createsEmptyTable reports whether a change creates its table, and puts no entry into it.
 func createsEmptyTable(table *tables.TableChange) bool {
 	if !table.Creates {
 		return false
 	}
 	for range table.PeekChanges() {
-		return false
+		return false // There is at least one entry.
 	}
 	return true
 }
 
-// parametersLeftEmpty returns the parameters in which some relay expects recipients or domains, and finds none after a plan, because it
-// has only the named table and other empty ones there. The result is sorted.
-func (c *Change) parametersLeftEmpty(ctx context.Context, plan *tables.Plan, name string) []string {
-	future := newDraft(plan, nil)
-	isEmpty := func(name string) bool {
-		table := future.after(name)
+// parametersLeftEmpty returns the sorted parameters of main.cf that would list no recipient or domain at all, once the plan has created
+// the empty table newTable. For example, with
+//
+//	relay_recipient_maps = proxy:raft:recipients proxy:raft:partners
+//
+// and the new table "recipients", the result has relay_recipient_maps only if "partners" is empty or missing too.
+// The configurations of all relays are checked.
+func (c *Change) parametersLeftEmpty(ctx context.Context, plan *tables.Plan, newTable string) []string {
+	plannedTables := newDraft(plan, nil) // With nil, no entries are traced.
+	isEmptyAfterPlan := func(name string) bool {
+		table := plannedTables.after(name)
 		return table == nil || table.Len() == 0
 	}
 	var parameters []string
 	for _, group := range c.reviewer.config.Site.View(ctx).Groups {
-		for _, use := range group.Members[0].UsesAmongEmptyTables(name, isEmpty) {
+		// The Postfix instances of a group have equal settings, so the first stands for all.
+		instance := group.Members[0]
+		for _, use := range instance.UsesAmongEmptyTables(newTable, isEmptyAfterPlan) {
 			if rejectsUnlisted(catalog.Of(use)) {
 				parameters = append(parameters, use.Parameter)
 			}
@@ -71,19 +81,21 @@ func (c *Change) parametersLeftEmpty(ctx context.Context, plan *tables.Plan, nam
 	return slices.Compact(parameters)
 }
 
-// rejectsUnlisted reports whether Postfix rejects or returns the mail for an address or a domain that the tables of a parameter lack.
+// rejectsUnlisted reports whether Postfix rejects or bounces mail if no table of the parameter lists the address or the domain.
 func rejectsUnlisted(parameter catalog.Entry) bool {
 	return parameter.Miss == catalog.RejectsRecipient || parameter.Role == catalog.Domains || parameter.Role == catalog.LocalAliases
 }
 
-// adviceToFill says how to give a missing table its entries. It suggests a restore if the history has the table from before a drop.
+// adviceToFill says how to give a missing table its entries. It always suggests an import. If the history has an earlier version
+// with entries, as after a drop, it also suggests restoring the newest one.
 func (c *Change) adviceToFill(name string) string {
 	advice := fmt.Sprintf("import its entries with: postraft table import %s FILE", name)
 	machine := c.viewer.Node.FSM()
 	versions, _ := machine.History().Versions(machine.State(), name)
 	for _, version := range slices.Backward(versions) {
-		if dropped := version.Before; dropped != nil && dropped.Len() > 0 {
-			return fmt.Sprintf("%s; or restore them with: postraft table restore %s --at-version %d", advice, name, dropped.Version)
+		earlier := version.Before
+		if earlier != nil && earlier.Len() > 0 {
+			return fmt.Sprintf("%s; or restore them with: postraft table restore %s --at-version %d", advice, name, earlier.Version)
 		}
 	}
 	return advice

@@ -79,7 +79,7 @@ func (in inputs) nextEntry(ctx context.Context, old *entry, retryAge time.Durati
 // newEntry builds the models for a reading.
 func (in inputs) newEntry(reading *postfix.Reading) *entry {
 	e := &entry{reading: reading, isAbsent: in.isAbsent(reading)}
-	if best := reading.Best(); best != nil && !e.isAbsent {
+	if best := reading.LastGoodOrPresent(); best != nil && !e.isAbsent {
 		e.lastGood = in.newModel(best)
 	}
 	if reading.Fault == nil {

@@ -174,6 +174,6 @@ func (in inputs) isInUse(e *entry, mirrors map[string]string) bool {
 	}
 	// Otherwise its files must mention a raft table, a mirror, or a table that the agent serves under an alias.
 	markers := slices.Concat([]string{dict.RaftType}, slices.Collect(maps.Keys(mirrors)), slices.Collect(maps.Keys(in.settings.Aliases)))
-	best := e.reading.Best()
+	best := e.reading.LastGoodOrPresent()
 	return best != nil && slices.ContainsFunc(markers, best.Contain)
 }

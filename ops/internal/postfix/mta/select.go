@@ -33,7 +33,7 @@ func (s *state) inScope(scope Scope, mirrors map[string]string) (entries []*entr
 		if e.isAbsent {
 			continue
 		}
-		mayBeInUse := e.reading.Best() == nil // Its files have never been readable.
+		mayBeInUse := e.reading.LastGoodOrPresent() == nil // Its files have never been readable.
 		if scope == All || mayBeInUse || s.isInUse(e, mirrors) {
 			entries = append(entries, e)
 		} else {
