@@ -1,5 +1,10 @@
 package main
 
+// A queuedLog writes to the mail log in the background. It has one bounded queue for warnings, and one for the lines that -v logs for each
+// request. testkit.InBubble runs a test on the simulated clock of testing/synctest, so the delays here take no real time.
+//
+// The "standby" is the front end while the agent is down. It answers from a copy of the tables on disk, which f.newCopy makes.
+
 import (
 	"fmt"
 	"log/slog"
@@ -38,35 +43,77 @@ func (l *slowLog) countRequests(request string) (written, dropped int) {
 	return written, dropped
 }
 
-// TestQueuedLog_Flood ensures that nobody waits for a slow log, that the waiting requests are bounded, that a warning overtakes them, and
-// that the log accounts for each request.
-func TestQueuedLog_Flood(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
-		const lineSize = 1024
-		const fitting = maxRequestBytes / lineSize
-		const droppedByAgent = 7
-		request := strings.Repeat("x", lineSize)
-		slow := &slowLog{delay: time.Second}
-		log := newQueuedLog(slow.write)
-		log.printRequest(request)
-		synctest.Wait() // The writer is now busy with that line.
+const (
+	floodLineBytes = 1024
+	queueCapacity  = maxRequestBytes / floodLineBytes // in lines
+	floodLines     = 3 * queueCapacity
+)
 
+func floodLine() string {
+	return strings.Repeat("x", floodLineBytes)
+}
+
+// newBusyLog returns a log whose writer has just begun to write one floodLine. Each line takes a second.
+func newBusyLog() (*queuedLog, *slowLog) {
+	slow := &slowLog{delay: time.Second}
+	log := newQueuedLog(slow.write)
+	log.printRequest(floodLine())
+	synctest.Wait()
+	return log, slow
+}
+
+// drainAndClose gives the writer the time for more lines than were ever logged, and closes the log.
+func drainAndClose(log *queuedLog, slow *slowLog) {
+	time.Sleep((floodLines + queueCapacity) * slow.delay)
+	log.close()
+}
+
+// TestQueuedLog_FloodBlocksNobody ensures that no caller waits for a slow log, even if the queue is full.
+func TestQueuedLog_FloodBlocksNobody(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		log, slow := newBusyLog()
 		began := time.Now()
-		log.PrintRequests(slices.Repeat([]string{request}, 3*fitting), droppedByAgent)
-		log.print(slog.LevelWarn, "first warning")
+		log.PrintRequests(slices.Repeat([]string{floodLine()}, floodLines), 0)
+		log.print(slog.LevelWarn, "a warning")
 		if waited := time.Since(began); waited != 0 {
 			t.Errorf("the callers have waited for %v", waited)
 		}
-		time.Sleep(10*slow.delay + slow.delay/2) // The writer is now busy with the eleventh line.
-		log.print(slog.LevelWarn, "second warning")
-		time.Sleep(4 * fitting * slow.delay)
-		log.close()
+		drainAndClose(log, slow)
+	})
+}
 
-		if slow.lines[1].text != "first warning" || slow.lines[11].text != "second warning" {
+// TestQueuedLog_WarningOvertakesFlood ensures that a warning directly follows the line that is being written.
+func TestQueuedLog_WarningOvertakesFlood(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		const earlyPosition, latePosition = 1, 11 // of the two warnings in the log, counted from 0
+		log, slow := newBusyLog()
+		log.PrintRequests(slices.Repeat([]string{floodLine()}, floodLines), 0)
+		log.print(slog.LevelWarn, "early warning")
+		time.Sleep(latePosition*slow.delay - slow.delay/2) // The writer is now halfway through the line before latePosition.
+		log.print(slog.LevelWarn, "late warning")
+		drainAndClose(log, slow)
+
+		if slow.lines[earlyPosition].text != "early warning" || slow.lines[latePosition].text != "late warning" {
 			t.Error("a warning has waited for requests")
 		}
-		if written, dropped := slow.countRequests(request); written != 1+fitting || dropped != 2*fitting+droppedByAgent {
-			t.Errorf("%d requests were written, and %d dropped", written, dropped)
+	})
+}
+
+// TestQueuedLog_FloodIsCounted ensures that the queue is bounded, and that the log reports all lines that it or the agent has dropped.
+func TestQueuedLog_FloodIsCounted(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		const (
+			droppedByAgent = 7
+			wantWritten    = 1 + queueCapacity // the line of newBusyLog, and a full queue
+			wantDropped    = floodLines - queueCapacity + droppedByAgent
+		)
+		log, slow := newBusyLog()
+		log.PrintRequests(slices.Repeat([]string{floodLine()}, floodLines), droppedByAgent)
+		log.print(slog.LevelWarn, "a warning") // A warning must not displace a request.
+		drainAndClose(log, slow)
+
+		if written, dropped := slow.countRequests(floodLine()); written != wantWritten || dropped != wantDropped {
+			t.Errorf("%d requests were written and %d dropped, want %d and %d", written, dropped, wantWritten, wantDropped)
 		}
 	})
 }
@@ -82,6 +129,7 @@ func TestQueuedLog_ManyWarnings(t *testing.T) {
 			log.print(slog.LevelWarn, strings.Repeat("x", maxMessageBytes/2))
 		}
 		log.close()
+		// The log has "first", the two warnings that fill the queue, and the count of the other three.
 		if len(slow.lines) != 4 || !strings.HasPrefix(slow.lines[3].text, "3 log lines were dropped") {
 			t.Errorf("the log has %d lines", len(slow.lines))
 		}

@@ -8,17 +8,21 @@ import (
 	"postraft/ops/api"
 )
 
-// TestBackupContentOf_Settings ensures that only a limit makes entries transient, and not the write deadline that postmap(1) leaves.
+// TestBackupContentOf_Settings ensures that the entries of a table count as transient only if it has MaxEntries or ExpireAfter. A table
+// that postmap(1) has created has the write deadline of a cache, but its entries are permanent.
 func TestBackupContentOf_Settings(t *testing.T) {
-	for settings, want := range map[dict.Settings]api.BackupContent{
-		{}:                                       api.PermanentEntries,
-		{WriteDeadline: dict.CacheWriteDeadline}: api.PermanentEntries,
-		{MaxEntries: 9}:                          api.TransientEntries,
-		{ExpireAfter: dict.Day}:                  api.TransientEntries,
+	for name, test := range map[string]struct {
+		settings dict.Settings
+		want     api.BackupContent
+	}{
+		"default settings":   {settings: dict.Settings{}, want: api.PermanentEntries},
+		"created by postmap": {settings: dict.Settings{WriteDeadline: dict.CacheWriteDeadline}, want: api.PermanentEntries},
+		"limited in size":    {settings: dict.Settings{MaxEntries: 9}, want: api.TransientEntries},
+		"limited in age":     {settings: dict.Settings{ExpireAfter: dict.Day}, want: api.TransientEntries},
 	} {
-		table := fsm.TableInfo{Name: "t", Entries: 1, Settings: fsm.TableSettings{Settings: settings}}
-		if got := api.BackupContentOf([]fsm.TableInfo{table}); got != want {
-			t.Errorf("%+v: got rank %d, want %d", settings, got, want)
+		table := fsm.TableInfo{Name: "t", Entries: 1, Settings: fsm.TableSettings{Settings: test.settings}}
+		if got := api.BackupContentOf([]fsm.TableInfo{table}); got != test.want {
+			t.Errorf("%s: the content is %d, want %d", name, got, test.want)
 		}
 	}
 }

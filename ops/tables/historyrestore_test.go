@@ -1,5 +1,8 @@
 package tables_test
 
+// The history has one record for each table that a restore has replaced. With Filter.ExpandRestores, Changes shows what has really changed:
+// nothing for an unchanged table, one record for each key if at most 20 keys differ, and only counts for more keys or for regexp rules.
+
 import (
 	"fmt"
 	"slices"
@@ -11,24 +14,36 @@ import (
 	"postraft/ops/tables"
 )
 
-// changesAt describes the records of one change that a filter selects.
+// changesAt returns one line for each record that Changes reports at a log index, in one of two forms:
+//
+//	aliases put a: new>old        a single key, with its value before and after the change
+//	large replace +0 ~1 -30       a whole table, with the numbers of added, changed and removed entries
 func (s *restoreSite) changesAt(index uint64, filter tables.Filter) []string {
 	s.t.Helper()
-	records, err := s.Changes(filter, func(string) bool { return true })
+	allTables := func(string) bool { return true }
+	records, err := s.Changes(filter, allTables)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	var lines []string
 	for _, r := range records {
-		switch {
-		case r.Index != index:
-		case r.Whole:
+		if r.Index != index {
+			continue
+		}
+		if r.Whole {
 			lines = append(lines, fmt.Sprintf("%s %s +%d ~%d -%d", r.Table, r.Op, r.Added, r.Changed, r.Removed))
-		default:
+		} else {
 			lines = append(lines, fmt.Sprintf("%s %s %s: %s>%s", r.Table, r.Op, r.Key, r.Old, r.New))
 		}
 	}
 	return lines
+}
+
+// changeTableT runs steps such as "put KEY VALUE; import TYPE LINE,LINE" on the table "t".
+func (s *restoreSite) changeTableT(steps string) {
+	s.t.Helper()
+	const unusedIndex = 0 // Only the step "return" needs an index.
+	s.run(steps, unusedIndex)
 }
 
 // TestChanges_ExpandRestores ensures that the history lists what a restore has changed, even after later changes, and never the hash of a
@@ -36,49 +51,54 @@ func (s *restoreSite) changesAt(index uint64, filter tables.Filter) []string {
 func TestChanges_ExpandRestores(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newRestoreSite(t)
+		put := func(table, key, value string) { s.write(fsm.WayCommand, table, key, value) }
 		for _, table := range []string{"aliases", "large", "unchanged", dict.TokenTable} {
-			s.write(fsm.WayCommand, table, "a", "old")
+			put(table, "a", "old")
 		}
-		s.run("import regexp /a/ A", 0)
+		s.changeTableT("import regexp /a/ A")
 		s.save()
+
+		// The restore reverts all of the following changes.
 		for _, table := range []string{"aliases", "large", "new", dict.TokenTable} {
-			s.write(fsm.WayCommand, table, "a", "new")
+			put(table, "a", "new")
 		}
-		s.write(fsm.WayCommand, "aliases", "b", "new")
-		execute(t, s.Node, &tables.ImportTable{Table: "large", Entries: generation(30, "new"), Options: tables.ImportOptions{Merge: true}})
-		s.run("import regexp /first/ B,/a/ A", 0)
+		put("aliases", "b", "new")
+		thirtyEntries := generation(30, "new")
+		execute(t, s.Node, &tables.ImportTable{Table: "large", Entries: thirtyEntries, Options: tables.ImportOptions{Merge: true}})
+		s.changeTableT("import regexp /first/ B,/a/ A")
 		index := s.restore().Index
-		s.write(fsm.WayCommand, "aliases", "a", "later")
+		put("aliases", "a", "later") // A later change must not alter the records of the restore.
 
 		want := []string{
-			"aliases delete b: new>",
+			"aliases delete b: new>", // Two keys differ, so each is listed.
 			"aliases put a: new>old",
-			"large replace +0 ~1 -30",
-			"new drop +0 ~0 -0",
-			"postraft.tokens put a: >",
-			"t replace +0 ~0 -1",
+			"large replace +0 ~1 -30",  // 31 keys differ, so they are only counted.
+			"new drop +0 ~0 -0",        // A drop is not expanded.
+			"postraft.tokens put a: >", // The values of tokens are hidden.
+			"t replace +0 ~0 -1",       // Rules are only counted.
 		}
 		if got := s.changesAt(index, tables.Filter{ExpandRestores: true}); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if got := s.changesAt(index, tables.Filter{}); len(got) != 6 || !slices.Contains(got, "unchanged replace +0 ~0 -0") {
+		const tableCount = 6 // The five tables above, and "unchanged".
+		if got := s.changesAt(index, tables.Filter{}); len(got) != tableCount || !slices.Contains(got, "unchanged replace +0 ~0 -0") {
 			t.Errorf("without the option, got %q, want one record for each table", got)
 		}
 	})
 }
 
-// TestChanges_ExpandRestoresWithinDomains ensures that a caller learns nothing about the entries of other domains.
+// TestChanges_ExpandRestoresWithinDomains ensures that a caller who is limited to one domain sees no key of another domain.
 func TestChanges_ExpandRestoresWithinDomains(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newRestoreSite(t)
-		s.run("import hash a@own.test 1,a@other.test 1", 0)
+		s.changeTableT("import hash a@own.test 1,a@other.test 1")
 		s.save()
-		s.run("put a@own.test 2; put a@other.test 2", 0)
+		s.changeTableT("put a@own.test 2; put a@other.test 2")
 		index := s.restore().Index
 
 		s.Domains = []string{"own.test"}
 		if got := s.changesAt(index, tables.Filter{ExpandRestores: true}); !slices.Equal(got, []string{"t put a@own.test: 2>1"}) {
-			t.Errorf("got %q", got)
+			t.Errorf("got %q, want only the key in own.test", got)
 		}
 	})
 }

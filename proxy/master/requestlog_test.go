@@ -1,8 +1,14 @@
 package master
 
+// With -v in master.cf, each request gets a line in the mail log. The agent answers the requests, but only the front end, which master(8)
+// has started, can write to the log. So the agent sends the lines over a UNIX socket, called the link.
+//
+// Each end of the link has a type that is named after its peer: the agent holds a FrontEnd, and the front end holds an Agent.
+
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -11,63 +17,103 @@ import (
 	"postraft/dict/testkit"
 )
 
-// TestLogRequest_Flood ensures that a flood of lines for a front end that does not read takes bounded memory, that a warning and a
-// descriptor overtake it, and that each line either arrives in order or is counted as dropped.
-func TestLogRequest_Flood(t *testing.T) {
-	const lineSize = 1000
-	const lines = 4 * maxRequestBytes / lineSize
-	atAgent, atFrontEnd := socketPair(t)
-	atAgent.SetWriteBuffer(64 << 10)
-	front := startSender(t, atAgent)
-	for i := range lines {
-		front.LogRequest(fmt.Sprintf("%0*d", lineSize, i))
-	}
-	_, accepted := socketPair(t)
-	front.ShareClient(accepted)
-	front.Warn("a warning")
+const (
+	floodLineBytes = 1000
+	floodLines     = 4 * maxRequestBytes / floodLineBytes // four times what the agent's queue holds
+)
 
-	resumed := link{conn: atFrontEnd}
+// TestLogRequest_Flood logs more lines than the agent can queue, while the front end does not read. The queue must stay bounded, must
+// count what it drops, and must not delay urgent messages.
+func TestLogRequest_Flood(t *testing.T) {
+	atAgent, atFrontEnd := socketPair(t)
+	atAgent.SetWriteBuffer(64 << 10) // The socket holds much less than the queue.
+	frontEnd := startSender(t, atAgent)
+	for number := range floodLines {
+		frontEnd.LogRequest(fmt.Sprintf("%0*d", floodLineBytes, number))
+	}
+	// Two urgent messages follow the flood: the connection of a client, and a warning.
+	_, clientConn := socketPair(t)
+	frontEnd.ShareClient(clientConn)
+	frontEnd.Warn("a warning")
+
 	atFrontEnd.SetDeadline(time.Now().Add(testkit.Patience))
-	var received, dropped, urgent int
-	previous := -1
-	for received+dropped < lines {
-		m, fds, err := resumed.receive()
+	reader := &link{conn: atFrontEnd}
+	got := receiveFlood(t, reader)
+
+	t.Run("each line arrives in order or counts as dropped", func(t *testing.T) {
+		for i := 1; i < len(got.lineNumbers); i++ {
+			if got.lineNumbers[i] <= got.lineNumbers[i-1] {
+				t.Fatalf("line %d follows line %d", got.lineNumbers[i], got.lineNumbers[i-1])
+			}
+		}
+		if len(got.lineNumbers)+got.dropped != floodLines {
+			t.Errorf("of %d lines, %d were received and %d dropped", floodLines, len(got.lineNumbers), got.dropped)
+		}
+	})
+	t.Run("the queue is bounded", func(t *testing.T) {
+		const fullQueue = maxRequestBytes
+		const fullQueueAndSocket = 2 * maxRequestBytes // a generous bound
+		if size := got.lineBytes(); size < fullQueue || size > fullQueueAndSocket {
+			t.Errorf("%d bytes were received, want %d to %d", size, fullQueue, fullQueueAndSocket)
+		}
+	})
+	t.Run("urgent messages overtake the queue", func(t *testing.T) {
+		const halfQueue = maxRequestBytes / 2
+		if len(got.bytesBeforeUrgent) != 2 || slices.Max(got.bytesBeforeUrgent) >= halfQueue {
+			t.Errorf("urgent messages have arrived after %v bytes, want two within %d bytes", got.bytesBeforeUrgent, halfQueue)
+		}
+	})
+	t.Run("the queue has room again", func(t *testing.T) {
+		frontEnd.LogRequest("later")
+		next := receiveNextLines(t, reader)
+		if next.Requests[0] != "later" || next.DroppedRequests != 0 {
+			t.Errorf("after the flood, the front end gets %+v", next)
+		}
+	})
+}
+
+// A receivedFlood is what the front end has received of a flood.
+type receivedFlood struct {
+	lineNumbers       []int // in the order of their arrival
+	dropped           int   // the number of lines that the agent has reported as dropped
+	bytesBeforeUrgent []int // for each urgent message, the size of the lines that arrived before it
+}
+
+func (f receivedFlood) lineBytes() int {
+	return len(f.lineNumbers) * floodLineBytes
+}
+
+// receiveFlood reads messages until each of the floodLines has arrived or was reported as dropped.
+func receiveFlood(t *testing.T, reader *link) receivedFlood {
+	var got receivedFlood
+	for len(got.lineNumbers)+got.dropped < floodLines {
+		msg, fds, err := reader.receive()
 		if err != nil {
-			t.Fatalf("after %d lines and %d dropped ones: %v", received, dropped, err)
+			t.Fatalf("after %d lines and %d dropped ones: %v", len(got.lineNumbers), got.dropped, err)
 		}
 		closeAll(fds)
-		if (m.Log != "" || m.Accepted != 0) && received*lineSize < maxRequestBytes/2 {
-			urgent++
+		isWarning := msg.Log != ""
+		isClientConn := msg.Accepted != 0
+		if isWarning || isClientConn {
+			got.bytesBeforeUrgent = append(got.bytesBeforeUrgent, got.lineBytes())
 		}
-		for _, line := range m.Requests {
-			number := must(strconv.Atoi(line))
-			if number <= previous {
-				t.Fatalf("line %d follows line %d", number, previous)
-			}
-			previous = number
+		for _, line := range msg.Requests {
+			got.lineNumbers = append(got.lineNumbers, must(strconv.Atoi(line)))
 		}
-		received += len(m.Requests)
-		dropped += m.DroppedRequests
+		got.dropped += msg.DroppedRequests
 	}
-	if urgent != 2 {
-		t.Errorf("%d of 2 urgent messages have overtaken the lines", urgent)
-	}
-	if received+dropped != lines || received*lineSize < maxRequestBytes || received*lineSize > 2*maxRequestBytes {
-		t.Errorf("of %d lines, %d were received and %d dropped", lines, received, dropped)
-	}
+	return got
+}
 
-	// The queue has room again.
-	front.LogRequest("later")
+// receiveNextLines returns the next message that has request lines. It skips other messages, such as heartbeats.
+func receiveNextLines(t *testing.T, reader *link) message {
 	for {
-		m, _, err := resumed.receive()
+		msg, _, err := reader.receive()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(m.Requests) > 0 {
-			if m.Requests[0] != "later" || m.DroppedRequests != 0 {
-				t.Errorf("after the flood, the front end gets %+v", m)
-			}
-			return
+		if len(msg.Requests) > 0 {
+			return msg
 		}
 	}
 }
@@ -81,6 +127,7 @@ func TestLogRequest_Disconnected(t *testing.T) {
 	for range lines {
 		front.LogRequest("a line")
 	}
+	// Each call fails to send one message. The lines of the third message stay in the queue, and count as unsent too.
 	front.sendRequests()
 	front.sendRequests()
 	if got := front.requests.unsent(); got != lines {
@@ -88,7 +135,7 @@ func TestLogRequest_Disconnected(t *testing.T) {
 	}
 }
 
-// A recordedRequests implements Agent.RequestLog.
+// A recordedRequests implements Agent.RequestLog. It records each call as a text such as "[a b] 3".
 type recordedRequests []string
 
 func (r *recordedRequests) PrintRequests(lines []string, dropped int) {
@@ -124,6 +171,7 @@ func TestAgent_Verbose(t *testing.T) {
 			var requests recordedRequests
 			var warnings []string
 			agent := &Agent{RequestLog: &requests, link: link{conn: atFrontEnd}, maxSilence: testkit.Patience}
+			// The handshake sends the Hello, and reads the first message of the agent. Serve reads the rest.
 			if err := agent.offer(&test.hello, nil); err != nil {
 				t.Fatal(err)
 			}

@@ -26,46 +26,51 @@ alias_database =
 relayhost = hub.example.com
 `
 
-// TestAgent_RenamedHost ensures that route and check use the new name of a host at once, and that the node keeps its name.
+// TestAgent_RenamedHost ensures that route and check use the new name of a host at once, and that the node keeps its name in the cluster.
 func TestAgent_RenamedHost(t *testing.T) {
 	t.Parallel()
 	kit.NeedPostfixCommands(t)
+	// The test gets its own /run and its own host name. OwnRun ties it to the thread that has these namespaces.
 	clitest.OwnRun(t)
 	kit.Must(t, unix.Unshare(unix.CLONE_NEWUTS))
-	kit.Must(t, unix.Sethostname([]byte("old.example.com")))
+	setHostName := func(name string) { kit.Must(t, unix.Sethostname([]byte(name))) }
 
+	setHostName("old.example.com")
 	dir := kit.ShortDir(t)
-	kit.WriteSettled(t, filepath.Join(dir, "main.cf"), unnamedMainCF)
+	kit.WriteSettled(t, filepath.Join(dir, "main.cf"), unnamedMainCF) // The files are backdated, or Postfix would wait for them.
 	kit.WriteSettled(t, filepath.Join(dir, "master.cf"), sidecarMasterCF)
 	clitest.WriteFile(t, filepath.Join(dir, "secret"), []byte(trust.NewSecret()))
-	c := clitest.NewCLI(t, filepath.Join(dir, "run"))
+	postraft := clitest.NewCLI(t, filepath.Join(dir, "run"))
 	agent := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, "agent", "--bootstrap-expect", "1",
-		"--data-dir", filepath.Join(dir, "data"), "--run-dir", c.RunDir, "--secret-file", filepath.Join(dir, "secret"),
+		"--data-dir", filepath.Join(dir, "data"), "--run-dir", postraft.RunDir, "--secret-file", filepath.Join(dir, "secret"),
 		"--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--http", "", "--postfix-config", dir)
-	c.WaitFor("the agent is ready", func(s map[string]any) bool { return s["ready"] == true })
+	postraft.WaitFor("the agent is ready", func(status map[string]any) bool { return status["ready"] == true })
 
-	const fault = "[invalid-config]"
-	clitest.Has(t, c.OK("route", "ann@old.example.com"), "Accepted")
-	if out := c.Run("check").Out; strings.Contains(out, fault) {
-		t.Errorf("before the rename, check reports:\n%s", out)
+	const invalidConfig = "[invalid-config]"
+	wantValidConfig := func(when string) {
+		t.Helper()
+		if out := postraft.Run("check").Out; strings.Contains(out, invalidConfig) {
+			t.Errorf("%s, check reports:\n%s", when, out)
+		}
 	}
+	clitest.Has(t, postraft.OK("route", "ann@old.example.com"), "Accepted")
+	wantValidConfig("before the rename")
 
-	kit.Must(t, unix.Sethostname([]byte("new.example.com")))
-	clitest.Has(t, c.OK("route", "ann@new.example.com"), "Accepted")
+	// The host name is in mydestination, so route accepts mail for the new name.
+	setHostName("new.example.com")
+	clitest.Has(t, postraft.OK("route", "ann@new.example.com"), "Accepted")
 
-	kit.Must(t, unix.Sethostname([]byte("hub.example.com")))
-	clitest.Has(t, c.Run("check").Out, fault, "relayhost")
+	// check reports that the host has become its own relayhost, but only until the name is corrected.
+	setHostName("hub.example.com")
+	clitest.Has(t, postraft.Run("check").Out, invalidConfig, "relayhost")
+	setHostName("new.example.com")
+	wantValidConfig("after the name was corrected")
 
-	kit.Must(t, unix.Sethostname([]byte("new.example.com")))
-	if out := c.Run("check").Out; strings.Contains(out, fault) {
-		t.Errorf("after the name was corrected, check reports:\n%s", out)
-	}
-
-	// A reload derives the default of the setting "name" again.
+	// The name of a node defaults to the host name. A reload must not mistake the new default for a changed setting.
 	agent.Signal(syscall.SIGHUP)
 	testkit.Eventually(t, "the agent has reloaded", func() error { return agent.Said("configuration reloaded") })
-	if agent.Said("require a restart") == nil {
+	if strings.Contains(agent.Out.String(), "require a restart") {
 		t.Error("the agent asks for a restart")
 	}
-	clitest.Has(t, c.OK("members"), "\nold ")
+	clitest.Has(t, postraft.OK("members"), "\nold ")
 }

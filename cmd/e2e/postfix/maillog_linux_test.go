@@ -1,6 +1,11 @@
 package postfix
 
-// The tests in this file are about what the front end writes to the mail log.
+// The tests in this file check what the front end writes to the mail log of a real Postfix.
+//
+// The "front end" is the program postraft_proxymap, which master(8) starts in place of proxymap(8). It passes lookups to the agent, and
+// forwards tables of other types, such as unix:passwd.byname, to Postfix's own proxymap(8). With -v, it logs one line for each request:
+//
+//	postraft_proxymap[4711]: lookup table=raft:virtual key="alias@alias.test" status=OK
 
 import (
 	"errors"
@@ -21,16 +26,34 @@ import (
 	"postraft/dict/testkit"
 )
 
-// TestFrontEnd_Verbose ensures that -v logs the requests of its own service, with and without the agent, and never a value. The front end
-// is chrooted, and says when it is not.
+// A frontEndService is a line of master.cf that runs the front end.
+type frontEndService struct {
+	name    string
+	chroot  string // the chroot column, "y" or "n"
+	options string // in addition to the options that select the agent of the fixture
+}
+
+// addFrontEnds adds services to the master.cf of a fixture that has not started yet.
+func (f *fixture) addFrontEnds(services ...frontEndService) {
+	for _, service := range services {
+		command := "postraft_proxymap" + f.master.Options + " " + service.options
+		f.master.Extra += fmt.Sprintf("%s unix - - %s - 1 %s\n", service.name, service.chroot, command)
+	}
+}
+
+// TestFrontEnd_Verbose ensures that -v logs the table, key and status of each request of its own service, and never a value. Once the agent
+// is down, requests are still logged, and the front end says that it now runs outside its chroot jail.
 func TestFrontEnd_Verbose(t *testing.T) {
 	f := newFixture(t, func(f *fixture) {
 		f.agent.put("virtual", "other@alias.test", "a-secret@relay.test")
-		f.master.Stock = true
-		f.master.Extra = "proxymap unix - - y - 1 postraft_proxymap -v --passthrough proxymap-local" + f.master.Options + "\n" +
-			"proxywrite unix - - n - 1 postraft_proxymap" + f.master.Options + "\n" +
-			"proxymap-local unix - - n - - proxymap -n proxymap"
+		f.master.Stock = true // This omits the usual front ends. The later lines below override Postfix's own two services.
+		f.addFrontEnds(
+			frontEndService{name: "proxymap", chroot: "y", options: "-v --passthrough proxymap-local"},
+			frontEndService{name: "proxywrite", chroot: "n"})
+		f.master.Extra += "proxymap-local unix - - n - - proxymap -n proxymap"
 	})
+
+	// The service proxywrite has no -v, so this key must not appear in the log.
 	writer := f.Proxymap("proxywrite")
 	defer writer.Close()
 	if status, err := writer.Update("raft:virtual", "unlogged@alias.test", "box@relay.test"); err != nil || status != kit.StatusOK {
@@ -48,7 +71,14 @@ func TestFrontEnd_Verbose(t *testing.T) {
 	f.AwaitLog(`]: lookup table=raft:virtual key="nobody@alias.test" status=NOKEY`)
 	f.AwaitLog(`]: lookup table=unix:passwd.byname key="root" status=OK`)
 	f.AwaitLog(`]: lookup table=raft:virtual key="one\ntwo" status=NOKEY`)
-	f.quiet("a-secret", "root:x:", "unlogged", "chroot jail", "option -v")
+	forbiddenInLog := []string{
+		"a-secret",    // a value of a raft table
+		"root:x:",     // a value of a forwarded table
+		"unlogged",    // the key of the service without -v
+		"chroot jail", // a warning that applies only while the agent is down
+		"option -v",   // a warning that applies only to an older agent
+	}
+	f.quiet(forbiddenInLog...)
 
 	f.agent.stop()
 	reader := f.Proxymap("proxymap")
@@ -60,15 +90,20 @@ func TestFrontEnd_Verbose(t *testing.T) {
 	f.AwaitLog("]: running outside the chroot jail")
 }
 
-// TestFrontEnd_VerboseStalledLog ensures that a flood of lookups is answered while the log has stalled, that forwarding still works, and
-// that the log later has the warning of that time and accounts for each request.
+// TestFrontEnd_VerboseStalledLog ensures that a stalled log blocks no lookup. Once the log continues, it must have the warning that arose
+// during the stall, and each request must be either logged or counted as dropped.
 func TestFrontEnd_VerboseStalledLog(t *testing.T) {
-	const lookups = 8000 // Their lines are more than the queue of the front end holds.
-	var stall sync.Mutex
+	const (
+		floodLookups = 8000 // Their lines take 8 MB, which is more than the queue of the front end holds.
+
+		// The other requests are the lookup before the stall, the forwarded lookup, and the refused update.
+		allRequests = floodLookups + 3
+	)
+	var stall sync.Mutex // The log reads no line while the test holds this mutex.
 	var log syncLog
 	f := newFixture(t, func(f *fixture) {
 		f.master.Options += " -v"
-		f.master.HidePostlog = true
+		f.master.HidePostlog = true // The test listens on the socket of postlogd(8) in its place.
 		kit.ServeLog(t, f.Path("q/public/postlog"), func(line string) {
 			stall.Lock()
 			defer stall.Unlock()
@@ -89,7 +124,7 @@ func TestFrontEnd_VerboseStalledLog(t *testing.T) {
 	resume := sync.OnceFunc(stall.Unlock)
 	defer resume()
 	key := strings.Repeat("\x01", 255) // It takes 1,020 bytes in the log.
-	for range lookups {
+	for range floodLookups {
 		wantLookup("raft:virtual", key, kit.StatusNoKey)
 	}
 	wantLookup("unix:passwd.byname", "root", kit.StatusOK)
@@ -105,7 +140,7 @@ func TestFrontEnd_VerboseStalledLog(t *testing.T) {
 		}
 		written := strings.Count(text, " status=")
 		dropped := countDroppedRequests(text)
-		if dropped == 0 || written+dropped != lookups+3 {
+		if dropped == 0 || written+dropped != allRequests {
 			return fmt.Errorf("%d requests were written, and %d dropped", written, dropped)
 		}
 		return nil
@@ -114,6 +149,7 @@ func TestFrontEnd_VerboseStalledLog(t *testing.T) {
 
 var droppedRequests = regexp.MustCompile(`\]: (\d+) request lines were dropped`)
 
+// countDroppedRequests adds up the numbers in all lines that report dropped requests.
 func countDroppedRequests(log string) int {
 	total := 0
 	for _, match := range droppedRequests.FindAllStringSubmatch(log, -1) {
@@ -132,11 +168,13 @@ func TestFrontEnd_SyslogFacility(t *testing.T) {
 		f.settings["site_facility"] = "local3"
 		f.settings["syslog_facility"] = "$site_facility"
 		f.master.Chroot = "y"
-		frontEnd := " unix - - n - 1 postraft_proxymap" + f.master.Options
-		f.master.Extra = "other" + frontEnd + " -o syslog_facility=daemon\n" +
-			"mistyped" + frontEnd + " -o syslog_facility=local9\n" +
-			"unstartable" + frontEnd + " --no-such-option"
+		f.addFrontEnds(
+			frontEndService{name: "other", chroot: "n", options: "-o syslog_facility=daemon"},
+			frontEndService{name: "mistyped", chroot: "n", options: "-o syslog_facility=local9"},
+			frontEndService{name: "unstartable", chroot: "n", options: "--no-such-option"})
 	})
+
+	// Each service refuses a table that is named after it, and logs the name in a warning.
 	for _, service := range []string{"proxymap", "other", "mistyped"} {
 		client := f.Proxymap(service)
 		defer client.Close()

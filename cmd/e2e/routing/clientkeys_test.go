@@ -1,5 +1,8 @@
 package routing
 
+// A "client key" lists an SMTP client in a hash table, such as "203.0.113.5" or "sender.test". Some keys look right but never match, such
+// as "203.0.113.*", and postraft warns about them. This file compares the warnings with a real Postfix, in a network namespace (the lab).
+
 import (
 	"net"
 	"net/netip"
@@ -16,7 +19,8 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// clientKeysMainCF and clientKeysMasterCF give each kind of table for clients a port. A client may relay there only if the table lists it.
+// clientKeysMainCF and clientKeysMasterCF open one port for each of three tables: in mynetworks, in check_client_access, and in
+// postscreen_access_list. On each port, a client may relay only if the table of the port lists it.
 const (
 	clientKeysMainCF = `
 inet_protocols = all
@@ -40,7 +44,8 @@ smtpd pass - - n - - smtpd -o smtpd_relay_restrictions=check_client_access,stati
 `
 )
 
-// keysByClient has, for some clients, the keys with which a postmaster may try to list them. If a key matches any client, it matches its own.
+// keysByClient has the keys with which a postmaster may try to list each client. Each key stands under a client that it would match if
+// it could match at all, so one SMTP session decides whether the key works.
 var keysByClient = map[string]string{
 	"203.0.113.5": `203.0.113.5 203.0.113 203.0 203 203.0.113. 203.0.113.0/24 203.0.113.5/32 [203.0.113.5] 203.000.113.005 203.0.113.*
 		203.0.113.1-9 ::ffff:203.0.113.5 ip:203.0.113.5 203.0.113.5:25
@@ -55,34 +60,36 @@ var keysByClient = map[string]string{
 	"::1":                  `::1 0:0:0:0:0:0:0:1 [::1]`,
 }
 
-// TestClientKeys_LikePostfix ensures that a key is said to never match exactly if Postfix does not find its client by it.
+// TestClientKeys_LikePostfix ensures that Put warns about a key if and only if Postfix cannot match it.
 func TestClientKeys_LikePostfix(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	l := newLab(t)
 	l.addIPv6Clients()
-	uses := []struct{ table, value, port string }{
-		{table: "trusted", value: "OK", port: "2501"},
-		{table: "access", value: "OK", port: "2502"},
-		{table: "screen", value: "permit", port: "2503"},
+	clientTables := []struct{ name, permitValue, port string }{
+		{name: "trusted", permitValue: "OK", port: "2501"},
+		{name: "access", permitValue: "OK", port: "2502"},
+		{name: "screen", permitValue: "permit", port: "2503"},
 	}
-	for _, use := range uses {
-		l.raftTable(use.table, "hash", "198.51.100.1 "+use.value+"\n")
+	for _, target := range clientTables {
+		l.raftTable(target.name, "hash", "198.51.100.1 "+target.permitValue+"\n")
 	}
 	l.configure(clientKeysMainCF, clientKeysMasterCF)
 	l.startPostfix()
-	var review api.Review
+	var review api.Review // what the agent has said about the latest write
 	l.client.OnReview = func(latest api.Review) { review = latest }
 
-	for _, use := range uses {
+	for _, target := range clientTables {
 		for client, keys := range keysByClient {
 			for key := range strings.FieldsSeq(keys) {
-				kit.Must(t, l.client.Put(t.Context(), use.table, []byte(key), []byte(use.value), false))
-				isReported := slices.ContainsFunc(review.Problems, func(p api.Problem) bool { return p.Kind == api.IneffectiveKey })
-				if matches := l.mayRelay(netip.MustParseAddr(client), use.port); matches == isReported {
-					t.Errorf("%s in %s: Postfix finds %s: %v, but the problems are %v", key, use.table, client, matches, review.Problems)
+				kit.Must(t, l.client.Put(t.Context(), target.name, []byte(key), []byte(target.permitValue), false))
+				hasWarned := slices.ContainsFunc(review.Problems, func(p api.Problem) bool { return p.Kind == api.IneffectiveKey })
+				postfixMatches := l.mayRelay(netip.MustParseAddr(client), target.port)
+				if wantWarning := !postfixMatches; hasWarned != wantWarning {
+					t.Errorf("%s in %s: Postfix finds %s: %v, but the problems are %v",
+						key, target.name, client, postfixMatches, review.Problems)
 				}
-				_, err := l.client.Delete(t.Context(), use.table, []byte(key), false)
+				_, err := l.client.Delete(t.Context(), target.name, []byte(key), false)
 				kit.Must(t, err)
 			}
 		}
@@ -97,12 +104,13 @@ func (l *lab) addIPv6Clients() {
 			commands.WriteString("address add " + client + "/128 dev lo nodad\n")
 		}
 	}
-	ip := exec.Command(postcmd.PostfixCommand("ip"), "-batch", "-")
+	ipPath := postcmd.PostfixCommand("ip") // This function finds any program in PATH or /usr/sbin.
+	ip := exec.Command(ipPath, "-batch", "-")
 	ip.Stdin = strings.NewReader(commands.String())
 	kit.Must(l.t, l.network.Do(ip.Run))
 }
 
-// mayRelay reports whether Postfix accepts a foreign recipient from a client. Any reply but that and a rejection fails the test.
+// mayRelay reports whether Postfix accepts a recipient in a foreign domain from a client. A temporary error (4xx) fails the test.
 func (l *lab) mayRelay(client netip.Addr, port string) bool {
 	server := publicAddress
 	if client.Is6() {
@@ -114,8 +122,9 @@ func (l *lab) mayRelay(client netip.Addr, port string) bool {
 	kit.Must(l.t, conn.SetDeadline(time.Now().Add(testkit.Patience)))
 
 	text := textproto.NewConn(conn)
-	for _, command := range []string{"", "HELO client.test", "MAIL FROM:<>", "RCPT TO:<ann@far.test>"} {
-		if command != "" {
+	const awaitGreeting = ""
+	for _, command := range []string{awaitGreeting, "HELO client.test", "MAIL FROM:<>", "RCPT TO:<ann@far.test>"} {
+		if command != awaitGreeting {
 			kit.Must(l.t, text.PrintfLine("%s", command))
 		}
 		code, reply, err := text.ReadResponse(0)

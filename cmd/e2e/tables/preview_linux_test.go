@@ -1,5 +1,10 @@
 package tables
 
+// These tests check what a person at a terminal is told about the effect of a change on mail.
+//
+// A "desk" runs commands against one agent. d.sees(line, exitCode, screen) runs a command on a terminal, and checks the whole screen.
+// In the expected screen, "..." stands for any text, and line breaks do not count. In the command line, DIR stands for d.dir.
+
 import (
 	"path/filepath"
 	"regexp"
@@ -11,7 +16,8 @@ import (
 	"postraft/cmd/internal/kit"
 )
 
-// newRelayDesk returns a desk whose Postfix has the mailboxes ann@ and bob@ in the table "recipients", and its aliases in "virtual".
+// newRelayDesk returns a desk whose Postfix has the mailboxes ann@ and bob@ in the table "recipients", and the alias info@ for ann@
+// in the table "virtual".
 func newRelayDesk(t *testing.T) desk {
 	dir := kit.ShortDir(t)
 	clitest.WriteFile(t, filepath.Join(dir, "master.cf"), []byte(`smtp inet n - n - - smtpd
@@ -36,14 +42,25 @@ virtual_alias_maps = proxy:raft:virtual
 	return d
 }
 
-// TestPreview_OnTerminal ensures that each dry run opens with its result on a terminal, and that a pipe gets the lines for scripts.
+// dryRunEnd is the last sentence of each preview on a terminal.
+const dryRunEnd = " Nothing was changed, because this is a dry run."
+
+// TestPreview_OnTerminal ensures that a terminal gets the result of a dry run first, and that a pipe gets the format for scripts. A dry run
+// changes nothing, so the checks share one agent.
 func TestPreview_OnTerminal(t *testing.T) {
 	t.Parallel()
 	d := newRelayDesk(t)
 	d.OK("put", "virtual", "sales@example.com", "ann@example.com")
+	// Importing this file would pass info@ from ann@ to bob@.
 	clitest.WriteFile(t, filepath.Join(d.dir, "virtual"), []byte("info@example.com bob@example.com\nsales@example.com ann@example.com\n"))
-	const end = " Nothing was changed, because this is a dry run."
 
+	wantFullPreviewOfReplace(d)
+	wantResultFirst(d)
+	wantScriptFormatInPipe(t, d)
+}
+
+// wantFullPreviewOfReplace checks the order of a whole preview: the people, then the routes, then the entries.
+func wantFullPreviewOfReplace(d desk) {
 	d.sees("replace ann@example.com bob@example.com --dry-run", cli.ExitOK, `
 		bob@example.com would get the mail for info@example.com and sales@example.com.
 		ann@example.com would no longer get the mail for info@example.com and sales@example.com.
@@ -52,8 +69,13 @@ func TestPreview_OnTerminal(t *testing.T) {
 		  after   Accepted for bob@example.com ...
 		Entries of virtual:
 		  info@example.com   change  ann@example.com -> bob@example.com
-		  sales@example.com  change  ann@example.com -> bob@example.com`+end)
-	for line, want := range map[string]string{
+		  sales@example.com  change  ann@example.com -> bob@example.com`+dryRunEnd)
+}
+
+// wantResultFirst checks how the preview of each other command states its result.
+func wantResultFirst(d desk) {
+	for command, wantScreen := range map[string]string{
+		// The trailing comma changes the entry, but not who gets the mail.
 		"put virtual info@example.com ann@example.com,": "This would change 1 entry. Entries of virtual: info@example.com change ...",
 		"put virtual info@example.com ann@example.com":  "No entry would change.",
 		"delete virtual info@example.com":               "ann@example.com would no longer get ... Nobody would get ... Rejected: ...",
@@ -61,43 +83,81 @@ func TestPreview_OnTerminal(t *testing.T) {
 		"table import virtual DIR/virtual":              "This would change the table virtual: 1 changed. bob@example.com would get ...",
 		"table set virtual --on-problem refuse":         "This would change the settings of virtual.",
 	} {
-		d.sees(line+" --dry-run", cli.ExitOK, want+end)
+		d.sees(command+" --dry-run", cli.ExitOK, wantScreen+dryRunEnd)
 	}
 	d.sees("table rename virtual other --dry-run", cli.ExitOK,
-		"...This would rename the table virtual to other."+end+" postraft: warning: ... defers mail ...")
-	d.sees("apply DIR --dry-run", cli.ExitOK, "...This would change the table virtual: 1 changed. ... bob@example.com would get ..."+end)
+		"...This would rename the table virtual to other."+dryRunEnd+" postraft: warning: ... defers mail ...")
+	d.sees("apply DIR --dry-run", cli.ExitOK,
+		"...This would change the table virtual: 1 changed. ... bob@example.com would get ..."+dryRunEnd)
+}
 
-	clitest.Has(t, d.OK("put", "virtual", "info@example.com", "ann@example.com,", "--dry-run"),
+// wantScriptFormatInPipe checks that a pipe gets rows with tabs.
+func wantScriptFormatInPipe(t *testing.T, d desk) {
+	piped := d.OK("put", "virtual", "info@example.com", "ann@example.com,", "--dry-run")
+	clitest.Has(t, piped,
 		"virtual\tinfo@example.com\tann@example.com -> ann@example.com,\nmail for info@example.com\n  before: Accepted",
 		"\ndry run: nothing was changed\n")
 }
 
-// TestPreview_MissingTable ensures that the remedies for a missing table of recipients work as they are shown, and that an empty table in
-// its place causes a warning.
+// TestPreview_MissingTable checks the advice that a person gets after the table of recipients was dropped.
+// The last step restores the table.
 func TestPreview_MissingTable(t *testing.T) {
 	t.Parallel()
 	d := newRelayDesk(t)
 	clitest.Has(t, d.Run("table", "drop", "recipients", "--yes").Out, "dropped")
-	flagsLine := "For this agent, add: --run-dir " + d.RunDir + "\n"
-	restore := regexp.MustCompile(`postraft (table restore recipients --at-version \d+)`)
+	awaitText(t, d.Node, adviceStart, "status")
 
-	awaitText(t, d.Node, "postraft table ", "status")
-	shown := d.RunOnWindow(80, "", "status", "--run-dir", d.RunDir).Out
-	if before, after, _ := strings.Cut(shown, flagsLine); strings.Contains(before, "postraft table ") || strings.Contains(after, flagsLine) {
-		t.Errorf("the flags do not precede the advice once:\n%s", shown)
-	}
-	withoutFlag := d.RunOnWindow(80, "", "status").Out
-	piped := d.Run("status", "--check", "--run-dir", d.RunDir).Out
-	if strings.Contains(withoutFlag+piped, "For this agent") {
-		t.Errorf("without a flag:\n%s\nin a pipe:\n%s", withoutFlag, piped)
-	}
+	wantFlagsHintOnceAboveAdvice(t, d)
+	wantNoFlagsHintWithoutFlagOrTerminal(t, d)
+	wantWarningWithWorkingRestore(t, d)
+}
 
-	created := d.RunOnWindow(80, "", "table", "create", "recipients", "--run-dir", d.RunDir)
-	clitest.Has(t, created.Out, flagsLine+"postraft: warning:", "relay_recipient_maps", "table import recipients FILE")
-	match := restore.FindStringSubmatch(created.Out)
+// adviceStart begins each command that status suggests for a missing table.
+const adviceStart = "postraft table "
+
+// flagsHint returns the line that tells a person which flag to add to a suggested command, so that the command reaches the same agent.
+func flagsHint(d desk) string {
+	return "For this agent, add: --run-dir " + d.RunDir + "\n"
+}
+
+// runOnNarrowTerminal runs a command on a terminal with 80 columns, and types nothing.
+func runOnNarrowTerminal(d desk, args ...string) clitest.Result {
+	const columns, typedAnswer = 80, ""
+	return d.RunOnWindow(columns, typedAnswer, args...)
+}
+
+func wantFlagsHintOnceAboveAdvice(t *testing.T, d desk) {
+	screen := runOnNarrowTerminal(d, "status", "--run-dir", d.RunDir).Out
+	above, below, _ := strings.Cut(screen, flagsHint(d))
+	if strings.Contains(above, adviceStart) {
+		t.Errorf("no hint about the flags precedes the advice:\n%s", screen)
+	}
+	if strings.Contains(below, flagsHint(d)) {
+		t.Errorf("the hint about the flags is repeated:\n%s", screen)
+	}
+}
+
+func wantNoFlagsHintWithoutFlagOrTerminal(t *testing.T, d desk) {
+	for situation, output := range map[string]string{
+		"without a flag": runOnNarrowTerminal(d, "status").Out,
+		"in a pipe":      d.Run("status", "--check", "--run-dir", d.RunDir).Out,
+	} {
+		if strings.Contains(output, "For this agent") {
+			t.Errorf("%s, status has the hint about the flags:\n%s", situation, output)
+		}
+	}
+}
+
+// wantWarningWithWorkingRestore creates an empty table in place of the dropped one. The command must succeed with a warning, and the
+// restore that the warning suggests must recover the recipients.
+func wantWarningWithWorkingRestore(t *testing.T, d desk) {
+	created := runOnNarrowTerminal(d, "table", "create", "recipients", "--run-dir", d.RunDir)
+	clitest.Has(t, created.Out, flagsHint(d)+"postraft: warning:", "relay_recipient_maps", "table import recipients FILE")
+	match := regexp.MustCompile(`postraft (table restore recipients --at-version \d+)`).FindStringSubmatch(created.Out)
 	if created.Code != cli.ExitOK || match == nil {
-		t.Fatalf("%+v", created)
+		t.Fatalf("got %+v, want success and a command that restores the table", created)
 	}
-	d.OK(strings.Fields(match[1])...)
+	restoreArguments := strings.Fields(match[1])
+	d.OK(restoreArguments...)
 	d.Finds("recipients", "ann@example.com", "OK")
 }

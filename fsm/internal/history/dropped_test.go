@@ -1,5 +1,13 @@
 package history_test
 
+// These tests check when the history forgets a dropped table: once the tables that were dropped after it exceed a limit.
+//
+// Each entry here takes 10,000 bytes, and the limit is 25,000. A "small" table has one entry. So a dropped table survives the drops of two
+// small tables (20,000 bytes), and is forgotten at the third (30,000 bytes). Of a series of small tables, the last three remain.
+//
+// A machine applies commands to a state machine, as raft would. Its field f is the state machine, and index is its last log index.
+// The variables desk and script are two authors of commands.
+
 import (
 	"fmt"
 	"slices"
@@ -9,109 +17,132 @@ import (
 	"postraft/fsm/internal/history"
 )
 
-// newDroppingMachine returns a machine whose limit for dropped tables lies between two and three of the tables of importAndDrop.
-func newDroppingMachine(t *testing.T) *machine {
+const (
+	bytesPerEntry   = 10_000 // as machine.replace writes them
+	maxDroppedBytes = 2*bytesPerEntry + bytesPerEntry/2
+)
+
+// newMachineWithDropLimit returns a machine whose history keeps maxDroppedBytes of dropped tables.
+func newMachineWithDropLimit(t *testing.T) *machine {
 	m := newMachine(t)
 	limits := m.f.History().Limits()
-	limits.MaxDropped = 25_000
+	limits.MaxDropped = maxDroppedBytes
 	m.f.History().SetLimits(limits)
 	return m
 }
 
-// importAndDrop lets some tables of 10 KB come and go.
-func (m *machine) importAndDrop(names ...string) {
+// importEntries gives a table entryCount entries of bytesPerEntry, and returns the log index of the import.
+func (m *machine) importEntries(table string, entryCount int) uint64 {
+	m.t.Helper()
+	return m.replace(table, entryCount)
+}
+
+// dropSmallTables imports and drops one table with one entry for each name.
+func (m *machine) dropSmallTables(names ...string) {
 	m.t.Helper()
 	for _, name := range names {
-		m.replace(name, 1)
+		m.importEntries(name, 1)
 		m.mustDo(script, &fsm.Drop{Table: name})
 	}
 }
 
-func (m *machine) wantNames(want ...string) {
+// restoreOnly restores a snapshot that has one table. The same log entry drops all other tables.
+func (m *machine) restoreOnly(table string, content map[string]string) {
+	m.t.Helper()
+	stageID := fsm.ID{7} // as stageParts chooses it
+	m.stageParts(hashPart(table, content))
+	m.mustDo(desk, &fsm.StageCommit{ID: stageID, Restore: true, DropOthers: true})
+}
+
+// wantTablesInHistory checks the sorted names of all tables, dropped or not, of which the history has records.
+func (m *machine) wantTablesInHistory(want ...string) {
 	m.t.Helper()
 	if got := m.f.History().Names(); !slices.Equal(got, want) {
 		m.t.Errorf("the history has the tables %q, want %q", got, want)
 	}
 }
 
-// TestHistory_DroppedTables ensures that a dropped table of any size stays until later drops exceed the limit, and is then forgotten
-// without a warning.
+// TestHistory_DroppedTables ensures that only later drops count toward the limit, and not the size of the dropped table itself. Forgetting
+// a dropped table is normal, so the history must not report it as a loss.
 func TestHistory_DroppedTables(t *testing.T) {
 	t.Parallel()
-	m := newDroppingMachine(t)
-	version := m.replace("large", 10)
-	large := m.table("large")
+	m := newMachineWithDropLimit(t)
+	largeVersion := m.importEntries("large", 10) // four times the limit
+	largeContent := m.table("large")
 	m.mustDo(desk, &fsm.Drop{Table: "large"})
-	m.importAndDrop("list0", "list1")
-	m.wantVersion("large", version, large)
+
+	m.dropSmallTables("list0", "list1") // 20,000 bytes are within the limit.
+	m.wantVersion("large", largeVersion, largeContent)
 
 	m.f = restarted(t, m.f)
-	for day := 2; day < 10; day++ {
-		m.importAndDrop(fmt.Sprint("list", day))
+	for day := 2; day <= 9; day++ {
+		m.dropSmallTables(fmt.Sprint("list", day))
 	}
-	m.wantNames("list7", "list8", "list9")
-	if m.knows("large", version) {
+	m.wantTablesInHistory("list7", "list8", "list9")
+	if m.knows("large", largeVersion) {
 		t.Error("the history claims to know a forgotten table")
 	}
 	if losses := m.f.History().Losses(); len(losses) > 0 {
-		t.Errorf("losses: %v", losses)
+		t.Errorf("the history reports the losses %v, want none", losses)
 	}
-	if size := m.f.History().TotalSize(); size > 35_000 {
-		t.Errorf("the history takes %d bytes", size)
+	const maxSize = 3*bytesPerEntry + bytesPerEntry/2 // three small tables, and some overhead
+	if size := m.f.History().TotalSize(); size > maxSize {
+		t.Errorf("the history takes %d bytes, want at most %d", size, maxSize)
 	}
 }
 
-// TestHistory_DroppedTogether ensures that the tables which one change has dropped are forgotten together.
+// TestHistory_DroppedTogether ensures that tables dropped by one log entry do not displace each other, and are forgotten together.
 func TestHistory_DroppedTogether(t *testing.T) {
 	t.Parallel()
-	m := newDroppingMachine(t)
+	m := newMachineWithDropLimit(t)
 	for _, name := range []string{"a", "b", "c"} {
-		m.replace(name, 3)
+		m.importEntries(name, 3) // Each alone exceeds the limit.
 	}
-	m.stageParts(hashPart("kept", nil))
-	m.mustDo(desk, &fsm.StageCommit{ID: fsm.ID{7}, Restore: true, DropOthers: true})
-	m.put("kept", "k", "later")
-	m.importAndDrop("x", "y")
-	m.wantNames("a", "b", "c", "kept", "x", "y")
-	m.importAndDrop("z")
-	m.wantNames("kept", "x", "y", "z")
+	m.restoreOnly("kept", nil)
+	m.put("kept", "k", "later") // The restore is no longer the newest change of "kept", which would protect a, b and c.
+
+	m.dropSmallTables("x", "y") // 20,000 bytes are within the limit.
+	m.wantTablesInHistory("a", "b", "c", "kept", "x", "y")
+	m.dropSmallTables("z") // 30,000 bytes exceed it.
+	m.wantTablesInHistory("kept", "x", "y", "z")
 }
 
-// TestHistory_DroppedPartOfNewestChange ensures that a dropped table stays while the undo of an existing table's newest change needs it.
+// TestHistory_DroppedPartOfNewestChange checks the exception to the limit. One log entry changes the two tables "kept" and "dropped", and
+// its undo needs the records of both. So "dropped" must stay in the history until "kept" has a newer change.
 func TestHistory_DroppedPartOfNewestChange(t *testing.T) {
 	t.Parallel()
-	restoreOnlyKept := func(m *machine) {
-		m.stageParts(hashPart("kept", entries(1, 10, "restored")))
-		m.mustDo(desk, &fsm.StageCommit{ID: fsm.ID{7}, Restore: true, DropOthers: true})
-	}
-	for name, change := range map[string]func(m *machine){
+	const entryCount, valueSize = 1, 10
+	content := entries(entryCount, valueSize, "new")
+	for name, changeBothTables := range map[string]func(m *machine){
 		"restore that replaces": func(m *machine) {
 			m.create("kept")
-			restoreOnlyKept(m)
+			m.restoreOnly("kept", content)
 		},
-		"restore that creates": restoreOnlyKept,
+		"restore that creates": func(m *machine) {
+			m.restoreOnly("kept", content)
+		},
 		"batch before the drop": func(m *machine) {
 			m.create("kept")
-			m.editTables(desk, entries(1, 10, "batch"), "dropped", "kept")
+			m.editTables(desk, content, "dropped", "kept")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newDroppingMachine(t)
-			m.replace("dropped", 1)
-			change(m)
-			index := m.index
-			m.do(fsm.Command{Body: &fsm.Drop{Table: "dropped"}}) // A restore has dropped it already.
+			m := newMachineWithDropLimit(t)
+			m.importEntries("dropped", 1)
+			changeBothTables(m)
+			sharedIndex := m.index
+			m.do(fsm.Command{Body: &fsm.Drop{Table: "dropped"}}) // The result is ignored, because a restore has dropped the table already.
 
-			m.importAndDrop("w", "x", "y", "z")
-			m.wantNames("dropped", "kept", "x", "y", "z")
+			m.dropSmallTables("w", "x", "y", "z") // The limit would leave only x, y and z.
+			m.wantTablesInHistory("dropped", "kept", "x", "y", "z")
 			records, _ := m.f.History().Records(m.f.State(), "dropped")
-			if len(history.RecordsAt(records, index)) == 0 {
-				t.Error("a part of the change is missing")
+			if len(history.RecordsAt(records, sharedIndex)) == 0 {
+				t.Errorf("the dropped table has no record of log entry %d", sharedIndex)
 			}
 
 			m.put("kept", "k", "later")
-			m.importAndDrop("zz")
-			m.wantNames("kept", "y", "z", "zz")
+			m.dropSmallTables("zz")
+			m.wantTablesInHistory("kept", "y", "z", "zz")
 		})
 	}
 }

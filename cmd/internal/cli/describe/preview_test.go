@@ -10,12 +10,14 @@ import (
 	"postraft/ops/api"
 )
 
-// moves returns a shift in which one recipient takes the place of another. Either may be empty.
-func moves(from, to string) api.Shift {
+// redirect says that the mail for an address no longer goes to the recipients in from, but to the recipients in to. Both lists are
+// separated by spaces, and may be empty.
+func redirect(from, to string) api.Shift {
 	return api.Shift{Loses: strings.Fields(from), Gains: strings.Fields(to), Recipients: strings.Fields(to)}
 }
 
-// TestEffects ensures that people are the subject, and that equal effects share a sentence.
+// TestEffects ensures that a sentence about a gain or a loss starts with the recipients, and that recipients with the same gain or loss
+// share one sentence. An effect with SameAs repeats another effect in a second domain, and must add only "also in DOMAIN".
 func TestEffects(t *testing.T) {
 	for name, test := range map[string]struct {
 		effects []api.Effect
@@ -23,9 +25,9 @@ func TestEffects(t *testing.T) {
 	}{
 		"same effect": {
 			effects: []api.Effect{
-				{Address: "a@x", Now: moves("ann@x", "bob@x cy@x")},
-				{Address: "a@y", Now: moves("ann@x", "bob@x cy@x"), SameAs: "a@x"},
-				{Address: "b@x", Now: moves("", "bob@x cy@x")},
+				{Address: "a@x", Now: redirect("ann@x", "bob@x cy@x")},
+				{Address: "a@y", Now: redirect("ann@x", "bob@x cy@x"), SameAs: "a@x"},
+				{Address: "b@x", Now: redirect("", "bob@x cy@x")},
 			},
 			want: []string{
 				"bob@x and cy@x would get the mail for a@x and b@x (some also in y).",
@@ -33,27 +35,27 @@ func TestEffects(t *testing.T) {
 			},
 		},
 		"different effects": {
-			effects: []api.Effect{{Address: "a@x", Now: moves("", "cy@x")}, {Address: "b@x", Now: moves("", "bob@x cy@x")}},
+			effects: []api.Effect{{Address: "a@x", Now: redirect("", "cy@x")}, {Address: "b@x", Now: redirect("", "bob@x cy@x")}},
 			want:    []string{"cy@x would get the mail for a@x and b@x.", "bob@x would get the mail for b@x."},
 		},
 		"temporary": {
-			effects: []api.Effect{{Address: "a@x", Now: moves("ann@x", "bob@x"), AfterExpiry: new(moves("ann@x", "cy@x"))}},
+			effects: []api.Effect{{Address: "a@x", Now: redirect("ann@x", "bob@x"), AfterExpiry: new(redirect("ann@x", "cy@x"))}},
 			want: []string{
 				"bob@x would get the mail for a@x, until a temporary entry expires.",
 				"cy@x would get the mail for a@x, once a temporary entry has expired.",
 				"ann@x would no longer get the mail for a@x.",
 			},
 		},
-		"ending": {
-			effects: []api.Effect{{Address: "a@x", Now: moves("ann@x", "")}},
+		"last recipient": {
+			effects: []api.Effect{{Address: "a@x", Now: redirect("ann@x", "")}},
 			want:    []string{"ann@x would no longer get the mail for a@x.", "Nobody would get the mail for a@x."},
 		},
 		"own mail": {
-			effects: []api.Effect{{Address: "ann@x", Now: moves("ann@x", "bob@x")}},
+			effects: []api.Effect{{Address: "ann@x", Now: redirect("ann@x", "bob@x")}},
 			want:    []string{"bob@x would get the mail for ann@x.", "ann@x would no longer get their own mail."},
 		},
 		"alias domain": {
-			effects: []api.Effect{{Address: "@y", Now: moves("", "@x")}},
+			effects: []api.Effect{{Address: "@y", Now: redirect("", "@x")}},
 			want:    []string{"The same name in x would get the mail for any unlisted address in y."},
 		},
 		"cautions": {
@@ -70,15 +72,24 @@ func TestEffects(t *testing.T) {
 	}
 }
 
-// TestEffects_Many ensures that a large change counts what it does not name.
+// TestEffects_Many passes 25 addresses from ann@x to 25 different people. Effects must describe only the first maxSentences (10) people,
+// list only the first maxNamed (10) addresses of ann@x, and count the other 15 of each.
 func TestEffects_Many(t *testing.T) {
 	var effects []api.Effect
 	for i := range 25 {
-		effects = append(effects, api.Effect{Address: fmt.Sprintf("a%02d@x", i), Now: moves("ann@x", fmt.Sprintf("user%02d@x", i))})
+		effects = append(effects, api.Effect{Address: fmt.Sprintf("a%02d@x", i), Now: redirect("ann@x", fmt.Sprintf("user%02d@x", i))})
 	}
 	got := Effects(effects)
-	if len(got) != 12 || !strings.HasPrefix(got[10], "15 more recipients would get") || !strings.HasSuffix(got[11], "a09@x and 15 more.") {
-		t.Errorf("got %q", got)
+	const describedGains = 10
+	if len(got) != describedGains+2 {
+		t.Fatalf("got %q, want %d gains, a count of the other gains, and one loss", got, describedGains)
+	}
+	otherGains, loss := got[describedGains], got[describedGains+1]
+	if !strings.HasPrefix(otherGains, "15 more recipients would get") {
+		t.Errorf("got %q, want a count of 15 recipients", otherGains)
+	}
+	if !strings.HasSuffix(loss, "a09@x and 15 more.") {
+		t.Errorf("got %q, want 10 addresses and a count of 15", loss)
 	}
 }
 
@@ -86,7 +97,7 @@ func TestEffects_Many(t *testing.T) {
 func TestPrintPreview(t *testing.T) {
 	longKey := strings.Repeat("k", maxKeyColumn) + "@x"
 	preview := api.Preview{
-		Effects: []api.Effect{{Address: "a@x", Now: moves("", "bob@x")}},
+		Effects: []api.Effect{{Address: "a@x", Now: redirect("", "bob@x")}},
 		Routes: []api.PreviewRoute{
 			{Address: "a@x", Before: "Rejected: a@x is unknown.", After: "Accepted."},
 			{Address: "same@x", Before: "Accepted.", After: "Accepted."},

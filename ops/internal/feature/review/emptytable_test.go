@@ -1,5 +1,12 @@
 package review_test
 
+// These tests check the notice that a new, empty table makes Postfix reject mail. A "notice" is a warning that never refuses a change.
+//
+// startRelays starts one node for each text, which it adds to a common main.cf. The expectations depend on two tables that it creates:
+//
+//	recipients   has entries, and is in relay_recipient_maps
+//	unused       is empty
+
 import (
 	"fmt"
 	"strings"
@@ -8,6 +15,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
@@ -16,62 +24,80 @@ func createTable(name string) *tables.AlterTable {
 	return &tables.AlterTable{Command: &fsm.Create{Table: name, Type: dict.TypeHash}}
 }
 
-// TestChange_EmptyTable ensures that a new empty table gets a notice exactly if Postfix has no other source for those recipients.
+// TestChange_EmptyTable ensures that a new, empty table gets a notice if and only if it leaves a parameter without any recipient or domain.
 func TestChange_EmptyTable(t *testing.T) {
-	const mainCF = `relay_recipient_maps = proxy:raft:recipients proxy:raft:beside_entries
-virtual_alias_maps = texthash:$config_directory/virtual proxy:raft:beside_file
-virtual_mailbox_maps = proxy:raft:unused proxy:raft:beside_empty
-virtual_mailbox_domains = proxy:raft:hosted
-local_recipient_maps = proxy:raft:alone
-sender_bcc_maps = proxy:raft:copies
+	const mainCF = `relay_recipient_maps = proxy:raft:recipients proxy:raft:next_to_filled_table
+virtual_alias_maps = texthash:$config_directory/virtual proxy:raft:next_to_file
+virtual_mailbox_maps = proxy:raft:unused proxy:raft:next_to_empty_table
+virtual_mailbox_domains = proxy:raft:only_domains
+local_recipient_maps = proxy:raft:only_recipients
+sender_bcc_maps = proxy:raft:bcc_copies
 `
 	testkit.Simulate(t, func(t *testing.T) {
-		// The node that receives the change has no Postfix itself.
-		r := startRelays(t, noPostfix, mainCF)[0]
-		for table, parameter := range map[string]string{
-			"alone":          "local_recipient_maps",
-			"beside_empty":   "virtual_mailbox_maps",
-			"hosted":         "virtual_mailbox_domains",
-			"beside_entries": "",
-			"beside_file":    "",
-			"copies":         "",
-			"unknown":        "",
+		// The node that receives the changes has no Postfix itself, so it must use the main.cf of the other node.
+		receiver := startRelays(t, noPostfix, mainCF)[0]
+
+		for table, wantParameter := range map[string]string{
+			"only_recipients":     "local_recipient_maps",
+			"only_domains":        "virtual_mailbox_domains",
+			"next_to_empty_table": "virtual_mailbox_maps",
 		} {
-			notices := r.submit(createTable(table)).Notices
-			switch {
-			case parameter == "" && len(notices) > 0:
-				t.Errorf("%s: false alarm: %q", table, notices)
-			case parameter == "":
-			case len(notices) != 1 || !strings.Contains(notices[0], parameter) || !strings.HasSuffix(notices[0], "table import "+table+" FILE"):
-				t.Errorf("%s: got %q, want a notice about %s", table, notices, parameter)
+			notice := onlyNotice(t, receiver.submit(createTable(table)))
+			if !strings.Contains(notice, wantParameter) || !strings.HasSuffix(notice, "table import "+table+" FILE") {
+				t.Errorf("%s: got %q, want a notice about %s that suggests an import", table, notice, wantParameter)
 			}
 		}
-		wantNotices(t, r.submit(createTable("alone")), 0)
+
+		for table, whyHarmless := range map[string]string{
+			"next_to_filled_table": "another table has recipients",
+			"next_to_file":         "the file may have entries",
+			"bcc_copies":           "a miss rejects no mail",
+			"not_in_main_cf":       "Postfix does not use it",
+			"only_recipients":      "it exists by now",
+		} {
+			if notices := receiver.submit(createTable(table)).Notices; len(notices) > 0 {
+				t.Errorf("%s: got %q, want no notice, because %s", table, notices, whyHarmless)
+			}
+		}
 	})
 }
 
-// TestChange_EmptyTableAfterDrop ensures that the notice names the version to restore, that an import without entries gets it too, and
-// that it refuses nothing.
+// TestChange_EmptyTableAfterDrop drops the table "recipients", and creates it again in several ways. Each way that leaves the table empty
+// must succeed, with a notice that suggests restoring the version that had entries.
 func TestChange_EmptyTableAfterDrop(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
-		r := startRelays(t, "")[0]
-		dropped, _ := r.node.FSM().State().Table("recipients")
-		restore := fmt.Sprintf("table restore recipients --at-version %d", dropped.Version)
-		node := tables.Node{Node: r.node.Node}
-		refusing := dict.Settings{OnProblem: dict.RefuseProblems}
+		const noExtraSettings = ""
+		receiver := startRelays(t, noExtraSettings)[0]
+		filled, _ := receiver.node.FSM().State().Table("recipients")
+		wantAdvice := fmt.Sprintf("table restore recipients --at-version %d", filled.Version)
+		dropRecipients := func() { opstest.Alter(t, tables.Node{Node: receiver.node.Node}, &fsm.Drop{Table: "recipients"}) }
 
-		for _, op := range []tables.Operation{
-			&tables.AlterTable{Command: &fsm.Create{Table: "recipients", Type: dict.TypeHash, Settings: refusing}},
-			&tables.ImportTable{Table: "recipients", Options: tables.ImportOptions{MayBeEmpty: true}, Entries: opstest.Pairs()},
+		refusesProblems := dict.Settings{OnProblem: dict.RefuseProblems} // Even this setting must not refuse the change.
+		noEntries := opstest.Pairs()
+		for _, createEmpty := range []tables.Operation{
+			&tables.AlterTable{Command: &fsm.Create{Table: "recipients", Type: dict.TypeHash, Settings: refusesProblems}},
+			&tables.ImportTable{Table: "recipients", Options: tables.ImportOptions{MayBeEmpty: true}, Entries: noEntries},
 			&tables.AlterTable{Command: &fsm.Rename{Table: "unused", To: "recipients"}},
 		} {
-			opstest.Alter(t, node, &fsm.Drop{Table: "recipients"})
-			if notices := r.submit(op).Notices; len(notices) != 1 || !strings.HasSuffix(notices[0], restore) {
-				t.Errorf("%+v: got %q", op, notices)
+			dropRecipients()
+			if notice := onlyNotice(t, receiver.submit(createEmpty)); !strings.HasSuffix(notice, wantAdvice) {
+				t.Errorf("%+v: got %q, want the advice %q", createEmpty, notice, wantAdvice)
 			}
 		}
 
-		opstest.Alter(t, node, &fsm.Drop{Table: "recipients"})
-		wantNotices(t, r.submit(&tables.ImportTable{Table: "recipients", Entries: opstest.Pairs("ann@example.com", "OK")}), 0)
+		dropRecipients()
+		importOneEntry := &tables.ImportTable{Table: "recipients", Entries: opstest.Pairs("ann@example.com", "OK")}
+		if notices := receiver.submit(importOneEntry).Notices; len(notices) > 0 {
+			t.Errorf("an import with an entry gets the notices %q, want none", notices)
+		}
 	})
+}
+
+// onlyNotice returns the notice of a review, which must have exactly one.
+func onlyNotice(t *testing.T, review api.Review) string {
+	t.Helper()
+	if len(review.Notices) != 1 {
+		t.Fatalf("the notices are %q, want one", review.Notices)
+	}
+	return review.Notices[0]
 }
