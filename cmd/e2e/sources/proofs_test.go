@@ -41,6 +41,10 @@ type catalogSite struct {
 // unfitFunction matches the functions that wait, have effects, or do not give the same result twice.
 var unfitFunction = regexp.MustCompile(`(?i)sleep|benchmark|lock|wait|load_file|rand|uuid|sys|time|date|encrypt|_id$|row|val$|repeat|space|pad`)
 
+// textSearch matches the types and functions that report an unfit key as a syntax error. That looks like a wrong query, so their table
+// gets no copy that could be compared.
+var textSearch = regexp.MustCompile(`tsquery|tsvector|^ts_`)
+
 func startCatalogSite(t *testing.T, kind string) *catalogSite {
 	s := &catalogSite{t: t, kind: kind, config: newSite(t), random: rand.New(rand.NewPCG(testSeed(t), 0))}
 	if kind == "mysql" {
@@ -62,6 +66,8 @@ func startCatalogSite(t *testing.T, kind string) *catalogSite {
 		s.collations = s.mustList("SELECT quote_ident(collname) FROM pg_collation WHERE NOT collisdeterministic OR collname LIKE 'da%'")
 	}
 	s.functions = slices.DeleteFunc(s.functions, unfitFunction.MatchString)
+	s.functions = slices.DeleteFunc(s.functions, textSearch.MatchString)
+	s.types = slices.DeleteFunc(s.types, textSearch.MatchString)
 	return s
 }
 
@@ -167,9 +173,6 @@ func (s *catalogSite) compareRandomQuery(table string) (found, inferred int) {
 	key := s.wrap(pickOne(s.random, []string{"'%s'", "'%s'", "'%u'"}))
 	condition := pickOne(s.random, []string{column + " = " + key, key + " IN (SELECT " + column + " FROM " + table + ")"})
 	query := fmt.Sprintf("SELECT id FROM %s WHERE %s ORDER BY id", table, condition)
-	if strings.Contains(query, "tsquery") || strings.Contains(query, "ts_") {
-		return 0, 0 // Text search reports an unfit key as a syntax error. That looks like a wrong query, so the table gets no copy.
-	}
 	computed, err := s.run("SELECT " + column + " FROM " + table)
 	if err != nil {
 		return 0, 0
