@@ -46,9 +46,12 @@ func (c *Coordinator) takeLoginReport(report loginReport) {
 // It leaves out a node that has also found a host unreachable: the login may work there, so that is an outage. It does not block.
 func (c *Coordinator) RefusedNodes(table, login string) []string {
 	var nodes []string
-	for _, d := range c.site.Load().sources[table].definers {
-		isRefused := d.IsAlive && d.Failure != nil && d.RefusedLogin != "" && !d.HasHostDown
-		if isRefused && d.RefusedLogin == loginHint(c.digestKey(), login) {
+	shared := c.site.Load().sources[table]
+	for _, d := range shared.definers {
+		// The last report of a reader that is down still holds, because another node would replace it as soon as the login works.
+		isCurrent := d.IsAlive || d.ID == shared.assignment.Reader
+		isRefused := d.Failure != nil && d.RefusedLogin != "" && !d.HasHostDown
+		if isCurrent && isRefused && d.RefusedLogin == loginHint(c.digestKey(), login) {
 			nodes = append(nodes, d.ID)
 		}
 	}

@@ -296,6 +296,29 @@ func TestScheduler_RefusalBesideOutage(t *testing.T) {
 	})
 }
 
+// TestScheduler_RefusalOutlastsReader ensures that the other nodes still know of a refusal after the reader has stopped.
+func TestScheduler_RefusalOutlastsReader(t *testing.T) {
+	simulateDatabase(t, 3, func(s *site) {
+		s.define("aliases", "db1", aliasDump)
+		s.startAll()
+		s.awaitNoneStale()
+		reader := s.awaitReader(func(string) bool { return true })
+		s.server.SetPassword("another")
+		s.server.Stop()
+		s.server.Start()
+		s.awaitStale("aliases")
+
+		s.kill(reader)
+		time.Sleep(time.Minute)
+		login := s.tables["aliases"].Source.Login()
+		for _, node := range s.Nodes {
+			if node != reader && !s.agent(node).coordinator.HasRefused("aliases", login) {
+				s.Errorf("%s has forgotten the refusal", node.Name)
+			}
+		}
+	})
+}
+
 // TestScheduler_HourlyLimit ensures that the reader waits between its syncs as long as the account's limit demands.
 func TestScheduler_HourlyLimit(t *testing.T) {
 	simulateDatabase(t, 1, func(s *site) {

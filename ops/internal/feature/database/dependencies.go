@@ -64,6 +64,7 @@ func (m *Manager) rehearsalSubjects(ctx context.Context) []rehearsal.Subject {
 	for _, instance := range m.instancesInUse(ctx) {
 		_, subject := m.dependenciesOf(instance, m.keeper.States())
 		subject.IsRulePending = !m.staleness.HasCurrentRule(instance)
+		subject.IsLoginRefused = m.keeper.IsDeferringForLogin()
 		subjects = append(subjects, subject)
 	}
 	return subjects

@@ -70,6 +70,11 @@ func (k *Keeper) correctSyncWarnings(warnings []api.Warning) {
 	}
 }
 
+// IsDeferringForLogin reports whether lookups are being deferred because a server refuses Postfix's login.
+func (k *Keeper) IsDeferringForLogin() bool {
+	return len(k.refusalWarnings()) > 0
+}
+
 // refusalWarnings returns a warning once a lookup has been deferred because of a refused login. One table stands for all others.
 func (k *Keeper) refusalWarnings() []api.Warning {
 	tables := slices.Collect(maps.Keys(k.Copies()))

@@ -54,7 +54,7 @@ func (k *Keeper) StaleForPostfix(lagging []api.StaleTable) []api.StaleTable {
 		if isFailing && !isListed {
 			stale = append(stale, api.StaleTable{
 				Table:     raftTable,
-				Reason:    fmt.Sprintf(failureReason, original.Name),
+				Reason:    k.reasonForFailure(raftTable, original.Name),
 				Since:     start.UTC(),
 				Transient: time.Since(start) < failureWarningDelay,
 			})
@@ -62,6 +62,14 @@ func (k *Keeper) StaleForPostfix(lagging []api.StaleTable) []api.StaleTable {
 	}
 	slices.SortFunc(stale, func(a, b api.StaleTable) int { return strings.Compare(a.Table, b.Table) })
 	return stale
+}
+
+// reasonForFailure says why a raft table is stale while the lookups in its original fail.
+func (k *Keeper) reasonForFailure(raftTable, original string) string {
+	if k.isRefusalInForce(raftTable) {
+		return fmt.Sprintf("the server refuses the login in %s", original)
+	}
+	return fmt.Sprintf(failureReason, original)
 }
 
 // isAnsweredByServer reports whether Postfix gets the answers for a raft table from its original. Once the syncs have begun to fail,

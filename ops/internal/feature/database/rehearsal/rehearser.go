@@ -40,6 +40,10 @@ type Subject struct {
 	// IsRulePending says that the agent has yet to derive from main.cf which misses reject a recipient. In those few moments, an outage
 	// could defer any message, so a rehearsal would only raise a false alarm.
 	IsRulePending bool
+
+	// IsLoginRefused says that mail is being deferred because a server refuses Postfix's login. No copy answers then, which says nothing
+	// about an outage.
+	IsLoginRefused bool
 }
 
 // A lookupFunc answers a query, as route.Tracer.Lookup does.
@@ -143,7 +147,7 @@ func (r *Rehearser) Run(ctx context.Context) {
 // renew returns the current report for an instance, or nil if there is none yet.
 func (r *Rehearser) renew(ctx context.Context, subject Subject) *report {
 	previous := r.reportOf(subject)
-	if subject.IsRulePending {
+	if subject.IsRulePending || subject.IsLoginRefused {
 		return previous
 	}
 	if previous == nil || previous.version.config != subject.Config || previous.hasOldAnswers() {

@@ -145,3 +145,23 @@ func TestRehearser_SparesDatabase(t *testing.T) {
 		})
 	}
 }
+
+// TestRehearser_RefusedLogin ensures that a report is kept while mail is deferred for a refused login. A new one would say that no mail
+// flows in an outage, and would remain after the login has been corrected.
+func TestRehearser_RefusedLogin(t *testing.T) {
+	var host mta.Host
+	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, masterCF)})
+	instance, err := host.Open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer instance.Close()
+	subject := Subject{Instance: instance, Databases: map[string][]string{"the database": {boxes}}, IsLoginRefused: true}
+
+	rehearser := New(Config{})
+	outdated := &report{}
+	rehearser.reports[instance.Config.Dir()] = outdated
+	if rehearser.renew(t.Context(), subject) != outdated {
+		t.Error("the rehearsal was repeated")
+	}
+}
