@@ -74,13 +74,19 @@ func (c *adoptCommand) printShortTables(m *migration) {
 	}
 	c.PrintBlankLine()
 
-	var advice []string
+	// The operator is about to agree to the tables that change, so no note about those is left out.
+	var otherAdvice []string
 	for _, table := range m.plan.Tables {
 		for _, sentence := range table.Advice {
-			advice = append(advice, c.shortName(m, table)+": "+sentence)
+			note := c.shortName(m, table) + ": " + sentence
+			if slices.Contains(changing, table) {
+				c.PrintWrapped("Note: " + note)
+			} else {
+				otherAdvice = append(otherAdvice, note)
+			}
 		}
 	}
-	c.printShortAdvice(advice)
+	c.printShortAdvice(otherAdvice)
 }
 
 // isCoveredOnServer reports whether Postfix keeps getting the answers for a table from its server, and postraft's while that is down.
