@@ -81,7 +81,33 @@ func TestAdopt_TextOlderThanDatabase(t *testing.T) {
 	r.mustAdopt(adoptRun{flags: "--yes", wantOutput: "nothing to change"})
 	addToDatabase("later@alias.test box@relay.test")
 	r.mustAdopt(adoptRun{flags: "--yes", wantOutput: "nothing to change"})
+
+	// A deployment renames an identical copy of the text into place.
+	r.shell("cd " + r.Config() + " && cp virtual virtual.new && mv virtual.new virtual")
+	r.mustAdopt(adoptRun{flags: "--yes", wantOutput: "nothing to change"})
 	r.agent.Must("", "get", "virtual", "workshop@alias.test")
+}
+
+// TestAdopt_ManyTextsDiffer ensures that a terminal shows the differing keys of every table, however many tables there are.
+func TestAdopt_ManyTextsDiffer(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	names := []string{"one", "two", "three", "four", "five"}
+	files := map[string]string{}
+	var tables []string
+	for _, name := range names {
+		files["lmdb:"+name] = infoAlias
+		tables = append(tables, "lmdb:$config_directory/"+name)
+	}
+	r := newRelay(t, map[string]string{"virtual_alias_maps": strings.Join(tables, " ")}, files)
+	for _, name := range names {
+		r.write(r.path(name), infoAlias+name+"@alias.test box@relay.test\n")
+	}
+
+	screen := clitest.NewCLI(t, r.agent.Path("run")).RunOnTerminal("", "adopt", "--config-dir", r.Config()).Out
+	for _, name := range names {
+		wantAll(t, strings.Join(strings.Fields(screen), " "), `only in the text: "`+name+`@alias.test"`)
+	}
 }
 
 // TestAdoptLeave_ForgottenPostmap ensures that "adopt --leave" reports the backup that contains an alias which was never imported.

@@ -146,6 +146,28 @@ func TestFindOriginalEdits(t *testing.T) {
 	}
 }
 
+// TestFindOriginalEdits_PrivateText ensures that a text which the agent cannot read, and which may only have been touched, is not merged.
+func TestFindOriginalEdits_PrivateText(t *testing.T) {
+	const text = "bob 2\n"
+	path := filepath.Join(t.TempDir(), "v")
+	opstest.WriteOldFile(t, path, text, 0o600)
+	original := adopted.Original{
+		AdoptedFile: api.AdoptedFile{Table: "t", Path: path, Type: dict.TypeHash},
+		IsEdited:    true,
+		IndexedAs:   "hash:" + path,
+	}
+	original.Size = int64(len(text))
+	p := mustPlan(t, plan.Options{Repair: true})
+	adopttest.AddAgent(t, p.Observed)
+	adopttest.TrackOriginals(t, p.Observed, original)
+
+	agent := adopttest.ScriptedAgent(t, func(string) any { return map[string]string{} })
+	edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord(nil), agent)
+	adopttest.Must(t, err)
+	adopttest.WantLines(t, "the edits", edits.Descriptions)
+	adopttest.WantLines(t, "the warnings", edits.Warnings, "rebuild the database from it")
+}
+
 // TestRecordFiles ensures that the operator learns which files the agent does not watch.
 func TestRecordFiles(t *testing.T) {
 	p := mustPlan(t, plan.Options{}, "virtual_alias_maps = hash:/watched hash:/closed")

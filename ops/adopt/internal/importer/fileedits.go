@@ -63,6 +63,11 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 			o.Warnings = append(o.Warnings, original.Path+" has no entries, which is not carried over; if it is no longer in use, rename it")
 			continue
 		}
+		if original.AwaitsPostmap(ctx, o.postfix, entries) {
+			o.Warnings = append(o.Warnings, original.Path+" differs from its database, and may have done so at the migration, so it is not "+
+				"carried over; if the text is right, rebuild the database from it and repeat the command; if it is no longer in use, rename it")
+			continue
+		}
 		e := fileEdit{
 			Edit:            adopted.Edit{Base: store.Base(original), File: entries},
 			original:        original.AdoptedFile,

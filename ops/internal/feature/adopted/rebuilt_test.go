@@ -200,3 +200,61 @@ func TestTracker_PostmapOnPrivateFiles(t *testing.T) {
 		s.wantWarning(name+", after postmap", test.want)
 	}
 }
+
+// TestTracker_CopyOfText ensures that a text which is written again with the same entries is no edit, and that the next postmap still is one.
+func TestTracker_CopyOfText(t *testing.T) {
+	s := newDatabaseSite(t, withOlderText)
+	s.wantWarning("after the migration", noWarning)
+	s.writeText("a 1\nc 3\n")
+	s.wantWarning("after an identical copy", noWarning)
+	s.restart()
+	s.writeText("# generated again\nc 3\na 1\n")
+	s.wantWarning("after a restart, and a copy in another order", noWarning)
+
+	if err := os.Remove(s.path); err != nil {
+		t.Fatal(err)
+	}
+	s.wantWarning("without the text", noWarning)
+	s.writeText("a 1\nc 3\n")
+	s.wantWarning("after the text has returned", noWarning)
+
+	s.writeText("a 1\nc 4\n")
+	s.wantWarning("after an edit that keeps the size", "(0 added, 1 changed, 1 deleted)")
+	s.writeText("a 1\nc 3\n")
+	s.wantWarning("after that edit was undone", noWarning)
+
+	s.postmap()
+	s.wantWarning("after postmap", "(0 added, 0 changed, 1 deleted)")
+	s.writeText("a 1\nc 3\n")
+	s.wantWarning("after postmap, and another copy", "(0 added, 0 changed, 1 deleted)")
+}
+
+// TestTracker_EditBackToEarlierText ensures that a text is compared with its last imported version, and not with that of the migration.
+func TestTracker_EditBackToEarlierText(t *testing.T) {
+	s := newDatabaseSite(t, withOlderText)
+	s.wantWarning("after the migration", noWarning)
+	s.writeText("a 1\nb 2\nc 3\n")
+	s.wantWarning("after the text has got the line of the database", noWarning)
+	s.writeText("a 1\nc 3\n")
+	s.wantWarning("after the line was removed again", "(0 added, 0 changed, 1 deleted)")
+}
+
+// TestTracker_TextWrittenBeforeUpgrade covers a record of version 1.10, which has only the stamp of a text. The text has been written again
+// before the first check, so its earlier entries are unknown.
+func TestTracker_TextWrittenBeforeUpgrade(t *testing.T) {
+	for name, test := range map[string]struct {
+		text             string
+		want             string
+		wantAfterPostmap string
+	}{
+		"identical copy":        {text: "a 1\nc 3\n", want: noWarning, wantAfterPostmap: "(0 added, 0 changed, 1 deleted)"},
+		"edit of the same size": {text: "a 1\nc 4\n", want: noWarning, wantAfterPostmap: "(0 added, 1 changed, 1 deleted)"},
+		"new line":              {text: "a 1\nc 3\nd 4\n", want: "1 added", wantAfterPostmap: "1 added"},
+	} {
+		s := newDatabaseSite(t, withOlderText)
+		s.writeText(test.text)
+		s.wantWarning(name, test.want)
+		s.postmap()
+		s.wantWarning(name+", after postmap", test.wantAfterPostmap)
+	}
+}

@@ -44,6 +44,14 @@ type Original struct {
 	// file then counts as edited, although it has the stamp of its base. DatabaseStamp is the version of that database at the last check.
 	WasRebuilt    bool  `json:"rebuilt,omitempty"`
 	DatabaseStamp stamp `json:"database_stamp,omitzero"`
+
+	// IndexedAs is the Postfix table that postmap builds from the file, such as hash:/etc/postfix/virtual. It is empty if there is none, or
+	// if no record has named it.
+	IndexedAs string `json:"indexed_as,omitempty"`
+
+	// TextDigest is the digest of the entries that the file had at its stamp. It differs from Digest if the file differed from its database
+	// at the migration. It is empty until the agent has read the file, and version 1.10 does not keep it.
+	TextDigest string `json:"text_digest,omitempty"`
 }
 
 // A stamp identifies a version of a file without reading it.

@@ -23,7 +23,7 @@ import (
 //
 // The base of a file is the last version whose edits the table has. Each check takes these steps:
 //
-//  1. If the file has the size and modification time of its base, it is unchanged. rebuilt.go has one exception.
+//  1. If the file has the stamp or the entries that it had when the base was made, it is unchanged. rebuilt.go has one exception.
 //  2. Otherwise the difference from the base is merged into the table, as a trial. If that has an effect, the table lacks the edit.
 //  3. If it has none, the table has got the edit by some means, and the file becomes the new base.
 //
@@ -48,8 +48,7 @@ type trackedFile struct {
 	Original
 	pendingEdit
 
-	isBaseUnsaved bool      // the base is new, and saveBase has yet to store its entries
-	database      dict.Name // the table that postmap builds from the file; zero if there is none, or no record names it
+	isBaseUnsaved bool // the base is new, and saveBase has yet to store its entries
 }
 
 // A pendingEdit caches the comparison of an edited file, so that a check reads and merges only after a change. It is zero until the file
@@ -149,7 +148,16 @@ func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 		return saveErr
 	case err != nil:
 		return saveErr
-	case current == f.stamp:
+	}
+
+	isNewVersion := current != f.stamp && current != f.editStamp
+	if isNewVersion {
+		t.readEdit(f, current, table)
+		if f.edit.File != nil && f.isSameText(f.edit.File, current) {
+			f.restamp(f.edit.File.Digest().String())
+		}
+	}
+	if current == f.stamp {
 		f.WasRemoved = false // The base itself may have been moved back.
 		if !f.WasRebuilt {
 			saveErr = errors.Join(saveErr, t.detectRebuild(f))
@@ -157,10 +165,9 @@ func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 		if !f.WasRebuilt {
 			return saveErr
 		}
-	}
-	if current != f.editStamp {
-		t.readEdit(f, current)
-		f.compareWith(table)
+		if current != f.editStamp {
+			t.readEdit(f, current, table)
+		}
 	}
 	hasTableChanged := table.Version != f.tableVersion
 	if hasTableChanged {
@@ -206,17 +213,19 @@ func (t *tracker) findBase(f *trackedFile, table *fsm.Table) *packed.Table {
 	return nil
 }
 
-func (f *trackedFile) matchesBase(entries *packed.Table) bool {
-	return entries.Digest().String() == f.Digest
+func (o Original) matchesBase(entries *packed.Table) bool {
+	return entries.Digest().String() == o.Digest
 }
 
-// readEdit reads a new version of a file. One that the agent cannot read counts as an edit too, because root may be able to carry it over.
-func (t *tracker) readEdit(f *trackedFile, current stamp) {
+// readEdit reads a new version of a file, and compares it with the table. A version that the agent cannot read counts as an edit too, because
+// root may be able to carry it over.
+func (t *tracker) readEdit(f *trackedFile, current stamp, table *fsm.Table) {
 	entries, _ := t.read(f.AdoptedFile)
 	f.pendingEdit = pendingEdit{
 		editStamp: current,
 		edit:      Edit{Base: t.store.Base(f.Original), File: entries},
 	}
+	f.compareWith(table)
 }
 
 // compareWith makes the trial merge. It stays empty if the file has the entries of its base, as after an edit of a comment.
@@ -235,13 +244,19 @@ func (f *trackedFile) hasNewsFor(table *fsm.Table) bool {
 	return !f.merge.IsEmpty()
 }
 
+// restamp accepts the version that was read as unchanged, and keeps the base. digest is that of its entries, or empty if they are unknown.
+func (f *trackedFile) restamp(digest string) {
+	f.stamp = f.editStamp
+	f.TextDigest = digest
+	f.pendingEdit = pendingEdit{}
+}
+
 // rebase makes the edited version the base. digest is that of its entries, or empty if they are unknown.
 func (f *trackedFile) rebase(digest string) {
-	f.stamp = f.editStamp
+	f.restamp(digest)
 	f.Digest = digest
 	f.WasRemoved = false
 	f.WasRebuilt = false
-	f.pendingEdit = pendingEdit{}
 	f.isBaseUnsaved = true
 }
 
