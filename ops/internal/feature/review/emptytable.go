@@ -37,7 +37,7 @@ func (c *Change) emptyTableNotices(ctx context.Context, plan *tables.Plan) []str
 			continue
 		}
 		notices = append(notices, fmt.Sprintf(
-			"table %s is empty, and no other table in %s has entries, so Postfix rejects the mail that it has deferred without the table; %s",
+			"table %s is empty, so Postfix finds nothing in %s, and rejects the mail that it has deferred without the table; %s",
 			table.Name, strings.Join(parameters, " or "), c.adviceToFill(table.Name)))
 	}
 	return notices

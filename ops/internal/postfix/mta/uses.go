@@ -8,6 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )
 
@@ -45,22 +46,39 @@ func (s Setup) RaftTableUses() map[string][]catalog.Use {
 	return uses
 }
 
-// UsesAmongEmptyTables returns the uses of a raft table in those parameters whose other tables, if there are any, are all empty raft tables.
-// Any other kind of table may have entries.
+// UsesAmongEmptyTables returns the uses of an empty raft table in those parameters in which no lookup can find anything, because their
+// other tables are empty raft tables too, or only share a pipemap with it. Any other kind of table may have entries.
 func (s Setup) UsesAmongEmptyTables(name string, isEmpty func(raftTable string) bool) []catalog.Use {
-	mayHaveEntries := func(use catalog.Use) bool {
-		table := s.raftTableOf(use.Table)
-		return table == "" || (table != name && !isEmpty(table))
+	isKnownEmpty := func(raftTable string) bool { return raftTable == name || isEmpty(raftTable) }
+	mayHaveEntries := func(word *maincf.TableWord) bool {
+		return word.Compound == nil && !s.findsNothing(tableOf(word), isKnownEmpty)
 	}
 	var found []catalog.Use
 	for _, setting := range s.settings() {
 		uses := setting.uses()
 		position := slices.IndexFunc(uses, func(use catalog.Use) bool { return s.raftTableOf(use.Table) == name })
-		if position >= 0 && !slices.ContainsFunc(uses, mayHaveEntries) {
+		if position >= 0 && !slices.ContainsFunc(maincf.TableWords(setting.value), mayHaveEntries) {
 			found = append(found, uses[position])
 		}
 	}
 	return found
+}
+
+// findsNothing reports whether each lookup in a table of main.cf is known to miss. A unionmap needs a result from any of its members, and
+// a pipemap from all of them.
+func (s Setup) findsNothing(table string, isEmpty func(raftTable string) bool) bool {
+	bare := conf.TrimDebug(dict.TrimProxy(conf.TrimDebug(table)))
+	members := conf.Members(bare)
+	misses := func(member string) bool { return s.findsNothing(member, isEmpty) }
+	switch {
+	case len(members) == 0:
+		name := s.RaftTableBehind(table)
+		return name != "" && isEmpty(name)
+	case strings.HasPrefix(bare, "pipemap:"):
+		return slices.ContainsFunc(members, misses)
+	default:
+		return !slices.ContainsFunc(members, func(member string) bool { return !misses(member) })
+	}
 }
 
 // FirstParameters returns the first parameter that needs each raft table. A daemon creates its cache itself.

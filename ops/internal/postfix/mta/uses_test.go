@@ -50,3 +50,28 @@ func TestSetup_RaftTableUses(t *testing.T) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }
+
+// TestSetup_UsesAmongEmptyTables ensures that a unionmap is empty if all its members are, and a pipemap if one of them is.
+func TestSetup_UsesAmongEmptyTables(t *testing.T) {
+	for value, wantUse := range map[string]bool{
+		"unionmap:{proxy:raft:new}":                                         true,
+		"proxy:unionmap:{raft:new, raft:empty}":                             true,
+		"unionmap:{proxy:raft:new, proxy:raft:full}":                        false,
+		"unionmap:{proxy:raft:new} hash:/file":                              false,
+		"pipemap:{proxy:raft:new, static:x}":                                true,
+		"pipemap:{proxy:raft:full, proxy:raft:new}":                         true,
+		"pipemap:{unionmap:{proxy:raft:new, hash:/file}, static:x}":         false,
+		"unionmap:{pipemap:{hash:/file, proxy:raft:new}, proxy:raft:empty}": true,
+		"proxy:raft:new unionmap:{proxy:raft:empty}":                        true,
+		"proxy:raft:empty":                                                  false,
+	} {
+		config, err := conf.Load(conf.Source{Parameters: map[string]string{"virtual_mailbox_maps": value}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		uses := mta.Setup{Config: config}.UsesAmongEmptyTables("new", func(table string) bool { return table == "empty" })
+		if (len(uses) > 0) != wantUse {
+			t.Errorf("%s: got %+v", value, uses)
+		}
+	}
+}
