@@ -46,6 +46,7 @@ const (
 // A direction is either gaining or losing mail.
 type direction struct {
 	verb       string                   // such as "would get"
+	mailVerb   string                   // for a sentence that starts with the mail, such as "would go to"
 	recipients func(api.Shift) []string // returns the sorted recipients who gain, or who lose, the mail for one address
 }
 
@@ -62,11 +63,19 @@ type twinDomains map[string][]string
 // Effects returns the sentences about the effects of a planned change. It returns none if no mail is known to go elsewhere.
 func Effects(effects []api.Effect) []string {
 	originals, twins := separateTwins(effects)
-	gaining := direction{verb: "would get", recipients: func(shift api.Shift) []string { return shift.Gains }}
-	losing := direction{verb: "would no longer get", recipients: func(shift api.Shift) []string { return shift.Loses }}
+	gaining := direction{
+		verb:       "would get",
+		mailVerb:   "would go to",
+		recipients: func(shift api.Shift) []string { return shift.Gains },
+	}
+	losing := direction{
+		verb:       "would no longer get",
+		mailVerb:   "would no longer go to",
+		recipients: func(shift api.Shift) []string { return shift.Loses },
+	}
 	return slices.Concat(
-		describeGroups(groupRecipients(originals, gaining), gaining.verb, twins),
-		describeGroups(groupRecipients(originals, losing), losing.verb, twins),
+		describeGroups(groupRecipients(originals, gaining), gaining, twins),
+		describeGroups(groupRecipients(originals, losing), losing, twins),
 		warningsAbout(originals, twins))
 }
 
@@ -103,10 +112,7 @@ func groupRecipients(effects []api.Effect, gainOrLoss direction) []recipientGrou
 // but no longer once a holiday forward has expired, bob is listed under untilExpiry.
 func recipientsByPeriod(effect api.Effect, gainOrLoss direction) map[period][]string {
 	now := gainOrLoss.recipients(effect.Now)
-	if effect.AfterExpiry == nil {
-		return map[period][]string{permanently: now}
-	}
-	later := gainOrLoss.recipients(*effect.AfterExpiry)
+	later := gainOrLoss.recipients(lastingShift(effect))
 	onlyNow := without(now, later)
 	return map[period][]string{
 		permanently: without(now, onlyNow),
@@ -143,11 +149,11 @@ func groupByAddresses(effectsByRecipient map[string][]api.Effect, when period) [
 }
 
 // describeGroups returns a sentence for each of the first maxSentences groups, and one that counts the recipients of the other groups.
-func describeGroups(groups []recipientGroup, verb string, twins twinDomains) []string {
+func describeGroups(groups []recipientGroup, gainOrLoss direction, twins twinDomains) []string {
 	shown := min(len(groups), maxSentences)
 	var sentences []string
 	for _, group := range groups[:shown] {
-		sentences = append(sentences, describeGroup(group, verb, twins))
+		sentences = append(sentences, describeGroup(group, gainOrLoss, twins))
 	}
 
 	omitted := map[string]bool{}
@@ -157,19 +163,25 @@ func describeGroups(groups []recipientGroup, verb string, twins twinDomains) []s
 		}
 	}
 	if len(omitted) > 0 {
-		sentences = append(sentences, plural.Count(len(omitted), "more recipient ", "more recipients ")+verb+" some mail; --json lists them.")
+		others := plural.Count(len(omitted), "more recipient ", "more recipients ")
+		sentences = append(sentences, others+gainOrLoss.verb+" some mail; --json lists them.")
 	}
 	return sentences
 }
 
 // describeGroup returns a sentence such as "erin@example.com would get the mail for info@example.com."
-func describeGroup(group recipientGroup, verb string, twins twinDomains) string {
+func describeGroup(group recipientGroup, gainOrLoss direction, twins twinDomains) string {
+	recipients := nameRecipients(group.recipients)
 	mail := nameMail(group.effects, twins)
+	if slices.ContainsFunc(group.recipients, func(recipient string) bool { return strings.HasPrefix(recipient, "@") }) {
+		// "The same name" only makes sense after the address that it refers to.
+		return "The " + strings.TrimPrefix(mail, "the ") + " " + gainOrLoss.mailVerb + " " + recipients + string(group.period) + "."
+	}
 	isOwnMail := len(group.recipients) == 1 && slices.Equal(group.recipients, addressesOf(group.effects))
 	if isOwnMail {
 		mail = "their own mail" + nameTwins(group.effects, twins)
 	}
-	return nameRecipients(group.recipients) + " " + verb + " " + mail + string(group.period) + "."
+	return recipients + " " + gainOrLoss.verb + " " + mail + string(group.period) + "."
 }
 
 // warningsAbout returns the sentences about mail that would reach nobody, about blocked domains, and about effects that are unknown.
@@ -243,14 +255,10 @@ func nameAddresses(addresses []string) string {
 	return joinNames(spellOutDomains(addresses, "any unlisted address in "))
 }
 
-// nameRecipients lists the addresses at which mail arrives, as the start of a sentence. The target of an alias domain, such as
-// "@example.com", becomes "the same name in example.com".
+// nameRecipients lists the addresses at which mail arrives. The target of an alias domain, such as "@example.com", becomes "the same name
+// in example.com".
 func nameRecipients(recipients []string) string {
-	names := spellOutDomains(recipients, "the same name in ")
-	if domain, isDomain := strings.CutPrefix(recipients[0], "@"); isDomain {
-		names[0] = "The same name in " + domain
-	}
-	return joinNames(names)
+	return joinNames(spellOutDomains(recipients, "the same name in "))
 }
 
 // spellOutDomains replaces the @ of each address of the form @DOMAIN with a phrase.

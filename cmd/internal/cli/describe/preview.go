@@ -86,7 +86,7 @@ func groupChangedRoutes(routes []api.PreviewRoute) [][]api.PreviewRoute {
 
 // withoutAddress returns verdicts that can stand for several addresses, such as "Rejected: it is not a known address."
 func withoutAddress(route api.PreviewRoute) api.PreviewRoute {
-	pronoun := strings.NewReplacer(" "+route.Address+" ", " it ")
+	pronoun := strings.NewReplacer("Accepted for "+route.Address+" and ", "Accepted and ", " "+route.Address+" ", " it ")
 	return api.PreviewRoute{Before: pronoun.Replace(route.Before), After: pronoun.Replace(route.After)}
 }
 

@@ -56,7 +56,18 @@ func TestEffects(t *testing.T) {
 		},
 		"alias domain": {
 			effects: []api.Effect{{Address: "@y", Now: redirect("", "@x")}},
-			want:    []string{"The same name in x would get the mail for any unlisted address in y."},
+			want:    []string{"The mail for any unlisted address in y would go to the same name in x."},
+		},
+		"end of an alias domain": {
+			effects: []api.Effect{{Address: "@y", Now: redirect("@x", "ann@x")}},
+			want: []string{
+				"ann@x would get the mail for any unlisted address in y.",
+				"The mail for any unlisted address in y would no longer go to the same name in x.",
+			},
+		},
+		"end of a temporary entry": {
+			effects: []api.Effect{{Address: "a@x", Now: redirect("bob@x", "cy@x"), AfterExpiry: &api.Shift{Recipients: []string{"cy@x"}}}},
+			want:    []string{"cy@x would get the mail for a@x.", "bob@x would no longer get the mail for a@x."},
 		},
 		"cautions": {
 			effects: []api.Effect{{Address: "a@x", Unknown: true}, {Address: "x", Caution: api.BlocksDomain}},
@@ -99,9 +110,9 @@ func TestPrintPreview(t *testing.T) {
 	preview := api.Preview{
 		Effects: []api.Effect{{Address: "a@x", Now: redirect("", "bob@x")}},
 		Routes: []api.PreviewRoute{
-			{Address: "a@x", Before: "Rejected: a@x is unknown.", After: "Accepted."},
+			{Address: "a@x", Before: "Rejected: a@x is unknown.", After: "Accepted for a@x and handed over."},
 			{Address: "same@x", Before: "Accepted.", After: "Accepted."},
-			{Address: "b@x", Before: "Rejected: b@x is unknown.", After: "Accepted."},
+			{Address: "b@x", Before: "Rejected: b@x is unknown.", After: "Accepted for b@x and handed over."},
 		},
 		Entries: []api.PreviewEntry{
 			{Table: "t", EntryChange: api.EntryChange{Key: "a@x", New: new("bob@x"), NewNote: "new"}},
@@ -117,7 +128,7 @@ bob@x would get the mail for a@x.
 
 Mail for a@x and b@x:
   before  Rejected: it is unknown.
-  after   Accepted.
+  after   Accepted and handed over.
 
 Entries of t:
   a@x     add     bob@x (note: new)

@@ -70,3 +70,16 @@ func TestTableUse(t *testing.T) {
 		t.Errorf("an unknown use is described as %q", got)
 	}
 }
+
+// TestSummary_EndOfTemporaryValue ensures that those who get the mail again when a forward is ended early get it permanently.
+func TestSummary_EndOfTemporaryValue(t *testing.T) {
+	effects := []api.Effect{{
+		Address:     "l@x",
+		Now:         api.Shift{Gains: []string{"a@x"}, Loses: []string{"b@x"}, Recipients: []string{"a@x"}},
+		AfterExpiry: &api.Shift{Recipients: []string{"a@x"}},
+	}}
+	const want = "a@x would get the mail for l@x. b@x would no longer get the mail for l@x."
+	if got := Summary(effects, nil); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
