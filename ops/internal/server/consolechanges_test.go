@@ -54,10 +54,16 @@ func TestConsole_HandOverInWarning(t *testing.T) {
 	t.Parallel()
 	_, r := newSiteDesk(t)
 	r.put("aliases", "jobs@example.com", anna)
+	r.put("aliases", "postmaster@example.com", anna)
 	preview := r.send(200, "", "/departure", "address", anna, "outcome", "reject")
 	offer := regexp.MustCompile(`(?s)These addresses end too.*name="hand_over" value="jobs@example.com".*name="heir".*Or change what you have entered`)
 	if !offer.MatchString(preview) {
 		t.Fatalf("the warning has no offer: %s", preview)
+	}
+	_, box, _ := strings.Cut(preview, "These addresses end too")
+	box, _, _ = strings.Cut(box, `name="others"`)
+	if strings.Contains(box, "<li>") || !strings.Contains(box, `name="hand_over"`) {
+		t.Errorf("want one list of checkboxes, followed by the confirmation: %s", box)
 	}
 
 	choices := []string{"outcome", "reject", "hand_over", "jobs@example.com"}

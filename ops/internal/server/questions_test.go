@@ -11,6 +11,7 @@ import (
 
 // questionsOf returns the names of the checkboxes that confirm the warnings of a page.
 func questionsOf(page string) string {
+	page = strings.ReplaceAll(page, `type="checkbox" name="hand_over"`, "") // These are choices, which confirm nothing.
 	var names []string
 	for _, box := range regexp.MustCompile(`(?s)<div class="box warn"><h2>.*?type="checkbox" name="(\w+)"`).FindAllStringSubmatch(page, -1) {
 		names = append(names, box[1])

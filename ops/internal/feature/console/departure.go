@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"postraft/ops/internal/feature/helpdesk/people"
 )
@@ -93,6 +94,31 @@ func (p *departurePage) HandOverInForm() *handOverOffer {
 	return p.handOver
 }
 
+// includeOffer puts an offer into the warning that addresses end. The warning no longer lists the addresses that the offer shows.
+func (w *warning) includeOffer(offer *handOverOffer) {
+	w.HandOver = offer
+	w.Confirm = "End the addresses that are not handed over"
+	offered := slices.Clone(offer.Automatic)
+	for _, box := range offer.Addresses {
+		offered = append(offered, box.Value)
+	}
+
+	// There are subjects for each item, also for those that are only counted. The first subject is the address that ends.
+	listed := w.Items
+	w.Items = nil
+	w.More = 0
+	for i, subjects := range w.subjects {
+		isOffered := slices.ContainsFunc(offered, func(address string) bool { return strings.EqualFold(address, subjects[0]) })
+		switch {
+		case isOffered:
+		case i < len(listed):
+			w.Items = append(w.Items, listed[i])
+		default:
+			w.More++
+		}
+	}
+}
+
 // checkboxes ignores a submitted value that is not offered. That is left from a preview for another address.
 func checkboxes(offered, submitted []string) (boxes []checkbox, ticked []string) {
 	for _, value := range offered {
@@ -119,8 +145,8 @@ func (p *departurePage) preview(r *request) (*review, error) {
 	}
 
 	for _, w := range p.Warnings {
-		if w.Field == endingAddressesField {
-			w.HandOver = p.handOver
+		if w.Field == endingAddressesField && p.handOver != nil {
+			w.includeOffer(p.handOver)
 		}
 	}
 	for _, target := range p.Report.Targets {
