@@ -53,6 +53,7 @@ func (p *Plan) addContent(c content) (*TableChange, changeset.Counts, error) {
 		Added:     changed.Added,
 		Changed:   changed.Changed,
 		Removed:   changed.Removed,
+		Uncovered: changed.Uncovered,
 		Unchanged: max(0, c.values-changed.Added-changed.Changed),
 		Version:   version,
 		Was:       version,

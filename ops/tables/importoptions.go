@@ -77,6 +77,9 @@ type ImportResult struct {
 	Refused   string `json:"refused,omitempty"` // only after a dry run: why the import would be refused
 	Differs   bool   `json:"modified"`          // the table is not as it was, or after a dry run would not be
 	NoUTF8    bool   `json:"no_utf8,omitempty"` // repeats ImportOptions.NoUTF8
+
+	// Uncovered is how many of the removed entries are temporary values of keys whose permanent value applies again.
+	Uncovered int `json:"uncovered,omitempty"`
 }
 
 // Modified returns the number of entries that were added, changed or removed.

@@ -181,6 +181,9 @@ type RestoredTable struct {
 	Created bool   `json:"created"` // the table exists only in the snapshot
 	Dropped bool   `json:"dropped"` // the table is not in the snapshot
 
+	// Uncovered is how many of the removed entries are temporary values of keys whose permanent value applies again.
+	Uncovered int `json:"uncovered,omitempty"`
+
 	// PreviousVersion is the version that the counts are based on. It is 0 for a new table.
 	PreviousVersion uint64 `json:"previous_version"`
 
@@ -215,6 +218,7 @@ func (p *Plan) addRestoredTable(name string, content *fsm.Table) {
 		Created: table.Creates,
 		Dropped: content == nil,
 
+		Uncovered:       changed.Uncovered,
 		PreviousVersion: commit.VersionOf(before),
 
 		Cache:    p.restoresPostfixCache(name, before, content),

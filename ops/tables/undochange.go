@@ -26,7 +26,7 @@ type UndoChange struct {
 	Index uint64
 
 	// KeepModified reverts the rest of the change if some of its entries have been modified again. It does not apply to rules
-	// other than networks, or to a table that the change has dropped, unless the change is a snapshot restore; see undomerge.go.
+	// other than networks, or to a table that the change has dropped, unless the change is a restore or an undo; see undomerge.go.
 	KeepModified bool
 
 	// Guard is asked before an error is built that would name a table or key. Only the history
@@ -59,7 +59,7 @@ func (op *UndoChange) plan(p *Plan) error {
 	switch {
 	case parts[0].kind == limitedTable:
 		err = op.planLimitUndo(p, parts[0])
-	case parts[0].isFromSnapshot() && op.KeepModified:
+	case parts[0].isMergeable() && op.KeepModified:
 		err = op.planMerge(p, reverted)
 	default:
 		err = op.planParts(p, reverted)
@@ -71,8 +71,12 @@ func (op *UndoChange) plan(p *Plan) error {
 	p.result.Undone.Sample = p.sampleOfUndo()
 	p.result.Undone.KeptKeys = keysByTable(p.result.Undone.KeptSample)
 	if parts[0].isFromSnapshot() {
-		isHidden := func(table string) bool { return op.Guard.Table(table) != nil }
-		p.result.Undone.KeptSettings = slices.DeleteFunc(p.tablesWithOtherSettings(parts), isHidden)
+		for _, difference := range p.unrevertedSettings(parts) {
+			if op.Guard.Table(difference.Table) == nil {
+				p.result.Undone.KeptSettings = append(p.result.Undone.KeptSettings, difference.Table)
+				p.result.Undone.SettingsToRevert = append(p.result.Undone.SettingsToRevert, difference)
+			}
+		}
 	}
 	return nil
 }
@@ -85,6 +89,9 @@ func (op *UndoChange) planParts(p *Plan, parts []tablePart) error {
 		undo, outcome, err := op.prepareUndo(p, part)
 		if err != nil {
 			return op.adviseKeepModified(part, err)
+		}
+		if undo.changesNothing() && outcome.Kept == 0 {
+			continue // For example, the values that would return have expired.
 		}
 		undos = append(undos, undo)
 		undone.add(outcome)
@@ -119,7 +126,7 @@ func (op *UndoChange) prepareUndo(p *Plan, part tablePart) (tableUndo, Undone, e
 func (op *UndoChange) adviseKeepModified(part tablePart, err error) error {
 	_, isAboutEntry := errors.AsType[entryChangedError](err)
 	isLaterChange := errors.Is(err, ErrChanged) || errors.Is(err, dict.ErrNoTable)
-	if isAboutEntry || isLaterChange && part.isFromSnapshot() {
+	if isAboutEntry || isLaterChange && part.isMergeable() {
 		return withHint(err, "to keep the later changes and undo the rest, add --keep-modified")
 	}
 	return err
@@ -271,8 +278,8 @@ func (op *UndoChange) checkPart(p *Plan, part tablePart) (Undone, error) {
 				return Undone{}, err
 			}
 		}
-		// If only one value of the key is kept, the other is still reverted.
-		if !items.Conflicts() || !items.Merged().Equal(items.Current) {
+		// If only one value of the key is kept, the other is still reverted. A value that has expired does not return.
+		if !items.Merged().Equal(items.Current) {
 			outcome.Entries++
 		}
 	}

@@ -1,8 +1,9 @@
 package tables
 
-// This file undoes a snapshot restore on a site that has kept changing: "postraft undo --keep-modified".
+// This file undoes a restore on a site that has kept changing: "postraft undo --keep-modified". The restore may be that of a snapshot or of
+// one table's earlier version. An undo counts as a restore too.
 //
-// A restore covers all tables, so some have usually changed again before it is undone: fail2ban keeps banning, and colleagues begin to
+// A restore covers many keys, so some have usually changed again before it is undone: fail2ban keeps banning, and colleagues begin to
 // repair the damage. Invariant: a later change neither blocks the undo nor is lost. A key keeps its later change if it has one, and
 // otherwise returns to its state before the restore:
 //
@@ -101,15 +102,11 @@ func (p *Plan) wasRecreatedAsBefore(part tablePart) bool {
 
 // prepareMerge returns the undo of one table, and what to report about it. The error is ErrChanged if the table cannot be merged by key.
 func (op *UndoChange) prepareMerge(p *Plan, part tablePart) (tableUndo, Undone, error) {
-	merge, err := chooseMerge(part)
+	mergeable, reeditedKeys, err := mergeablePart(part, p.changesSince(part))
 	if err != nil {
 		return tableUndo{}, Undone{}, err
 	}
-	var reeditedKeys []string
-	if merge.kind == replacedEntries {
-		merge.target, reeditedKeys = keepReeditedKeys(merge, part.current, p.changesSince(part))
-	}
-	undo, outcome, err := op.prepareUndo(p, merge.asPart(part))
+	undo, outcome, err := op.prepareUndo(p, mergeable)
 	if err != nil {
 		return tableUndo{}, Undone{}, err
 	}
@@ -120,6 +117,27 @@ func (op *UndoChange) prepareMerge(p *Plan, part tablePart) (tableUndo, Undone, 
 		outcome.keep(Target{Table: part.name, Key: []byte(key)})
 	}
 	return undo, outcome, nil
+}
+
+// mergeablePart returns a part whose undo loses none of the later changes, and the re-edited keys that it leaves out. The error is
+// ErrChanged if there is no such part.
+func mergeablePart(part tablePart, laterChanges []fsm.Record) (mergeable tablePart, reeditedKeys []string, err error) {
+	if part.kind == editedEntries {
+		// The history has a record for each key, and no versions of the table to choose from.
+		if part.current == nil {
+			return tablePart{}, nil, changedError(part.name)
+		}
+		part.records, reeditedKeys = keepReeditedRecords(part, laterChanges)
+		return part, reeditedKeys, nil
+	}
+	merge, err := chooseMerge(part)
+	if err != nil {
+		return tablePart{}, nil, err
+	}
+	if merge.kind == replacedEntries {
+		merge.target, reeditedKeys = keepReeditedKeys(merge, part.current, laterChanges)
+	}
+	return merge.asPart(part), reeditedKeys, nil
 }
 
 // chooseMerge returns the merge that undoes the restore of one table. The error is ErrChanged if the table has since been dropped, or has
@@ -202,6 +220,31 @@ func keepReeditedKeys(merge tableMerge, current *fsm.Table, laterChanges []fsm.R
 	return editor.Table(), keys
 }
 
+// keepReeditedRecords is keepReeditedKeys for a part that has one record for each key. In the returned copy of the records, the permanent
+// value of a re-edited key does not change, so the undo leaves it alone.
+func keepReeditedRecords(part tablePart, laterChanges []fsm.Record) (records []fsm.Record, keys []string) {
+	edited := editedValues(laterChanges)
+	records = slices.Clone(part.records)
+	for i, record := range records {
+		value, isEdited := edited[string(record.Key)]
+		if !isEdited {
+			continue
+		}
+		before := record.OldItem()
+		after := record.NewItem()
+		inCurrent := part.current.Item(record.Key).Permanent
+
+		isReedited := changeset.SameValue(value, after.Permanent.Value) && changeset.SameValue(inCurrent.Value, after.Permanent.Value)
+		undoWouldChangeKey := !changeset.SameValue(before.Permanent.Value, after.Permanent.Value)
+		if isReedited && undoWouldChangeKey {
+			before.Permanent = after.Permanent
+			records[i].Change = fsm.NewChange(record.Key, before, after)
+			keys = append(keys, string(record.Key))
+		}
+	}
+	return records, keys
+}
+
 // editedValues returns, for each key whose last change was a put or a delete, the permanent value that the change has left. The value of a
 // deleted key is nil. The records must be oldest first.
 func editedValues(records []fsm.Record) map[string][]byte {
@@ -219,10 +262,10 @@ func editedValues(records []fsm.Record) map[string][]byte {
 	return values
 }
 
-// changesNothing reports whether the later changes of a table have left nothing to undo in it.
+// changesNothing reports whether later changes of a table, or the expiry of its values, have left nothing to undo in it.
 func (undo tableUndo) changesNothing() bool {
 	switch undo.kind {
-	case replacedEntries:
+	case editedEntries, replacedEntries:
 		return undo.entries == 0
 	case replacedRules:
 		return hasSameContent(undo.current, undo.reverted)
@@ -235,7 +278,7 @@ func (undo tableUndo) changesNothing() bool {
 func (part tablePart) asKeptTable() KeptTable {
 	return KeptTable{
 		Table:        part.name,
-		Existed:      part.before != nil,
+		Existed:      part.kind != createdTable,
 		HasOtherType: part.before != nil && part.current != nil && part.before.Type != part.current.Type,
 	}
 }

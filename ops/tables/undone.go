@@ -2,7 +2,7 @@ package tables
 
 // This file has the report of "postraft undo --index N": what the undo has reverted, and what it has left as it is.
 //
-// An undo never overwrites a later change, so the operator must learn what was not reverted. There are four cases, of which the last three
+// An undo never overwrites a later change, so the operator must learn what was not reverted. There are four cases, of which the last two
 // arise only in the undo of a snapshot restore:
 //
 //	field          not reverted             example
@@ -10,6 +10,8 @@ package tables
 //	KeptTables     a table, of necessity    a regexp table whose rules were edited since, and cannot be merged
 //	Skipped        a table, on purpose      the cache of verify(8)
 //	KeptSettings   the settings of a table  an expire-after that the restore has changed
+
+import "postraft/fsm"
 
 // Undone is the result of an UndoChange.
 type Undone struct {
@@ -26,7 +28,7 @@ type Undone struct {
 	// KeptKeys is KeptSample in the form for JSON: the keys, by table.
 	KeptKeys map[string][]string `json:"kept_keys,omitempty"`
 
-	// KeptTables lists the tables that the undo of a snapshot restore has tried to revert, but whose later changes it cannot merge.
+	// KeptTables lists the tables that the undo of a restore has tried to revert, but whose later changes it cannot merge.
 	KeptTables []KeptTable `json:"kept_tables,omitempty"`
 
 	// Sample has the first entries that were reverted.
@@ -42,9 +44,19 @@ type Undone struct {
 
 	// KeptSettings lists the tables whose settings, after the undo of a snapshot restore, still differ from their settings before it.
 	KeptSettings []string `json:"kept_settings,omitempty"`
+
+	// SettingsToRevert has the settings of each table in KeptSettings.
+	SettingsToRevert []SettingsDifference `json:"settings_to_revert,omitempty"`
 }
 
-// A KeptTable is a table that the undo of a snapshot restore could not merge. Its fields say how the operator can revert it by hand.
+// A SettingsDifference compares the settings of a table after the undo of a snapshot restore with those before the restore.
+type SettingsDifference struct {
+	Table    string            `json:"table"`
+	Present  fsm.TableSettings `json:"present"`
+	Previous fsm.TableSettings `json:"previous"`
+}
+
+// A KeptTable is a table that the undo of a restore could not merge. Its fields say how the operator can revert it by hand.
 type KeptTable struct {
 	Table string `json:"table"`
 

@@ -151,6 +151,19 @@ func (part tablePart) isFromSnapshot() bool {
 	return part.records[0].Way == fsm.WaySnapshot
 }
 
+// isMergeable reports whether UndoChange.KeepModified merges the part with any later change; see undomerge.go. That is for a restore, and
+// for an undo, which may be that of a restore. A table that "table restore" has created is left out, because only a drop reverts that.
+func (part tablePart) isMergeable() bool {
+	switch part.records[0].Way {
+	case fsm.WaySnapshot, fsm.WayUndo:
+		return true
+	case fsm.WayRestore:
+		return part.kind != createdTable
+	default:
+		return false
+	}
+}
+
 // isModifiedSince reports whether undoing a structural part would lose a later change of its table.
 func (part tablePart) isModifiedSince() bool {
 	switch {

@@ -127,24 +127,27 @@ func withImportOf(earlier, current *fsm.Table) *fsm.Table {
 	return editor.Table()
 }
 
-// tablesWithOtherSettings returns the tables whose settings after the undo will still differ from those before the restore. The plan must
+// unrevertedSettings returns the tables whose settings after the undo will still differ from those before the restore. The plan must
 // be complete.
-func (p *Plan) tablesWithOtherSettings(parts []tablePart) []string {
+func (p *Plan) unrevertedSettings(parts []tablePart) []SettingsDifference {
 	replaced := map[string]*fsm.Table{}
 	for _, table := range p.Tables {
 		if table.payload.Action == fsm.ActionRestore {
 			replaced[table.Name] = table.After()
 		}
 	}
-	var names []string
+	var differences []SettingsDifference
 	for _, part := range parts {
 		result, isReplaced := replaced[part.name]
 		if !isReplaced {
 			result = part.current
 		}
 		if part.before != nil && result != nil && result.Settings != part.before.Settings {
-			names = append(names, part.name)
+			difference := SettingsDifference{Table: part.name}
+			difference.Present.Settings = result.Settings
+			difference.Previous.Settings = part.before.Settings
+			differences = append(differences, difference)
 		}
 	}
-	return names
+	return differences
 }

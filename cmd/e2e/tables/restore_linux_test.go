@@ -73,7 +73,7 @@ func TestSnapshotRestore_UndoBesideSource(t *testing.T) {
 			warnings += d.Run(strings.Fields(command)...).Err
 		}
 	}
-	clitest.Has(t, warnings, "does not revert the tokens", "synced")
+	clitest.Has(t, warnings, "does not revert the tokens", "postraft table restore synced --at-version")
 	if after := d.Everything(); after != before {
 		t.Errorf("the undo says %q, and leaves\n%swant\n%s", warnings, after, before)
 	}
@@ -182,6 +182,7 @@ func TestUndo_Token(t *testing.T) {
 	d.OK("token", "revoke", "anna")
 	const revived = "the undo revives token anna with its old secret, even if it was revoked (may read,admin;"
 	clitest.Has(t, d.Run("undo", "postraft.tokens", "anna", "--dry-run").Err, revived)
+	d.sees("undo postraft.tokens anna --dry-run", cli.ExitOK, "...This would change the token anna. Nothing was changed, ...")
 	clitest.Has(t, d.Run("undo", "postraft.tokens", "anna", "--json").Err, revived)
 
 	d.OK("token", "set", "anna", "--admin=false")

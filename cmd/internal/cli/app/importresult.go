@@ -46,7 +46,7 @@ func (a *App) PrintImport(done Confirmation, reply api.ImportReply) error {
 
 // describePlannedImport says what the import of a dry run would do to its table.
 func describePlannedImport(result tables.ImportResult) string {
-	counts := describe.EntryCounts{Added: result.Added, Changed: result.Changed, Removed: result.Removed}
+	counts := describe.CountsOfImport(result)
 	switch {
 	case !hasChangedTable(result):
 		return fmt.Sprintf("The table %s already has that content.", result.Table)
@@ -62,16 +62,21 @@ func (a *App) DescribeImport(action string, result tables.ImportResult) Confirma
 	return summarizeImport(action, result).WithUndo(a.undoOfImport(result))
 }
 
+// DescribeRestore is DescribeImport for the restore of an earlier version. undoFlags are added if its undo is "undo --index".
+func (a *App) DescribeRestore(action string, result tables.ImportResult, undoFlags ...string) Confirmation {
+	return summarizeImport(action, result).WithUndo(a.undoOfImport(result, undoFlags...))
+}
+
 func summarizeImport(action string, result tables.ImportResult) Confirmation {
 	if !hasChangedTable(result) {
 		return Confirmationf("Nothing was changed, because %s already has that content.", result.Table)
 	}
-	counts := describe.EntryCounts{Added: result.Added, Changed: result.Changed, Removed: result.Removed}
+	counts := describe.CountsOfImport(result)
 	return Confirmationf("%s: %s.", action, counts)
 }
 
-// undoOfImport returns the command that reverts an import, or zero if there is nothing to revert.
-func (a *App) undoOfImport(result tables.ImportResult) Suggestion {
+// undoOfImport returns the command that reverts an import, or zero if there is nothing to revert. flags are for "undo --index".
+func (a *App) undoOfImport(result tables.ImportResult, flags ...string) Suggestion {
 	isNewTable := result.Was == 0 // Was is the version before the import.
 	importIndex := result.Version // The version of a table is the raft index of its last change.
 	switch {
@@ -83,7 +88,7 @@ func (a *App) undoOfImport(result tables.ImportResult) Suggestion {
 		// "undo --index" refuses to change the table of tokens, so that is restored as it was just before the import.
 		return a.RestoreByVersion(result.Table, importIndex-1)
 	default:
-		return a.UndoByIndex(importIndex)
+		return a.UndoByIndex(importIndex).With(flags...)
 	}
 }
 

@@ -44,3 +44,23 @@ func SettingsToChange(present, wanted dict.Settings) []Setting {
 	unchanged := Settings(present)
 	return slices.DeleteFunc(Settings(wanted), func(setting Setting) bool { return slices.Contains(unchanged, setting) })
 }
+
+// Flags returns the flags of "table set" for those settings that it can express.
+func Flags(settings []Setting) []string {
+	var flags []string
+	for _, setting := range settings {
+		if setting.Value != NotSet {
+			flags = append(flags, "--"+setting.Flag, setting.Value)
+		}
+	}
+	return flags
+}
+
+// FlagsToRevert is Flags for a return to previous settings, which no guard should refuse.
+func FlagsToRevert(settings []Setting) []string {
+	flags := Flags(settings)
+	if slices.Contains(flags, "--expire-after") {
+		flags = append(flags, "--force") // The guards count a shorter lifetime as the deletion of all entries.
+	}
+	return flags
+}

@@ -29,6 +29,17 @@ type EntryCounts struct {
 	Removed int
 }
 
+// CountsOfImport returns the counts of an import for a person. The end of a temporary value, such as a holiday forward, counts as a change
+// if the key keeps its permanent value. Scripts get that as a removal.
+func CountsOfImport(result tables.ImportResult) EntryCounts {
+	return EntryCounts{Added: result.Added, Changed: result.Changed + result.Uncovered, Removed: result.Removed - result.Uncovered}
+}
+
+// CountsOfRestore is CountsOfImport for one table of a snapshot.
+func CountsOfRestore(table tables.RestoredTable) EntryCounts {
+	return EntryCounts{Added: table.Added, Changed: table.Changed + table.Uncovered, Removed: table.Removed - table.Uncovered}
+}
+
 // String returns a text such as "2 added, 1 removed".
 func (c EntryCounts) String() string {
 	var parts []string

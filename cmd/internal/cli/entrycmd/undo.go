@@ -61,7 +61,8 @@ since. The restore prints separate commands for tokens, caches and settings.
 
 Exits 1 without changing anything if an affected entry has been modified since, or if the change is no longer in this node's history.
 With --keep-modified, such entries keep their newer values and are named, and the rest of the change is reverted. The undo of
-"snapshot restore" then also keeps and names each table whose later changes it cannot merge, such as an edited regexp table.`,
+a restore, or of another undo, then also keeps and names each table whose later changes it cannot merge, such as an edited regexp
+table, and exits 0 even if nothing is left to undo.`,
 		Example: `  postraft undo virtual_alias info@example.com
   postraft undo --index 1234`,
 		Args:              c.checkArgs,
@@ -120,6 +121,10 @@ func (c *undoCommand) undoEntry(ctx context.Context, table, typedKey string) err
 		state = "is " + screen.FormatField(event.Old)
 	}
 	result := undoEntryResult{Index: agent.Index(), Undone: event, DryRun: c.dryRun, Review: c.Review}
+	if c.dryRun && table == dict.TokenTable {
+		// A preview lists no tokens, because their values have the hashes of the secrets.
+		return c.PrintDryRun(result, "This would change the token "+screen.FormatField(event.Key)+".")
+	}
 	if c.dryRun {
 		return c.PrintDryRun(result)
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"postraft/cmd/internal/cli/app"
+	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
 	"postraft/dict/plural"
@@ -31,14 +32,47 @@ func (c *undoCommand) warnOfOmissions(undone tables.Undone) {
 	if slices.Contains(undone.Skipped, dict.TokenTable) {
 		c.Warnf("this command does not revert the tokens; see: %s", c.Suggest("token list"))
 	}
-	if rewritten := slices.DeleteFunc(slices.Clone(undone.Skipped), dict.IsReserved); len(rewritten) > 0 {
-		c.Warnf("this command skips the entries that Postfix, a source or a watched file keeps up to date, in: %s", strings.Join(rewritten, ", "))
-		c.Warnf("to return such a table to its state before the restore, run: %s", c.RestoreByVersion("TABLE", c.index-1))
+	for _, table := range slices.DeleteFunc(slices.Clone(undone.Skipped), dict.IsReserved) {
+		c.Warnf("this command skips the entries of %s, which Postfix, a source or a watched file keeps up to date; "+
+			"to revert them too, run: %s", table, c.withForce(c.RestoreByVersion(table, c.index-1)))
 	}
 	// Scripts are not told, because an undo has never promised them the settings.
-	if len(undone.KeptSettings) > 0 && c.ShowsConfirmations() {
-		c.Warnf("this command does not revert the settings of: %s", strings.Join(undone.KeptSettings, ", "))
+	if c.ShowsConfirmations() {
+		c.warnOfKeptSettings(undone)
 	}
+}
+
+// warnOfKeptSettings says how each table gets its settings from before a restore. An older agent reports only the names of the tables.
+func (c *undoCommand) warnOfKeptSettings(undone tables.Undone) {
+	flags := map[string][]string{}
+	for _, difference := range undone.SettingsToRevert {
+		flags[difference.Table] = describe.FlagsToRevert(describe.SettingsToChange(difference.Present.Settings, difference.Previous.Settings))
+	}
+	for _, table := range undone.KeptSettings {
+		if len(flags[table]) == 0 {
+			c.Warnf("this command does not revert the settings of %s; see: %s", table, c.Suggest("table info", table))
+			continue
+		}
+		c.Warnf("this command does not revert the settings of %s; to revert them, run: %s",
+			table, c.Suggest("table set", table).With(flags[table]...))
+	}
+}
+
+// withForce adds --force to a suggested command if this undo has it, because the same guards apply to both.
+func (c *undoCommand) withForce(command app.Suggestion) app.Suggestion {
+	if c.force {
+		return command.With("--force")
+	}
+	return command
+}
+
+// undoOfUndo returns the command that reverts this undo, which has the given raft index. That command overcomes the same obstacles.
+func (c *undoCommand) undoOfUndo(index uint64) app.Suggestion {
+	command := c.UndoByIndex(index)
+	if c.keepModified {
+		command = command.With("--keep-modified")
+	}
+	return c.withForce(command)
 }
 
 // warnOfKeptEntries names the entries that keep a later change. The agent names only the first ones, and an older agent names none.
@@ -73,8 +107,9 @@ func (c *undoCommand) revertCommands(table tables.KeptTable) string {
 
 // printUndone reports an undo that is no dry run.
 func (c *undoCommand) printUndone(ctx context.Context, result undoChangeResult) error {
-	if len(result.Tables) == 0 {
-		done := app.Confirmationf("Nothing was changed, because nothing else is left of change %d.", c.index)
+	// An undo that has committed nothing has no index. An older agent may still name tables then.
+	if len(result.Tables) == 0 || result.Index == 0 {
+		done := app.Confirmationf("Nothing was changed, because nothing is left to undo of change %d.", c.index)
 		return c.PrintChange(done, result, "nothing is left to undo of change %d", c.index)
 	}
 	c.showSample(result.Undone)
@@ -87,7 +122,7 @@ func (c *undoCommand) printUndone(ctx context.Context, result undoChangeResult) 
 		// This has no exact undo, because another undo would delete the entries without setting the limit again.
 		done = app.Confirmationf("%s, and restored its previous limits.", summary)
 	} else {
-		done = app.Confirmationf("%s%s.", summary, c.describeDropped(ctx, result.Undone)).WithUndo(c.UndoByIndex(result.Index))
+		done = app.Confirmationf("%s%s.", summary, c.describeDropped(ctx, result.Undone)).WithUndo(c.undoOfUndo(result.Index))
 	}
 	return c.PrintChange(done, result, "%s: undid change %d in %s", names, c.index, entries)
 }

@@ -2,6 +2,7 @@ package snapshotcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -81,6 +82,9 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 	upload, finish := c.startUpload("sending", snapshot)
 	report, err := agent.RestoreSnapshotReport(ctx, upload, c.tables, c.force)
 	finish()
+	if refusal, isClassified := errors.AsType[*api.Error](err); isClassified && refusal.Review != nil && !c.JSON {
+		refusal.Review = new(withoutFindingsOf(*refusal.Review, announced)) // The JSON result must keep all findings.
+	}
 	if err != nil {
 		return err
 	}
@@ -191,7 +195,7 @@ func (c *restoreCommand) announce(ctx context.Context, snapshot *io.SectionReade
 // showNewCounts prints the counts of each table whose entries change, unless the same counts have been shown.
 func (c *restoreCommand) showNewCounts(report api.RestoreReport) {
 	for _, table := range report.Changes {
-		counts := describeRestoredTable(table)
+		counts := describeRestoredTable(table, describe.CountsOfRestore(table))
 		isChanged := table.Created || table.Added > 0 || losesData(table)
 		if isChanged && !c.shown[counts] {
 			c.shown[counts] = true
@@ -275,7 +279,7 @@ func (c *restoreCommand) printChanges(report api.RestoreReport) {
 		return
 	}
 	for _, table := range report.Changes {
-		c.Printf("%s", describeRestoredTable(table))
+		c.Printf("%s", describeRestoredTable(table, countsForScripts(table)))
 	}
 	if report.Preview != nil && report.Preview.AffectsMail {
 		c.WritePreviewEntries(c.Out)
@@ -296,7 +300,7 @@ func (c *restoreCommand) printRestored(report api.RestoreReport) {
 	}
 
 	for _, table := range report.Changes {
-		fmt.Fprintln(c.Stderr, describeRestoredTable(table))
+		fmt.Fprintln(c.Stderr, describeRestoredTable(table, countsForScripts(table)))
 	}
 }
 
@@ -327,8 +331,13 @@ func (c *restoreCommand) printWithUndo(done app.Confirmation, undo *restoreUndo)
 	screen.PrintSentence(c.Stderr, opening+strings.Join(undo.omissions, "; ")+".", "")
 }
 
-func describeRestoredTable(table tables.RestoredTable) string {
-	text := fmt.Sprintf("%s: %d added, %d changed, %d removed", table.Table, table.Added, table.Changed, table.Removed)
+// countsForScripts returns the counts as the agent reports them, in which each temporary value is an entry of its own.
+func countsForScripts(table tables.RestoredTable) describe.EntryCounts {
+	return describe.EntryCounts{Added: table.Added, Changed: table.Changed, Removed: table.Removed}
+}
+
+func describeRestoredTable(table tables.RestoredTable, counts describe.EntryCounts) string {
+	text := fmt.Sprintf("%s: %d added, %d changed, %d removed", table.Table, counts.Added, counts.Changed, counts.Removed)
 	switch {
 	case table.Created:
 		return text + " (new table)"

@@ -10,7 +10,7 @@ import (
 func describePlannedRestore(report api.RestoreReport) []string {
 	var sentences []string
 	for _, table := range report.Changes {
-		counts := describe.EntryCounts{Added: table.Added, Changed: table.Changed, Removed: table.Removed}
+		counts := describe.CountsOfRestore(table)
 		switch {
 		case table.Created:
 			sentences = append(sentences, describe.PlannedCreation(table.Table, table.Added))

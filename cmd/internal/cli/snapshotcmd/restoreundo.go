@@ -116,21 +116,16 @@ func (u *restoreUndo) addSettings(table tables.RestoredTable) {
 
 // setFirst adds a "table set" before the entries return.
 func (u *restoreUndo) setFirst(table string, settings []describe.Setting) {
-	if flags := flagsFor(settings); len(flags) > 0 {
+	if flags := describe.Flags(settings); len(flags) > 0 {
 		u.first = append(u.first, u.app.Suggest("table set", table).With(flags...))
 	}
 }
 
 // setLast adds a "table set" after the entries have returned.
 func (u *restoreUndo) setLast(table string, settings []describe.Setting) {
-	flags := flagsFor(settings)
-	if len(flags) == 0 {
-		return
+	if flags := describe.FlagsToRevert(settings); len(flags) > 0 {
+		u.last = append(u.last, u.app.Suggest("table set", table).With(flags...))
 	}
-	if slices.Contains(flags, "--expire-after") {
-		flags = append(flags, "--force") // The guards count a shorter lifetime as the deletion of all entries.
-	}
-	u.last = append(u.last, u.app.Suggest("table set", table).With(flags...))
 }
 
 func (u *restoreUndo) omit(format, table string) {
@@ -152,15 +147,4 @@ func looser[T ~int64](a, b T) T {
 		return 0
 	}
 	return max(a, b)
-}
-
-// flagsFor returns the flags of "table set" for those settings that it can express.
-func flagsFor(settings []describe.Setting) []string {
-	var flags []string
-	for _, setting := range settings {
-		if setting.Value != describe.NotSet {
-			flags = append(flags, "--"+setting.Flag, setting.Value)
-		}
-	}
-	return flags
 }

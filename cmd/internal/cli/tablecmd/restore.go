@@ -72,6 +72,24 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 	default:
 		replaced = fmt.Sprintf("in place of version %d", result.Was)
 	}
-	done := c.DescribeImport(fmt.Sprintf("Restored %s to change %d", result.Table, c.version), result)
+	done := c.DescribeRestore(fmt.Sprintf("Restored %s to change %d", result.Table, c.version), result, c.undoFlags(ctx, result.Table)...)
 	return c.PrintChange(done, result, "%s: as at index %d, %s: %s", result.Table, c.version, replaced, describe.ImportCounts(result))
+}
+
+// undoFlags returns the flags with which neither a later change nor a guard of the table blocks the undo of the restore.
+func (c *restoreCommand) undoFlags(ctx context.Context, table string) []string {
+	if c.force || c.refusesProblems(ctx, table) {
+		// The earlier state may have had problems, and it is still the state to return to.
+		return []string{"--keep-modified", "--force"}
+	}
+	return []string{"--keep-modified"}
+}
+
+// refusesProblems reports whether a table is known to have the setting "--on-problem refuse". It asks the agent only for a terminal.
+func (c *restoreCommand) refusesProblems(ctx context.Context, table string) bool {
+	if !c.ShowsConfirmations() {
+		return false
+	}
+	info, err := c.DetailsClient().Table(ctx, table)
+	return err == nil && info.Settings.OnProblem == dict.RefuseProblems
 }

@@ -2,6 +2,7 @@ package review
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"postraft/ops/api"
@@ -16,11 +17,15 @@ func (c *Change) refusal() error {
 	table := c.policy.refusingTable
 	problems := c.findings.report.Problems
 	cause := "problems in entries that the token may not see"
+	place := " in table " + table
 	if faults := problems.Faults(); len(faults) > 0 {
 		cause = faults.Summary()
+		if slices.ContainsFunc(faults, func(fault api.Problem) bool { return fault.Table != table }) {
+			place = ", and table " + table + " refuses changes with problems"
+		}
 	}
 	refusal := api.Errorf(api.BadData, "the change of table %s is refused, because it would cause %s", table, cause).
-		WithCause("it would cause %s in table %s", cause, table).
+		WithCause("it would cause %s%s", cause, place).
 		Because(api.ReasonProblems).About(api.Subject{Table: table})
 	refusal.Review = &api.Review{Problems: problems}
 	if c.viewer.IsJob() {

@@ -23,12 +23,21 @@ type Counts struct {
 	Removed int
 	Empty   int   // added or changed entries that dict.CheckUseful refuses
 	Bytes   int64 // size of the keys and their new values
+
+	// Uncovered is how many of the removed entries are temporary values of keys whose permanent value applies again.
+	Uncovered int
 }
 
 // Count makes one pass over some changes.
 func Count(changes iter.Seq[fsm.Change]) Counts {
 	var c Counts
-	for change := range fsm.ByLayer(changes) {
+	countingUncovered := Filter(changes, func(change fsm.Change) bool {
+		if uncoversPermanent(change) {
+			c.Uncovered++
+		}
+		return true
+	})
+	for change := range fsm.ByLayer(countingUncovered) {
 		switch {
 		case change.New == nil:
 			c.Removed++
@@ -43,6 +52,11 @@ func Count(changes iter.Seq[fsm.Change]) Counts {
 		c.Bytes += int64(len(change.Key) + len(change.New))
 	}
 	return c
+}
+
+// uncoversPermanent reports whether a change ends the temporary value of a key that has a permanent one afterwards.
+func uncoversPermanent(change fsm.Change) bool {
+	return change.Items != nil && change.Items.Old.IsTemporary() && !change.Items.New.IsTemporary() && change.Items.New.Permanent.Value != nil
 }
 
 // Total returns the number of entries that differ.
