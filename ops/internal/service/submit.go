@@ -205,12 +205,13 @@ func AddToPreview(preview *api.Preview, table string, change fsm.Change) {
 }
 
 // showUncoveredValues corrects the entries of a preview whose temporary value ends while the key has a permanent one. Such a key is not
-// deleted: the permanent value applies again, as when a holiday forward ends.
+// deleted: the permanent value applies again, as when a holiday forward ends. If the permanent value changes too, the preceding entry
+// already shows the new one, and both stay as they are.
 func showUncoveredValues(preview *api.Preview, plan *tables.Plan) {
 	for i := range preview.Entries {
 		entry := &preview.Entries[i]
 		endsTemporary := !entry.OldExpires.IsZero() && entry.New == nil
-		if !endsTemporary {
+		if !endsTemporary || i > 0 && haveSameKey(preview.Entries[i-1], *entry) {
 			continue
 		}
 		key := fsm.ToBytes(entry.Key, entry.KeyBase64)
@@ -219,6 +220,10 @@ func showUncoveredValues(preview *api.Preview, plan *tables.Plan) {
 		entry.NewBase64 = remaining.NewBase64
 		entry.NewNote = remaining.NewNote
 	}
+}
+
+func haveSameKey(a, b api.PreviewEntry) bool {
+	return a.Table == b.Table && a.Key == b.Key && a.KeyBase64 == b.KeyBase64
 }
 
 // UseOf says what the relays do with a table.
