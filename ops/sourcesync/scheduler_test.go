@@ -313,7 +313,7 @@ func TestScheduler_RefusalOutlastsReader(t *testing.T) {
 		login := s.tables["aliases"].Source.Login()
 		for _, node := range s.Nodes {
 			if node != reader && !s.agent(node).coordinator.HasRefused("aliases", login) {
-				s.Errorf("%s has forgotten the refusal", node.Name)
+				s.Errorf("%s has forgotten the refusal", node.Name())
 			}
 		}
 	})
