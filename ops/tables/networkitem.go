@@ -3,13 +3,13 @@ package tables
 import (
 	"bytes"
 	"cmp"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/ops/internal/tableitem"
 )
 
 // This file presents one network of a cidr table as one item, whether its rule is stored as an item or as a line of the text.
@@ -31,16 +31,7 @@ func itemKey(table *fsm.Table, key []byte) []byte {
 	return pattern.AppendNetwork(nil, network)
 }
 
-// itemWithText returns the item of a network, completed by the rule that the text has for it.
-func itemWithText(table *fsm.Table, network netip.Prefix) dict.Item {
-	item := table.Item(pattern.AppendNetwork(nil, network))
-	if item.Permanent.Rank > 0 {
-		return item
-	}
-	return item.WithPermanent(pattern.FindNetwork(textOf(table), network))
-}
-
-// withoutText is the inverse of itemWithText. A rule of the text needs an item only for its note.
+// withoutText is the inverse of tableitem.OfNetwork. A rule of the text needs an item only for its note.
 func withoutText(item dict.Item) dict.Item {
 	if item.Permanent.Rank == 0 && item.Permanent.Note == "" {
 		return item.WithPermanent(nil)
@@ -66,19 +57,7 @@ func matchedItem(table *fsm.Table, key []byte, match pattern.Match) dict.Item {
 // Item returns everything that a table holds for a folded key. For a cidr table, the key is a network and not an address to look up.
 func (n Node) Item(name string, key []byte) dict.Item {
 	table, _ := n.FSM().State().Table(name)
-	return itemOf(table, key)
-}
-
-// itemOf is Node.Item for one version of a table, which may be nil.
-func itemOf(table *fsm.Table, key []byte) dict.Item {
-	if table == nil || table.Type != dict.TypeCIDR {
-		return table.Item(key)
-	}
-	network, err := pattern.ParseNetwork(string(key))
-	if err != nil {
-		return dict.Item{}
-	}
-	return itemWithText(table, network)
+	return tableitem.OfKey(table, key)
 }
 
 // addTextEvents adds the changes of a cidr table's text that have concerned one network to the history of that network.
@@ -91,7 +70,7 @@ func (n Node) addTextEvents(history *fsm.KeyHistory, state *fsm.State, name stri
 		if table == nil || table.Type != dict.TypeCIDR {
 			return dict.Item{}
 		}
-		return itemWithText(table, network)
+		return tableitem.OfNetwork(table, network)
 	}
 
 	records, _ := n.FSM().History().Records(state, name)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/ops/tables/internal/changeset"
@@ -140,21 +139,6 @@ func (p *Plan) Preview() iter.Seq2[string, fsm.Change] {
 			}
 		}
 	}
-}
-
-// ItemAfter returns what a key will have after the change, or the zero Item if the plan does not write to its table. It is for dry runs,
-// because a commit consumes imported entries.
-func (p *Plan) ItemAfter(name string, key []byte) dict.Item {
-	for _, table := range p.Tables {
-		if table.Name != name {
-			continue
-		}
-		if table.result == nil {
-			table.result = table.After()
-		}
-		return itemOf(table.result, key)
-	}
-	return dict.Item{}
 }
 
 // needsCommit reports whether the plan has anything to commit.

@@ -32,8 +32,6 @@ type TableChange struct {
 
 	requested iter.Seq[fsm.Change] // of an edit: changes, together with those that have no effect
 
-	result *fsm.Table // After, once Plan.ItemAfter has needed it; the result of an edit is costly to build
-
 	limits *importLimits // nil unless the change is an import, a sync, an apply, a restore, or a limit that evicts entries
 }
 

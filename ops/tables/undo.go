@@ -8,6 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/ops/internal/tableitem"
 	"postraft/ops/internal/threeway"
 	"postraft/ops/tables/internal/changeset"
 )
@@ -64,7 +65,7 @@ func (op *UndoEntry) plan(p *Plan) error {
 	changedText := event.Whole && table.Type == dict.TypeCIDR
 	current := table.Item(event.Key)
 	if changedText {
-		current = itemOf(table, event.Key)
+		current = tableitem.OfKey(table, event.Key)
 	}
 	revert, ok := Revert(event.Change, current, p.now)
 	if !ok || revert.IsEmpty() {

@@ -162,7 +162,7 @@ func (s *Session) listPlan(preview *api.Preview, plan *tables.Plan) error {
 		preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
 	}
 	preview.MoreEntries = total - len(preview.Entries)
-	showUncoveredValues(preview, plan)
+	fillInPermanentValues(preview, plan)
 	return nil
 }
 

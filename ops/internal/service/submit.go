@@ -6,7 +6,6 @@ import (
 	"iter"
 	"slices"
 
-	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/catalog"
@@ -146,7 +145,7 @@ func (s *Session) submitWith(ctx context.Context, op tables.Operation, opts Writ
 	s.replyIndex.Store(executed.ReplyIndex)
 	if opts.DryRun {
 		result.Review.Preview = newPreview(result.Preview, result.Refusal)
-		showUncoveredValues(result.Review.Preview, result.plan)
+		fillInPermanentValues(result.Review.Preview, result.plan)
 	}
 	for _, adviser := range advisers {
 		adviser.Report(ctx, &result)
@@ -178,52 +177,6 @@ func (s *Session) inspect(r *inspection, advisers []Adviser) error {
 		}
 	}
 	return refusal
-}
-
-// newPreview lists the first changes of a dry run. refusal is nil unless a guard would refuse them.
-func newPreview(changes iter.Seq2[string, fsm.Change], refusal error) *api.Preview {
-	preview := &api.Preview{Entries: []api.PreviewEntry{}, Routes: []api.PreviewRoute{}}
-	if refusal != nil {
-		preview.Refused = api.ForOperator(refusal).Error()
-	}
-	for table, change := range changes {
-		AddToPreview(preview, table, change)
-	}
-	return preview
-}
-
-// AddToPreview lists a change of a dry run, or only counts it if the list is full.
-func AddToPreview(preview *api.Preview, table string, change fsm.Change) {
-	const maxEntries = 20
-	switch {
-	case change.IsEmpty() || dict.IsReserved(table):
-	case len(preview.Entries) == maxEntries:
-		preview.MoreEntries++
-	default:
-		preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
-	}
-}
-
-// showUncoveredValues corrects the entries of a preview whose temporary value ends while the key has a permanent one. Such a key is not
-// deleted: the permanent value applies again, as when a holiday forward ends. If the permanent value changes too, the preceding entry
-// already shows the new one, and both stay as they are.
-func showUncoveredValues(preview *api.Preview, plan *tables.Plan) {
-	for i := range preview.Entries {
-		entry := &preview.Entries[i]
-		endsTemporary := !entry.OldExpires.IsZero() && entry.New == nil
-		if !endsTemporary || i > 0 && haveSameKey(preview.Entries[i-1], *entry) {
-			continue
-		}
-		key := fsm.ToBytes(entry.Key, entry.KeyBase64)
-		remaining := api.NewEntryChange(fsm.NewChange(key, dict.Item{}, plan.ItemAfter(entry.Table, key)))
-		entry.New = remaining.New
-		entry.NewBase64 = remaining.NewBase64
-		entry.NewNote = remaining.NewNote
-	}
-}
-
-func haveSameKey(a, b api.PreviewEntry) bool {
-	return a.Table == b.Table && a.Key == b.Key && a.KeyBase64 == b.KeyBase64
 }
 
 // UseOf says what the relays do with a table.
