@@ -73,7 +73,7 @@ func (s *passwordSite) failedLoginsOf(relay *mailRelay) int {
 	return abortedConnects(s.t, s.mariaDB.admin) - before
 }
 
-// wantDeferrals ensures that the migrated relay fares like the plain one, and that its status explains why.
+// wantDeferrals ensures that the migrated relay fares like the plain one, and that status and route explain why.
 func (s *passwordSite) wantDeferrals() {
 	s.t.Helper()
 	migrated := s.failedLoginsOf(s.relay)
@@ -89,6 +89,11 @@ func (s *passwordSite) wantDeferrals() {
 	}
 	if strings.Contains(out, "copies answer") {
 		s.t.Errorf("the status says that the copies answer:\n%s", out)
+	}
+
+	trace, _ := s.relay.agent.Command("", "route", s.knownAddress())
+	if !strings.Contains(trace, "refuses Postfix's login") || strings.Contains(trace, "was answered") {
+		s.t.Errorf("route must report the refused login, and no answer of a copy:\n%s", trace)
 	}
 }
 

@@ -40,13 +40,18 @@ func (r *Reviewer) withFallbackRule(originals *originalAsker, tracer route.Trace
 	return tracer
 }
 
-// fallbackRemarks returns the remark that fallback copies have answered a trace, if any has.
-func fallbackRemarks(viewer Viewer, instance *mta.Instance) []string {
+// fallbackRemarks returns a remark with the tables whose server has failed during a trace, if there are any.
+func fallbackRemarks(viewer Viewer, instance *mta.Instance, outcome route.Outcome) []string {
 	tables := instance.UsedCopies()
 	if len(tables) == 0 || viewer.IsRestricted() {
 		return nil
 	}
-	return []string{"A server fails, so each of these tables was answered by its fallback copy: " + strings.Join(tables, ", ") + "."}
+	list := strings.Join(tables, ", ")
+	if outcome == route.Deferred {
+		// The reason for the deferral may be that a copy must not answer, as after a refused login.
+		return []string{"The lookups in these tables fail on their server: " + list + "."}
+	}
+	return []string{"A server fails, so each of these tables was answered by its fallback copy: " + list + "."}
 }
 
 func (r *Reviewer) fallbackStates() []api.FallbackState {

@@ -81,7 +81,7 @@ func (r *Reviewer) routeHere(ctx context.Context, viewer Viewer, mail route.Mail
 	var result route.Result
 	instance.Batch(ctx, func() { result, err = tracer.Trace(mail) })
 	result.Node = r.config.Node.Name()
-	result.Remarks = slices.Concat(result.Remarks, originals.remarks, fallbackRemarks(viewer, instance))
+	result.Remarks = slices.Concat(result.Remarks, originals.remarks, fallbackRemarks(viewer, instance, result.Result))
 	if instance.IsStopped() {
 		result.Remarks = append(result.Remarks, "Postfix is not running. The answer holds once it has been started.")
 	}
