@@ -17,6 +17,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
+	"postraft/fsm/standby"
 )
 
 // copiedPanelQueries returns the panelQueries in a form that cannot become a source, so that each table gets a fallback copy.
@@ -150,6 +151,27 @@ func (r *mailRelay) rebootWithoutAgent() {
 	kit.Must(r.t, r.postfix.TryStart())
 }
 
+// awaitDomainNoticed waits until the relay would remember the deletion of an address's domain. An agent finds deletions by comparing its
+// tables at intervals, so it misses a domain that comes and goes between two comparisons. It compares before each write of its standby
+// copy, which therefore shows what it has noticed.
+func (r *mailRelay) awaitDomainNoticed(address string) {
+	r.t.Helper()
+	_, domain, _ := strings.Cut(address, "@")
+	testkit.Eventually(r.t, "the standby copy has the domain", func() error {
+		saved, err := standby.Load(r.agent.Path("data"))
+		if err != nil {
+			return err
+		}
+		for name, table := range saved.State.Each() {
+			listsDomains := name == "domains" || strings.HasPrefix(name, "fallback.domains.")
+			if _, found := table.Permanent().Get([]byte(domain)); listsDomains && found {
+				return nil
+			}
+		}
+		return fmt.Errorf("no table of domains has %s", domain)
+	})
+}
+
 // TestPanel_DeletedDomain ensures that a deleted domain is rejected while the database is up, and deferred once that is stopped. This also
 // holds after a restart of the agent, and on standby after a reboot, where the server still answers first.
 func TestPanel_DeletedDomain(t *testing.T) {
@@ -161,6 +183,7 @@ func TestPanel_DeletedDomain(t *testing.T) {
 		deleted := s.addDomain()
 		s.synchronize()
 		relay.wantOutcome(delivered, deleted)
+		relay.awaitDomainNoticed(deleted)
 		s.data.hosting = before
 		s.synchronize()
 		time.Sleep(sharedAnswerAge)

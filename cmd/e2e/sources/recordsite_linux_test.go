@@ -92,6 +92,7 @@ func (r *mailRelay) editRecordedQuery() {
 
 // deleteRecordedDomain deletes a domain from the database, and waits until the agent has saved that deletion in its standby copy.
 func (r *mailRelay) deleteRecordedDomain() {
+	r.awaitDomainNoticed("dora@deleted.example")
 	r.sql.exec("DELETE FROM zone WHERE name = 'deleted.example'")
 	syncOnAllReaders(r.t, r.agent)
 	testkit.Eventually(r.t, "the deletion is saved", func() error {

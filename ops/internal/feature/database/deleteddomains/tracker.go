@@ -9,6 +9,8 @@
 // So each relay compares successive versions of these raft tables, and records the domains that disappear. It forgets a domain when the
 // domain returns, or when the server is still in service an hour later. Nothing expires during an outage, because a restore can take
 // longer than an hour.
+//
+// The agent compares about once a second. A domain that is added and deleted between two comparisons counts as one that never existed.
 package deleteddomains
 
 import (
