@@ -10,7 +10,8 @@ package dbsettings
 // login decides whether Postfix's lookups can work.
 //
 // The goroutine of Watcher.Run reads the files, and tests each edit on the server. After each check, it publishes a map with the login of
-// each table. The exported methods read only that map, so any goroutine may call them.
+// each table. So does Watcher.Receive, when the front end passes on an edited file. The exported methods read only that map, so any goroutine
+// may call them. They must be cheap, because each lookup calls them while its server is down.
 
 import (
 	"errors"
@@ -62,7 +63,7 @@ func (w *Watcher) publishLogins(sources map[string]source.Source) {
 		if !hasDuplicate {
 			continue
 		}
-		file := fileLogin{original: duplicate.Original, testedPasswords: w.logins[table].testedPasswords}
+		file := fileLogin{original: duplicate.Original, testedPasswords: w.checkedLogins[table].testedPasswords}
 		if latest := w.edits[duplicate.Path]; latest != nil {
 			file.modified = latest.original.Modified
 			file.login = latest.postfixLogin
@@ -75,15 +76,21 @@ func (w *Watcher) publishLogins(sources map[string]source.Source) {
 		file.isRefusedInTest = refused != nil && !errors.Is(refused.err, source.ErrUnreachable)
 		logins[table] = file
 	}
-	w.logins = logins
+	w.checkedLogins = logins
+	w.logins = w.withReceivedFilesLocked(logins)
 }
 
-// currentLogins returns the logins that are known, by raft table.
+// currentLogins returns the logins that are known, by raft table. The caller must not modify the map.
 func (w *Watcher) currentLogins() map[string]fileLogin {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	return w.logins
+}
+
+// withReceivedFilesLocked returns the logins of a check, updated from any newer files of the front end. It leaves out unknown logins.
+func (w *Watcher) withReceivedFilesLocked(checked map[string]fileLogin) map[string]fileLogin {
 	logins := map[string]fileLogin{}
-	for table, file := range w.logins {
+	for table, file := range checked {
 		// The front end passes an edited file on just before its first lookup, which does not wait for the next check.
 		if fromFrontEnd := w.received[file.original.Map]; fromFrontEnd.Modified.After(file.modified) {
 			edited := parsePostfixLogin(file.original, fromFrontEnd.Text)

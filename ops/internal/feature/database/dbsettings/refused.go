@@ -60,6 +60,10 @@ type refusalTimes struct {
 func (t *refusalTimes) update(reports []refusalReport) map[refusalReport]time.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if len(reports) == 0 {
+		t.firstSeen = nil
+		return nil
+	}
 	if t.firstSeen == nil {
 		t.firstSeen = map[refusalReport]time.Time{}
 	}

@@ -181,3 +181,17 @@ func TestIsPasswordUntested_OtherEdits(t *testing.T) {
 		})
 	}
 }
+
+// TestWatcher_CheapDuringOutage ensures that the two questions which each lookup asks while its server is down allocate no memory.
+func TestWatcher_CheapDuringOutage(t *testing.T) {
+	withRelay(t, func(r *relay) {
+		r.settle()
+		allocations := testing.AllocsPerRun(100, func() {
+			r.watcher.IsPasswordUntested(withFallback)
+			r.watcher.RefusedSince(withFallback)
+		})
+		if allocations > 0 {
+			t.Errorf("a lookup causes %v allocations, want none", allocations)
+		}
+	})
+}

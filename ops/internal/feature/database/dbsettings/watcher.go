@@ -69,10 +69,11 @@ type Watcher struct {
 	edits    map[string]*edit    // the latest edit of each original, by the path of its duplicate
 	refusals map[string]*refusal // the logins that a server has refused, by source.Source.Login
 
-	mu       sync.Mutex                // guards the fields below
-	received map[string]source.Version // the originals from Receive, by path
-	failed   []edit                    // the edits to report, as of the last check
-	logins   map[string]fileLogin      // by raft table, as of the last check
+	mu            sync.Mutex                // guards the fields below
+	received      map[string]source.Version // the originals from Receive, by path
+	failed        []edit                    // the edits to report, as of the last check
+	checkedLogins map[string]fileLogin      // by raft table, as of the last check
+	logins        map[string]fileLogin      // the same, updated from received; the map is replaced, and never modified
 }
 
 // NewWatcher returns a Watcher, which does nothing until Run is called.
@@ -93,6 +94,7 @@ func (w *Watcher) Receive(files []master.TableFile) {
 	for _, file := range files {
 		w.received[file.Path] = source.Version{Text: file.Text, Modified: file.Modified}
 	}
+	w.logins = w.withReceivedFilesLocked(w.checkedLogins)
 }
 
 // Run watches the originals until ctx ends.
