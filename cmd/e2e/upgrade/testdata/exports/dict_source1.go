@@ -43,6 +43,7 @@ func _() {
 	var _ *error = &dict_source.ErrData
 	var _ *error = &dict_source.ErrLoginRefused
 	var _ *error = &dict_source.ErrTooSlow
+	var _ *error = &dict_source.ErrUnreachable
 	var _ *error = &dict_source.ErrUnsafeEdit
 	var _ *error = &dict_source.ErrWrites
 	var _ dict_source.FallbackOptions
@@ -238,6 +239,7 @@ func _() {
 	var _ func() bool = (*dict_source.Source)(nil).IsRemote
 	var _ func() bool = (*dict_source.Source)(nil).IsServer
 	var _ func() string = (*dict_source.Source)(nil).Login
+	var _ func() []string = (*dict_source.Source)(nil).Passwords
 	var _ func(ctx context.Context, reading dict.Content) (dict_source.Probe, error) = (*dict_source.Source)(nil).Probe
 	var _ func(ctx context.Context, typ string, rows *sync_atomic.Int64, find dict_source.Finder) (*dict_source.Reading, error) = (*dict_source.Source)(nil).Read
 	var _ func() (_ *dict_source.Remote, _ error) = (*dict_source.Source)(nil).Remote

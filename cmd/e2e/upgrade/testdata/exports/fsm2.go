@@ -179,8 +179,12 @@ func _() {
 	_ = fsm.TableInfo{Version: new(fsm.TableInfo).Version}
 	var _ fsm.TableRecord
 	var _ map[fsm.TableRecord]bool
+	var _ *int = &new(fsm.TableRecord).Added
+	_ = fsm.TableRecord{Added: new(fsm.TableRecord).Added}
 	var _ **fsm.Table = &new(fsm.TableRecord).Before
 	var _ *fsm.Change = &new(fsm.TableRecord).Change
+	var _ *int = &new(fsm.TableRecord).Changed
+	_ = fsm.TableRecord{Changed: new(fsm.TableRecord).Changed}
 	var _ *bool = &new(fsm.TableRecord).Dropped
 	var _ *uint64 = &new(fsm.TableRecord).Index
 	var _ **fsm.ItemChange = &new(fsm.TableRecord).Items
@@ -193,6 +197,8 @@ func _() {
 	var _ *fsm.Origin = &new(fsm.TableRecord).Origin
 	var _ **ops_tables.Event = &new(fsm.TableRecord).Record
 	_ = fsm.TableRecord{Record: new(fsm.TableRecord).Record}
+	var _ *int = &new(fsm.TableRecord).Removed
+	_ = fsm.TableRecord{Removed: new(fsm.TableRecord).Removed}
 	var _ *string = &new(fsm.TableRecord).Table
 	_ = fsm.TableRecord{Table: new(fsm.TableRecord).Table}
 	var _ *time.Time = &new(fsm.TableRecord).Time

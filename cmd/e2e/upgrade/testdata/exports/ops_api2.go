@@ -28,6 +28,7 @@ func _() {
 	var _ *string = &new(ops_api.ImportReply).Table
 	var _ *int = &new(ops_api.ImportReply).Unchanged
 	var _ *int = &new(ops_api.ImportReply).Unchecked
+	var _ *int = &new(ops_api.ImportReply).Uncovered
 	var _ *uint64 = &new(ops_api.ImportReply).Version
 	var _ *[]string = &new(ops_api.ImportReply).Warnings
 	var _ *uint64 = &new(ops_api.ImportReply).Was
@@ -369,5 +370,4 @@ func _() {
 	var _ *[]string = &new(ops_api.RelayGroup).ConfigDirs
 	_ = ops_api.RelayGroup{ConfigDirs: new(ops_api.RelayGroup).ConfigDirs}
 	var _ *[]string = &new(ops_api.RelayGroup).Nodes
-	_ = ops_api.RelayGroup{Nodes: new(ops_api.RelayGroup).Nodes}
 }

@@ -15,6 +15,7 @@ import (
 )
 
 func _() {
+	_ = ops_api.RelayGroup{Nodes: new(ops_api.RelayGroup).Nodes}
 	var _ *[]string = &new(ops_api.RelayGroup).Tables
 	_ = ops_api.RelayGroup{Tables: new(ops_api.RelayGroup).Tables}
 	var _ *string = &new(ops_api.RelayGroup).Version
@@ -364,5 +365,4 @@ func _() {
 	_ = ops_api.Value{Found: new(ops_api.Value).Found}
 	var _ *[]byte = &new(ops_api.Value).Value
 	_ = ops_api.Value{Value: new(ops_api.Value).Value}
-	const _ = ops_api.Version
 }

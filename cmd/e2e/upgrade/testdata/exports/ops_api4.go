@@ -13,6 +13,7 @@ import (
 )
 
 func _() {
+	const _ = ops_api.Version
 	const _ = ops_api.VersionHeader
 	const _ ops_api.WarningKind = ops_api.WarnAdoptedFile
 	const _ ops_api.WarningKind = ops_api.WarnCachedRejection

@@ -42,6 +42,7 @@ func _() {
 	var _ func(table string) bool = (*ops_sourcesync.Coordinator)(nil).IsLoginRefused
 	var _ func(table string) bool = (*ops_sourcesync.Coordinator)(nil).IsReaderFailing
 	var _ func(ctx context.Context, table string, login string, answered time.Time) = (*ops_sourcesync.Coordinator)(nil).NoteWorkingLogin
+	var _ func(table string, login string) []string = (*ops_sourcesync.Coordinator)(nil).RefusedNodes
 	var _ func(ctx context.Context, table string, keys []string) (syncs uint64, err error) = (*ops_sourcesync.Coordinator)(nil).ReportToReader
 	var _ func(ctx context.Context) = (*ops_sourcesync.Coordinator)(nil).Run
 	var _ func(status *ops_api.Status, mailEffect func(tables []string) string) = (*ops_sourcesync.Coordinator)(nil).SummarizeOutages

@@ -267,6 +267,8 @@ func _() {
 	_ = ops_tables.Filter{By: new(ops_tables.Filter).By}
 	var _ *string = &new(ops_tables.Filter).Except
 	_ = ops_tables.Filter{Except: new(ops_tables.Filter).Except}
+	var _ *bool = &new(ops_tables.Filter).ExpandRestores
+	_ = ops_tables.Filter{ExpandRestores: new(ops_tables.Filter).ExpandRestores}
 	var _ *[]byte = &new(ops_tables.Filter).Key
 	_ = ops_tables.Filter{Key: new(ops_tables.Filter).Key}
 	var _ *uint = &new(ops_tables.Filter).Limit
@@ -359,6 +361,4 @@ func _() {
 	var _ *bool = &new(ops_tables.ImportOptions).UTF8
 	_ = ops_tables.ImportOptions{UTF8: new(ops_tables.ImportOptions).UTF8}
 	var _ *fsm.Way = &new(ops_tables.ImportOptions).Way
-	_ = ops_tables.ImportOptions{Way: new(ops_tables.ImportOptions).Way}
-	var _ func(now dict.Settings) bool = (*ops_tables.ImportOptions)(nil).TakesBytes
 }

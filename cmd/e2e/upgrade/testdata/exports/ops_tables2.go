@@ -16,6 +16,8 @@ import (
 )
 
 func _() {
+	_ = ops_tables.ImportOptions{Way: new(ops_tables.ImportOptions).Way}
+	var _ func(now dict.Settings) bool = (*ops_tables.ImportOptions)(nil).TakesBytes
 	var _ ops_tables.ImportResult
 	var _ map[ops_tables.ImportResult]bool
 	var _ *int = &new(ops_tables.ImportResult).Added
@@ -38,6 +40,8 @@ func _() {
 	_ = ops_tables.ImportResult{Table: new(ops_tables.ImportResult).Table}
 	var _ *int = &new(ops_tables.ImportResult).Unchanged
 	_ = ops_tables.ImportResult{Unchanged: new(ops_tables.ImportResult).Unchanged}
+	var _ *int = &new(ops_tables.ImportResult).Uncovered
+	_ = ops_tables.ImportResult{Uncovered: new(ops_tables.ImportResult).Uncovered}
 	var _ *uint64 = &new(ops_tables.ImportResult).Version
 	_ = ops_tables.ImportResult{Version: new(ops_tables.ImportResult).Version}
 	var _ *uint64 = &new(ops_tables.ImportResult).Was
@@ -68,6 +72,14 @@ func _() {
 	_ = ops_tables.Jail{Name: new(ops_tables.Jail).Name}
 	var _ *string = &new(ops_tables.Jail).Node
 	_ = ops_tables.Jail{Node: new(ops_tables.Jail).Node}
+	var _ ops_tables.KeptTable
+	var _ map[ops_tables.KeptTable]bool
+	var _ *bool = &new(ops_tables.KeptTable).Existed
+	_ = ops_tables.KeptTable{Existed: new(ops_tables.KeptTable).Existed}
+	var _ *bool = &new(ops_tables.KeptTable).HasOtherType
+	_ = ops_tables.KeptTable{HasOtherType: new(ops_tables.KeptTable).HasOtherType}
+	var _ *string = &new(ops_tables.KeptTable).Table
+	_ = ops_tables.KeptTable{Table: new(ops_tables.KeptTable).Table}
 	const _ ops_tables.CopyForm = ops_tables.LayeredCopy
 	var _ ops_tables.Leader
 	var _ map[ops_tables.Leader]bool
@@ -339,6 +351,8 @@ func _() {
 	_ = ops_tables.RestoredTable{Table: new(ops_tables.RestoredTable).Table}
 	var _ *string = &new(ops_tables.RestoredTable).Type
 	_ = ops_tables.RestoredTable{Type: new(ops_tables.RestoredTable).Type}
+	var _ *int = &new(ops_tables.RestoredTable).Uncovered
+	_ = ops_tables.RestoredTable{Uncovered: new(ops_tables.RestoredTable).Uncovered}
 	var _ ops_tables.Result
 	var _ *ops_tables.Applied = &new(ops_tables.Result).Applied
 	_ = ops_tables.Result{Applied: new(ops_tables.Result).Applied}
@@ -352,18 +366,4 @@ func _() {
 	_ = ops_tables.Result{Import: new(ops_tables.Result).Import}
 	var _ *uint64 = &new(ops_tables.Result).Index
 	_ = ops_tables.Result{Index: new(ops_tables.Result).Index}
-	var _ *int = &new(ops_tables.Result).Lifted
-	_ = ops_tables.Result{Lifted: new(ops_tables.Result).Lifted}
-	var _ *int = &new(ops_tables.Result).Lost
-	_ = ops_tables.Result{Lost: new(ops_tables.Result).Lost}
-	var _ *[]string = &new(ops_tables.Result).Overwritable
-	_ = ops_tables.Result{Overwritable: new(ops_tables.Result).Overwritable}
-	var _ *ops_tables.Replaced = &new(ops_tables.Result).Replaced
-	_ = ops_tables.Result{Replaced: new(ops_tables.Result).Replaced}
-	var _ *uint64 = &new(ops_tables.Result).ReplyIndex
-	_ = ops_tables.Result{ReplyIndex: new(ops_tables.Result).ReplyIndex}
-	var _ *[]ops_tables.RestoredTable = &new(ops_tables.Result).Restored
-	_ = ops_tables.Result{Restored: new(ops_tables.Result).Restored}
-	var _ *ops_tables.Event = &new(ops_tables.Result).Reverted
-	_ = ops_tables.Result{Reverted: new(ops_tables.Result).Reverted}
 }

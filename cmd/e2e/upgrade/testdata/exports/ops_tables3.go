@@ -15,6 +15,20 @@ import (
 )
 
 func _() {
+	var _ *int = &new(ops_tables.Result).Lifted
+	_ = ops_tables.Result{Lifted: new(ops_tables.Result).Lifted}
+	var _ *int = &new(ops_tables.Result).Lost
+	_ = ops_tables.Result{Lost: new(ops_tables.Result).Lost}
+	var _ *[]string = &new(ops_tables.Result).Overwritable
+	_ = ops_tables.Result{Overwritable: new(ops_tables.Result).Overwritable}
+	var _ *ops_tables.Replaced = &new(ops_tables.Result).Replaced
+	_ = ops_tables.Result{Replaced: new(ops_tables.Result).Replaced}
+	var _ *uint64 = &new(ops_tables.Result).ReplyIndex
+	_ = ops_tables.Result{ReplyIndex: new(ops_tables.Result).ReplyIndex}
+	var _ *[]ops_tables.RestoredTable = &new(ops_tables.Result).Restored
+	_ = ops_tables.Result{Restored: new(ops_tables.Result).Restored}
+	var _ *ops_tables.Event = &new(ops_tables.Result).Reverted
+	_ = ops_tables.Result{Reverted: new(ops_tables.Result).Reverted}
 	var _ *[]string = &new(ops_tables.Result).Tables
 	_ = ops_tables.Result{Tables: new(ops_tables.Result).Tables}
 	var _ *string = &new(ops_tables.Result).Tag
@@ -60,6 +74,14 @@ func _() {
 	var _ *[]string = &new(ops_tables.Search).Tables
 	var _ *string = &new(ops_tables.Search).Text
 	_ = ops_tables.Search{Text: new(ops_tables.Search).Text}
+	var _ ops_tables.SettingsDifference
+	var _ map[ops_tables.SettingsDifference]bool
+	var _ *fsm.TableSettings = &new(ops_tables.SettingsDifference).Present
+	_ = ops_tables.SettingsDifference{Present: new(ops_tables.SettingsDifference).Present}
+	var _ *fsm.TableSettings = &new(ops_tables.SettingsDifference).Previous
+	_ = ops_tables.SettingsDifference{Previous: new(ops_tables.SettingsDifference).Previous}
+	var _ *string = &new(ops_tables.SettingsDifference).Table
+	_ = ops_tables.SettingsDifference{Table: new(ops_tables.SettingsDifference).Table}
 	var _ func(t *fsm.Table) string = ops_tables.Signature
 	var _ ops_tables.Skipped
 	var _ map[ops_tables.Skipped]bool
@@ -131,6 +153,7 @@ func _() {
 	var _ func() iter.Seq2[[]byte, []byte] = (*ops_tables.TableChange)(nil).Writes
 	var _ ops_tables.TableUse
 	var _ map[ops_tables.TableUse]bool
+	var _ func(settings dict.Settings) bool = (*ops_tables.TableUse)(nil).IsPostfixCache
 	var _ ops_tables.Target
 	var _ *[]byte = &new(ops_tables.Target).Key
 	_ = ops_tables.Target{Key: new(ops_tables.Target).Key}
@@ -167,14 +190,20 @@ func _() {
 	_ = ops_tables.Undone{Index: new(ops_tables.Undone).Index}
 	var _ *int = &new(ops_tables.Undone).Kept
 	_ = ops_tables.Undone{Kept: new(ops_tables.Undone).Kept}
+	var _ *map[string][]string = &new(ops_tables.Undone).KeptKeys
+	_ = ops_tables.Undone{KeptKeys: new(ops_tables.Undone).KeptKeys}
 	var _ *[]ops_tables.Target = &new(ops_tables.Undone).KeptSample
 	_ = ops_tables.Undone{KeptSample: new(ops_tables.Undone).KeptSample}
 	var _ *[]string = &new(ops_tables.Undone).KeptSettings
 	_ = ops_tables.Undone{KeptSettings: new(ops_tables.Undone).KeptSettings}
+	var _ *[]ops_tables.KeptTable = &new(ops_tables.Undone).KeptTables
+	_ = ops_tables.Undone{KeptTables: new(ops_tables.Undone).KeptTables}
 	var _ *bool = &new(ops_tables.Undone).RestoredLimits
 	_ = ops_tables.Undone{RestoredLimits: new(ops_tables.Undone).RestoredLimits}
 	var _ *[]ops_tables.UndoneEntry = &new(ops_tables.Undone).Sample
 	_ = ops_tables.Undone{Sample: new(ops_tables.Undone).Sample}
+	var _ *[]ops_tables.SettingsDifference = &new(ops_tables.Undone).SettingsToRevert
+	_ = ops_tables.Undone{SettingsToRevert: new(ops_tables.Undone).SettingsToRevert}
 	var _ *[]string = &new(ops_tables.Undone).Skipped
 	_ = ops_tables.Undone{Skipped: new(ops_tables.Undone).Skipped}
 	var _ *[]string = &new(ops_tables.Undone).Tables

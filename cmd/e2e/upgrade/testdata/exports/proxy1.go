@@ -133,6 +133,8 @@ func _() {
 	_ = proxy.CopyUse{IsLoginPaused: new(proxy.CopyUse).IsLoginPaused}
 	var _ *time.Time = &new(proxy.CopyUse).LastAnswer
 	_ = proxy.CopyUse{LastAnswer: new(proxy.CopyUse).LastAnswer}
+	var _ *time.Time = &new(proxy.CopyUse).LastLoginDeferral
+	_ = proxy.CopyUse{LastLoginDeferral: new(proxy.CopyUse).LastLoginDeferral}
 	var _ *time.Time = &new(proxy.CopyUse).LastServerAnswer
 	_ = proxy.CopyUse{LastServerAnswer: new(proxy.CopyUse).LastServerAnswer}
 	var _ *time.Time = &new(proxy.CopyUse).LastUsed
@@ -210,6 +212,8 @@ func _() {
 	_ = proxy.Instance{ReadMaps: new(proxy.Instance).ReadMaps}
 	var _ *bool = &new(proxy.Instance).SMTPUTF8
 	_ = proxy.Instance{SMTPUTF8: new(proxy.Instance).SMTPUTF8}
+	var _ *string = &new(proxy.Instance).SyslogFacility
+	_ = proxy.Instance{SyslogFacility: new(proxy.Instance).SyslogFacility}
 	var _ *string = &new(proxy.Instance).WriteMaps
 	_ = proxy.Instance{WriteMaps: new(proxy.Instance).WriteMaps}
 	const _ = proxy.LagQueryPrefix
@@ -307,6 +311,8 @@ func _() {
 	_ = proxy.Service{Hint: new(proxy.Service).Hint}
 	var _ *string = &new(proxy.Service).Instance
 	_ = proxy.Service{Instance: new(proxy.Service).Instance}
+	var _ *func(line string) = &new(proxy.Service).LogRequest
+	_ = proxy.Service{LogRequest: new(proxy.Service).LogRequest}
 	var _ *string = &new(proxy.Service).Name
 	_ = proxy.Service{Name: new(proxy.Service).Name}
 	var _ *proxy.Passthrough = &new(proxy.Service).Passthrough
@@ -392,6 +398,4 @@ func _() {
 	_ = proxy.TableCounts{Updates: new(proxy.TableCounts).Updates}
 	var _ proxy.Tables
 	var _ proxy.Tables = (interface{ Table(name string) proxy.Table })(nil)
-	var _ func(name string) proxy.Table = (proxy.Tables)(nil).Table
-	var _ proxy.TargetFinder
 }

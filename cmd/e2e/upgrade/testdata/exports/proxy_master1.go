@@ -23,6 +23,10 @@ func _() {
 	var _ map[proxy_master.Agent]bool
 	var _ *proxy_master.Dialer = &new(proxy_master.Agent).Private
 	_ = proxy_master.Agent{Private: new(proxy_master.Agent).Private}
+	var _ *interface {
+		PrintRequests(lines []string, dropped int)
+	} = &new(proxy_master.Agent).RequestLog
+	_ = proxy_master.Agent{RequestLog: new(proxy_master.Agent).RequestLog}
 	var _ func() = (*proxy_master.Agent)(nil).Close
 	var _ func(ctx context.Context, dial func() (net.Conn, error), warn func(text string)) = (*proxy_master.Agent)(nil).Serve
 	var _ func(ctx context.Context, dial func() (net.Conn, error), warn func(text string), deferred func(at time.Time)) = (*proxy_master.Agent)(nil).ServeWithDeferrals
@@ -89,10 +93,12 @@ func _() {
 	var _ *string = &new(proxy_master.FrontEnd).Service
 	var _ *bool = &new(proxy_master.FrontEnd).Standby
 	var _ *[]proxy_master.TableFile = &new(proxy_master.FrontEnd).TableFiles
+	var _ *bool = &new(proxy_master.FrontEnd).Verbose
 	var _ *bool = &new(proxy_master.FrontEnd).Write
 	var _ func(ctx context.Context) (net.Conn, error) = (*proxy_master.FrontEnd)(nil).DialPrivate
 	var _ func(ctx context.Context) (net.Conn, error) = (*proxy_master.FrontEnd)(nil).DialStock
 	var _ func() bool = (*proxy_master.FrontEnd)(nil).EndIfOld
+	var _ func(line string) = (*proxy_master.FrontEnd)(nil).LogRequest
 	var _ func() = (*proxy_master.FrontEnd)(nil).NoteDeferral
 	var _ func(conn net.Conn) (release func()) = (*proxy_master.FrontEnd)(nil).ShareClient
 	var _ func(text string) = (*proxy_master.FrontEnd)(nil).Warn
@@ -134,6 +140,8 @@ func _() {
 	_ = proxy_master.Hello{Standby: new(proxy_master.Hello).Standby}
 	var _ *[]proxy_master.TableFile = &new(proxy_master.Hello).TableFiles
 	_ = proxy_master.Hello{TableFiles: new(proxy_master.Hello).TableFiles}
+	var _ *bool = &new(proxy_master.Hello).Verbose
+	_ = proxy_master.Hello{Verbose: new(proxy_master.Hello).Verbose}
 	var _ *bool = &new(proxy_master.Hello).Write
 	_ = proxy_master.Hello{Write: new(proxy_master.Hello).Write}
 	var _ func(env proxy_master.Environment, opts proxy_master.Options) (status *proxy_master.Status, sockets []int, err error) = proxy_master.Inherit
@@ -152,6 +160,7 @@ func _() {
 	_ = proxy_master.Log{Tag: new(proxy_master.Log).Tag}
 	var _ func() = (*proxy_master.Log)(nil).Open
 	var _ func(level log_slog.Level, text string) = (*proxy_master.Log)(nil).Print
+	var _ func(name string) error = (*proxy_master.Log)(nil).SetFacility
 	var _ func(name string) (proxy_master.Account, error) = proxy_master.LookupAccount
 	var _ func(path string, status *proxy_master.Status) (*proxy_master.DeferralFile, error) = proxy_master.OpenDeferralFile
 	var _ proxy_master.Options
@@ -171,6 +180,8 @@ func _() {
 	_ = proxy_master.Options{Standby: new(proxy_master.Options).Standby}
 	var _ *bool = &new(proxy_master.Options).Unprivileged
 	_ = proxy_master.Options{Unprivileged: new(proxy_master.Options).Unprivileged}
+	var _ *bool = &new(proxy_master.Options).Verbose
+	_ = proxy_master.Options{Verbose: new(proxy_master.Options).Verbose}
 	var _ func(name string) (value string, ok bool) = (*proxy_master.Options)(nil).Parameter
 	var _ func() string = (*proxy_master.Options)(nil).Process
 	var _ proxy_master.Outage
