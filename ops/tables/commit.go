@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"postraft/fsm"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/tables/internal/commit"
 )
 

@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/tables/internal/commit"
 )
 

@@ -2,7 +2,7 @@ package tables
 
 import (
 	"postraft/fsm"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // An Effect compares a table before and after a change.

@@ -19,7 +19,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // maxExpandedEntries is how many entries of one table a restore may change before they are only counted.

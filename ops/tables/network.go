@@ -10,8 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/ops/internal/tableitem"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // This file writes single networks of a cidr table.
@@ -37,7 +36,7 @@ func (op *WriteEntry) planNetwork(p *Plan, table *fsm.Table) error {
 	// Reading the text takes long in a large table. Temporary writes, such as bans, are frequent and do without it.
 	before := table.Item(key)
 	if op.mayChangePermanent() {
-		before = tableitem.OfNetwork(table, network)
+		before = changeset.ItemOfNetwork(table, network)
 	}
 	// The rank exceeds the raft index, and also the ranks of a table that was restored from another cluster.
 	newRank := max(p.state.Index, table.TopRank()) + 1

@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/ops/internal/tableitem"
+	"postraft/ops/internal/changeset"
 )
 
 // This file presents one network of a cidr table as one item, whether its rule is stored as an item or as a line of the text.
@@ -31,7 +31,7 @@ func itemKey(table *fsm.Table, key []byte) []byte {
 	return pattern.AppendNetwork(nil, network)
 }
 
-// withoutText is the inverse of tableitem.OfNetwork. A rule of the text needs an item only for its note.
+// withoutText is the inverse of changeset.ItemOfNetwork. A rule of the text needs an item only for its note.
 func withoutText(item dict.Item) dict.Item {
 	if item.Permanent.Rank == 0 && item.Permanent.Note == "" {
 		return item.WithPermanent(nil)
@@ -57,7 +57,7 @@ func matchedItem(table *fsm.Table, key []byte, match pattern.Match) dict.Item {
 // Item returns everything that a table holds for a folded key. For a cidr table, the key is a network and not an address to look up.
 func (n Node) Item(name string, key []byte) dict.Item {
 	table, _ := n.FSM().State().Table(name)
-	return tableitem.OfKey(table, key)
+	return changeset.ItemOfKey(table, key)
 }
 
 // addTextEvents adds the changes of a cidr table's text that have concerned one network to the history of that network.
@@ -70,7 +70,7 @@ func (n Node) addTextEvents(history *fsm.KeyHistory, state *fsm.State, name stri
 		if table == nil || table.Type != dict.TypeCIDR {
 			return dict.Item{}
 		}
-		return tableitem.OfNetwork(table, network)
+		return changeset.ItemOfNetwork(table, network)
 	}
 
 	records, _ := n.FSM().History().Records(state, name)

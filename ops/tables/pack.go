@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // build is changeset.Pack for entries from outside. It fails if ctx has ended, because entries may then be missing.

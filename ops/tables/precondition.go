@@ -11,7 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/tableitem"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/tables/internal/commit"
 )
 
@@ -43,7 +43,7 @@ func IfEntry(table string, key []byte, accept func(dict.Item) bool) Precondition
 		if current != nil && current.Type == dict.TypeCIDR {
 			p.dependOnText(table)
 		}
-		if !accept(tableitem.OfKey(current, key)) {
+		if !accept(changeset.ItemOfKey(current, key)) {
 			return fmt.Errorf("table %s, key %.200q: %w", table, key, ErrChanged)
 		}
 		return nil

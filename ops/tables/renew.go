@@ -6,7 +6,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // renewBatch is the number of entries that are rewritten in one log entry. Postfix's writes wait

@@ -14,7 +14,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/tables/internal/commit"
 )
 

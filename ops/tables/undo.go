@@ -8,9 +8,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/ops/internal/tableitem"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/internal/threeway"
-	"postraft/ops/tables/internal/changeset"
 )
 
 // UndoEntry is the Operation that reverts one change of one entry. If the entry has changed again
@@ -65,7 +64,7 @@ func (op *UndoEntry) plan(p *Plan) error {
 	changedText := event.Whole && table.Type == dict.TypeCIDR
 	current := table.Item(event.Key)
 	if changedText {
-		current = tableitem.OfKey(table, event.Key)
+		current = changeset.ItemOfKey(table, event.Key)
 	}
 	revert, ok := Revert(event.Change, current, p.now)
 	if !ok || revert.IsEmpty() {

@@ -27,7 +27,7 @@ import (
 	"slices"
 
 	"postraft/fsm"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // A tableMerge has the inputs of the three-way merge that undoes the restore of one table. A key that still has its value from base gets

@@ -7,7 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // This file reads from the history what a log entry has done to a table, so that UndoChange can take it back.

@@ -21,7 +21,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // selectRestoredParts returns those parts of a restore that its undo reverts, and the names of the tables whose entries it skips.

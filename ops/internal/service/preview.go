@@ -11,7 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/tableitem"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/tables"
 )
 
@@ -73,7 +73,7 @@ func endsTemporaryValue(entry api.PreviewEntry) bool {
 func setNewValue(entry *api.PreviewEntry, table *fsm.Table) {
 	// An entry is sent as JSON, so a key or a value that is not UTF-8 has a second field in base64.
 	key := fsm.ToBytes(entry.Key, entry.KeyBase64)
-	item := tableitem.OfKey(table, key)
+	item := changeset.ItemOfKey(table, key)
 	encoded := api.NewEntryChange(fsm.NewChange(key, dict.Item{}, item))
 	entry.New = encoded.New
 	entry.NewBase64 = encoded.NewBase64

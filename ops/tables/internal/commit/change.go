@@ -15,7 +15,7 @@ import (
 	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // A Change is what one commit does.

@@ -6,7 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // This file decides in which form a change goes into the log.

@@ -10,7 +10,7 @@ import (
 	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // An Original is the table that is copied, as far as the receiver may see it.

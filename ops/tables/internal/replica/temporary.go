@@ -13,7 +13,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/tables/internal/changeset"
+	"postraft/ops/internal/changeset"
 )
 
 // This file carries temporary values from a table to its replica in another cluster. They are temporary there too, so they end on time

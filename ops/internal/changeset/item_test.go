@@ -1,4 +1,4 @@
-package tableitem_test
+package changeset_test
 
 import (
 	"testing"
@@ -6,13 +6,13 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/tableitem"
 	"postraft/ops/tables"
 )
 
-// TestOfKey ensures that an item has both the permanent and the temporary value of a key, wherever its table stores them.
-func TestOfKey(t *testing.T) {
+// TestItemOfKey ensures that an item has both the permanent and the temporary value of a key, wherever its table stores them.
+func TestItemOfKey(t *testing.T) {
 	node := opstest.NewNode(t, nil)
 	opstest.Import(t, node, "aliases", opstest.Pairs("sales", "ann"))
 
@@ -53,7 +53,7 @@ func TestOfKey(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			table, _ := node.FSM().State().Table(test.table)
-			item := tableitem.OfKey(table, []byte(test.key))
+			item := changeset.ItemOfKey(table, []byte(test.key))
 			if got := string(item.Permanent.Value); got != test.wantPermanent {
 				t.Errorf("the permanent value is %q, want %q", got, test.wantPermanent)
 			}

@@ -1,14 +1,15 @@
-// Package tableitem finds the item of a key in a table of any type. An item is all that a table holds for one key: a permanent value, a
-// temporary value that applies instead until it expires, and their notes.
+package changeset
+
+// A change of a key has two sides: its item before, and its item after. This file reads such an item from one version of a table. An item
+// is all that the table holds for the key: a permanent value, a temporary value that applies instead until it expires, and their notes.
 //
 // For most tables, fsm.Table.Item is enough. But a cidr table has two parts, which a lookup tries in this order:
 //
 //	single rules, added by put or ban   192.0.2.0/24 REJECT, until noon
 //	the text of the imported file       192.0.2.0/24 OK
 //
-// fsm.Table.Item knows only the first part. This package joins the two rules above into one item, with the permanent value OK and the
+// fsm.Table.Item knows only the first part. This file joins the two rules above into one item, with the permanent value OK and the
 // temporary value REJECT.
-package tableitem
 
 import (
 	"net/netip"
@@ -18,9 +19,9 @@ import (
 	"postraft/fsm"
 )
 
-// OfKey returns the item of a key, or the zero Item if the table is nil or lacks the key. The caller must have folded the key's case.
+// ItemOfKey returns the item of a key, or the zero Item if the table is nil or lacks the key. The caller must have folded the key's case.
 // In a cidr table, the key is a network in any spelling, and not an address to look up.
-func OfKey(table *fsm.Table, key []byte) dict.Item {
+func ItemOfKey(table *fsm.Table, key []byte) dict.Item {
 	if table == nil {
 		return dict.Item{}
 	}
@@ -31,11 +32,11 @@ func OfKey(table *fsm.Table, key []byte) dict.Item {
 	if err != nil {
 		return dict.Item{}
 	}
-	return OfNetwork(table, network)
+	return ItemOfNetwork(table, network)
 }
 
-// OfNetwork returns the item of a network in a cidr table.
-func OfNetwork(table *fsm.Table, network netip.Prefix) dict.Item {
+// ItemOfNetwork returns the item of a network in a cidr table.
+func ItemOfNetwork(table *fsm.Table, network netip.Prefix) dict.Item {
 	key := pattern.AppendNetwork(nil, network)
 	item := table.Item(key)
 
