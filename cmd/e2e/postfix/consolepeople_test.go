@@ -24,7 +24,8 @@ func (d desk) removeLeaver() {
 	d.addAnna()
 	d.press("Find a person").keys("Search all", "anna berg").press("Find").press("anna.berg@")
 	d.wants("anna@private.test", "Other addresses", "jobs@alias.test", "Lists", "team@alias.test", "History")
-	d.press("This person is leaving").press("Preview changes").wants("would change 3 entries").keys("End these", " ")
+	d.press("This person is leaving").press("Preview changes").wants("would change 3 entries")
+	d.keys("End the addresses that are not handed over", " ")
 	d.press("Remove anna").wants("Saved.", "Rejected")
 	d.postfix.wantRcpt("a@b.test", "anna.berg@alias.test", "550")
 	d.postfixGets("team", "bob@alias.test")
@@ -60,7 +61,8 @@ func (d desk) followCareer() {
 	d.relay.Must("", "token", "create", "ida@alias.test")
 	d.press("This person is leaving").press("Preview changes").wants("Loses: ida@corp.test")
 	d.wantsPreviewInView()
-	d.lacks("End these").keys("Revoke the token", " ").press("Remove ida").wants("Saved.").press("Tokens").lacks("ida@")
+	d.lacks("End these").lacks("End the addresses")
+	d.keys("Revoke the token", " ").press("Remove ida").wants("Saved.").press("Tokens").lacks("ida@")
 	d.postfix.wantRcpt("a@b.test", "ida@alias.test", "550")
 }
 
