@@ -82,6 +82,39 @@ func TestOffline_Host(t *testing.T) {
 	}
 }
 
+// TestOffline_SNITable ensures that a forgotten "postmap -F" is a problem, that a table which cannot be compared is only a remark, and
+// that no report has a private key.
+func TestOffline_SNITable(t *testing.T) {
+	if _, err := os.Stat(postcmd.PostfixCommand("postmap")); err != nil {
+		t.Skip("needs Postfix")
+	}
+	dir := t.TempDir()
+	table := "hash:" + dir + "/sni"
+	checktest.WriteFiles(t, dir, checktest.Texts{
+		"main.cf": "myhostname = mx.example.com\nqueue_directory = " + dir + "\nalias_maps =\ncompatibility_level = 3.6\n" +
+			"smtpd_tls_security_level = may\ntls_server_sni_maps = " + table + "\n",
+		"chain": "secret\n",
+	})
+	expect := func(text, want string) {
+		t.Helper()
+		checktest.WriteFiles(t, dir, checktest.Texts{"sni": text})
+		review, _ := checktest.AuditDir(t, dir)
+		if checktest.KindsOf(review) != want || strings.Contains(fmt.Sprint(review), "secret") {
+			t.Errorf("%q: got %+v, want %s", text, review, want)
+		}
+	}
+
+	first := "a.example.com " + dir + "/chain\n"
+	expect(first, "stale-database")
+	if stderr, err := postcmd.RunPostfix(t.Context(), dir, "postmap", nil, nil, "-F", table); err != nil {
+		t.Fatal(err, stderr)
+	}
+	checktest.SetAge(t, dir+"/sni.db", time.Hour)
+	expect(first, "")
+	expect(first+"b.example.com "+dir+"/chain\n", "stale-database")
+	expect(first+"b.example.com "+dir+"/missing\n", "(stale-database)")
+}
+
 // BenchmarkOffline_Scaling reports how much more CPU time a check needs for ten times the aliases and domains. Use -benchtime 1x.
 func BenchmarkOffline_Scaling(b *testing.B) {
 	for name, list := range map[string]string{"table": "texthash:/etc/postfix/test-domains", "file": "/etc/postfix/test-list"} {

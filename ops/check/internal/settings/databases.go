@@ -36,4 +36,31 @@ func (c *Checker) AuditDatabases() {
 			c.AddRemark(problem)
 		}
 	}
+	for _, table := range mta.SNITables(c.Config) {
+		c.auditSNITable(table)
+	}
+}
+
+// auditSNITable finds a forgotten "postmap -F" of a table of certificates.
+func (c *Checker) auditSNITable(table mta.SNITable) {
+	problem := api.Problem{
+		Kind:  api.StaleDatabase,
+		Table: table.Name.String(),
+		File:  table.Name.Map,
+		Hint:  fmt.Sprintf("run %q", table.Command()),
+	}
+	state, err := table.State(c.Ctx)
+	switch {
+	case err != nil:
+		problem.Message = fmt.Sprintf("%s is older than the file or one of its certificates, and could not be compared with them: %v",
+			table.Compiled, err)
+		problem.Hint = `run "postraft check --offline" as root; if a file is missing, restore it before you rebuild the table`
+		c.AddRemark(problem)
+	case state == mta.NeverCompiled:
+		problem.Message = table.Compiled + " does not exist, so the TLS handshake fails for each client that sends a server name"
+		c.AddProblem(problem)
+	case state == mta.Outdated:
+		problem.Message = table.Compiled + " differs from the file or from its certificates, so clients may get the wrong certificate"
+		c.AddProblem(problem)
+	}
 }

@@ -14,7 +14,6 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/stamp"
 	"postraft/ops/route/conf"
 	"postraft/proxy/postcmd"
@@ -28,7 +27,7 @@ type Database struct {
 
 	config   *conf.Config
 	typ      string
-	compiler []string // the program and its options
+	compiler string // postmap or postalias
 }
 
 // A DatabaseState says how a Database relates to its text.
@@ -42,7 +41,7 @@ const (
 	NeverCompiled                      // only the text exists
 )
 
-// Databases returns the databases that the daemons of an instance read.
+// Databases returns the databases that the daemons of an instance read, except its SNITables.
 func Databases(config *conf.Config) []Database {
 	var databases []Database
 	isListed := map[string]bool{}
@@ -62,7 +61,7 @@ func Databases(config *conf.Config) []Database {
 				Compiled: path + dict.DatabaseSuffix(typ),
 				config:   config,
 				typ:      typ,
-				compiler: compilerOf(use, config),
+				compiler: compilerOf(config, name),
 			})
 		}
 	}
@@ -120,15 +119,12 @@ func isBuiltByPostalias(config *conf.Config, name string) bool {
 	return err != nil || HasAliasFormat(config, name, path, text)
 }
 
-func compilerOf(use catalog.Use, config *conf.Config) []string {
-	switch {
-	case isBuiltByPostalias(config, dict.TrimProxy(use.Table)):
-		return []string{"postalias"}
-	case catalog.Of(use).Values == catalog.PrivateKeys:
-		return []string{"postmap", "-F"}
-	default:
-		return []string{"postmap"}
+// compilerOf returns the program that builds the table type:path.
+func compilerOf(config *conf.Config, name string) string {
+	if isBuiltByPostalias(config, name) {
+		return "postalias"
 	}
+	return "postmap"
 }
 
 // Command returns the shell command that rebuilds the database.
@@ -137,7 +133,7 @@ func (d Database) Command() string {
 	if d.config.Dir() == postfix.StandardDir && isBuiltByNewaliases(d.config, name) {
 		return "newaliases"
 	}
-	return strings.Join(d.compiler, " ") + " " + name
+	return d.compiler + " " + name
 }
 
 // State compares the database with its text. It changes neither.
@@ -182,8 +178,7 @@ func (d Database) hasSameEntries(ctx context.Context) (bool, error) {
 	if err := os.WriteFile(copied, text, 0o600); err != nil {
 		return false, err
 	}
-	args := append(slices.Clone(d.compiler[1:]), d.typ+":"+copied)
-	if _, err := postcmd.RunPostfix(ctx, d.config.Dir(), d.compiler[0], nil, nil, args...); err != nil {
+	if _, err := postcmd.RunPostfix(ctx, d.config.Dir(), d.compiler, nil, nil, d.typ+":"+copied); err != nil {
 		return false, err
 	}
 

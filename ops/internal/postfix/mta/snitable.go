@@ -1,0 +1,208 @@
+package mta
+
+// The text of a table in tls_server_sni_maps names files, and "postmap -F" copies their content into the database:
+//
+//	mail.example.org  /etc/ssl/example.key /etc/ssl/example.crt
+//
+// So the database is also outdated after a certificate has been renewed, although its text is unchanged.
+//
+// The table holds private keys. It is not among the tables of a conf.Service, which other nodes may query, and the comparison takes
+// place in memory, so that no key is written to a temporary file.
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/maincf"
+	"postraft/ops/internal/postfix/dbfile"
+	"postraft/ops/route/conf"
+	"postraft/proxy/postcmd"
+)
+
+// An SNITable is a database in tls_server_sni_maps.
+type SNITable struct {
+	Name     dict.Name // its Map is the path of the text
+	Compiled string    // the path that Postfix opens
+
+	configDir string
+}
+
+// SNITables returns the databases in which the TLS servers of an instance look up their certificates.
+func SNITables(config *conf.Config) []SNITable {
+	var tables []SNITable
+	for _, service := range config.UsedServices() {
+		if !offersTLS(service) {
+			continue
+		}
+		for _, word := range dict.Words(service.Value("tls_server_sni_maps")) {
+			name, isDatabase := dbfile.ParseName(dict.TrimProxy(conf.TrimDebug(word)))
+			table := SNITable{
+				Name:      name,
+				Compiled:  dbfile.FileOf(name.String()),
+				configDir: config.Dir(),
+			}
+			if isDatabase && !config.Redirects(name.Type) && !slices.Contains(tables, table) {
+				tables = append(tables, table)
+			}
+		}
+	}
+	return tables
+}
+
+// offersTLS reports whether a service is a server with TLS. Any other service does not open the table.
+func offersTLS(service *conf.Service) bool {
+	daemon := service.Command()
+	if daemon != "smtpd" && daemon != "tlsproxy" {
+		return false
+	}
+	if maincf.IsYes(service.Value(daemon + "_tls_wrappermode")) {
+		return true
+	}
+	if level := service.Value(daemon + "_tls_security_level"); level != "" {
+		return !strings.EqualFold(level, "none")
+	}
+	return maincf.IsYes(service.Value(daemon+"_use_tls")) || maincf.IsYes(service.Value(daemon+"_enforce_tls"))
+}
+
+// Command returns the shell command that rebuilds the database.
+func (t SNITable) Command() string {
+	return "postmap -F " + t.Name.String()
+}
+
+// State compares the database with its text, and with the files that the text names. It is never Touched.
+//
+// Usually only root can read the private keys. So a comparison that fails is an error only if a file is newer than the database.
+func (t SNITable) State(ctx context.Context) (DatabaseState, error) {
+	if !exists(t.Name.Map) {
+		return Current, nil
+	}
+	if isMissing(t.Compiled) {
+		return NeverCompiled, nil
+	}
+	isSame, err := t.hasSameChains(ctx)
+	switch {
+	case err == nil && !isSame:
+		return Outdated, nil
+	case err != nil && t.hasNewerInput():
+		return Current, err
+	default:
+		return Current, nil
+	}
+}
+
+// hasSameChains reports whether the database has what "postmap -F" would store now.
+func (t SNITable) hasSameChains(ctx context.Context) (bool, error) {
+	wanted, err := t.readFiles()
+	if err != nil {
+		return false, err
+	}
+	actual, err := t.readDatabase(ctx)
+	if err != nil {
+		return false, err
+	}
+	for host := range wanted {
+		if !slices.Equal(wanted[host], actual[host]) {
+			return false, nil
+		}
+	}
+	// Unless the text has been edited since, an additional host was added on purpose, with "postmap -i".
+	hasRemovedHost := len(actual) > len(wanted) && t.isNewer(t.Name.Map)
+	return !hasRemovedHost, nil
+}
+
+// hasNewerInput reports whether the text, or a file that it names, is known to be newer than the database.
+func (t SNITable) hasNewerInput() bool {
+	pathsByHost, _ := t.readText() // An unreadable text still has its time.
+	for _, paths := range pathsByHost {
+		if slices.ContainsFunc(paths, t.isNewer) {
+			return true
+		}
+	}
+	return t.isNewer(t.Name.Map)
+}
+
+// isNewer reports whether a file is known to be newer than the database.
+func (t SNITable) isNewer(path string) bool {
+	file, err := os.Stat(path)
+	if err != nil {
+		return false
+	}
+	database, err := os.Stat(t.Compiled)
+	return err == nil && file.ModTime().After(database.ModTime())
+}
+
+// readText returns the files that the text lists for each host name.
+func (t SNITable) readText() (map[string][]string, error) {
+	text, err := os.ReadFile(t.Name.Map)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := parseEntries(text)
+	if err != nil {
+		return nil, err
+	}
+	pathsByHost := map[string][]string{}
+	for host, value := range entries.All() {
+		pathsByHost[string(host)] = dict.Words(string(value))
+	}
+	return pathsByHost, nil
+}
+
+// A chain is the private key and the certificates of one host name, split at white space. That way, it does not matter how postmap(1)
+// joins their files.
+type chain []string
+
+// readFiles returns the chains in the files that the text names, by host name.
+func (t SNITable) readFiles() (map[string]chain, error) {
+	pathsByHost, err := t.readText()
+	if err != nil {
+		return nil, err
+	}
+	chains := map[string]chain{}
+	for _, host := range slices.Sorted(maps.Keys(pathsByHost)) {
+		for _, path := range pathsByHost[host] {
+			if !filepath.IsAbs(path) {
+				return nil, fmt.Errorf("the line for %s has a relative path", host)
+			}
+			content, err := os.ReadFile(path)
+			if err != nil {
+				return nil, err
+			}
+			chains[host] = append(chains[host], strings.Fields(string(content))...)
+		}
+	}
+	return chains, nil
+}
+
+// readDatabase returns the chains that Postfix uses, by host name.
+func (t SNITable) readDatabase(ctx context.Context) (map[string]chain, error) {
+	listing, err := dbfile.Text(ctx, postcmd.Commands(t.configDir), t.Name, dict.SourceOptions{})
+	if err != nil {
+		return nil, err
+	}
+	entries, err := parseEntries(listing)
+	if err != nil {
+		return nil, err
+	}
+	chains := map[string]chain{}
+	for host, value := range entries.All() {
+		// If postmap has run without -F, the value is a path. Whatever part of it decodes differs from the chain.
+		content, _ := base64.StdEncoding.DecodeString(string(value))
+		chains[string(host)] = strings.Fields(string(content))
+	}
+	return chains, nil
+}
+
+// parseEntries reads source text as postmap(1) does.
+func parseEntries(text []byte) (*dict.Source, error) {
+	entries, _, err := dict.LoadSource(bytes.NewReader(text), dict.SourceOptions{Lenient: true, Verbatim: true})
+	return entries, err
+}
