@@ -47,4 +47,22 @@
 //
 // A node stops applying permanently when it meets a command that it cannot decode, because the command is damaged or from
 // a newer version. If it skipped the command, its tables would differ from those of the other nodes.
+//
+// # Command levels
+//
+// During a rolling upgrade, the log must therefore have only what the oldest node understands. Each command has a level, each node reports
+// the highest level that it supports, and the leader refuses a command above the lowest of those, naming the nodes to upgrade.
+//
+// You need a new level for a new command, for a new field or value in one, and for any change of what a command does to the replicated
+// state. You need none for the history, which nodes do not compare. All additions between two releases can share one level.
+//
+//  1. Add the constant in command.go, and raise Level.
+//  2. Make CommandLevel return it only for commands that use the feature. Omit a new field from the encoding while it is unused, also in
+//     snapshots, so that a cluster which never uses it can still be downgraded.
+//  3. Add the command to the tests in command_test.go. The encodings of released examples must not change.
+//  4. Call noteLevel where the feature is applied or restored, and add a format of the data directory in ops/agent/internal/datadir.
+//     An older agent then refuses the directory with a clear message.
+//  5. Decide in ops/tables/internal/commit what happens beside older nodes: an older form with the same effect, or an UpgradeError. Test
+//     that with cluster.Config.CommandLevel.
+//  6. Name the feature in a section "Downgrading to" of the changelog, and link to that section from ops/docs/upgrading.md.
 package fsm

@@ -56,11 +56,12 @@ func TestCitations_Exist(t *testing.T) {
 func TestCitations_OfReleases(t *testing.T) {
 	cited := map[string][]string{
 		"postraft.1":          {"MANAGING TABLES", "Pattern tables"},
-		"postraft.cf.5":       {"SQL AND LDAP TABLES", "DIRECTORIES UNDER SYSTEMD"},
+		"postraft.cf.5":       {"DESCRIPTION", "SQL AND LDAP TABLES", "DIRECTORIES UNDER SYSTEMD"},
 		"postraft-proxymap.8": {"MIRRORS", "SHARED CACHES"},
-		"postraft-metrics.7":  {"DESCRIPTION"},
+		"postraft-metrics.7":  {"DESCRIPTION", "ALERTS"},
 		"postraft-operations.7": {
 			"FAILURES AND ALERTS", "DISASTER RECOVERY", "PACKAGES AND FILES", "SECURITY", "UPGRADING AND DOWNGRADING",
+			"BACKUP AND RESTORE", "MANAGING NODES", "MIGRATING A SITE", "RECIPES", "THE CONSOLE",
 			"Damaged data", "Rebuild from a backup", "Reset a node",
 		},
 	}

@@ -37,12 +37,7 @@ func updateCommands(page string) (string, error) {
 
 	root := newRootCommand()
 	var out strings.Builder
-	out.WriteString("\n## Overview\n\n| Command | Purpose |\n|---|---|\n")
-	for _, group := range root.Groups() {
-		for _, cmd := range commandsInGroup(root, group) {
-			fmt.Fprintf(&out, "| %s | %s |\n", commandLink(cmd), tableCell(helpToMarkdown(cmd.Short)))
-		}
-	}
+	writeOverview(&out, root)
 	out.WriteString("\n## Global flags\n\n")
 	writeFlags(&out, visibleFlags(root))
 	for _, group := range root.Groups() {
@@ -52,6 +47,21 @@ func updateCommands(page string) (string, error) {
 		}
 	}
 	return before + beginMarker + out.String() + endMarker + after, nil
+}
+
+// writeOverview lists the top-level commands, as "postraft help" does. A command that has no entry of its own, such as "table", links to
+// that of its first subcommand.
+func writeOverview(out *strings.Builder, root *cobra.Command) {
+	out.WriteString("\n## Overview\n\n| Command | Purpose |\n|---|---|\n")
+	for _, group := range root.Groups() {
+		for _, cmd := range root.Commands() {
+			if cmd.GroupID != group.ID {
+				continue
+			}
+			firstEntry := withSubcommands(cmd)[0]
+			fmt.Fprintf(out, "| [%s](#%s) | %s |\n", cmd.Name(), commandAnchor(firstEntry), tableCell(helpToMarkdown(cmd.Short)))
+		}
+	}
 }
 
 // commandsInGroup returns the commands under one heading of the help, with their subcommands.
@@ -88,8 +98,11 @@ func commandName(cmd *cobra.Command) string {
 
 // commandLink returns a Markdown link to the entry of a command.
 func commandLink(cmd *cobra.Command) string {
-	name := commandName(cmd)
-	return fmt.Sprintf("[%s](#%s)", name, strings.ReplaceAll(name, " ", "-"))
+	return fmt.Sprintf("[%s](#%s)", commandName(cmd), commandAnchor(cmd))
+}
+
+func commandAnchor(cmd *cobra.Command) string {
+	return strings.ReplaceAll(commandName(cmd), " ", "-")
 }
 
 func writeCommand(out *strings.Builder, cmd *cobra.Command) {

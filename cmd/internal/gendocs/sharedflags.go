@@ -15,7 +15,7 @@ import (
 )
 
 // modelNames lists the commands to which others refer. If several have the same flag, the first one describes it.
-var modelNames = []string{"put", "get", "table import", "table set"}
+var modelNames = []string{"put", "get", "table import", "table set", "table export", "token create"}
 
 // referToModels returns the flags that the entry of cmd must describe itself, and one sentence for each model that describes others.
 func referToModels(cmd *cobra.Command, flags []*pflag.Flag) (own []*pflag.Flag, references []string) {

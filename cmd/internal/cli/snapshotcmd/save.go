@@ -43,12 +43,10 @@ and verified. A new file is private. An existing one keeps its owner and permiss
 
 FILE may also be a pipe or a device, but not a terminal. If the snapshot goes to standard output, no summary is printed.
 
-The command refuses to overwrite a backup with the snapshot of an empty cluster, because an empty cluster has usually just been
-rebuilt, and needs the backup. A cluster that has only bans and caches counts as empty. On a terminal, the command asks before
-it replaces a file that is not a valid snapshot. It does not ask with --json, or if its input or output is redirected.
+Without --force, the snapshot of an empty cluster does not overwrite a backup, and on a terminal the command asks before it
+replaces a file that is not a snapshot.
 
-With --data-dir, the command reads the files of a stopped agent, even if they are damaged, and does not change them. It
-takes the tables from the Raft log, or from the standby copy if that is newer than the readable part of a damaged log. It says
+With --data-dir, the command reads the files of a stopped agent, even if they are damaged, and does not change them. It says
 what the snapshot lacks, and an incomplete snapshot never replaces an existing FILE.`,
 		Example: `  postraft snapshot save /var/backups/postraft.snap
   postraft snapshot save - | gzip >postraft.snap.gz
