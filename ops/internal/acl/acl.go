@@ -154,6 +154,19 @@ func (l list) with(tag uint16, id uint32, rights Rights) list {
 	return append(l, entry{Tag: tag, Rights: rights, ID: id})
 }
 
+// BaseMode returns the permission bits that a file would have without its list. mode is its mode according to stat(2), whose bits for the
+// group show the mask of the list. So the result for the example of this package is 640, and 600 if that had group::---.
+func BaseMode(path string, mode fs.FileMode) fs.FileMode {
+	const groupBits fs.FileMode = 0o070
+	stored, _ := getAttributeAt(path, accessAttribute) // A file system that fails here has no lists.
+	entries, err := parse(stored, mode)
+	if err != nil {
+		return mode.Perm() &^ groupBits
+	}
+	ofGroup := entries.rightsOf(tagOwnerGroup) & entries.rightsOf(tagMask)
+	return mode.Perm()&^groupBits | fs.FileMode(ofGroup)<<3
+}
+
 // FindObstacle returns the file, or the directory on the way to it, that keeps an account from reading that file. It returns "" if there
 // is none, or if the caller cannot tell.
 func FindObstacle(path string, account *user.User) string {

@@ -58,3 +58,20 @@ func TestGrant(t *testing.T) {
 	want(successor, granted, "")
 	want(successor, stranger, successor)
 }
+
+// TestBaseMode ensures that a grant to one user, which stat(2) shows in the bits for the group, does not count as a right of the group.
+func TestBaseMode(t *testing.T) {
+	for _, mode := range []os.FileMode{0o600, 0o640} {
+		file, err := os.Create(filepath.Join(t.TempDir(), "table"))
+		must(t, err)
+		defer file.Close()
+		must(t, file.Chmod(mode))
+		must(t, Grant(file, User(54321), Read))
+		info, err := file.Stat()
+		must(t, err)
+
+		if got := BaseMode(file.Name(), info.Mode()); got != mode {
+			t.Errorf("got the mode %o, want %o", got, mode)
+		}
+	}
+}

@@ -91,7 +91,7 @@ func remainingTables(revert *plan.Revert, mirrors []api.MirrorState) []dict.Name
 	for _, m := range mirrors {
 		names[m.Target] = true
 	}
-	for _, m := range revert.ObsoleteMirrors() {
+	for _, m := range revert.ReleasedMirrors() {
 		maps.DeleteFunc(names, func(name string, _ bool) bool { return name == m.Target || stamp.IsFor(name, m.Target) })
 	}
 

@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 
+	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
@@ -34,12 +35,20 @@ type Export struct {
 
 	files    []*plan.Table             // the originals that get entries, which excludes caches and tables on servers
 	contents map[*plan.Table]*contents // what each of those must contain
+
+	// hasEntriesOnDisk is true for each of those whose files have an entry before the export.
+	hasEntriesOnDisk map[*plan.Table]bool
 }
 
 // Prepare reads the raft tables, sets the State of each original file, and sets the Check of each table on a server. It changes
 // nothing, and needs neither quorum nor a running agent.
 func Prepare(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, agent *client.Client) (*Export, error) {
-	e := &Export{revert: revert, postfix: postfix, contents: map[*plan.Table]*contents{}}
+	e := &Export{
+		revert:           revert,
+		postfix:          postfix,
+		contents:         map[*plan.Table]*contents{},
+		hasEntriesOnDisk: map[*plan.Table]bool{},
+	}
 	var onServers []*plan.Table
 	for _, t := range revert.Tables {
 		if load.IsServerTable(t.Name) {
@@ -85,10 +94,15 @@ func (e *Export) Write(ctx context.Context, configDir string) error {
 		if isUpToDate(t) {
 			continue
 		}
-		if err := e.backUpFiles(ctx, t); err != nil {
+		databaseType, err := e.postfix.DatabaseType(ctx, t.Name)
+		if err != nil {
 			return err
 		}
-		if err := e.writeFiles(ctx, t, configDir); err != nil {
+		databaseSuffix := dict.DatabaseSuffix(databaseType)
+		if err := e.backUpFiles(t, databaseSuffix); err != nil {
+			return err
+		}
+		if err := e.writeFiles(ctx, t, databaseSuffix, configDir); err != nil {
 			return err
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/postfix/dbfile"
 )
 
 // This file decides what the file of an original table must contain when a migration is reverted, and whether it already does. The
@@ -65,14 +66,29 @@ func (e *Export) isBackInUse(t *plan.Table) bool {
 
 // trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.
 func (e *Export) trackedOriginal(t *plan.Table) adopted.Original {
+	if original := e.originalOf(t.RaftTable); isFileOf(original, t) {
+		return original
+	}
+	return adopted.Original{}
+}
+
+// originalOf returns what the agent knows about the file that a raft table has replaced, which a revert with --name does not write.
+func (e *Export) originalOf(raftTable string) adopted.Original {
 	originals, _ := adopted.Store(e.revert.Observed.AgentDataDir()).Originals()
 	for _, original := range originals {
-		isSameFile := original.Path == t.Name.Map || original.Database == t.Name.String()
-		if isSameFile && original.Table == t.RaftTable {
+		if original.Table == raftTable {
 			return original
 		}
 	}
 	return adopted.Original{}
+}
+
+// isFileOf reports whether a table has the file that the agent knows. The type of its database may have changed since the migration.
+func isFileOf(original adopted.Original, t *plan.Table) bool {
+	if database, isBare := dbfile.ParseName(original.Database); isBare {
+		return database.Map == t.Name.Map
+	}
+	return original.Path == t.Name.Map
 }
 
 // mergeFileEdits returns the entries of a raft table, with the edits that its original file has had since the migration.
@@ -126,7 +142,7 @@ func (e *Export) compareFile(ctx context.Context, t *plan.Table) error {
 			return err
 		}
 	}
-	if !isBareDatabase(t) { // Only a text can hold notes.
+	if !e.isBareDatabase(t) { // Only a text can hold notes.
 		t.MissingNotes = e.contents[t].countMissingNotes(t.Source)
 	}
 	return nil
@@ -134,8 +150,20 @@ func (e *Export) compareFile(ctx context.Context, t *plan.Table) error {
 
 // isBareDatabase reports whether an original table is a database without source text. It must not get one, because a panel such as Plesk
 // changes only the database. A later migration would watch the text, and a run of postmap(1) would undo the panel's changes.
-func isBareDatabase(t *plan.Table) bool {
-	return t.Source != nil && lacksText(t.Name)
+//
+// A table whose text was renamed or deleted after the migration is no such table, and needs a text for the next run of postmap(1). Only
+// the agent can tell the two apart. If it has lost its data, any working database without a text counts as bare.
+func (e *Export) isBareDatabase(t *plan.Table) bool {
+	wasBare := e.trackedOriginal(t).Database != ""
+	isReadable := t.Source != nil
+	return e.mayBeBare(t) && (wasBare || isReadable)
+}
+
+// mayBeBare reports whether a table lacks a text, and is not known to have had one at its migration.
+func (e *Export) mayBeBare(t *plan.Table) bool {
+	original := e.trackedOriginal(t)
+	hadText := original.Path != "" && original.Database == ""
+	return !hadText && lacksText(t.Name)
 }
 
 func lacksText(table dict.Name) bool {
@@ -157,7 +185,8 @@ func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 		return nil
 	}
 	t.IsAliasFile = current.Aliases // A site may build its aliases with postmap(1), which would take a colon for part of the name.
-	if current.Kind != load.SourceText && !e.revert.Settings.IsAliasFile(t.Name) && !lacksText(t.Name) {
+	e.hasEntriesOnDisk[t] = current.Entries > 0
+	if current.Kind != load.SourceText && !e.isAliasFileInUse(t) && !e.mayBeBare(t) {
 		return nil // No text file agrees with the database, so both will be replaced.
 	}
 

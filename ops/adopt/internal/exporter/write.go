@@ -20,6 +20,7 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/mirror"
 )
 
@@ -30,6 +31,9 @@ import (
 type tableFile struct {
 	*contents
 	table *plan.Table
+
+	databasePath string   // equals the path of the text if the table has no database
+	permissions  filePair // those that the files should have
 }
 
 // Package mirror finds this by type assertion. Without it, the operator's file would lose its comments and its permissions.
@@ -54,18 +58,38 @@ func (f tableFile) EditText(format dict.SourceOptions) (text []byte, isEdited bo
 	return text, true
 }
 
+// Permissions implements mirror.TextEditor.
+func (f tableFile) Permissions(path string) safefile.Options {
+	if adopted.PermissionsOf(path).IsKnown() {
+		return safefile.Options{} // An existing file keeps its own.
+	}
+	if path == f.table.Name.Map {
+		return optionsForNewFile(f.permissions.text, f.databasePath)
+	}
+	return optionsForNewFile(f.permissions.database, f.table.Name.Map)
+}
+
 // writeFiles writes the text and the database of an original table.
-func (e *Export) writeFiles(ctx context.Context, t *plan.Table, configDir string) error {
+func (e *Export) writeFiles(ctx context.Context, t *plan.Table, databaseSuffix, configDir string) error {
+	files := tableFile{contents: e.contents[t], table: t, databasePath: t.Name.Map + databaseSuffix}
+	files.permissions = choosePermissions(e.permissionFactsOf(t, files.databasePath))
+	if err := restrictFile(t, t.Name.Map, files.permissions.text); err != nil {
+		return fmt.Errorf("keep the entries of %s private: %w", t.Name, err)
+	}
+	if err := restrictFile(t, files.databasePath, files.permissions.database); err != nil {
+		return fmt.Errorf("keep the entries of %s private: %w", t.Name, err)
+	}
+
 	m := mirror.Mirror{
 		Table:     t.RaftTable,
 		Target:    t.Name,
-		Node:      tableFile{contents: e.contents[t], table: t},
+		Node:      files,
 		Logger:    slog.New(slog.DiscardHandler),
 		ConfigDir: configDir,
 		Aliases:   t.IsAliasFile,
 		Notes:     &mirror.Notes{ByKey: e.contents[t].notes},
 	}
-	staysBare := isBareDatabase(t)
+	staysBare := e.isBareDatabase(t)
 	err := m.Write(ctx)
 	if err == nil && staysBare {
 		err = os.Remove(t.Name.Map)
@@ -78,13 +102,9 @@ func (e *Export) writeFiles(ctx context.Context, t *plan.Table, configDir string
 }
 
 // backUpFiles copies the files of a table to a backup name, under which Postfix can still look up keys in them.
-func (e *Export) backUpFiles(ctx context.Context, t *plan.Table) error {
-	databaseType, err := e.postfix.DatabaseType(ctx, t.Name)
-	if err != nil {
-		return err
-	}
+func (e *Export) backUpFiles(t *plan.Table, databaseSuffix string) error {
 	backup := t.Name.Map + rollout.BackupSuffix()
-	for _, suffix := range slices.Compact([]string{"", dict.DatabaseSuffix(databaseType)}) {
+	for _, suffix := range slices.Compact([]string{"", databaseSuffix}) {
 		err := copyFile(t.Name.Map+suffix, backup+suffix)
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) {
 			continue // There is nothing to save, or a database of another type shares the text and has saved it.

@@ -245,16 +245,9 @@ func unusedFallbacks(base *baseline.Baseline, tables []*Table) []Fallback {
 		recorded, isValid := recordedFallback(base.Record, table)
 		t := findTable(tables, table)
 		isKept := t != nil && t.Fallback != nil && t.Fallback.RaftTable == recorded.RaftTable
-		if isValid && !isKept && !isFallbackOfOtherInstance(base, table, recorded.RaftTable) {
+		if isValid && !isKept && otherInstanceNeeding(base, recorded) == "" {
 			obsolete = append(obsolete, recorded)
 		}
 	}
 	return obsolete
-}
-
-func isFallbackOfOtherInstance(base *baseline.Baseline, table, raft string) bool {
-	return slices.ContainsFunc(adopted.Store(base.Observed.AgentDataDir()).Instances(), func(dir string) bool {
-		record, err := adopted.ReadRecord(dir)
-		return dir != base.Settings.Dir() && err == nil && record.State != adopted.Reverted && record.Fallbacks[table] == raft
-	})
 }

@@ -59,7 +59,11 @@ func (r *Revert) addObsoleteFallbacks(wanted *Wanted) {
 
 // addObsoleteMirrors lists the settings for the mirrors that Postfix no longer reads.
 func (r *Revert) addObsoleteMirrors(wanted *Wanted) {
-	for _, m := range r.ObsoleteMirrors() {
+	for _, m := range r.ReleasedMirrors() {
+		if dir := otherInstanceNeeding(&r.Baseline, sharedMirror(m.Target)); dir != "" {
+			wanted.Notes = append(wanted.Notes, fmt.Sprintf("the mirror %s is kept, because the Postfix in %s uses it", m.Target, dir))
+			continue
+		}
 		// The setting may have the prefix "aliases:" or not, so both forms are listed.
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, baseline.PossibleMirrorSettings(m.Table, m.Target)...)
 		note := fmt.Sprintf("afterwards, remove the mirror %s from the agent's settings", m.Target)
@@ -81,7 +85,7 @@ func (r *Revert) addObsoleteWatches(wanted *Wanted) {
 	}
 	for _, raftTable := range slices.Sorted(maps.Keys(files)) {
 		setting, exists := r.WatchSettingOf(raftTable)
-		if !exists {
+		if !exists || otherInstanceNeeding(&r.Baseline, sharedWatch(raftTable)) != "" {
 			continue
 		}
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, setting)

@@ -7,7 +7,7 @@ package plan
 //	fallback copy   a raft table that answers while an SQL or LDAP server is down
 //	mirror          a local file with the entries of a raft table, such as /var/lib/postraft-mirrors/nets
 //
-// One agent can serve several Postfix instances on a host. A .cf copy or a fallback copy is obsolete only if no other instance needs it.
+// None of them is obsolete while another Postfix instance of the host needs it; see otherinstances.go.
 //
 // This file removes nothing. obsolete.go tells the operator about the result, and package apply acts on it.
 
@@ -16,32 +16,13 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
 )
 
 // ObsoleteCFCopies returns the .cf copies of this Postfix instance, except those that another instance uses too.
 func (r *Revert) ObsoleteCFCopies() []CFCopy {
 	finder := cfCopyFinder{base: &r.Baseline}
 	files := finder.findAll(r.Record.Replacements, r.aliases)
-	for _, replacement := range r.replacementsOfOtherInstances() {
-		files = slices.DeleteFunc(files, func(file CFCopy) bool {
-			return file.mayBeCopyOf(replacement.Original)
-		})
-	}
-	return files
-}
-
-// replacementsOfOtherInstances returns the migrated tables of the host's other Postfix instances, as far as their records can be read.
-func (r *Revert) replacementsOfOtherInstances() []adopted.Replacement {
-	var replacements []adopted.Replacement
-	for _, dir := range adopted.Store(r.Observed.AgentDataDir()).Instances() {
-		record, err := adopted.ReadRecord(dir)
-		if dir == r.Settings.Dir() || err != nil {
-			continue
-		}
-		replacements = append(replacements, record.ActiveReplacements()...)
-	}
-	return replacements
+	return slices.DeleteFunc(files, func(file CFCopy) bool { return otherInstanceNeeding(&r.Baseline, file) != "" })
 }
 
 // MustKeepCFCopy reports whether a .cf copy may have the only valid password. A revert tests Postfix's own .cf file with some
@@ -62,11 +43,18 @@ func (r *Revert) ObsoleteFallbacks() []Fallback {
 	return unusedFallbacks(&r.Baseline, r.Tables)
 }
 
-// ObsoleteMirrors returns the mirrors that the migration has added, and that Postfix does not use after the revert.
+// ObsoleteMirrors returns the mirrors that the migration has added, and that no instance of this host uses after the revert.
 func (r *Revert) ObsoleteMirrors() []api.MirrorState {
-	obsolete := slices.DeleteFunc(slices.Clone(r.Mirrors), func(m api.MirrorState) bool {
+	return slices.DeleteFunc(r.ReleasedMirrors(), func(m api.MirrorState) bool {
+		return otherInstanceNeeding(&r.Baseline, sharedMirror(m.Target)) != ""
+	})
+}
+
+// ReleasedMirrors returns the mirrors that the migration has added, and that this instance does not use after the revert.
+func (r *Revert) ReleasedMirrors() []api.MirrorState {
+	released := slices.DeleteFunc(slices.Clone(r.Mirrors), func(m api.MirrorState) bool {
 		isFromMigration := r.Record.HasMirror(m.Target, m.Table) // The operator may have set up other mirrors by hand.
 		return !isFromMigration || r.stillInUse[m.Target]
 	})
-	return append(obsolete, r.MirrorsOfOldType...)
+	return append(released, r.MirrorsOfOldType...)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/baseline"
@@ -92,6 +93,13 @@ func (r *Revert) TotalBytes() int64 {
 	return totalBytes(r.Sources())
 }
 
+// HasPasswords reports whether an original table gets passwords. Unlike the uses of that table, those of its raft table include the
+// parameters that refer to it by $name.
+func (r *Revert) HasPasswords(t *Table) bool {
+	inUse := r.Scan().Named(dict.RaftType + ":" + t.RaftTable)
+	return t.HasPasswords() || inUse != nil && slices.ContainsFunc(inUse.Uses, func(u *Use) bool { return u.HasPasswords })
+}
+
 // LosesPrefix reports whether the migration has put "proxy:" before one of the original tables, which it does for a fallback copy.
 func (r *Revert) LosesPrefix() bool {
 	return slices.ContainsFunc(r.Record.Prefixes, func(entry adopted.Prefix) bool {
@@ -111,7 +119,9 @@ func (r *Revert) Wanted() *Wanted {
 	r.addObsoleteSources(wanted)
 	r.addObsoleteFallbacks(wanted)
 	for _, alias := range r.aliases {
-		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, AliasSetting(alias))
+		if otherInstanceNeeding(&r.Baseline, sharedAlias(alias)) == "" {
+			wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, AliasSetting(alias))
+		}
 	}
 	r.addObsoleteMirrors(wanted)
 	r.addObsoleteWatches(wanted)

@@ -37,6 +37,9 @@ type Original struct {
 	IsEdited  bool `json:"edited,omitempty"`  // the file has an edit that the table lacks
 	IsRetired bool `json:"retired,omitempty"` // Postfix reads the file again, on purpose
 
+	// Permissions are those that the files had when the agent last saw them; see permissions.go. Version 1.11 does not keep them.
+	Permissions TablePermissions `json:"permissions,omitzero"`
+
 	// WasRemoved is true if the file has been missing since its base was made. A file in its place is then no edit of that base.
 	WasRemoved bool `json:"removed,omitempty"`
 

@@ -70,14 +70,19 @@ func openTracker(store Store, table func(string) *fsm.Table) (*tracker, error) {
 	return t, err
 }
 
-// track makes the present version of a file its base.
+// track makes the present version of a file its base. A file in a directory that the agent may not search is tracked despite the error,
+// because a revert must know whether the table had a text.
 func (t *tracker) track(file api.AdoptedFile) error {
 	current, err := stampOf(file.Path)
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	t.files[file.Table] = &trackedFile{Original: Original{AdoptedFile: file, stamp: current}, isBaseUnsaved: true}
-	return nil
+	original := Original{AdoptedFile: file, stamp: current}
+	if known := t.files[file.Table]; known != nil && known.Path == file.Path && !known.IsRetired {
+		original.Permissions = known.Permissions
+	}
+	t.files[file.Table] = &trackedFile{Original: original, isBaseUnsaved: true}
+	return err
 }
 
 // discover tracks the original of a table, unless one is known. That is needed after the loss of the data directory.
@@ -116,6 +121,7 @@ func (t *tracker) check(isManaged func(api.AdoptedFile) bool) error {
 	var originals []Original
 	for _, f := range t.sorted() {
 		f.IsEdited = false
+		f.Permissions = f.CurrentPermissions()
 		if table := t.table(f.Table); table != nil && !f.IsRetired && !isManaged(f.AdoptedFile) {
 			errs = append(errs, t.checkFile(f, table))
 		}
@@ -148,6 +154,8 @@ func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 		return saveErr
 	case err != nil:
 		return saveErr
+	case f.stamp == stamp{}:
+		f.stamp = current // The agent has never been able to see the file.
 	}
 
 	isNewVersion := current != f.stamp && current != f.editStamp

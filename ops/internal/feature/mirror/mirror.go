@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/safefile"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
@@ -32,6 +33,9 @@ type TextEditor interface {
 	// EditText returns the present text of the target, edited to have all entries of the table. If isEdited is false, the text is
 	// generated as for any other Source.
 	EditText(format dict.SourceOptions) (text []byte, isEdited bool)
+
+	// Permissions returns the fields Mode, Owner and Like for writing the text or the database at path.
+	Permissions(path string) safefile.Options
 }
 
 // NodeSource is the Source for the tables of the local node.

@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/safefile"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/postfix/stamp"
@@ -97,7 +96,7 @@ func replaceWithCopies(path string, suffixes []string) error {
 			return err
 		}
 	}
-	_, err = install(tempPath, path, suffixes, safefile.Overwrite)
+	_, err = install(tempPath, path, suffixes, overwriteOwnFile)
 	return err
 }
 
@@ -174,6 +173,6 @@ func (m *Mirror) buildStamp(ctx context.Context, database dict.Name) error {
 	if err := m.runPostfix(ctx, "postmap", io.Discard, temp.String()); err != nil {
 		return err
 	}
-	_, err = install(temp.Map, database.Map, []string{dict.DatabaseSuffix(database.Type)}, safefile.Overwrite)
+	_, err = install(temp.Map, database.Map, []string{dict.DatabaseSuffix(database.Type)}, overwriteOwnFile)
 	return err
 }

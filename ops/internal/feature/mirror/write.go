@@ -152,7 +152,7 @@ func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name)
 // if its content is the same, so that a restart of the agent or a new note does not disturb them.
 func (m *Mirror) publish(ctx context.Context, tempPath string, suffixes []string) (map[string]fs.FileInfo, error) {
 	if m.Reloads == nil || !stamp.IsNeeded(m.Target.String()) {
-		return install(tempPath, m.Target.Map, suffixes, m.ifExists())
+		return install(tempPath, m.Target.Map, suffixes, m.replaceOptions)
 	}
 	current, err := os.Stat(m.Target.Map)
 	if err == nil && current.Mode().IsRegular() && haveSameContent(tempPath, m.Target.Map) {
@@ -162,7 +162,7 @@ func (m *Mirror) publish(ctx context.Context, tempPath string, suffixes []string
 		m.Reloads.found(m.Target, current.ModTime())
 		return map[string]fs.FileInfo{"": current}, nil
 	}
-	files, err := install(tempPath, m.Target.Map, suffixes, m.ifExists())
+	files, err := install(tempPath, m.Target.Map, suffixes, m.replaceOptions)
 	if err != nil {
 		return nil, err
 	}
@@ -171,12 +171,27 @@ func (m *Mirror) publish(ctx context.Context, tempPath string, suffixes []string
 	return files, nil
 }
 
-// ifExists says how the present files are replaced. Only those of the operator may be reached through a symbolic link.
-func (m *Mirror) ifExists() safefile.IfExists {
-	if _, isOperatorsFile := m.Node.(TextEditor); isOperatorsFile {
-		return safefile.Update
+// replaceOptions is the replacePolicy for the target. Only the files of the operator may be reached through a symbolic link.
+func (m *Mirror) replaceOptions(path, suffix string, suffixes []string) safefile.Options {
+	editor, isOperatorsFile := m.Node.(TextEditor)
+	if !isOperatorsFile {
+		return overwriteOwnFile(path, suffix, suffixes)
 	}
-	return safefile.Overwrite
+	options := editor.Permissions(path + suffix)
+	options.IfExists = safefile.Update
+	return options
+}
+
+// A replacePolicy says how the file path+suffix is replaced, and which permissions it gets. suffixes are those of all files of its table.
+type replacePolicy func(path, suffix string, suffixes []string) safefile.Options
+
+// overwriteOwnFile is the replacePolicy for the agent's own files, which keep the permissions of the files that they replace.
+func overwriteOwnFile(path, _ string, suffixes []string) safefile.Options {
+	return safefile.Options{
+		IfExists: safefile.Overwrite,
+		Mode:     defaultMode,
+		Like:     firstExisting(path, path+suffixes[0], ModelPath(path)),
+	}
 }
 
 // haveSameContent reports whether two files can be read, and are equal.
@@ -199,10 +214,10 @@ func digestOfFile(path string) ([]byte, error) {
 	return digest.Sum(nil), nil
 }
 
-// install copies the files with the given suffixes from tempPath to path, with the permissions of the files that they replace.
+// install copies the files with the given suffixes from tempPath to path.
 // It replaces none until all are on disk. It returns their state from before they got their names, so that even an immediate
 // modification by somebody else is detected.
-func install(tempPath, path string, suffixes []string, ifExists safefile.IfExists) (map[string]fs.FileInfo, error) {
+func install(tempPath, path string, suffixes []string, policy replacePolicy) (map[string]fs.FileInfo, error) {
 	files := map[string]fs.FileInfo{}
 	var batch safefile.Batch
 	defer batch.Close()
@@ -216,13 +231,9 @@ func install(tempPath, path string, suffixes []string, ifExists safefile.IfExist
 		if err != nil {
 			return nil, err
 		}
-		options := safefile.Options{
-			IfExists: ifExists,
-			Mode:     defaultMode,
-			Like:     firstExisting(path, path+suffixes[0], ModelPath(path)),
-			ModTime:  info.ModTime(), // Postfix compares the times of the text and the database.
-			TempName: "." + filepath.Base(path+suffix) + ".postraft-new",
-		}
+		options := policy(path, suffix, suffixes)
+		options.ModTime = info.ModTime() // Postfix compares the times of the text and the database.
+		options.TempName = "." + filepath.Base(path+suffix) + ".postraft-new"
 		files[suffix], err = batch.Add(path+suffix, options, func(out *os.File) error {
 			if err := keepGroupAccess(out, options.Like); err != nil {
 				return err

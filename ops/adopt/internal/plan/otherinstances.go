@@ -1,0 +1,101 @@
+package plan
+
+// One agent serves all Postfix instances of its host, and they can share what a migration has set up. An instance that began as a copy of
+// a migrated one even shares its mirrors, because the copy includes the record of the migration.
+//
+// Invariant: a run for one instance removes nothing that the record of another instance needs. The last instance to leave removes it.
+
+import (
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/baseline"
+	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/fsutil"
+)
+
+// A shareable is something of the agent that several instances can use, such as a mirror.
+type shareable interface {
+	isNeededBy(record *adopted.Record) bool
+}
+
+// otherInstanceNeeding returns the configuration directory of another migrated instance whose record needs something, or "" if there is none.
+// A record that cannot be read needs nothing.
+func otherInstanceNeeding(base *baseline.Baseline, shared shareable) string {
+	for _, dir := range otherInstanceDirs(base) {
+		record, err := adopted.ReadRecord(dir)
+		if err != nil || record.State == adopted.Reverted || hasOtherAgent(base.Record, record) {
+			continue
+		}
+		if shared.isNeededBy(record) {
+			return dir
+		}
+	}
+	return ""
+}
+
+// otherInstanceDirs returns the configuration directories of the host's other instances. The agent's list lacks those that were made while it
+// was down, so main.cf is consulted too.
+func otherInstanceDirs(base *baseline.Baseline) []string {
+	dirs := slices.Concat(
+		adopted.Store(base.Observed.AgentDataDir()).Instances(),
+		dict.Words(base.Settings.Value("multi_instance_directories")),
+		dict.Words(base.Settings.Value("alternate_config_directories")),
+	)
+	return slices.DeleteFunc(dirs, func(dir string) bool { return fsutil.IsSameFile(dir, base.Settings.Dir()) })
+}
+
+// hasOtherAgent reports whether two instances are known to have been migrated to different agents.
+func hasOtherAgent(own, other *adopted.Record) bool {
+	ownDir := own.Agent.RunDir
+	otherDir := other.Agent.RunDir
+	return ownDir != "" && otherDir != "" && ownDir != otherDir && !fsutil.IsSameFile(ownDir, otherDir)
+}
+
+// A sharedMirror is the type:path of a mirror.
+type sharedMirror string
+
+// isNeededBy compares only the paths, because hash:PATH and lmdb:PATH have the same text file.
+func (m sharedMirror) isNeededBy(record *adopted.Record) bool {
+	_, path, _ := strings.Cut(string(m), ":")
+	for target := range record.Mirrors {
+		if _, otherPath, _ := strings.Cut(target, ":"); otherPath == path {
+			return true
+		}
+	}
+	return false
+}
+
+// A sharedAlias is a setting that makes the agent answer for a table from a raft table.
+type sharedAlias api.Alias
+
+func (a sharedAlias) isNeededBy(record *adopted.Record) bool {
+	return record.Aliases[a.Name] == a.Table
+}
+
+// A sharedWatch is the name of a raft table that the agent imports from a watched file.
+type sharedWatch string
+
+func (w sharedWatch) isNeededBy(record *adopted.Record) bool {
+	return record.WatchedFiles[string(w)] != ""
+}
+
+func (f Fallback) isNeededBy(record *adopted.Record) bool {
+	return record.Fallbacks[f.Source.FallbackFor().String()] == f.RaftTable
+}
+
+func (file CFCopy) isNeededBy(record *adopted.Record) bool {
+	for _, replacement := range record.ActiveReplacements() {
+		if file.mayBeCopyOf(replacement.Original) {
+			return true
+		}
+	}
+	for original := range record.Aliases {
+		if file.mayBeCopyOf(original) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,121 @@
+package adopted
+
+// People delete the original files of a migrated table, and packages put stubs in their place. "postraft adopt --leave" then writes the
+// entries again, and must not show them to more users than before. So the agent notes the permissions of the files at each check:
+//
+//	noted   now                      new note
+//	600     644 after chmod          644, because the operator has chosen that mode
+//	600     644 on a new version     600, because a stub or a copy gets its mode from the umask
+//	644     600                      600
+//	600     the file is missing      600
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"os"
+	"syscall"
+
+	"postraft/dict"
+	"postraft/ops/internal/acl"
+	"postraft/ops/internal/postfix/dbfile"
+)
+
+// The bits of a mode that let users other than the owner read a file.
+const (
+	groupMayRead  fs.FileMode = 0o040
+	othersMayRead fs.FileMode = 0o004
+)
+
+// Permissions are the mode, the owner and the group of a file. The zero value means that they are unknown.
+type Permissions struct {
+	Mode fs.FileMode `json:"mode"`
+	UID  int         `json:"uid"`
+	GID  int         `json:"gid"`
+}
+
+// PermissionsOf returns the permissions of a file, or the zero value if it cannot be examined. Their mode grants nothing that only an
+// access control list of the file grants.
+func PermissionsOf(path string) Permissions {
+	info, err := os.Stat(path)
+	if err != nil {
+		return Permissions{}
+	}
+	owner := info.Sys().(*syscall.Stat_t)
+	return Permissions{Mode: acl.BaseMode(path, info.Mode()), UID: int(owner.Uid), GID: int(owner.Gid)}
+}
+
+// IsKnown reports whether p describes a file.
+func (p Permissions) IsKnown() bool {
+	return p != Permissions{}
+}
+
+// IsPublic reports whether all users can read the file.
+func (p Permissions) IsPublic() bool {
+	return p.Mode&othersMayRead != 0
+}
+
+// IsPrivate reports whether some users are known to be unable to read the file.
+func (p Permissions) IsPrivate() bool {
+	return p.IsKnown() && !p.IsPublic()
+}
+
+// HasMoreReadersThan reports whether p lets a group or all users read, and other is known not to.
+func (p Permissions) HasMoreReadersThan(other Permissions) bool {
+	if !other.IsPrivate() {
+		return false
+	}
+	isSameGroupAllowed := other.Mode&groupMayRead != 0 && other.GID == p.GID
+	return p.IsPublic() || p.Mode&groupMayRead != 0 && !isSameGroupAllowed
+}
+
+// NotedPermissions are the permissions of one version of a file.
+type NotedPermissions struct {
+	Permissions
+	Version stamp `json:"version"`
+}
+
+// updated returns the new note for the file at path, according to the table at the top of this file.
+func (noted NotedPermissions) updated(path string) NotedPermissions {
+	version, err := stampOf(path)
+	current := PermissionsOf(path)
+	if err != nil || !current.IsKnown() {
+		return noted
+	}
+	if version != noted.Version && current.HasMoreReadersThan(noted.Permissions) {
+		return noted
+	}
+	return NotedPermissions{Permissions: current, Version: version}
+}
+
+// TablePermissions has the notes for both files of a table, such as /etc/postfix/virtual and virtual.db.
+type TablePermissions struct {
+	Text     NotedPermissions `json:"text,omitzero"`
+	Database NotedPermissions `json:"database,omitzero"`
+}
+
+// CurrentPermissions returns o.Permissions, updated from the files as they are now.
+func (o Original) CurrentPermissions() TablePermissions {
+	permissions := o.Permissions
+	if o.Database == "" {
+		permissions.Text = permissions.Text.updated(o.Path)
+	}
+	permissions.Database = permissions.Database.updated(findDatabaseFile(cmp.Or(o.Database, o.IndexedAs)))
+	return permissions
+}
+
+// findDatabaseFile returns the file of a table such as hash:/etc/postfix/virtual, or "" if there is none. Postfix 3.11 can redirect the
+// types hash and btree to lmdb or cdb.
+func findDatabaseFile(table string) string {
+	name, isDatabase := dbfile.ParseName(table)
+	if !isDatabase {
+		return ""
+	}
+	for _, databaseType := range []string{name.Type, "lmdb", "cdb"} {
+		path := name.Map + dict.DatabaseSuffix(databaseType)
+		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+			return path
+		}
+	}
+	return ""
+}
