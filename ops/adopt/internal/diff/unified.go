@@ -17,7 +17,7 @@ type File struct {
 	Name    string
 	Added   int      // the number of new lines
 	Removed int      // the number of lines that go
-	Unified []string // the lines of a unified diff, which patch(1) accepts
+	Unified []string // the lines of a unified diff, which patch(1) accepts unless they hide a password
 }
 
 // Files returns the files that some steps change.
@@ -26,9 +26,10 @@ func Files(observed *observe.Settings, steps *Steps) []File {
 		return nil
 	}
 	after := steps.edits.finalDraft(observed)
+	filter := newPasswordFilter(observed)
 	files := []File{
-		compareFile(observed, "main.cf", observed.MainCF, after.main.Bytes()),
-		compareFile(observed, "master.cf", observed.MasterCF, after.master.Bytes()),
+		compareFile(observed, "main.cf", observed.MainCF, after.main.Bytes(), filter.hideInMain),
+		compareFile(observed, "master.cf", observed.MasterCF, after.master.Bytes(), filter.hideInMaster),
 	}
 	return slices.DeleteFunc(files, func(file File) bool { return file.Added+file.Removed == 0 })
 }
@@ -41,8 +42,18 @@ type diffLine struct {
 	newNumber int    // likewise
 }
 
-func compareFile(observed *observe.Settings, name string, before, after []byte) File {
-	lines := alignLines(splitLines(before), splitLines(after))
+// compareFile returns the change of a file. It compares the real lines, but shows those that hidePasswords returns for them.
+func compareFile(observed *observe.Settings, name string, before, after []byte, hidePasswords func(text string) string) File {
+	lines := alignLines(splitLines(string(before)), splitLines(string(after)))
+	shownBefore := splitLines(hidePasswords(string(before)))
+	shownAfter := splitLines(hidePasswords(string(after)))
+	for i, line := range lines {
+		if line.mark == "+" {
+			lines[i].text = shownAfter[line.newNumber-1]
+		} else {
+			lines[i].text = shownBefore[line.oldNumber-1]
+		}
+	}
 	file := File{
 		Name:    name,
 		Added:   countMarks(lines, "+"),
@@ -79,8 +90,8 @@ func formatRange(first, length int) string {
 }
 
 // splitLines keeps the newlines, so that a line which only gains one counts as changed.
-func splitLines(text []byte) []string {
-	return slices.Collect(strings.Lines(string(text)))
+func splitLines(text string) []string {
+	return slices.Collect(strings.Lines(text))
 }
 
 // alignLines returns the lines of both versions in one sequence.

@@ -10,7 +10,7 @@ import (
 // TestCompareFile ensures that changes which are far apart get hunks of their own, with the line numbers of diff(1).
 func TestCompareFile(t *testing.T) {
 	lines := func(text string) []byte { return []byte(strings.ReplaceAll(text, " ", "\n") + "\n") }
-	file := compareFile(adopttest.Settings(t), "main.cf", lines("a b c d e f g h"), lines("A b c d e f g h i j"))
+	file := compareFile(adopttest.Settings(t), "main.cf", lines("a b c d e f g h"), lines("A b c d e f g h i j"), strings.Clone)
 	adopttest.WantList(t, "the diff", file.Unified[2:], []string{
 		"@@ -1,3 +1,3 @@", "-a", "+A", " b", " c",
 		"@@ -7,2 +7,4 @@", " g", " h", "+i", "+j",
@@ -31,7 +31,7 @@ func TestCompareFile_Ends(t *testing.T) {
 		"it gains the newline": {before: "a", after: "a\nb\n", want: []string{"@@ -1,1 +1,2 @@", "-a", noNewline, "+a", "+b"}},
 		"it never has one":     {before: "a\nb", after: "A\nb", want: []string{"@@ -1,2 +1,2 @@", "-a", "+A", " b", noNewline}},
 	} {
-		file := compareFile(adopttest.Settings(t), "main.cf", []byte(test.before), []byte(test.after))
+		file := compareFile(adopttest.Settings(t), "main.cf", []byte(test.before), []byte(test.after), strings.Clone)
 		adopttest.WantList(t, name, file.Unified[2:], test.want)
 	}
 }
