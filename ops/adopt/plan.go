@@ -164,6 +164,14 @@ func (p *Plan) CheckConflicts() error {
 	return p.currentMigration().CheckConflicts()
 }
 
+// SelectionWarnings returns a warning for each word of Options.Only that selects no table to migrate. Call it after Load.
+func (p *Plan) SelectionWarnings() []string {
+	if p.revert != nil {
+		return nil
+	}
+	return p.currentMigration().SelectionWarnings()
+}
+
 // ConflictAdvice says what becomes of a table with a Conflict, and what else the operator can choose.
 func (p *Plan) ConflictAdvice(t *Table) string {
 	if p.revert != nil {

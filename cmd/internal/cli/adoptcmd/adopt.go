@@ -352,6 +352,9 @@ func (c *adoptCommand) loadAndCompare(ctx context.Context, relay *adopt.Relay, p
 	if agentErr != nil && c.needsAgent() {
 		return nil, agentErr
 	}
+	for _, warning := range plan.SelectionWarnings() {
+		c.Warnf("%s", warning)
+	}
 	m := &migration{plan: plan}
 	m.setAgent(relay.Status, agentErr)
 	return m, nil

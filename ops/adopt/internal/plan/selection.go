@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"postraft/dict"
@@ -11,7 +12,7 @@ import (
 )
 
 // An operator can limit a migration with --only and --except. Each of their words names a table, its raft table, or a parameter that
-// uses it. A word that selects nothing is an error, so that a typing mistake cannot share a table that was meant to stay local.
+// uses it. An unknown word is an error, so that a typing mistake cannot share a table that was meant to stay local.
 
 // isNamedBy reports whether a word is the name of a table or of its raft table.
 func (t *Table) isNamedBy(word string) bool {
@@ -80,6 +81,34 @@ func (p *Plan) resolveOnly() (map[*Table]bool, error) {
 		}
 	}
 	return chosen, nil
+}
+
+// SelectionWarnings returns a warning for each word of Options.Only that is valid, but selects no table for the cluster. Call it after
+// Load, which may exclude more tables.
+func (p *Plan) SelectionWarnings() []string {
+	var warnings []string
+	for _, word := range p.Options.Only {
+		tables := p.matching(word)
+		for _, t := range p.Tables {
+			if t.MigratedTo != "" && p.RefersToRaftTable(word, t.MigratedTo) {
+				tables = append(tables, t)
+			}
+		}
+		if slices.ContainsFunc(tables, p.isInCluster) {
+			continue
+		}
+		why := "Postfix no longer uses that table"
+		if len(tables) > 0 {
+			why = fmt.Sprintf("%s stays local: %s", tables[0].ShownName(tables[0].Name), tables[0].StaysBecause)
+		}
+		warnings = append(warnings, fmt.Sprintf("--only %s selects no table to migrate; %s", word, why))
+	}
+	return warnings
+}
+
+// isInCluster reports whether the cluster has the entries of a table, or a fallback copy of them, after this run.
+func (p *Plan) isInCluster(t *Table) bool {
+	return t.AnsweredBy() != "" || t.WatchedFor != "" || t.Fallback != nil || p.HasRecordedFallback(t) || p.hasTableAlias(t)
 }
 
 // recordException records the tables that one word of Options.Except selects.

@@ -49,3 +49,27 @@ func TestForApply_UselessExcept(t *testing.T) {
 		})
 	}
 }
+
+// TestPlan_SelectionWarnings ensures that --only causes a warning exactly if it is accepted, but has no effect.
+func TestPlan_SelectionWarnings(t *testing.T) {
+	for only, want := range map[string][]string{
+		"transport_maps":          nil,
+		"virtual_alias_maps":      nil,
+		"users":                   nil,
+		"hash:/virtual":           nil,
+		"smtp_sasl_password_maps": {"--only smtp_sasl_password_maps selects no table to migrate; static:(hidden) stays local: "},
+		"moved":                   {"--only moved selects no table to migrate; Postfix no longer uses that table"},
+	} {
+		host := testRelay{
+			config: []string{"transport_maps = hash:/routes", "virtual_alias_maps = proxy:raft:users", "smtp_sasl_password_maps = static:a:b"},
+			record: recordOf(
+				adopted.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/virtual", RaftTable: "users"},
+				adopted.Replacement{Parameter: "relocated_maps", Original: "hash:/moved", RaftTable: "moved"}),
+			raftTables: []string{"users", "moved"},
+		}.host(t)
+
+		p := mustPlanForApply(t, host, Options{Only: []string{only}})
+
+		adopttest.WantLines(t, only, p.SelectionWarnings(), want...)
+	}
+}
