@@ -2,8 +2,11 @@ package adopted
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +15,7 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/postfix/frontend"
 )
 
@@ -105,8 +109,7 @@ func compareAgent(record *Record, live Live) []Difference {
 	var differences []Difference
 	for _, target := range slices.Sorted(maps.Keys(record.Mirrors)) {
 		if live.Mirrors[target] == "" && live.reads(record, target) {
-			text := fmt.Sprintf("the agent has lost the setting for the mirror %s, so that file is frozen", target)
-			differences = append(differences, Difference{Table: record.Mirrors[target], Text: text, Impact: api.ImpactRejected})
+			differences = append(differences, describeLostMirror(target, record.Mirrors[target]))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(record.Aliases)) {
@@ -116,6 +119,26 @@ func compareAgent(record *Record, live Live) []Difference {
 		}
 	}
 	return differences
+}
+
+// describeLostMirror returns the difference for a mirror that Postfix reads, and that the agent no longer writes.
+func describeLostMirror(target, raftTable string) Difference {
+	if isFileMissing(target) {
+		text := fmt.Sprintf("the mirror %s is missing, and the agent has lost its setting, so mail that needs it is deferred", target)
+		return Difference{Table: raftTable, Text: text, Impact: api.ImpactDeferred}
+	}
+	text := fmt.Sprintf("the agent has lost the setting for the mirror %s, so that file gets no more changes", target)
+	return Difference{Table: raftTable, Text: text, Impact: api.ImpactRejected}
+}
+
+// isFileMissing reports whether the file that Postfix opens for a table does not exist. That is the database, if the type has one.
+func isFileMissing(table string) bool {
+	if _, isDatabase := dbfile.ParseName(table); isDatabase {
+		return findDatabaseFile(table) == ""
+	}
+	_, path, _ := strings.Cut(table, ":")
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // IsMigrated reports whether the instance should be as the record describes it. If the record does not say, any remaining part of the

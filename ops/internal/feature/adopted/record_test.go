@@ -98,7 +98,7 @@ func TestCompare(t *testing.T) {
 		"local unix - n n - - local":                                  "local/unix/alias_maps",
 		"fast_flush_domains = proxy:raft:domains":                     "fast_flush_domains",
 		"relay_domains = hash:/etc/domains":                           "names hash:/etc/domains again",
-		"mirror =":                                                    "frozen",
+		"mirror =":                                                    "the mirror hash:/m/aliases is missing",
 		"alias =":                                                     "lost the alias",
 	} {
 		got := Compare(ParseRecord([]byte(migratedRecord)), liveOf(migratedSite+line))
