@@ -8,6 +8,7 @@ package apply
 // In "first-unfillable", the agent cannot fill a fallback copy, which is the raft table that answers while an SQL server is down.
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -108,6 +109,27 @@ func TestRelay_RecordedReverts(t *testing.T) {
 			outcome, err := relay.Revert(t.Context(), revert, steps)
 			adopttest.WantRecorded(t, filepath.Join("testdata", "runs", name+".txt"), recorder.transcript.finish(outcome, err))
 		})
+	}
+}
+
+// TestRelay_MigrateKeepsMirrorForOldSessions ensures that an obsolete mirror stays for as long as an old process of Postfix may open it.
+func TestRelay_MigrateKeepsMirrorForOldSessions(t *testing.T) {
+	recorder := newRecorder(t, installFakePostfixScript(t), adopttest.MigratedSite(), faults{hasLongSession: true})
+	relay := recorder.openRelay()
+	p, err := plan.ForApply(relay.Host, plan.Options{Watch: []string{"nets"}, Keep: true})
+	adopttest.Must(t, err)
+	adopttest.Must(t, p.Load(t.Context(), relay.postfix))
+	steps, err := diff.ForApply(t.Context(), p, relay.config.Agent, relay.config.Steps)
+	adopttest.Must(t, err)
+	adopttest.WantEqual(t, "the number of obsolete mirrors", len(p.ObsoleteMirrors()), 1)
+
+	recorder.transcript.start()
+	_, err = relay.Migrate(t.Context(), p, steps)
+
+	adopttest.Must(t, err)
+	for _, name := range []string{"data-mirrors/nets", "data-mirrors/nets.stamp.db"} {
+		_, err := os.Stat(recorder.files.path(name))
+		adopttest.Must(t, err)
 	}
 }
 

@@ -107,3 +107,16 @@ func TestFound_Matches(t *testing.T) {
 		adopttest.WantEqual(t, word, table.Matches(word, host.Settings.Referrers()), want)
 	}
 }
+
+// TestScanner_PasswordsWithSecondReader ensures that a table has passwords if any parameter reads it as such, whichever comes last.
+func TestScanner_PasswordsWithSecondReader(t *testing.T) {
+	for _, config := range [][]string{
+		{"smtp_sasl_password_maps = hash:/logins", "transport_maps = $smtp_sasl_password_maps"},
+		{"transport_maps = hash:/logins", "smtp_sasl_password_maps = $transport_maps"},
+	} {
+		use := scan(t, config...).Named("hash:/logins").Uses[0]
+
+		adopttest.WantEqual(t, config[0]+": the number of readers", len(use.ReadThrough), 2)
+		adopttest.WantEqual(t, config[0]+": HasPasswords", use.HasPasswords, true)
+	}
+}
