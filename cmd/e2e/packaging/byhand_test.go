@@ -27,6 +27,7 @@ var byHandSections = map[string]string{
 	"Change an alias":             "by_hand_change",
 	"Save and restore a snapshot": "by_hand_snapshot",
 	"Leave the cluster":           "by_hand_leave",
+	"Remove the front end":        "by_hand_remove",
 }
 
 var (
