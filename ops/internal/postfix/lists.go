@@ -10,12 +10,36 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/dict/maincf"
 )
 
 // ListParameters returns the parameters whose files belong to a snapshot. Debian's myorigin can name a file too.
 func ListParameters() []string {
 	return []string{"myorigin", "mydestination", "mynetworks", "relay_domains", "virtual_alias_domains", "virtual_mailbox_domains"}
+}
+
+// LiteralDomains returns the names that a list such as relay_domains has itself or in a plain file, in lower case. It leaves out those in
+// tables, and those that an earlier "!" excludes. A file that cannot be read counts as empty, and readFile may be nil.
+func LiteralDomains(list string, readFile func(path string) ([]byte, error)) []string {
+	var patterns []maincf.ListPattern
+	for _, pattern := range maincf.ParseMatchList(list) {
+		patterns = append(patterns, pattern)
+		if pattern.IsFile() && !pattern.IsNegated && readFile != nil {
+			text, _ := readFile(pattern.Text)
+			patterns = append(patterns, maincf.ParseMatchList(string(text))...)
+		}
+	}
+	var domains []string
+	isDecided := map[string]bool{} // The first match decides.
+	for _, pattern := range patterns {
+		name := strings.ToLower(pattern.Text)
+		if !isDecided[name] && !pattern.IsNegated && mailaddr.IsHostname(name) {
+			domains = append(domains, name)
+		}
+		isDecided[name] = true
+	}
+	return domains
 }
 
 // findLists returns the present versions of the files that ListParameters name, for any service.

@@ -2,11 +2,13 @@ package server
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
 )
 
 // questionsOf returns the names of the checkboxes that confirm the warnings of a page.
@@ -17,6 +19,27 @@ func questionsOf(page string) string {
 		names = append(names, box[1])
 	}
 	return strings.Join(names, " ")
+}
+
+// TestNearMiss_DomainInFile ensures that a domain in a list file counts as hosted, and that a token for another domain does not learn of it.
+func TestNearMiss_DomainInFile(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "relay_domains")
+	opstest.WriteOldFile(t, file, "subsidiary.example\n", 0o644)
+	local, operator := newSiteDeskWith(t, "relay_domains = proxy:raft:domains, "+file)
+	tenant := operator.as(local, api.Token{Name: "tenant", Write: true, Domains: []string{"example.com"}})
+
+	warningFor := func(caller *remote, key string) string {
+		return caller.wants(200, "", "PUT", entryPath("aliases", key), `{"value":"ann@subsidairy.example"}`).Get(api.WarningHeader)
+	}
+	if warning := warningFor(tenant, "a@example.com"); warning != "" {
+		t.Errorf("the tenant gets the warning %q", warning)
+	}
+	// The mistake would count as accepted while another alias has it.
+	operator.put("aliases", "a@example.com", "bob@example.com")
+	if warning := warningFor(operator, "b@example.com"); !strings.Contains(warning, "did you mean ann@subsidiary.example?") {
+		t.Errorf("the operator gets the warning %q", warning)
+	}
 }
 
 // TestNearMiss_AllDoors ensures that each form asks about a mistyped own domain, and that the API warns of it but saves.

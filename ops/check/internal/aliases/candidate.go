@@ -10,7 +10,6 @@ package aliases
 import (
 	"strings"
 
-	"postraft/dict"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
@@ -63,10 +62,8 @@ func (c *Checker) addressesOf(cand *candidate) []string {
 	case cand.kind == recipientList:
 		return route.ParseAddresses(cand.members)
 	case cand.kind == localAlias:
-		for _, domain := range dict.Words(c.Config.Value(model.MyDestination)) {
-			if model.IsPlain(domain) {
-				return []string{cand.Key + "@" + domain}
-			}
+		if domains := c.LiteralDomains(model.MyDestination); len(domains) > 0 {
+			return []string{cand.Key + "@" + domains[0]}
 		}
 		return []string{cand.Key}
 	case cand.kind == virtualAlias && strings.HasPrefix(cand.Key, `"`):

@@ -92,8 +92,8 @@ func (s *sampler) offerAll() {
 	}
 
 	// The accounts of a host cannot be listed, but these two always exist.
-	for _, domain := range dict.Words(strings.ToLower(s.Config.Value(model.MyDestination))) {
-		if model.IsPlain(domain) && !strings.HasPrefix(domain, "localhost") {
+	for _, domain := range s.LiteralDomains(model.MyDestination) {
+		if !strings.HasPrefix(domain, "localhost") {
 			s.offer("", []byte("postmaster@"+domain))
 			s.offer("", []byte("root@"+domain))
 		}

@@ -19,9 +19,6 @@ const (
 // RecipientAccess is the restriction whose tables act on recipients.
 const RecipientAccess = "check_recipient_access"
 
-// DomainClasses are the parameters that list the domains of an address class, in the order in which Postfix tries them.
-var DomainClasses = catalog.Parameters(func(entry catalog.Entry) bool { return entry.Role == catalog.Domains })
-
 // A Use is one place in which a daemon opens a raft table.
 type Use struct {
 	conf.TableUse

@@ -10,36 +10,26 @@ import (
 	"strings"
 
 	"postraft/dict/mailaddr"
-	"postraft/dict/maincf"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
 )
 
-// LiteralDomains returns the names that a parameter such as relay_domains has itself or in a plain file, without those in tables.
+// LiteralDomains returns the plain names among the postfix.LiteralDomains of a parameter. The caller must not modify them.
 func (p *Pass) LiteralDomains(parameter string) []string {
-	var patterns []maincf.ListPattern
-	for _, pattern := range maincf.ParseMatchList(p.Config.Value(parameter)) {
-		patterns = append(patterns, pattern)
-		if pattern.IsFile() && !pattern.IsNegated && p.TracerAfter.ReadFile != nil {
-			text, _ := p.TracerAfter.ReadFile(pattern.Text) // A trace reports a missing file.
-			patterns = append(patterns, maincf.ParseMatchList(string(text))...)
-		}
+	if _, isKnown := p.domains[parameter]; !isKnown {
+		domains := postfix.LiteralDomains(p.Config.Value(parameter), p.TracerAfter.ReadFile)
+		p.domains[parameter] = slices.DeleteFunc(domains, func(name string) bool { return !model.IsPlain(name) })
 	}
-	var domains []string
-	for _, pattern := range patterns {
-		if name := strings.ToLower(pattern.Text); !pattern.IsNegated && model.IsPlain(name) && name[0] != '.' {
-			domains = append(domains, name)
-		}
-	}
-	return domains
+	return p.domains[parameter]
 }
 
 // ListedDomains returns the domains in all address classes. It may have duplicates.
 func (p *Pass) ListedDomains() []string {
 	var domains []string
-	for _, parameter := range model.DomainClasses {
+	for _, parameter := range catalog.AddressClasses() {
 		domains = append(domains, p.LiteralDomains(parameter)...)
 	}
 	for _, table := range p.FixedTables(catalog.Domains) {
@@ -100,7 +90,7 @@ func (p *Pass) Hosts(domain string) bool {
 func (p *Pass) ClassesOf(domain string) []string {
 	const unlikelyDomain = "any-domain.invalid"
 	var classes []string
-	for _, class := range model.DomainClasses {
+	for _, class := range catalog.AddressClasses() {
 		// A list that matches every domain is meant as a fallback.
 		if p.TracerAfter.Lists(class, domain) && !p.TracerAfter.Lists(class, unlikelyDomain) {
 			classes = append(classes, class)

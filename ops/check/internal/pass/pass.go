@@ -26,6 +26,7 @@ type Pass struct {
 	TracerAfter route.Tracer // reads the tables in After
 
 	undecided    map[string]undecided             // by table
+	domains      map[string][]string              // see LiteralDomains
 	listings     map[string]*fsm.Table            // see ListingOf
 	daemonFaults map[*conf.Service][]conf.Problem // see DaemonProblem
 }
@@ -43,6 +44,7 @@ func New(ctx context.Context, inst *model.Instance, found *findings.Collector, b
 		After:        after,
 		TracerAfter:  tracer,
 		undecided:    map[string]undecided{},
+		domains:      map[string][]string{},
 		listings:     map[string]*fsm.Table{},
 		daemonFaults: map[*conf.Service][]conf.Problem{},
 	}

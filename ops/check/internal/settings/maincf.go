@@ -17,7 +17,6 @@ import (
 	"postraft/dict/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
-	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/mta"
@@ -227,7 +226,7 @@ func (c *Checker) checkLiteralDomains(written mta.WrittenSettings) {
 	var conflicts api.Problems
 	c.Batch(func() {
 		conflicts = nil
-		for _, class := range model.DomainClasses {
+		for _, class := range catalog.AddressClasses() {
 			for _, domain := range c.LiteralDomains(class) {
 				if c.Ctx.Err() != nil || slices.ContainsFunc(tables, func(table string) bool { return c.HasKey(table, domain) }) {
 					continue

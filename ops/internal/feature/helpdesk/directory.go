@@ -3,6 +3,7 @@ package helpdesk
 import (
 	"context"
 	"iter"
+	"slices"
 	"time"
 
 	"postraft/dict"
@@ -95,12 +96,11 @@ func noItems(func([]byte, dict.Item) bool) {}
 
 // connect lets a directory trace mail on a relay.
 func (d *Desk) connect(directory *people.Directory, relay *hostingRelay) {
-	config := relay.setup.Config
-	stored := d.newTracer(relay.setup, relay.reader)
-	directory.Tracer = func(version people.Version) route.Tracer { return d.tracerAt(relay.setup, stored, version) }
+	stored := d.newTracer(relay.Setup, relay.reader)
+	directory.Tracer = func(version people.Version) route.Tracer { return d.tracerAt(relay.Setup, stored, version) }
 	directory.Batch = relay.reader.Batch
-	directory.Delimiters = config.Value("recipient_delimiter")
-	for _, domain := range dict.Words(config.Value("myorigin") + " " + config.Value("mydestination")) {
+	directory.Delimiters = relay.Config.Value("recipient_delimiter")
+	for _, domain := range slices.Concat(relay.Domains["myorigin"], relay.Domains[string(domains.Local)]) {
 		if directory.Classify(domain) == domains.Local {
 			directory.LocalDomain = string(dict.Fold([]byte(domain)))
 			break

@@ -15,7 +15,6 @@ import (
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/site"
 	"postraft/ops/route"
 )
@@ -36,7 +35,7 @@ func (d *Desk) WithDomains(ctx context.Context, use func(domains.Site) error) er
 
 // A hostingRelay stands for the relays that host the domains; see groupWithDomains.
 type hostingRelay struct {
-	setup  mta.Setup
+	*site.Member
 	reader *site.Reader
 }
 
@@ -72,7 +71,7 @@ func (d *Desk) withHostingRelay(ctx context.Context, use func(domains.Site, *hos
 	}
 	reader := relays.Open(ctx, group.Members...)
 	defer reader.Close()
-	d.readDomainTables(&found, state, group.Members[0].Setup)
+	d.readDomainTables(&found, state, group.Members[0])
 
 	tracer := review.ViewerOf(d.Session).Tracer(group.Members[0].Setup, reader.Tracer())
 	found.Classify = func(name string) domains.Class {
@@ -90,7 +89,7 @@ func (d *Desk) withHostingRelay(ctx context.Context, use func(domains.Site, *hos
 		reader.Batch(func() { transport = transportOf(tracer, name) })
 		return transport
 	}
-	return use(found, &hostingRelay{setup: group.Members[0].Setup, reader: reader})
+	return use(found, &hostingRelay{Member: group.Members[0], reader: reader})
 }
 
 // transportOf returns the transport and the next hop for those addresses of a domain that have no entry of their own, or "".
@@ -126,7 +125,7 @@ func groupWithDomains(relays *site.View) *site.Group {
 }
 
 // readDomainTables sets the fields of a site that come from main.cf.
-func (d *Desk) readDomainTables(found *domains.Site, state *fsm.State, instance mta.Setup) {
+func (d *Desk) readDomainTables(found *domains.Site, state *fsm.State, instance *site.Member) {
 	for _, parameter := range domains.Parameters() {
 		for _, name := range instance.RaftTablesOf(parameter) {
 			table, exists := state.Table(name)
@@ -135,8 +134,8 @@ func (d *Desk) readDomainTables(found *domains.Site, state *fsm.State, instance 
 			}
 		}
 	}
-	for _, class := range domains.Classes() {
-		for _, word := range dict.Words(strings.ToLower(instance.Config.Value(string(class)))) {
+	for _, class := range catalog.AddressClasses() {
+		for _, word := range instance.Domains[class] {
 			if mailaddr.IsDomain(word) && (!d.rights.IsRestricted() || slices.Contains(found.Granted, word)) {
 				found.Configured = append(found.Configured, word)
 			}

@@ -49,8 +49,8 @@ func hasRules(table string) bool {
 func (r *hostingRelay) outsideTables(directory *people.Directory, parameters ...string) []string {
 	var outside []string
 	for _, parameter := range parameters {
-		for _, table := range dict.Words(r.setup.Config.Value(parameter)) {
-			if _, isSearchable := directory.Uses[r.setup.RaftTableBehind(table)]; !isSearchable {
+		for _, table := range dict.Words(r.Config.Value(parameter)) {
+			if _, isSearchable := directory.Uses[r.RaftTableBehind(table)]; !isSearchable {
 				outside = append(outside, table)
 			}
 		}

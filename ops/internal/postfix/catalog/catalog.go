@@ -117,6 +117,11 @@ func Parameters(condition func(Entry) bool) []string {
 	return parameters
 }
 
+// AddressClasses returns the parameters that list the domains of an address class, in the order in which Postfix tries them.
+func AddressClasses() []string {
+	return Parameters(func(entry Entry) bool { return entry.Role == Domains })
+}
+
 // OpenedBy returns the parameters whose tables a program opens. smtpd(8) also opens those in its restrictions.
 func OpenedBy(program string) []string {
 	return Parameters(func(entry Entry) bool {

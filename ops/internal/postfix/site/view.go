@@ -6,6 +6,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/mta"
 )
@@ -14,6 +15,7 @@ import (
 type Member struct {
 	cluster.Server
 	mta.Setup
+	Domains map[string][]string // the postfix.LiteralDomains of each list parameter, with the files that the profile has
 
 	files       map[string]string
 	settings    map[string]string
@@ -23,7 +25,13 @@ type Member struct {
 func newMember(profile instanceProfile) *Member {
 	config := profile.Config()
 	settings := profile.settings(config)
+	readFile := func(path string) ([]byte, error) { return []byte(profile.Files[path]), nil }
+	domains := map[string][]string{}
+	for _, parameter := range postfix.ListParameters() {
+		domains[parameter] = postfix.LiteralDomains(config.Value(parameter), readFile)
+	}
 	return &Member{
+		Domains:     domains,
 		Setup:       mta.Setup{Config: config, Version: profile.Version, Aliases: profile.Aliases, Mirrors: profile.Mirrors},
 		files:       profile.Files,
 		settings:    settings,

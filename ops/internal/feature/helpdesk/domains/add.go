@@ -35,9 +35,7 @@ func (s Site) FirstWritable(parameter string) string {
 // AddableClasses returns the classes to which the caller can add a domain. Local is never among them, because a local domain
 // has no addresses of its own.
 func (s Site) AddableClasses() []Class {
-	return slices.DeleteFunc(Classes(), func(class Class) bool {
-		return class == Local || s.FirstWritable(string(class)) == ""
-	})
+	return slices.DeleteFunc([]Class{Alias, Mailbox, Relay}, func(class Class) bool { return s.FirstWritable(string(class)) == "" })
 }
 
 // ChecksRelayRecipients reports whether a relay domain needs entries for its recipients in a table that the caller may change.

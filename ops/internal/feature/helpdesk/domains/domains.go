@@ -15,6 +15,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/mailaddr"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/tables"
 )
 
@@ -31,11 +32,6 @@ const (
 	Foreign Class = ""        // no parameter lists the domain
 	Unknown Class = "unknown" // the configuration or a table cannot be read
 )
-
-// Classes returns the classes in the order in which Postfix tries them.
-func Classes() []Class {
-	return []Class{Local, Alias, Mailbox, Relay}
-}
 
 // The other parameters whose tables have the entries of a domain.
 const (
@@ -64,17 +60,13 @@ func (c Class) RecipientMaps() string {
 
 // Parameters returns all parameters that Site.Tables should have.
 func Parameters() []string {
-	parameters := []string{AliasMaps, RelayRecipientMaps, mailboxMaps, localRecipientMaps, TransportMaps, RelocatedMaps}
-	for _, class := range Classes() {
-		parameters = append(parameters, string(class))
-	}
-	return parameters
+	return append(catalog.AddressClasses(), AliasMaps, RelayRecipientMaps, mailboxMaps, localRecipientMaps, TransportMaps, RelocatedMaps)
 }
 
 // A Site is the tables and the configuration of one relay, as far as one caller may see them.
 type Site struct {
 	Tables     map[string][]string // the raft hash tables that each parameter names, in order
-	Configured []string            // domains that main.cf names itself, in lower case
+	Configured []string            // domains that main.cf names itself or in a plain file, in lower case
 	Granted    []string            // domains that the caller's token is limited to
 
 	Entries  func(table string) iter.Seq2[[]byte, []byte] // a key is valid until the next one is yielded
@@ -121,7 +113,7 @@ func (s Site) RecipientTables() []string {
 
 // DomainTables returns the tables that give domains their class.
 func (s Site) DomainTables() []string {
-	return s.tablesOf(string(Local), string(Alias), string(Mailbox), string(Relay))
+	return s.tablesOf(catalog.AddressClasses()...)
 }
 
 // List returns the domains that are listed in a class or have addresses, sorted by name. A domain that only has a transport is
