@@ -86,6 +86,17 @@ func (s *Site) ReviewFully(ctx context.Context, change Change) Report {
 	return engine.ReviewFully(ctx, s.site, change)
 }
 
+// BlockedSenders returns the hosted domains whose users can no longer send mail after a change, neither after a login nor from mynetworks.
+// It maps each to the relays that stop them. When ctx ends, it leaves the remaining relays out.
+func (s *Site) BlockedSenders(ctx context.Context, change Change) map[string][]string {
+	return engine.BlockedSenders(ctx, s.site, change)
+}
+
+// ReroutedAddresses returns a few existing addresses whose mail takes another way, because a change alters the transport of their domain.
+func (s *Site) ReroutedAddresses(ctx context.Context, change Change) []string {
+	return engine.ReroutedAddresses(ctx, s.site, change)
+}
+
 // Audit returns all problems of the named raft tables. Without names it covers the whole site, with the configurations and the
 // files of the instances. When ctx ends, it counts the remaining entries as unchecked.
 func (s *Site) Audit(ctx context.Context, tables Tables, names []string) Report {

@@ -135,6 +135,9 @@ func (c *Checker) reportGroup(group *sampleGroup, result groupResult) {
 		c.reportVictims(group, diverted)
 	}
 
+	if group.total > maxShownSamples {
+		c.Found.Report.MoreAffected = true
+	}
 	for _, address := range traced[:min(len(traced), maxShownSamples)] {
 		c.Found.NoteChanged(address.Entry, address.Key)
 	}

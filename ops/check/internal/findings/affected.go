@@ -38,9 +38,9 @@ func (f *Collector) NoteChanged(e model.Entry, address string) {
 	}
 }
 
-// HasEnoughChanged reports whether NoteChanged has no room left.
+// HasEnoughChanged reports whether NoteChanged has already had to leave out an address, and has no room for another.
 func (f *Collector) HasEnoughChanged() bool {
-	return len(f.affected.changed) == maxAffected
+	return len(f.affected.changed) == maxAffected && f.Report.MoreAffected
 }
 
 func isInvented(address string) bool {
@@ -49,10 +49,14 @@ func isInvented(address string) bool {
 
 // withAddress appends an address to a list, if that has room and the caller may see the entry that the address comes from.
 func (f *Collector) withAddress(list []string, e model.Entry, address string) []string {
-	if len(list) < maxAffected && f.Site.CanSee(e.Table, e.Key) && !slices.Contains(list, address) {
-		return append(list, address)
+	if !f.Site.CanSee(e.Table, e.Key) || slices.Contains(list, address) {
+		return list
 	}
-	return list
+	if len(list) == maxAffected {
+		f.Report.MoreAffected = true
+		return list
+	}
+	return append(list, address)
 }
 
 // addAffected fills Report.Affected.
@@ -69,5 +73,9 @@ func (f *Collector) addAffected() {
 		if len(f.Report.Affected) < maxAffected && !slices.Contains(f.Report.Affected, address) {
 			f.Report.Affected = append(f.Report.Affected, address)
 		}
+	}
+	isLeftOut := func(address string) bool { return !slices.Contains(f.Report.Affected, address) }
+	if slices.ContainsFunc(slices.Concat(troubled, addresses), isLeftOut) {
+		f.Report.MoreAffected = true
 	}
 }

@@ -27,8 +27,10 @@ type Report struct {
 	// Sampled counts the addresses that were not traced, because others of their domain stood for them.
 	Sampled int
 
-	// Affected lists a few addresses whose mail the change concerns, those with problems first.
-	Affected []string
+	// Affected lists a few addresses whose mail the change concerns, those with problems first. MoreAffected is true if it
+	// concerns others too.
+	Affected     []string
+	MoreAffected bool
 
 	// Only an audit has these; see api.Review.
 	Remarks api.Problems

@@ -7,4 +7,6 @@
 //  3. Can a trusted client send to the outside (flow.go)?
 //
 // An audit reports each bad answer. A review asks after the change and before it, and reports the bad answers that are new.
+//
+// A separate test asks whether a change of a table of senders stops the site's own users (ownsenders.go).
 package services
