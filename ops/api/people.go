@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // An Effect says how a change alters who gets the mail for one address.
 type Effect struct {
 	// Address has the form @DOMAIN for the addresses that have no entry of their own.
@@ -10,6 +12,9 @@ type Effect struct {
 
 	// AfterExpiry compares them as they will be once all temporary values have expired. It is nil if that makes no difference.
 	AfterExpiry *Shift `json:"after_expiry,omitempty"`
+
+	// Expires is when AfterExpiry begins to apply. An older agent leaves it zero.
+	Expires time.Time `json:"expires,omitzero"`
 
 	// Unknown is true if a table cannot be read, or the caller may not see it. The shifts are then empty.
 	Unknown bool `json:"unknown,omitempty"`
@@ -39,7 +44,7 @@ type Caution string
 const (
 	TakesOver        Caution = "takes-over"        // an alias takes the mail of an existing address away from those who get it now
 	TemporaryAddress Caution = "temporary-address" // a temporary alias is for an address that does not exist
-	BlocksDomain     Caution = "blocks-domain"     // an access rule refuses a hosted domain; Address is that domain, and nothing is traced
+	BlocksDomain     Caution = "blocks-domain"     // an access rule refuses a hosted domain; Address is that domain, and the shifts are empty
 
 	SharesMail  Caution = "shares-mail" // somebody gains the mail of an address that the change does not name, such as a list
 	Unprotected Caution = "unprotected" // through this address, strangers reach recipients whom a rule has protected from them

@@ -192,6 +192,12 @@ type Preview struct {
 	Routes      []PreviewRoute `json:"routes"`
 	Refused     string         `json:"refused,omitempty"` // why the change would be refused
 
+	// MoreDeletions has the first deletions among the MoreEntries, so that a short list can show those before the other entries.
+	MoreDeletions []PreviewEntry `json:"more_deletions,omitempty"`
+
+	// MoreRoutes is true if Routes has only a sample of the addresses that the change concerns.
+	MoreRoutes bool `json:"more_routes,omitempty"`
+
 	// AffectsMail is true if this relay's Postfix uses one of the tables in a role that can be checked.
 	AffectsMail bool `json:"affects_mail"`
 

@@ -50,7 +50,9 @@ func (a *agent) followLocal(d delivery, action local.Action, lookupFailure findi
 
 	switch action.Kind {
 	case local.Delivered:
-		return []Destination{delivered(d, action.Reason)}
+		dest := delivered(d, action.Reason)
+		dest.File = action.File
+		return []Destination{dest}
 	case local.Passed:
 		transport, nexthop, _ := strings.Cut(action.Transport, ":")
 		if transport != d.transport {

@@ -148,6 +148,7 @@ type Destination struct {
 	Status    Status `json:"status"`
 	Reason    string `json:"reason"` // a clause that explains Status
 	Cause     Cause  `json:"cause,omitempty"`
+	File      string `json:"-"` // the file that an alias or a .forward file of local(8) names, such as /dev/null
 }
 
 // A Condition is a check that was not evaluated.

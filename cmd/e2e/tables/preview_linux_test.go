@@ -6,6 +6,7 @@ package tables
 // In the expected screen, "..." stands for any text, and line breaks do not count. In the command line, DIR stands for d.dir.
 
 import (
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -85,6 +86,8 @@ func wantResultFirst(d desk) {
 	} {
 		d.sees(command+" --dry-run", cli.ExitOK, wantScreen+dryRunEnd)
 	}
+	d.sees("put virtual info@example.com bob@example.com --expires 2099-06-15T12:00:00Z --dry-run", cli.ExitOK,
+		"bob@example.com would get the mail for info@example.com, until ... Jun 2099. ann@example.com would no longer ..."+dryRunEnd)
 	d.sees("table rename virtual other --dry-run", cli.ExitOK,
 		"...This would rename the table virtual to other."+dryRunEnd+" postraft: warning: ... defers mail ...")
 	d.sees("apply DIR --dry-run", cli.ExitOK,
@@ -97,6 +100,29 @@ func wantScriptFormatInPipe(t *testing.T, d desk) {
 	clitest.Has(t, piped,
 		"virtual\tinfo@example.com\tann@example.com -> ann@example.com,\nmail for info@example.com\n  before: Accepted",
 		"\ndry run: nothing was changed\n")
+}
+
+// TestPreview_DeletionsFirst imports thirty new aliases, and deletes the one that sorts after them. A terminal must get that deletion first,
+// whereas a pipe keeps the order of the keys.
+func TestPreview_DeletionsFirst(t *testing.T) {
+	t.Parallel()
+	d := newRelayDesk(t)
+	var aliases strings.Builder
+	for i := range 30 {
+		fmt.Fprintf(&aliases, "a%02d@example.com bob@example.com\n", i)
+	}
+	file := filepath.Join(d.dir, "virtual")
+	clitest.WriteFile(t, file, []byte(aliases.String()))
+
+	d.sees("table import virtual DIR/virtual --force --dry-run", cli.ExitOK, `
+		...This is a sample of the affected addresses.
+		Entries of virtual:
+		  info@example.com  delete  ann@example.com
+		  a00@example.com   add     bob@example.com ...
+		  a18@example.com   add     bob@example.com
+		11 more entries would change.`+dryRunEnd)
+	piped := d.Run("table", "import", "virtual", file, "--force", "--dry-run").Err
+	clitest.Has(t, piped, "virtual\ta19@example.com\t(none) -> bob@example.com\nand 11 more\n")
 }
 
 // TestPreview_MissingTable checks the advice that a person gets after the table of recipients was dropped.

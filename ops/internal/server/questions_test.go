@@ -21,6 +21,16 @@ func questionsOf(page string) string {
 	return strings.Join(names, " ")
 }
 
+// TestConsole_BlockedParentDomain ensures that the console asks before a block of "com" stops the site's own users.
+func TestConsole_BlockedParentDomain(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDeskWith(t, "mynetworks = 192.0.2.0/24")
+	page := r.send(200, "example.com", "/tables/access/entry", "key", "com", "value", "REJECT", "preview", "")
+	if !strings.Contains(questionsOf(page), "own_domain") || strings.Contains(page, "Not everything could be checked") {
+		t.Errorf("the page asks %q, want a question about the own domain, and no doubt about the check:\n%s", questionsOf(page), page)
+	}
+}
+
 // TestNearMiss_DomainInFile ensures that a domain in a list file counts as hosted, and that a token for another domain does not learn of it.
 func TestNearMiss_DomainInFile(t *testing.T) {
 	t.Parallel()

@@ -152,9 +152,11 @@ func invalidFileError(file tablefile.DirFile, err error) error {
 func (s *Session) listPlan(preview *api.Preview, plan *tables.Plan) error {
 	total := len(preview.Entries) + preview.MoreEntries
 	preview.Entries = []api.PreviewEntry{}
+	preview.MoreDeletions = nil
 	for table, change := range plan.Preview() {
 		if len(preview.Entries) == maxPlanEntries {
-			break
+			AddToPreview(preview, table, change) // The list is full, so this only looks for further deletions.
+			continue
 		}
 		if err := s.Memory().ReserveReply(change.Key, change.Old, change.New); err != nil {
 			return err

@@ -7,6 +7,7 @@ package service
 
 import (
 	"iter"
+	"slices"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -14,6 +15,9 @@ import (
 	"postraft/ops/internal/changeset"
 	"postraft/ops/tables"
 )
+
+// maxPreviewEntries is how many entries a preview lists.
+const maxPreviewEntries = 20
 
 // newPreview lists the first changes of a dry run. refusal is nil unless a safety check would refuse them.
 func newPreview(changes iter.Seq2[string, fsm.Change], refusal error) *api.Preview {
@@ -29,14 +33,21 @@ func newPreview(changes iter.Seq2[string, fsm.Change], refusal error) *api.Previ
 
 // AddToPreview lists a change of a dry run, or only counts it if the list is full.
 func AddToPreview(preview *api.Preview, table string, change fsm.Change) {
-	const maxEntries = 20
 	switch {
 	case change.IsEmpty() || dict.IsReserved(table):
 		// A reserved table holds postraft's own data, such as the tokens, which a preview must not reveal.
-	case len(preview.Entries) == maxEntries:
-		preview.MoreEntries++
+	case len(preview.Entries) >= maxPreviewEntries:
+		addUnlisted(preview, table, change)
 	default:
 		preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
+	}
+}
+
+// addUnlisted counts a change for which the list has no room. It keeps the first deletions, because a person must see those first.
+func addUnlisted(preview *api.Preview, table string, change fsm.Change) {
+	preview.MoreEntries++
+	if change.New == nil && len(preview.MoreDeletions) < maxPreviewEntries {
+		preview.MoreDeletions = append(preview.MoreDeletions, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
 	}
 }
 
@@ -47,12 +58,19 @@ func AddToPreview(preview *api.Preview, table string, change fsm.Change) {
 //	after    sales@example.com   deputy@example.com -> ann@example.com
 func fillInPermanentValues(preview *api.Preview, plan *tables.Plan) {
 	plannedTables := map[string]*fsm.Table{} // Building a table is costly, so it is done on demand, and only once.
-	for i := range preview.Entries {
-		entry := &preview.Entries[i]
+	fillInList(preview.Entries, plan, plannedTables)
+	fillInList(preview.MoreDeletions, plan, plannedTables)
+	preview.MoreDeletions = slices.DeleteFunc(preview.MoreDeletions, func(entry api.PreviewEntry) bool { return entry.New != nil })
+}
+
+// fillInList is fillInPermanentValues for one list of entries. It adds the tables that it builds to plannedTables.
+func fillInList(entries []api.PreviewEntry, plan *tables.Plan, plannedTables map[string]*fsm.Table) {
+	for i := range entries {
+		entry := &entries[i]
 		if !endsTemporaryValue(*entry) {
 			continue
 		}
-		if i > 0 && haveSameKey(preview.Entries[i-1], *entry) {
+		if i > 0 && haveSameKey(entries[i-1], *entry) {
 			continue // The preceding entry changes the permanent value, and shows it already.
 		}
 

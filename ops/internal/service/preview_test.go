@@ -2,10 +2,13 @@ package service_test
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 	"time"
 
 	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -40,5 +43,23 @@ func TestPreview_EndOfTemporaryValue(t *testing.T) {
 	}
 	if onlyTemporary.New != nil {
 		t.Errorf("got %+v, want a deletion", onlyTemporary)
+	}
+}
+
+// TestAddToPreview_MoreDeletions ensures that a full preview counts the further changes, and keeps a limited number of their deletions.
+func TestAddToPreview_MoreDeletions(t *testing.T) {
+	t.Parallel()
+	var preview api.Preview
+	for i := range 25 {
+		service.AddToPreview(&preview, "t", fsm.Change{Key: fmt.Appendf(nil, "added%d", i), New: []byte("value")})
+	}
+	for i := range 25 {
+		service.AddToPreview(&preview, "t", fsm.Change{Key: fmt.Appendf(nil, "deleted%d", i), Old: []byte("value")})
+	}
+	if len(preview.Entries) != 20 || preview.MoreEntries != 30 {
+		t.Errorf("the preview lists %d entries and counts %d, want 20 and 30", len(preview.Entries), preview.MoreEntries)
+	}
+	if deletions := preview.MoreDeletions; len(deletions) != 20 || deletions[0].Key != "deleted0" {
+		t.Errorf("the further deletions are %+v, want the first 20", deletions)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict/mailaddr"
@@ -34,14 +35,11 @@ const (
 	maxSentences = 10
 )
 
-// A period says for how long a recipient gains or loses mail. Its value ends the sentence.
-type period string
-
-const (
-	permanently period = ""
-	untilExpiry period = ", until a temporary entry expires"
-	afterExpiry period = ", once a temporary entry has expired"
-)
+// A period says for how long a recipient gains or loses mail. The zero value means permanently.
+type period struct {
+	words       string // the end of the sentence, such as ", until 11 Jan 08:00"
+	beginsLater bool   // the period begins with an expiry
+}
 
 // A direction is either gaining or losing mail.
 type direction struct {
@@ -60,9 +58,17 @@ type recipientGroup struct {
 // twinDomains has the domains of the twins of each address. In the example above, it maps "info@example.com" to "example.net".
 type twinDomains map[string][]string
 
-// Effects returns the sentences about the effects of a planned change. It returns none if no mail is known to go elsewhere.
-func Effects(effects []api.Effect) []string {
-	originals, twins := separateTwins(effects)
+// A narrator words the effects of one preview.
+type narrator struct {
+	twins     twinDomains
+	isPartial bool // not all addresses were traced, so each count is a lower bound
+}
+
+// Effects returns the sentences about the effects of a planned change. It returns none if no mail goes elsewhere. The dates are in the
+// time zone of now.
+func Effects(preview api.Preview, now time.Time) []string {
+	originals, twins := separateTwins(preview.Effects)
+	n := narrator{twins: twins, isPartial: preview.MoreEffects}
 	gaining := direction{
 		verb:       "would get",
 		mailVerb:   "would go to",
@@ -73,10 +79,18 @@ func Effects(effects []api.Effect) []string {
 		mailVerb:   "would no longer go to",
 		recipients: func(shift api.Shift) []string { return shift.Loses },
 	}
-	return slices.Concat(
-		describeGroups(groupRecipients(originals, gaining), gaining, twins),
-		describeGroups(groupRecipients(originals, losing), losing, twins),
-		warningsAbout(originals, twins))
+	sentences := slices.Concat(
+		n.describeGroups(groupRecipients(originals, gaining, now), gaining),
+		n.describeGroups(groupRecipients(originals, losing, now), losing),
+		n.warningsAbout(originals))
+	switch {
+	case !n.isPartial:
+		return sentences
+	case len(sentences) == 0:
+		return []string{"Not all addresses were traced, so it is not known whose mail would change."}
+	default:
+		return append(sentences, "Not all addresses were traced, so at least this mail would change, and possibly more.")
+	}
 }
 
 // separateTwins returns the effects that are not about twins, and the domains of the twins.
@@ -93,31 +107,63 @@ func separateTwins(effects []api.Effect) (originals []api.Effect, twins twinDoma
 }
 
 // groupRecipients returns the groups that gain mail, or the groups that lose mail. The group with the most addresses comes first.
-func groupRecipients(effects []api.Effect, gainOrLoss direction) []recipientGroup {
-	var groups []recipientGroup
-	for _, when := range []period{permanently, untilExpiry, afterExpiry} {
-		effectsByRecipient := map[string][]api.Effect{}
-		for _, effect := range effects {
-			for _, recipient := range recipientsByPeriod(effect, gainOrLoss)[when] {
-				effectsByRecipient[recipient] = append(effectsByRecipient[recipient], effect)
+func groupRecipients(effects []api.Effect, gainOrLoss direction, now time.Time) []recipientGroup {
+	byPeriod := map[period]map[string][]api.Effect{} // The inner keys are the recipients.
+	for _, effect := range effects {
+		for when, recipients := range recipientsByPeriod(effect, gainOrLoss, now) {
+			if byPeriod[when] == nil {
+				byPeriod[when] = map[string][]api.Effect{}
+			}
+			for _, recipient := range recipients {
+				byPeriod[when][recipient] = append(byPeriod[when][recipient], effect)
 			}
 		}
-		groups = append(groups, groupByAddresses(effectsByRecipient, when)...)
+	}
+
+	var groups []recipientGroup
+	for _, when := range slices.SortedFunc(maps.Keys(byPeriod), comparePeriods) {
+		groups = append(groups, groupByAddresses(byPeriod[when], when)...)
 	}
 	slices.SortStableFunc(groups, func(a, b recipientGroup) int { return cmp.Compare(len(b.effects), len(a.effects)) })
 	return groups
 }
 
 // recipientsByPeriod says for how long each recipient gains, or loses, the mail for one address. For example, if bob gains the mail now,
-// but no longer once a holiday forward has expired, bob is listed under untilExpiry.
-func recipientsByPeriod(effect api.Effect, gainOrLoss direction) map[period][]string {
-	now := gainOrLoss.recipients(effect.Now)
+// but no longer once a holiday forward has expired, bob is listed under the period until that expiry.
+func recipientsByPeriod(effect api.Effect, gainOrLoss direction, now time.Time) map[period][]string {
+	atOnce := gainOrLoss.recipients(effect.Now)
 	later := gainOrLoss.recipients(lastingShift(effect))
-	onlyNow := without(now, later)
+	onlyAtOnce := without(atOnce, later)
+	var permanently period
+	untilExpiry, afterExpiry := periodsAround(effect.Expires, now)
 	return map[period][]string{
-		permanently: without(now, onlyNow),
-		untilExpiry: onlyNow,
-		afterExpiry: without(later, now),
+		permanently: without(atOnce, onlyAtOnce),
+		untilExpiry: onlyAtOnce,
+		afterExpiry: without(later, atOnce),
+	}
+}
+
+// periodsAround returns the periods before and after an expiry. An older agent does not send its time.
+func periodsAround(expires, now time.Time) (until, after period) {
+	until = period{words: ", until a temporary entry expires"}
+	after = period{words: ", once a temporary entry has expired", beginsLater: true}
+	if !expires.IsZero() {
+		when := screen.FormatWhen(expires, now)
+		until.words = ", until " + when
+		after.words = ", from " + when
+	}
+	return until, after
+}
+
+// comparePeriods puts the permanent period first, and those that begin later last.
+func comparePeriods(a, b period) int {
+	switch {
+	case a.beginsLater == b.beginsLater:
+		return cmp.Compare(a.words, b.words)
+	case a.beginsLater:
+		return 1
+	default:
+		return -1
 	}
 }
 
@@ -149,11 +195,11 @@ func groupByAddresses(effectsByRecipient map[string][]api.Effect, when period) [
 }
 
 // describeGroups returns a sentence for each of the first maxSentences groups, and one that counts the recipients of the other groups.
-func describeGroups(groups []recipientGroup, gainOrLoss direction, twins twinDomains) []string {
+func (n narrator) describeGroups(groups []recipientGroup, gainOrLoss direction) []string {
 	shown := min(len(groups), maxSentences)
 	var sentences []string
 	for _, group := range groups[:shown] {
-		sentences = append(sentences, describeGroup(group, gainOrLoss, twins))
+		sentences = append(sentences, n.describeGroup(group, gainOrLoss))
 	}
 
 	omitted := map[string]bool{}
@@ -164,28 +210,31 @@ func describeGroups(groups []recipientGroup, gainOrLoss direction, twins twinDom
 	}
 	if len(omitted) > 0 {
 		others := plural.Count(len(omitted), "more recipient ", "more recipients ")
+		if n.isPartial {
+			others = "At least " + others
+		}
 		sentences = append(sentences, others+gainOrLoss.verb+" some mail; --json lists them.")
 	}
 	return sentences
 }
 
 // describeGroup returns a sentence such as "erin@example.com would get the mail for info@example.com."
-func describeGroup(group recipientGroup, gainOrLoss direction, twins twinDomains) string {
-	recipients := nameRecipients(group.recipients)
-	mail := nameMail(group.effects, twins)
+func (n narrator) describeGroup(group recipientGroup, gainOrLoss direction) string {
+	recipients := n.nameRecipients(group.recipients)
+	mail := n.nameMail(group.effects)
 	if slices.ContainsFunc(group.recipients, func(recipient string) bool { return strings.HasPrefix(recipient, "@") }) {
 		// "The same name" only makes sense after the address that it refers to.
-		return "The " + strings.TrimPrefix(mail, "the ") + " " + gainOrLoss.mailVerb + " " + recipients + string(group.period) + "."
+		return "The " + strings.TrimPrefix(mail, "the ") + " " + gainOrLoss.mailVerb + " " + recipients + group.period.words + "."
 	}
 	isOwnMail := len(group.recipients) == 1 && slices.Equal(group.recipients, addressesOf(group.effects))
 	if isOwnMail {
-		mail = "their own mail" + nameTwins(group.effects, twins)
+		mail = "their own mail" + n.nameTwins(group.effects)
 	}
-	return recipients + " " + gainOrLoss.verb + " " + mail + string(group.period) + "."
+	return recipients + " " + gainOrLoss.verb + " " + mail + group.period.words + "."
 }
 
 // warningsAbout returns the sentences about mail that would reach nobody, about blocked domains, and about effects that are unknown.
-func warningsAbout(effects []api.Effect, twins twinDomains) []string {
+func (n narrator) warningsAbout(effects []api.Effect) []string {
 	var undeliverable, unknown []api.Effect
 	var blockedDomains []string
 	for _, effect := range effects {
@@ -201,14 +250,14 @@ func warningsAbout(effects []api.Effect, twins twinDomains) []string {
 
 	var sentences []string
 	if len(undeliverable) > 0 {
-		sentences = append(sentences, "Nobody would get "+nameMail(undeliverable, twins)+".")
+		sentences = append(sentences, "Nobody would get "+n.nameMail(undeliverable)+".")
 	}
 	if len(blockedDomains) > 0 {
 		noun := plural.Form(len(blockedDomains), "domain ", "domains ")
-		sentences = append(sentences, "This would block the hosted "+noun+joinNames(blockedDomains)+".")
+		sentences = append(sentences, "This would block the hosted "+noun+n.joinNames(blockedDomains)+".")
 	}
 	if len(unknown) > 0 {
-		sentences = append(sentences, "It is not known who would get "+nameMail(unknown, twins)+", because a table cannot be read.")
+		sentences = append(sentences, "It is not known who would get "+n.nameMail(unknown)+", because a table cannot be read.")
 	}
 	return sentences
 }
@@ -219,15 +268,15 @@ func losesLastRecipient(shift api.Shift) bool {
 }
 
 // nameMail returns a text such as "the mail for info@example.com (also in example.net)".
-func nameMail(effects []api.Effect, twins twinDomains) string {
-	return "the mail for " + nameAddresses(addressesOf(effects)) + nameTwins(effects, twins)
+func (n narrator) nameMail(effects []api.Effect) string {
+	return "the mail for " + n.nameAddresses(addressesOf(effects)) + n.nameTwins(effects)
 }
 
 // nameTwins returns a text such as " (also in example.net)", or "" if none of the addresses has a twin.
-func nameTwins(effects []api.Effect, twins twinDomains) string {
+func (n narrator) nameTwins(effects []api.Effect) string {
 	var domains []string
 	for _, effect := range effects {
-		domains = append(domains, twins[effect.Address]...)
+		domains = append(domains, n.twins[effect.Address]...)
 	}
 	twinCount := len(domains)
 	if twinCount == 0 {
@@ -237,9 +286,9 @@ func nameTwins(effects []api.Effect, twins twinDomains) string {
 	domains = slices.Compact(domains)
 	eachAddressIsInEachDomain := twinCount >= len(effects)*len(domains)
 	if eachAddressIsInEachDomain {
-		return " (also in " + joinNames(domains) + ")"
+		return " (also in " + n.joinNames(domains) + ")"
 	}
-	return " (some also in " + joinNames(domains) + ")"
+	return " (some also in " + n.joinNames(domains) + ")"
 }
 
 func addressesOf(effects []api.Effect) []string {
@@ -251,14 +300,14 @@ func addressesOf(effects []api.Effect) []string {
 }
 
 // nameAddresses lists the addresses to which mail is sent. "@example.com" becomes "any unlisted address in example.com".
-func nameAddresses(addresses []string) string {
-	return joinNames(spellOutDomains(addresses, "any unlisted address in "))
+func (n narrator) nameAddresses(addresses []string) string {
+	return n.joinNames(spellOutDomains(addresses, "any unlisted address in "))
 }
 
 // nameRecipients lists the addresses at which mail arrives. The target of an alias domain, such as "@example.com", becomes "the same name
 // in example.com".
-func nameRecipients(recipients []string) string {
-	return joinNames(spellOutDomains(recipients, "the same name in "))
+func (n narrator) nameRecipients(recipients []string) string {
+	return n.joinNames(spellOutDomains(recipients, "the same name in "))
 }
 
 // spellOutDomains replaces the @ of each address of the form @DOMAIN with a phrase.
@@ -273,9 +322,13 @@ func spellOutDomains(addresses []string, phrase string) []string {
 }
 
 // joinNames joins names as in "a, b and c". After maxNamed names, it ends with a count, as in "and 15 more".
-func joinNames(names []string) string {
+func (n narrator) joinNames(names []string) string {
 	if len(names) > maxNamed {
-		names = append(slices.Clone(names[:maxNamed]), screen.GroupDigits(len(names)-maxNamed)+" more")
+		rest := screen.GroupDigits(len(names)-maxNamed) + " more"
+		if n.isPartial {
+			rest = "at least " + rest
+		}
+		names = append(slices.Clone(names[:maxNamed]), rest)
 	}
 	last := len(names) - 1
 	if last < 1 {

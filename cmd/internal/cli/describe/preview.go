@@ -27,15 +27,18 @@ import (
 	"postraft/ops/api"
 )
 
-// maxKeyColumn is the width of the longest key to which the others are aligned. A longer one gets a line of its own.
-const maxKeyColumn = 32
+const (
+	// maxKeyColumn is the width of the longest key to which the others are aligned. A longer one gets a line of its own.
+	maxKeyColumn = 32
+
+	// maxListedEntries is how many entries are listed, so that the result does not scroll off the screen.
+	maxListedEntries = 20
+)
 
 // PrintPreview prints a preview. It opens with the sentences in lead, which say what the command would do to whole tables.
 func PrintPreview(s *screen.Screen, lead []string, preview api.Preview) {
-	result := slices.Concat(lead, Effects(preview.Effects))
-	if preview.MoreEffects {
-		result = append(result, "Not all addresses were traced, so the mail for others may change too.")
-	}
+	now := time.Now()
+	result := slices.Concat(lead, Effects(preview, now))
 	if len(result) == 0 {
 		result = append(result, countEntries(len(preview.Entries)+preview.MoreEntries))
 	}
@@ -44,8 +47,8 @@ func PrintPreview(s *screen.Screen, lead []string, preview api.Preview) {
 		s.PrintWrapped(screen.OneLine(sentence))
 	}
 	s.PrintBlankLine()
-	printRoutes(s, groupChangedRoutes(preview.Routes))
-	printEntries(s, preview, time.Now())
+	printRoutes(s, preview)
+	printEntries(s, preview, now)
 	s.PrintWrapped("Nothing was changed, because this is a dry run.")
 }
 
@@ -90,7 +93,12 @@ func withoutAddress(route api.PreviewRoute) api.PreviewRoute {
 	return api.PreviewRoute{Before: pronoun.Replace(route.Before), After: pronoun.Replace(route.After)}
 }
 
-func printRoutes(s *screen.Screen, groups [][]api.PreviewRoute) {
+// printRoutes prints the routes that would change, and says if they are a sample.
+func printRoutes(s *screen.Screen, preview api.Preview) {
+	groups := groupChangedRoutes(preview.Routes)
+	if len(groups) == 0 {
+		return
+	}
 	for _, group := range groups {
 		var addresses []string
 		for _, route := range group {
@@ -100,13 +108,38 @@ func printRoutes(s *screen.Screen, groups [][]api.PreviewRoute) {
 		if len(group) > 1 {
 			verdicts = withoutAddress(verdicts)
 		}
-		s.PrintWrapped(screen.OneLine("Mail for " + nameAddresses(addresses) + ":"))
+		s.PrintWrapped(screen.OneLine("Mail for " + narrator{}.nameAddresses(addresses) + ":"))
 		s.PrintItem("  before  ", verdicts.Before)
 		s.PrintItem("  after   ", verdicts.After)
 	}
-	if len(groups) > 0 {
-		s.PrintBlankLine()
+	if hasSampledRoutes(preview) {
+		s.PrintWrapped("This is a sample of the affected addresses.")
 	}
+	s.PrintBlankLine()
+}
+
+// hasSampledRoutes reports whether the change affects an address that has no route in the preview, such as a list whose member changes.
+func hasSampledRoutes(preview api.Preview) bool {
+	lacksRoute := func(effect api.Effect) bool {
+		isSingleAddress := effect.SameAs == "" && strings.Index(effect.Address, "@") > 0
+		isItsRoute := func(route api.PreviewRoute) bool { return route.Address == effect.Address }
+		return isSingleAddress && !slices.ContainsFunc(preview.Routes, isItsRoute)
+	}
+	return preview.MoreRoutes || slices.ContainsFunc(preview.Effects, lacksRoute)
+}
+
+// entriesToList returns the first entries of a preview, with the deletions before the others.
+func entriesToList(preview api.Preview) []api.PreviewEntry {
+	var deletions, others []api.PreviewEntry
+	for _, entry := range preview.Entries {
+		if entry.New == nil {
+			deletions = append(deletions, entry)
+		} else {
+			others = append(others, entry)
+		}
+	}
+	entries := slices.Concat(deletions, preview.MoreDeletions, others)
+	return entries[:min(len(entries), maxListedEntries)]
 }
 
 // printEntries prints the entries under one heading for each table, with their keys in a column.
@@ -114,7 +147,8 @@ func printEntries(s *screen.Screen, preview api.Preview, now time.Time) {
 	var tables []string
 	byTable := map[string][]api.EntryChange{}
 	keyColumn := 0
-	for _, entry := range preview.Entries {
+	listed := entriesToList(preview)
+	for _, entry := range listed {
 		if byTable[entry.Table] == nil {
 			tables = append(tables, entry.Table)
 		}
@@ -136,8 +170,11 @@ func printEntries(s *screen.Screen, preview api.Preview, now time.Time) {
 			s.PrintItem(fmt.Sprintf("  %-*s  %-6s  ", keyColumn, key, action), values)
 		}
 	}
-	if preview.MoreEntries > 0 {
-		s.PrintWrappedf("%s more %s would change.", screen.GroupDigits(preview.MoreEntries), plural.Form(preview.MoreEntries, "entry", "entries"))
+	if unlisted := len(preview.Entries) + preview.MoreEntries - len(listed); unlisted > 0 {
+		s.PrintWrappedf("%s more %s would change.", screen.GroupDigits(unlisted), plural.Form(unlisted, "entry", "entries"))
+	}
+	if len(preview.Entries) > maxListedEntries {
+		s.PrintWrapped("To list more of them, add --json or pipe the output.")
 	}
 	if len(tables) > 0 {
 		s.PrintBlankLine()

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"postraft/cmd/internal/cli/screen"
 	"postraft/ops/api"
@@ -19,6 +20,7 @@ func redirect(from, to string) api.Shift {
 // TestEffects ensures that a sentence about a gain or a loss starts with the recipients, and that recipients with the same gain or loss
 // share one sentence. An effect with SameAs repeats another effect in a second domain, and must add only "also in DOMAIN".
 func TestEffects(t *testing.T) {
+	now := time.Date(2027, time.January, 4, 12, 0, 0, 0, time.UTC)
 	for name, test := range map[string]struct {
 		effects []api.Effect
 		want    []string
@@ -39,6 +41,17 @@ func TestEffects(t *testing.T) {
 			want:    []string{"cy@x would get the mail for a@x and b@x.", "bob@x would get the mail for b@x."},
 		},
 		"temporary": {
+			effects: []api.Effect{
+				{Address: "a@x", Now: redirect("", "bob@x"), AfterExpiry: new(redirect("", "cy@x")), Expires: now.AddDate(0, 0, 7)},
+				{Address: "b@x", Now: redirect("", "bob@x"), AfterExpiry: &api.Shift{}, Expires: now.AddDate(0, 0, 8)},
+			},
+			want: []string{
+				"bob@x would get the mail for a@x, until 11 Jan 12:00.",
+				"bob@x would get the mail for b@x, until 12 Jan 12:00.",
+				"cy@x would get the mail for a@x, from 11 Jan 12:00.",
+			},
+		},
+		"temporary, from an older agent": {
 			effects: []api.Effect{{Address: "a@x", Now: redirect("ann@x", "bob@x"), AfterExpiry: new(redirect("ann@x", "cy@x"))}},
 			want: []string{
 				"bob@x would get the mail for a@x, until a temporary entry expires.",
@@ -77,20 +90,21 @@ func TestEffects(t *testing.T) {
 			},
 		},
 	} {
-		if got := Effects(test.effects); !slices.Equal(got, test.want) {
+		if got := Effects(api.Preview{Effects: test.effects}, now); !slices.Equal(got, test.want) {
 			t.Errorf("%s:\ngot  %q\nwant %q", name, got, test.want)
 		}
 	}
 }
 
 // TestEffects_Many passes 25 addresses from ann@x to 25 different people. Effects must describe only the first maxSentences (10) people,
-// list only the first maxNamed (10) addresses of ann@x, and count the other 15 of each.
+// list only the first maxNamed (10) addresses of ann@x, and count the other 15 of each. If the time has run out,
+// those counts are lower bounds.
 func TestEffects_Many(t *testing.T) {
 	var effects []api.Effect
 	for i := range 25 {
 		effects = append(effects, api.Effect{Address: fmt.Sprintf("a%02d@x", i), Now: redirect("ann@x", fmt.Sprintf("user%02d@x", i))})
 	}
-	got := Effects(effects)
+	got := Effects(api.Preview{Effects: effects}, time.Now())
 	const describedGains = 10
 	if len(got) != describedGains+2 {
 		t.Fatalf("got %q, want %d gains, a count of the other gains, and one loss", got, describedGains)
@@ -101,6 +115,13 @@ func TestEffects_Many(t *testing.T) {
 	}
 	if !strings.HasSuffix(loss, "a09@x and 15 more.") {
 		t.Errorf("got %q, want 10 addresses and a count of 15", loss)
+	}
+
+	partial := strings.Join(Effects(api.Preview{Effects: effects, MoreEffects: true}, time.Now()), " ")
+	for _, want := range []string{"At least 15 more recipients", "a09@x and at least 15 more.", "Not all addresses were traced"} {
+		if !strings.Contains(partial, want) {
+			t.Errorf("got %q, want %q in it", partial, want)
+		}
 	}
 }
 
@@ -131,9 +152,9 @@ Mail for a@x and b@x:
   after   Accepted and handed over.
 
 Entries of t:
-  a@x     add     bob@x (note: new)
   ` + longKey + `
           delete  "two\nlines"
+  a@x     add     bob@x (note: new)
 Entries of u:
   team@x  change  ann@x -> bob@x
 1,200 more entries would change.
@@ -142,5 +163,55 @@ Nothing was changed, because this is a dry run.
 `
 	if out.String() != want {
 		t.Errorf("got:\n%swant:\n%s", &out, want)
+	}
+}
+
+// printed returns the text of a preview.
+func printed(preview api.Preview) string {
+	var out strings.Builder
+	PrintPreview(screen.New(nil, &out, nil), nil, preview)
+	return out.String()
+}
+
+// TestPrintPreview_ManyEntries ensures that twenty entries are listed, that no deletion has to give way to another entry, and that the
+// others are counted.
+func TestPrintPreview_ManyEntries(t *testing.T) {
+	deletion := func(key string) api.PreviewEntry {
+		return api.PreviewEntry{Table: "t", EntryChange: api.EntryChange{Key: key, Old: new("ann@x")}}
+	}
+	preview := api.Preview{MoreEntries: 100, MoreDeletions: []api.PreviewEntry{deletion("z@x")}}
+	for i := range 30 {
+		added := api.EntryChange{Key: fmt.Sprintf("%02d@x", i), New: new("ann@x")}
+		preview.Entries = append(preview.Entries, api.PreviewEntry{Table: "t", EntryChange: added})
+	}
+	preview.Entries = append(preview.Entries, deletion("y@x"))
+
+	text := printed(preview)
+	for _, want := range []string{
+		"This would change 131 entries.",
+		"Entries of t:\n  y@x   delete  ann@x\n  z@x   delete  ann@x\n  00@x  add ",
+		"17@x  add     ann@x\n111 more entries would change.\n",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("got:\n%swant %q in it", text, want)
+		}
+	}
+}
+
+// TestPrintPreview_Sample ensures that the routes are called a sample if, and only if, an affected address has none.
+func TestPrintPreview_Sample(t *testing.T) {
+	routes := []api.PreviewRoute{{Address: "a@x", Before: "Rejected.", After: "Accepted."}}
+	for name, test := range map[string]struct {
+		preview  api.Preview
+		isSample bool
+	}{
+		"the agent says so":  {preview: api.Preview{Routes: routes, MoreRoutes: true}, isSample: true},
+		"a list is affected": {preview: api.Preview{Routes: routes, Effects: []api.Effect{{Address: "list@x"}}}, isSample: true},
+		"a twin is affected": {preview: api.Preview{Routes: routes, Effects: []api.Effect{{Address: "a@y", SameAs: "a@x"}}}},
+		"no route changes":   {preview: api.Preview{MoreRoutes: true}},
+	} {
+		if text := printed(test.preview); strings.Contains(text, "sample") != test.isSample {
+			t.Errorf("%s: got:\n%s", name, text)
+		}
 	}
 }

@@ -99,7 +99,7 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 	return c.WaitAllIfRequested(ctx, result.Index)
 }
 
-// printPreview prints a dry run for a person. It lists all entries, whereas the agent's preview has only the first ones.
+// printPreview prints a dry run for a person. It takes the entries from the result, which has all of them.
 func (c *replaceCommand) printPreview(result tables.Replaced) {
 	var preview api.Preview
 	if c.Review.Preview != nil {
@@ -107,6 +107,7 @@ func (c *replaceCommand) printPreview(result tables.Replaced) {
 	}
 	preview.Entries = nil
 	preview.MoreEntries = 0
+	preview.MoreDeletions = nil
 	for _, change := range result.Changes {
 		entry := api.EntryChange{
 			Key:        change.Key,

@@ -35,8 +35,30 @@ func AdviseOnEffects(relays *site.Site) service.NewAdviser {
 
 func (d *Desk) addEffects(ctx context.Context, result *service.Result, intent people.Intent) {
 	outlook := d.Outlook(ctx, *result, intent)
-	result.Review.Preview.Effects = outlook.Effects
-	result.Review.Preview.MoreEffects = outlook.IsPartial
+	preview := result.Review.Preview
+	var effects []api.Effect
+	for _, effect := range outlook.Effects {
+		effect.Expires = outlook.Expiries[effect.Address]
+		effects = append(effects, effect)
+	}
+	for _, domain := range blockedDomains(preview.Effects) {
+		if !slices.Contains(blockedDomains(effects), domain) {
+			effects = append(effects, api.Effect{Address: domain, Caution: api.BlocksDomain})
+		}
+	}
+	preview.Effects = effects
+	preview.MoreEffects = outlook.IsPartial
+}
+
+// blockedDomains returns the hosted domains that some effects report as blocked.
+func blockedDomains(effects []api.Effect) []string {
+	var blocked []string
+	for _, effect := range effects {
+		if effect.Caution == api.BlocksDomain {
+			blocked = append(blocked, effect.Address)
+		}
+	}
+	return blocked
 }
 
 // Outlook returns what the change of a dry run would do to mail, and what of that its intent does not cover. The dry run should have
@@ -73,6 +95,7 @@ func (d *Desk) Outlook(ctx context.Context, result service.Result, intent people
 		granted = directory.Granted
 		// The thorough search is too slow for each saved entry, but worth it when a person's whole mail moves.
 		directory.TriesOnlyListedAliases = len(intent.Diverted) == 0
+		directory.Senders = tracedSenders(result.Review.Preview)
 		outlook = directory.Outlook(ctx, draft, intent)
 		return nil
 	})
@@ -86,6 +109,14 @@ func (d *Desk) Outlook(ctx context.Context, result service.Result, intent people
 	}
 	outlook.IsPartial = affectsMail && (outlook.IsPartial || err != nil)
 	return outlook
+}
+
+// tracedSenders returns what the review of a dry run has found out about the site's own senders.
+func tracedSenders(preview *api.Preview) people.TracedSenders {
+	if preview == nil {
+		return people.TracedSenders{}
+	}
+	return people.TracedSenders{IsKnown: preview.AffectsMail, BlockedDomains: blockedDomains(preview.Effects)}
 }
 
 // PastOutlook returns who has gained and who has lost mail by a committed change, as far as the caller may see it.

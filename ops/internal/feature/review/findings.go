@@ -2,6 +2,7 @@ package review
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -19,8 +20,9 @@ type findings struct {
 
 	// The other fields are set only if mail was traced.
 	report   check.Report
-	routes   []api.PreviewRoute // only for a dry run
-	versions map[string]uint64  // of each table that the traces have read, or that the plan changes
+	blocked  blockedSenders
+	traced   tracedRoutes      // only for a dry run
+	versions map[string]uint64 // of each table that the traces have read, or that the plan changes
 }
 
 func (f findings) wasTraced() bool {
@@ -78,10 +80,12 @@ func (c *Change) examine(ctx context.Context, plan *tables.Plan) findings {
 	draft := newDraft(plan, c.policy.examined)
 	found.report = c.reviewDraft(traceCtx, relays.Site, draft)
 	found.report.Problems = namingRelays(found.report.Problems, found.view)
+	// Only the problems can refuse a change, so its commit must not depend on the tables that are read from here on.
+	found.versions = maps.Clone(draft.versions)
+	found.blocked = c.findBlockedSenders(ctx, found.view, draft)
 	if c.request.DryRun {
-		found.routes = c.previewRoutes(ctx, found, draft.immediateChange())
+		found.traced = c.previewRoutes(ctx, found, draft.immediateChange())
 	}
-	found.versions = draft.versions
 	return found
 }
 

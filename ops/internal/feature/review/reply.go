@@ -84,6 +84,10 @@ func (c *Change) summary() api.Review {
 		Unchecked: c.findings.report.Unchecked,
 		Notices:   c.notices,
 	}
+	// A caller that words the effects itself, as the console does, finds the blocked domains among those of the preview.
+	if len(c.findings.blocked) > 0 && !c.request.SkipEffects {
+		review.Notices = append(review.Notices, c.findings.blocked.notice(c.findings.view))
+	}
 	if c.findings.view == nil || !c.policy.expectsCompleteness() {
 		return review
 	}

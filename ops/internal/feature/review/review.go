@@ -130,20 +130,24 @@ func (v Viewer) unknownRelays(view *site.View) api.Problems {
 	return check.Merge(problems)
 }
 
-// namingRelays adds the relays of each problem to its message, unless the cluster is a single node.
+// namingRelays adds the relays of each problem to its message.
 func namingRelays(problems api.Problems, view *site.View) api.Problems {
-	const maxNamed = 4
-	if len(view.Servers()) < 2 {
-		return problems
-	}
 	named := slices.Clone(problems)
 	for i, problem := range named {
-		switch nodes := problem.NodeNames(); {
-		case len(nodes) > maxNamed:
-			named[i].Message += fmt.Sprintf(" (on %s and %d more relays)", strings.Join(nodes[:maxNamed-1], ", "), len(nodes)-maxNamed+1)
-		case len(nodes) > 0:
-			named[i].Message += " (on " + strings.Join(nodes, ", ") + ")"
-		}
+		named[i].Message += onRelays(problem.NodeNames(), view)
 	}
 	return named
+}
+
+// onRelays returns a text such as " (on mx1, mx2)". It is empty if the cluster is a single node.
+func onRelays(nodes []string, view *site.View) string {
+	const maxNamed = 4
+	switch {
+	case len(nodes) == 0 || len(view.Servers()) < 2:
+		return ""
+	case len(nodes) > maxNamed:
+		return fmt.Sprintf(" (on %s and %d more relays)", strings.Join(nodes[:maxNamed-1], ", "), len(nodes)-maxNamed+1)
+	default:
+		return " (on " + strings.Join(nodes, ", ") + ")"
+	}
 }

@@ -144,6 +144,9 @@ func (d *delivery) toProgramOrFile(s state, kind, target string) {
 		d.add(s, Refused, "%s does not allow the %s %s here", parameter, kind, shown)
 	case !d.isRepeated(scope, target):
 		d.add(s, Delivered, "delivered to the %s %s", kind, shown)
+		if kind == "file" {
+			d.actions[len(d.actions)-1].File = target
+		}
 	}
 }
 

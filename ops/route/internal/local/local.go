@@ -88,6 +88,7 @@ type Action struct {
 	Address string
 	Reason  string // a clause; empty for Passed and Forwarded, and for a LookupFailed that the System has explained
 
+	File        string // of Delivered: the path, if a list names a file
 	Transport   string // of Passed: transport or transport:nexthop
 	Sender      string // of Forwarded: the sender of the new message
 	DeliveredTo string // of Forwarded: the address in its new Delivered-To: header

@@ -77,11 +77,12 @@ func (c *comparison) review(ctx context.Context, effects []api.Effect, intent In
 		return effects, surprises
 	}
 
-	for _, at := range c.changedPlaces() {
-		if c.blocksHostedDomain(at) {
-			effects = append(effects, api.Effect{Address: at.Key, Caution: api.BlocksDomain})
-			surprises = append(surprises, surpriseAbout(api.BlocksDomain, at.Key))
-		}
+	blocked, questionable := c.blockedDomains()
+	for _, domain := range blocked {
+		effects = append(effects, api.Effect{Address: domain, Caution: api.BlocksDomain})
+	}
+	for _, domain := range questionable {
+		surprises = append(surprises, surpriseAbout(api.BlocksDomain, domain))
 	}
 	for _, sender := range c.overriddenSenders(ctx) {
 		surprises = append(surprises, surpriseAbout(SenderOverridden, sender))

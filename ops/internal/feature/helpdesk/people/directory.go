@@ -68,6 +68,9 @@ type Directory struct {
 	// OutsideMailboxes does the same for the tables of mailboxes. It is nil if no relay has Postfix, and cheap after the first call.
 	OutsideMailboxes func() Listing
 
+	// Senders is an input of Outlook.
+	Senders TracedSenders
+
 	// DoneCh is closed when nobody waits for the results any more. Long searches then stop early; see WasInterrupted.
 	DoneCh <-chan struct{}
 

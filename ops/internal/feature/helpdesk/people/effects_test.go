@@ -9,6 +9,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/helpdesk"
+	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
@@ -33,6 +34,10 @@ func TestEffects_OfDryRun(t *testing.T) {
 		"users jo@x.test":           "jo +[] -[jo]",
 		"senders x.test REJECT":     "x.test +[] -[] blocks-domain",
 		"senders far.test REJECT":   "",
+
+		// /dev/null is no recipient, neither as an address nor behind the local alias "void".
+		"virtual new@x.test erin, /dev/null@far.test": "new +[erin] -[]",
+		"virtual new@x.test erin, void@mx.test":       "new +[erin] -[]",
 	} {
 		result, err := s.Session(auth.Operator()).Batch(t.Context(), parseEdits(edit), service.WriteOptions{DryRun: true})
 		if err != nil {
@@ -74,6 +79,35 @@ func TestEffects_StandInOnHoliday(t *testing.T) {
 		i := slices.IndexFunc(effects, func(effect api.Effect) bool { return effect.Address == holiday.Address })
 		if i < 0 || effects[i].Caution != want {
 			t.Errorf("with %q: got %+v, want the caution %q", entries, effects, want)
+		}
+	}
+}
+
+// TestOutlook_TracedSenders ensures that the review's trace decides whether a domain counts as blocked, and that the console asks about
+// a new block of a hosted domain either way.
+func TestOutlook_TracedSenders(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.reset(t, "")
+	desk := s.desk(auth.Operator())
+	blocked := []api.Effect{{Address: "x.test", Caution: api.BlocksDomain}}
+	for edit, traced := range map[string][]api.Effect{
+		"senders x.test REJECT": nil, // It stops only external senders.
+		"senders test REJECT":   blocked,
+	} {
+		result, err := desk.Batch(t.Context(), parseEdits(edit), service.WriteOptions{DryRun: true, SkipEffects: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		result.Review.Preview.AffectsMail = true
+		result.Review.Preview.Effects = traced
+
+		outlook := desk.Outlook(t.Context(), result, people.Intent{})
+		if len(outlook.Effects) != len(traced) {
+			t.Errorf("%s: the effects are %+v, want %+v", edit, outlook.Effects, traced)
+		}
+		if got := describeSurprises(outlook); got != "blocks-domain x.test" {
+			t.Errorf("%s: the surprises are %q, want the blocked domain", edit, got)
 		}
 	}
 }

@@ -23,10 +23,29 @@ var (
 	allowingAction = regexp.MustCompile(`(?i)^(ok|permit)(\s|$)`)
 )
 
-// blocksHostedDomain reports whether the change refuses all mail from or for one of the site's own domains. No trace could show all of
-// that, because each service and each kind of client has its own restrictions.
-func (c *comparison) blocksHostedDomain(at api.Place) bool {
-	return slices.ContainsFunc(c.Uses[at.Table], isAddressAccess) && c.isNewBlock(at) && c.isHosted(at.Key)
+// TracedSenders is the result of tracing the site's own senders through a change, which the review of its dry run does.
+type TracedSenders struct {
+	IsKnown        bool     // false if the change was not reviewed, as with "on-problem ignore"
+	BlockedDomains []string // the hosted domains whose users can no longer send mail
+}
+
+// blockedDomains returns the hosted domains that the change blocks, and those about which the console should ask.
+//
+// An entry that refuses the senders of a hosted domain only if they are external does not block it. It still deserves a question, because
+// it also refuses a user's message that returns through a forward or a mailing list.
+func (c *comparison) blockedDomains() (blocked, questionable []string) {
+	blocked = slices.Clone(c.Senders.BlockedDomains)
+	for _, at := range c.changedPlaces() {
+		uses := c.Uses[at.Table]
+		if !slices.ContainsFunc(uses, isAddressAccess) || !c.isNewBlock(at) || !c.isHosted(at.Key) {
+			continue
+		}
+		questionable = append(questionable, at.Key)
+		if !c.Senders.IsKnown || slices.ContainsFunc(uses, isRecipientAccess) {
+			blocked = append(blocked, at.Key)
+		}
+	}
+	return distinct(blocked), distinct(blocked, questionable)
 }
 
 func (c *comparison) isNewBlock(at api.Place) bool {

@@ -93,7 +93,7 @@ var sharedHost = sync.OnceValues(func() (*mta.Host, error) {
 		"aliases":   "dd@x.test dave@x.test\nfiled@x.test dave, erin\nbare ida, erin\n",
 		"users":     "boss@x.test OK\nhugo-ann@x.test OK\n",
 		"members":   "gina@x.test\nerin@x.test\n",
-		"local":     "crew: fred, erin\nguild: :include:" + postfixDir + "/members\n",
+		"local":     "crew: fred, erin\nvoid: /dev/null\nguild: :include:" + postfixDir + "/members\n",
 	}
 	// Postfix waits for a file that has just been written, and the answers of such a table are not remembered.
 	old := time.Date(1999, time.January, 1, 0, 0, 0, 0, time.UTC) // This is in the past on the simulated clock too.
