@@ -24,9 +24,13 @@ var modelDirs = []string{"..", "../../check", "../../internal/postfix/mta"}
 // readers are the methods whose first argument is the name of a parameter.
 var readers = strings.Fields("Value value peek isSet enabled disabled number words hasWord HasWord Parameter")
 
+// sniParameter names tables of private keys. It must not be modelled, or other nodes could query them, so check reads it only on its own
+// host.
+const sniParameter = "tls_server_sni_maps"
+
 // notRead lists the parameters that the code names without reading them from the Config of another host.
 var notRead = strings.Fields(`config_directory syslog_name mynetworks_style command_execution_directory default_rbl_reply
-	mailbox_command postscreen_expansion_filter smtpd_expansion_filter alias_database alternate_config_directories`)
+	mailbox_command postscreen_expansion_filter smtpd_expansion_filter alias_database alternate_config_directories ` + sniParameter)
 
 // composedNames gives the values of "*" for each way in which the code puts a name together.
 var composedNames = map[string]string{
@@ -57,6 +61,7 @@ func TestIsModelled(t *testing.T) {
 		"address_verify_transport_maps":       true,
 		"dovecot_destination_recipient_limit": true,
 		"smtpd_tls_key_file":                  false,
+		sniParameter:                          false,
 		"data_directory":                      true,
 		"command_directory":                   false,
 		"insiders_only":                       false,
@@ -138,7 +143,7 @@ func (s *sourceScan) visitNode(node ast.Node) bool {
 		method, ok := node.Fun.(*ast.SelectorExpr)
 		if ok && slices.Contains(readers, method.Sel.Name) && len(node.Args) > 0 {
 			name := textOf(node.Args[0])
-			if onlyNames.MatchString(name) {
+			if onlyNames.MatchString(name) && name != sniParameter {
 				s.require(node, name)
 			}
 		}

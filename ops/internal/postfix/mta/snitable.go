@@ -35,7 +35,8 @@ type SNITable struct {
 	configDir string
 }
 
-// SNITables returns the databases in which the TLS servers of an instance look up their certificates.
+// SNITables returns the databases in which the SMTP servers of an instance look up their certificates. It needs a configuration of
+// this host, because a profile lacks the parameter.
 func SNITables(config *conf.Config) []SNITable {
 	var tables []SNITable
 	for _, service := range config.UsedServices() {
@@ -57,19 +58,18 @@ func SNITables(config *conf.Config) []SNITable {
 	return tables
 }
 
-// offersTLS reports whether a service is a server with TLS. Any other service does not open the table.
+// offersTLS reports whether a service is an SMTP server with TLS. Any other smtpd(8) does not open the table.
 func offersTLS(service *conf.Service) bool {
-	daemon := service.Command()
-	if daemon != "smtpd" && daemon != "tlsproxy" {
+	if service.Command() != "smtpd" {
 		return false
 	}
-	if maincf.IsYes(service.Value(daemon + "_tls_wrappermode")) {
+	if maincf.IsYes(service.Value("smtpd_tls_wrappermode")) {
 		return true
 	}
-	if level := service.Value(daemon + "_tls_security_level"); level != "" {
+	if level := service.Value("smtpd_tls_security_level"); level != "" {
 		return !strings.EqualFold(level, "none")
 	}
-	return maincf.IsYes(service.Value(daemon+"_use_tls")) || maincf.IsYes(service.Value(daemon+"_enforce_tls"))
+	return maincf.IsYes(service.Value("smtpd_use_tls")) || maincf.IsYes(service.Value("smtpd_enforce_tls"))
 }
 
 // Command returns the shell command that rebuilds the database.
