@@ -9,7 +9,11 @@ package history
 // So a dropped table is "displaced" once the tables that were dropped after it take more than maxDropped bytes, and the history then
 // forgets it. With a limit of 64 MiB and tables of 10 MB, the last seven remain. The latest drop is never displaced, however large it was.
 //
-// There is one exception, because an undo is refused unless the history has the records of all tables that its log entry has changed:
+// Small tables are "spared": the smallest displaced tables stay, as many as fit into maxSpared bytes. Forgetting them would free almost
+// nothing, and a table of aliases that a person has dropped by mistake should outlast a week of that script's lists. A spared table keeps
+// only the record of its drop, so that its earlier changes do not compete with those of existing tables.
+//
+// There is a second exception, because an undo is refused unless the history has the records of all tables that its log entry has changed:
 //
 //	log index   change
 //	50          a restore replaces the table "aliases", and drops the table "old"
@@ -23,22 +27,69 @@ import (
 	"slices"
 )
 
-// limitDroppedLocked forgets the displaced tables, unless the undo of the newest change of an existing table needs their records.
+// A drop is a log entry that has dropped tables. It is spared or forgotten as a whole, as it is undone as a whole.
+type drop struct {
+	index  uint64
+	tables []*tableHistory
+	size   int64 // bytes of the whole log entry, because a dropped table also protects the entry's records in other tables
+}
+
+// limitDroppedLocked forgets the displaced tables, apart from the two exceptions.
 func (h *History) limitDroppedLocked() {
-	displaced := h.displacedTablesLocked(h.maxDropped)
-	if len(displaced) == 0 {
-		return
-	}
-	undoableIndexes := h.newestIndexesOfExistingTablesLocked()
-	isNeededForUndo := func(r Record) bool { return undoableIndexes[r.Index] }
+	h.keepSmallestDropsLocked(h.displacedDropsLocked(), h.maxSpared)
+}
+
+// keepSmallestDropsLocked spares as many drops as fit into room bytes, and forgets the tables of the others. drops must be sorted by size.
+func (h *History) keepSmallestDropsLocked(drops []drop, room int64) {
 	toRemove := victims{}
-	for _, table := range displaced {
-		if !slices.ContainsFunc(table.records, isNeededForUndo) {
-			drop := table.lastRecord()
-			toRemove.markRecordsAt(table, drop.Index) // Removing the drop also removes the earlier records of the table.
+	for _, d := range drops {
+		room -= d.size
+		for _, table := range d.tables {
+			if room >= 0 {
+				toRemove.markRecordsBefore(table, d.index)
+			} else {
+				toRemove.markRecordsAt(table, d.index) // Removing the drop also removes the earlier records of the table.
+			}
 		}
 	}
 	h.removeLocked(toRemove)
+}
+
+// roomForDropsLocked returns how many bytes the other protected changes leave for some drops. It is negative if they exceed the limit
+// on their own.
+func (h *History) roomForDropsLocked(drops []drop) int64 {
+	others := h.usage[classProtected]
+	for _, d := range drops {
+		others -= d.size
+	}
+	return h.maxProtected() - others
+}
+
+// displacedDropsLocked returns the drops of the displaced tables, the smallest first, and the newest of equal ones. It omits the tables
+// that the undo of the newest change of an existing table needs.
+func (h *History) displacedDropsLocked() []drop {
+	displaced := h.displacedTablesLocked(h.maxDropped)
+	if len(displaced) == 0 {
+		return nil
+	}
+	undoableIndexes := h.newestIndexesOfExistingTablesLocked()
+	isNeededForUndo := func(r Record) bool { return undoableIndexes[r.Index] }
+	tablesByIndex := map[uint64][]*tableHistory{}
+	for _, table := range displaced {
+		if !slices.ContainsFunc(table.records, isNeededForUndo) {
+			index := table.lastRecord().Index
+			tablesByIndex[index] = append(tablesByIndex[index], table)
+		}
+	}
+
+	var drops []drop
+	for index, tables := range tablesByIndex {
+		drops = append(drops, drop{index: index, tables: tables, size: h.protectedSizeLocked(index)})
+	}
+	slices.SortFunc(drops, func(a, b drop) int {
+		return cmp.Or(cmp.Compare(a.size, b.size), cmp.Compare(b.index, a.index))
+	})
+	return drops
 }
 
 // displacedTablesLocked returns the dropped tables after which more than maxBytes were dropped. Tables that were dropped by the same log
@@ -56,12 +107,12 @@ func (h *History) displacedTablesLocked(maxBytes int64) []*tableHistory {
 	var keptBytes int64
 	var lastKeptIndex uint64
 	for i, table := range dropped {
-		drop := table.lastRecord()
-		if keptBytes > maxBytes && drop.Index != lastKeptIndex {
+		record := table.lastRecord()
+		if keptBytes > maxBytes && record.Index != lastKeptIndex {
 			return dropped[i:]
 		}
-		keptBytes += drop.size()
-		lastKeptIndex = drop.Index
+		keptBytes += record.size()
+		lastKeptIndex = record.Index
 	}
 	return nil
 }

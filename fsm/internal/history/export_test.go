@@ -22,29 +22,38 @@ var (
 )
 
 // Limits are the fields of limits.
-type Limits struct{ MaxChanges, MaxOlder, MaxDropped, MaxAll int64 }
+type Limits struct{ MaxChanges, MaxOlder, MaxDropped, MaxSpared, MaxAll int64 }
 
 func (h *History) Limits() Limits {
-	return Limits{MaxChanges: h.maxChanges, MaxOlder: h.maxOlder, MaxDropped: h.maxDropped, MaxAll: h.maxAll}
+	return Limits{MaxChanges: h.maxChanges, MaxOlder: h.maxOlder, MaxDropped: h.maxDropped, MaxSpared: h.maxSpared, MaxAll: h.maxAll}
 }
 
 func (h *History) SetLimits(l Limits) {
-	h.limits = limits{maxChanges: l.MaxChanges, maxOlder: l.MaxOlder, maxDropped: l.MaxDropped, maxAll: l.MaxAll}
+	h.limits = limits{maxChanges: l.MaxChanges, maxOlder: l.MaxOlder, maxDropped: l.MaxDropped, maxSpared: l.MaxSpared, maxAll: l.MaxAll}
 }
 
 func (h *History) SetMaxChanges(size int64) { h.maxChanges = size }
 
 func (h *History) ChangesSize() int64       { return h.usage[classChange] }
 func (h *History) OlderVersionsSize() int64 { return h.usage[classOlderVersion] }
-func (h *History) TotalSize() int64         { return h.usage.total() }
+
+func (h *History) TotalSize() int64 {
+	total := int64(0)
+	for _, size := range h.usage {
+		total += size
+	}
+	return total
+}
 
 // CheckLimits returns an error if the history exceeds a limit beside tables of this many bytes.
 func (h *History) CheckLimits(tables int64) error {
 	u := h.usage
-	versions := u[classLastVersion] + u[classOlderVersion]
-	if u[classChange] > h.maxChanges || u[classChange]+u[classCache] > h.maxChanges+h.maxChanges/cacheShare ||
+	changes := u[classChange] + u[classCache]
+	lastVersionsBesideTables := max(0, u[classLastVersion]+u[classProtected]-h.maxProtected())
+	versions := lastVersionsBesideTables + u[classOlderVersion]
+	if u[classChange] > h.maxChanges || changes > h.maxChanges+h.maxChanges/cacheShare ||
 		u[classOlderVersion] > h.maxOlder || u[classProtected] > h.maxProtected() ||
-		h.maxAll > 0 && versions > 0 && tables+u.total()-u[classProtected] > h.maxAll {
+		h.maxAll > 0 && versions > 0 && tables+changes+versions > h.maxAll {
 		return fmt.Errorf("the usage is %v, and the limits are %+v", u, h.limits)
 	}
 	return nil

@@ -22,6 +22,13 @@ func (v victims) markRecordsAt(t *tableHistory, index uint64) {
 	}
 }
 
+// markRecordsBefore marks the records that a table has of log entries before index, if there are any.
+func (v victims) markRecordsBefore(t *tableHistory, index uint64) {
+	for i := range firstAfter(t.records, index-1) {
+		v.of(t)[i] = true
+	}
+}
+
 // removeLocked removes records from the history.
 func (h *History) removeLocked(v victims) {
 	if len(v) == 0 {

@@ -12,8 +12,8 @@ import (
 	"postraft/fsm/internal/history"
 )
 
-// TestHistory_Versions ensures that former versions of tables go when they are too many or do not fit beside the tables, the
-// newest one of each table last, and no small one for a large one.
+// TestHistory_Versions ensures that older versions of tables are evicted when they are too many or do not fit beside the tables, and
+// that no small one is evicted for a large one.
 func TestHistory_Versions(t *testing.T) {
 	const size = 10_100 // of an entry
 	m := newMachine(t)
@@ -37,22 +37,14 @@ func TestHistory_Versions(t *testing.T) {
 	}
 	m.put("large", "k", "v") // The last import is no longer the table's newest change, which would stay in any case.
 	m.replace("other", 60)
-	if m.knows("large", large[6]) || !m.knows("large", large[7]) {
-		t.Error("there is room for one version of the large table")
+	if m.knows("large", large[5]) || !m.knows("large", large[6]) {
+		t.Error("there is room for exactly one older version of the large table")
 	}
 	m.replace("other", 90)
-	other := m.index
-	m.put("other", "k", "v")
-	if used := m.f.History().TotalSize(); m.f.State().Size()+used > 100*size {
-		t.Errorf("the tables take %d bytes and their history %d", m.f.State().Size(), used)
+	if m.knows("large", large[6]) || !m.knows("large", large[7]) {
+		t.Error("there is room for only the last version of the large table")
 	}
-	m.replace("other", 1)
-	if !m.knows("other", other) {
-		t.Error("there is room for the version before")
-	}
-	if m.knows("large", large[7]) {
-		t.Error("there is no room for a version of the large table")
-	}
+	m.wantWithinLimits()
 	for _, index := range append(small, at) {
 		if !m.knows("small", index) {
 			t.Errorf("the small table at %d was forgotten", index)

@@ -14,6 +14,7 @@ const (
 	defaultMaxChanges = 32 << 20
 	defaultMaxOlder   = 64 << 20
 	defaultMaxDropped = 64 << 20
+	defaultMaxSpared  = 4 << 20
 
 	// maxHistory limits the history whatever memory the node has. All of it then fits into the first frame of a snapshot, whose
 	// length has 32 bits, so no snapshot has to leave anything out.
@@ -39,7 +40,8 @@ type limits struct {
 	maxChanges int64 // for classChange and classCache
 	maxOlder   int64 // for classOlderVersion
 	maxDropped int64 // for the last versions of dropped tables; see dropped.go
-	maxAll     int64 // for classProtected, and again for the other classes together with the tables; 0 means no limit
+	maxSpared  int64 // for the small dropped tables that stay beyond maxDropped
+	maxAll     int64 // for the newest changes, and again for the rest together with the tables; see versions.go. 0 means no limit
 	keepAll    bool  // no limit applies
 }
 
@@ -83,40 +85,8 @@ func (h Recorder) FinishEntry(index uint64, now time.Time) {
 	h.limitProtectedLocked(index, now)
 	h.limitChangesLocked(now)
 	h.limitCachesLocked()
-	h.limitOlderVersionsLocked()
+	h.limitOlderVersionsLocked(h.maxOlder)
 	h.fitBesideLocked(0)
-}
-
-// FitBeside evicts unprotected versions until the unprotected records fit into maxAll beside tables of this many bytes.
-func (h Recorder) FitBeside(tables int64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if !h.keepAll {
-		h.fitBesideLocked(tables)
-	}
-}
-
-func (h *History) fitBesideLocked(tables int64) {
-	total := h.usage.total()
-	excess := total - maxHistory
-	if h.maxAll > 0 {
-		excess = max(excess, tables+total-h.usage[classProtected]-h.maxAll)
-	}
-	if excess <= 0 || h.usage[classOlderVersion]+h.usage[classLastVersion] == 0 {
-		return
-	}
-	classes := []class{classOlderVersion}
-	if excess > h.usage[classOlderVersion] {
-		classes = append(classes, classLastVersion)
-	}
-	h.evictLocked(eviction{classes: classes, need: excess, byWriter: true})
-}
-
-func (h *History) limitOlderVersionsLocked() {
-	excess := h.usage[classOlderVersion] - h.maxOlder
-	if excess > 0 {
-		h.evictLocked(eviction{classes: []class{classOlderVersion}, need: excess, byWriter: true})
-	}
 }
 
 func (h *History) limitChangesLocked(now time.Time) {
@@ -148,16 +118,25 @@ type protectedSize struct {
 	size  int64
 }
 
-// limitProtectedLocked is the last resort when the newest changes of all tables together are too large. It evicts the tables
-// that were dropped long ago. If that is not enough, it evicts the largest changes and reports them as lost. The change at
-// index, which was just made, stays if it fits on its own.
+// limitProtectedLocked is the last resort when the newest changes of all tables together are too large. The spared tables of dropped.go
+// only use room that no other change needs, so they are evicted if that is enough. index is the log entry that was just applied.
 func (h *History) limitProtectedLocked(index uint64, now time.Time) {
-	limit := h.maxProtected()
-	if h.usage[classProtected] <= limit {
-		return
+	// An eviction can make a table's earlier change its newest, so one round may not be enough.
+	for h.usage[classProtected] > h.maxProtected() {
+		spared := h.displacedDropsLocked()
+		if room := h.roomForDropsLocked(spared); room >= 0 {
+			h.keepSmallestDropsLocked(spared, room)
+			continue
+		}
+		h.forgetDroppedLocked(now.Add(-recent))
+		h.evictLargestProtectedLocked(index, -h.roomForDropsLocked(h.displacedDropsLocked()))
 	}
-	h.forgetDroppedLocked(now.Add(-recent))
-	excess := h.usage[classProtected] - limit
+}
+
+// evictLargestProtectedLocked frees excess bytes of the protected changes, and reports the evicted ones as lost. The change at index stays
+// if it fits on its own.
+func (h *History) evictLargestProtectedLocked(index uint64, excess int64) {
+	limit := h.maxProtected()
 	evicted := victims{}
 	for _, change := range h.protectedBySizeLocked() {
 		if excess <= 0 && change.size-excess > limit/protectedSlack {
@@ -177,9 +156,6 @@ func (h *History) limitProtectedLocked(index uint64, now time.Time) {
 		}
 	}
 	h.removeLocked(evicted)
-	if h.usage[classProtected] > limit { // The tables' earlier changes are their newest now.
-		h.limitProtectedLocked(index, now)
-	}
 }
 
 // addUnprotectedVersionsLocked marks the unprotected versions of a table that loses its newest change. One of them would
@@ -208,19 +184,28 @@ func (h *History) forgetDroppedLocked(before time.Time) {
 // protectedBySizeLocked lists the protected changes, the largest first, and the oldest of equal ones.
 func (h *History) protectedBySizeLocked() []protectedSize {
 	list := make([]protectedSize, 0, len(h.protected))
-	for index, change := range h.protected {
-		size := int64(0)
-		for _, t := range change.tables {
-			for _, r := range recordsAt(t.records, index) {
-				if !r.ByCache() {
-					size += r.size()
-				}
-			}
-		}
-		list = append(list, protectedSize{index: index, size: size})
+	for index := range h.protected {
+		list = append(list, protectedSize{index: index, size: h.protectedSizeLocked(index)})
 	}
 	slices.SortFunc(list, func(a, b protectedSize) int {
 		return cmp.Or(cmp.Compare(b.size, a.size), cmp.Compare(a.index, b.index))
 	})
 	return list
+}
+
+// protectedSizeLocked returns the bytes that the log entry at index adds to classProtected, in all tables.
+func (h *History) protectedSizeLocked(index uint64) int64 {
+	change := h.protected[index]
+	if change == nil {
+		return 0
+	}
+	size := int64(0)
+	for _, t := range change.tables {
+		for _, r := range recordsAt(t.records, index) {
+			if !r.ByCache() {
+				size += r.size()
+			}
+		}
+	}
+	return size
 }

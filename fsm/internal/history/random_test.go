@@ -46,6 +46,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 		MaxOlder:   pick(s, []int64{0, 4000, 20_000}),
 		MaxAll:     pick(s, []int64{0, 0, 0, 6000, 30_000}),
 		MaxDropped: []int64{0, 2000, 1 << 20}[seed%3],
+		MaxSpared:  []int64{0, 3000}[seed%2],
 	})
 	s.replica.History().SetLimits(s.f.History().Limits())
 	for _, name := range simulatedTables {

@@ -24,6 +24,7 @@ func NewRecorder(maxTableBytes int64, logger *slog.Logger) Recorder {
 			maxChanges: defaultMaxChanges,
 			maxOlder:   defaultMaxOlder,
 			maxDropped: defaultMaxDropped,
+			maxSpared:  defaultMaxSpared,
 			maxAll:     maxTableBytes,
 		},
 		logger:      logger,

@@ -17,14 +17,6 @@ const (
 // A usage is how many bytes of memory the records of each class take.
 type usage [classCount]int64
 
-func (u *usage) total() int64 {
-	total := int64(0)
-	for _, size := range u {
-		total += size
-	}
-	return total
-}
-
 // A protectedChange is a log entry that is the newest change of at least one table. An undo needs all of it, so its records
 // are protected from eviction in the other tables too.
 type protectedChange struct {
