@@ -10,8 +10,8 @@ import (
 )
 
 // CacheWriteDeadline is the write deadline of a table with max-entries or expire-after that has no write-deadline, and of a
-// new table that proxywrite makes. It is short because postscreen(8) and verify(8) have a single thread, which waits for each
-// write of their cache.
+// table that verify(8) or postscreen(8) has created. It is short because a daemon does nothing else while it waits for a write to
+// its cache.
 const CacheWriteDeadline = 100 * time.Millisecond
 
 // Limits of Settings. All nodes must use the same ones, so a change needs a new level of commands (fsm.Level).
@@ -76,7 +76,8 @@ func (s Settings) IsPostfixCache() bool {
 }
 
 // MayBePostfixCache reports whether the settings have either sign of IsPostfixCache. It is also true for a block list whose entries
-// expire, and for a table of aliases that postmap(1) has created, so it is no reason to leave a table out of a backup or an edit.
+// expire, and for a table of aliases that postmap(1) has created in version 1.11 or earlier. So it is no reason to leave a table out
+// of a backup or an edit.
 func (s Settings) MayBePostfixCache() bool {
 	return s.IsCache() || s.WriteDeadline == CacheWriteDeadline
 }

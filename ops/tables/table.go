@@ -111,11 +111,7 @@ func (t *Table) Next(after []byte) (key, value []byte, found bool, err error) {
 // WriteWithin implements proxy.Table. The limit does not cancel a write; the context passed to
 // Update or Delete does.
 func (t *Table) WriteWithin() time.Duration {
-	limit := dict.CacheWriteDeadline // what Create will set
-	if table, ok := t.node.FSM().State().Table(t.name); ok {
-		limit = table.Settings.WriteWithin()
-	}
-	return t.node.WriteWithin(limit)
+	return t.node.WriteWithin(t.node.SettingsOf(t.name).WriteWithin())
 }
 
 // Kind implements dict.Reader.
@@ -175,14 +171,10 @@ func (t *Table) write(ctx context.Context, op fsm.Op) (fsm.OpStatus, error) {
 	return result.OpStatus(t.name)
 }
 
-// Create creates an empty hash table for a client of proxywrite, unless the table exists. It sets no limits, because the client may be
-// postmap(1), whose entries must stay.
+// Create creates an empty hash table for a client of proxywrite, unless the table exists. The table has no settings, because the client
+// may be postmap(1), whose entries must stay and whose writes may wait. verify(8) and postscreen(8) get their tables from package caches.
 func (t *Table) Create(ctx context.Context) error {
-	create := &fsm.Create{
-		Table:    t.name,
-		Type:     dict.TypeHash,
-		Settings: dict.Settings{WriteDeadline: dict.CacheWriteDeadline},
-	}
+	create := &fsm.Create{Table: t.name, Type: dict.TypeHash}
 	if _, err := t.node.log().ApplyIf(ctx, t.way, nil, create); err != nil {
 		return fmt.Errorf("create table %s: %w", t.name, err)
 	}

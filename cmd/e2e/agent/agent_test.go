@@ -72,7 +72,7 @@ func TestAgent_LifeAndSockets(t *testing.T) {
 	}
 
 	w := clitest.DialProxymap(t, rw)
-	// A busy machine may miss the write deadline of the new table, which applies to its creation too.
+	// The agent answers the open before it has created the table.
 	testkit.Eventually(t, "opening an approved table creates it", func() error {
 		if got := w.Ask("request", "open", "table", "raft:a", "flags", "0"); !strings.HasPrefix(got, "status=0 ") {
 			t.Fatalf("open: %s", got)
@@ -82,7 +82,6 @@ func TestAgent_LifeAndSockets(t *testing.T) {
 		}
 		return nil
 	})
-	n.OK("table", "set", "a", "--write-deadline", "off")
 	if got := w.Ask("request", "update", "table", "raft:a", "flags", "16576", "key", "k", "value", "v"); got != "status=0" {
 		t.Errorf("update: %s", got)
 	}

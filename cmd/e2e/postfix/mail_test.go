@@ -52,7 +52,7 @@ func TestMail(t *testing.T) {
 		p.settings["smtpd_recipient_restrictions"] = "check_recipient_access inline:{probed@relay.test=reject_unverified_recipient}"
 		p.settings["address_verify_cache_cleanup_interval"] = "3s"
 	})
-	// A table that proxywrite creates has a write deadline that a busy machine may miss.
+	// A cache that verify(8) creates has a write deadline that a busy machine may miss.
 	nodes[0].Must("", "table", "create", "verify")
 	lookup := func(key, want string, wantStatus int) {
 		t.Helper()
@@ -169,7 +169,7 @@ func TestMail_UpdatesAndScans(t *testing.T) {
 		t.Errorf("update on proxymap: %s, %v", status, err)
 	}
 	// An approved table that is not there is made by opening it for writing.
-	// Its write deadline, which a busy machine may miss, applies to the creation too.
+	// The agent answers the open before it has created the table.
 	testkit.Eventually(t, "the table is created", func() error {
 		if reply, err := w.Open("raft:made"); err != nil || reply[0] != kit.StatusOK {
 			t.Fatalf("open: %q, %v", reply, err)
@@ -179,7 +179,6 @@ func TestMail_UpdatesAndScans(t *testing.T) {
 		}
 		return nil
 	})
-	nodes[0].Must("", "table", "set", "made", "--write-deadline", "off")
 	if status, err := w.Update("raft:made", "a", "1"); status != kit.StatusOK || err != nil {
 		t.Errorf("update of a new table: %s, %v", status, err)
 	}

@@ -62,7 +62,7 @@ func (f *settingFlags) addTo(flags *pflag.FlagSet) {
 		durationSetter(&f.change.ExpireAfter))
 	flags.Func("write-deadline",
 		"answer Postfix's updates and deletes within this `duration`, from 10ms to 5s (default or \"off\": 100ms with "+
-			"--max-entries or --expire-after, else 5s; a table that Postfix creates starts with 100ms)",
+			"--max-entries or --expire-after, else 5s; a cache that verify or postscreen creates starts with 100ms)",
 		durationSetter(&f.change.WriteDeadline))
 	flags.Func("max-staleness",
 		"defer lookups after this `duration` without a leader, or after the node's max_staleness if that is shorter "+
