@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/internal/memory"
 	"postraft/ops/agent/internal/owner"
 	"postraft/ops/agent/internal/ownsockets"
 	"postraft/ops/agent/internal/preflight"
@@ -120,6 +121,7 @@ func (a *agent) newProxy() *proxy.Server {
 	proxyConfig := proxy.Config{
 		Tables:       proxyTables{node: a.node},
 		NoSharing:    a.fixed.NoSharedAnswers,
+		MaxMemory:    memory.RequestBuffers(a.fixed.MaxMemory),
 		Logger:       a.log,
 		PatternsFile: filepath.Join(a.fixed.RunDir, proxy.PatternsFile),
 	}

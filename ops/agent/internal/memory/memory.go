@@ -35,6 +35,22 @@ func NewBudget(memory int64, tables func() cluster.TableMemory) *budget.Budget {
 	return service.NewBudget(memory/100*budgetPercent, tables)
 }
 
+// The limit for the large buffers of Postfix's requests and replies is a fraction of the agent's memory, within these bounds.
+const (
+	requestBufferShare = 16
+	minRequestBuffers  = 4 << 20 // The largest request and its reply must fit.
+	maxRequestBuffers  = 64 << 20
+)
+
+// RequestBuffers returns proxy.Config.MaxMemory for an agent with that many bytes of memory. Zero stands for unknown memory. These
+// buffers cannot ask the budget, because a lookup must not wait for a garbage collection.
+func RequestBuffers(memory int64) int {
+	if memory == 0 {
+		return maxRequestBuffers
+	}
+	return int(min(max(memory/requestBufferShare, minRequestBuffers), maxRequestBuffers))
+}
+
 // Usable returns the lower of the setting max_memory and the limit of the host. Zero stands for unknown.
 func Usable(setting, host int64) int64 {
 	if setting == 0 || host == 0 {

@@ -101,3 +101,17 @@ func TestTuneCollector_Garbage(t *testing.T) {
 	runtime.KeepAlive(tables)
 	runtime.KeepAlive(history)
 }
+
+// TestRequestBuffers ensures that the buffers for Postfix's requests shrink with the agent's memory, but always hold the largest request.
+func TestRequestBuffers(t *testing.T) {
+	for memory, want := range map[int64]int{
+		0:         64 << 20,
+		16 << 20:  4 << 20,
+		128 << 20: 8 << 20,
+		64 << 30:  64 << 20,
+	} {
+		if got := RequestBuffers(memory); got != want {
+			t.Errorf("RequestBuffers(%d) = %d, want %d", memory, got, want)
+		}
+	}
+}
