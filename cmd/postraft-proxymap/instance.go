@@ -20,7 +20,8 @@ const postconfTimeout = 20 * time.Second
 func (s *service) askPostfix(ctx context.Context) (postcmd.Instance, error) {
 	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
 	defer cancel()
-	var overrides []string
+	// Each daemon of Postfix defines these two parameters, to which syslog_name often refers.
+	overrides := []string{"service_name=" + s.opts.Name, "process_name=" + s.opts.Process()}
 	for _, p := range s.opts.Parameters {
 		overrides = append(overrides, p.Name+"="+p.Value)
 	}

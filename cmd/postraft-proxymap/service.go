@@ -92,9 +92,7 @@ func (s *service) run() error {
 	if err != nil {
 		return err
 	}
-	if err := s.mailLog.SetFacility(s.instance.SyslogFacility); err != nil {
-		s.warn(err.Error() + ": logging to the facility mail instead; correct main.cf, or the option -o in master.cf")
-	}
+	s.configureLog()
 	s.hello, err = s.newHello(s.instance)
 	if err != nil {
 		return err

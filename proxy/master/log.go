@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"log/syslog"
@@ -16,6 +17,10 @@ const LevelFatal = slog.LevelError + 4
 
 // maxLogText is the number of bytes after which a line is cut. postlogd(8) reads datagrams of up to 4096 bytes.
 const maxLogText = 2000
+
+// reconnectPause follows a line that syslog did not take. It saves a flood of lines from trying to connect one by one, and is short because
+// the lines of that time are lost.
+const reconnectPause = 100 * time.Millisecond
 
 // facilities has the values that syslog_facility can have.
 var facilities = map[string]syslog.Priority{
@@ -41,23 +46,31 @@ var facilities = map[string]syslog.Priority{
 	"uucp":     syslog.LOG_UUCP,
 }
 
-// A Log writes lines in the format of the Postfix daemons, to syslog or to postlogd(8). Lines are lost if neither
-// is running.
+// A Log writes lines in the format of the Postfix daemons, to syslog or to postlogd(8). Lines are lost while neither is running, and
+// logging resumes when it returns.
 type Log struct {
-	Tag     string // the part before the slash, such as postfix
+	Tag     string // the part before the slash, such as postfix; after Open, only SetTag may change it
 	Process string // the part after the slash, see Options.Process
 	PID     int
 
 	PostlogPath string // datagram socket of postlogd(8); empty: use syslog
 	PostlogHost string
 
-	mu     sync.Mutex
-	syslog *syslog.Writer // guarded by mu
+	// The socket of syslog. Only tests set these fields; package syslog otherwise finds the socket of the host.
+	syslogNetwork string
+	syslogAddress string
+
+	mu          sync.Mutex      // guards Tag and the fields below
+	facility    syslog.Priority // zero means mail
+	syslog      *syslog.Writer  // nil while there is no connection
+	pausedUntil time.Time       // lines before this time are dropped without an attempt to connect
 }
 
 // Open connects to syslog, with the facility mail. It must be called before the root directory changes.
 func (l *Log) Open() {
-	l.connect(syslog.LOG_MAIL)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.connectLocked()
 }
 
 // SetFacility makes later lines go to a facility of syslog, such as "local3". After an error, the facility remains unchanged. Like Open,
@@ -67,21 +80,37 @@ func (l *Log) SetFacility(name string) error {
 	if !isKnown {
 		return fmt.Errorf("unknown syslog_facility %q", name)
 	}
-	l.connect(facility)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.facility = facility
+	l.connectLocked()
 	return nil
 }
 
-// connect replaces the connection to syslog, because package syslog cannot change the facility of an existing one.
-func (l *Log) connect(facility syslog.Priority) {
+// SetTag changes Tag for later lines. Like Open, it must be called before the root directory changes.
+func (l *Log) SetTag(tag string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.Tag = tag
+	l.connectLocked()
+}
+
+// connectLocked replaces the connection to syslog, because package syslog cannot change the facility or the tag of an existing one. A
+// failure is no error, because a host need not run syslog, and the next line tries again.
+func (l *Log) connectLocked() {
 	if l.PostlogPath != "" {
 		return
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.disconnectLocked()
+	priority := cmp.Or(l.facility, syslog.LOG_MAIL) | syslog.LOG_INFO
+	l.syslog, _ = syslog.Dial(l.syslogNetwork, l.syslogAddress, priority, l.Tag+"/"+l.Process)
+}
+
+func (l *Log) disconnectLocked() {
 	if l.syslog != nil {
 		l.syslog.Close()
+		l.syslog = nil
 	}
-	l.syslog, _ = syslog.New(facility|syslog.LOG_INFO, l.Tag+"/"+l.Process) // A host need not run syslog.
 }
 
 // Print writes one line. It blocks for as long as the receiver stalls. A timeout would lose a warning just because less important lines
@@ -101,8 +130,22 @@ func (l *Log) Print(level slog.Level, text string) {
 	defer l.mu.Unlock()
 	if l.PostlogPath != "" {
 		l.postlog(text)
-	} else if l.syslog != nil {
-		write(l.syslog, text)
+	} else {
+		l.writeSyslogLocked(write, text)
+	}
+}
+
+// writeSyslogLocked sends a line with a method of syslog.Writer, and connects first if necessary.
+func (l *Log) writeSyslogLocked(write func(*syslog.Writer, string) error, text string) {
+	if l.syslog == nil {
+		if time.Now().Before(l.pausedUntil) {
+			return
+		}
+		l.connectLocked()
+	}
+	if l.syslog == nil || write(l.syslog, text) != nil {
+		l.disconnectLocked() // The writer has tried to reconnect already, and would do so for each further line.
+		l.pausedUntil = time.Now().Add(reconnectPause)
 	}
 }
 

@@ -3,9 +3,11 @@ package master
 import (
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -47,4 +49,54 @@ func TestLog_Postlog(t *testing.T) {
 			t.Errorf("got  %q\nwant %q", text, want)
 		}
 	}
+}
+
+// TestLog_SyslogReturns ensures that a log resumes with its facility and its tag, whether syslog was down at the start or has stopped
+// later, and that it does not try to connect for each line.
+func TestLog_SyslogReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "log")
+		log := &Log{Tag: "postfix", Process: "postraft_proxymap", syslogNetwork: "unixgram", syslogAddress: path}
+		log.Open()
+		if err := log.SetFacility("local3"); err != nil {
+			t.Fatal(err)
+		}
+		log.SetTag("postfix/proxywrite")
+
+		for range 2 {
+			log.Print(slog.LevelWarn, "while syslog is down")
+			server, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			log.Print(slog.LevelWarn, "during the pause")
+			time.Sleep(reconnectPause)
+			log.Print(slog.LevelWarn, "after the pause")
+
+			const local3Warning = "<156>"
+			line := firstLine(t, server)
+			if !strings.HasPrefix(line, local3Warning) || !strings.Contains(line, " postfix/proxywrite/postraft_proxymap[") ||
+				!strings.HasSuffix(line, "]: warning: after the pause\n") {
+				t.Errorf("syslog has received %q", line)
+			}
+			server.Close()
+			if err := os.Remove(path); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+// firstLine returns the oldest datagram that a server has received. It sends one itself, so that it need not wait if there is none.
+func firstLine(t *testing.T, server *net.UnixConn) string {
+	t.Helper()
+	if _, err := server.WriteTo([]byte("no line"), server.LocalAddr()); err != nil {
+		t.Fatal(err)
+	}
+	buffer := make([]byte, 4096)
+	n, err := server.Read(buffer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(buffer[:n])
 }

@@ -29,6 +29,7 @@ type Instance struct {
 	ConfigDirectory   string
 	DaemonDirectory   string
 	SyslogFacility    string
+	SyslogName        string        // only AskPostfix sets it; empty if syslog_name is malformed
 	IPCTimeout        time.Duration // zero if ipc_timeout is malformed
 }
 
@@ -51,6 +52,10 @@ func AskPostfix(ctx context.Context, command, configDir string, overrides []stri
 	})
 	if err := cmp.Or(faults...); err != nil {
 		return Instance{}, fmt.Errorf("read the settings of Postfix: %w", err)
+	}
+	// A mistake in the name for the log must not stop the lookups.
+	if name, err := parameters.Expand("syslog_name"); err == nil {
+		instance.SyslogName = name.Text
 	}
 	return instance, nil
 }

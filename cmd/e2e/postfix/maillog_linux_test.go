@@ -201,6 +201,24 @@ func TestFrontEnd_SyslogFacility(t *testing.T) {
 	}
 }
 
+// TestFrontEnd_SyslogName ensures that the front end expands syslog_name as Postfix's daemons do, and that it still answers if it cannot.
+func TestFrontEnd_SyslogName(t *testing.T) {
+	f := newFixture(t, func(f *fixture) {
+		f.settings["mail_name"] = "relay"
+		f.addFrontEnds(
+			frontEndService{name: "expanded", chroot: "n", options: "-o syslog_name=$mail_name/$service_name"},
+			frontEndService{name: "recursive", chroot: "n", options: "-o syslog_name=$syslog_name/other"})
+	})
+	for service, tag := range map[string]string{"expanded": "relay/expanded", "recursive": "postfix"} {
+		client := f.Proxymap(service)
+		defer client.Close()
+		if status, _, err := client.Lookup("raft:of-"+service, "key"); err != nil || status != kit.StatusDeny {
+			t.Fatalf("lookup at %s: status %s, %v", service, status, err)
+		}
+		f.AwaitLog(" "+tag+"/postraft_proxymap[", "raft:of-"+service)
+	}
+}
+
 // connectOnce makes master(8) start a process of the service at a socket.
 func connectOnce(t *testing.T, socket string) {
 	conn, err := net.Dial("unix", socket)
