@@ -1,6 +1,6 @@
 package postfix
 
-// These tests share the cache of a real verify(8) as the README says, between gateways that each have their own route to the mailboxes.
+// These tests share the cache of a real verify(8) as the manual says, between gateways that each have their own route to the mailboxes.
 
 import (
 	"fmt"
