@@ -39,16 +39,12 @@ func New(a *app.App) *cobra.Command {
 privileges, Postfix or configuration. The cluster starts with one sample table, virtual_alias.
 
 With --demo, the cluster holds a small sample site: aliases, recipients, transports, access lists and some history. "postraft
-route" follows the site's own main.cf instead of this host's. The command prints a link that opens the web console already
-logged in. The link works only on this machine, and only until the command exits. A demo of three or more nodes also
-starts an agent named spare, which waits for "postraft join". If Postfix is installed, "postmap -c DIR/nI" queries node I.
+route" follows the site's own main.cf instead of this host's. The command prints a link to the web console, and commands to try.
 
-All files are in DIR: the cluster secret, the demo's postfix/main.cf, and for each node nI/data, nI/agent.log and nI/run. The
-latter has the sockets admin.sock, handoff.sock, proxymap and proxywrite, on which all raft tables are approved. Use the same
---dir again to continue with the same tables. Without --dir, the files are deleted on exit.
+All files are in DIR, and each node has its sockets in DIR/nI/run. Use the same --dir again to continue with the same tables.
+Without --dir, the files are deleted on exit.
 
-The cluster uses consecutive ports from --base-port: three for each node, or in a demo four for each node and one for the console.
-The Raft and gossip ports of each node come first, then the ports for metrics, for the API and for the console.`,
+The cluster uses consecutive ports from --base-port: three for each node, or in a demo four for each node and one for the console.`,
 		Example: `  postraft dev --demo
   postraft dev --nodes 5 --dir /tmp/trial`,
 		Args: app.ExactArgs(0),

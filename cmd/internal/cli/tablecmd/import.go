@@ -44,9 +44,8 @@ with different values. A cidr, regexp or pcre table stores its rules as written,
 skip or warn about any of them.
 
 A file named *.csv or *.tsv is read as CSV, as is any file with --format csv or another CSV flag. Its columns are key and
-value, unless the header or --columns says otherwise. The columns that were used, those that were not, and the skipped lines
-are printed on standard error. Without --columns, a file is refused if addresses or dates would not be read. Source text that
-looks like CSV is refused without --format text. For a cidr table, --value gives the result for a list of bare networks.
+value, unless the header or --columns says otherwise. The command reports which columns it has used. For a cidr table,
+--value gives the result for a list of bare networks.
 
 An import changes permanent values. Temporary entries stay in place, and the keys that remain keep their notes. The CSV columns
 note and expires set notes and add temporary entries. With --notes, the comment directly above an entry of source text
