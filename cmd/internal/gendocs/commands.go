@@ -49,18 +49,19 @@ func updateCommands(page string) (string, error) {
 	return before + beginMarker + out.String() + endMarker + after, nil
 }
 
-// writeOverview lists the top-level commands, as "postraft help" does. A command that has no entry of its own, such as "table", links to
-// that of its first subcommand.
+// writeOverview lists the top-level commands of each group. A command that has no entry of its own, such as "table", links to that of its
+// first subcommand.
 func writeOverview(out *strings.Builder, root *cobra.Command) {
-	out.WriteString("\n## Overview\n\n| Command | Purpose |\n|---|---|\n")
+	out.WriteString("\n## Overview\n\n`postraft help` gives the purpose of each command in one line.\n\n")
 	for _, group := range root.Groups() {
+		var links []string
 		for _, cmd := range root.Commands() {
-			if cmd.GroupID != group.ID {
-				continue
+			if cmd.GroupID == group.ID {
+				firstEntry := withSubcommands(cmd)[0]
+				links = append(links, fmt.Sprintf("[%s](#%s)", cmd.Name(), commandAnchor(firstEntry)))
 			}
-			firstEntry := withSubcommands(cmd)[0]
-			fmt.Fprintf(out, "| [%s](#%s) | %s |\n", cmd.Name(), commandAnchor(firstEntry), tableCell(helpToMarkdown(cmd.Short)))
 		}
+		fmt.Fprintf(out, "- %s %s\n", group.Title, strings.Join(links, ", "))
 	}
 }
 
