@@ -67,42 +67,64 @@ func (c *adoptCommand) runApply(ctx context.Context) error {
 		return err
 	}
 	defer relay.Close()
+	if c.leave {
+		return c.applyRevert(ctx, relay)
+	}
+	return c.applyMigration(ctx, relay)
+}
 
-	m, err := c.planApply(ctx, relay)
+// applyMigration lists the steps of "adopt --apply". Nothing is changed until the operator has confirmed the plan.
+func (c *adoptCommand) applyMigration(ctx context.Context, relay *adopt.Relay) error {
+	plan, err := relay.NewPlan(c.options)
 	if err != nil {
 		return err
 	}
-	if err := c.reviewPlan(ctx, relay, m); err != nil {
+	m, err := c.loadAndCompare(ctx, relay, plan)
+	if err != nil {
 		return err
 	}
-	outcome, err := c.carryOut(ctx, relay, m)
+	c.printTables(m, c.printShortTables)
+	if err := plan.CheckConflicts(); err != nil {
+		return err
+	}
+	steps, err := c.planStepsAndWatches(ctx, relay, m)
 	if err != nil {
-		for _, note := range relay.Discard(ctx, m.plan) {
+		return err
+	}
+	if err := c.confirmSteps(relay, m, steps, "Migrate this relay now?"); err != nil {
+		return err
+	}
+	outcome, err := c.copyAndSwitch(ctx, relay, m, c.importAndVerify, "as a last resort keep it out of the cluster with --except")
+	if err != nil {
+		for _, note := range relay.Discard(ctx, plan) {
 			c.Warnf("%s", note)
 		}
 		return err
 	}
-
-	m.steps.Notes = slices.Concat(m.steps.Notes, outcome.Notes, outcome.Remarks)
-	if c.leave {
-		c.findOtherInstances(ctx, m)
-		m.steps.Notes = append(m.steps.Notes, m.plan.Leftovers(ctx, c.postfix, c.stepsConfig, relay.Status.Mirrors)...)
-	}
 	return c.printApplied(m, outcome)
 }
 
-// carryOut copies the tables, and changes the configurations.
-func (c *adoptCommand) carryOut(ctx context.Context, relay *adopt.Relay, m *migration) (*adopt.Outcome, error) {
-	if err := c.copyTables(ctx, m); err != nil {
-		return nil, err
+// applyRevert lists the steps of "adopt --leave --apply". Nothing is changed until the operator has confirmed the plan.
+func (c *adoptCommand) applyRevert(ctx context.Context, relay *adopt.Relay) error {
+	m, err := c.planLeave(ctx, relay)
+	if err != nil {
+		return err
 	}
-	// A revert may have chosen another file for a table since the plan was shown.
+	c.printTables(m, c.printShortLeaveTables)
 	steps, err := relay.Steps(ctx, m.plan)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	m.steps = steps
-	return relay.Apply(ctx, m.plan, steps)
+	if err := c.confirmSteps(relay, m, steps, "Migrate this relay back to its original tables now?"); err != nil {
+		return err
+	}
+	outcome, err := c.copyAndSwitch(ctx, relay, m, c.exportCurrentEntries, "switch anyway with --force")
+	if err != nil {
+		return err
+	}
+	c.findOtherInstances(ctx, m)
+	m.steps.Notes = append(m.steps.Notes, m.plan.Leftovers(ctx, c.postfix, c.stepsConfig, relay.Status.Mirrors)...)
+	return c.printApplied(m, outcome)
 }
 
 // printText prints a line, unless the output is JSON.
@@ -112,74 +134,47 @@ func (c *adoptCommand) printText(format string, args ...any) {
 	}
 }
 
-// planApply reads the tables, and compares them with the raft tables. It changes nothing.
-func (c *adoptCommand) planApply(ctx context.Context, relay *adopt.Relay) (*migration, error) {
-	if c.leave {
-		return c.planLeave(ctx, relay)
-	}
-	plan, err := relay.NewPlan(c.options)
-	if err != nil {
-		return nil, err
-	}
-	return c.loadAndCompare(ctx, relay, plan)
-}
-
-// reviewPlan shows the plan, and returns an error unless it can and may be carried out.
-func (c *adoptCommand) reviewPlan(ctx context.Context, relay *adopt.Relay, m *migration) error {
+// printTables prints what becomes of each table. printShort prints the short form.
+func (c *adoptCommand) printTables(m *migration, printShort func(*migration)) {
 	if c.isShort() {
-		c.printShortTables(m)
+		printShort(m)
 	} else if !c.JSON {
 		c.printOverview(m)
 		c.printTableNotes(m)
 	}
-	if err := m.plan.CheckConflicts(); err != nil {
-		return err
-	}
-	steps, err := relay.Steps(ctx, m.plan)
-	if err != nil {
-		return err
-	}
-	isWatched, err := c.offerToWatch(m, steps)
-	if err != nil {
-		return err
-	}
-	if isWatched {
-		steps, err = relay.Steps(ctx, m.plan)
-		if err != nil {
-			return err
-		}
-	}
+}
+
+// confirmSteps prints the changes of the configuration, and returns an error unless they may be made.
+func (c *adoptCommand) confirmSteps(relay *adopt.Relay, m *migration, steps *adopt.Steps, question string) error {
 	if c.isShort() {
 		c.printShortChanges(m, steps)
 	} else if !c.JSON {
 		c.printChanges(m, steps)
 	}
-
 	switch {
 	case c.yes || steps.IsEmpty() && !relay.Settings.IsUnfinished():
 		return nil
 	case c.JSON:
 		return screen.NotConfirmedError()
-	case c.leave:
-		return c.Confirm("Migrate this relay back to its original tables now?")
 	default:
-		return c.Confirm("Migrate this relay now?")
+		return c.Confirm(question)
 	}
 }
 
-// offerToWatch asks a person whether the agent should watch the generated files, and reports whether it has added them to the plan.
-func (c *adoptCommand) offerToWatch(m *migration, steps *adopt.Steps) (bool, error) {
-	if c.yes || !c.IsInteractive() || len(steps.Generated) == 0 {
-		return false, nil
+// planStepsAndWatches returns the steps of a migration. It first asks a person whether the agent should watch the generated files.
+func (c *adoptCommand) planStepsAndWatches(ctx context.Context, relay *adopt.Relay, m *migration) (*adopt.Steps, error) {
+	steps, err := relay.Steps(ctx, m.plan)
+	if err != nil || c.yes || !c.IsInteractive() || len(steps.Generated) == 0 {
+		return steps, err
 	}
 	c.PrintWrapped("These tables seem to be generated by another program: " + strings.Join(steps.Generated, ", ") + ". If the agent " +
 		"watches them, Postfix keeps reading them here, and the other relays get each change. Otherwise their changes will have no effect.")
 	isAccepted, err := c.Offer("Watch these files, and let the agent read them?")
 	if err != nil || !isAccepted {
-		return false, err
+		return steps, err
 	}
 	m.plan.Options.Watch = slices.Concat(m.plan.Options.Watch, steps.Generated)
-	return true, nil
+	return relay.Steps(ctx, m.plan)
 }
 
 func (c *adoptCommand) printChanges(m *migration, steps *adopt.Steps) {
@@ -203,25 +198,17 @@ func (c *adoptCommand) printChanges(m *migration, steps *adopt.Steps) {
 	}
 }
 
-// copyTables imports the tables or writes their files, and fails unless all answers are equal.
-func (c *adoptCommand) copyTables(ctx context.Context, m *migration) error {
+// copyAndSwitch calls copyTables, and changes the configurations if all answers are equal. alternative is advice for a table that differs.
+func (c *adoptCommand) copyAndSwitch(
+	ctx context.Context, relay *adopt.Relay, m *migration, copyTables func(context.Context, *migration) error, alternative string,
+) (*adopt.Outcome, error) {
 	shownNotes := map[*adopt.Table]int{}
 	for _, table := range m.plan.Tables {
 		shownNotes[table] = len(table.Notes)
 	}
-	copyAndVerify := c.importAndVerify
-	if c.leave {
-		// The raft tables may have changed while the operator was asked.
-		if err := m.plan.CompareFiles(ctx, c.postfix, c.exportClient(m)); err != nil {
-			return err
-		}
-		m.copied = true
-		copyAndVerify = c.exportAndVerify
+	if err := copyTables(ctx, m); err != nil {
+		return nil, err
 	}
-	if err := copyAndVerify(ctx, m); err != nil {
-		return err
-	}
-
 	if c.isShort() {
 		c.printDifferences(m)
 	} else if !c.JSON {
@@ -234,15 +221,23 @@ func (c *adoptCommand) copyTables(ctx context.Context, m *migration) error {
 	}
 	for _, table := range m.plan.Shared() {
 		if !table.Check.Equal() && !c.options.Force {
-			alternative := "as a last resort keep it out of the cluster with --except"
-			if c.leave {
-				alternative = "switch anyway with --force"
-			}
-			return api.Errorf(api.NotFound, "%s and the raft table %s: %s", table.Name, table.Raft, table.Check.Failure()).
+			return nil, api.Errorf(api.NotFound, "%s and the raft table %s: %s", table.Name, table.Raft, table.Check.Failure()).
 				Advise("the configuration was not changed; correct the table and repeat the command, or %s", alternative)
 		}
 	}
-	return nil
+
+	// A revert may have chosen another file for a table since the plan was shown.
+	steps, err := relay.Steps(ctx, m.plan)
+	if err != nil {
+		return nil, err
+	}
+	m.steps = steps
+	outcome, err := relay.Apply(ctx, m.plan, steps)
+	if err != nil {
+		return nil, err
+	}
+	steps.Notes = slices.Concat(steps.Notes, outcome.Notes, outcome.Remarks)
+	return outcome, nil
 }
 
 func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error {

@@ -98,6 +98,15 @@ func (c *adoptCommand) leaveNotes(m *migration) []string {
 	}
 }
 
+// exportCurrentEntries reads the raft tables again, which may have changed while the operator was asked, and then calls exportAndVerify.
+func (c *adoptCommand) exportCurrentEntries(ctx context.Context, m *migration) error {
+	if err := m.plan.CompareFiles(ctx, c.postfix, c.exportClient(m)); err != nil {
+		return err
+	}
+	m.copied = true
+	return c.exportAndVerify(ctx, m)
+}
+
 // exportAndVerify writes the files if --yes was given, and compares their answers with those of the raft tables.
 func (c *adoptCommand) exportAndVerify(ctx context.Context, m *migration) error {
 	agent := c.exportClient(m)

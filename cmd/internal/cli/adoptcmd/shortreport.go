@@ -32,10 +32,6 @@ func (c *adoptCommand) shortName(m *migration, table *adopt.Table) string {
 
 // printShortTables prints the tables that change, and what the operator should do about any table.
 func (c *adoptCommand) printShortTables(m *migration) {
-	if c.leave {
-		c.printShortLeaveTables(m)
-		return
-	}
 	var changing []*adopt.Table
 	byDatabase := map[string]int{} // the number of tables that it keeps answering
 	covered := 0
