@@ -127,7 +127,7 @@ func describeLostMirror(target, raftTable string) Difference {
 		text := fmt.Sprintf("the mirror %s is missing, and the agent has lost its setting, so mail that needs it is deferred", target)
 		return Difference{Table: raftTable, Text: text, Impact: api.ImpactDeferred}
 	}
-	text := fmt.Sprintf("the agent has lost the setting for the mirror %s, so that file gets no more changes", target)
+	text := fmt.Sprintf("the agent has lost the setting for the mirror %s, so that file is frozen", target)
 	return Difference{Table: raftTable, Text: text, Impact: api.ImpactRejected}
 }
 
