@@ -70,3 +70,16 @@ func TestImport_AdvisesMerge(t *testing.T) {
 		t.Errorf("got %+v", refused)
 	}
 }
+
+// TestScreen_WarningBesideProgressBar ensures that a warning which arrives during an upload starts in the first column.
+func TestScreen_WarningBesideProgressBar(t *testing.T) {
+	t.Parallel()
+	d := newRelayDesk(t)
+	file := filepath.Join(d.dir, "virtual")
+	clitest.WriteFile(t, file, []byte(manyEntries(2000)+"typo@example.com ann@exmaple.com\n"))
+	screen := d.RunOnTerminal("", "table", "import", "virtual", file, "--merge").Out
+	before, _, hasWarning := strings.Cut(screen, "postraft: warning: the entry")
+	if !hasWarning || !strings.HasSuffix(before, "\r") && !strings.HasSuffix(before, "\n") {
+		t.Errorf("no line starts with the warning: %q", screen)
+	}
+}

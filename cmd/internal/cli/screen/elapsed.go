@@ -4,7 +4,6 @@ package screen
 
 import (
 	"fmt"
-	"io"
 	"sync"
 	"time"
 )
@@ -13,17 +12,16 @@ import (
 const quietPeriod = 2 * time.Second
 
 // ShowElapsed keeps a line with an activity and its duration on standard error, if that is a terminal. The caller must call stop before
-// it prints anything else.
+// it prints anything but a warning.
 func (s *Screen) ShowElapsed(activity string) (stop func()) {
 	if !IsTerminal(s.Stderr) {
 		return func() {}
 	}
-	return printElapsed(s.Stderr, activity)
+	return s.printElapsed(activity)
 }
 
 // printElapsed rewrites the line each second, until stop erases it.
-func printElapsed(terminal io.Writer, activity string) (stop func()) {
-	const eraseLine = "\r\x1b[K"
+func (s *Screen) printElapsed(activity string) (stop func()) {
 	start := time.Now()
 	stopCh := make(chan struct{})
 	var printer sync.WaitGroup
@@ -33,9 +31,10 @@ func printElapsed(terminal io.Writer, activity string) (stop func()) {
 			return
 		case <-time.After(quietPeriod):
 		}
-		defer fmt.Fprint(terminal, eraseLine)
+		defer s.status.erase(s.Stderr)
 		for {
-			fmt.Fprintf(terminal, "%s%s: %v", eraseLine, activity, time.Since(start).Round(time.Second))
+			elapsed := time.Since(start).Round(time.Second)
+			s.status.draw(func() { fmt.Fprintf(s.Stderr, "%s%s: %v", eraseLine, activity, elapsed) })
 			select {
 			case <-stopCh:
 				return

@@ -16,12 +16,31 @@ func TestPrintElapsed(t *testing.T) {
 	} {
 		testkit.Simulate(t, func(t *testing.T) {
 			var terminal strings.Builder
-			stop := printElapsed(&terminal, "checking")
+			stop := New(nil, nil, &terminal).printElapsed("checking")
 			time.Sleep(duration)
 			stop()
-			if got := strings.ReplaceAll(terminal.String(), "\r\x1b[K", "|"); got != want {
+			if got := strings.ReplaceAll(terminal.String(), eraseLine, "|"); got != want {
 				t.Errorf("after %v: %q, want %q", duration, got, want)
 			}
 		})
 	}
+}
+
+// TestPrintElapsed_Warning ensures that a warning takes the place of the duration, which then continues in the next line.
+func TestPrintElapsed_Warning(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		var terminal strings.Builder
+		s := New(nil, nil, &terminal)
+		stop := s.printElapsed("checking")
+		time.Sleep(2500 * time.Millisecond)
+		s.Warnf("first")
+		s.Warnf("second")
+		time.Sleep(time.Second)
+		stop()
+
+		const want = "|checking: 2s|postraft: warning: first\npostraft: warning: second\n|checking: 3s|"
+		if got := strings.ReplaceAll(terminal.String(), eraseLine, "|"); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
 }

@@ -20,7 +20,8 @@ const (
 
 // A Progress is a progress bar on standard error. It does nothing unless that is a terminal.
 type Progress struct {
-	bar *progressbar.ProgressBar // nil if nothing is shown
+	bar    *progressbar.ProgressBar // nil if nothing is shown
+	screen *Screen
 }
 
 // StartProgress shows a progress bar until its Finish method is called.
@@ -39,13 +40,13 @@ func (s *Screen) StartProgress(description string, total int64, unit ProgressUni
 		// With an interval, the library starts a goroutine that reads the state of the bar without its lock.
 		progressbar.OptionSetSpinnerChangeInterval(0),
 	)
-	return &Progress{bar: bar}
+	return &Progress{bar: bar, screen: s}
 }
 
 // Add advances the bar by n units.
 func (p *Progress) Add(n int) {
 	if p.bar != nil {
-		p.bar.Add(n)
+		p.screen.status.draw(func() { p.bar.Add(n) })
 	}
 }
 
@@ -58,13 +59,14 @@ func (p *Progress) Write(data []byte) (int, error) {
 // Describe replaces the text in front of the bar.
 func (p *Progress) Describe(description string) {
 	if p.bar != nil {
-		p.bar.Describe(description)
+		p.screen.status.draw(func() { p.bar.Describe(description) })
 	}
 }
 
 // Finish erases the bar.
 func (p *Progress) Finish() {
 	if p.bar != nil {
-		p.bar.Finish()
+		p.screen.status.draw(func() { p.bar.Finish() })
+		p.screen.status.erase(p.screen.Stderr)
 	}
 }

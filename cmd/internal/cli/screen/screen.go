@@ -28,6 +28,8 @@ type Screen struct {
 
 	JSON    bool // whether the result is one JSON document
 	Verbose bool // whether a terminal gets all details too
+
+	status statusLine // on Stderr
 }
 
 // New returns a screen on the standard streams of a process.
@@ -74,7 +76,7 @@ func (s *Screen) PrintBlankLine() {
 
 // Warnf prints one line on standard error.
 func (s *Screen) Warnf(format string, args ...any) {
-	PrintMessage(s.Stderr, "postraft: warning: "+fmt.Sprintf(format, args...))
+	s.status.printMessage(s.Stderr, "postraft: warning: "+fmt.Sprintf(format, args...))
 }
 
 // PrintJSON prints the document that is the result of a command with --json.

@@ -1,0 +1,49 @@
+package screen
+
+// A progress bar, or the duration of a request, is redrawn in the last line of the terminal, and the cursor stays at its end. A warning
+// can arrive meanwhile, from another goroutine. It would be appended to that line, so the line is erased first.
+
+import (
+	"fmt"
+	"io"
+	"sync"
+)
+
+// eraseLine clears the line of the cursor, and moves the cursor to its start.
+const eraseLine = "\x1b[2K\r"
+
+// A statusLine coordinates those who write to the last line of a terminal. The zero value shows nothing.
+type statusLine struct {
+	mu      sync.Mutex // guards isShown, and is held during each write to the terminal
+	isShown bool
+}
+
+// draw calls a function that writes the line.
+func (l *statusLine) draw(write func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	write()
+	l.isShown = true
+}
+
+// erase clears the line, if it is shown.
+func (l *statusLine) erase(terminal io.Writer) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.eraseLocked(terminal)
+}
+
+// printMessage prints a message in place of the line. The next draw shows the line again, below the message.
+func (l *statusLine) printMessage(terminal io.Writer, message string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.eraseLocked(terminal)
+	PrintMessage(terminal, message)
+}
+
+func (l *statusLine) eraseLocked(terminal io.Writer) {
+	if l.isShown {
+		fmt.Fprint(terminal, eraseLine)
+		l.isShown = false
+	}
+}
