@@ -42,10 +42,15 @@ First steps:
 		Example: `  postraft table import virtual_alias /etc/postfix/virtual
   postraft put virtual_alias info@example.com alice@example.com
   postraft get virtual_alias info@example.com`,
-		SilenceErrors:     true,
-		SilenceUsage:      true,
-		Args:              app.ExactArgs(0),
-		PersistentPreRunE: a.CheckGlobalFlags,
+		SilenceErrors: true,
+		SilenceUsage:  true,
+		Args:          app.ExactArgs(0),
+	}
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := cmderr.CheckFlagConflicts(cmd); err != nil {
+			return err
+		}
+		return a.CheckGlobalFlags(cmd, args)
 	}
 	wantsVersion := root.Flags().Bool("version", false, "print the version of this program")
 	root.RunE = func(cmd *cobra.Command, args []string) error {

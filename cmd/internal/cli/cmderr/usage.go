@@ -1,6 +1,6 @@
 package cmderr
 
-// This file words the errors for command lines that cannot run: an unknown command, an unknown flag, or a wrong number of arguments.
+// This file words the errors for command lines that cannot run: an unknown command or flag, conflicting flags, or a wrong number of arguments.
 // Each error ends with a hint at what the user has probably meant. Package hint knows the habits that people bring from other tools;
 // this file adds what follows from the tree of commands.
 
@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -98,7 +99,7 @@ func subcommandNames(parent *cobra.Command) []string {
 }
 
 // WrongArgumentCount returns the error for too few or too many arguments, which shows the usage of the command.
-func WrongArgumentCount(cmd *cobra.Command, args []string) error {
+func WrongArgumentCount(cmd *cobra.Command, args []string) *Usage {
 	return &Usage{
 		Text:  fmt.Sprintf("wrong number of arguments (%d); usage: %s", len(args), UsageOf(cmd)),
 		Cause: fmt.Sprintf("the usage is %q, but you gave %s", UsageOf(cmd), plural.Count(len(args), "argument", "arguments")),
@@ -133,6 +134,21 @@ func ExplainFlagError(cmd *cobra.Command, err error) error {
 		Cause: fmt.Sprintf("%q has no flag %s%s", cmd.CommandPath(), dashes, typed),
 		Hint:  hint.ForFlag(CommandName(cmd), typed, flagNames(cmd)),
 	}
+}
+
+// CheckFlagConflicts returns an error that says why two of the given flags exclude each other, if they do.
+func CheckFlagConflicts(cmd *cobra.Command) error {
+	isGiven := cmd.Flags().Changed
+	for _, conflict := range hint.Conflicts(CommandName(cmd)) {
+		position := slices.IndexFunc(conflict.Others, isGiven)
+		if isGiven(conflict.Flag) && position >= 0 {
+			return &Usage{
+				Text: fmt.Sprintf("you cannot combine --%s with --%s, because %s", conflict.Flag, conflict.Others[position], conflict.Reason),
+				Hint: conflict.Hint,
+			}
+		}
+	}
+	return nil
 }
 
 // invalidValueError says what a flag takes. The errors of pflag's own types would name Go functions instead.
