@@ -89,8 +89,8 @@ func newRequestFeatures(serviceConfig service.Config, parts requestParts) reques
 // advisers returns the advisers in the order in which a reply lists their warnings.
 func (r requestFeatures) advisers(logger *slog.Logger) []service.NewAdviser {
 	advisers := []service.NewAdviser{
-		service.WarnAfterCommit(r.reloads.Warnings),
-		service.WarnAfterCommit(r.drift.IgnoredChangeWarnings),
+		service.WarnOfChangedTables(r.reloads.Warnings),
+		service.WarnOfChangedTables(r.drift.IgnoredChangeWarnings),
 		r.reviewer.Advise,
 		helpdesk.AdviseOnEffects(r.relays),
 		helpdesk.AdviseOnClosedMailboxes(r.relays, logger),

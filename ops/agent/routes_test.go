@@ -59,12 +59,14 @@ func TestFeatures_Advisers(t *testing.T) {
 	if err != nil || len(result.Review.Problems) == 0 || len(result.Review.Notices) != 1 {
 		t.Errorf("got %+v, %v; want problems, and a notice about the closed mailbox", result.Review, err)
 	}
-	var kinds []api.WarningKind
-	for _, warning := range result.Warnings {
-		kinds = append(kinds, warning.Kind)
-	}
 	want := []api.WarningKind{api.WarnCachedRejection, api.WarnEviction, api.WarnReloadNeeded, api.WarnAdoptedFile, api.WarnFlawedEntry}
-	if !slices.Equal(kinds, want) {
-		t.Errorf("the warnings are %v, want %v", kinds, want)
+	for name, warnings := range map[string][]api.Warning{"the dry run": dryRun.Warnings, "the change": result.Warnings} {
+		var kinds []api.WarningKind
+		for _, warning := range warnings {
+			kinds = append(kinds, warning.Kind)
+		}
+		if !slices.Equal(kinds, want) {
+			t.Errorf("the warnings of %s are %v, want %v", name, kinds, want)
+		}
 	}
 }

@@ -192,6 +192,9 @@ type Preview struct {
 	Routes      []PreviewRoute `json:"routes"`
 	Refused     string         `json:"refused,omitempty"` // why the change would be refused
 
+	// Refusal has the parts of which Refused consists. Agents up to version 1.11 send only Refused.
+	Refusal *PreviewRefusal `json:"refusal,omitempty"`
+
 	// MoreDeletions has the first deletions among the MoreEntries, so that a short list can show those before the other entries.
 	MoreDeletions []PreviewEntry `json:"more_deletions,omitempty"`
 
@@ -204,6 +207,19 @@ type Preview struct {
 	// Effects says who gains and who loses mail. MoreEffects is true if not all addresses that may be affected were traced.
 	Effects     []Effect `json:"effects,omitempty"`
 	MoreEffects bool     `json:"more_effects,omitempty"`
+}
+
+// A PreviewRefusal is the Error with which a change would fail. It lacks the problems and the drift, which the dry run reports itself.
+type PreviewRefusal struct {
+	Kind    Kind    `json:"kind"`
+	Text    string  `json:"detail"`
+	Next    string  `json:"next,omitempty"`
+	Summary Summary `json:"summary,omitzero"`
+}
+
+// AsError returns the refusal as the change itself would.
+func (r *PreviewRefusal) AsError() *Error {
+	return &Error{Kind: r.Kind, Text: r.Text, Next: r.Next, Summary: r.Summary}
 }
 
 // A PreviewEntry is an entry that would change. The key of a line in a pattern table is its number.

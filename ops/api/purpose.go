@@ -12,4 +12,14 @@ type TablePurpose struct {
 
 	// IsCache is true if a daemon of Postfix, such as verify(8), keeps its cache in the table.
 	IsCache bool `json:"cache,omitzero"`
+
+	// ValidatesRecipients is true if the table has recipients, aliases or domains, so that Postfix rejects mail when it loses its entries.
+	ValidatesRecipients bool `json:"validates_recipients,omitzero"`
+
+	// IsList is true if the table only lists recipients or domains, so that Postfix ignores its values.
+	IsList bool `json:"list,omitzero"`
+
+	// These are set only for a table that does not exist: its new name, and the version in the history that would bring it back.
+	RenamedTo        string `json:"renamed_to,omitempty"`
+	VersionToRestore uint64 `json:"version_to_restore,omitzero"`
 }

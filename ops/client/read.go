@@ -31,6 +31,20 @@ func (c *Client) Purposes(ctx context.Context) ([]api.TablePurpose, error) {
 	return call[[]api.TablePurpose](ctx, c, request{path: apiPath("purposes")})
 }
 
+// Purpose says what one table is for, even if it does not exist. An agent up to version 1.11 knows nothing about such a table.
+func (c *Client) Purpose(ctx context.Context, table string) (api.TablePurpose, error) {
+	purposes, err := call[[]api.TablePurpose](ctx, c, request{path: apiPath("purposes"), query: url.Values{"table": {table}}})
+	if err != nil {
+		return api.TablePurpose{}, err
+	}
+	for _, purpose := range purposes { // An older agent lists all tables.
+		if purpose.Table == table {
+			return purpose, nil
+		}
+	}
+	return api.TablePurpose{Table: table}, nil
+}
+
 // Table describes one table. If it does not exist, the error has the kind api.NotFound.
 func (c *Client) Table(ctx context.Context, name string) (fsm.TableInfo, error) {
 	return call[fsm.TableInfo](ctx, c, request{path: apiPath("tables", name)})

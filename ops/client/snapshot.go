@@ -48,12 +48,17 @@ func (c *Client) RestoreSnapshotReport(ctx context.Context, snapshot io.Reader, 
 	return report, err
 }
 
-// DiffSnapshot reports what RestoreSnapshotReport would change.
+// DiffSnapshot is PreviewRestore without force.
 func (c *Client) DiffSnapshot(ctx context.Context, snapshot io.Reader, names []string) (api.RestoreReport, error) {
+	return c.PreviewRestore(ctx, snapshot, names, false)
+}
+
+// PreviewRestore reports what RestoreSnapshotReport would change, and whether it would be refused.
+func (c *Client) PreviewRestore(ctx context.Context, snapshot io.Reader, names []string, force bool) (api.RestoreReport, error) {
 	return call[api.RestoreReport](ctx, c, request{
 		method:   http.MethodPost,
 		path:     apiPath("snapshot", "diff"),
-		query:    url.Values{"table": names},
+		query:    url.Values{"table": names, "force": {strconv.FormatBool(force)}},
 		isDryRun: true,
 		upload:   snapshot,
 	})

@@ -78,6 +78,9 @@ func (c *Coordinator) forward(ctx context.Context, reader cluster.Server, reques
 	if answered.Sync.Review != nil {
 		result.Review = *answered.Sync.Review
 	}
+	if preview := result.Review.Preview; preview != nil && preview.Refusal != nil {
+		result.SetRefusal(onNode(reader.Name, preview.Refusal.AsError()))
+	}
 	if !request.DryRun {
 		// The next lookup on this node should see the sync. If the wait fails, the sync has been committed all the same.
 		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)

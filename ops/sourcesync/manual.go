@@ -48,7 +48,10 @@ func (s *Syncer) syncOnRequest(ctx context.Context, svc *service.Service, name s
 	began := src.begin(svc.Node().FSM().State().Index)
 	requested := s.syncHere(ctx, svc, src, opts, rows)
 	if opts.DryRun {
-		return requested.result, requested.err
+		if requested.err != nil {
+			return requested.result, requested.err
+		}
+		return service.Explain(requested.result, nil, func(refusal error) error { return explainImportError(name, refusal) })
 	}
 	if requested.err != nil {
 		src.recordManualFailure()

@@ -157,7 +157,7 @@ func (s *Syncer) Remember(table, source string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	known := c.records.read()
-	if _, wasRegistered := known.registrations[table]; wasRegistered || len(known.watchers[table]) > 0 {
+	if known.hasRecordOf(table) {
 		return false
 	}
 	known.registrations[table] = registration{Generation: 1, Source: source}
@@ -166,6 +166,24 @@ func (s *Syncer) Remember(table, source string) bool {
 		return false
 	}
 	return true
+}
+
+// WouldRemember implements service.Sources.
+func (s *Syncer) WouldRemember(table, _ string) bool {
+	c := s.coordinator.Load()
+	if _, isDefined := s.SourceOf(table); isDefined || c == nil {
+		return false
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.records.read().hasRecordOf(table)
+}
+
+// hasRecordOf reports whether a table has or has had a source, or is imported from a watched file.
+func (s *site) hasRecordOf(table string) bool {
+	_, wasRegistered := s.registrations[table]
+	return wasRegistered || len(s.watchers[table]) > 0
 }
 
 // Forget implements service.Sources.

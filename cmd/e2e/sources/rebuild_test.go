@@ -33,7 +33,10 @@ func TestSource_RebuiltCluster(t *testing.T) {
 			t.Fatalf("a restore with %q fails or misses the source: %+v", flags, r)
 		}
 	}
-	restoresSilently("--dry-run")
+	dryRun := rebuilt.Run("snapshot", "restore", backup, "--dry-run")
+	if !strings.Contains(dryRun.Err, advice) || strings.Contains(rebuilt.OK("status"), advice) {
+		t.Fatalf("the dry run does not warn of the missing source, or registers it: %+v", dryRun)
+	}
 	restoresSilently("--table", "plain")
 
 	if r := rebuilt.Run("snapshot", "restore", backup); r.Code != 0 || !strings.Contains(r.Err, advice) {
@@ -48,6 +51,7 @@ func TestSource_RebuiltCluster(t *testing.T) {
 
 	// A source that was ended on purpose does not return with an older file.
 	rebuilt.OK("source", "forget", "s")
+	restoresSilently("--dry-run")
 	restoresSilently()
 
 	testkit.Eventually(t, "an automatic snapshot file is saved", func() error {

@@ -60,7 +60,7 @@ var firstDayHints = map[int]map[string]string{
 		"adopt --dry-run":              "without --apply",
 		"get virtual a explain":        "--explain",
 		"put virtual a b, c":           "quotes",
-		"put virtual a":                "value OK",
+		"put virtual a":                "separate arguments",
 		"remove virtual a":             "postraft delete",
 		"delete virtual":               "table drop",
 		"delete virtual a b":           "--member",

@@ -70,7 +70,7 @@ func TestMisleading_Warnings(t *testing.T) {
 
 	for line, want := range map[string]string{
 		"table import virtaul - --merge":     `no relay uses the new table virtaul; you may mean "virtual"`,
-		"table import vritual - --dry-run":   `this would create the table vritual; you may mean "virtual"`,
+		"table import vritual - --dry-run":   `no relay uses the new table vritual; you may mean "virtual"`,
 		"put aliases abuse: ann@example.com": "never matches",
 		"put virtual abuse: ann@example.com": "never matches",
 		"table export --all " + d.dir:        "logins is for a table of passwords",

@@ -30,8 +30,9 @@ func TestRestore_Source(t *testing.T) {
 	n.Fails(cli.ExitUsage, refused, "table", "restore", "t", "--at-version", version)
 	n.Fails(cli.ExitUsage, refused, "snapshot", "restore", file, "--table", "t")
 	n.Finds("t", "c", "")
-	if out := n.OK("table", "restore", "t", "--at-version", version, "--dry-run"); !strings.Contains(out, "1 added") {
-		t.Errorf("dry run: %s", out)
+	dryRun := n.Run("table", "restore", "t", "--at-version", version, "--dry-run")
+	if dryRun.Code != cli.ExitOK || !strings.Contains(dryRun.Out, "1 added") || !strings.Contains(dryRun.Err, "would be refused") {
+		t.Errorf("dry run: %+v", dryRun)
 	}
 	n.OK("table", "restore", "t", "--at-version", version, "--force")
 	n.Finds("t", "c", "d")

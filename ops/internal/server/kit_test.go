@@ -88,7 +88,7 @@ func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config
 		Status:        opts.Status,
 		RequestLimits: opts.Requests,
 		Advisers: []service.NewAdviser{
-			service.WarnAfterCommit(migrations.IgnoredChangeWarnings),
+			service.WarnOfChangedTables(migrations.IgnoredChangeWarnings),
 			reviewer.Advise,
 			helpdesk.AdviseOnEffects(relays),
 			helpdesk.AdviseOnClosedMailboxes(relays, opts.Logger),

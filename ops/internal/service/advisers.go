@@ -12,7 +12,7 @@ import (
 // An Adviser follows one change through Submit, and tells the caller what to know about it. For example, one warns that a watched file
 // will overwrite the change. Guards are the same on every node, whereas the features supply most advisers.
 //
-// Submit calls its methods one at a time.
+// Whatever an adviser says about a change, it must say about the dry run too, in the same words. Submit calls its methods one at a time.
 type Adviser interface {
 	// Inspect sees each plan of the change, after the guards. The last plan is the one that is committed. Inspect must follow the rules
 	// for a guard, and can refuse the change like one.
@@ -34,11 +34,11 @@ func (Reporter) Inspect(context.Context, *tables.Plan) error { return nil }
 // Report calls the function.
 func (r Reporter) Report(ctx context.Context, result *Result) { r(ctx, result) }
 
-// WarnAfterCommit returns an adviser whose warnings depend only on which tables have changed.
-func WarnAfterCommit(warn func(changed ...string) []api.Warning) NewAdviser {
-	return func(_ *Session, opts WriteOptions) Adviser {
+// WarnOfChangedTables returns an adviser whose warnings depend only on which tables change.
+func WarnOfChangedTables(warn func(changed ...string) []api.Warning) NewAdviser {
+	return func(*Session, WriteOptions) Adviser {
 		return Reporter(func(_ context.Context, result *Result) {
-			if result.Changed && !opts.DryRun {
+			if result.Changed {
 				result.Warnings = append(result.Warnings, warn(result.Tables...)...)
 			}
 		})

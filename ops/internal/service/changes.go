@@ -46,10 +46,8 @@ func explainUndoConflict(err error) error {
 	return err
 }
 
-// RestoreTable restores the content that a table had at a raft index, and reports the counts in Result.Import. A dry run is possible
-// for a table with a source too.
+// RestoreTable restores the content that a table had at a raft index, and reports the counts in Result.Import.
 func (s *Session) RestoreTable(ctx context.Context, table string, index uint64, opts WriteOptions) (Result, error) {
-	opts.OverrideSource = opts.OverrideSource || opts.DryRun
 	return s.Submit(ctx, &tables.RestoreTable{Table: table, Index: index}, opts)
 }
 

@@ -19,12 +19,9 @@ import (
 // maxPreviewEntries is how many entries a preview lists.
 const maxPreviewEntries = 20
 
-// newPreview lists the first changes of a dry run. refusal is nil unless a safety check would refuse them.
-func newPreview(changes iter.Seq2[string, fsm.Change], refusal error) *api.Preview {
+// newPreview lists the first changes of a dry run.
+func newPreview(changes iter.Seq2[string, fsm.Change]) *api.Preview {
 	preview := &api.Preview{Entries: []api.PreviewEntry{}, Routes: []api.PreviewRoute{}}
-	if refusal != nil {
-		preview.Refused = api.ForOperator(refusal).Error()
-	}
 	for table, change := range changes {
 		AddToPreview(preview, table, change)
 	}

@@ -53,6 +53,9 @@ type Sources interface {
 	// table is then stale until a node defines a source for it, or until Forget.
 	Remember(table, source string) bool
 
+	// WouldRemember is the dry run of Remember.
+	WouldRemember(table, source string) bool
+
 	// LeaderStates returns the state of all sources in the cluster.
 	LeaderStates(ctx context.Context, node *cluster.Node) ([]api.SourceState, error)
 

@@ -20,8 +20,8 @@ import (
 // Restoring all tables is the last resort after a disaster, so it goes ahead even if sources will
 // overwrite some of them. Result.Warnings then names those.
 func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names []string, opts WriteOptions) (Result, error) {
-	isForced := opts.OverrideSource && len(names) > 0 && !opts.DryRun
-	opts.OverrideSource = opts.OverrideSource || len(names) == 0 || opts.DryRun
+	isForced := opts.OverrideSource && len(names) > 0
+	opts.OverrideSource = opts.OverrideSource || len(names) == 0
 	op := &tables.LoadSnapshot{Snapshot: snapshot, Tables: names, Memory: s.Memory()}
 	result, err := s.submitWith(ctx, op, opts, &tokenReporter{})
 	if err != nil {
@@ -33,12 +33,14 @@ func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names
 	// The usual warnings speak of the next sync or the next change of the file, but these do not wait after a restore.
 	result.Warnings = slices.DeleteFunc(result.Warnings, func(warning api.Warning) bool { return warning.Kind == api.WarnWatchedFile })
 	result.Warnings = append(result.Warnings, s.service.reimportWarnings(result.Tables)...)
-	if !isForced {
+	if !isForced || opts.DryRun {
 		result.Warnings = append(result.Warnings, s.service.resyncWarnings(result.Tables)...)
 	}
-	if !opts.DryRun {
-		result.Warnings = append(result.Warnings, s.service.rememberSources(op.Sources())...)
+	remember := s.service.sources.Remember
+	if opts.DryRun {
+		remember = s.service.sources.WouldRemember
 	}
+	result.Warnings = append(result.Warnings, lostSourceWarnings(op.Sources(), remember)...)
 	return result, nil
 }
 
@@ -74,11 +76,12 @@ func (s *Service) resyncWarnings(restored []string) []api.Warning {
 	return []api.Warning{{Kind: api.WarnSourceOwned, Table: synchronized[0], Text: subject + " the restored entries at once"}}
 }
 
-// rememberSources keeps restored tables from freezing unnoticed in a cluster that lacks their sources. It returns one warning for all.
-func (s *Service) rememberSources(sources map[string]string) []api.Warning {
+// lostSourceWarnings keeps restored tables from freezing unnoticed in a cluster that lacks their sources. It returns one warning for all
+// tables that remember accepts; see Sources.Remember.
+func lostSourceWarnings(sources map[string]string, remember func(table, source string) bool) []api.Warning {
 	var lost []string
 	for _, table := range slices.Sorted(maps.Keys(sources)) {
-		if s.sources.Remember(table, sources[table]) {
+		if remember(table, sources[table]) {
 			lost = append(lost, table)
 		}
 	}

@@ -14,7 +14,8 @@ import (
 
 // WriteOptions apply to every kind of change.
 type WriteOptions struct {
-	// DryRun evaluates the change and reports its result, but does not commit it.
+	// DryRun evaluates the change and reports its result, but does not commit it. It must not change any other option, because it has
+	// to meet the same guards and advisers as the change.
 	DryRun bool
 
 	// If is what the caller expects of the tables. If it does not hold, the error has the kind api.Changed.
@@ -59,7 +60,7 @@ type Result struct {
 	// Review has the problems that the change introduces.
 	Review api.Review
 
-	// Refusal is set only after a dry run. It is the error with which a guard would refuse the change.
+	// Refusal is set only after a dry run. It is the error with which a guard would refuse the change; see Explain.
 	Refusal error
 
 	// Preview is set only after a dry run; see tables.Plan.Preview.
@@ -144,8 +145,11 @@ func (s *Session) submitWith(ctx context.Context, op tables.Operation, opts Writ
 	result.Result = executed
 	s.replyIndex.Store(executed.ReplyIndex)
 	if opts.DryRun {
-		result.Review.Preview = newPreview(result.Preview, result.Refusal)
+		result.Review.Preview = newPreview(result.Preview)
 		fillInPermanentValues(result.Review.Preview, result.plan)
+	}
+	if result.Refusal != nil {
+		result.SetRefusal(result.Refusal)
 	}
 	for _, adviser := range advisers {
 		adviser.Report(ctx, &result)

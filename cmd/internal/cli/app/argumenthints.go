@@ -76,8 +76,8 @@ func (a *App) tableHint(cmd *cobra.Command, args []string) string {
 		tables = nil // The name may be meant as a new one, and a wrong guess would lead the user to replace or drop another table.
 	}
 	advice := hint.ForTable(args[0], tables)
-	if advice == "" && cmderr.CommandName(cmd) == "put" {
-		return "create a new one with: " + a.Suggest("table create", args[0]).String()
+	if cmderr.CommandName(cmd) == "put" {
+		return a.missingTableHint(a.purposeOf(cmd.Context(), args[0]), advice)
 	}
 	return advice
 }

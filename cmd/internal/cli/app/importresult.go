@@ -31,8 +31,8 @@ func (a *App) PrintImport(done Confirmation, reply api.ImportReply) error {
 		a.WritePreviewEntries(screen.ResultWriter(a.Stderr))
 		a.WritePreviewRoutes(screen.ResultWriter(a.Stderr))
 	}
-	if result.Refused != "" {
-		a.Warnf("without --dry-run this would be refused: %s", result.Refused)
+	if a.Review.Preview == nil && result.Refused != "" {
+		a.Review.Preview = &api.Preview{Refused: result.Refused} // The agent is too old for a preview. RunE prints the refusal.
 	}
 	if isForPerson {
 		a.PrintPreview(describePlannedImport(result))

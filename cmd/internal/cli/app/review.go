@@ -78,7 +78,6 @@ func (a *App) WarnOfProblems(review api.Review) {
 // PrintDryRun prints the result of a dry run: the document with --json, and otherwise the preview. Only a terminal gets the sentences in
 // lead; see PrintPreview.
 func (a *App) PrintDryRun(document any, lead ...string) error {
-	a.WarnOfRefusal()
 	switch {
 	case a.JSON:
 		return a.PrintJSON(document)
@@ -105,13 +104,6 @@ func (a *App) PrintPreview(lead ...string) {
 		preview = *a.Review.Preview
 	}
 	describe.PrintPreview(a.Screen, lead, preview)
-}
-
-// WarnOfRefusal says why the change of a dry run would be refused, if it would.
-func (a *App) WarnOfRefusal() {
-	if a.Review.Preview != nil && a.Review.Preview.Refused != "" {
-		a.Warnf("without --dry-run this would be refused: %s", a.Review.Preview.Refused)
-	}
 }
 
 // WritePreviewEntries writes the line TABLE<tab>KEY<tab>OLD -> NEW for each entry in the preview. Scripts parse it.

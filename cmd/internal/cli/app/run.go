@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/cmd/internal/cli/cmderr"
+	"postraft/ops/api"
 )
 
 // RunE adapts the run method of a command to cobra. It wraps each error in a cmderr.Failure, and
@@ -22,6 +23,9 @@ func (a *App) RunE(run func(ctx context.Context, args []string) error) func(*cob
 		}
 		err := run(cmd.Context(), args)
 		a.reportReview(err)
+		if IsSwitchedOn(cmd, "dry-run") {
+			a.reportRefusal(cmd, err)
+		}
 		if a.OutputError() != nil && (err == nil || cmderr.IsSilent(err)) {
 			err = a.OutputError()
 		}
@@ -35,6 +39,28 @@ func (a *App) RunE(run func(ctx context.Context, args []string) error) func(*cob
 		}
 		return failure
 	}
+}
+
+// reportRefusal says why the change of a dry run would be refused, if it would. err is the command's result.
+func (a *App) reportRefusal(cmd *cobra.Command, err error) {
+	preview := a.Review.Preview
+	if preview == nil || preview.Refused == "" {
+		return
+	}
+	refusal := api.Errorf(api.Refused, "%s", preview.Refused) // An older agent sends only the text.
+	if preview.Refusal != nil {
+		refusal = preview.Refusal.AsError()
+	}
+	if err != nil && api.ForOperator(err).Text == refusal.Text {
+		return // The dry run itself fails with this refusal, as that of "replace" can.
+	}
+
+	// These are the two forms in which the command would print the refusal as its error.
+	if !a.ShowsConfirmations() {
+		a.Warnf("without --dry-run this would be refused: %v", refusal)
+		return
+	}
+	a.Tell(cmderr.Explain(cmd, &cmderr.Failure{Err: refusal, Write: cmderr.WritePreviewed}))
 }
 
 // makesOneChange reports whether a command changes tables or tokens atomically, so that the change is either saved or not.

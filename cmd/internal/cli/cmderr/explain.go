@@ -53,6 +53,8 @@ func (e *Failure) statement(failure *api.Error) string {
 	switch e.Write {
 	case WriteSaved:
 		return "The change was saved, but " + cmp.Or(failure.Summary.Cause, "a later step has failed: "+failure.Text)
+	case WritePreviewed:
+		return withReason("Without --dry-run this would be refused", failure)
 	case WriteTried:
 		return failedWriteStatement(failure)
 	default:
@@ -96,7 +98,8 @@ type WriteState int
 
 // These are the states of a change, in their order.
 const (
-	NoWrite    WriteState = iota // the command makes no change, or its own errors say what was done
-	WriteTried                   // the kind of the error says whether the change may have been saved
+	NoWrite        WriteState = iota // the command makes no change, or its own errors say what was done
+	WritePreviewed                   // a dry run has found that the change would fail
+	WriteTried                       // the kind of the error says whether the change may have been saved
 	WriteSaved
 )

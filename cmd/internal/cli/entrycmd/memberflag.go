@@ -22,6 +22,9 @@ import (
 
 // putArgs checks the arguments of put, which has no value with --member.
 func (c *writeCommand) putArgs(cmd *cobra.Command, args []string) error {
+	if len(c.members) == 0 && len(args) == 2 {
+		return c.MissingValueError(cmd, args[0], args[1])
+	}
 	if len(c.members) == 0 {
 		return app.ExactArgs(3)(cmd, args)
 	}
@@ -68,6 +71,7 @@ func (c *writeCommand) losersOfNewAlias(ctx context.Context, table string, key [
 	var review api.Review
 	agent := c.Client()
 	agent.DryRun = true
+	agent.Warn = nil // The user has not asked for this change.
 	agent.OnReview = func(received api.Review) { review = received }
 	if err := agent.Put(ctx, table, key, []byte(strings.Join(c.members, ", ")), c.force); err != nil {
 		return nil, err

@@ -91,7 +91,6 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 		// A dry run fails in the same way as the real run would.
 		return &tables.Refusal{Reason: tables.ErrEmptyAlias, Text: result.Refused}
 	}
-	c.WarnOfRefusal()
 	if len(result.Changes) == 0 {
 		return api.Errorf(api.NotFound, "there is no entry to change").
 			Advise("search for the address with: %s", c.Suggest("find", c.request.Old))

@@ -37,12 +37,27 @@ func (c *writeCommand) addFlags(cmd *cobra.Command) {
 // finish reports the successful write that agent has just made, and waits for the other nodes if the operator has asked for that.
 func (c *writeCommand) finish(ctx context.Context, agent *client.Client, table string, key []byte) error {
 	if c.dryRun {
-		return c.PrintDryRun(app.ChangeResult{Changed: agent.Changed(), DryRun: true, Review: c.Review})
+		return c.reportDryRun(agent)
 	}
 	if err := c.reportWrite(ctx, agent, table, key); err != nil {
 		return err
 	}
 	return c.WaitAllIfRequested(ctx, agent.Index())
+}
+
+func (c *writeCommand) reportDryRun(agent *client.Client) error {
+	if err := c.PrintDryRun(app.ChangeResult{Changed: agent.Changed(), DryRun: true, Review: c.Review}); err != nil {
+		return err
+	}
+	if c.Review.Preview == nil {
+		return nil
+	}
+	for _, entry := range c.Review.Preview.Entries {
+		if entry.Old != nil && entry.New != nil && c.adviseMember(*entry.Old, *entry.New) {
+			break
+		}
+	}
+	return nil
 }
 
 func (c *writeCommand) reportWrite(ctx context.Context, agent *client.Client, table string, key []byte) error {
@@ -73,10 +88,18 @@ func (c *writeCommand) confirmChange(ctx context.Context, table string, key []by
 	}
 	done := describeWrite(table, event, time.Now())
 	c.PrintConfirmation(done.WithUndo(undoCommandForEvent(ctx, c.App, table, event)))
-
-	// Somebody who replaces "ann@example.com, bob@example.com" by "eve@example.com" may have meant to add that address.
-	isPlainPut := event.New != nil && len(c.members) == 0 && !c.onlyTemporary
-	if isPlainPut && dropsMembers(string(event.Old), string(event.New)) {
-		c.Tell("To add a recipient and keep the others, use --member.", "")
+	if event.New != nil {
+		c.adviseMember(string(event.Old), string(event.New))
 	}
+}
+
+// adviseMember points to --member if a put drops recipients, and reports whether it has done so. Somebody who replaces
+// "ann@example.com, bob@example.com" by "eve@example.com" may have meant to add that address.
+func (c *writeCommand) adviseMember(before, after string) bool {
+	isPlainPut := len(c.members) == 0 && !c.onlyTemporary
+	if !isPlainPut || !dropsMembers(before, after) {
+		return false
+	}
+	c.Tell("To add a recipient and keep the others, use --member.", "")
+	return true
 }

@@ -134,7 +134,7 @@ func ForArgumentCount(command string, count int) string {
 	case isOneOf(command, "put ban") && count > 3:
 		return howToQuote
 	case command == "put":
-		return "the table, the key and the value are separate arguments; if Postfix only checks that the key exists, use the value OK"
+		return "the table, the key and the value are separate arguments"
 	case command == "replace" && count > 2:
 		return "select a table with --table; " + howToQuote
 	case command == "get" && count == 1:

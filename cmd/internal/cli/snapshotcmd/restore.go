@@ -135,7 +135,6 @@ func (c *restoreCommand) runDry(ctx context.Context, snapshot *io.SectionReader)
 	if err != nil {
 		return err
 	}
-	c.WarnOfRefusal()
 	c.warnOfDroppedTables(ctx, report)
 	c.warnOfSideEffects(report)
 	if c.JSON {
@@ -148,7 +147,7 @@ func (c *restoreCommand) runDry(ctx context.Context, snapshot *io.SectionReader)
 func (c *restoreCommand) preview(ctx context.Context, agent *client.Client, snapshot *io.SectionReader) (api.RestoreReport, error) {
 	upload, finish := c.startUpload("comparing", snapshot)
 	defer finish()
-	return agent.DiffSnapshot(ctx, upload, c.tables)
+	return agent.PreviewRestore(ctx, upload, c.tables, c.force)
 }
 
 // startUpload returns a new reader of the whole snapshot. It advances a progress bar until finish is called.

@@ -118,7 +118,6 @@ func (c *applyCommand) print(reply api.ApplyReply) error {
 	}
 	c.warnOfDrift(reply.Drift)
 	c.warnOfHidden(reply.Applied)
-	c.WarnOfRefusal()
 	if c.JSON {
 		return c.PrintJSON(reply)
 	}

@@ -15,10 +15,17 @@ import (
 
 // warnIfMistyped warns if the table that an import creates was probably meant to be another one.
 func (c *importCommand) warnIfMistyped(ctx context.Context, table string) {
-	purposes, err := c.DetailsClient().Purposes(ctx)
+	agent := c.DetailsClient()
+	purposes, err := agent.Purposes(ctx)
 	if err != nil {
 		return // An older agent does not know the request, and the import itself has succeeded.
 	}
+	// After a dry run, the table does not exist, so the list lacks it.
+	ownPurpose, err := agent.Purpose(ctx, table)
+	if err != nil {
+		return
+	}
+	purposes = append(purposes, ownPurpose)
 	if warning := unusedTableWarning(table, c.options, purposes); warning != "" {
 		c.Warnf("%s", warning)
 	}
@@ -46,14 +53,11 @@ func unusedTableWarning(table string, options tables.ImportOptions, purposes []a
 	if options.Merge {
 		candidates = others
 	}
-	warning := "no relay uses the new table %s; %s"
-	if options.DryRun {
-		warning = "this would create the table %s; %s" // The purposes do not show whether main.cf names a missing table.
-	}
+	const warning = "no relay uses the new table %s; %s"
 	if meant := spelling.Closest(table, candidates); meant != "" {
 		return fmt.Sprintf(warning, table, hint.DidYouMean([]string{meant}))
 	}
-	if options.Merge && len(used) > 0 && !options.DryRun {
+	if options.Merge && len(used) > 0 {
 		return fmt.Sprintf(warning, table, "check its name, or add it to main.cf")
 	}
 	return ""

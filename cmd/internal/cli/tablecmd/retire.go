@@ -36,7 +36,6 @@ func (c *dropOrRenameCommand) printDryRun(agent *client.Client, sentence string,
 	if !c.PreviewsForPerson() {
 		return c.PrintDryRun(app.ChangeResult{Changed: agent.Changed(), DryRun: true, Review: c.Review})
 	}
-	c.WarnOfRefusal()
 	describe.PrintPreview(c.Screen, []string{sentence}, details)
 	return nil
 }

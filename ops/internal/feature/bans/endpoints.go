@@ -69,7 +69,7 @@ func (h handlers) changeBan(r *gate.Request, jail tables.Jail, terms *Terms) (ap
 	change := Change{Table: r.Table, Key: r.FoldedKey(), Jail: jail, Terms: terms}
 	opts := service.WriteOptions{DryRun: r.Flag("dry_run")}
 	reply, err := h.submitOrQueue(r.Context(), r.Session, change, opts)
-	if err == nil && reply.Changed && !opts.DryRun {
+	if err == nil && reply.Changed {
 		r.SetWarnings(h.delays(r.Table))
 	}
 	return reply, err

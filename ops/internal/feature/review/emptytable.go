@@ -5,7 +5,8 @@ package review
 //	relay_recipient_maps = proxy:raft:recipients
 //
 // each lookup fails while the table is missing, so Postfix defers all mail, and none is lost. Once "table create recipients" has run, each
-// lookup finds nothing, so Postfix rejects all mail.
+// lookup finds nothing, so Postfix rejects all mail. If the parameter has further tables, only the addresses of this table are rejected.
+// That deserves a warning only if the history shows that the table has had some.
 //
 // The other checks miss this danger, because they trace the entries that a change touches, and creating an empty table touches none. The
 // warning is a "notice": a sentence in the reply that, unlike a problem, never refuses the change. A new site may start with an empty table
@@ -18,6 +19,7 @@ import (
 	"strings"
 
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -32,15 +34,31 @@ func (c *Change) emptyTableNotices(ctx context.Context, plan *tables.Plan) []str
 		if !createsEmptyTable(table) {
 			continue
 		}
-		parameters := c.parametersLeftEmpty(ctx, plan, table.Name)
-		if len(parameters) == 0 {
-			continue
+		if notice := c.emptyTableNotice(ctx, plan, table.Name); notice != "" {
+			notices = append(notices, notice)
 		}
-		notices = append(notices, fmt.Sprintf(
-			"table %s is empty, so Postfix finds nothing in %s, and rejects the mail that it has deferred without the table; %s",
-			table.Name, strings.Join(parameters, " or "), c.adviceToFill(table.Name)))
 	}
 	return notices
+}
+
+// emptyTableNotice returns the notice for one new, empty table, or "" if nothing suggests that mail depends on its entries.
+func (c *Change) emptyTableNotice(ctx context.Context, plan *tables.Plan, name string) string {
+	advice := fmt.Sprintf("import its entries with: postraft table import %s FILE", name)
+	filledVersion := service.LastVersionWithEntries(c.viewer.Node.FSM(), name)
+	if filledVersion != 0 {
+		advice += fmt.Sprintf("; or restore them with: postraft table restore %s --at-version %d", name, filledVersion)
+	}
+
+	if parameters := c.parametersLeftEmpty(ctx, plan, name); len(parameters) > 0 {
+		return fmt.Sprintf("table %s is empty, so Postfix finds nothing in %s, and rejects the mail that it has deferred without the table; %s",
+			name, strings.Join(parameters, " or "), advice)
+	}
+	uses := c.reviewer.config.Site.View(ctx).Uses(name)
+	if filledVersion != 0 && len(uses) > 0 && catalog.ValidatesRecipients(uses...) {
+		return fmt.Sprintf("table %s is empty, although it has had entries, so Postfix rejects or misroutes the mail that depends on those; %s",
+			name, advice)
+	}
+	return ""
 }
 
 // createsEmptyTable reports whether a change creates its table, and puts no entry into it.
@@ -84,19 +102,4 @@ func (c *Change) parametersLeftEmpty(ctx context.Context, plan *tables.Plan, new
 // rejectsUnlisted reports whether Postfix rejects or bounces mail if no table of the parameter lists the address or the domain.
 func rejectsUnlisted(parameter catalog.Entry) bool {
 	return parameter.Miss == catalog.RejectsRecipient || parameter.Role == catalog.Domains || parameter.Role == catalog.LocalAliases
-}
-
-// adviceToFill says how to give a missing table its entries. It always suggests an import. If the history has an earlier version
-// with entries, as after a drop, it also suggests restoring the newest one.
-func (c *Change) adviceToFill(name string) string {
-	advice := fmt.Sprintf("import its entries with: postraft table import %s FILE", name)
-	machine := c.viewer.Node.FSM()
-	versions, _ := machine.History().Versions(machine.State(), name)
-	for _, version := range slices.Backward(versions) {
-		earlier := version.Before
-		if earlier != nil && earlier.Len() > 0 {
-			return fmt.Sprintf("%s; or restore them with: postraft table restore %s --at-version %d", advice, name, earlier.Version)
-		}
-	}
-	return advice
 }

@@ -101,3 +101,30 @@ func onlyNotice(t *testing.T, review api.Review) string {
 	}
 	return review.Notices[0]
 }
+
+// TestChange_EmptyTableBesideOthers ensures that a table which has had recipients, aliases or domains gets the notice even if its
+// parameter has further tables, and that a table of another kind does not.
+func TestChange_EmptyTableBesideOthers(t *testing.T) {
+	const mainCF = `relay_recipient_maps = proxy:raft:recipients proxy:raft:partners
+virtual_alias_maps = texthash:$config_directory/virtual proxy:raft:more_aliases
+relay_domains = example.com proxy:raft:more_domains
+sender_bcc_maps = proxy:raft:bcc_copies
+`
+	testkit.Simulate(t, func(t *testing.T) {
+		receiver := startRelays(t, mainCF)[0]
+		for table, wantsNotice := range map[string]bool{
+			"partners":       true,
+			"more_aliases":   true,
+			"more_domains":   true,
+			"bcc_copies":     false,
+			"not_in_main_cf": false,
+		} {
+			receiver.submit(&tables.ImportTable{Table: table, Entries: opstest.Pairs("example.org", "OK")})
+			opstest.Alter(t, tables.Node{Node: receiver.node.Node}, &fsm.Drop{Table: table})
+			notices := strings.Join(receiver.submit(createTable(table)).Notices, "\n")
+			if strings.Contains(notices, "table restore "+table) != wantsNotice {
+				t.Errorf("%s: got the notices %q; should they suggest a restore? %t", table, notices, wantsNotice)
+			}
+		}
+	})
+}

@@ -38,8 +38,7 @@ func submitSnapshot(r *gate.Request, dryRun bool) (api.RestoreReport, error) {
 	if err != nil {
 		return api.RestoreReport{}, err
 	}
-	// A refusal for problems is part of the report, which lists them.
-	if result.Refusal != nil && api.Classify(result.Refusal).Reason != api.ReasonProblems {
+	if result.Refusal != nil && !yieldsToForce(result.Refusal) {
 		return api.RestoreReport{}, result.Refusal
 	}
 	r.SetWarnings(result.Warnings)
@@ -51,4 +50,10 @@ func submitSnapshot(r *gate.Request, dryRun bool) (api.RestoreReport, error) {
 		Tokens:  result.Tokens,
 		Review:  result.Review,
 	}, nil
+}
+
+// yieldsToForce reports whether a forced restore would overcome a refusal. A dry run has such a refusal in its report, and fails for others.
+func yieldsToForce(refusal error) bool {
+	reason := api.Classify(refusal).Reason
+	return reason == api.ReasonProblems || reason == api.ReasonSourceOwned
 }

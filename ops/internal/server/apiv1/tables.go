@@ -26,9 +26,16 @@ func listTables(r *gate.Request) ([]fsm.TableInfo, error) {
 	return r.Session.Tables(r.Context())
 }
 
-// listPurposes says what the tables that the caller may read are for.
+// listPurposes says what the tables that the caller may read are for, or only the table in the query, which need not exist.
 func listPurposes(r *gate.Request) ([]api.TablePurpose, error) {
-	return r.Session.Purposes(r.Context())
+	if r.Query("table") == "" {
+		return r.Session.Purposes(r.Context())
+	}
+	purpose, err := r.Session.Purpose(r.Context(), r.Query("table"))
+	if err != nil {
+		return nil, err
+	}
+	return []api.TablePurpose{purpose}, nil
 }
 
 // getTable describes a table, or exports it if the request asks for source text or CSV.
@@ -78,7 +85,7 @@ func getTable(r *gate.Request) error {
 // importTable replaces a table with the body, which is an entry stream, source text or CSV.
 func importTable(r *gate.Request) (api.ImportReply, error) {
 	request := service.NewImportRequest(r.Table, importOptions(r))
-	request.OverrideSource = request.Options.Force || request.DryRun
+	request.OverrideSource = request.Options.Force
 	if condition, ok := preconditionOf(r); ok {
 		request.If = tables.IfContent(r.Table, condition.holdsForTable)
 	}
@@ -90,40 +97,22 @@ func importTable(r *gate.Request) (api.ImportReply, error) {
 	} else {
 		result, reading, err = importText(r, request)
 	}
+	result, err = service.Explain(result, err, func(err error) error { return explainImportRefusal(r, err) })
 	if err != nil {
-		return api.ImportReply{}, withMergeAdvice(err)
+		return api.ImportReply{}, err
 	}
 
 	for _, warning := range result.Warnings {
-		if warning.Kind == api.WarnFlawedEntry || warning.Kind == api.WarnCachedRejection || warning.Kind == api.WarnAdoptedFile {
+		switch {
+		case warning.Kind == api.WarnAdoptedFile && request.DryRun:
+			// "postraft adopt" compares its files with dry runs, and prints their warnings, but it has no change in mind.
+			result.Review.Notices = append(result.Review.Notices, warning.String())
+		case warning.Kind == api.WarnAdoptedFile, warning.Kind == api.WarnFlawedEntry, warning.Kind == api.WarnCachedRejection:
 			r.SetWarnings([]api.Warning{warning})
 		}
 	}
 	setImportETag(r, result.Import.Version)
 	return api.ImportReply{ImportResult: result.ImportReport(), Reading: reading, Review: result.Review}, nil
-}
-
-// withMergeAdvice improves the advice for an import that would delete too much. Its file often has only the new entries, and forcing it
-// would then empty the table.
-func withMergeAdvice(err error) error {
-	refusal := api.Classify(err)
-	var harmless, forced string
-	switch {
-	case refusal.Reason != api.ReasonRemovalLimit:
-		return err
-	case refusal.Subject.IsEmpty:
-		harmless = "the input has no entries, so check what has produced it"
-		forced = "only to empty the table, use --force"
-	case dict.IsPattern(refusal.Subject.Type):
-		harmless = "an import replaces all rules, so add yours to the output of: postraft table export " + refusal.Subject.Table
-		forced = "only to delete the others, use --force"
-	default:
-		harmless = "to add the entries and keep the others, import with --merge"
-		forced = "only to delete the others, use --force"
-	}
-	advised := refusal.AdviseUnchanged("%s; %s, or raise the limit: %s", harmless, forced, api.RaiseRemovalLimit(refusal.Subject))
-	advised.Summary.Hint = harmless + "; " + forced
-	return advised
 }
 
 func importText(r *gate.Request, request service.ImportRequest) (service.Result, api.Reading, error) {

@@ -1,0 +1,102 @@
+package tables
+
+// These tests check the hints of "postraft put" that depend on what Postfix uses the table for.
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
+)
+
+// startSiteWithoutTables starts an agent whose Postfix uses a table of each kind. None of them exists yet.
+func startSiteWithoutTables(t *testing.T) *clitest.Node {
+	const mainCF = `compatibility_level = 3.6
+myhostname = mx.example.com
+mydestination =
+alias_maps =
+local_recipient_maps =
+relay_domains = proxy:raft:domains
+relay_recipient_maps = proxy:raft:recipients
+virtual_alias_maps = proxy:raft:aliases
+virtual_mailbox_maps = proxy:raft:mailboxes
+transport_maps = proxy:raft:transport
+smtpd_sender_restrictions = check_sender_access proxy:raft:senders
+`
+	kit.NeedPostfixCommands(t)
+	dir := kit.ShortDir(t)
+	writeOldFile(t, filepath.Join(dir, "main.cf"), mainCF)
+	writeOldFile(t, filepath.Join(dir, "master.cf"), mailSiteMasterCF)
+	return clitest.StartAgent(t, "--postfix-config", dir)
+}
+
+// TestHints_MissingTable ensures that put never advises an empty table where Postfix would then reject mail.
+func TestHints_MissingTable(t *testing.T) {
+	t.Parallel()
+	n := startSiteWithoutTables(t)
+	adviceOfPut := func(table string) string {
+		result := n.Run("put", table, "key@example.com", "OK")
+		n.Failed(result, cli.ExitData, nil, "put", table)
+		command := regexp.MustCompile(`postraft (table (create|import|restore|rename) [^;\n]*)`).FindStringSubmatch(result.Err)
+		if command == nil {
+			t.Fatalf("put %s advises no command: %s", table, result.Err)
+		}
+		return command[1]
+	}
+
+	n.Must("a 1\n", "table", "import", "aliases2", "-") // A similar name must not hide that Postfix needs "aliases".
+	for table, want := range map[string]string{
+		"domains":    "table import domains FILE",
+		"recipients": "table import recipients FILE",
+		"aliases":    "table import aliases FILE",
+		"transport":  "table create transport",
+		"senders":    "table create senders",
+		"unused":     "table create unused",
+	} {
+		if got := adviceOfPut(table); !strings.HasPrefix(got, want) {
+			t.Errorf("put %s advises %q, want %q", table, got, want)
+		}
+	}
+
+	for _, loss := range []struct {
+		table    string
+		commands []string
+	}{
+		{table: "senders", commands: []string{"table drop senders"}},
+		{table: "recipients", commands: []string{"table drop recipients"}},
+		{table: "recipients", commands: []string{"table drop recipients", "table create recipients", "table drop recipients"}},
+		{table: "recipients", commands: []string{"table rename recipients users"}},
+	} {
+		n.Must("ann@example.com OK\n", "table", "import", loss.table, "-")
+		for _, command := range loss.commands {
+			n.Must("", strings.Fields(command)...)
+		}
+		n.Must("", strings.Fields(adviceOfPut(loss.table))...)
+		n.Finds(loss.table, "ann@example.com", "OK")
+	}
+}
+
+// TestHints_MissingValue ensures that put suggests the value OK only where Postfix ignores the value.
+func TestHints_MissingValue(t *testing.T) {
+	t.Parallel()
+	n := startSiteWithoutTables(t)
+	for table, wantsOK := range map[string]bool{
+		"domains":    true,
+		"recipients": true,
+		"aliases":    false,
+		"mailboxes":  false,
+		"transport":  false,
+		"senders":    false,
+		"unused":     false,
+	} {
+		n.Must("", "table", "create", table)
+		result := n.Run("put", table, "key@example.com")
+		if result.Code != cli.ExitUsage || strings.Contains(result.Err, "value OK") != wantsOK {
+			t.Errorf("put %s: got %+v; should it suggest OK? %t", table, result, wantsOK)
+		}
+	}
+}
