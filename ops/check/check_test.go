@@ -49,6 +49,22 @@ func TestSite_MissingTable(t *testing.T) {
 	}
 }
 
+// TestSite_DroppedMirror ensures that the drop of a table is said to defer mail only if Postfix reads the table itself, and not its mirror.
+func TestSite_DroppedMirror(t *testing.T) {
+	opened, tables := checktest.Site{}.Open(t)
+	for table, want := range map[string]string{"senders": "defers mail", "local": "keeps its last entries"} {
+		report := opened.Review(t.Context(), check.Change{
+			Before:  tables.Table,
+			After:   tables.Table,
+			Dropped: map[string]bool{table: true},
+			Entries: map[string]iter.Seq[fsm.Change]{table: nil},
+		})
+		if len(report.Problems) != 1 || !strings.Contains(report.Problems[0].Message, want) {
+			t.Errorf("dropping %s: got %v, want one problem with %q", table, report.Problems, want)
+		}
+	}
+}
+
 // TestReview_RestrictedCaller ensures that a report names no entry that the caller may not see.
 func TestReview_RestrictedCaller(t *testing.T) {
 	s := checktest.Site{Sees: func(_, key string) bool { return strings.HasSuffix(key, "@example.com") }}

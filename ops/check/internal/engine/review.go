@@ -192,15 +192,17 @@ func (c *checker) noteExampleAddress(e model.Entry, uses model.Uses) {
 
 // checkDropped reports a table that is about to disappear, if Postfix needs it.
 func (c *checker) checkDropped(table string) {
-	parameter := c.ParameterThatNeeds(table)
-	if parameter == "" {
+	problem := api.Problem{Kind: api.MissingTable, Table: table, Hint: "change main.cf on every relay first"}
+	needing := c.ParameterThatNeeds(table)
+	mirroring := c.ParameterThatMirrors(table)
+	switch {
+	case needing != "":
+		problem.Message = fmt.Sprintf("%s in %s/main.cf needs the table, so Postfix defers mail without it", needing, c.Config.Dir())
+	case mirroring != "":
+		problem.Message = fmt.Sprintf("%s in %s/main.cf reads a mirror of the table, which keeps its last entries and gets no more changes",
+			mirroring, c.Config.Dir())
+	default:
 		return
-	}
-	problem := api.Problem{
-		Kind:    api.MissingTable,
-		Table:   table,
-		Message: fmt.Sprintf("%s in %s/main.cf needs the table, so Postfix defers mail without it", parameter, c.Config.Dir()),
-		Hint:    "change main.cf on every relay first",
 	}
 	c.AddProblem(problem)
 }

@@ -72,11 +72,26 @@ func (i *Instance) TableNames() []string {
 	return slices.Clone(i.names)
 }
 
+// IsMirror reports whether a table, as main.cf names it, is a local file with the content of a raft table.
+func (i *Instance) IsMirror(table string) bool {
+	return i.RaftTable(table) != "" && table == dict.TrimProxy(table) && !strings.HasPrefix(table, dict.RaftType+":")
+}
+
+// ParameterThatMirrors returns a parameter that reads the mirror of a raft table, or "" if there is none.
+func (i *Instance) ParameterThatMirrors(table string) string {
+	for _, u := range i.Uses[table] {
+		if i.IsMirror(u.Table) {
+			return u.Parameter
+		}
+	}
+	return ""
+}
+
 // ParameterThatNeeds returns a parameter whose lookups fail without a raft table, or "" if there is none.
 func (i *Instance) ParameterThatNeeds(table string) string {
 	for _, u := range i.Uses[table] {
-		// A daemon creates its cache when it needs one.
-		if !u.Write {
+		// A daemon creates its cache when it needs one, and a mirror outlasts its table.
+		if !u.Write && !i.IsMirror(u.Table) {
 			return u.Parameter
 		}
 	}

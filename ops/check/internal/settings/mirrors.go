@@ -49,7 +49,7 @@ func misplacedMirrors(inst *model.Instance) []mirrorFinding {
 	var faults []mirrorFinding
 	for _, name := range inst.TableNames() {
 		for _, u := range inst.Uses[name] {
-			if !isMirror(inst, u.Table) {
+			if !inst.IsMirror(u.Table) {
 				continue
 			}
 			decidesAcceptance := u.Role == catalog.Recipients || u.Role == catalog.Domains
@@ -102,9 +102,4 @@ func commandOf(entry catalog.Entry) string {
 		}
 	}
 	return ""
-}
-
-// isMirror reports whether a table, as main.cf names it, is a local file with the content of a raft table.
-func isMirror(inst *model.Instance, table string) bool {
-	return inst.RaftTable(table) != "" && table == dict.TrimProxy(table) && !strings.HasPrefix(table, dict.RaftType+":")
 }
