@@ -1,8 +1,8 @@
 package cmderr
 
-// This file words the errors for command lines that cannot run: an unknown command or flag, conflicting flags, or a wrong number of arguments.
-// Each error ends with a hint at what the user has probably meant. Package hint knows the habits that people bring from other tools;
-// this file adds what follows from the tree of commands.
+// This file words the errors for command lines that cannot run: an unknown command or flag, conflicting flags, or a wrong number of
+// arguments. Each error ends with a hint at what the user has probably meant. Package hint knows the habits that people bring from other
+// tools; this file adds what follows from the tree of commands.
 
 import (
 	"cmp"

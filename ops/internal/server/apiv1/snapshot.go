@@ -52,7 +52,7 @@ func submitSnapshot(r *gate.Request, dryRun bool) (api.RestoreReport, error) {
 	}, nil
 }
 
-// yieldsToForce reports whether a forced restore would overcome a refusal. A dry run has such a refusal in its report, and fails for others.
+// yieldsToForce reports whether a forced restore would overcome a refusal. A dry run reports such a refusal, and fails for others.
 func yieldsToForce(refusal error) bool {
 	reason := api.Classify(refusal).Reason
 	return reason == api.ReasonProblems || reason == api.ReasonSourceOwned
