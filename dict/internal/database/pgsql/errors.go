@@ -38,7 +38,27 @@ func isRefusal(err error, hasFailedProof bool) bool {
 	if state == protocolViolation {
 		return hasFailedProof
 	}
-	return strings.HasPrefix(state, invalidAuthorizationClass) || state == insufficientPrivilege
+	if state == insufficientPrivilege {
+		return !isFileAccessError(err)
+	}
+	return strings.HasPrefix(state, invalidAuthorizationClass)
+}
+
+// isFileAccessError reports whether the server has failed to use one of its own files, for example because its disk has become read-only.
+//
+// PostgreSQL reports EROFS, EACCES and EPERM with the same code as a missing privilege, and it translates its messages. But each error
+// also names the source file and the function that have raised it. A place that is not listed here counts as a check of privileges.
+func isFileAccessError(err error) bool {
+	answer, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return false
+	}
+	storageFiles := []string{"md.c", "fd.c", "buffile.c", "relmapper.c", "slru.c", "xlog.c", "dsm_impl.c"}
+
+	// The source files of these functions also check privileges. For example, InitPostgres opens the directory of the database, whereas
+	// CheckMyDatabase, which is beside it, checks the privilege CONNECT.
+	storageFunctions := []string{"InitPostgres", "ValidatePgVersion", "internal_load_library"}
+	return slices.Contains(storageFiles, answer.File) || slices.Contains(storageFunctions, answer.Routine)
 }
 
 // A handshakeLog remembers the connections of one login, which may be several: with and without TLS, and to each host of a URI.

@@ -17,6 +17,8 @@ import (
 // A failingLogin says how a server ends a login.
 type failingLogin struct {
 	code         string
+	file         string // the source file of the server that raises the error
+	routine      string // the function in that file
 	asksPassword bool
 	asksProof    bool
 	confirmsIt   bool
@@ -40,7 +42,7 @@ func (l failingLogin) serve(client net.Conn) {
 	if l.confirmsIt {
 		backend.Send(&pgproto3.AuthenticationOk{})
 	}
-	backend.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: l.code})
+	backend.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: l.code, File: l.file, Routine: l.routine})
 	backend.Flush()
 }
 
@@ -61,7 +63,8 @@ func askProof(backend *pgproto3.Backend) {
 	backend.Receive()
 }
 
-// TestOpen_Refusals ensures that only a failure which needs a correction is a refusal, although PgBouncer uses one code for all.
+// TestOpen_Refusals ensures that only a failure which needs a correction is a refusal, although PgBouncer uses one code for all, and
+// PostgreSQL uses one for missing privileges and for files that it cannot open.
 func TestOpen_Refusals(t *testing.T) {
 	tests := map[string]struct {
 		login failingLogin
@@ -75,6 +78,14 @@ func TestOpen_Refusals(t *testing.T) {
 		"a pooler has too many clients": {login: failingLogin{code: "08P01"}},
 		"a pooler has no server":        {login: failingLogin{code: "08P01", asksPassword: true, confirmsIt: true}},
 		"the server is starting":        {login: failingLogin{code: "57P03"}},
+
+		"CONNECT is revoked":          {login: failingLogin{code: "42501", file: "postinit.c", routine: "CheckMyDatabase"}, want: true},
+		"a parameter may not be set":  {login: failingLogin{code: "42501", file: "guc.c", routine: "set_config_option_ext"}, want: true},
+		"a role may not be assumed":   {login: failingLogin{code: "42501", file: "miscinit.c", routine: "SetSessionAuthorization"}, want: true},
+		"the disk is read-only":       {login: failingLogin{code: "42501", file: "md.c", routine: "mdopenfork"}},
+		"a file map is unreadable":    {login: failingLogin{code: "42501", file: "relmapper.c", routine: "load_relmap_file"}},
+		"PG_VERSION is unreadable":    {login: failingLogin{code: "42501", file: "miscinit.c", routine: "ValidatePgVersion"}},
+		"a directory is inaccessible": {login: failingLogin{code: "42501", file: "postinit.c", routine: "InitPostgres"}},
 	}
 	for name, test := range tests {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
