@@ -96,6 +96,9 @@ type State struct {
 	IsFinished bool   // the copy has been filled
 	Incomplete string // why the copy answers only the keys that it has asked; empty if it answers others too
 	ControlKey string // a key for which Postfix has to contact the server
+
+	// IsRefilling says that a finished copy lacks some answers until they have been looked up again, as after an upgrade of Postfix.
+	IsRefilling bool
 }
 
 // State returns the state of the copy in one version of the raft tables.
@@ -106,7 +109,12 @@ func (c Copy) State(tables stale.Tables) State {
 	if header.Definition == "" || header.Definition != c.Definition {
 		return State{}
 	}
-	return State{IsFinished: header.Incomplete != copytable.Unfinished, Incomplete: header.Incomplete, ControlKey: header.ControlKey}
+	return State{
+		IsFinished:  header.Incomplete != copytable.Unfinished,
+		Incomplete:  header.Incomplete,
+		ControlKey:  header.ControlKey,
+		IsRefilling: header.Rule != nil && header.Rule.IsRefilling,
+	}
 }
 
 // SampleNames returns some addresses and domains of the site. They come from the rows of the database, and not from the answers of the copy.

@@ -86,6 +86,9 @@ type Lookup struct {
 	Shape        queryshape.Shape
 	IsRepeatable bool // it only reads, so that running it twice gives the same answer and has no effect
 
+	// DependsOnEncoding says that the text may mean something else in another encoding of the session, even for a key in ASCII.
+	DependsOnEncoding bool
+
 	// Definition has every setting of the driver that can change an answer, and none that only says how to connect. Its digest is
 	// stored in the fallback copy, so any change of its form makes all existing copies start again.
 	Definition []string

@@ -24,9 +24,12 @@ type Query struct {
 	// Definition is stored in the copy. When it changes, the copy starts afresh.
 	Definition string
 
-	// Encoding is conn.Table.DefaultEncoding. When it changes, all probes are asked again. It depends on the version of Postfix, and so
-	// cannot be a part of Definition, which must be equal on all relays that share the copy.
+	// Encoding is conn.Table.DefaultEncoding. When it changes, the probes that it can affect are asked again. It depends on the version of
+	// Postfix, and so cannot be a part of Definition, which must be equal on all relays that share the copy.
 	Encoding string
+
+	// DependsOnEncoding says that Encoding can affect every probe, for example because the text of the query has an umlaut.
+	DependsOnEncoding bool
 
 	// Domains are the names in the setting "domain", outside of which Postfix asks the server nothing.
 	Domains []string

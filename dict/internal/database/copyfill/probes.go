@@ -5,9 +5,12 @@ package copyfill
 // answers that the copy already has.
 //
 // Each stored answer has a proof, which is a hash of the probe, the answer and the rows that can affect it. A probe whose proof still matches
-// the rows needs no lookup. Any other is pending.
+// the rows needs no lookup. Any other is pending, and so is one whose answer may differ because Postfix now uses another encoding.
 
 import (
+	"strings"
+
+	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/dict/internal/database/copytable"
 )
@@ -21,7 +24,7 @@ func (u *update) listProbes(choose keyChooser) error {
 	memory := u.job.Memory.Sibling()
 	defer memory.Release()
 
-	if !u.haveTypesChanged() && !u.hasEncodingChanged() {
+	if !u.haveTypesChanged() {
 		u.oldProofs = u.entries.storedSet(copytable.ProofsPrefix)
 	}
 	choose(u.job, u.rule, u.words, func(key string) { u.addProbeFor(key, memory) })
@@ -36,11 +39,29 @@ func (u *update) haveTypesChanged() bool {
 	return previous != nil && !u.entries.isFromRelease16() && previous.ColumnTypes != u.rule.ColumnTypes
 }
 
-// hasEncodingChanged reports whether the stored answers may have been given in another encoding, as after an upgrade of Postfix. The server
-// then reads the same key as other characters, so none of them is valid.
+// hasEncodingChanged reports whether the stored answers may have been given in another encoding, as after an upgrade of Postfix.
 func (u *update) hasEncodingChanged() bool {
 	previous := u.entries.previous.Rule
 	return previous != nil && previous.Encoding != u.rule.Encoding
+}
+
+// dependsOnEncoding reports whether the server may give another answer for a key in another encoding. All encodings agree on ASCII, but
+// the bytes of jörg@example.com are other letters in LATIN1 than in UTF-8.
+func dependsOnEncoding(query Query, key string, answer copytable.Answer) bool {
+	if query.DependsOnEncoding || !dict.IsASCII([]byte(key)) || !dict.IsASCII([]byte(answer.Value)) {
+		return true
+	}
+	// If the encoding lacks a letter of the result, PostgreSQL fails the lookup, and MySQL returns a question mark in its place.
+	return answer.Status == copytable.Unknown || strings.Contains(answer.Value, "?")
+}
+
+// isRefilling reports whether a finished copy still lacks answers that a change of the encoding or of a column's type has made invalid.
+// unasked are the pending probes that the budget has not reached.
+func (u *update) isRefilling(unasked []copytable.Probe) bool {
+	if u.entries.startsAfresh() || !u.entries.isStoredCopyFinished() || len(unasked) == 0 {
+		return false
+	}
+	return u.hasEncodingChanged() || u.haveTypesChanged() || u.entries.previous.Rule.IsRefilling
 }
 
 // addProbeFor lists the probe that has the answer for a key.
@@ -58,7 +79,8 @@ func (u *update) addProbeFor(key string, memory *budget.Reservation) {
 
 	answer := u.entries.answer(probe.Key)
 	proof := probe.Proof(answer)
-	if !u.oldProofs.Contains(proof) {
+	isInOtherEncoding := u.hasEncodingChanged() && dependsOnEncoding(u.job.Query, probe.Key, copytable.Decode(answer))
+	if isInOtherEncoding || !u.oldProofs.Contains(proof) {
 		u.proofs[probe.Position()] = noProof
 		u.pending = append(u.pending, probe)
 		return

@@ -106,6 +106,7 @@ func updateWith(job Job, choose keyChooser) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	u.rule.IsRefilling = u.isRefilling(unasked)
 	result := u.summarize(unasked, renewedSpan)
 	result.Challenge = challenge
 	result.Pending += challenge.left

@@ -57,6 +57,10 @@ type Rule struct {
 	// Encoding is the default encoding of the Postfix whose lookups were imitated. It is empty if that Postfix has none, and in a copy that
 	// release 1.10.0 or an earlier one has written.
 	Encoding string `json:"encoding,omitempty"`
+
+	// IsRefilling says that some probes have yet to be asked again since Encoding or ColumnTypes changed. Only the status uses it. It is
+	// here, and not in an entry of its own, so that a reader of release 1.11.0 removes it with its next update.
+	IsRefilling bool `json:"refilling,omitempty"`
 }
 
 // A Probe is a key or a template to ask, with the state of the rows that can affect its answer.

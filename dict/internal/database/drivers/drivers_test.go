@@ -8,6 +8,9 @@ import (
 
 	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/drivers"
+	"postraft/dict/internal/database/mysql"
+	"postraft/dict/internal/database/pgsql"
+	"postraft/dict/internal/database/reader"
 	"postraft/dict/internal/database/settings"
 )
 
@@ -49,6 +52,33 @@ func TestFor_UnknownType(t *testing.T) {
 	for _, tableType := range []string{"", "sqlite", "hash", "MySQL"} {
 		if driver, ok := drivers.For(tableType); ok {
 			t.Errorf("%q has the driver %T", tableType, driver)
+		}
+	}
+}
+
+// TestLookup_DependsOnEncoding ensures that a copy keeps answers through a change of the encoding only if its query keeps its meaning.
+func TestLookup_DependsOnEncoding(t *testing.T) {
+	for _, test := range []struct {
+		driver    conn.Driver
+		condition string
+		want      bool
+	}{
+		{driver: mysql.Driver{}, condition: "broadcast = '%s'"},
+		{driver: mysql.Driver{}, condition: "address = '%s' AND state <> 'gelöscht'", want: true},
+		{driver: mysql.Driver{}, condition: "Cast (address AS CHAR) = '%s'", want: true},
+		{driver: pgsql.Driver{}, condition: "CAST(address AS text) = '%s'"},
+		{driver: pgsql.Driver{}, condition: "address = '%s' AND state <> 'gelöscht'", want: true},
+	} {
+		file, err := settings.Parse("alias.cf", []byte("query = SELECT goto FROM alias WHERE "+test.condition+"\n"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		query, err := reader.NewQuery(conn.Table{Driver: test.driver, File: file})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if query.DependsOnEncoding != test.want {
+			t.Errorf("%T, %s: got %v", test.driver, test.condition, query.DependsOnEncoding)
 		}
 	}
 }

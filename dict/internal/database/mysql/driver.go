@@ -5,6 +5,7 @@
 package mysql
 
 import (
+	"regexp"
 	"strings"
 
 	"postraft/dict/internal/database/conn"
@@ -63,8 +64,16 @@ func (Driver) Lookup(file *settings.File) (conn.Lookup, error) {
 	if err != nil {
 		return conn.Lookup{}, err
 	}
-	return sqltable.DescribeLookup(file, query, dialect(), file.Get("dbname")), nil
+	lookup := sqltable.DescribeLookup(file, query, dialect(), file.Get("dbname"))
+	if conversion.MatchString(query) {
+		lookup.DependsOnEncoding = true
+	}
+	return lookup, nil
 }
+
+// conversion matches a call such as CAST(address AS CHAR). Its result has the collation of the session, which changes with the encoding, and
+// which decides whether strasse equals straße, for example.
+var conversion = regexp.MustCompile(`(?i)\b(cast|convert)\s*\(`)
 
 // Dump implements conn.Driver.
 func (Driver) Dump(file *settings.File) (conn.Dump, error) {

@@ -88,8 +88,8 @@ func (d driverWithEncoding) Traits() conn.Traits {
 	return traits
 }
 
-// TestCopies_ChangedEncoding ensures that all keys are asked again, in a new session, when another version of Postfix changes the encoding.
-// The stored copy must be enough to tell that, because the agent usually restarts during an upgrade.
+// TestCopies_ChangedEncoding ensures that a key outside ASCII is asked again, in a new session, when another version of Postfix changes the
+// encoding. The stored copy must be enough to tell that, because the agent usually restarts during an upgrade.
 func TestCopies_ChangedEncoding(t *testing.T) {
 	simulate(t, func(s *site) {
 		version := "3.6.4"
@@ -98,6 +98,7 @@ func TestCopies_ChangedEncoding(t *testing.T) {
 			table.File = table.File.ForPostfix(func() string { return version })
 		}
 		s.files["aliases"] = aliasQuery
+		s.server.Put("alias", "jörg@example.com ann@example.com")
 		s.fill()
 		wantRefills := func(newVersion string, want int) {
 			s.Helper()
@@ -106,8 +107,11 @@ func TestCopies_ChangedEncoding(t *testing.T) {
 			time.Sleep(time.Minute)
 			s.fill()
 			usage := s.server.TakeUsage()
-			if lookups := usage.Count("'info@example.com'"); lookups != want || usage.Logins != want {
+			if lookups := usage.Count("'jörg@example.com'"); lookups != want || usage.Logins != want {
 				s.Errorf("Postfix %s has caused %d lookups of the key and %d logins, want %d", version, lookups, usage.Logins, want)
+			}
+			if lookups := usage.Count("'info@example.com'"); lookups != 0 {
+				s.Errorf("Postfix %s has caused %d lookups of a key in ASCII", version, lookups)
 			}
 		}
 		wantRefills("3.7.11", 0)

@@ -24,7 +24,7 @@ func NewQuery(table conn.Table) (*copyfill.Query, error) {
 	if err != nil {
 		return nil, err
 	}
-	query := &copyfill.Query{Shape: lookup.Shape}
+	query := &copyfill.Query{Shape: lookup.Shape, DependsOnEncoding: lookup.DependsOnEncoding}
 	if table.File.IsYes(settings.SecretValues) {
 		query.HasSecretValues = true
 	}

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 
+	"postraft/dict"
 	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/queryshape"
 	"postraft/dict/internal/database/settings"
@@ -65,10 +66,11 @@ func LookupQuery(file *settings.File) (string, error) {
 // DescribeLookup implements conn.Driver.Lookup for a query. database is the name of the database that the file selects.
 func DescribeLookup(file *settings.File, query string, dialect queryshape.Dialect, database string) conn.Lookup {
 	return conn.Lookup{
-		Text:         query,
-		Shape:        queryshape.OfSQL(query, dialect),
-		IsRepeatable: queryshape.IsRepeatable(query, dialect),
-		Definition:   []string{squeeze(query), database, file.Get("charset"), file.Get("encoding")},
+		Text:              query,
+		Shape:             queryshape.OfSQL(query, dialect),
+		IsRepeatable:      queryshape.IsRepeatable(query, dialect),
+		DependsOnEncoding: !dict.IsASCII([]byte(query)),
+		Definition:        []string{squeeze(query), database, file.Get("charset"), file.Get("encoding")},
 	}
 }
 

@@ -268,6 +268,8 @@ func (i Instance) whyFails(service *conf.Service, use catalog.Use) string {
 		return "its fallback copy is not filled yet"
 	case state.Distrusted:
 		return "its fallback copy differs from this relay's server"
+	case state.Refilling:
+		return "its fallback copy is being filled again"
 	case state.Incomplete != "":
 		return "its fallback copy answers only the keys that it has asked, because " + state.Incomplete
 	case i.Sources[state.Copy].IsFallback() && i.Sources[state.Copy].ChoosesAtRandom():

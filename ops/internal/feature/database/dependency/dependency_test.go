@@ -41,6 +41,7 @@ func TestOf(t *testing.T) {
 		{mainCF: aliases, copy: ready, want: []string{flows, flows, flows}},
 		{mainCF: aliases, want: []string{flows, flows, "not filled yet"}},
 		{mainCF: aliases, copy: api.FallbackState{Ready: true, Distrusted: true}, want: []string{flows, flows, "differs"}},
+		{mainCF: aliases, copy: api.FallbackState{Ready: true, Refilling: true}, want: []string{flows, flows, "filled again"}},
 		{mainCF: aliases, copy: api.FallbackState{Ready: true, Incomplete: "of patterns"}, want: []string{flows, flows, "of patterns"}},
 		{mainCF: "virtual_alias_maps = mysql:/t.cf", copy: ready, want: []string{flows, flows, "lacks proxy:"}},
 		{mainCF: "virtual_alias_maps = proxy:ldap:/other.cf", want: []string{flows, flows, "no fallback copy"}},

@@ -402,3 +402,25 @@ func TestKeeper_BeforeAttach(t *testing.T) {
 		t.Errorf("the keeper has the originals %v and the copies %v", keeper.Originals(), keeper.Copies())
 	}
 }
+
+// TestKeeper_Refill ensures that the status reports a refill, but not as a doubt, and that the copy remains in use meanwhile.
+func TestKeeper_Refill(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		c.set("{rule}", `{"refilling":true}`)
+		var status api.Status
+		keeper.AddTo(&status)
+		if state := status.Fallbacks[0]; !state.Refilling || !state.Ready || state.Incomplete != "" {
+			t.Errorf("the state is %+v", state)
+		}
+		if len(status.Warnings) != 1 || !strings.Contains(status.Warnings[0], table+" is being filled again") {
+			t.Errorf("the warnings are %q", status.Warnings)
+		}
+
+		c.set("{rule}", "{}")
+		status = api.Status{}
+		keeper.AddTo(&status)
+		if status.Fallbacks[0].Refilling || len(status.Warnings) != 0 {
+			t.Errorf("after the refill, the state is %+v, and the warnings are %q", status.Fallbacks[0], status.Warnings)
+		}
+	})
+}

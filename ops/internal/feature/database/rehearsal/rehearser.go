@@ -87,7 +87,7 @@ type version struct {
 func (s Subject) version() version {
 	copies := fmt.Sprint(s.Databases)
 	for _, state := range s.Fallbacks {
-		copies += fmt.Sprintln(state.Table, state.Copy, state.Ready, state.Incomplete, state.Distrusted)
+		copies += fmt.Sprintln(state.Table, state.Copy, state.Ready, state.Incomplete, state.Distrusted, state.Refilling)
 	}
 	return version{config: s.Config, copies: copies}
 }
