@@ -27,6 +27,11 @@ func (p *Pool) Run(ctx context.Context) {
 	p.hosts.Run(ctx)
 }
 
+// LastRefusal returns when a server has last refused the login, or the zero time if the Pool remembers no refusal.
+func (p *Pool) LastRefusal() time.Time {
+	return p.hosts.LastRefusal()
+}
+
 // hosts returns the source's pool, or else one that keeps no connection.
 func (s Source) hosts() *conn.Pool {
 	if s.Pool == nil {

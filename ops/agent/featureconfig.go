@@ -53,6 +53,7 @@ func newStalenessGuard(core *agent, databases *database.Manager) *staleness.Guar
 		StaleForPostfix: databases.Fallbacks().StaleForPostfix,
 		Mirrors:         core.mirroredTables,
 		Fallbacks:       databases.Fallbacks().Copies,
+		IsLoginRefused:  databases.Fallbacks().IsAnyLoginRefused,
 		Policy:          func() staleness.Policy { return staleness.Policy(core.reloadable().StaleRecipients) },
 	})
 }

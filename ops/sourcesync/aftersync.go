@@ -56,12 +56,12 @@ func (b *batch) report(t *tableSync, began syncStart) {
 
 // reportLogin publishes what the batch has learned about the account of a table.
 func (b *batch) reportLogin(t *tableSync) {
-	var refusedLogin string
+	var refused loginRefusal
 	if c := b.syncer.coordinator.Load(); c != nil && errors.Is(b.readResult.Err, source.ErrLoginRefused) {
-		refusedLogin = loginHint(c.digestKey(), b.database.login)
+		refused = loginRefusal{hint: loginHint(c.digestKey(), b.database.login), at: b.database.reader.Pool.LastRefusal()}
 		b.database.pause.Begin()
 	} else if b.database != nil && b.readResult.Err == nil {
 		b.database.pause.Reset()
 	}
-	t.src.recordAccount(refusedLogin, b.readResult)
+	t.src.recordAccount(refused, b.readResult)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -292,6 +293,58 @@ func TestScheduler_RefusalBesideOutage(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		if nodes := relay.RefusedNodes("aliases", login); len(nodes) != 1 {
 			s.Errorf("both hosts refuse the login, but the refused nodes are %q", nodes)
+		}
+	})
+}
+
+// TestScheduler_ServerStopsAfterRefusal ensures that the nodes know when a refused login was last tried, and that a manual sync makes
+// exactly one more attempt, whose result they learn at once.
+func TestScheduler_ServerStopsAfterRefusal(t *testing.T) {
+	simulateDatabase(t, 2, func(s *site) {
+		s.define("aliases", "db1", aliasDump)
+		s.startWith(s.Nodes[0], s.definedTables())
+		s.startWith(s.Nodes[1], nil)
+		s.awaitNoneStale()
+		s.server.SetPassword("another")
+		s.server.Stop()
+		s.server.Start()
+		s.awaitStale("aliases")
+		time.Sleep(10 * time.Minute)
+
+		relay := s.agent(s.Nodes[1])
+		wantLastTried := func(ago time.Duration) {
+			s.Helper()
+			lastTried := relay.coordinator.LastRefusal("aliases")
+			if age := time.Since(lastTried); age < ago || age > ago+5*time.Second {
+				s.Errorf("the login was last tried %v ago, want %v", age, ago)
+			}
+			want := "last tried the login at " + lastTried.Local().Format(time.DateTime)
+			if warnings := strings.Join(relay.warnings.Texts(), "\n"); !strings.Contains(warnings, want) {
+				s.Errorf("%q lacks %q", warnings, want)
+			}
+		}
+		const settleTime = 3 * time.Second
+		syncInVain := func() {
+			s.Helper()
+			if _, err := relay.Sync(s.Context(), relay.service, "aliases", tables.ImportOptions{}, new(atomic.Int64)); err == nil {
+				s.Fatal("the sync has succeeded")
+			}
+			time.Sleep(settleTime)
+		}
+		wantLastTried(10 * time.Minute)
+
+		s.server.TakeUsage()
+		syncInVain()
+		wantLastTried(0)
+		time.Sleep(10 * time.Minute)
+		if logins := s.server.TakeUsage().Logins; logins != 1 {
+			s.Errorf("there were %d logins, want 1", logins)
+		}
+
+		s.server.Stop()
+		syncInVain()
+		if relay.coordinator.HasRefused("aliases", s.tables["aliases"].Source.Login()) {
+			s.Errorf("the stopped server still counts as refusing the login")
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/cluster"
 	"postraft/ops/api"
@@ -52,6 +53,9 @@ type sourceReport struct {
 	RefusedLogin  string `json:"refused_login,omitempty"`  // the loginHint of a login that the server has refused to this node
 	HasHostDown   bool   `json:"host_down,omitempty"`      // the last batch has found one of the database's hosts unreachable
 	AccountAdvice string `json:"account_advice,omitempty"` // see source.RoundResult
+
+	// RefusedAt is when the node has last tried the RefusedLogin. Release 1.11.0 does not report it.
+	RefusedAt time.Time `json:"refused_at,omitzero"`
 
 	Receipt       *receipt `json:"receipt,omitempty"`            // nil only from an earlier release
 	IsRemoteStale bool     `json:"copies_stale_table,omitempty"` // the source is a table of another cluster, and is stale there

@@ -119,6 +119,7 @@ func (o *trackedSource) setLogin(login string) {
 	if login != "" && login != o.login {
 		o.login = login
 		o.state.RefusedLogin = ""
+		o.state.RefusedAt = time.Time{}
 	}
 }
 
@@ -128,11 +129,18 @@ func (o *trackedSource) currentLogin() string {
 	return o.login
 }
 
+// A loginRefusal says which login a server has refused, and when. The zero value means that there is none.
+type loginRefusal struct {
+	hint string // see loginHint
+	at   time.Time
+}
+
 // recordAccount records what a batch has learned about the account; see sourceReport.
-func (o *trackedSource) recordAccount(refusedLogin string, result source.RoundResult) {
+func (o *trackedSource) recordAccount(refused loginRefusal, result source.RoundResult) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.state.RefusedLogin = refusedLogin
+	o.state.RefusedLogin = refused.hint
+	o.state.RefusedAt = refused.at.UTC()
 	o.state.HasHostDown = errors.Is(result.Err, source.ErrUnreachable)
 	o.state.AccountAdvice = result.Advice
 }
@@ -283,11 +291,16 @@ func (o *trackedSource) recordManualFailure() {
 	o.hasManualFailure = true
 }
 
-// needsSync reports whether the last sync has succeeded, but does not count. Its definition may have changed, for example, or a
-// manual sync may have failed since.
+// needsSync reports whether the outcome of the last sync no longer counts. Its definition may have changed, for example, or a manual sync
+// may have failed since.
 func (o *trackedSource) needsSync() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.hasManualFailure && o.state.RefusedLogin != "" {
+		// The manual sync has tried the login again, and mail waits until the relays know the result. If the login is still refused, the
+		// next sync only repeats that error, and does not contact the server.
+		return true
+	}
 	return o.state.Failure == nil && (!o.state.HasRead || o.hasManualFailure)
 }
 

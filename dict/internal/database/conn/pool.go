@@ -75,6 +75,20 @@ func (p *Pool) ForgetRefusals() {
 	}
 }
 
+// LastRefusal returns when a host has last refused the login. The readings since then have only repeated that error. The result is the
+// zero time if the Pool remembers no refusal.
+func (p *Pool) LastRefusal() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var latest time.Time
+	for _, host := range p.hosts {
+		if host.refusal != nil && host.refusedAt.After(latest) {
+			latest = host.refusedAt
+		}
+	}
+	return latest
+}
+
 func (p *Pool) start() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

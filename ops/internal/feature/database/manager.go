@@ -120,6 +120,7 @@ func (m *Manager) Attach(to Attachment) {
 		Test:             m.testSources,
 		IsFailing:        m.coordinator.IsReaderFailing,
 		RefusedNodes:     m.coordinator.RefusedNodes,
+		LastRefusal:      m.coordinator.LastRefusal,
 		UseOf:            m.keeper.UseOf,
 		NoteWorkingLogin: m.coordinator.NoteWorkingLogin,
 	})

@@ -41,6 +41,8 @@ func doubtAboutPostfix(status api.Status) string {
 	isDisconnected := func(state api.PostfixState) bool { return state.Connection == api.PostfixDisconnected }
 	hasNewAddress := func(w api.Warning) bool { return w.Setting == "advertise" }
 	isRefusedLogin := func(w api.Warning) bool { return w.Kind == api.WarnFallback && w.Origin.Kind == api.OriginDatabase }
+	// The warning about a sync has this impact if the server refuses Postfix's login, even before that has deferred a lookup.
+	isRefusedSync := func(w api.Warning) bool { return w.Origin.Kind == api.OriginDatabase && w.Impact == api.ImpactUnknown }
 	switch {
 	case slices.ContainsFunc(status.TypedWarnings, concernsOwnDisk):
 		return queueMayBeFull
@@ -48,6 +50,8 @@ func doubtAboutPostfix(status api.Status) string {
 		return "the effect is not known while Postfix is not connected to this agent"
 	case slices.ContainsFunc(status.TypedWarnings, isRefusedLogin):
 		return "mail is deferred while a database refuses Postfix's login"
+	case slices.ContainsFunc(status.TypedWarnings, isRefusedSync):
+		return "mail is deferred unless Postfix can still log in to its database"
 	case slices.ContainsFunc(status.TypedWarnings, hasNewAddress):
 		return "if this host has lost its address, Postfix may be unreachable too"
 	default:

@@ -33,6 +33,7 @@ func TestIncidents_NoPromise(t *testing.T) {
 		"seen by leader": {Kind: api.WarnFault, Nodes: []string{"mx1"}, Origin: api.Origin{Kind: api.OriginDisk, Name: "mx1"}},
 		"lost address":   {Kind: api.WarnTask, Setting: "advertise"},
 		"refused login":  {Kind: api.WarnFallback, Table: "alias", Origin: api.Origin{Kind: api.OriginDatabase}, Impact: api.ImpactDeferred},
+		"refused sync":   {Kind: api.WarnTask, Table: "alias", Origin: api.Origin{Kind: api.OriginDatabase}, Impact: api.ImpactUnknown},
 		"disconnected":   {Kind: api.WarnDisconnected, Impact: api.ImpactDeferred},
 	} {
 		const firstKind, lastKind = api.WarnCluster, api.WarnDisconnected

@@ -48,8 +48,8 @@ type fileLogin struct {
 	modified time.Time // of the version that has this login
 	login    postfixLogin
 
-	testedPasswords []string // those of the last edit with an outcome, or nil if there was none yet
-	isRefusedInTest bool     // the server has refused this login in the Watcher's test of the edit
+	testedPasswords []string  // those of the last edit with an outcome, or nil if there was none yet
+	refusedInTest   time.Time // when the server last refused this login in the Watcher's test of an edit; zero if it has not
 }
 
 // publishLogins replaces the published map. sources has the source of each raft table. Only the goroutine of Run may call it.
@@ -73,7 +73,9 @@ func (w *Watcher) publishLogins(sources map[string]source.Source) {
 		}
 		// If another host was unreachable, the login may work there, and the failure is an outage.
 		refused := w.refusals[file.login.id]
-		file.isRefusedInTest = refused != nil && !errors.Is(refused.err, source.ErrUnreachable)
+		if refused != nil && !errors.Is(refused.err, source.ErrUnreachable) {
+			file.refusedInTest = refused.triedAt
+		}
 		logins[table] = file
 	}
 	w.checkedLogins = logins
@@ -94,7 +96,9 @@ func (w *Watcher) withReceivedFilesLocked(checked map[string]fileLogin) map[stri
 		// The front end passes an edited file on just before its first lookup, which does not wait for the next check.
 		if fromFrontEnd := w.received[file.original.Map]; fromFrontEnd.Modified.After(file.modified) {
 			edited := parsePostfixLogin(file.original, fromFrontEnd.Text)
-			file.isRefusedInTest = file.isRefusedInTest && edited.id == file.login.id
+			if edited.id != file.login.id {
+				file.refusedInTest = time.Time{}
+			}
 			file.login = edited
 		}
 		if file.login.id != "" {

@@ -35,12 +35,38 @@ func (w *Watcher) RefusedSince(table string) (since time.Time, isRefused bool) {
 	return since, !since.IsZero()
 }
 
+// An Attempt is a login of an agent that a server has refused. Exactly one of SyncedTable and EditedFile is set.
+type Attempt struct {
+	At          time.Time // zero if it is not known
+	SyncedTable string    // the raft table whose sync has made the attempt
+	EditedFile  string    // Postfix's file, if the test of its edit has made the attempt
+}
+
+// LastAttempt returns an attempt on which the result of RefusedSince rests. A sync takes precedence over the test of an edit.
+func (w *Watcher) LastAttempt(table string) Attempt {
+	logins := w.currentLogins()
+	sameLogin := w.TablesWithSameLogin(table)
+	for _, other := range sameLogin {
+		if len(w.config.RefusedNodes(other, logins[table].login.id)) > 0 {
+			return Attempt{At: w.config.LastRefusal(other), SyncedTable: other}
+		}
+	}
+
+	// Only another edit of a file whose test has failed repeats that test.
+	for _, failure := range w.Failures() {
+		if slices.Contains(sameLogin, failure.Table) {
+			return Attempt{At: logins[failure.Table].refusedInTest, EditedFile: failure.Original}
+		}
+	}
+	return Attempt{SyncedTable: table} // The refusal has just ended.
+}
+
 // observeRefusals returns the present reports, each with the time at which it was first observed. Each check calls it too, so that a
 // refusal gets its time even while nobody asks.
 func (w *Watcher) observeRefusals() map[refusalReport]time.Time {
 	var reports []refusalReport
 	for table, file := range w.currentLogins() {
-		if file.isRefusedInTest {
+		if !file.refusedInTest.IsZero() {
 			reports = append(reports, refusalReport{login: file.login.id})
 		}
 		for _, node := range w.config.RefusedNodes(table, file.login.id) {

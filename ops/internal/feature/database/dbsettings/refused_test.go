@@ -34,6 +34,11 @@ func (r *relay) refusedNodes(table, login string) []string {
 	return nodes
 }
 
+// readerRefusedAt returns the time of the last attempt of any reader whose login is refused.
+func readerRefusedAt() time.Time {
+	return time.Unix(1000, 0)
+}
+
 // wantRefused checks for which tables Postfix's login counts as refused.
 func (r *relay) wantRefused(tables ...string) {
 	r.t.Helper()
@@ -193,5 +198,38 @@ func TestWatcher_CheapDuringOutage(t *testing.T) {
 		if allocations > 0 {
 			t.Errorf("a lookup causes %v allocations, want none", allocations)
 		}
+	})
+}
+
+// TestLastAttempt_Sync ensures that the attempt names the table whose sync is refused, even if another table was asked about.
+func TestLastAttempt_Sync(t *testing.T) {
+	withRelay(t, func(r *relay) {
+		r.refuse("mx1")
+		want := Attempt{At: readerRefusedAt(), SyncedTable: withSource}
+		if got := r.watcher.LastAttempt(withFallback); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	})
+}
+
+// TestLastAttempt_Edit ensures that an empty line in the named file repeats a refused test, as the status advises.
+func TestLastAttempt_Edit(t *testing.T) {
+	withRelay(t, func(r *relay) {
+		edited := time.Now()
+		r.setOutcome(source.ErrLoginRefused)
+		r.edit(withSource, newPassword)
+		r.wantRefused(withSource)
+		tested := time.Now()
+
+		r.setOutcome(source.ErrUnreachable)
+		time.Sleep(time.Minute)
+		r.wantRefused(withSource)
+		got := r.watcher.LastAttempt(withSource)
+		if got.EditedFile != r.path(withSource) || got.At.Before(edited) || got.At.After(tested) {
+			t.Errorf("got %+v, want the file, and a time between %v and %v", got, edited, tested)
+		}
+
+		r.edit(withSource, newPassword+"\n")
+		r.wantRefused()
 	})
 }

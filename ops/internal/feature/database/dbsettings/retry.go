@@ -51,6 +51,7 @@ type refusal struct {
 	backoff
 	loginPause *loginpause.Pause
 	err        error
+	triedAt    time.Time
 	wasFailing bool // the settings in effect were failing in the previous check
 }
 
@@ -101,7 +102,7 @@ func (w *Watcher) scheduleRetries(edits []*edit, wasFailing map[string]bool) {
 	refusals := map[string]*refusal{} // by login
 	for _, e := range edits {
 		if errors.Is(e.err, source.ErrLoginRefused) {
-			refusals[e.login] = &refusal{loginPause: new(loginpause.Pause), err: e.err, wasFailing: wasFailing[e.login]}
+			refusals[e.login] = &refusal{loginPause: new(loginpause.Pause), err: e.err, triedAt: time.Now(), wasFailing: wasFailing[e.login]}
 		} else if e.err != nil {
 			e.retry.extend(minFailurePause, maxFailurePause)
 		}

@@ -53,6 +53,9 @@ type Config struct {
 	// RefusedNodes returns the nodes whose syncs of a raft table fail because its server refuses this login. It must not block.
 	RefusedNodes func(table, login string) []string
 
+	// LastRefusal returns when the reader of a raft table has last tried a refused login, if that is known. It must not block.
+	LastRefusal func(table string) time.Time
+
 	// UseOf says how Postfix's lookups in a table such as mysql:/etc/postfix/alias.cf have fared.
 	UseOf func(table string) proxy.CopyUse
 

@@ -122,6 +122,7 @@ func (r *relay) start() {
 		Test:         r.test,
 		IsFailing:    r.isReaderFailing,
 		RefusedNodes: r.refusedNodes,
+		LastRefusal:  func(string) time.Time { return readerRefusedAt() },
 		UseOf:        r.useOf,
 
 		NoteWorkingLogin: r.noteWorkingLogin,

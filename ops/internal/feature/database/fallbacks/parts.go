@@ -12,6 +12,7 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/stale"
 	"postraft/fsm"
+	"postraft/ops/internal/feature/database/dbsettings"
 	"postraft/proxy"
 )
 
@@ -58,6 +59,9 @@ type Node interface {
 type Logins interface {
 	// RefusedSince reports whether the server refuses the login in the file for a raft table to some agent, and when that became known.
 	RefusedSince(raftTable string) (since time.Time, isRefused bool)
+
+	// LastAttempt says when and why an agent has last tried that login, if it is refused.
+	LastAttempt(raftTable string) dbsettings.Attempt
 
 	// IsPasswordUntested reports whether the password in that file is new, and its first test has not ended.
 	IsPasswordUntested(raftTable string) bool

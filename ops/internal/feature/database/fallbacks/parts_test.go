@@ -11,6 +11,7 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/stale"
 	"postraft/fsm"
+	"postraft/ops/internal/feature/database/dbsettings"
 	"postraft/ops/internal/feature/database/fallbacks"
 	"postraft/proxy"
 )
@@ -40,6 +41,7 @@ type fakeParts struct {
 type fakeLogins struct {
 	mu           sync.Mutex // guards the fields below
 	refusedSince time.Time  // zero unless the login is refused
+	lastAttempt  dbsettings.Attempt
 	isUntested   bool
 	sharedWith   []string // the other tables with that login
 }
@@ -60,6 +62,12 @@ func (l *fakeLogins) RefusedSince(raftTable string) (since time.Time, isRefused 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.refusedSince, raftTable == "copy" && !l.refusedSince.IsZero()
+}
+
+func (l *fakeLogins) LastAttempt(string) dbsettings.Attempt {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.lastAttempt
 }
 
 func (l *fakeLogins) TablesWithSameLogin(raftTable string) []string {

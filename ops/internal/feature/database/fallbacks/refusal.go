@@ -20,7 +20,9 @@ import (
 	"slices"
 	"time"
 
+	"postraft/dict/fallback"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/database/dbsettings"
 )
 
 // answerValidity is how long an answer overrules a refusal of the reader. It is a little longer than the reader's wait of an hour.
@@ -30,6 +32,11 @@ const answerValidity = 65 * time.Minute
 // those few seconds could otherwise try it in every table, and lock the account.
 func (k *Keeper) IsLoginRefused(raftTable string) bool {
 	return k.parts.Logins.IsPasswordUntested(raftTable) || k.isRefusalInForce(raftTable)
+}
+
+// IsAnyLoginRefused reports whether a server refuses the login of any of Postfix's tables, so that no copy of those tables would answer.
+func (k *Keeper) IsAnyLoginRefused() bool {
+	return slices.ContainsFunc(k.standIns(), func(standIn fallback.Copy) bool { return k.isRefusalInForce(standIn.Table) })
 }
 
 // isRefusalInForce reports whether the server has refused the login of a table to an agent, and has not answered Postfix since.
@@ -92,15 +99,30 @@ func (k *Keeper) refusalWarnings() []api.Warning {
 		if !hasDeferredMail {
 			continue
 		}
-		return []api.Warning{{
-			Kind:   api.WarnFallback,
-			Table:  raftTable,
-			Text:   fmt.Sprintf("the server refuses Postfix's login in %s, so mail is deferred", table),
-			Advice: "correct the account on the server, or the password in all files with that login; then run: postfix reload",
-			Origin: api.Origin{Kind: api.OriginDatabase},
-			Impact: api.ImpactDeferred,
-			Mail:   "all mail that needs this database is deferred, because postraft's copies may lack its changes",
-		}}
+		return []api.Warning{refusalWarning(table, raftTable, k.parts.Logins.LastAttempt(raftTable))}
 	}
 	return nil
+}
+
+// refusalWarning returns the warning for one of Postfix's tables. The server may have stopped since the last attempt, and the copies would
+// answer if the agent knew that. So the warning has the time of that attempt, and says how to cause another.
+func refusalWarning(table, raftTable string, last dbsettings.Attempt) api.Warning {
+	text := "the server refuses Postfix's login in " + table
+	if !last.At.IsZero() {
+		text += " (last tried at " + last.At.Local().Format(time.DateTime) + ")"
+	}
+	retry := "run: postraft source sync " + last.SyncedTable
+	if last.EditedFile != "" {
+		retry = "add an empty line to " + last.EditedFile
+	}
+	return api.Warning{
+		Kind:  api.WarnFallback,
+		Table: raftTable,
+		Text:  text + ", so mail is deferred",
+		Advice: fmt.Sprintf("correct the account on the server, or the password in all files with that login; "+
+			"to try the login again, also if the server is now down, %s; then run: postfix reload", retry),
+		Origin: api.Origin{Kind: api.OriginDatabase},
+		Impact: api.ImpactDeferred,
+		Mail:   "all mail that needs this database is deferred, because postraft's copies may lack its changes",
+	}
 }

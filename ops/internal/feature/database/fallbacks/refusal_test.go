@@ -11,6 +11,7 @@ package fallbacks_test
 // The tests run on a simulated clock. In them, c.use has what Postfix's lookups have shown, and c.isLoginRefused is the state of the reader.
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/database/dbsettings"
 	"postraft/ops/internal/feature/database/fallbacks"
 	"postraft/proxy"
 )
@@ -32,13 +34,13 @@ func (l *fakeLogins) refuseNow() {
 func TestRefusal_WhoseLogin(t *testing.T) {
 	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
 		c.isLoginRefused.Store(true)
-		if keeper.IsLoginRefused("copy") {
+		if keeper.IsLoginRefused("copy") || keeper.IsAnyLoginRefused() {
 			t.Error("the reader's login counts as that of Postfix")
 		}
 
 		c.isLoginRefused.Store(false)
 		c.logins.refuseNow()
-		if !keeper.IsLoginRefused("copy") || !keeper.MustAvoid(table) {
+		if !keeper.IsLoginRefused("copy") || !keeper.IsAnyLoginRefused() || !keeper.MustAvoid(table) {
 			t.Error("the refusal of Postfix's login is ignored")
 		}
 	})
@@ -139,6 +141,27 @@ func TestRefusal_InStatus(t *testing.T) {
 			t.Errorf("after an answer, the warnings are %q", got)
 		}
 	})
+}
+
+// TestRefusal_LastAttempt ensures that the warning says when the login was last tried, and how to make the agent try it again.
+func TestRefusal_LastAttempt(t *testing.T) {
+	at := time.Date(2026, time.March, 4, 10, 5, 0, 0, time.Local)
+	for want, attempt := range map[string]dbsettings.Attempt{
+		`\(last tried at 2026-03-04 10:05:00\).*run: postraft source sync boxes;`: {At: at, SyncedTable: "boxes"},
+		`\(last tried at 2026-03-04 10:05:00\).*add an empty line to /boxes.cf;`:  {At: at, EditedFile: "/boxes.cf"},
+		`boxes.cf, so mail is deferred.*run: postraft source sync boxes;`:         {SyncedTable: "boxes"}, // The reader runs 1.11.0.
+	} {
+		withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+			c.logins.refuseNow()
+			c.logins.change(func() { c.logins.lastAttempt = attempt })
+			c.use.Store(&proxy.CopyUse{LastLoginDeferral: time.Now()})
+			var status api.Status
+			keeper.AddTo(&status)
+			if got := strings.Join(status.Warnings, "\n"); !regexp.MustCompile(want).MatchString(got) {
+				t.Errorf("%q does not match %q", got, want)
+			}
+		})
+	}
 }
 
 // TestRefusal_NoPromise ensures that the status stops saying "known mail flows" once the login is refused.

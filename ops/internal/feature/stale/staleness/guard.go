@@ -54,7 +54,7 @@ const (
 	Reject Policy = "reject"
 )
 
-// Config is the configuration of a Guard. All fields but Fallbacks and StaleForPostfix are required.
+// Config is the configuration of a Guard. All fields are required, except those that may be nil.
 type Config struct {
 	Node    Node
 	Postfix *mta.Host
@@ -70,6 +70,9 @@ type Config struct {
 
 	// StaleForPostfix is fallbacks.Keeper.StaleForPostfix. It may be nil.
 	StaleForPostfix func(lagging []api.StaleTable) []api.StaleTable
+
+	// IsLoginRefused reports whether a database refuses Postfix's login, which defers mail for known recipients too. It may be nil.
+	IsLoginRefused func() bool
 
 	// Policy returns the current setting.
 	Policy func() Policy

@@ -136,12 +136,14 @@ type hostForecast struct {
 	policy    Policy
 	deferring []string // the raft tables whose staleness defers unknown recipients
 	gaps      []forecast.Gap
+
+	isLoginRefused bool // see Config.IsLoginRefused
 }
 
 // hostForecast returns the combined forecast. An instance whose configuration cannot be read has no plan, which is a gap for all tables.
 func (g *Guard) hostForecast() hostForecast {
 	current := g.plans.Load()
-	combined := hostForecast{policy: current.policy}
+	combined := hostForecast{policy: current.policy, isLoginRefused: g.config.IsLoginRefused != nil && g.config.IsLoginRefused()}
 	if current.policy == Reject {
 		return combined
 	}
@@ -195,6 +197,8 @@ func (o hostForecast) effectOf(tables []string) string {
 		return "; mail for new recipients may be rejected or bounce"
 	case impact == api.ImpactOutdated:
 		return ""
+	case o.isLoginRefused:
+		return "; mail is deferred unless Postfix can still log in to its database"
 	case hasGap:
 		return "; unknown recipients are deferred, except where a note says otherwise"
 	default:

@@ -31,3 +31,12 @@ func TestReportGap(t *testing.T) {
 		}
 	}
 }
+
+// TestEffectOf_RefusedLogin ensures that no warning limits the deferrals to unknown recipients while a database refuses Postfix's login.
+func TestEffectOf_RefusedLogin(t *testing.T) {
+	forecasts := hostForecast{policy: Defer, deferring: []string{"boxes"}, isLoginRefused: true}
+	const want = "; mail is deferred unless Postfix can still log in to its database"
+	if got := forecasts.effectOf([]string{"boxes"}); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
