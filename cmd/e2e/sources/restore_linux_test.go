@@ -1,0 +1,246 @@
+package sources
+
+// This file runs the commands of "Restore a damaged database" as the manual prints them. They change the firewall, so each test has a
+// network namespace of its own. In it, the server listens on its standard port. The relay reaches it at an address that the firewall takes
+// for that of another host, and the test administers it at 127.0.0.1.
+//
+// Invariant: from step 3 on, no mail is rejected, and mail for the recipients that were not deleted is delivered.
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+)
+
+// databaseHost is the address at which the relay reaches the server.
+const databaseHost = "192.0.2.10"
+
+// restoreCommands are the blocks of shell commands in the manual's steps.
+type restoreCommands struct {
+	block   string // sets up the firewall
+	retry   string // makes the reader try the server at once
+	unblock string
+}
+
+func readRestoreCommands(t *testing.T) restoreCommands {
+	page := string(clitest.ReadFile(t, "../../../ops/docs/databases.md"))
+	_, section, _ := strings.Cut(page, "\n## Restore a damaged database\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+
+	// Only the blocks in the numbered list are indented.
+	var blocks []string
+	for _, rest := range strings.Split(section, "   ```sh\n")[1:] {
+		block, _, _ := strings.Cut(rest, "```")
+		blocks = append(blocks, block)
+	}
+	if len(blocks) != 3 {
+		t.Fatalf("the steps have %d blocks of commands, want 3", len(blocks))
+	}
+	return restoreCommands{block: blocks[0], retry: blocks[1], unblock: blocks[2]}
+}
+
+// listenOnAllAddresses makes a stopped server accept clients at any address, on the given port.
+func (s *server) listenOnAllAddresses(port string) {
+	replacer := strings.NewReplacer("127.0.0.1", "0.0.0.0", "="+s.port(), "="+port, ":"+s.port(), ":"+port)
+	for i, arg := range s.args {
+		s.args[i] = replacer.Replace(arg)
+	}
+	s.address = "127.0.0.1:" + port
+}
+
+// A restoreSite has one migrated relay. Its mailboxes have a fallback copy, and its other tables have sources.
+type restoreSite struct {
+	*outageSite
+	commands restoreCommands
+}
+
+// startRestoreSite must run in a network namespace of its own.
+func startRestoreSite(t *testing.T, kind, port string) *restoreSite {
+	kit.Must(t, exec.Command("ip", "address", "add", databaseHost, "dev", "lo").Run())
+	kit.Must(t, os.WriteFile("/proc/sys/net/ipv4/ip_unprivileged_port_start", []byte("0"), 0)) // slapd does not run as root.
+
+	s := &restoreSite{outageSite: &outageSite{hostingSite: startPanelSite(t, kind, fixedRandom())}, commands: readRestoreCommands(t)}
+	s.unchanged = []string{s.addPlainMailbox(), s.data.addAlias()}
+	s.server.store(s.data.hosting)
+	s.exposeServer(port)
+
+	queries := panelQueries(kind)
+	queries["boxes"] = copiedPanelQueries(kind)["boxes"]
+	for name, query := range queries {
+		kit.WriteSettled(t, s.file(name), strings.ReplaceAll(s.server.fileFor(s.account, query), "127.0.0.1", databaseHost))
+	}
+	s.relay = s.startRelay(defaultAliasDomains)
+	s.startCluster(1, []*mailRelay{s.relay})
+	s.relay.adopt("--name", s.table("boxes")+"=mailboxes")
+	awaitCurrentCopies(t, s.relay.agent, 1)
+	return s
+}
+
+// exposeServer restarts the server so that it accepts the relay at databaseHost.
+func (s *restoreSite) exposeServer(port string) {
+	s.server.stop()
+	switch server := s.server.(type) {
+	case hostingMariaDB:
+		server.listenOnAllAddresses(port)
+	case hostingPostgreSQL:
+		server.listenOnAllAddresses(port)
+		server.write("data/pg_hba.conf", "host all all all scram-sha-256\n")
+	case *hostingDirectory:
+		server.listenOnAllAddresses(port)
+	}
+	s.server.start()
+}
+
+// run runs a block of commands on the relay, which is also the server's host. The test runs as root, so it needs no sudo(8).
+func (s *restoreSite) run(commands string) (output string, err error) {
+	shell := exec.Command("sh", "-ec", `sudo() { "$@"; }`+"\n"+commands)
+	shell.Env = append(os.Environ(),
+		"PATH="+filepath.Dir(kit.Program(s.t, "postraft"))+":"+os.Getenv("PATH"),
+		"POSTRAFT_RUN_DIR="+s.relay.agent.Path("run"),
+	)
+	printed, err := shell.CombinedOutput()
+	return string(printed), err
+}
+
+func (s *restoreSite) mustRun(commands string) {
+	s.t.Helper()
+	if output, err := s.run(commands); err != nil {
+		s.t.Fatalf("%s: %v\n%s", commands, err, output)
+	}
+}
+
+// awaitOutcome repeats a message until it has an outcome. The daemons of Postfix take a moment to exit after a reload.
+func (s *restoreSite) awaitOutcome(want outcome, recipient string) {
+	s.t.Helper()
+	testkit.Eventually(s.t, fmt.Sprint("the mail for ", recipient, " is ", want), func() error {
+		fates, err := s.relay.deliver(recipient)
+		if err == nil && fates[recipient].outcome != want {
+			return fmt.Errorf("it is %s", fates[recipient].outcome)
+		}
+		return err
+	})
+}
+
+// deleteByMistake adds a mailbox and a domain, and deletes them again. It returns their addresses, and the data from before the mistake.
+func (s *restoreSite) deleteByMistake() (deleted []string, backup hosting) {
+	damaged := s.data.hosting
+	mailbox := s.addPlainMailbox()
+	inNewDomain := s.addDomain()
+	backup = s.data.hosting
+	s.synchronize()
+	s.relay.awaitDomainNoticed(inNewDomain)
+
+	s.data.hosting = damaged
+	s.synchronize()
+	s.awaitOutcome(rejected, mailbox)
+	s.awaitOutcome(rejected, inNewDomain)
+	return []string{mailbox, inNewDomain}, backup
+}
+
+// loseAccount makes the server refuse the relay's login, as it does after a restore has removed the account. Open sessions continue.
+func (s *restoreSite) loseAccount() {
+	s.server.setPassword(databaseAccount{name: s.account.name, password: "lost"})
+}
+
+// awaitExplainedRefusal waits until the status reports that mail is deferred for a refused login, and checks what else it says.
+func (s *restoreSite) awaitExplainedRefusal() {
+	s.t.Helper()
+	var status string
+	testkit.Eventually(s.t, "the status reports the refusal", func() error {
+		if _, err := s.relay.deliver(s.unchanged[0]); err != nil {
+			return err
+		}
+		status, _ = s.relay.agent.Command("", "status")
+		if !strings.Contains(status, "refuses Postfix's login") {
+			return errors.New(status)
+		}
+		return nil
+	})
+	clitest.Has(s.t, status, "(last tried at ", "also if the server is now down, run: postraft source sync ")
+	if strings.Contains(status, "; unknown recipients are deferred") {
+		s.t.Errorf("the status limits the deferrals to unknown recipients:\n%s", status)
+	}
+}
+
+// restore takes the manual's steps.
+func (s *restoreSite) restore(deleted []string, backup hosting) {
+	s.t.Helper()
+	wantNoBounce := func() {
+		s.t.Helper()
+		s.relay.wantOutcome(delivered, s.unchanged...)
+		s.relay.wantOutcome(deferred, deleted...)
+	}
+
+	s.mustRun(s.commands.block)
+	if output, err := s.run(s.commands.retry); err == nil || !strings.Contains(output, "connection refused") {
+		s.t.Fatalf("the sync has not failed as the manual says: %v\n%s", err, output)
+	}
+	testkit.Eventually(s.t, "the relay knows of the outage", func() error {
+		status, _ := s.relay.agent.Command("", "status")
+		if !strings.Contains(status, "connection refused") || strings.Contains(status, "refuses Postfix's login") {
+			return errors.New(status)
+		}
+		return nil
+	})
+	s.relay.postfix.Control("reload")
+	s.awaitOutcome(delivered, s.unchanged[0])
+	s.awaitOutcome(deferred, deleted[1])
+	wantNoBounce()
+
+	// A restore begins with an empty database, which may also lack the account.
+	s.server.store(hosting{})
+	s.loseAccount()
+	wantNoBounce()
+	s.data.hosting = backup
+	s.server.store(backup)
+	s.server.setPassword(s.account)
+
+	s.mustRun(s.commands.unblock)
+	s.relay.postfix.Control("reload")
+	for _, address := range deleted {
+		s.awaitOutcome(delivered, address)
+	}
+	s.relay.wantOutcome(delivered, s.unchanged...)
+}
+
+// TestManual_RestoreDatabase takes the steps twice: while the relay has open connections, and after the server has refused its login.
+func TestManual_RestoreDatabase(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	for _, database := range []struct{ kind, program, port string }{
+		{kind: "mysql", program: newestOr("mysqld", "/usr/sbin/mariadbd"), port: "3306"},
+		{kind: "pgsql", program: newestOr("postgres", "/usr/lib/postgresql/*/bin/postgres"), port: "5432"},
+		{kind: "ldap", program: "/usr/sbin/slapd", port: "389"},
+	} {
+		t.Run(database.kind, func(t *testing.T) {
+			t.Parallel()
+			kit.NeedPostfix(t)
+			if found, _ := filepath.Glob(database.program); len(found) == 0 {
+				t.Skipf("there is no %s", database.program)
+			}
+			if _, err := exec.LookPath("nft"); err != nil {
+				t.Skip("needs nft(8)")
+			}
+			clitest.OnOwnHost(t, func() {
+				s := startRestoreSite(t, database.kind, database.port)
+				deleted, backup := s.deleteByMistake()
+				s.restore(deleted, backup)
+
+				deleted, backup = s.deleteByMistake()
+				s.loseAccount()
+				s.server.stop() // The restart ends all sessions.
+				s.server.start()
+				s.awaitExplainedRefusal()
+				s.restore(deleted, backup)
+			})
+		})
+	}
+}
