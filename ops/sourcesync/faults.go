@@ -57,10 +57,11 @@ func (s sharedSource) failure() *api.Error {
 	case s.assignment.Trouble == readerDown:
 		return api.Errorf(api.Config, "%s, which reads it, does not answer, and no other node has taken over", reader.Name).
 			Advise("the table keeps its entries; start that agent, or define the same source on a node that can read it")
-	case reader.Failure != nil && !reader.RefusedAt.IsZero():
+	case reader.Failure != nil && reader.Failure.Next != "" && !reader.RefusedAt.IsZero():
 		// The reader does not contact the server for an hour after a refusal, so the error may be that old.
-		lastTried := reader.RefusedAt.Local().Format(time.DateTime)
-		return onNode(reader.Name+", which last tried the login at "+lastTried, reader.Failure)
+		refusal := onNode(reader.Name, reader.Failure)
+		refusal.Next = "the login was last tried at " + reader.RefusedAt.Local().Format(time.DateTime) + "; " + refusal.Next
+		return refusal
 	case reader.Failure != nil:
 		return onNode(reader.Name, reader.Failure)
 	case s.heldEntries() > 0:

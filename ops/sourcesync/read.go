@@ -124,8 +124,8 @@ func readError(table source.RoundTable, outcome source.Outcome) error {
 	}
 	if errors.Is(outcome.Err, source.ErrLoginRefused) {
 		return api.Errorf(api.Retry, "%v", outcome.Err).
-			Advise("so that the account is not locked, this login is repeated only once an hour, or when Postfix's lookups work; "+
-				"correct the table's file or the account; to try the login again now, run: postraft source sync %s", table.Name)
+			Advise("to avoid a lockout, a refused login is repeated only once an hour; "+
+				"correct the table's file or the account; to try again now, run: postraft source sync %s", table.Name)
 	}
 	if errors.Is(outcome.Err, source.ErrWrites) {
 		return api.Errorf(api.Config, "%v", outcome.Err).

@@ -318,7 +318,7 @@ func TestScheduler_ServerStopsAfterRefusal(t *testing.T) {
 			if age := time.Since(lastTried); age < ago || age > ago+5*time.Second {
 				s.Errorf("the login was last tried %v ago, want %v", age, ago)
 			}
-			want := "last tried the login at " + lastTried.Local().Format(time.DateTime)
+			want := "the login was last tried at " + lastTried.Local().Format(time.DateTime)
 			if warnings := strings.Join(relay.warnings.Texts(), "\n"); !strings.Contains(warnings, want) {
 				s.Errorf("%q lacks %q", warnings, want)
 			}
