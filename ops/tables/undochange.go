@@ -1,7 +1,6 @@
 package tables
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -61,6 +60,8 @@ func (op *UndoChange) plan(p *Plan) error {
 		err = op.planLimitUndo(p, parts[0])
 	case parts[0].isMergeable() && op.KeepModified:
 		err = op.planMerge(p, reverted)
+	case parts[0].isMergeable():
+		err = op.planMergeIfUnmodified(p, reverted)
 	default:
 		err = op.planParts(p, reverted)
 	}
@@ -69,7 +70,7 @@ func (op *UndoChange) plan(p *Plan) error {
 	}
 
 	p.result.Undone.Sample = p.sampleOfUndo()
-	p.result.Undone.KeptKeys = keysByTable(p.result.Undone.KeptSample)
+	p.result.Undone.listKept()
 	if parts[0].isFromSnapshot() {
 		for _, difference := range p.unrevertedSettings(parts) {
 			if op.Guard.Table(difference.Table) == nil {
@@ -79,6 +80,20 @@ func (op *UndoChange) plan(p *Plan) error {
 		}
 	}
 	return nil
+}
+
+// planMergeIfUnmodified adds the undo of a restore to the plan, unless a value that it would revert differs from what the restore has left.
+// Such a value may still have been written since, so the undo is a merge.
+func (op *UndoChange) planMergeIfUnmodified(p *Plan, parts []tablePart) error {
+	for _, part := range parts {
+		if part.isNewest() {
+			continue
+		}
+		if _, _, err := op.prepareUndo(p, part); err != nil {
+			return op.adviseKeepModified(part, err)
+		}
+	}
+	return op.planMerge(p, parts)
 }
 
 // planParts adds the undo of each part to the plan, or returns why one of them cannot be undone.
@@ -122,20 +137,21 @@ func (op *UndoChange) prepareUndo(p *Plan, part tablePart) (tableUndo, Undone, e
 	return undo, outcome, nil
 }
 
+const keepModifiedHint = "to keep the later changes and undo the rest, add --keep-modified"
+
 // adviseKeepModified adds the remedy to the error about a part, if KeepModified would avoid that error.
 func (op *UndoChange) adviseKeepModified(part tablePart, err error) error {
 	_, isAboutEntry := errors.AsType[entryChangedError](err)
 	isLaterChange := errors.Is(err, ErrChanged) || errors.Is(err, dict.ErrNoTable)
 	if isAboutEntry || isLaterChange && part.isMergeable() {
-		return withHint(err, "to keep the later changes and undo the rest, add --keep-modified")
+		return withHint(err, keepModifiedHint)
 	}
 	return err
 }
 
 // canRestore returns tableUndo.canRestore.
 func (op *UndoChange) canRestore(part tablePart) bool {
-	isNewest := part.current != nil && part.current.Version == op.Index
-	return isNewest && part.before != nil && op.Guard.Key(part.name, nil) == nil
+	return part.isNewest() && part.before != nil && op.Guard.Key(part.name, nil) == nil
 }
 
 func (op *UndoChange) refuse(reason error, table, why string) error {
@@ -175,21 +191,28 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 	}
 }
 
-// selectParts returns the parts to revert, or why the change cannot be undone. It sets Undone.Skipped.
+// selectParts returns the parts to revert, or why the change cannot be undone. It sets Undone.Skipped, and adds the renamed tables to
+// Undone.KeptTables.
 func (op *UndoChange) selectParts(p *Plan, all []tablePart) ([]tablePart, error) {
-	modified := slices.DeleteFunc(slices.Clone(all), tablePart.isEmpty)
+	var renamed []KeptTable
+	if all[0].isMergeable() && op.KeepModified {
+		renamed = p.renamedTables(all)
+	}
+	modified := slices.DeleteFunc(slices.Clone(all), func(part tablePart) bool {
+		return part.isEmpty() || slices.ContainsFunc(renamed, func(kept KeptTable) bool { return kept.Table == part.name })
+	})
 	reverted := modified
 	var skipped []string
 	if all[0].isFromSnapshot() {
-		reverted, skipped = p.selectRestoredParts(modified)
+		reverted, skipped = p.selectRestoredParts(modified, renamed)
 	}
-	if err := op.authorize(reverted, skipped); err != nil {
+	if err := op.authorize(reverted, skipped, renamed); err != nil {
 		return nil, err
 	}
-	if err := op.checkHistory(all, p.node.FSM().History().CompleteSince()); err != nil {
+	if err := op.checkHistory(p, all); err != nil {
 		return nil, err
 	}
-	if len(modified) == 0 {
+	if len(modified) == 0 && len(renamed) == 0 {
 		return nil, refusedError(fmt.Sprintf("change %d did not modify any entry, so there is nothing to undo", op.Index), "")
 	}
 	for _, part := range reverted {
@@ -198,27 +221,32 @@ func (op *UndoChange) selectParts(p *Plan, all []tablePart) ([]tablePart, error)
 		}
 	}
 	p.result.Undone.Skipped = skipped
+	p.result.Undone.KeptTables = renamed
 	return reverted, nil
 }
 
-// authorize returns an error unless the caller may change the reverted tables, and may learn of the skipped ones.
-func (op *UndoChange) authorize(reverted []tablePart, skipped []string) error {
+// authorize returns an error unless the caller may change the reverted tables, and may learn of the skipped and renamed ones.
+func (op *UndoChange) authorize(reverted []tablePart, skipped []string, renamed []KeptTable) error {
 	for _, part := range reverted {
 		if err := op.Guard.Table(part.name); err != nil {
 			return err
 		}
 	}
 	for _, name := range skipped {
-		if err := op.Guard.Key(name, nil); err != nil {
+		if err := op.authorizeWholeTable(name); err != nil {
+			return err
+		}
+	}
+	for _, kept := range renamed {
+		if err := op.authorizeWholeTable(kept.Table); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// checkHistory returns an error unless the parts are the whole of one change, of a kind that can be undone. The history is complete
-// after the given index.
-func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) error {
+// checkHistory returns an error unless the parts are the whole of one change, of a kind that can be undone.
+func (op *UndoChange) checkHistory(p *Plan, parts []tablePart) error {
 	first := parts[0].records[0]
 	if first.Way == fsm.WayRename {
 		return op.refuse(ErrUndoRename, "", "it renamed a table")
@@ -226,8 +254,8 @@ func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) erro
 	if first.EndsTemporary() {
 		return undoExpiryError(op.Index)
 	}
-	if len(parts) < int(first.Together) {
-		return incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), max(completeAfter, op.Index))
+	if lacksParts(parts) {
+		return op.checkMissingParts(p, parts)
 	}
 	// Independent single writes can be replicated in the same log entry.
 	severalRecords := len(parts) > 1 || len(parts[0].records) > 1
@@ -235,6 +263,20 @@ func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) erro
 		return refusedError(fmt.Sprintf("separate changes share index %d", op.Index), "name the table and key")
 	}
 	return nil
+}
+
+// checkMissingParts returns an error unless the undo can do without the parts that the history lacks.
+func (op *UndoChange) checkMissingParts(p *Plan, parts []tablePart) error {
+	completeAfter := max(p.node.FSM().History().CompleteSince(), op.Index)
+	err := incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), completeAfter)
+	switch {
+	case !parts[0].isMergeable() || !p.lacksOnlyRenamedParts(parts):
+		return err
+	case !op.KeepModified:
+		return withHint(err, keepModifiedHint)
+	default:
+		return nil
+	}
 }
 
 // resultEvictedError returns the error for a change of a whole table that cannot be told apart from later changes, because some of those
@@ -272,14 +314,15 @@ func (op *UndoChange) checkPart(p *Plan, part tablePart) (Undone, error) {
 		return Undone{}, noTableError(part.name)
 	}
 	for change := range part.changes() {
-		items := undoItems(change, part.current.Item(change.Key), p.now)
-		if items.Conflicts() && !part.yieldsToLaterChanges {
-			if err := op.keepModified(p, Target{Table: part.name, Key: bytes.Clone(change.Key)}, &outcome); err != nil {
+		current := part.current.Item(change.Key).At(p.now)
+		undone := part.undoKey(change, current, p.now)
+		if undone.IsKept && !part.yieldsToLaterChanges {
+			if err := op.keepModified(p, part, newKeptEntry(part.name, change.Key, current, undone.Item), &outcome); err != nil {
 				return Undone{}, err
 			}
 		}
 		// If only one value of the key is kept, the other is still reverted. A value that has expired does not return.
-		if !items.Merged().Equal(items.Current) {
+		if !undone.Item.Equal(current) {
 			outcome.Entries++
 		}
 	}
@@ -292,8 +335,9 @@ type entryChangedError struct {
 }
 
 // keepModified records in outcome that an entry has been modified again, or fails because of that.
-func (op *UndoChange) keepModified(p *Plan, entry Target, outcome *Undone) error {
-	if !op.KeepModified {
+func (op *UndoChange) keepModified(p *Plan, part tablePart, entry keptEntry, outcome *Undone) error {
+	isMerge := part.later != nil
+	if !op.KeepModified && !isMerge {
 		who := p.node.whoChanged(entry.Table, entry.Key, op.Index)
 		return entryChangedError{summarizedError: summarizedError{
 			error: fmt.Errorf("table %s, key %q: %w: %s", entry.Table, entry.Key, ErrChanged, who),

@@ -4,8 +4,7 @@ package tables
 // one table's earlier version. An undo counts as a restore too.
 //
 // A restore covers many keys, so some have usually changed again before it is undone: fail2ban keeps banning, and colleagues begin to
-// repair the damage. Invariant: a later change neither blocks the undo nor is lost. A key keeps its later change if it has one, and
-// otherwise returns to its state before the restore:
+// repair the damage. Invariant: a later change neither blocks the undo nor is lost. Package later has the rule for one key:
 //
 //	key     before the restore   after the restore   current   after the undo
 //	info    ann                  bob                 bob       ann
@@ -16,27 +15,21 @@ package tables
 // The steps for each part are:
 //
 //  1. Skip the table if somebody has already reverted it by hand (wasRevertedByHand).
-//  2. Choose the versions for a three-way merge (chooseMerge). If the table cannot be merged by key, such as a regexp table whose rules
-//     were edited, leave it as it is and list it in Undone.KeptTables.
-//  3. Exempt the keys whose later change only the history shows (keepReeditedKeys).
-//  4. Merge, as for any other undo (prepareUndo).
+//  2. Read the later changes from the history (readLaterChanges).
+//  3. Choose the versions to compare (chooseVersions). If the table cannot be merged by key, such as a regexp table whose rules were
+//     edited, leave it as it is and list it in Undone.KeptTables.
+//  4. Plan the undo, which asks package later about each key (prepareUndo, and undonetworks.go for a cidr table).
 
 import (
 	"errors"
-	"maps"
 	"slices"
+	"time"
 
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/internal/later"
 )
-
-// A tableMerge has the inputs of the three-way merge that undoes the restore of one table. A key that still has its value from base gets
-// its value from target. Any other key has changed since the restore, and keeps its current value.
-type tableMerge struct {
-	base   *fsm.Table // usually the table after the restore; nil if the undo creates the table
-	target *fsm.Table // usually the table before the restore; nil if the undo drops the table
-	kind   partKind   // of the change from target to base
-}
 
 // planMerge adds the undo of a restore to the plan. It succeeds even if nothing is left to undo, because the printed undo of a restore
 // may have additional commands, which the operator runs next.
@@ -57,7 +50,7 @@ func (op *UndoChange) planMerge(p *Plan, parts []tablePart) error {
 		case err != nil:
 			return err
 		case undo.changesNothing():
-			undone.add(Undone{Kept: outcome.Kept, KeptSample: outcome.KeptSample})
+			undone.addKept(outcome)
 		default:
 			undos = append(undos, undo)
 			undone.add(outcome)
@@ -70,11 +63,6 @@ func (op *UndoChange) planMerge(p *Plan, parts []tablePart) error {
 // authorizeWholeTable returns an error unless the caller may change the table as a whole.
 func (op *UndoChange) authorizeWholeTable(table string) error {
 	return op.Guard.Key(table, nil)
-}
-
-// authorizeKey returns an error unless the caller may change the key.
-func (op *UndoChange) authorizeKey(table string, key []byte) error {
-	return op.Guard.Key(table, key)
 }
 
 // wasRevertedByHand reports whether somebody has already reverted the creation or the drop of a table by the restore.
@@ -102,86 +90,150 @@ func (p *Plan) wasRecreatedAsBefore(part tablePart) bool {
 
 // prepareMerge returns the undo of one table, and what to report about it. The error is ErrChanged if the table cannot be merged by key.
 func (op *UndoChange) prepareMerge(p *Plan, part tablePart) (tableUndo, Undone, error) {
-	mergeable, reeditedKeys, err := mergeablePart(part, p.changesSince(part))
+	if part.isNewest() {
+		return op.prepareUndo(p, part)
+	}
+	reader := later.NewReader(p.memory)
+	changes, err := p.readLaterChanges(part, reader)
 	if err != nil {
 		return tableUndo{}, Undone{}, err
 	}
-	undo, outcome, err := op.prepareUndo(p, mergeable)
+	part.later = changes
+	part, err = p.chooseVersions(part, reader)
 	if err != nil {
 		return tableUndo{}, Undone{}, err
 	}
-	for _, key := range reeditedKeys {
-		if err := op.authorizeKey(part.name, []byte(key)); err != nil {
-			return tableUndo{}, Undone{}, err
-		}
-		outcome.keep(Target{Table: part.name, Key: []byte(key)})
+	switch {
+	case part.hasNetworks():
+		return op.prepareNetworkMerge(p, part, reader)
+	case part.kind == replacedRules:
+		return op.prepareRuleMerge(p, part, reader)
+	default:
+		return op.prepareUndo(p, part)
+	}
+}
+
+// prepareNetworkMerge is prepareMerge for a cidr table.
+func (op *UndoChange) prepareNetworkMerge(p *Plan, part tablePart, reader *later.Reader) (tableUndo, Undone, error) {
+	merge, err := p.mergeNetworks(part, reader)
+	if err != nil {
+		return tableUndo{}, Undone{}, err
+	}
+	undo, outcome, err := op.prepareUndo(p, part.withVersions(merge.table, part.current))
+	if err != nil {
+		return tableUndo{}, Undone{}, err
+	}
+	for _, entry := range merge.kept {
+		outcome.keep(entry) // prepareUndo has made sure that the caller may see the whole table.
 	}
 	return undo, outcome, nil
 }
 
-// mergeablePart returns a part whose undo loses none of the later changes, and the re-edited keys that it leaves out. The error is
-// ErrChanged if there is no such part.
-func mergeablePart(part tablePart, laterChanges []fsm.Record) (mergeable tablePart, reeditedKeys []string, err error) {
-	if part.kind == editedEntries {
-		// The history has a record for each key, and no versions of the table to choose from.
-		if part.current == nil {
-			return tablePart{}, nil, changedError(part.name)
-		}
-		part.records, reeditedKeys = keepReeditedRecords(part, laterChanges)
-		return part, reeditedKeys, nil
-	}
-	merge, err := chooseMerge(part)
+// prepareRuleMerge is prepareMerge for a regexp or pcre table, whose rules count as one value.
+func (op *UndoChange) prepareRuleMerge(p *Plan, part tablePart, reader *later.Reader) (tableUndo, Undone, error) {
+	versions, err := readVersions(part, reader)
 	if err != nil {
-		return tablePart{}, nil, err
+		return tableUndo{}, Undone{}, err
 	}
-	if merge.kind == replacedEntries {
-		merge.target, reeditedKeys = keepReeditedKeys(merge, part.current, laterChanges)
+	key := []byte(later.RulesKey)
+	if part.later.Undo(key, versions.of(key), p.now).HasLaterPermanent {
+		return tableUndo{}, Undone{}, changedError(part.name)
 	}
-	return merge.asPart(part), reeditedKeys, nil
+	return op.prepareUndo(p, part)
 }
 
-// chooseMerge returns the merge that undoes the restore of one table. The error is ErrChanged if the table has since been dropped, or has
-// been given another type or key folding.
+// readLaterChanges returns the changes of a table since the restore, as far as the history has them.
+func (p *Plan) readLaterChanges(part tablePart, reader *later.Reader) (*later.Changes, error) {
+	history := p.node.FSM().History()
+	records, _ := history.Records(p.state, part.name)
+	first := slices.IndexFunc(records, func(record fsm.Record) bool { return record.Index > part.index() })
+	if first < 0 {
+		first = len(records)
+	}
+	records = records[first:]
+	if part.yieldsToLaterChanges {
+		records = slices.DeleteFunc(slices.Clone(records), isAutomaticImport) // The versions of the part already have these imports.
+	}
+	return reader.Changes(later.Source{
+		Records: records,
+		Current: part.current,
+		TableAt: func(index uint64) (*fsm.Table, bool) { return history.At(p.state, part.name, index) },
+	})
+}
+
+// chooseVersions returns the part with the versions that its undo compares. The error is ErrChanged if the table has since been dropped, or
+// has been given another type or key folding.
 //
 // Dropping or replacing a table would lose the entries that were written to it after the restore. So if the restore has created or dropped
 // a table that was written later, an empty table stands for "no table", and the undo adds and deletes single entries.
-func chooseMerge(part tablePart) (tableMerge, error) {
+func (p *Plan) chooseVersions(part tablePart, reader *later.Reader) (tablePart, error) {
 	switch {
+	case part.kind == editedEntries:
+		return p.chooseVersionsOfEdit(part)
+
 	case part.kind == droppedTable && part.current == nil:
-		return tableMerge{base: nil, target: part.before, kind: droppedTable}, nil
+		return part, nil
 
 	case part.kind == droppedTable:
 		// Somebody has created the table again, so the undo adds the previous entries to the new table.
-		empty := emptyLike(part.before)
-		if !hasSameKindOfKeys(empty, part.current) {
-			return tableMerge{}, changedError(part.name)
+		if !hasSameKindOfKeys(part.before, part.current) {
+			return tablePart{}, changedError(part.name)
 		}
-		return tableMerge{base: empty, target: part.before, kind: kindOfReplacement(part.before, empty)}, nil
+		return part.withVersions(part.before, emptyLike(part.before)), nil
 
 	case !hasSameKindOfKeys(part.after, part.current):
-		return tableMerge{}, changedError(part.name)
-
-	case part.kind == createdTable && hasLaterWrites(part):
-		// The undo deletes only the entries that came from the snapshot.
-		empty := emptyLike(part.after)
-		return tableMerge{base: part.after, target: empty, kind: kindOfReplacement(empty, part.after)}, nil
+		return tablePart{}, changedError(part.name)
 
 	case part.kind == createdTable:
-		// At most deletions have followed, so the undo drops the table. An empty table would bounce mail, whereas a missing one defers it.
-		return tableMerge{base: part.current, target: nil, kind: createdTable}, nil
+		return chooseVersionsOfCreation(part, reader, p.now)
+
+	case part.kind == convertedTable && part.before.Type != part.after.Type && !hasSameContent(part.after, part.current):
+		return tablePart{}, changedError(part.name) // The previous type has no place for the later entries.
 
 	default:
-		return tableMerge{base: part.after, target: part.before, kind: part.kind}, nil
+		return part, nil
 	}
 }
 
-// asPart returns the merge in the form that prepareUndo takes: a change from target to base, in the table of the original part.
-func (merge tableMerge) asPart(original tablePart) tablePart {
-	part := original
-	part.before = merge.target
-	part.after = merge.base
-	part.kind = merge.kind
-	return part
+// chooseVersionsOfEdit is chooseVersions for a part that has one record for each key.
+func (p *Plan) chooseVersionsOfEdit(part tablePart) (tablePart, error) {
+	if part.current == nil || hasExpressions(part.current.Type) {
+		return tablePart{}, changedError(part.name)
+	}
+	after, isKnown := p.node.FSM().History().At(p.state, part.name, part.index())
+	switch {
+	case !isKnown:
+		return part, nil
+	case !hasSameKindOfKeys(after, part.current):
+		return tablePart{}, changedError(part.name)
+	case after.Type != dict.TypeCIDR || after.Digest() == part.current.Digest():
+		return part, nil
+	}
+	// The records have only the items of a cidr table, and some of their networks may be in its text by now.
+	before := after.EditItems()
+	for _, record := range slices.Backward(part.records) {
+		before.Set(record.Key, record.OldItem())
+	}
+	return part.withVersions(before.Table(), after), nil
+}
+
+// chooseVersionsOfCreation is chooseVersions for a table that the restore has created.
+func chooseVersionsOfCreation(part tablePart, reader *later.Reader, now time.Time) (tablePart, error) {
+	emptied := part.withVersions(emptyLike(part.after), part.after)
+	if hasLaterWrites(part) {
+		return emptied, nil
+	}
+	versions, err := readVersions(part, reader)
+	if err != nil {
+		return tablePart{}, err
+	}
+	for key := range versions.current.Keys() {
+		if part.later.Undo(key, versions.of(key), now).Item.Current().Value != nil {
+			return emptied, nil // A later change has written a value that the snapshot has too.
+		}
+	}
+	// At most deletions have followed, so the undo drops the table. An empty table would bounce mail, whereas a missing one defers it.
+	return part.withVersions(nil, part.current), nil
 }
 
 // hasLaterWrites reports whether an entry was added or modified after the restore. Deleting an entry or ending its temporary value does
@@ -193,73 +245,30 @@ func hasLaterWrites(part tablePart) bool {
 	return changeset.HasAny(changeset.Filter(changeset.Between(part.after, part.current), isWrite))
 }
 
-// keepReeditedKeys returns a target in which each re-edited key of a hash table keeps its value from base, and a sorted list of the keys.
-//
-// A key is "re-edited" if people have changed it after the restore, and it has ended up with its value from base again. For example, the
-// restore deletes an alias, and a colleague adds it again, but then deletes it because its owner has left. The undo must not revive the
-// alias. Comparing base with current shows no later change, but the history does.
-func keepReeditedKeys(merge tableMerge, current *fsm.Table, laterChanges []fsm.Record) (target *fsm.Table, keys []string) {
-	editor := merge.target.EditItems()
-	edited := editedValues(laterChanges)
-	for _, key := range slices.Sorted(maps.Keys(edited)) {
-		inBase := merge.base.Item([]byte(key)).Permanent
-		inCurrent := current.Item([]byte(key)).Permanent
-		targetItem := merge.target.Item([]byte(key))
-
-		isReedited := changeset.SameValue(edited[key], inBase.Value) && changeset.SameValue(inCurrent.Value, inBase.Value)
-		undoWouldChangeKey := !changeset.SameValue(targetItem.Permanent.Value, inBase.Value)
-		if isReedited && undoWouldChangeKey {
-			targetItem.Permanent = inBase
-			editor.Set([]byte(key), targetItem)
-			keys = append(keys, key)
-		}
-	}
-	if len(keys) == 0 {
-		return merge.target, nil
-	}
-	return editor.Table(), keys
+// partVersions are the three versions of a part, in the form that package later reads.
+type partVersions struct {
+	before, after, current later.Version
 }
 
-// keepReeditedRecords is keepReeditedKeys for a part that has one record for each key. In the returned copy of the records, the permanent
-// value of a re-edited key does not change, so the undo leaves it alone.
-func keepReeditedRecords(part tablePart, laterChanges []fsm.Record) (records []fsm.Record, keys []string) {
-	edited := editedValues(laterChanges)
-	records = slices.Clone(part.records)
-	for i, record := range records {
-		value, isEdited := edited[string(record.Key)]
-		if !isEdited {
-			continue
-		}
-		before := record.OldItem()
-		after := record.NewItem()
-		inCurrent := part.current.Item(record.Key).Permanent
-
-		isReedited := changeset.SameValue(value, after.Permanent.Value) && changeset.SameValue(inCurrent.Value, after.Permanent.Value)
-		undoWouldChangeKey := !changeset.SameValue(before.Permanent.Value, after.Permanent.Value)
-		if isReedited && undoWouldChangeKey {
-			before.Permanent = after.Permanent
-			records[i].Change = fsm.NewChange(record.Key, before, after)
-			keys = append(keys, string(record.Key))
-		}
+func readVersions(part tablePart, reader *later.Reader) (partVersions, error) {
+	before, err := reader.Version(part.before)
+	if err != nil {
+		return partVersions{}, err
 	}
-	return records, keys
+	after, err := reader.Version(part.after)
+	if err != nil {
+		return partVersions{}, err
+	}
+	current, err := reader.Version(part.current)
+	if err != nil {
+		return partVersions{}, err
+	}
+	return partVersions{before: before, after: after, current: current}, nil
 }
 
-// editedValues returns, for each key whose last change was a put or a delete, the permanent value that the change has left. The value of a
-// deleted key is nil. The records must be oldest first.
-func editedValues(records []fsm.Record) map[string][]byte {
-	values := map[string][]byte{}
-	for _, record := range records {
-		if record.Whole || !changesPermanentValue(record.Change) {
-			continue
-		}
-		if record.Way == fsm.WayCommand {
-			values[string(record.Key)] = record.NewItem().Permanent.Value
-		} else {
-			delete(values, string(record.Key)) // Another kind of change, such as an undo, has superseded the edit.
-		}
-	}
-	return values
+// of returns the three versions of one key.
+func (v partVersions) of(key []byte) later.Versions {
+	return later.Versions{Before: v.before.Item(key), After: v.after.Item(key), Current: v.current.Item(key)}
 }
 
 // changesNothing reports whether later changes of a table, or the expiry of its values, have left nothing to undo in it.

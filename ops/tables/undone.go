@@ -11,7 +11,12 @@ package tables
 //	Skipped        a table, on purpose      the cache of verify(8)
 //	KeptSettings   the settings of a table  an expire-after that the restore has changed
 
-import "postraft/fsm"
+import (
+	"bytes"
+
+	"postraft/dict"
+	"postraft/fsm"
+)
 
 // Undone is the result of an UndoChange.
 type Undone struct {
@@ -27,6 +32,9 @@ type Undone struct {
 
 	// KeptKeys is KeptSample in the form for JSON: the keys, by table.
 	KeptKeys map[string][]string `json:"kept_keys,omitempty"`
+
+	// PartlyKeptKeys has those of KeptKeys in which only the permanent or the temporary value is kept, and the other is reverted.
+	PartlyKeptKeys map[string][]string `json:"partly_kept_keys,omitempty"`
 
 	// KeptTables lists the tables that the undo of a restore has tried to revert, but whose later changes it cannot merge.
 	KeptTables []KeptTable `json:"kept_tables,omitempty"`
@@ -47,6 +55,8 @@ type Undone struct {
 
 	// SettingsToRevert has the settings of each table in KeptSettings.
 	SettingsToRevert []SettingsDifference `json:"settings_to_revert,omitempty"`
+
+	keptSample []keptEntry // from which listKept fills in the exported fields
 }
 
 // A SettingsDifference compares the settings of a table after the undo of a snapshot restore with those before the restore.
@@ -65,26 +75,66 @@ type KeptTable struct {
 
 	// HasOtherType is true if the table had another type before the restore. It must then be dropped before RestoreTable can restore it.
 	HasOtherType bool `json:"has_other_type,omitempty"`
+
+	// Renamed is true if the table has been given this name since the restore.
+	Renamed bool `json:"renamed,omitempty"`
+
+	// Forgotten is true if the history has no version of this name from before the restore, so that no command reverts the table.
+	Forgotten bool `json:"forgotten,omitempty"`
 }
 
 // maxKeptSample limits Undone.KeptSample.
 const maxKeptSample = 200
 
-// add adds the Tables, Entries, Kept and KeptSample of another result, which is about other tables.
+// A keptEntry is an entry with a value that the undo does not revert.
+type keptEntry struct {
+	Target
+	isPartlyReverted bool // the undo reverts the other value of the entry
+}
+
+// newKeptEntry describes an entry that the undo turns from current into undone. It copies the key.
+func newKeptEntry(table string, key []byte, current, undone dict.Item) keptEntry {
+	// A network that only gets another place among the rules keeps its values.
+	undone.Permanent.Rank = current.Permanent.Rank
+	undone.Temporary.Rank = current.Temporary.Rank
+	return keptEntry{Target: Target{Table: table, Key: bytes.Clone(key)}, isPartlyReverted: !undone.Equal(current)}
+}
+
+// add adds the reverted and the kept entries of another result, which is about other tables.
 func (u *Undone) add(other Undone) {
 	u.Tables = append(u.Tables, other.Tables...)
 	u.Entries += other.Entries
-	u.Kept += other.Kept
-	room := maxKeptSample - len(u.KeptSample)
-	u.KeptSample = append(u.KeptSample, other.KeptSample[:min(room, len(other.KeptSample))]...)
+	u.addKept(other)
+}
+
+// addKept adds only the kept entries of another result.
+func (u *Undone) addKept(other Undone) {
+	for _, entry := range other.keptSample {
+		u.keep(entry)
+	}
+	u.Kept += other.Kept - len(other.keptSample)
 }
 
 // keep records that an entry is left as it is.
-func (u *Undone) keep(entry Target) {
+func (u *Undone) keep(entry keptEntry) {
 	u.Kept++
-	if len(u.KeptSample) < maxKeptSample {
-		u.KeptSample = append(u.KeptSample, entry)
+	if len(u.keptSample) < maxKeptSample {
+		u.keptSample = append(u.keptSample, entry)
 	}
+}
+
+// listKept fills in the fields that name the kept entries.
+func (u *Undone) listKept() {
+	var partlyKept []Target
+	for _, entry := range u.keptSample {
+		u.KeptSample = append(u.KeptSample, entry.Target)
+		if entry.isPartlyReverted {
+			partlyKept = append(partlyKept, entry.Target)
+		}
+	}
+	u.KeptKeys = keysByTable(u.KeptSample)
+	u.PartlyKeptKeys = keysByTable(partlyKept)
+	u.keptSample = nil
 }
 
 // keysByTable groups the keys of the entries by their table. It returns nil if there are no entries.

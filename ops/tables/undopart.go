@@ -3,11 +3,13 @@ package tables
 import (
 	"iter"
 	"slices"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/internal/later"
 )
 
 // This file reads from the history what a log entry has done to a table, so that UndoChange can take it back.
@@ -48,6 +50,9 @@ type tablePart struct {
 	current *fsm.Table // nil if the table does not exist now
 
 	completeAfter uint64 // the index after which the history of the table has no gaps
+
+	// later has the changes of the table since the log entry, if that is a restore. Without it, an undo compares only values.
+	later *later.Changes
 
 	// yieldsToLaterChanges is true if an entry that was modified again keeps its value, and does not prevent the undo.
 	yieldsToLaterChanges bool
@@ -96,8 +101,7 @@ func findPart(history *fsm.History, state *fsm.State, name string, index uint64)
 	part.kind = kindOfReplacement(part.before, after)
 	if part.kind == createdTable && part.promisesOneUndo() && !part.isModifiedSince() && part.hasLaterTemporary() {
 		// Dropping the table would lift the bans of others, so the undo only takes the entries out of it.
-		part.before = emptyLike(after)
-		part.kind = kindOfReplacement(part.before, after)
+		part = part.withVersions(emptyLike(after), after)
 	}
 	return part, true
 }
@@ -123,6 +127,33 @@ func kindOfReplacement(before, after *fsm.Table) partKind {
 	default:
 		return replacedEntries
 	}
+}
+
+// withVersions returns the part as if the log entry had turned one version of its table into another.
+func (part tablePart) withVersions(before, after *fsm.Table) tablePart {
+	part.before = before
+	part.after = after
+	part.kind = kindOfReplacement(before, after)
+	return part
+}
+
+// index returns the index of the log entry.
+func (part tablePart) index() uint64 {
+	return part.records[0].Index
+}
+
+// isNewest reports whether the table exists, and nothing has changed it since the log entry.
+func (part tablePart) isNewest() bool {
+	return part.current != nil && part.current.Version == part.index()
+}
+
+// undoKey returns what the undo does to a key that the log entry has changed.
+func (part tablePart) undoKey(change fsm.Change, current dict.Item, now time.Time) later.Outcome {
+	if part.later == nil {
+		items := undoItems(change, current, now)
+		return later.Outcome{Item: items.Merged(), IsKept: items.Conflicts()}
+	}
+	return part.later.Undo(change.Key, later.Versions{Before: change.OldItem(), After: change.NewItem(), Current: current}, now)
 }
 
 // isStructural reports whether the part can be undone only as a whole, and not key by key.

@@ -101,7 +101,7 @@ func (undo tableUndo) opposites(changes iter.Seq[fsm.Change], now time.Time) ite
 	return func(yield func(fsm.Change) bool) {
 		for change := range changes {
 			current := undo.current.Item(change.Key)
-			opposite := fsm.NewChange(change.Key, current, undoItems(change, current, now).Merged())
+			opposite := fsm.NewChange(change.Key, current, undo.undoKey(change, current, now).Item)
 			if !opposite.IsEmpty() && !yield(opposite) {
 				return
 			}

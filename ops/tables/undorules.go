@@ -38,7 +38,7 @@ func (op *UndoChange) revertedTable(p *Plan, part tablePart, outcome *Undone) (*
 		}
 		key := pattern.AppendNetwork(nil, change.Network)
 		if change.Conflicts() {
-			if err := op.keepModified(p, Target{Table: part.name, Key: key}, outcome); err != nil {
+			if err := op.keepModified(p, part, keptEntry{Target: Target{Table: part.name, Key: key}}, outcome); err != nil {
 				return nil, err
 			}
 			outcome.Entries = max(0, outcome.Entries-1)

@@ -25,9 +25,9 @@ import (
 )
 
 // selectRestoredParts returns those parts of a restore that its undo reverts, and the names of the tables whose entries it skips.
-func (p *Plan) selectRestoredParts(parts []tablePart) (reverted []tablePart, skipped []string) {
+func (p *Plan) selectRestoredParts(parts []tablePart, renamed []KeptTable) (reverted []tablePart, skipped []string) {
 	changesOtherTables := slices.ContainsFunc(parts, func(part tablePart) bool { return !p.holdsTokensOrCache(part) })
-	if !changesOtherTables {
+	if !changesOtherTables && len(renamed) == 0 {
 		// The restore has changed only tokens or caches, so the operator must mean those. Skipping them would leave nothing to undo.
 		return parts, nil
 	}
@@ -82,7 +82,7 @@ func (p *Plan) isReimported(part tablePart) bool {
 
 // changesSince returns the records of a table after the restore, oldest first. If the history has a gap, they start after that gap.
 func (p *Plan) changesSince(part tablePart) []fsm.Record {
-	records, _ := p.node.FSM().History().Since(p.state, part.name, part.records[0].Index)
+	records, _ := p.node.FSM().History().Since(p.state, part.name, part.index())
 	return records
 }
 

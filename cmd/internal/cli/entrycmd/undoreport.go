@@ -26,8 +26,7 @@ import (
 func (c *undoCommand) warnOfOmissions(undone tables.Undone) {
 	c.warnOfKeptEntries(undone)
 	for _, table := range undone.KeptTables {
-		c.Warnf("kept the table %s, whose later changes cannot be merged; to revert it too, and lose those changes, run: %s",
-			table.Table, c.revertCommands(table))
+		c.warnOfKeptTable(table)
 	}
 	if slices.Contains(undone.Skipped, dict.TokenTable) {
 		c.Warnf("this command does not revert the tokens; see: %s", c.Suggest("token list"))
@@ -39,6 +38,20 @@ func (c *undoCommand) warnOfOmissions(undone tables.Undone) {
 	// Scripts are not told, because an undo has never promised them the settings.
 	if c.ShowsConfirmations() {
 		c.warnOfKeptSettings(undone)
+	}
+}
+
+// warnOfKeptTable says why a table is left as it is, and how to revert it.
+func (c *undoCommand) warnOfKeptTable(table tables.KeptTable) {
+	switch {
+	case table.Forgotten:
+		c.Warnf("kept the table %s, which has been renamed since; the history no longer has its state before change %d", table.Table, c.index)
+	case table.Renamed:
+		c.Warnf("kept the table %s, which has been renamed since; to revert it too, and lose its later changes, run: %s",
+			table.Table, c.revertCommands(table))
+	default:
+		c.Warnf("kept the table %s, whose later changes cannot be merged; to revert it too, and lose those changes, run: %s",
+			table.Table, c.revertCommands(table))
 	}
 }
 
@@ -79,16 +92,28 @@ func (c *undoCommand) undoOfUndo(index uint64) app.Suggestion {
 func (c *undoCommand) warnOfKeptEntries(undone tables.Undone) {
 	unnamed := undone.Kept
 	for _, table := range slices.Sorted(maps.Keys(undone.KeptKeys)) {
-		var keys []string
-		for _, key := range undone.KeptKeys[table] {
-			keys = append(keys, screen.FormatField([]byte(key)))
+		partly := undone.PartlyKeptKeys[table]
+		wholly := slices.DeleteFunc(slices.Clone(undone.KeptKeys[table]), func(key string) bool { return slices.Contains(partly, key) })
+		if len(wholly) > 0 {
+			c.Warnf("kept as modified since: %s", describeKeys(table, wholly))
 		}
-		c.Warnf("kept as modified since: %s of %s: %s", plural.Count(len(keys), "entry", "entries"), table, strings.Join(keys, ", "))
-		unnamed -= len(keys)
+		if len(partly) > 0 {
+			c.Warnf("kept one value as modified since, and reverted the other (permanent or temporary): %s", describeKeys(table, partly))
+		}
+		unnamed -= len(undone.KeptKeys[table])
 	}
 	if unnamed > 0 {
 		c.Warnf("kept as modified since: %s in all; see: %s", plural.Count(undone.Kept, "entry", "entries"), c.Suggest("history"))
 	}
+}
+
+// describeKeys returns a text such as "2 entries of virtual: info, sales".
+func describeKeys(table string, keys []string) string {
+	var fields []string
+	for _, key := range keys {
+		fields = append(fields, screen.FormatField([]byte(key)))
+	}
+	return fmt.Sprintf("%s of %s: %s", plural.Count(len(keys), "entry", "entries"), table, strings.Join(fields, ", "))
 }
 
 // revertCommands returns a line for the shell that gives a kept table its state before the restore.

@@ -1,6 +1,10 @@
 package console
 
 import (
+	"maps"
+	"slices"
+	"strings"
+
 	"bytes"
 	"context"
 	"fmt"
@@ -66,6 +70,10 @@ func (p *undoPage) preview(r *request) (*review, error) {
 	for _, kept := range result.Undone.KeptSample {
 		entry := fsm.NewItemEntry(kept.Key, r.Session.Item(kept.Table, kept.Key))
 		p.KeptFirst = append(p.KeptFirst, tables.Hit{Table: kept.Table, Entry: entry})
+	}
+	for _, table := range slices.Sorted(maps.Keys(result.Undone.PartlyKeptKeys)) {
+		keys := strings.Join(result.Undone.PartlyKeptKeys[table], ", ")
+		p.Remarks = append(p.Remarks, "In "+table+", only the modified value of "+keys+" will stay. The other, permanent or temporary, is reverted.")
 	}
 	for _, kept := range result.Undone.KeptTables {
 		p.Remarks = append(p.Remarks, "The table "+kept.Table+" has been changed since, and will stay as it is now.")

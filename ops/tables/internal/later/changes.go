@@ -1,0 +1,103 @@
+package later
+
+// This file finds the changes of one key among the records of its table.
+//
+// The history has a record for each put, but only one for a large import, which holds the previous version of the table. Listing the keys
+// of such an import could take more memory than the table. So Changes indexes only the records of single keys, and looks a key up in the
+// versions before and after each replacement of the table.
+
+import (
+	"slices"
+	"time"
+
+	"postraft/fsm"
+)
+
+// Changes are the changes of one table since a restore.
+type Changes struct {
+	steps        []step           // oldest first
+	edits        map[string][]int // by key: the positions in steps of the records of that key
+	replacements []int            // the positions in steps of the records of the whole table
+}
+
+// A step is a record with the table before and after it. For the record of one key, both are the next stored version, which supplies the
+// text of a cidr table.
+type step struct {
+	record        *fsm.Record
+	before, after Version
+}
+
+// A Source is the part of the history from which Changes are read.
+type Source struct {
+	Records []fsm.Record // since the restore, oldest first; there may be gaps
+	Current *fsm.Table
+
+	// TableAt returns the table as it was after a log entry, as fsm.History.At does.
+	TableAt func(index uint64) (table *fsm.Table, isKnown bool)
+}
+
+// bytesPerRecord estimates the memory that Changes take for one record.
+const bytesPerRecord = 150
+
+// Changes indexes the records of a source. It fails only if that takes too much memory.
+func (r *Reader) Changes(source Source) (*Changes, error) {
+	if err := r.memory.Reserve(int64(len(source.Records)) * bytesPerRecord); err != nil {
+		return nil, err
+	}
+	next, err := r.Version(source.Current)
+	if err != nil {
+		return nil, err
+	}
+	changes := &Changes{steps: make([]step, len(source.Records)), edits: map[string][]int{}}
+	for i := range slices.Backward(source.Records) {
+		record := &source.Records[i]
+		if !record.Whole {
+			changes.steps[i] = step{record: record, before: next, after: next}
+			changes.edits[string(record.Key)] = append(changes.edits[string(record.Key)], i)
+			continue
+		}
+		next, err = r.Version(record.Before)
+		if err != nil {
+			return nil, err
+		}
+		table, isKnown := source.TableAt(record.Index)
+		if !isKnown {
+			continue
+		}
+		after, err := r.Version(table)
+		if err != nil {
+			return nil, err
+		}
+		changes.steps[i] = step{record: record, before: next, after: after}
+		changes.replacements = append(changes.replacements, i)
+	}
+	return changes, nil
+}
+
+// Undo returns what the undo of the restore does to a key.
+func (c *Changes) Undo(key []byte, versions Versions, now time.Time) Outcome {
+	return undo(versions, c.of(key), now)
+}
+
+// of returns the changes of a key, oldest first.
+func (c *Changes) of(key []byte) []change {
+	positions := slices.Concat(c.edits[string(key)], c.replacements)
+	slices.Sort(positions)
+
+	var changes []change
+	for _, position := range positions {
+		s := c.steps[position]
+		if !s.record.Whole {
+			before := s.before.withText(key, s.record.OldItem())
+			after := s.after.withText(key, s.record.NewItem())
+			changes = append(changes, change{record: s.record, before: before, after: after})
+			continue
+		}
+		before := s.before.Item(key)
+		after := s.after.Item(key)
+		if !difference(before, after, s.record.Time).isEmpty() {
+			changes = append(changes, change{record: s.record, before: before, after: after})
+		}
+	}
+	return changes
+}
