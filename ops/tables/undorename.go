@@ -3,7 +3,7 @@ package tables
 // This file lets the undo of a restore continue although a table has been renamed since.
 //
 // The history of a table moves to its new name, so the undo normally follows the table there. But the history of a name shows one table at
-// a time. If a table takes over a name that another one has given up since the restore, it loses its own record of the restore:
+// a time. If a table is renamed to a name that another one has given up since the restore, it loses its own record of the restore:
 //
 //	index 7   the restore   drops virtual, and creates aliases
 //	index 8   a rename      turns aliases into virtual, whose history now has the drop at 7, and not the creation

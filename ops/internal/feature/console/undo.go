@@ -1,13 +1,12 @@
 package console
 
 import (
-	"maps"
-	"slices"
-	"strings"
-
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"postraft/fsm"
 	"postraft/ops/api"
