@@ -162,6 +162,25 @@ func TestUndoRestore_Renamed(t *testing.T) {
 	}
 }
 
+// TestUndoRestore_CreatedAndRenamed ensures that a ban does not make the undo empty a table that somebody has renamed to keep it.
+func TestUndoRestore_CreatedAndRenamed(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newRestoreSite(t)
+		s.run("import hash a 1", 0)
+		s.save()
+		s.run("drop", 0)
+		index := s.restore().Index
+		s.run("ban b 2", 0)
+		s.rename("t>u")
+
+		undone := s.undoKeepingModified(index)
+		s.want("u", "a", "1")
+		if !slices.Equal(undone.KeptTables, []tables.KeptTable{{Table: "u", Renamed: true}}) {
+			t.Errorf("the undo has kept %+v", undone.KeptTables)
+		}
+	})
+}
+
 // TestUndoRestore_EvictedPart ensures that a rename does not excuse a part of the restore that the history has evicted.
 func TestUndoRestore_EvictedPart(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {

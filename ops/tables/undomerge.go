@@ -287,7 +287,7 @@ func (undo tableUndo) changesNothing() bool {
 func (part tablePart) asKeptTable() KeptTable {
 	return KeptTable{
 		Table:        part.name,
-		Existed:      part.kind != createdTable,
+		Existed:      !part.hasCreatedTable(),
 		HasOtherType: part.before != nil && part.current != nil && part.before.Type != part.current.Type,
 	}
 }

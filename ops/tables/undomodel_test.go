@@ -9,6 +9,7 @@ package tables_test
 // The model knows which command was run, whereas the undo must conclude that from the history. They share no code.
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cluster"
 	"postraft/dict/testkit"
 	"postraft/ops/tables"
 )
@@ -286,9 +288,21 @@ func TestUndoRestore_Model(t *testing.T) {
 	}
 }
 
+func (s *modelSite) hasRestoredAnything() bool {
+	for _, table := range s.model {
+		if !sameTable(table.before, table.after, time.Now()) {
+			return true
+		}
+	}
+	return false
+}
+
 func (s *modelSite) undoAndCheck(index uint64) {
 	current := s.look()
 	result, err := attempt(s.t.Context(), s.Node, &tables.UndoChange{Index: index, Guard: allowAll(), KeepModified: true})
+	if errors.Is(err, cluster.ErrRefused) && !s.hasRestoredAnything() {
+		return
+	}
 	if err != nil {
 		s.t.Errorf("the undo fails: %v", err)
 		return

@@ -142,6 +142,11 @@ func (part tablePart) index() uint64 {
 	return part.records[0].Index
 }
 
+// hasCreatedTable reports whether the log entry has created the table, even if its undo compares it with an empty one.
+func (part tablePart) hasCreatedTable() bool {
+	return part.records[0].Whole && part.records[0].Before == nil
+}
+
 // isNewest reports whether the table exists, and nothing has changed it since the log entry.
 func (part tablePart) isNewest() bool {
 	return part.current != nil && part.current.Version == part.index()

@@ -39,11 +39,9 @@ func (p *Plan) renamedTables(parts []tablePart) []KeptTable {
 // isKeptForRename reports whether the undo of the parts keeps the table with this name and these records because it was renamed.
 func isKeptForRename(name string, records []fsm.Record, parts []tablePart) bool {
 	index := parts[0].index()
-	if part, hasPart := partOf(parts, name); hasPart && part.kind == createdTable {
-		// The undo would drop the table, although whoever has renamed it wants it.
-		if part.current != nil && wasRenamedSince(records, index) {
-			return true
-		}
+	part, hasPart := partOf(parts, name)
+	if hasPart && part.hasCreatedTable() && part.current != nil && wasRenamedSince(records, index) {
+		return true // The undo would drop or empty the table, although whoever has renamed it wants it.
 	}
 	first, isTakenOver := findTakeover(records, index)
 	if !isTakenOver {

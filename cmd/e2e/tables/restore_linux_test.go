@@ -122,6 +122,35 @@ func TestSnapshotRestore_UndoNamesWhatItKeeps(t *testing.T) {
 	}
 }
 
+// TestSnapshotRestore_UndoBesideRename ensures that the printed undo names a renamed table with a command that reverts it, and does not
+// call an entry kept whose temporary value it has brought back.
+func TestSnapshotRestore_UndoBesideRename(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.Must("a 1\n", "table", "import", "old", "-")
+	d.OK("snapshot", "save", d.Path("backup"))
+	d.OK("table", "rename", "old", "new", "--yes")
+	d.OK("put", "new", "a", "2")
+	d.OK("put", "virtual", "jobs@example.com", "bob@example.com")
+	d.OK("put", "virtual", "jobs@example.com", "alice@example.com", "--expires", "7d")
+
+	undo := clitest.UndoArguments(d.RunOnTerminal("yes", "snapshot", "restore", d.Path("backup")).Out)
+	d.OK("table", "rename", "old", "new", "--yes")
+	d.Must("jobs@example.com carol@example.com\n", "table", "import", "virtual", "-", "--merge")
+	undone := d.Run(strings.Fields(undo)...)
+	if undone.Code != cli.ExitOK {
+		t.Fatalf("%s: %+v", undo, undone)
+	}
+	clitest.Has(t, undone.Err, "reverted the other (permanent or temporary): 1 entry of virtual: jobs@example.com", "table new, which has been renamed")
+	d.Finds("virtual", "jobs@example.com", "alice@example.com")
+	d.Finds("new", "a", "1")
+
+	_, advice, _ := strings.Cut(undone.Err, "run: ")
+	command, _, _ := strings.Cut(advice, "\n")
+	d.OK(strings.Fields(command)[1:]...)
+	d.Finds("new", "a", "2")
+}
+
 // TestSnapshotRestore_History ensures that a terminal shows what a restore has changed, and that a pipe still gets a line for each table.
 func TestSnapshotRestore_History(t *testing.T) {
 	t.Parallel()
