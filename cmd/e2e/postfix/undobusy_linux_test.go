@@ -68,9 +68,7 @@ func (s *undoSite) undoRestoreOnBusySite() {
 	s.trackChange(want, s.recreateDroppedTables)
 	for _, edit := range s.randomEdits() {
 		s.t.Log(edit)
-		s.trackChange(want, func() {
-			s.agent.Command("", strings.Fields(edit)...) // The exit code is ignored, because the deletion of a missing key fails.
-		})
+		s.trackEdit(want, strings.Fields(edit))
 	}
 	s.awaitVerified(s.expand("later{N}@relay.test")) // The cache changes after the restore too.
 
@@ -125,6 +123,17 @@ func (s *undoSite) createBusyTable(name, tableType string) {
 func (s *undoSite) isCached(address string) bool {
 	_, exitCode := s.agent.Command("", "get", undoCache, address)
 	return exitCode == 0
+}
+
+// trackEdit runs a put, delete or ban, and updates want. A put or delete also writes the temporary value, so no earlier ban may return.
+func (s *undoSite) trackEdit(want siteValues, arguments []string) {
+	s.trackChange(want, func() {
+		_, exitCode := s.agent.Command("", arguments...) // The deletion of a missing key fails, and writes nothing.
+		if exitCode == 0 && arguments[0] != "ban" {
+			table, key := arguments[1], arguments[2]
+			delete(want, table+" "+key+" temporary")
+		}
+	})
 }
 
 // trackChange runs change, and updates want with each value that change has added, modified or deleted.
