@@ -4,7 +4,7 @@ package tables
 // one table's earlier version. An undo counts as a restore too.
 //
 // A restore covers many keys, so some have usually changed again before it is undone: fail2ban keeps banning, and colleagues begin to
-// repair the damage. Invariant: a later change neither blocks the undo nor is lost. Package later has the rule for one key:
+// repair the damage. Invariant: a later change neither blocks the undo nor is lost. Package threeway has the rule for one key:
 //
 //	key     before the restore   after the restore   current   after the undo
 //	info    ann                  bob                 bob       ann
@@ -18,7 +18,7 @@ package tables
 //  2. Read the later changes from the history (readLaterChanges).
 //  3. Choose the versions to compare (chooseVersions). If the table cannot be merged by key, such as a regexp table whose rules were
 //     edited, leave it as it is and list it in Undone.KeptTables.
-//  4. Plan the undo, which asks package later about each key (prepareUndo, and undonetworks.go for a cidr table).
+//  4. Plan the undo, which asks package threeway about each key (prepareUndo, and undonetworks.go for a cidr table).
 
 import (
 	"errors"
@@ -28,7 +28,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/changeset"
-	"postraft/ops/tables/internal/later"
+	"postraft/ops/internal/threeway"
 )
 
 // planMerge adds the undo of a restore to the plan. It succeeds even if nothing is left to undo, because the printed undo of a restore
@@ -93,7 +93,7 @@ func (op *UndoChange) prepareMerge(p *Plan, part tablePart) (tableUndo, Undone, 
 	if part.isNewest() {
 		return op.prepareUndo(p, part)
 	}
-	reader := later.NewReader(p.memory)
+	reader := threeway.NewReader(p.memory)
 	changes, err := p.readLaterChanges(part, reader)
 	if err != nil {
 		return tableUndo{}, Undone{}, err
@@ -114,7 +114,7 @@ func (op *UndoChange) prepareMerge(p *Plan, part tablePart) (tableUndo, Undone, 
 }
 
 // prepareNetworkMerge is prepareMerge for a cidr table.
-func (op *UndoChange) prepareNetworkMerge(p *Plan, part tablePart, reader *later.Reader) (tableUndo, Undone, error) {
+func (op *UndoChange) prepareNetworkMerge(p *Plan, part tablePart, reader *threeway.Reader) (tableUndo, Undone, error) {
 	merge, err := p.mergeNetworks(part, reader)
 	if err != nil {
 		return tableUndo{}, Undone{}, err
@@ -130,12 +130,12 @@ func (op *UndoChange) prepareNetworkMerge(p *Plan, part tablePart, reader *later
 }
 
 // prepareRuleMerge is prepareMerge for a regexp or pcre table, whose rules count as one value.
-func (op *UndoChange) prepareRuleMerge(p *Plan, part tablePart, reader *later.Reader) (tableUndo, Undone, error) {
+func (op *UndoChange) prepareRuleMerge(p *Plan, part tablePart, reader *threeway.Reader) (tableUndo, Undone, error) {
 	versions, err := readVersions(part, reader)
 	if err != nil {
 		return tableUndo{}, Undone{}, err
 	}
-	key := []byte(later.RulesKey)
+	key := []byte(threeway.RulesKey)
 	if part.later.Undo(key, versions.of(key), p.now).HasLaterPermanent {
 		return tableUndo{}, Undone{}, changedError(part.name)
 	}
@@ -143,7 +143,7 @@ func (op *UndoChange) prepareRuleMerge(p *Plan, part tablePart, reader *later.Re
 }
 
 // readLaterChanges returns the changes of a table since the restore, as far as the history has them.
-func (p *Plan) readLaterChanges(part tablePart, reader *later.Reader) (*later.Changes, error) {
+func (p *Plan) readLaterChanges(part tablePart, reader *threeway.Reader) (*threeway.LaterChanges, error) {
 	history := p.node.FSM().History()
 	records, _ := history.Records(p.state, part.name)
 	first := slices.IndexFunc(records, func(record fsm.Record) bool { return record.Index > part.index() })
@@ -154,7 +154,7 @@ func (p *Plan) readLaterChanges(part tablePart, reader *later.Reader) (*later.Ch
 	if part.yieldsToLaterChanges {
 		records = slices.DeleteFunc(slices.Clone(records), isAutomaticImport) // The versions of the part already have these imports.
 	}
-	return reader.Changes(later.Source{
+	return reader.LaterChanges(threeway.History{
 		Records: records,
 		Current: part.current,
 		TableAt: func(index uint64) (*fsm.Table, bool) { return history.At(p.state, part.name, index) },
@@ -166,7 +166,7 @@ func (p *Plan) readLaterChanges(part tablePart, reader *later.Reader) (*later.Ch
 //
 // Dropping or replacing a table would lose the entries that were written to it after the restore. So if the restore has created or dropped
 // a table that was written later, an empty table stands for "no table", and the undo adds and deletes single entries.
-func (p *Plan) chooseVersions(part tablePart, reader *later.Reader) (tablePart, error) {
+func (p *Plan) chooseVersions(part tablePart, reader *threeway.Reader) (tablePart, error) {
 	switch {
 	case part.kind == editedEntries:
 		return p.chooseVersionsOfEdit(part)
@@ -218,7 +218,7 @@ func (p *Plan) chooseVersionsOfEdit(part tablePart) (tablePart, error) {
 }
 
 // chooseVersionsOfCreation is chooseVersions for a table that the restore has created.
-func chooseVersionsOfCreation(part tablePart, reader *later.Reader, now time.Time) (tablePart, error) {
+func chooseVersionsOfCreation(part tablePart, reader *threeway.Reader, now time.Time) (tablePart, error) {
 	emptied := part.withVersions(emptyLike(part.after), part.after)
 	if hasLaterWrites(part) {
 		return emptied, nil
@@ -245,12 +245,12 @@ func hasLaterWrites(part tablePart) bool {
 	return changeset.HasAny(changeset.Filter(changeset.Between(part.after, part.current), isWrite))
 }
 
-// partVersions are the three versions of a part, in the form that package later reads.
+// partVersions are the three versions of a part, in the form that package threeway reads.
 type partVersions struct {
-	before, after, current later.Version
+	before, after, current threeway.Version
 }
 
-func readVersions(part tablePart, reader *later.Reader) (partVersions, error) {
+func readVersions(part tablePart, reader *threeway.Reader) (partVersions, error) {
 	before, err := reader.Version(part.before)
 	if err != nil {
 		return partVersions{}, err
@@ -267,8 +267,8 @@ func readVersions(part tablePart, reader *later.Reader) (partVersions, error) {
 }
 
 // of returns the three versions of one key.
-func (v partVersions) of(key []byte) later.Versions {
-	return later.Versions{Before: v.before.Item(key), After: v.after.Item(key), Current: v.current.Item(key)}
+func (v partVersions) of(key []byte) threeway.Items {
+	return threeway.Items{Wanted: v.before.Item(key), Base: v.after.Item(key), Current: v.current.Item(key)}
 }
 
 // changesNothing reports whether later changes of a table, or the expiry of its values, have left nothing to undo in it.

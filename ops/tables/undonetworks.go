@@ -1,6 +1,6 @@
 package tables
 
-// This file undoes the restore of a cidr table that has changed since. Package later decides the values of each network. What remains is
+// This file undoes the restore of a cidr table that has changed since. Package threeway decides the values of each network. What remains is
 // the place of its rule, because the first matching rule wins; see network.go.
 //
 // A rule that a later change has written stays an item or a line of the text, as it is now. Any other rule returns in the form that it had
@@ -21,7 +21,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/internal/changeset"
-	"postraft/ops/tables/internal/later"
+	"postraft/ops/internal/threeway"
 )
 
 // A networkMerge is the result of undoing the restore of a cidr table.
@@ -31,7 +31,7 @@ type networkMerge struct {
 }
 
 // mergeNetworks returns a cidr table as it is after the undo. The error is ErrChanged if the later changes cannot be merged.
-func (p *Plan) mergeNetworks(part tablePart, reader *later.Reader) (networkMerge, error) {
+func (p *Plan) mergeNetworks(part tablePart, reader *threeway.Reader) (networkMerge, error) {
 	merge, keepsOrder, err := p.mergeNetworksOnce(part, reader)
 	if err != nil || keepsOrder {
 		return merge, err
@@ -46,7 +46,7 @@ func (p *Plan) mergeNetworks(part tablePart, reader *later.Reader) (networkMerge
 }
 
 // mergeNetworksOnce merges the versions in the form that they have. keepsOrder is false if the result lacks an order that was chosen since.
-func (p *Plan) mergeNetworksOnce(part tablePart, reader *later.Reader) (merge networkMerge, keepsOrder bool, err error) {
+func (p *Plan) mergeNetworksOnce(part tablePart, reader *threeway.Reader) (merge networkMerge, keepsOrder bool, err error) {
 	versions, err := readVersions(part, reader)
 	if err != nil {
 		return networkMerge{}, false, err
@@ -83,8 +83,8 @@ func (p *Plan) mergeNetworksOnce(part tablePart, reader *later.Reader) (merge ne
 // changedNetworks returns the sorted networks that the restore or a later change has touched.
 func (v partVersions) changedNetworks() []string {
 	var networks []string
-	for _, other := range []later.Version{v.before, v.current} {
-		for network := range later.ChangedNetworks(v.after, other) {
+	for _, other := range []threeway.Version{v.before, v.current} {
+		for network := range threeway.ChangedNetworks(v.after, other) {
 			networks = append(networks, string(network))
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/internal/changeset"
-	"postraft/ops/tables/internal/later"
+	"postraft/ops/internal/threeway"
 )
 
 // This file reads from the history what a log entry has done to a table, so that UndoChange can take it back.
@@ -52,7 +52,7 @@ type tablePart struct {
 	completeAfter uint64 // the index after which the history of the table has no gaps
 
 	// later has the changes of the table since the log entry, if that is a restore. Without it, an undo compares only values.
-	later *later.Changes
+	later *threeway.LaterChanges
 
 	// yieldsToLaterChanges is true if an entry that was modified again keeps its value, and does not prevent the undo.
 	yieldsToLaterChanges bool
@@ -153,12 +153,12 @@ func (part tablePart) isNewest() bool {
 }
 
 // undoKey returns what the undo does to a key that the log entry has changed.
-func (part tablePart) undoKey(change fsm.Change, current dict.Item, now time.Time) later.Outcome {
+func (part tablePart) undoKey(change fsm.Change, current dict.Item, now time.Time) threeway.Outcome {
 	if part.later == nil {
 		items := undoItems(change, current, now)
-		return later.Outcome{Item: items.Merged(), IsKept: items.Conflicts()}
+		return threeway.Outcome{Item: items.Merged(), IsKept: items.Conflicts()}
 	}
-	return part.later.Undo(change.Key, later.Versions{Before: change.OldItem(), After: change.NewItem(), Current: current}, now)
+	return part.later.Undo(change.Key, threeway.Items{Wanted: change.OldItem(), Base: change.NewItem(), Current: current}, now)
 }
 
 // isStructural reports whether the part can be undone only as a whole, and not key by key.

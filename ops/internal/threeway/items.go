@@ -10,6 +10,8 @@
 //
 // The unit of comparison is one value: the permanent or the temporary value of a key (Items), or one rule of a pattern table (Rules).
 // So a ban never conflicts with a change of the permanent value underneath it.
+//
+// The undo of a restore also keeps a value that others have written without changing it in the end; see restore.go.
 package threeway
 
 import (

@@ -1,8 +1,10 @@
-// Package later decides what the undo of a restore does to a key that may have changed since the restore.
+package threeway
+
+// This file decides what the undo of a restore does to a key that may have changed since the restore.
 //
 // A key has a permanent value and a temporary one. The undo gives each value its state from before the restore, unless a later change has
-// written that value. Comparing values is not enough to know that. If the restore deletes an alias, and a colleague adds it and then deletes
-// it because its owner has left, the key looks untouched. So this package reads the history:
+// written that value. Comparing values is not enough to know that. If the restore deletes an alias, and a colleague adds it and then
+// deletes it because its owner has left, the key looks untouched. So the caller supplies the history:
 //
 //	later change                        writes
 //	a plain put or delete               both values
@@ -14,7 +16,6 @@
 //
 // Invariant: a value that differs from what the restore has left counts as written, unless it has expired or was evicted. So a gap in the
 // history never lets the undo overwrite a visible change.
-package later
 
 import (
 	"time"
@@ -25,14 +26,7 @@ import (
 	"postraft/ops/internal/hold"
 )
 
-// Versions are the three versions of one key.
-type Versions struct {
-	Before  dict.Item // just before the restore
-	After   dict.Item // as the restore has left it
-	Current dict.Item
-}
-
-// An Outcome is what the undo does to one key.
+// An Outcome is what the undo of a restore does to one key.
 type Outcome struct {
 	Item dict.Item // after the undo
 
@@ -55,10 +49,10 @@ type values struct {
 	holders   hold.Holders // of the temporary value; a person's write replaces the holds of all jails too
 }
 
-// undo applies the rule of this package to one key. The changes are oldest first.
-func undo(key Versions, changes []change, now time.Time) Outcome {
-	before := key.Before.At(now)
-	after := key.After.At(now)
+// undoRestore applies the rule of this file to one key, whose wanted item is that before the restore. The changes are oldest first.
+func undoRestore(key Items, changes []change, now time.Time) Outcome {
+	before := key.Wanted.At(now)
+	after := key.Base.At(now)
 	current := key.Current.At(now)
 	if len(changes) == 0 && current.Equal(after) {
 		return Outcome{Item: before} // This holds for most keys, and spares parsing their holds.

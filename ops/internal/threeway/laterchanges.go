@@ -1,10 +1,10 @@
-package later
+package threeway
 
 // This file finds the changes of one key among the records of its table.
 //
 // The history has a record for each put, but only one for a large import, which holds the previous version of the table. Listing the keys
-// of such an import could take more memory than the table. So Changes indexes only the records of single keys, and looks a key up in the
-// versions before and after each replacement of the table.
+// of such an import could take more memory than the table. So LaterChanges indexes only the records of single keys, and looks a key up in
+// the versions before and after each replacement of the table.
 
 import (
 	"slices"
@@ -13,8 +13,8 @@ import (
 	"postraft/fsm"
 )
 
-// Changes are the changes of one table since a restore.
-type Changes struct {
+// LaterChanges are the changes of one table since a restore.
+type LaterChanges struct {
 	steps        []step           // oldest first
 	edits        map[string][]int // by key: the positions in steps of the records of that key
 	replacements []int            // the positions in steps of the records of the whole table
@@ -27,8 +27,8 @@ type step struct {
 	before, after Version
 }
 
-// A Source is the part of the history from which Changes are read.
-type Source struct {
+// A History has the records from which LaterChanges are read.
+type History struct {
 	Records []fsm.Record // since the restore, oldest first; there may be gaps
 	Current *fsm.Table
 
@@ -36,21 +36,21 @@ type Source struct {
 	TableAt func(index uint64) (table *fsm.Table, isKnown bool)
 }
 
-// bytesPerRecord estimates the memory that Changes take for one record.
+// bytesPerRecord estimates the memory that LaterChanges take for one record.
 const bytesPerRecord = 150
 
-// Changes indexes the records of a source. It fails only if that takes too much memory.
-func (r *Reader) Changes(source Source) (*Changes, error) {
-	if err := r.memory.Reserve(int64(len(source.Records)) * bytesPerRecord); err != nil {
+// LaterChanges indexes the records of a history. It fails only if that takes too much memory.
+func (r *Reader) LaterChanges(history History) (*LaterChanges, error) {
+	if err := r.memory.Reserve(int64(len(history.Records)) * bytesPerRecord); err != nil {
 		return nil, err
 	}
-	next, err := r.Version(source.Current)
+	next, err := r.Version(history.Current)
 	if err != nil {
 		return nil, err
 	}
-	changes := &Changes{steps: make([]step, len(source.Records)), edits: map[string][]int{}}
-	for i := range slices.Backward(source.Records) {
-		record := &source.Records[i]
+	changes := &LaterChanges{steps: make([]step, len(history.Records)), edits: map[string][]int{}}
+	for i := range slices.Backward(history.Records) {
+		record := &history.Records[i]
 		if !record.Whole {
 			changes.steps[i] = step{record: record, before: next, after: next}
 			changes.edits[string(record.Key)] = append(changes.edits[string(record.Key)], i)
@@ -60,7 +60,7 @@ func (r *Reader) Changes(source Source) (*Changes, error) {
 		if err != nil {
 			return nil, err
 		}
-		table, isKnown := source.TableAt(record.Index)
+		table, isKnown := history.TableAt(record.Index)
 		if !isKnown {
 			continue
 		}
@@ -74,13 +74,13 @@ func (r *Reader) Changes(source Source) (*Changes, error) {
 	return changes, nil
 }
 
-// Undo returns what the undo of the restore does to a key.
-func (c *Changes) Undo(key []byte, versions Versions, now time.Time) Outcome {
-	return undo(versions, c.of(key), now)
+// Undo returns what the undo of the restore does to a key. The base item is the result of the restore.
+func (c *LaterChanges) Undo(key []byte, items Items, now time.Time) Outcome {
+	return undoRestore(items, c.of(key), now)
 }
 
 // of returns the changes of a key, oldest first.
-func (c *Changes) of(key []byte) []change {
+func (c *LaterChanges) of(key []byte) []change {
 	positions := slices.Concat(c.edits[string(key)], c.replacements)
 	slices.Sort(positions)
 

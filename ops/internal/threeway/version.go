@@ -1,6 +1,6 @@
-package later
+package threeway
 
-// This file presents every type of table as items by key, so that one rule serves them all:
+// This file presents every type of table as items by key, so that the rule in restore.go serves them all:
 //
 //	hash           its entries
 //	cidr           one item for each network, whether the table has it as an item or as a line of its text

@@ -1,4 +1,4 @@
-package later_test
+package threeway_test
 
 import (
 	"strings"
@@ -10,7 +10,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/internal/hold"
-	"postraft/ops/tables/internal/later"
+	"postraft/ops/internal/threeway"
 )
 
 var now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -50,8 +50,8 @@ func records(text string) []fsm.Record {
 	return parsed
 }
 
-// TestChanges_Undo ensures that each kind of change writes the values that the package comment lists.
-func TestChanges_Undo(t *testing.T) {
+// TestLaterChanges_Undo ensures that each kind of change writes the values that restore.go lists.
+func TestLaterChanges_Undo(t *testing.T) {
 	for name, test := range map[string]struct {
 		before, after, later, current string
 		want                          string
@@ -76,11 +76,11 @@ func TestChanges_Undo(t *testing.T) {
 		"gap":                            {before: "a", after: "b", current: "c", want: "c", isKept: true},
 		"gap before an undo":             {before: "a", after: "b", later: "undo c>b", current: "b", want: "a"},
 	} {
-		changes, err := later.NewReader(nil).Changes(later.Source{Records: records(test.later)})
+		changes, err := threeway.NewReader(nil).LaterChanges(threeway.History{Records: records(test.later)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := changes.Undo([]byte("k"), later.Versions{Before: item(test.before), After: item(test.after), Current: item(test.current)}, now)
+		got := changes.Undo([]byte("k"), threeway.Items{Wanted: item(test.before), Base: item(test.after), Current: item(test.current)}, now)
 		if !got.Item.Equal(item(test.want)) || got.IsKept != test.isKept {
 			t.Errorf("%s: got %+v, want %s, kept %t", name, got, test.want, test.isKept)
 		}
@@ -96,8 +96,8 @@ func cidrTable(t *testing.T, text string) *fsm.Table {
 	return fsm.DraftTable(lines, dict.TypeCIDR, dict.Settings{})
 }
 
-// TestChanges_NetworkInText ensures that moving an item into the text is no write of its network, and that changing its line is one.
-func TestChanges_NetworkInText(t *testing.T) {
+// TestLaterChanges_NetworkInText ensures that moving an item into the text is no write of its network, and that changing its line is one.
+func TestLaterChanges_NetworkInText(t *testing.T) {
 	key := []byte("192.0.2.1")
 	restored := dict.Item{Permanent: dict.Layer{Value: []byte("OK"), Rank: 5}}
 	editor := cidrTable(t, "").EditItems()
@@ -106,8 +106,8 @@ func TestChanges_NetworkInText(t *testing.T) {
 
 	for text, isKept := range map[string]bool{"192.0.2.1/32 OK\n192.0.2.1 HIDDEN\n": false, "192.0.2.1 REJECT\n": true} {
 		current := cidrTable(t, text)
-		reader := later.NewReader(nil)
-		changes, err := reader.Changes(later.Source{
+		reader := threeway.NewReader(nil)
+		changes, err := reader.LaterChanges(threeway.History{
 			Records: []fsm.Record{{Origin: fsm.Origin{Way: fsm.WayImport}, Whole: true, Before: withItem}},
 			Current: current,
 			TableAt: func(uint64) (*fsm.Table, bool) { return current, true },
@@ -119,7 +119,7 @@ func TestChanges_NetworkInText(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := changes.Undo(key, later.Versions{After: restored, Current: version.Item(key)}, now)
+		got := changes.Undo(key, threeway.Items{Base: restored, Current: version.Item(key)}, now)
 		if got.IsKept != isKept || (got.Item.Permanent.Value != nil) != isKept {
 			t.Errorf("%q: got %+v, want kept %t", text, got, isKept)
 		}
