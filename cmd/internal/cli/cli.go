@@ -13,6 +13,18 @@
 //
 // Results go to standard output, as text or with --json as one JSON document. Both are stable interfaces for scripts. Warnings and errors
 // go to standard error, one line each. A terminal gets forms that are easier to read.
+//
+// # Adding a command
+//
+// tokencmd/revoke.go is a short one to copy.
+//
+//  1. Write a struct that embeds *app.App and holds the flags, a constructor with the help and an example, and a run method.
+//  2. Add the constructor to its parent, as in tokencmd/token.go, or to the list in root.go.
+//  3. Print the result with PrintResult, which handles --json. A change ends with PrintChange or PrintConfirmation instead. If it is
+//     atomic, list the command in makesOneChange, so that an error says whether it was saved.
+//  4. Give an error that people will meet a cause and one hint (api.Summary). Build an undo, and any other command that you suggest, with
+//     Suggest, so that it reaches the same agent. Print an undo only if it is exact.
+//  5. Add the screens for success and failure to cmd/e2e/tables/everyday_linux_test.go, and run "make docs".
 package cli
 
 import (

@@ -54,7 +54,8 @@ and exits 1. The limits of "postraft table import" apply too.`,
 	}
 	a.AddWaitAllFlag(cmd)
 	app.AddDryRunFlag(cmd, &c.dryRun)
-	cmd.Flags().BoolVar(&c.force, "force", false, "revert what others have changed since the last apply, and apply despite "+app.ForceImportHelp)
+	cmd.Flags().BoolVar(&c.force, "force", false,
+		`revert what others have changed since the last apply, and override the checks of "table import"`)
 	return cmd
 }
 
