@@ -11,4 +11,18 @@ type AdoptedFile struct {
 	// Database is the maptype:mapname of the Postfix table if Path is its database, because it
 	// has no text.
 	Database string `json:"database,omitempty"`
+
+	// Version 1.11 and earlier refuse a request with any of the following fields.
+
+	// TextDigest is the digest of the entries in the file, or empty if they are unknown. It differs from Digest
+	// if the file already differed from its database at the migration.
+	TextDigest string `json:"text_digest,omitempty"`
+
+	// IsPartlyMerged is true if the table has got a later edit of the file, but not that old difference. The agent
+	// then keeps reporting the difference.
+	IsPartlyMerged bool `json:"partly_merged,omitempty"`
+
+	// IsEmptied says that the operator knows that the file has lost all its entries. The agent stops reporting
+	// that, and ignores the digests of the request.
+	IsEmptied bool `json:"emptied,omitempty"`
 }

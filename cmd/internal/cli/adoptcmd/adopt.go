@@ -49,6 +49,8 @@ type adoptCommand struct {
 	// These are derived from the flags by prepare.
 	postfix     postcmd.Postfix
 	stepsConfig adopt.StepsConfig
+
+	merges []merge // those that this run has made so far
 }
 
 // A migration is the outcome of "adopt" or "adopt --leave".

@@ -18,6 +18,7 @@ func (c *adoptCommand) relayConfig() adopt.RelayConfig {
 		Agent:   c.Client(),
 		Wait:    c.wait,
 		OnStage: c.printStage,
+		OnMerge: c.reportMerge,
 		DataDir: c.ConfiguredDataDir(),
 	}
 }
@@ -99,6 +100,7 @@ func (c *adoptCommand) applyMigration(ctx context.Context, relay *adopt.Relay) e
 		for _, note := range relay.Discard(ctx, plan) {
 			c.Warnf("%s", note)
 		}
+		c.warnOfUnprintedMerges()
 		return err
 	}
 	return c.printApplied(m, outcome)
@@ -244,6 +246,7 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 	if c.JSON {
 		result := c.jsonResult(m)
 		result.Outcome = outcome
+		result.Merges = c.merges
 		return c.PrintJSON(result)
 	}
 

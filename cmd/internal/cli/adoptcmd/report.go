@@ -30,6 +30,8 @@ type adoptResult struct {
 	Apply *plannedChanges `json:"apply,omitempty"` // only in a preview, whose Steps are those by hand
 
 	*adopt.Outcome // only with --apply
+
+	Merges []merge `json:"merges,omitempty"` // only with --apply
 }
 
 // A postfixInfo identifies a Postfix instance.

@@ -15,10 +15,16 @@ import (
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/opstest"
 )
+
+// A Refusal is the reply of a scripted agent that makes the request fail.
+type Refusal struct {
+	Kind api.Kind
+}
 
 // ScriptedAgent returns a client of an agent whose replies come from a function. That gets requests such as "GET status", one at a time.
 func ScriptedAgent(t *testing.T, reply func(request string) any) *client.Client {
@@ -46,6 +52,10 @@ func ScriptedAgentWithBodies(t *testing.T, reply func(request string, body []byt
 		if raw, isRaw := result.([]byte); isRaw {
 			w.Write(raw)
 			return
+		}
+		if refusal, isRefusal := result.(Refusal); isRefusal {
+			w.WriteHeader(http.StatusBadRequest)
+			result = api.Errorf(refusal.Kind, "the script refuses this request")
 		}
 		json.NewEncoder(w).Encode(result)
 	})}

@@ -22,6 +22,7 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
+	"postraft/ops/tables"
 	"postraft/proxy/postcmd"
 )
 
@@ -32,6 +33,9 @@ type Config struct {
 	Wait    time.Duration     // limits the wait for the SMTP sessions that use the previous tables
 	OnStage func(name string) // is called before each stage
 	DataDir string            // the data directory that the settings of the agent name, in case it is down
+
+	// OnMerge is called after the edit of an original file has changed its raft table, even if the run fails later. It may be nil.
+	OnMerge func(path string, result tables.ImportResult)
 }
 
 // A Relay changes the configuration of one Postfix instance and of the agent on this host. It keeps other migrations out from

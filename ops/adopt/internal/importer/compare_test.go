@@ -2,8 +2,6 @@ package importer
 
 import (
 	"fmt"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -12,9 +10,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
@@ -115,57 +111,6 @@ func TestImport_Cache(t *testing.T) {
 	if info, err := agent.Table(t.Context(), "cache"); err != nil || info.Settings.ExpireAfter != 92*dict.Day || info.Settings.MaxEntries == 0 {
 		t.Errorf("the cache is %+v, %v", info, err)
 	}
-}
-
-// TestFindOriginalEdits ensures that an edit is carried over only for the tables of this run, and never with --keep or from an empty file.
-func TestFindOriginalEdits(t *testing.T) {
-	t.Parallel()
-	agent := adopttest.Agent(t)
-	fill(t, agent, "t", "ann", "1")
-	const usesTable = "virtual_alias_maps hash:/v=t\nmigrated\n"
-	for name, test := range map[string]struct {
-		record  string
-		text    string
-		options plan.Options
-		want    []string
-	}{
-		"edited":              {record: usesTable, text: "bob 2\n", want: []string{"1 added, 0 changed, 0 deleted", `"bob"`, "nothing is deleted"}},
-		"emptied":             {record: usesTable, want: []string{"has no entries"}},
-		"--keep":              {record: usesTable, text: "bob 2\n", options: plan.Options{Keep: true}, want: []string{"--keep does not carry"}},
-		"of another instance": {text: "bob 2\n"},
-		"--repair":            {text: "ann 2\n", options: plan.Options{Repair: true}, want: []string{"0 changed", "NOT carried over", "nothing is deleted"}},
-	} {
-		file := api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "v"), Type: dict.TypeHash}
-		opstest.WriteOldFile(t, file.Path, test.text, 0o644)
-		p := mustPlan(t, test.options)
-		adopttest.AddAgent(t, p.Observed)
-		adopttest.TrackOriginals(t, p.Observed, adopted.Original{AdoptedFile: file, IsEdited: true}, adopted.Original{AdoptedFile: file})
-		edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord([]byte(test.record)), agent)
-		adopttest.Must(t, err)
-		adopttest.WantLines(t, name, slices.Concat(edits.Descriptions, edits.Warnings), test.want...)
-	}
-}
-
-// TestFindOriginalEdits_PrivateText ensures that a text which the agent cannot read, and which may only have been touched, is not merged.
-func TestFindOriginalEdits_PrivateText(t *testing.T) {
-	const text = "bob 2\n"
-	path := filepath.Join(t.TempDir(), "v")
-	opstest.WriteOldFile(t, path, text, 0o600)
-	original := adopted.Original{
-		AdoptedFile: api.AdoptedFile{Table: "t", Path: path, Type: dict.TypeHash},
-		IsEdited:    true,
-		IndexedAs:   "hash:" + path,
-	}
-	original.Size = int64(len(text))
-	p := mustPlan(t, plan.Options{Repair: true})
-	adopttest.AddAgent(t, p.Observed)
-	adopttest.TrackOriginals(t, p.Observed, original)
-
-	agent := adopttest.ScriptedAgent(t, func(string) any { return map[string]string{} })
-	edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord(nil), agent)
-	adopttest.Must(t, err)
-	adopttest.WantLines(t, "the edits", edits.Descriptions)
-	adopttest.WantLines(t, "the warnings", edits.Warnings, "rebuild the database from it")
 }
 
 // TestRecordFiles ensures that the operator learns which files the agent does not watch.

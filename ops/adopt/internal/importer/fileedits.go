@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
@@ -26,7 +25,7 @@ import (
 //	raft table   alice             (bob was deleted in the cluster)
 //	result       alice carol
 //
-// An import of the whole file would instead undo all changes that were made in the cluster.
+// An import of the whole file would instead undo all changes that were made in the cluster. findedits.go decides which edits are merged.
 
 // mergeAttempts limits how often an edit is merged again because others have changed the table meanwhile.
 const mergeAttempts = 5
@@ -35,52 +34,11 @@ const mergeAttempts = 5
 type fileEdit struct {
 	adopted.Edit                 // the entries of the base and of the file
 	original     api.AdoptedFile // the path of the file, and the name of its raft table
+	nextRecord   baseRecord      // is recorded after the merge
 
 	hasLocalAliases bool // local(8) looks up aliases in the raft table
 	isNamed         bool // --only names the table, which accepts commands and files in it
 	replacesTable   bool // the raft table becomes equal to the file, however much that deletes; see republish.go
-}
-
-// findFileEdits adds the table files that the agent has found edited.
-func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record) error {
-	store := adopted.Store(p.Observed.Agent.DataDir)
-	originals, err := store.Originals()
-	if err != nil {
-		o.Warnings = append(o.Warnings, fmt.Sprintf("the original files were not checked for edits: %v", err))
-	}
-	for _, original := range originals {
-		// --repair covers all files that the agent tracks. Otherwise only those count whose raft tables this instance uses.
-		isInScope := p.Options.Repair || wanted.UsesTable(original.Table)
-		if !original.IsEdited || !isInScope {
-			continue
-		}
-		entries, err := adopted.ReadOriginal(ctx, o.postfix, original.AdoptedFile)
-		if err != nil {
-			o.Warnings = append(o.Warnings, fmt.Sprintf("the edit of %s cannot be carried over: %v", original.Path, err))
-			continue
-		}
-		if entries.Len() == 0 {
-			o.Warnings = append(o.Warnings, original.Path+" has no entries, which is not carried over; if it is no longer in use, rename it")
-			continue
-		}
-		if original.AwaitsPostmap(ctx, o.postfix, entries) {
-			o.Warnings = append(o.Warnings, original.Path+" differs from its database, and may have done so at the migration, so it is not "+
-				"carried over; if the text is right, rebuild the database from it and repeat the command; if it is no longer in use, rename it")
-			continue
-		}
-		e := fileEdit{
-			Edit:            adopted.Edit{Base: store.Base(original), File: entries},
-			original:        original.AdoptedFile,
-			hasLocalAliases: original.Type == dict.TypeAliases || p.HasLocalAliasesIn(original.Table),
-			isNamed:         p.IsNamedByOnly(original.Table),
-		}
-		table, err := fetchTable(ctx, o.agent, original.Table)
-		if err != nil {
-			return err
-		}
-		o.addEdit(e, table)
-	}
-	return nil
 }
 
 // warnOfKeptEdits names the edited files that --keep leaves out. A hook would otherwise report that all is well.
@@ -89,7 +47,7 @@ func (o *OriginalEdits) warnOfKeptEdits(ctx context.Context, p *plan.Plan) {
 		return
 	}
 	AskForCheck(ctx, o.agent)
-	originals, _ := adopted.Store(p.Observed.Agent.DataDir).Originals() // The agent's status has the same warning.
+	originals, _ := o.store.Originals() // The agent's status has the same warning.
 	for _, original := range originals {
 		if original.IsEdited && !slices.Contains(p.NewlyWatchedTables, original.Table) {
 			o.Warnings = append(o.Warnings, fmt.Sprintf("%s has changes that Postfix does not see, and --keep does not carry them over; "+
@@ -146,12 +104,12 @@ func (e fileEdit) describe(table *fsm.Table) []string {
 	list("changed", m.Changed)
 	list("deleted", m.Deleted)
 	list("NOT carried over, because the table has a change of its own (to overwrite it, use put or delete)", m.Conflicts)
-	list("NOT deleted, because the file lacks most of its entries and may have been replaced (to remove them, use delete)", m.Spared)
+	list("NOT deleted, because the file seems to have been replaced (to remove them, use delete)", m.Spared)
 	if e.hasLocalAliases {
 		list("each of these "+localtarget.Consequence, m.LocalTargets())
 	}
 	if e.Base == nil {
-		lines = append(lines, "    the file was recreated, or its earlier content is unknown, so all that the table lacks is added, and nothing is deleted")
+		lines = append(lines, "    the earlier content of the file is unknown, so all that the table lacks is added, and nothing is deleted")
 	}
 	return lines
 }
@@ -165,13 +123,13 @@ func (e fileEdit) needsConsent(table *fsm.Table, m adopted.Merge) bool {
 }
 
 // commitFileEdits commits the edits, and returns the first failure. The guards of an ordinary import apply, such as the removal limit.
-func (o *OriginalEdits) commitFileEdits(ctx context.Context, report func(step string)) error {
+func (o *OriginalEdits) commitFileEdits(ctx context.Context, progress Progress) error {
 	var failure error
 	for _, e := range o.fileEdits {
-		report("carry over the edit of " + e.original.Path)
-		err := o.commitEdit(ctx, e)
+		progress.OnStep("carry over the edit of " + e.original.Path)
+		err := o.commitEdit(ctx, e, progress)
 		for attempt := 1; api.HasKind(err, api.Changed) && attempt < mergeAttempts; attempt++ {
-			err = o.commitEdit(ctx, e)
+			err = o.commitEdit(ctx, e, progress)
 		}
 		if err != nil && failure == nil {
 			cause := api.Classify(err)
@@ -187,8 +145,8 @@ func (o *OriginalEdits) commitFileEdits(ctx context.Context, report func(step st
 	return failure
 }
 
-// commitEdit merges an edit into the current version of its table, and then makes the edited file the base.
-func (o *OriginalEdits) commitEdit(ctx context.Context, e fileEdit) error {
+// commitEdit merges an edit into the current version of its table, and then records the new base, so that it is not merged again.
+func (o *OriginalEdits) commitEdit(ctx context.Context, e fileEdit, progress Progress) error {
 	table, err := fetchTable(ctx, o.agent, e.original.Table)
 	if err != nil {
 		return err
@@ -198,12 +156,12 @@ func (o *OriginalEdits) commitEdit(ctx context.Context, e fileEdit) error {
 		return errLocalTargets
 	}
 	options := tables.ImportOptions{Type: table.Type, IfDigest: table.ContentDigest().String(), Force: e.replacesTable}
-	if _, err := o.agent.Import(ctx, e.original.Table, options, merge.Entries.All()); err != nil {
+	result, err := o.agent.Import(ctx, e.original.Table, options, merge.Entries.All())
+	if err != nil {
 		return err
 	}
-
-	// Recording the file with its new digest makes the agent take it as the base, so that the edit is not merged again.
-	e.original.Digest = e.File.Digest().String()
-	_, err = o.agent.RecordAdoptedFiles(ctx, []api.AdoptedFile{e.original})
-	return err
+	if result.Modified() > 0 && progress.OnMerge != nil {
+		progress.OnMerge(e.original.Path, result)
+	}
+	return o.recordBase(ctx, e.nextRecord)
 }

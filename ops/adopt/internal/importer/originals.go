@@ -3,22 +3,20 @@ package importer
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"slices"
 
-	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/tables"
 	"postraft/proxy/postcmd"
 )
 
 // The original of a raft table is the file that it has replaced, such as /etc/postfix/virtual. Postfix no longer reads it after a
 // migration, but people and tools keep editing it. This file keeps such edits from being lost:
 //
-//   - RecordFiles tells the agent which files were imported, so that it warns when one of them changes.
+//   - RecordFiles, in record.go, tells the agent which files were imported, so that it warns when one of them changes.
 //   - FindOriginalEdits and Commit carry the edits over in a repeated migration.
 //
 // An edit is either a change of the entries in a table file (fileedits.go), or a new password or query in the file of an SQL or LDAP
@@ -31,11 +29,22 @@ type OriginalEdits struct {
 
 	postfix postcmd.Postfix
 	agent   *client.Client
+	store   adopted.Store
 	runDir  string // of the agent
 
 	cfCopyUpdates []cfCopyUpdate // for SQL and LDAP tables
 	fileEdits     []fileEdit     // for table files
 	lostTables    []lostTable    // for watched files; see losttables.go
+
+	// These change no table, but only what the agent knows about its file.
+	baseRecords  []baseRecord
+	emptiedFiles []api.AdoptedFile
+}
+
+// Progress has the functions with which Commit reports what it does.
+type Progress struct {
+	OnStep  func(name string)                             // is called before each step
+	OnMerge func(path string, result tables.ImportResult) // is called after an edit has changed its table; may be nil
 }
 
 // FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.
@@ -43,6 +52,7 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record
 	edits := &OriginalEdits{
 		postfix: postcmd.Commands(p.Settings.Dir()),
 		agent:   agent.WithTimeout(load.TransferTimeout),
+		store:   adopted.Store(p.Observed.Agent.DataDir),
 		runDir:  p.Observed.Agent.RunDir,
 	}
 	edits.findFallbackUpdates(p)
@@ -62,10 +72,11 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record
 	return edits, nil
 }
 
-// Commit carries the edits over, and calls report before each. One that fails does not hold up the others.
-func (o *OriginalEdits) Commit(ctx context.Context, report func(step string)) error {
-	cfCopyErr := o.updateCFCopies(ctx, report)
-	fileErr := o.commitFileEdits(ctx, report)
+// Commit carries the edits over. One that fails does not hold up the others.
+func (o *OriginalEdits) Commit(ctx context.Context, progress Progress) error {
+	cfCopyErr := o.updateCFCopies(ctx, progress.OnStep)
+	o.recordUnmergedFiles(ctx)
+	fileErr := o.commitFileEdits(ctx, progress)
 	creationErr := o.createLostTables(ctx)
 	return cmp.Or(cfCopyErr, fileErr, creationErr)
 }
@@ -75,47 +86,4 @@ func (o *OriginalEdits) Commit(ctx context.Context, report func(step string)) er
 func AskForCheck(ctx context.Context, agent *client.Client) {
 	// The agent checks after each request to record files, even if the list is empty.
 	agent.RecordAdoptedFiles(ctx, []api.AdoptedFile{})
-}
-
-// RecordFiles tells the agent which files the verified tables came from, so that it can warn when one of them changes. A generator
-// such as a list manager keeps writing its file, which Postfix then no longer reads.
-//
-// The migration does not depend on the warning, so a failure only adds a note to the tables.
-func RecordFiles(ctx context.Context, p *plan.Plan, agent *client.Client) {
-	recordFiles(ctx, slices.DeleteFunc(p.Verified(), p.IsToBeWatched), agent)
-}
-
-// RecordWatchedFiles is RecordFiles for the files that the agent is to watch. It must be called after the agent has got access to them.
-func RecordWatchedFiles(ctx context.Context, p *plan.Plan, agent *client.Client) {
-	isUnwatched := func(t *plan.Table) bool { return !p.IsToBeWatched(t) }
-	recordFiles(ctx, slices.DeleteFunc(p.Verified(), isUnwatched), agent)
-}
-
-func recordFiles(ctx context.Context, tables []*plan.Table, agent *client.Client) {
-	var files []api.AdoptedFile
-	byName := map[string]*plan.Table{}
-	for _, t := range tables {
-		if t.HasOriginalFile() {
-			file := t.Original()
-			file.Digest = packed.DigestOf(t.Source.All).String()
-			files = append(files, file)
-			byName[t.RaftTable] = t
-		}
-	}
-	if len(files) == 0 {
-		return
-	}
-
-	failures, err := agent.RecordAdoptedFiles(ctx, files)
-	for name, t := range byName {
-		why := failures[name]
-		if api.HasKind(err, api.Usage) { // This is the reply to a request that the agent does not know.
-			why = "it runs an earlier version"
-		} else if err != nil {
-			why = api.Classify(err).Text
-		}
-		if why != "" {
-			t.Notes = append(t.Notes, fmt.Sprintf("the agent will not warn if the file changes later: %s", why))
-		}
-	}
 }

@@ -84,7 +84,7 @@ func TestAddWatchedFiles_AfterReset(t *testing.T) {
 
 		edits := &OriginalEdits{agent: agent}
 		adopttest.WantError(t, name, edits.AddWatchedFiles(t.Context(), p, []api.AdoptedFile{file}), test.wantError)
-		adopttest.Must(t, edits.Commit(t.Context(), func(string) {}))
+		adopttest.Must(t, edits.Commit(t.Context(), Progress{OnStep: func(string) {}}))
 		adopttest.WantEqual(t, name, entriesOf(t, agent, name), test.want)
 	}
 }

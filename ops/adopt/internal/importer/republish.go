@@ -79,7 +79,12 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 		return nil
 	}
 
-	edit := fileEdit{Edit: adopted.Edit{Base: inTable, File: inFile}, original: file, replacesTable: true}
+	edit := fileEdit{
+		Edit:          adopted.Edit{Base: inTable, File: inFile},
+		original:      file,
+		nextRecord:    mergedRecord(file, inFile),
+		replacesTable: true,
+	}
 	if isNewlyWatchedTables(p, file.Table) {
 		return o.addRestoredFile(p, edit, table)
 	}

@@ -19,10 +19,12 @@ import (
 // control: each is compared with the base, which is the file before the edit, and the table gets only the file's changes.
 //
 // A file that lacks most entries of its base was not edited but replaced, for example by the stub of a package. Nobody has asked to
-// delete those entries, so such a file is treated like one without a base.
+// delete or change entries, so the table gets only the additions of such a file.
 type Edit struct {
 	Base *packed.Table // nil if it is unknown; the edit then only adds what the table lacks
 	File *packed.Table
+
+	IsReplacement bool // the file is known to have been replaced, whatever its entries are
 }
 
 // A Merge is the result of applying an Edit to a table.
@@ -64,23 +66,40 @@ func (m Merge) LocalTargets() []string {
 
 // ApplyTo merges the edit with the permanent entries of a table.
 func (e Edit) ApplyTo(table *fsm.Table) Merge {
-	var spared []string
-	if e.replacesBase(table.Type) {
-		inTable := keySet(table.Permanent(), table.Type)
-		spared = slices.DeleteFunc(e.lostKeys(table.Type), func(key string) bool { return !inTable(key) })
-		e.Base = nil
+	merged := e.mergeInto(table)
+	if !e.IsReplacement && !e.replacesBase(table.Type) {
+		return merged
 	}
 
+	// Without a base, a merge can only add. The first merge has already left out what was deleted from the table since the base.
+	additions := Edit{File: merged.Entries}.mergeInto(table)
+	inFile := keySet(e.File, table.Type)
+	for _, key := range merged.Conflicts {
+		if inFile(key) {
+			additions.Conflicts = append(additions.Conflicts, key)
+		}
+	}
+	inTable := keySet(table.Permanent(), table.Type)
+	for _, key := range e.lostKeys(table.Type) {
+		if inTable(key) {
+			additions.Spared = append(additions.Spared, key)
+		}
+	}
+	return additions
+}
+
+// LeavesNoEntries reports whether the file has no entries or rules at all. It may still have comments.
+func (e Edit) LeavesNoEntries(tableType string) bool {
+	return countKeys(e.File, tableType) == 0
+}
+
+// mergeInto is the three-way merge, without the exception for a replaced file.
+func (e Edit) mergeInto(table *fsm.Table) Merge {
 	e.Base = cmp.Or(e.Base, new(packed.Table))
-
-	var m Merge
 	if dict.IsPattern(table.Type) {
-		m = e.mergeRules(table.Type, table.Permanent())
-	} else {
-		m = e.mergeEntries(table.Permanent())
+		return e.mergeRules(table.Type, table.Permanent())
 	}
-	m.Spared = spared
-	return m
+	return e.mergeEntries(table.Permanent())
 }
 
 func (e Edit) mergeEntries(table *packed.Table) Merge {

@@ -39,6 +39,8 @@ func TestEdit(t *testing.T) {
 		{"conflicts", "hash", "a=1 b=1 c=1", "a=2 c=2 d=2", "a=3 b=3 d=3", "a=3 b=3 d=3", "a b c d"},
 		{"entries without a base", "hash", unknown, "a=1 b=1", "a=2 c=1", "a=2 b=1 c=1", "a"},
 		{"stub", "hash", "a=1 b=1 c=1", "a=2 d=1", "a=1 b=1 c=1", "a=1 b=1 c=1 d=1", "a"},
+		{"stub with a deleted entry", "hash", "a=1 b=1 c=1", "a=1 d=1", "b=1 c=1", "b=1 c=1 d=1", ""},
+		{"stub with a deleted rule", "cidr", "::1_A ::2_A ::3_A", "::1_A ::4_A", "::2_A ::3_A", "::2_A ::3_A ::4_A", ""},
 		{"empty file", "hash", "a=1", "", "a=1", "a=1", ""},
 		{"half is deleted", "hash", "a=1 b=1 c=1 d=1", "a=1 b=1", "a=1 b=1 c=1 d=1", "a=1 b=1", ""},
 		{"only key is renamed", "hash", "a=1", "b=1", "a=1", "b=1", ""},
@@ -71,6 +73,26 @@ func TestEdit(t *testing.T) {
 			if entries.Digest() != parse(test.want).Digest() || strings.Join(m.Conflicts, " ") != test.conflicts {
 				t.Errorf("%s, round %d: values %q after %+v", test.name, round, linesOf(entries), m)
 			}
+		}
+	}
+}
+
+// TestEdit_Since ensures that only the changes since the text base are merged, and that a stub is recognized by what the text has lost.
+func TestEdit_Since(t *testing.T) {
+	const (
+		base     = "a=1 b=1 c=1 old=new x=1 y=1 z=1"
+		textBase = "a=1 b=1 c=1 old=old forgotten=1"
+	)
+	for name, test := range map[string]struct{ text, want string }{
+		"unchanged":                    {text: textBase, want: base},
+		"added, changed and deleted":   {text: "a=2 c=1 d=1 old=old forgotten=1", want: "a=2 c=1 d=1 old=new x=1 y=1 z=1"},
+		"the old difference is edited": {text: "a=1 b=1 c=1 old=2 forgotten=2", want: "a=1 b=1 c=1 old=2 forgotten=2 x=1 y=1 z=1"},
+		"stub":                         {text: "a=2 d=1", want: base + " d=1"},
+	} {
+		edit := Edit{Base: pairs(base), File: pairs(test.text)}.Since(pairs(textBase))
+		merged := edit.ApplyTo(fsm.DraftTable(pairs(base), dict.TypeHash, dict.Settings{}))
+		if merged.Entries.Digest() != pairs(test.want).Digest() {
+			t.Errorf("%s: %+v", name, merged)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/ops/api"
@@ -79,6 +80,9 @@ func decodeFiles(r *gate.Request) ([]api.AdoptedFile, error) {
 	for _, file := range files {
 		if err := dict.CheckTableName(file.Table); err != nil {
 			return nil, err
+		}
+		if strings.Contains(file.Digest+file.TextDigest, "/") { // A digest becomes a part of a file name.
+			return nil, api.Errorf(api.BadData, "the file of table %s has an invalid digest", file.Table)
 		}
 		if !filepath.IsAbs(file.Path) {
 			return nil, api.Errorf(api.BadData, "the file of table %s has no absolute path", file.Table)

@@ -146,9 +146,24 @@ func (m *Monitor) unreadableEditFinding(f *trackedFile, configDir string) findin
 	}
 }
 
+// emptiedFinding reports an original file that has lost all its entries. No merge applies that, so the advice names "postraft delete".
+func (m *Monitor) emptiedFinding(f *trackedFile, configDir string) finding {
+	return finding{
+		Table:   f.Table,
+		Summary: fmt.Sprintf("the adopted file %s differs from table %s", f.Path, f.Table),
+		Details: fmt.Sprintf("it has no entries any more, but the table keeps %d of them", len(f.merge.Spared)),
+		Advice: fmt.Sprintf(`to list their keys and end this warning, run "%s" on that relay; to remove an entry, use postraft delete`,
+			m.adoptCommand(configDir, "--repair")),
+		Impact: api.ImpactOutdated,
+	}
+}
+
 func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 	if f.edit.File == nil {
 		return m.unreadableEditFinding(f, configDir)
+	}
+	if len(f.merge.Spared) > 0 && f.edit.LeavesNoEntries(f.Type) {
+		return m.emptiedFinding(f, configDir)
 	}
 	builder := "postmap"
 	if f.Type == dict.TypeAliases {
@@ -156,10 +171,12 @@ func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 	}
 	event := "it was edited after the migration"
 	switch {
-	case f.WasRebuilt:
-		event = "its database got these changes only after the migration"
-	case f.WasRemoved || len(f.merge.Spared) > 0:
+	case f.WasRemoved || len(f.merge.Spared) > 0 && f.editStamp != f.stamp:
 		event = "it was replaced after the migration"
+	case f.HasOldDifference() && f.editStamp != f.stamp:
+		event = "it was edited after the migration, and already differed from its database before"
+	case f.HasOldDifference():
+		event = "it already differed from its database at the migration"
 	}
 	details := fmt.Sprintf("%s, and %s does not update the table (%s)", event, builder, f.merge.Counts())
 	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`,

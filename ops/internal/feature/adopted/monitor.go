@@ -101,8 +101,8 @@ func Open(config Config) *Monitor {
 	}
 }
 
-// Record makes the present version of each file its base, and then does a Check. For each file that the agent cannot see, it returns
-// the reason under the name of the table.
+// Record makes the present version of each file its base, or acknowledges that it is empty, and then does a Check. For each file that the
+// agent cannot see, it returns the reason under the name of the table.
 func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -111,11 +111,27 @@ func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[stri
 	}
 	failures := map[string]string{}
 	for _, file := range files {
-		if err := m.originals.track(file); err != nil {
+		var err error
+		if file.IsEmptied {
+			err = m.originals.acknowledgeEmptied(file.Table)
+		} else {
+			err = m.originals.track(file)
+		}
+		if err != nil {
 			failures[file.Table] = err.Error()
 		}
 	}
-	return failures, m.checkLocked(ctx)
+	if err := m.checkLocked(ctx); err != nil {
+		return failures, err
+	}
+	for _, file := range files {
+		if tracked := m.originals.files[file.Table]; tracked != nil {
+			if err := m.config.Store.deleteObsoleteVersions(tracked.Original); err != nil {
+				return failures, err
+			}
+		}
+	}
+	return failures, nil
 }
 
 // Digest returns the digest of the base of a table's original file, or "" if it was not adopted from that file.

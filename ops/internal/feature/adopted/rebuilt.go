@@ -1,20 +1,11 @@
 package adopted
 
-// This file detects that somebody has run postmap on a table whose files already disagreed at its migration. It uses these terms:
+// This file decides when the agent reports an old difference, which is what the text of a table and its database disagreed on at the
+// migration (see olddifference.go).
 //
-//	text       the source file of a table, such as /etc/postfix/virtual
-//	database   the file that postmap builds from the text, and that Postfix read before the migration, such as virtual.db
-//	base       the last version of the entries that counts as imported into the raft table; an edit is a change since the base
-//	stamp      the size and modification time of a file, which reveal a change without reading the file
-//
-// A migration imports the database, so the first base equals the database. The text may already differ from both:
-//
-//   - somebody has added an alias to the text, and forgotten postmap; or
-//   - a program has added an alias to the database with "postmap -i", and the text must not delete that alias.
-//
-// Plain Postfix ignores the difference until postmap rebuilds the database from the text. So the difference becomes an edit only with such a
-// rebuild, or with a change of the entries in the text. A new stamp alone, as after "touch", changes nothing. The tracker, in tracker.go,
-// reports the edit to the operator.
+// Plain Postfix ignores that difference until postmap rebuilds the database from the text. So the agent reports it only while the database
+// equals the text, or once the entries of the text have changed. A new stamp alone, as after "touch", changes nothing. A stamp is the size
+// and the modification time of a file, which reveal a change without reading the file.
 
 import (
 	"context"
@@ -52,26 +43,27 @@ func (o Original) isSameText(entries *packed.Table, current stamp) bool {
 	return entries.Digest().String() == o.TextDigest
 }
 
-// AwaitsPostmap reports whether a text with the given entries differs from its base, although the difference is not an edit yet. The agent
-// reports every new stamp of a file that it may not read, so "postraft adopt" applies the rule of this file again as root.
-func (o Original) AwaitsPostmap(ctx context.Context, postfix postcmd.Postfix, textEntries *packed.Table) bool {
-	current, err := stampOf(o.Path)
-	if err != nil || o.IndexedAs == "" || o.matchesBase(textEntries) || !o.isSameText(textEntries, current) {
+// DatabaseEquals reports whether the database of a text can be read, and has the given entries.
+func (o Original) DatabaseEquals(ctx context.Context, postfix postcmd.Postfix, entries *packed.Table) bool {
+	if o.IndexedAs == "" {
 		return false
 	}
-	databaseEntries, err := ReadOriginal(ctx, postfix, o.database())
-	return err != nil || databaseEntries.Digest() != textEntries.Digest()
+	inDatabase, err := ReadOriginal(ctx, postfix, o.database())
+	return err == nil && inDatabase.Digest() == entries.Digest()
 }
 
-// detectRebuild sets file.WasRebuilt if postmap has turned an old difference into an edit. The caller has checked that the text is
-// unchanged, so detectRebuild also records its digest. The first case that applies decides:
+// reportsOldDifference reports whether a file counts as edited although its text is unchanged.
+func (o Original) reportsOldDifference() bool {
+	return o.WasRebuilt || o.IsPartlyMerged
+}
+
+// detectRebuild decides file.WasRebuilt again whenever the database has changed. So copying the right database back ends the warning that a
+// mistaken postmap has caused. The caller has checked that the text is unchanged. The first case that applies decides:
 //
-//	the database is missing or unchanged   no rebuild; neither file is read
-//	the text equals the base               no rebuild, because there is no difference
-//	a file is unreadable                   a rebuild if the text is newer than the previous database
-//	the database equals the base           no rebuild
-//	the database equals the text           a rebuild
-//	the database equals neither            no rebuild, as after "postmap -i"
+//	the text equals the base       no rebuild, because there is no difference
+//	a file is unreadable           a rebuild if the text is newer than an earlier database
+//	the database equals the text   a rebuild
+//	otherwise                      no rebuild, as after "postmap -i"
 func (t *tracker) detectRebuild(file *trackedFile) error {
 	previousStamp := file.DatabaseStamp
 	currentStamp, exists := stampOfDatabase(file.IndexedAs)
@@ -79,30 +71,36 @@ func (t *tracker) detectRebuild(file *trackedFile) error {
 		return nil
 	}
 	file.DatabaseStamp = currentStamp
+	if file.TextDigest == file.Digest {
+		return nil
+	}
 
-	// If the agent may not read a file, it can only guess from the modification times. "postraft adopt" runs as root, and compares the entries.
-	hasPreviousStamp := previousStamp != stamp{}
-	textWasNewer := hasPreviousStamp && previousStamp.Modified < file.Modified
+	// If the agent may not read a file, this guess remains. "postraft adopt" runs as root, and compares the entries.
+	if previousStamp != (stamp{}) {
+		file.WasRebuilt = file.reportsOldDifference() || previousStamp.Modified < file.Modified
+		file.IsPartlyMerged = false
+	}
 
 	textEntries, err := t.read(file.AdoptedFile)
 	if err != nil {
-		file.WasRebuilt = textWasNewer
 		return nil
 	}
-	file.TextDigest = textEntries.Digest().String()
+	if file.TextDigest == "" {
+		file.TextDigest = textEntries.Digest().String()
+	}
 	if file.matchesBase(textEntries) {
+		file.WasRebuilt = false
 		return nil
 	}
 	databaseEntries, err := t.read(file.database())
 	if err != nil {
-		file.WasRebuilt = textWasNewer
 		return nil
 	}
+	file.WasRebuilt = databaseEntries.Digest() == textEntries.Digest()
 	if file.matchesBase(databaseEntries) {
-		// If another relay has filled the raft table, only the database contains the base. Save the base before a rebuild overwrites it.
+		// If another relay has filled the raft table, only the database may contain the base. Save it before a rebuild overwrites it.
 		return t.store.saveBase(file.Table, databaseEntries)
 	}
-	file.WasRebuilt = databaseEntries.Digest() == textEntries.Digest()
 	return nil
 }
 

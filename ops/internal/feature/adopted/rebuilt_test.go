@@ -120,7 +120,7 @@ func TestTracker_ForgottenPostmap(t *testing.T) {
 	s := newDatabaseSite(t, withNewerText)
 	s.wantWarning("after the migration", noWarning)
 	s.postmap()
-	s.wantWarning("after postmap", "only after the migration, and postmap does not update the table (1 added, 0 changed, 0 deleted)")
+	s.wantWarning("after postmap", "differed from its database at the migration, and postmap does not update the table (1 added, 0 changed")
 	s.restart()
 	s.wantWarning("after a restart", "1 added")
 
@@ -152,6 +152,69 @@ func TestTracker_OlderText(t *testing.T) {
 	s.wantWarning("after postmap -i", noWarning)
 	s.postmap()
 	s.wantWarning("after postmap", "(0 added, 0 changed, 1 deleted)")
+}
+
+// TestTracker_DatabaseCopiedBack ensures that the warning after a mistaken postmap ends when the right database returns, and that the next
+// postmap raises it again.
+func TestTracker_DatabaseCopiedBack(t *testing.T) {
+	s := newDatabaseSite(t, withOlderText)
+	s.wantWarning("after the migration", noWarning)
+	s.postmap()
+	s.wantWarning("after postmap", "1 deleted")
+	s.writeDatabase("a 1\nb 2\nc 3\n")
+	s.wantWarning("with the right database", noWarning)
+	s.postmap()
+	s.wantWarning("after another postmap", "1 deleted")
+}
+
+// TestTracker_SavesTextBase ensures that the agent saves the text base of a relay that an earlier release has migrated, but only while the
+// text is unchanged.
+func TestTracker_SavesTextBase(t *testing.T) {
+	s := newDatabaseSite(t, withOlderText)
+	s.wantWarning("after the migration", noWarning)
+	original := s.tracker.files["t"].Original
+	textBasePath := s.tracker.store.path(versionName("t", original.TextDigest))
+	upgrade := func() {
+		if err := os.Remove(textBasePath); err != nil {
+			t.Fatal(err)
+		}
+		s.restart()
+	}
+
+	upgrade()
+	s.wantWarning("after the upgrade", noWarning)
+	if saved := s.tracker.store.TextBase(original); saved == nil || saved.Digest() != pairs("a=1 c=3").Digest() {
+		t.Errorf("the text base is %v", saved)
+	}
+
+	upgrade()
+	s.writeText("a 1\nc 3\nd 4\n")
+	s.wantWarning("after an edit before the upgrade", "1 added")
+	if saved := s.tracker.store.TextBase(original); saved != nil {
+		t.Errorf("the edited text has become the text base: %q", linesOf(saved))
+	}
+}
+
+// TestTracker_PartlyMerged ensures that an old difference stays reported after a merge of the other edits, even if the agent cannot read it.
+func TestTracker_PartlyMerged(t *testing.T) {
+	for want, isPrivate := range map[string]bool{"(0 added, 0 changed, 1 deleted)": false, "cannot read": true} {
+		s := newDatabaseSite(t, withOlderText)
+		s.isPrivate = isPrivate
+		s.writeText("a 1\nc 3\nd 4\n")
+		s.setTable("a=1 b=2 c=3 d=4")
+		merged := s.tracker.files["t"].AdoptedFile
+		merged.Digest = pairs("a=1 b=2 c=3 d=4").Digest().String()
+		merged.TextDigest = pairs("a=1 c=3 d=4").Digest().String()
+		merged.IsPartlyMerged = true
+		if err := s.tracker.track(merged); err != nil {
+			t.Fatal(err)
+		}
+		s.tracker.setDatabase("t", dict.Name{Type: "hash", Map: s.path})
+		s.wantWarning("after the merge", want)
+		s.restart()
+		s.postmap()
+		s.wantWarning("after a restart and postmap", want)
+	}
 }
 
 // TestTracker_EntryDeletedByCluster ensures that only "b" counts as added. The table lacks "c" too, but the database contained "c" at the

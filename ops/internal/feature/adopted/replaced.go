@@ -26,6 +26,9 @@ func (e Edit) replacesBase(tableType string) bool {
 
 // lostKeys returns the keys of the base that the file lacks, in the order of the base.
 func (e Edit) lostKeys(tableType string) []string {
+	if e.Base == nil {
+		return nil
+	}
 	inFile := keySet(e.File, tableType)
 	var lost []string
 	for key := range keysOf(e.Base, tableType) {

@@ -16,8 +16,8 @@ import (
 )
 
 // A Store is the agent's data directory, in which it keeps what it has learned about the migrations on its host. Only the agent
-// writes there. "postraft adopt" reads the files directly, because it also needs them while the agent is down. The empty Store has
-// no files.
+// changes a file there. "postraft adopt" reads the files directly, because it also needs them while the agent is down, and it adds
+// versions (see versions.go). The empty Store has no files.
 type Store string
 
 // The files of a Store.
@@ -52,9 +52,8 @@ type Original struct {
 	// if no record has named it.
 	IndexedAs string `json:"indexed_as,omitempty"`
 
-	// TextDigest is the digest of the entries that the file had at its stamp. It differs from Digest if the file differed from its database
-	// at the migration. It is empty until the agent has read the file, and version 1.10 does not keep it.
-	TextDigest string `json:"text_digest,omitempty"`
+	// EmptiedStamp is the version of the file whose loss of all entries the operator has acknowledged. It is zero if there is none.
+	EmptiedStamp stamp `json:"emptied_stamp,omitzero"`
 }
 
 // A stamp identifies a version of a file without reading it.
@@ -115,20 +114,7 @@ func (s Store) Base(o Original) *packed.Table {
 	if o.WasRemoved {
 		return nil
 	}
-	data, err := s.read(basePrefix + o.Table)
-	if err != nil {
-		return nil
-	}
-	entries := new(packed.Table).Edit()
-	err = fsm.ReadChanges(bytes.NewReader(data), func(c fsm.Change) error {
-		entries.Put(c.Key, c.New)
-		return nil
-	})
-	base := entries.Table()
-	if err != nil || base.Digest().String() != o.Digest {
-		return nil
-	}
-	return base
+	return s.version(o.Table, o.Digest)
 }
 
 // ImportedDigestPath returns the file in which the watcher of a table keeps the digest of the entries that it has imported last.

@@ -29,8 +29,11 @@ import (
 //
 // So an edit is reported and carried over only once, and later changes of the table are never undone.
 //
-// Removing the file is how an operator says that it is no longer in use. A package or a generator may then create it again. That file has
-// no base, so it can only add entries, and is reported only if it has some that the table lacks.
+// Removing the file is how an operator says that it is no longer in use. A package or a generator may then create it again. That file can
+// only add entries, and is reported only if it has new ones that the table lacks.
+//
+// A file that has lost all its entries is never merged. Once the operator has acknowledged that, it is no longer reported, but it keeps its
+// base. Otherwise the entries that were deleted from the table would count as new when the file returns.
 //
 // A tracker is not safe for concurrent use.
 type tracker struct {
@@ -83,6 +86,21 @@ func (t *tracker) track(file api.AdoptedFile) error {
 	}
 	t.files[file.Table] = &trackedFile{Original: original, isBaseUnsaved: true}
 	return err
+}
+
+// acknowledgeEmptied ends the report that the present version of a table's file has no entries.
+func (t *tracker) acknowledgeEmptied(table string) error {
+	f := t.files[table]
+	if f == nil {
+		return errors.New("the file is not tracked")
+	}
+	current, err := stampOf(f.Path)
+	if err != nil {
+		return err
+	}
+	f.EmptiedStamp = current
+	f.pendingEdit = pendingEdit{} // The file is read again, in case it has just got entries.
+	return nil
 }
 
 // discover tracks the original of a table, unless one is known. That is needed after the loss of the data directory.
@@ -167,10 +185,12 @@ func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 	}
 	if current == f.stamp {
 		f.WasRemoved = false // The base itself may have been moved back.
-		if !f.WasRebuilt {
-			saveErr = errors.Join(saveErr, t.detectRebuild(f))
+		if current != f.EmptiedStamp {
+			f.EmptiedStamp = stamp{}
 		}
-		if !f.WasRebuilt {
+		saveErr = errors.Join(saveErr, t.detectRebuild(f))
+		saveErr = errors.Join(saveErr, t.saveTextBase(f))
+		if !f.reportsOldDifference() {
 			return saveErr
 		}
 		if current != f.editStamp {
@@ -186,25 +206,30 @@ func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 	case f.Database != "" && f.edit.File == nil && hasTableChanged:
 		// The agent cannot read this database, so the site imports it from a job. The next change of the table must count as that import.
 		f.rebase("")
-	case f.edit.File != nil && !f.hasNewsFor(table):
+	case f.edit.File != nil && f.WasRemoved && f.edit.LeavesNoEntries(table.Type):
+		return saveErr // A stub without entries must not become the base.
+	case f.edit.File != nil && !f.hasNews():
 		f.rebase(f.edit.File.Digest().String())
 	default:
-		f.IsEdited = true
+		f.IsEdited = current != f.EmptiedStamp
 		return saveErr
 	}
 	return errors.Join(saveErr, t.saveBase(f, table))
 }
 
-// saveBase stores the entries of a new base. It takes them from the table or from the file, whichever has the recorded digest. If neither
-// has, the base remains unknown.
+// saveBase stores the entries of a new base. If they cannot be found, the base remains unknown.
 func (t *tracker) saveBase(f *trackedFile, table *fsm.Table) error {
 	if !f.isBaseUnsaved {
 		return nil
 	}
-	if base := t.findBase(f, table); base != nil {
-		if err := t.store.saveBase(f.Table, base); err != nil {
-			return err
-		}
+	var err error
+	if t.store.hasVersion(f.Table, f.Digest) {
+		err = t.store.promoteVersion(f.Table, f.Digest)
+	} else if base := t.findBase(f, table); base != nil {
+		err = t.store.saveBase(f.Table, base)
+	}
+	if err != nil {
+		return err
 	}
 	f.isBaseUnsaved = false
 	return nil
@@ -231,9 +256,17 @@ func (t *tracker) readEdit(f *trackedFile, current stamp, table *fsm.Table) {
 	entries, _ := t.read(f.AdoptedFile)
 	f.pendingEdit = pendingEdit{
 		editStamp: current,
-		edit:      Edit{Base: t.store.Base(f.Original), File: entries},
+		edit:      t.store.EditOf(f.Original, entries),
 	}
 	f.compareWith(table)
+
+	// An acknowledgement lasts as long as the file has no entries, however often a deployment writes it.
+	if entries != nil && f.EmptiedStamp != (stamp{}) {
+		f.EmptiedStamp = stamp{}
+		if f.edit.LeavesNoEntries(table.Type) {
+			f.EmptiedStamp = current
+		}
+	}
 }
 
 // compareWith makes the trial merge. It stays empty if the file has the entries of its base, as after an edit of a comment.
@@ -244,10 +277,10 @@ func (f *trackedFile) compareWith(table *fsm.Table) {
 	}
 }
 
-// hasNewsFor reports whether the trial merge has found anything to tell the operator.
-func (f *trackedFile) hasNewsFor(table *fsm.Table) bool {
+// hasNews reports whether the trial merge has found anything to tell the operator.
+func (f *trackedFile) hasNews() bool {
 	if f.WasRemoved {
-		return len(f.merge.Added) > 0 && countKeys(f.edit.File, table.Type) > 0 // The stub of a pattern table adds only comments.
+		return len(f.merge.Added) > 0
 	}
 	return !f.merge.IsEmpty()
 }
@@ -265,6 +298,8 @@ func (f *trackedFile) rebase(digest string) {
 	f.Digest = digest
 	f.WasRemoved = false
 	f.WasRebuilt = false
+	f.IsPartlyMerged = false
+	f.EmptiedStamp = stamp{}
 	f.isBaseUnsaved = true
 }
 

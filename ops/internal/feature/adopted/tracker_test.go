@@ -123,7 +123,53 @@ func TestTracker_RecreatedFile(t *testing.T) {
 		t.Errorf("the advice skips the confirmation: %s", advice)
 	}
 	recreate("a: 1\nlist: 1\n")
-	s.wantWarning("with a new entry", "replaced after the migration, and newaliases does not update the table (1 added, 0 changed, 0 deleted)")
+	s.wantWarning("with a new entry",
+		"replaced after the migration, and newaliases does not update the table (1 added, 0 changed, 0 deleted, 1 kept")
+}
+
+// TestTracker_EmptiedFile ensures that the warning about a file without entries names "delete", and ends with its acknowledgement. The base
+// must stay, so that "b" does not return with the file.
+func TestTracker_EmptiedFile(t *testing.T) {
+	s := newTrackedSite(t)
+	s.write("a: 1\nb: 1\n")
+	s.setTable("a=1 b=1")
+	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.wantWarning("at first", "")
+	s.setTable("a=1")
+
+	s.write("# unused\n")
+	s.wantWarning("without entries", "postraft delete")
+	if err := s.tracker.acknowledgeEmptied("t"); err != nil {
+		t.Fatal(err)
+	}
+	s.wantWarning("after the acknowledgement", "")
+	s.restart()
+	s.write("# still unused\n")
+	s.wantWarning("after a restart and another stub", "")
+
+	s.write("a: 1\nb: 1\nc: 1\n")
+	s.wantWarning("after the file has returned", "(1 added, 0 changed, 0 deleted)")
+	s.write("")
+	s.wantWarning("after it was emptied again", "postraft delete")
+}
+
+// TestTracker_EmptyStub ensures that a stub without entries does not become the base of a removed file, whose return would then add "b".
+func TestTracker_EmptyStub(t *testing.T) {
+	s := newTrackedSite(t)
+	s.write("a: 1\nb: 1\n")
+	s.setTable("a=1 b=1")
+	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.wantWarning("at first", "")
+	s.setTable("a=1")
+
+	if err := os.Remove(s.path); err != nil {
+		t.Fatal(err)
+	}
+	s.wantWarning("without the file", "")
+	s.write("# see aliases(5)\n")
+	s.wantWarning("with the stub", "")
+	s.write("# restored\na: 1\nb: 1\n")
+	s.wantWarning("after the file has returned", "")
 }
 
 // TestTracker_Database ensures that a changed database is reported until its table changes.

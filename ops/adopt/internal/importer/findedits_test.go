@@ -1,0 +1,202 @@
+package importer
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/dict"
+	"postraft/fsm/packed"
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/tables"
+)
+
+// TestFindOriginalEdits ensures that an edit is carried over only for the tables of this run, and never with --keep or from an empty file.
+func TestFindOriginalEdits(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	fill(t, agent, "t", "ann", "1")
+	const usesTable = "virtual_alias_maps hash:/v=t\nmigrated\n"
+	for name, test := range map[string]struct {
+		record  string
+		text    string
+		options plan.Options
+		want    []string
+	}{
+		"edited":              {record: usesTable, text: "bob 2\n", want: []string{"1 added, 0 changed, 0 deleted", `"bob"`, "nothing is deleted"}},
+		"emptied":             {record: usesTable, want: []string{"has no entries"}},
+		"--keep":              {record: usesTable, text: "bob 2\n", options: plan.Options{Keep: true}, want: []string{"--keep does not carry"}},
+		"of another instance": {text: "bob 2\n"},
+		"--repair":            {text: "ann 2\n", options: plan.Options{Repair: true}, want: []string{"0 changed", "NOT carried over", "nothing is deleted"}},
+	} {
+		file := api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "v"), Type: dict.TypeHash}
+		opstest.WriteOldFile(t, file.Path, test.text, 0o644)
+		p := mustPlan(t, test.options)
+		adopttest.AddAgent(t, p.Observed)
+		adopttest.TrackOriginals(t, p.Observed, adopted.Original{AdoptedFile: file, IsEdited: true}, adopted.Original{AdoptedFile: file})
+		edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord([]byte(test.record)), agent)
+		adopttest.Must(t, err)
+		adopttest.WantLines(t, name, slices.Concat(edits.Descriptions, edits.Warnings), test.want...)
+	}
+}
+
+// TestFindOriginalEdits_PrivateText ensures that a text which the agent cannot read, and which may only have been touched, is not merged.
+func TestFindOriginalEdits_PrivateText(t *testing.T) {
+	const text = "bob 2\n"
+	path := filepath.Join(t.TempDir(), "v")
+	opstest.WriteOldFile(t, path, text, 0o600)
+	original := adopted.Original{
+		AdoptedFile: api.AdoptedFile{Table: "t", Path: path, Type: dict.TypeHash},
+		IsEdited:    true,
+		IndexedAs:   "hash:" + path,
+	}
+	original.Size = int64(len(text))
+	p := mustPlan(t, plan.Options{Repair: true})
+	adopttest.AddAgent(t, p.Observed)
+	adopttest.TrackOriginals(t, p.Observed, original)
+
+	agent := adopttest.ScriptedAgent(t, func(string) any { return map[string]string{} })
+	edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord(nil), agent)
+	adopttest.Must(t, err)
+	adopttest.WantLines(t, "the edits", edits.Descriptions)
+	adopttest.WantLines(t, "the warnings", edits.Warnings, "rebuild the database from it")
+}
+
+// parseEntries returns the entries of a text such as "ann 1\n".
+func parseEntries(t *testing.T, text string) *packed.Table {
+	entries, err := packed.Build(opstest.Pairs(strings.Fields(text)...))
+	adopttest.Must(t, err)
+	return entries
+}
+
+// TestCommit_OldDifference ensures that only --repair applies what a text and its database disagreed on at the migration, that the later
+// edits are merged all the same, and that each change of the table is reported for its undo.
+func TestCommit_OldDifference(t *testing.T) {
+	t.Parallel()
+	const (
+		database = "ann 1\nbob 1\ndesk new\nshop 1\n"
+		oldText  = "ann 1\nbob 1\ndesk old\n"
+		newLine  = "press 1\n"
+		migrated = "ann=1 bob=1 desk=new shop=1"
+	)
+	for name, test := range map[string]struct {
+		text          string
+		options       plan.Options
+		lacksTextBase bool
+		wantTable     string
+		wantWarnings  []string
+	}{
+		"unchanged": {
+			text:         oldText,
+			wantTable:    migrated,
+			wantWarnings: []string{`not carried over: "desk", "shop"`},
+		},
+		"edited": {
+			text:         oldText + newLine,
+			wantTable:    "ann=1 bob=1 desk=new press=1 shop=1",
+			wantWarnings: []string{`not carried over: "desk", "shop"`},
+		},
+		"edited, without a text base": {
+			text:          oldText + newLine,
+			lacksTextBase: true,
+			wantTable:     migrated,
+			wantWarnings:  []string{"with --repair"},
+		},
+		"unchanged, with --repair": {
+			text:      oldText,
+			options:   plan.Options{Repair: true},
+			wantTable: "ann=1 bob=1 desk=old",
+		},
+		"edited, with --repair": {
+			text:      oldText + newLine,
+			options:   plan.Options{Repair: true},
+			wantTable: "ann=1 bob=1 desk=old press=1",
+		},
+		"emptied, with --repair": {
+			options:      plan.Options{Repair: true},
+			wantTable:    migrated,
+			wantWarnings: []string{`"shop"; to remove an entry`},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			agent := adopttest.Agent(t)
+			fill(t, agent, "t", strings.Fields(database)...)
+			p := mustPlan(t, test.options)
+			adopttest.AddAgent(t, p.Observed)
+			store := adopted.Store(p.Observed.Agent.DataDir)
+			adopttest.Must(t, store.SaveVersion("t", parseEntries(t, database).All()))
+			if !test.lacksTextBase {
+				adopttest.Must(t, store.SaveVersion("t", parseEntries(t, oldText).All()))
+			}
+			file := api.AdoptedFile{
+				Table:          "t",
+				Path:           filepath.Join(t.TempDir(), "v"),
+				Type:           dict.TypeHash,
+				Digest:         parseEntries(t, database).Digest().String(),
+				TextDigest:     parseEntries(t, oldText).Digest().String(),
+				IsPartlyMerged: true, // The difference is reported, although this test has no database.
+			}
+			opstest.WriteOldFile(t, file.Path, test.text, 0o644)
+			adopttest.TrackOriginals(t, p.Observed, adopted.Original{AdoptedFile: file, IsEdited: true})
+
+			edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord([]byte("virtual_alias_maps hash:/v=t\nmigrated\n")), agent)
+			adopttest.Must(t, err)
+			wasReported := false
+			adopttest.Must(t, edits.Commit(t.Context(), Progress{
+				OnStep:  func(string) {},
+				OnMerge: func(string, tables.ImportResult) { wasReported = true },
+			}))
+
+			adopttest.WantEqual(t, "the table", entriesOf(t, agent, "t"), test.wantTable)
+			adopttest.WantEqual(t, "a merge was reported", wasReported, test.wantTable != migrated)
+			adopttest.WantLines(t, "the warnings", edits.Warnings, test.wantWarnings...)
+		})
+	}
+}
+
+// TestCommit_EarlierAgent covers a private text that version 1.11 has migrated, and whose agent is still running. That agent has never seen
+// the entries, so the run must save them. It refuses the new fields, so the run must also repeat its request without them.
+func TestCommit_EarlierAgent(t *testing.T) {
+	const text = "relay secret\n"
+	path := filepath.Join(t.TempDir(), "passwords")
+	opstest.WriteOldFile(t, path, text, 0o600)
+	info, err := os.Stat(path)
+	adopttest.Must(t, err)
+	original := adopted.Original{
+		AdoptedFile: api.AdoptedFile{Table: "t", Path: path, Type: dict.TypeHash, Digest: "of the database"},
+		IndexedAs:   "hash:" + path,
+	}
+	original.Size = info.Size()
+	original.Modified = info.ModTime().UnixNano()
+	p := mustPlan(t, plan.Options{Repair: true})
+	adopttest.AddAgent(t, p.Observed)
+	adopttest.TrackOriginals(t, p.Observed, original)
+
+	var recorded []api.AdoptedFile
+	agent := adopttest.ScriptedAgentWithBodies(t, func(_ string, body []byte) any {
+		if strings.Contains(string(body), "text_digest") {
+			return adopttest.Refusal{Kind: api.Usage}
+		}
+		adopttest.Must(t, json.Unmarshal(body, &recorded))
+		return map[string]string{}
+	})
+	edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord(nil), agent)
+	adopttest.Must(t, err)
+	adopttest.Must(t, edits.Commit(t.Context(), Progress{}))
+
+	if !slices.Equal(recorded, []api.AdoptedFile{original.AdoptedFile}) {
+		t.Errorf("the agent has recorded %+v", recorded)
+	}
+	original.TextDigest = parseEntries(t, text).Digest().String()
+	if adopted.Store(p.Observed.Agent.DataDir).TextBase(original) == nil {
+		t.Error("the text base was not saved")
+	}
+}
