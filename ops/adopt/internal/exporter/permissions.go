@@ -56,7 +56,9 @@ func choosePermissions(facts permissionFacts) filePair {
 
 	hasText := facts.present.text.IsKnown()
 	hasDatabase := facts.present.database.IsKnown()
-	if hasDatabase && (!hasText || facts.isTextOutdated) {
+	mayBeStub := hasDatabase && facts.isTextOutdated
+	hasReplacedBareDatabase := !hasDatabase && !facts.noted.text.IsKnown() // The agent notes no text for a bare database.
+	if hasDatabase && !hasText || mayBeStub || hasReplacedBareDatabase {
 		chosen.text = privateIfOtherIs(chosen.text, database)
 	}
 	if hasText && !hasDatabase {

@@ -134,6 +134,21 @@ func TestExport_DeletedBareDatabase(t *testing.T) {
 	adopttest.WantEqual(t, "the mode of the database", adopted.PermissionsOf(table.database).Mode, 0o600)
 }
 
+// TestExport_StubForBareDatabase ensures that the entries of a private database stay private if a public text has taken its place.
+func TestExport_StubForBareDatabase(t *testing.T) {
+	t.Parallel()
+	table := newMigratedTable(t, "virtual_alias_maps", 0o600)
+	table.original = adopted.Original{AdoptedFile: api.AdoptedFile{Table: "t", Path: table.database, Database: "hash:" + table.text}}
+	table.original.Permissions = table.original.CurrentPermissions()
+	table.remove(table.database)
+	table.replaceTextByStub()
+
+	table.export(agentWithAnn(t), nil)
+
+	adopttest.WantEqual(t, "the mode of the text", adopted.PermissionsOf(table.text).Mode, 0o600)
+	adopttest.WantEqual(t, "the mode of the database", adopted.PermissionsOf(table.database).Mode, 0o600)
+}
+
 // TestExport_Modes ensures that both files end with the right mode, whichever of them has survived.
 func TestExport_Modes(t *testing.T) {
 	t.Parallel()
