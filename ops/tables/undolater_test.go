@@ -186,28 +186,30 @@ func TestUndoRestore_EvictedPart(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		node := newWith(t, 1, func(cfg *cluster.Config) { cfg.MaxTableBytes = 1 << 20 }).Leader()
 		s := &restoreSite{Node: on(node), t: t}
-		importLarge := func(round int) {
+		importLarge := func(kilobytes, round int) {
 			var text strings.Builder
-			for i := range 300 {
+			for i := range kilobytes {
 				fmt.Fprintf(&text, "key%d %01000d\n", i, round)
 			}
 			execute(t, s.Node, importOp(t, "", text.String(), tables.ImportOptions{}))
 		}
-		importLarge(0)
+		s.run("import hash a 1", 0)
 		s.write(fsm.WayCommand, "a", "k", "old")
 		s.save()
+		importLarge(700, 0) // The history evicts the versions of the heaviest writer first, which is to be the restore.
 		s.rename("a>b")
 		index := s.restore().Index
 		s.rename("a>b")
+		s.write(fsm.WayCommand, "b", "k", "new") // The history protects the newest change of each table.
+		for round := 1; round < 10; round++ {
+			importLarge(200, round)
+		}
+		records, _ := s.FSM().History().Records(s.FSM().State(), "t")
+		if slices.ContainsFunc(records, func(r fsm.Record) bool { return r.Index == index }) {
+			t.Fatal("the history has not evicted the restore of t")
+		}
 
 		undo := &tables.UndoChange{Index: index, Guard: allowAll(), KeepModified: true}
-		for round := 1; round < 200; round++ {
-			records, _ := s.FSM().History().Records(s.FSM().State(), "t")
-			if records[0].Index > index {
-				break
-			}
-			importLarge(round)
-		}
 		if _, err := attempt(t.Context(), s.Node, undo); !errors.Is(err, tables.ErrForgotten) {
 			t.Errorf("got %v, want a refusal", err)
 		}
