@@ -54,8 +54,8 @@ var importRules = []importRule{
 	},
 	{
 		statement: "the model of Postfix works without a cluster",
-		packages:  []string{"ops/route", "ops/check", "ops/internal/postfix"},
-		except:    []string{"ops/internal/postfix/site"},
+		packages:  []string{"ops/route", "ops/check", "ops/internal/postfix", "ops/internal/relays"},
+		except:    []string{"ops/internal/relays/site"},
 		forbidden: []string{"postraft/cluster", "github.com/hashicorp"},
 	},
 	{

@@ -23,7 +23,7 @@ import (
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"

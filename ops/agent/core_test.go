@@ -16,7 +16,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"

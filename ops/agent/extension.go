@@ -6,7 +6,7 @@ import (
 	"postraft/cluster"
 	"postraft/ops/agent/internal/config"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
 	"postraft/proxy"

@@ -14,7 +14,7 @@ import (
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/bans"
 	"postraft/ops/internal/feature/stale/staleness"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/task"
 	"postraft/proxy/master"
 )

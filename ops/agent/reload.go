@@ -9,7 +9,7 @@ import (
 	"postraft/ops/agent/internal/ownsockets"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/frontend"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/task"
 	"postraft/proxy/postcmd"
 )

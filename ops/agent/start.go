@@ -18,7 +18,7 @@ import (
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"

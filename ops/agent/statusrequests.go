@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/proxy"
 )
 

@@ -9,7 +9,7 @@ import (
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/stale/staleness"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // TestConsole_StaleTable ensures that the pages name a stale table and the reason, only while it is stale, and only to those who may read it.

@@ -11,7 +11,7 @@ import (
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // newSiteDeskWith is newSiteDesk with more lines in main.cf, and with further empty tables.

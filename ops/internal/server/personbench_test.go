@@ -7,7 +7,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // BenchmarkPersonPage measures the page of a person with two further addresses among a million aliases. Its peer is a text search for the

@@ -14,7 +14,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/tables"
 )
 

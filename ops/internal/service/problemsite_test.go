@@ -13,8 +13,8 @@ import (
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )

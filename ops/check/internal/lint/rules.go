@@ -20,7 +20,7 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/syntax"
+	"postraft/ops/internal/relays/syntax"
 )
 
 // CheckRules reports what is wrong with the rules of a table, and was not in its previous version. before may be nil.

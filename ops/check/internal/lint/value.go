@@ -13,7 +13,7 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/syntax"
+	"postraft/ops/internal/relays/syntax"
 )
 
 // CheckValue checks a value in each of its roles.

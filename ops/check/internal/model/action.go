@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/ops/internal/postfix/syntax"
+	"postraft/ops/internal/relays/syntax"
 )
 
 // IsRefusal reports whether a value of access(5) stops the message.

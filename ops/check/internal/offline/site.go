@@ -22,8 +22,8 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/lagfilter"
-	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route"
 )
 

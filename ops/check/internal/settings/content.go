@@ -12,7 +12,7 @@ import (
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // A tableContent is the content of a raft table or of a file.

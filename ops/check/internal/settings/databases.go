@@ -6,7 +6,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // AuditDatabases finds a forgotten postmap or newaliases.

@@ -19,9 +19,9 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/pass"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/parameter"
-	"postraft/ops/internal/postfix/syntax"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/syntax"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )

@@ -19,7 +19,7 @@ import (
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route/conf"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route"
 )
 

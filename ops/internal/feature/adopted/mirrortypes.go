@@ -11,8 +11,8 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/dbfile"
-	"postraft/ops/internal/postfix/mta"
 	mirrorstamp "postraft/ops/internal/postfix/stamp"
+	"postraft/ops/internal/relays/mta"
 )
 
 // A retypedTable is a mirror or a stamp that Postfix names with a type that the agent does not write.

@@ -18,8 +18,8 @@ import (
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/dbfile"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/site"
 	"postraft/proxy/postcmd"
 )
 

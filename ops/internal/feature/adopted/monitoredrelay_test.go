@@ -17,8 +17,8 @@ import (
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/feature/database/dbsettings"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/site"
 )
 
 // The files of a monitoredRelay, before and after its migration.

@@ -17,7 +17,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/dbfile"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route/conf"
 )
 

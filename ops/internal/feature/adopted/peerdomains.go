@@ -12,7 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // maxSampledDomains is how many domains of one file stand for all of them.

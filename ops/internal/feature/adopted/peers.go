@@ -23,8 +23,8 @@ import (
 	"postraft/dict/maincf"
 	"postraft/fsm"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/route/restriction"
 )
 

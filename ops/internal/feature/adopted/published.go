@@ -20,8 +20,8 @@ import (
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/site"
 )
 
 // publishedSubject is where each relay posts the names of the raft tables that it publishes.

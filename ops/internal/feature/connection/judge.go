@@ -16,7 +16,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/frontend"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // An observation has the facts about one instance at one moment.

@@ -24,7 +24,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/task"
 	"postraft/proxy/master"
 )

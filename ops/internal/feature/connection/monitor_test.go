@@ -16,7 +16,7 @@ import (
 	"postraft/ops/internal/feature/connection"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/frontend"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/proxy/master"
 )
 

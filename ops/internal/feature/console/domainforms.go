@@ -15,7 +15,7 @@ import (
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/syntax"
+	"postraft/ops/internal/relays/syntax"
 	"postraft/ops/tables"
 )
 

@@ -10,7 +10,7 @@ import (
 	"postraft/ops/internal/feature/console/wording"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/role"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 )
 
 // A purpose has the words with which pages describe a table of a certain role.

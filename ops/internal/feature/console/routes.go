@@ -21,7 +21,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	checks "postraft/ops/internal/feature/review"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/server/theme"
 )

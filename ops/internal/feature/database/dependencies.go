@@ -15,7 +15,7 @@ import (
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/database/dependency"
 	"postraft/ops/internal/feature/database/rehearsal"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // dependencyTimeout limits how long the status waits for the first reading of Postfix's configuration.

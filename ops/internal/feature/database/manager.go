@@ -25,7 +25,7 @@ import (
 	"postraft/ops/internal/feature/database/fallbacks"
 	"postraft/ops/internal/feature/database/rehearsal"
 	"postraft/ops/internal/feature/stale/staleness"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
 	"postraft/ops/sourcesync"

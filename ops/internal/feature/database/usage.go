@@ -10,7 +10,7 @@ import (
 	"postraft/ops/internal/feature/database/dependency"
 	"postraft/ops/internal/feature/database/fallbacks"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // watchUsage passes the usage to the keeper of the fallback copies whenever Postfix's configuration changes, until ctx ends.

@@ -7,8 +7,8 @@ import (
 	"postraft/dict"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/site"
 )
 
 // A UsualAlias says what the relays do with an address while one of its entries has no temporary value.

@@ -7,7 +7,7 @@ import (
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/helpdesk/listing"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/internal/service"
 )
 

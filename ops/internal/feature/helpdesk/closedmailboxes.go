@@ -11,7 +11,7 @@ import (
 	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )

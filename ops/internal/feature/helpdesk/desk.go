@@ -7,7 +7,7 @@ package helpdesk
 
 import (
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )

@@ -15,7 +15,7 @@ import (
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/route"
 )
 

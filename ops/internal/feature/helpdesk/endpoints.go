@@ -5,7 +5,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/helpdesk/people"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"

@@ -10,7 +10,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )

@@ -16,7 +16,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/mailaddr"
 	"postraft/dict/stale"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // lagQueryTimeout limits how long virtual(8) waits if the agent has yet to read its configuration. Its mail is deferred after that.

@@ -7,7 +7,7 @@ import (
 	"postraft/dict/stale"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // scriptedStaleness implements Staleness. Its zero value says that all tables are current.

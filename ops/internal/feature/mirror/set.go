@@ -15,8 +15,8 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
-	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )

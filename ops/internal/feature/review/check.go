@@ -14,8 +14,8 @@ import (
 	"postraft/ops/check"
 	"postraft/ops/internal/cachesettings"
 	"postraft/ops/internal/postfix/dbfile"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/site"
 	"postraft/proxy/postcmd"
 )
 

@@ -8,7 +8,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/ops/api"
 	"postraft/ops/check"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route"
 	"postraft/proxy"
 )

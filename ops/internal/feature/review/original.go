@@ -13,8 +13,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/stale"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/route"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/tables"
 )
 

@@ -8,7 +8,7 @@ import (
 	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/route"
 )
 

@@ -17,8 +17,8 @@ import (
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/database/fallbacks"
 	"postraft/ops/internal/feature/stale/staleness"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/tables"
 )
 

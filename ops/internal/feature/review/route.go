@@ -12,8 +12,8 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 )

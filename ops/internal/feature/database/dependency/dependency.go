@@ -17,7 +17,7 @@ import (
 	"postraft/dict/source"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route/conf"
 )
 

@@ -17,7 +17,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/ops/internal/feature/database/deleteddomains"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/task"
 )
 

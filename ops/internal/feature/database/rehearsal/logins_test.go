@@ -11,7 +11,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/fsm"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // A guardedOriginal says that raft:recipients has replaced the SQL table boxes, and that no table has a fallback copy. It implements

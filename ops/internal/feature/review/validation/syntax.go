@@ -10,7 +10,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/role"
-	"postraft/ops/internal/postfix/syntax"
+	"postraft/ops/internal/relays/syntax"
 	"postraft/ops/internal/service"
 )
 

@@ -21,7 +21,7 @@ import (
 	"postraft/dict/stale"
 	"postraft/ops/internal/feature/stale/stalerule"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )

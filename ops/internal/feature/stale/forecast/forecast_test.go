@@ -14,7 +14,7 @@ import (
 	"postraft/ops/internal/feature/stale/stalerule"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/lagfilter"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // The site of these tests. Each case overrides some parameters.

@@ -9,7 +9,7 @@ import (
 	"postraft/ops/internal/feature/stale/forecast"
 	"postraft/ops/internal/feature/stale/stalerule"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // TestMake_DomainsInFile ensures that a class is also examined if its domains are in a plain file.

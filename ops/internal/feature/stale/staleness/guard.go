@@ -29,7 +29,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/stale/forecast"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // outageWarningDelay is how long an outage is transient. A start, a slow election or a large import is usually over by then.

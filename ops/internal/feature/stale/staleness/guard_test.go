@@ -19,7 +19,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/stale/staleness"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/tables"
 )
 

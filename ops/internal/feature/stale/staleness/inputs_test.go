@@ -5,7 +5,7 @@ import (
 
 	"postraft/dict/fallback"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // TestPlans_HasSameInputs ensures that a change of any one input has the rules derived again.

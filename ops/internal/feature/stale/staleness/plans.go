@@ -13,7 +13,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/ops/internal/feature/stale/stalerule"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // While a raft table is stale, a missing key may only be missing on this node. This file keeps, for each Postfix instance of the host,

@@ -22,7 +22,7 @@ import (
 	"postraft/dict/maincf"
 	"postraft/dict/stale"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route/conf"
 )
 

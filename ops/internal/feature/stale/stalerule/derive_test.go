@@ -9,7 +9,7 @@ import (
 	"postraft/dict/stale"
 	"postraft/ops/internal/feature/stale/stalerule"
 	"postraft/ops/internal/postfix/lagfilter"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route/conf"
 )
 

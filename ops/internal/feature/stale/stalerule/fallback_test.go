@@ -6,7 +6,7 @@ import (
 
 	"postraft/dict/fallback"
 	"postraft/ops/internal/feature/stale/stalerule"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route/conf"
 )
 

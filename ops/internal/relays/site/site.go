@@ -16,7 +16,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/internal/board"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"postraft/dict/testkit"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/task"
 )
 

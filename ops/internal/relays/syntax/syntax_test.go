@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/syntax"
+	"postraft/ops/internal/relays/syntax"
 )
 
 // checkFaults compares the fault of each value with a text in "KIND: HINT". An empty text stands for no fault.

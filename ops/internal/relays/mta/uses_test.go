@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route/conf"
 )
 

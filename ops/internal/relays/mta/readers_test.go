@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // TestHost_InstancesToReload ensures that an instance needs a reload exactly if it reads a mirror without its stamp.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route/conf"
 	"postraft/proxy/postcmd"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/proxy/postcmd"
 )
 

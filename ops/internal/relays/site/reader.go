@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route"
 )
 

@@ -8,7 +8,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // A Member is one Postfix instance of a relay, as its profile describes it.

@@ -16,7 +16,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/mailaddr"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route"
 )
 

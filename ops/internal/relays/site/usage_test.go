@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/mta"
+	"postraft/ops/internal/relays/site"
 )
 
 // TestDependents ensures that each instance counts that would suffer without the agent, and that one with local tables does not.

@@ -15,7 +15,7 @@ import (
 
 	"postraft/dict/testkit"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/relays/site"
 	"postraft/ops/route"
 )
 

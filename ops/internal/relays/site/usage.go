@@ -8,7 +8,7 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/frontend"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // Dependents returns the configuration directories of the Postfix instances on this host that need the agent. isComplete is false if it

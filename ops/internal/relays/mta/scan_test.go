@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // TestHost_DefaultInstance ensures that a Host without settings uses the instance that Postfix's commands would use.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/relays/mta"
 )
 
 // TestReadPublicSource ensures that other nodes can list only the public files of this relay's configuration, and never a password.
