@@ -10,7 +10,6 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/frontend"
 	"postraft/proxy/master"
 )
@@ -66,7 +65,7 @@ func trimming(arguments ...string) func([]string) []string {
 // replacingStandby returns a function that replaces the options --standby and --data-dir in the command of a service.
 func replacingStandby(arguments []string) func([]string) []string {
 	return func(command []string) []string {
-		_, rest := adopted.CutStandbyOptions(command)
+		_, rest := frontend.CutStandbyOptions(command)
 		return slices.Concat(rest, arguments)
 	}
 }
@@ -132,7 +131,7 @@ func (c *Change) correctFrontEnd(observed *observe.Settings, service observe.Ser
 	name := service.Fields[0]
 	files := frontEndInstance(observed)
 	need := needOf(observed, name)
-	present, _ := adopted.CutStandbyOptions(service.Fields)
+	present, _ := frontend.CutStandbyOptions(service.Fields)
 	standby := standbyArguments(wanted)
 
 	// Only an agent that has answered proves that runDir is right. The operator may have forgotten --run-dir on this command.

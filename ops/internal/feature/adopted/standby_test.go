@@ -33,7 +33,7 @@ func TestCompare_DataDir(t *testing.T) {
 		"the agent is down":      {options: "--data-dir /old"},
 	} {
 		line := "proxymap unix - - n - 1 postraft_proxymap --standby " + test.options
-		if got, want := HasStandby(maincf.ParseMaster("master.cf", line), test.agentDir), !test.isReported; got != want {
+		if got, want := frontend.HasStandby(maincf.ParseMaster("master.cf", line), test.agentDir), !test.isReported; got != want {
 			t.Errorf("%s: HasStandby is %v, want %v", name, got, want)
 		}
 

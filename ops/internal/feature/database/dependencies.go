@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/database/dependency"
 	"postraft/ops/internal/feature/database/rehearsal"
+	"postraft/ops/internal/postfix/frontend"
 	"postraft/ops/internal/relays/mta"
 )
 
@@ -81,7 +81,7 @@ func (m *Manager) instancesInUse(ctx context.Context) []*mta.Instance {
 func (m *Manager) dependenciesOf(instance *mta.Instance, fallbacks []api.FallbackState) ([]api.Dependency, rehearsal.Subject) {
 	dependencies, databases := dependency.Of(dependency.Instance{
 		Setup:        instance.Setup,
-		HasStandby:   adopted.HasStandby(instance.Snapshot.Master, m.config.DataDir),
+		HasStandby:   frontend.HasStandby(instance.Snapshot.Master, m.config.DataDir),
 		Fallbacks:    fallbacks,
 		Sources:      m.sourcesByTable(),
 		Originals:    m.originalsOf(instance),
