@@ -19,8 +19,8 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/access/apicert"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 

@@ -13,9 +13,9 @@ import (
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 

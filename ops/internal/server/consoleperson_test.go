@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/relays/mta"
-	"postraft/ops/sourcesync"
 )
 
 const anna = "anna.berg@example.com"

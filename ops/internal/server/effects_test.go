@@ -14,8 +14,8 @@ import (
 	"postraft/cluster"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 

@@ -26,6 +26,7 @@ import (
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/bans"
 	"postraft/ops/internal/feature/console"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/feature/helpdesk"
 	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/feature/stale/staleness"
@@ -37,7 +38,6 @@ import (
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 

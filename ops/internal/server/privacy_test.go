@@ -17,8 +17,8 @@ import (
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 

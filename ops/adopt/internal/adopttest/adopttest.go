@@ -22,11 +22,11 @@ import (
 	"postraft/ops/agent"
 	"postraft/ops/client"
 	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
-	"postraft/ops/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

@@ -29,8 +29,8 @@ import (
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/dbsettings"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/fsutil"
-	"postraft/ops/sourcesync"
 )
 
 // A cfCopyState compares a .cf copy with its original.

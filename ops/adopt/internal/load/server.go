@@ -12,8 +12,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/dict/source"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/postfix/cfedit"
-	"postraft/ops/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

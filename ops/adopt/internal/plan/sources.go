@@ -15,7 +15,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
-	"postraft/ops/sourcesync"
+	"postraft/ops/internal/feature/database/sourcesync"
 )
 
 // This file plans the sources of the raft tables that come from SQL and LDAP tables. A source is a setting that makes the agent

@@ -13,7 +13,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/sourcesync"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/feature/watchedfiles"
-	"postraft/ops/sourcesync"
 )
 
 // "postraft adopt" gives the agent mirrors, sources, watched files and aliases. These differ between relays, so it keeps them in a

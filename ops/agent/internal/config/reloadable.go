@@ -9,9 +9,9 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/database"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/feature/watchedfiles"
-	"postraft/ops/sourcesync"
 )
 
 // Reloadable has the settings that take effect without a restart. The agent puts them into effect in its method applyReloadable.

@@ -12,9 +12,9 @@ import (
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/feature/watchedfiles"
-	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )
 

@@ -7,9 +7,9 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 

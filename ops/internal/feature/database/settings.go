@@ -13,7 +13,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/internal/feature/database/dbsettings"
-	"postraft/ops/sourcesync"
+	"postraft/ops/internal/feature/database/sourcesync"
 )
 
 // AllTables stands for every table in Settings.NoConfirmation.

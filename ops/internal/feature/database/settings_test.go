@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"postraft/dict/source"
-	"postraft/ops/sourcesync"
+	"postraft/ops/internal/feature/database/sourcesync"
 )
 
 func sourceTable(t *testing.T, table, setting string) sourcesync.Table {

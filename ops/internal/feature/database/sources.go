@@ -8,7 +8,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/internal/feature/database/dbsettings"
-	"postraft/ops/sourcesync"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

@@ -18,6 +18,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/board"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/feature/stale/staleness"
 	"postraft/ops/internal/opstest"
@@ -25,7 +26,6 @@ import (
 	"postraft/ops/internal/relays/site"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 

@@ -16,9 +16,9 @@ import (
 	"postraft/dict/wait"
 	"postraft/fsm"
 	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
-	"postraft/ops/sourcesync"
 )
 
 // Config connects a Set to the agent.

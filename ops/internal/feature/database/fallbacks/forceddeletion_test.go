@@ -5,9 +5,9 @@ import (
 
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/database/fallbacks"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 

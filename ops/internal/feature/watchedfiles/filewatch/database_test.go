@@ -10,9 +10,9 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
-	"postraft/ops/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

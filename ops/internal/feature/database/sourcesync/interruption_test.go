@@ -12,8 +12,8 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
-	"postraft/ops/filewatch"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/watchedfiles/filewatch"
 	"postraft/ops/internal/filestate"
 	"postraft/ops/internal/service"
 )

@@ -21,9 +21,9 @@ import (
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 

@@ -13,7 +13,7 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/source/sourcetest"
 	"postraft/dict/testkit"
-	"postraft/ops/sourcesync"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/tables"
 )
 

@@ -13,10 +13,10 @@ import (
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/filestate"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 
