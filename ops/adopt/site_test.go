@@ -11,7 +11,8 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/proxy/postcmd"
@@ -25,11 +26,11 @@ func inspect(t *testing.T, s adopttest.Site) *Relay {
 
 	host := &observe.Host{
 		Settings:      scriptedSettings(t, postfix.Files{Dir: dir, MainCF: inDir(s.MainCF), MasterCF: inDir(s.MasterCF)}),
-		Record:        adopted.ParseRecord([]byte(inDir(string(s.Record.Bytes())))),
+		Record:        migration.ParseRecord([]byte(inDir(string(s.Record.Bytes())))),
 		HasLostRecord: s.HasLostRecord,
 	}
 	adopttest.AddAgent(t, host, s.RaftTables...)
-	host.Agent.AgentPaths = adopted.AgentPaths{
+	host.Agent.AgentPaths = migration.AgentPaths{
 		RunDir:     dir,
 		DataDir:    filepath.Join(dir, "data"),
 		ConfigFile: filepath.Join(dir, "postraft.cf"),
@@ -41,8 +42,8 @@ func inspect(t *testing.T, s adopttest.Site) *Relay {
 	}
 	if s.HasLostRecord {
 		adopttest.TrackOriginals(t, host,
-			adopted.Original{AdoptedFile: api.AdoptedFile{Table: "nets", Path: inDir("DIR/nets")}},
-			adopted.Original{AdoptedFile: api.AdoptedFile{Table: "virtual", Path: inDir("DIR/virtual")}})
+			adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "nets", Path: inDir("DIR/nets")}},
+			adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "virtual", Path: inDir("DIR/virtual")}})
 	}
 
 	return newRelay(RelayConfig{Steps: StepsConfig{RunDir: dir, Approved: adopttest.ApproveAll}}, host)

@@ -15,6 +15,7 @@ import (
 	"postraft/ops/internal/feature/standby/standbycopy"
 	"postraft/ops/internal/feature/watchedfiles"
 	"postraft/ops/internal/filestate"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // newDatabases returns what synchronizes tables from their sources, and prepares for outages of SQL and LDAP servers.
@@ -62,7 +63,7 @@ func newStalenessGuard(core *agent, databases *database.Manager) *staleness.Guar
 func openMigrationMonitor(core *agent, databases *database.Manager) *adopted.Monitor {
 	runDir, _ := filepath.Abs(core.fixed.RunDir) // The agent has just created it, so the working directory exists.
 	return adopted.Open(adopted.Config{
-		Store:       adopted.Store(core.fixed.Node.DataDir),
+		Store:       adoptedfile.Store(core.fixed.Node.DataDir),
 		RunDir:      runDir,
 		Postfix:     &core.postfix,
 		Board:       core.board,

@@ -21,8 +21,8 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/agent"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/database/sourcesync"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/server"
@@ -95,7 +95,7 @@ func withOverride(masterCF string, parameter *observe.Parameter) string {
 // Host returns a host with these Settings and this record, and without an agent.
 func Host(t *testing.T, record string, lines ...string) *observe.Host {
 	t.Helper()
-	return &observe.Host{Settings: Settings(t, lines...), Record: adopted.ParseRecord([]byte(record))}
+	return &observe.Host{Settings: Settings(t, lines...), Record: migration.ParseRecord([]byte(record))}
 }
 
 // ApproveAll is a diff.StepsConfig.Approved that approves every table.

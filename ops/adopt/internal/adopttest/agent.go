@@ -17,7 +17,8 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/opstest"
 )
 
@@ -71,7 +72,7 @@ func ScriptedAgentWithBodies(t *testing.T, reply func(request string, body []byt
 // AddAgent gives a host an agent that can be configured, and that has these hash tables. Its files are in a new directory.
 func AddAgent(t *testing.T, host *observe.Host, raftTables ...string) {
 	dir := t.TempDir()
-	host.Agent.AgentPaths = adopted.AgentPaths{
+	host.Agent.AgentPaths = migration.AgentPaths{
 		RunDir:     dir,
 		DataDir:    dir,
 		ConfigFile: filepath.Join(dir, "postraft.cf"),
@@ -85,7 +86,7 @@ func AddAgent(t *testing.T, host *observe.Host, raftTables ...string) {
 }
 
 // TrackOriginals makes the agent of a host list the files from which its tables were migrated.
-func TrackOriginals(t *testing.T, host *observe.Host, originals ...adopted.Original) {
+func TrackOriginals(t *testing.T, host *observe.Host, originals ...adoptedfile.Original) {
 	t.Helper()
 	list, err := json.Marshal(originals)
 	Must(t, err)

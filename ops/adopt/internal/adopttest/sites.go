@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/opstest"
 )
 
@@ -19,7 +19,7 @@ import (
 type Site struct {
 	MainCF        string
 	MasterCF      string
-	Record        adopted.Record // lists the changes of the migration
+	Record        migration.Record // lists the changes of the migration
 	HasLostRecord bool
 
 	AgentSettings string            // the content of postraft-adopt.cf
@@ -72,19 +72,19 @@ proxywrite unix - - n - 1 postraft_proxymap --run-dir DIR -n proxywrite --passth
 proxymap-local unix - - n - - proxymap -n proxymap
 proxywrite-local unix - - n - 1 proxymap -n proxywrite
 `,
-		Record: adopted.Record{
-			State: adopted.Migrated,
-			Replacements: []adopted.Replacement{
+		Record: migration.Record{
+			State: migration.Migrated,
+			Replacements: []migration.Replacement{
 				{Parameter: "alias_maps", Original: "hash:DIR/aliases", RaftTable: "aliases"},
 				{Parameter: "mynetworks", Original: "cidr:DIR/nets", RaftTable: "nets"},
 				{Parameter: "transport_maps", Original: "mysql:DIR/routes.cf", RaftTable: "routes"},
 				{Parameter: "virtual_alias_maps", Original: "proxy:texthash:$config_directory/virtual", RaftTable: "virtual"},
 			},
-			Assignments: []adopted.Assignment{{Parameter: "local/unix/alias_maps", Value: "hash:DIR/data-mirrors/aliases", IsNew: true}},
+			Assignments: []migration.Assignment{{Parameter: "local/unix/alias_maps", Value: "hash:DIR/data-mirrors/aliases", IsNew: true}},
 			Mirrors:     map[string]string{"hash:DIR/data-mirrors/aliases": "aliases", "cidr:DIR/data-mirrors/nets": "nets"},
 			Aliases:     map[string]string{"texthash:DIR/canonical": "canonical"},
 			Fallbacks:   map[string]string{"mysql:DIR/moved.cf": "moved"},
-			Prefixes: []adopted.Prefix{
+			Prefixes: []migration.Prefix{
 				{Parameter: "proxy_read_maps", Table: "mysql:DIR/moved.cf"},
 				{Parameter: "proxy_read_maps", Table: "mysql:DIR/routes.cf"},
 				{Parameter: "relocated_maps", Table: "mysql:DIR/moved.cf"},
@@ -118,7 +118,7 @@ func SiteChangedToLMDB() Site {
 
 // WithoutRecord returns the site after the loss of its record.
 func (s Site) WithoutRecord() Site {
-	s.Record = adopted.Record{State: adopted.Migrated} // The agent still knows that much.
+	s.Record = migration.Record{State: migration.Migrated} // The agent still knows that much.
 	s.HasLostRecord = true
 	return s
 }

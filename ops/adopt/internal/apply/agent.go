@@ -12,7 +12,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/lagfilter"
 )
@@ -53,10 +53,10 @@ func (r *Relay) configureAgentStages(p *plan.Plan, c *diff.Change) []rollout.Sta
 
 // initialRecord returns the record that is written before Postfix is changed, so that an interrupted migration can be reverted. In a first
 // migration its state is Started, because the agent would otherwise warn that Postfix does not use the raft tables yet.
-func (r *Relay) initialRecord(p *plan.Plan, c *diff.Change) *adopted.Record {
+func (r *Relay) initialRecord(p *plan.Plan, c *diff.Change) *migration.Record {
 	record := c.Record.Clone()
 	if !p.CurrentConfiguration(r.Host.Agent.Status.Aliases).IsMigrated(p.Record) {
-		record.State = adopted.Started
+		record.State = migration.Started
 	}
 	return record
 }
@@ -97,7 +97,7 @@ func (r *Relay) removeAllSettingsStages(c *diff.Change, obsoleteMirrors []api.Mi
 //
 // A mirror leaves the record only after it has left the agent. After an interruption between the two, the next run would otherwise take it
 // for one that the operator has set up, and keep it.
-func (r *Relay) removalStages(c *diff.Change, agentFiles rollout.Files, record *adopted.Record) []rollout.Stage {
+func (r *Relay) removalStages(c *diff.Change, agentFiles rollout.Files, record *migration.Record) []rollout.Stage {
 	if len(c.RemovedSettings) == 0 && r.disk.Has(agentFiles) {
 		return nil
 	}
@@ -111,7 +111,7 @@ func (r *Relay) removalStages(c *diff.Change, agentFiles rollout.Files, record *
 }
 
 // withoutMirrors returns a copy of a record that lacks some mirrors.
-func withoutMirrors(record *adopted.Record, mirrors []api.MirrorState) *adopted.Record {
+func withoutMirrors(record *migration.Record, mirrors []api.MirrorState) *migration.Record {
 	record = record.Clone()
 	for _, m := range mirrors {
 		delete(record.Mirrors, m.Target)
@@ -163,9 +163,9 @@ func (r *Relay) lagFilterPath() string {
 }
 
 // addRecord adds the record to the files of a stage. Reverting a relay that was never migrated creates no record.
-func (r *Relay) addRecord(files rollout.Files, record *adopted.Record) {
+func (r *Relay) addRecord(files rollout.Files, record *migration.Record) {
 	path := r.Host.RecordPath()
-	isReverted := record.State == adopted.Reverted
+	isReverted := record.State == migration.Reverted
 	wasMigrated := r.disk.Original(path) != nil || r.Host.HasLostRecord
 	if !isReverted || wasMigrated {
 		files[path] = record.Bytes()

@@ -16,7 +16,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/cfedit"
 )
 
@@ -29,7 +29,7 @@ func TestLeftovers_Owner(t *testing.T) {
 	own, removed := filepath.Join(mirrors, "own"), filepath.Join(mirrors, "removed")
 	host := adopttest.HostWithAgentUser(t, agentID,
 		"header_checks = hash:"+removed+".stamp,regexp:"+removed, "body_checks = regexp:"+own)
-	host.Record = adopted.ParseRecord([]byte("mirror regexp:" + removed + "=t\nheader_checks regexp:/original=t\nmigrated\n"))
+	host.Record = migration.ParseRecord([]byte("mirror regexp:" + removed + "=t\nheader_checks regexp:/original=t\nmigrated\n"))
 	for _, path := range []string{own, removed, removed + ".stamp"} {
 		if err := errors.Join(os.WriteFile(path, nil, 0o644), os.Chown(path, agentID, agentID), os.Chown(mirrors, agentID, agentID)); err != nil {
 			t.Fatal(err)

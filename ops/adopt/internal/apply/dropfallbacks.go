@@ -13,7 +13,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // A fallback copy is a raft table that answers for an SQL or LDAP table while its server is down. One that no relay needs would stay for
@@ -48,7 +48,7 @@ func (r *Relay) removeFallbacks(ctx context.Context, obsolete []plan.Fallback, p
 
 // dropUnfillableFallbacks removes the new copies that have failed from the cluster, which would otherwise warn that nobody synchronizes them.
 // That warning also says what to do if this step fails.
-func (r *Relay) dropUnfillableFallbacks(ctx context.Context, record *adopted.Record, unfillable *UnfillableError) {
+func (r *Relay) dropUnfillableFallbacks(ctx context.Context, record *migration.Record, unfillable *UnfillableError) {
 	deadline := time.Now().Add(forgetTimeout)
 	for t := range unfillable.Causes {
 		if record.Fallbacks[t.Name.String()] != t.Fallback.RaftTable {

@@ -17,7 +17,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // tableWithFallback returns an SQL table with the fallback copy "copy", whose file exists.
@@ -62,7 +62,7 @@ func TestRelay_FailureRemovesNewFiles(t *testing.T) {
 	relay := &Relay{Host: host, disk: rollout.NewDisk(rollout.Files{filepath.Join(t.TempDir(), "main.cf"): []byte("deleted since")})}
 
 	planned := planFor(t, "transport_maps = hash:/new")
-	p := &plan.Plan{Tables: []*plan.Table{existing, added}, Baseline: baseline.Baseline{Record: &adopted.Record{}}}
+	p := &plan.Plan{Tables: []*plan.Table{existing, added}, Baseline: baseline.Baseline{Record: &migration.Record{}}}
 	steps, err := diff.ByHand(t.Context(), planned, planned.Shared(), diff.StepsConfig{Approved: adopttest.ApproveAll})
 	adopttest.Must(t, err)
 	_, err = relay.Migrate(t.Context(), p, steps)

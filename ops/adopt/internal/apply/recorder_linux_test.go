@@ -20,7 +20,7 @@ import (
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/proxy/postcmd"
@@ -117,8 +117,8 @@ func (f relayFiles) read(name string) []byte {
 	return text
 }
 
-func (f relayFiles) agentPaths() adopted.AgentPaths {
-	return adopted.AgentPaths{
+func (f relayFiles) agentPaths() migration.AgentPaths {
+	return migration.AgentPaths{
 		RunDir:     f.dir,
 		DataDir:    f.path("data"),
 		ConfigFile: f.path("postraft.cf"),
@@ -138,7 +138,7 @@ func (f relayFiles) writeSite(site adopttest.Site) {
 	}
 	f.write("main.cf", string(mainCF.Bytes()))
 	f.write("master.cf", site.MasterCF+"submission inet n - y - - smtpd -o relocated_maps=\n")
-	if site.Record.State != adopted.Migrated {
+	if site.Record.State != migration.Migrated {
 		return
 	}
 	f.writeMigration(site)
@@ -148,7 +148,7 @@ func (f relayFiles) writeSite(site adopttest.Site) {
 func (f relayFiles) writeMigration(site adopttest.Site) {
 	record := site.Record
 	record.Agent = f.agentPaths()
-	f.write(adopted.RecordFile, string(record.Bytes()))
+	f.write(migration.RecordFile, string(record.Bytes()))
 	f.write(agentSettingsFile, settingsHeader+site.AgentSettings)
 	f.write("routes.cf.postraft", string(f.read("routes.cf"))+"dump_query = SELECT k, v FROM t\n")
 	f.write("moved.cf.postraft-fallback", string(f.read("moved.cf")))

@@ -14,7 +14,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // These tests run whole migrations on a Postfix instance that is stopped. Its only table is in debug_peer_list, where proxy: does not
@@ -55,9 +55,9 @@ func TestRelay_ApplyAndRevert(t *testing.T) {
 	adopttest.WantEqual(t, "master.cf", textIn(postfix, "master.cf"), masterCF)
 	adopttest.WantEqual(t, "the agent's settings", textIn(postfix, agentSettingsFile), "")
 	adopttest.WantEqual(t, "the mirror", textIn(postfix, "mirrors/peers.db"), "")
-	record, err := adopted.ReadRecord(postfix.Dir)
+	record, err := migration.ReadRecord(postfix.Dir)
 	adopttest.Must(t, err)
-	adopttest.WantEqual(t, "the recorded state", record.State, adopted.Reverted)
+	adopttest.WantEqual(t, "the recorded state", record.State, migration.Reverted)
 	adopttest.WantEqual(t, "the number of recorded mirrors", len(record.Mirrors), 0)
 }
 
@@ -73,7 +73,7 @@ func TestRelay_ApplyFails(t *testing.T) {
 		"the previous configuration was restored; fix the cause, and run the command again")
 	adopttest.WantEqual(t, "main.cf", textIn(postfix, "main.cf"), mainCF)
 	adopttest.WantEqual(t, "the agent's settings", textIn(postfix, agentSettingsFile), "")
-	adopttest.WantEqual(t, "the record", textIn(postfix, adopted.RecordFile), "")
+	adopttest.WantEqual(t, "the record", textIn(postfix, migration.RecordFile), "")
 }
 
 // newStoppedPostfix returns the instance of these tests. A scripted agent keeps its files in the same directory.

@@ -7,7 +7,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/rollout"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // The record is the file beside main.cf that describes a migration. When a first migration fails, its rollback deletes that file again.
@@ -30,9 +30,9 @@ func TestRecordRollback_Noticed(t *testing.T) {
 
 	adopttest.Must(t, relay.recordRollback(t.Context()))
 
-	record, err := adopted.ReadRecord(relay.Host.Settings.Dir())
+	record, err := migration.ReadRecord(relay.Host.Settings.Dir())
 	adopttest.Must(t, err)
-	adopttest.WantEqual(t, "the recorded state", record.State, adopted.Reverted)
+	adopttest.WantEqual(t, "the recorded state", record.State, migration.Reverted)
 }
 
 // TestRecordRollback_LostBefore ensures that a true alarm is not silenced: a record that was lost before this migration stays lost.

@@ -17,7 +17,7 @@ import (
 	"postraft/ops/adopt/internal/importer"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // checkUnchanged returns an error if somebody else has edited a configuration file since Open.
@@ -73,7 +73,7 @@ func (r *Relay) recordRollback(ctx context.Context) error {
 	if !r.Host.AgentHasSeenMigration() {
 		return nil
 	}
-	record := adopted.Record{State: adopted.Reverted}
+	record := migration.Record{State: migration.Reverted}
 	if err := r.disk.Write(rollout.Files{path: record.Bytes()}); err != nil {
 		return fmt.Errorf("record the rollback: %w", err)
 	}

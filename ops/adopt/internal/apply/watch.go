@@ -16,7 +16,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/internal/acl"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/dbfile"
 )
 
@@ -49,7 +49,7 @@ func (r *Relay) grantAccessToWatchedFiles(ctx context.Context, files []api.Adopt
 			notes = append(notes, fmt.Sprintf("an ACL now lets the agent's user %s read %s", agent.Name, file.Path))
 		}
 		if !survivesReplacement {
-			advice := adopted.LastingAccessAdvice(cmp.Or(file.Database, file.Path), "the user "+agent.Name)
+			advice := adoptedfile.LastingAccessAdvice(cmp.Or(file.Database, file.Path), "the user "+agent.Name)
 			notes = append(notes, fmt.Sprintf("%s; otherwise, run this after each update: setfacl -m u:%s:r %s",
 				advice, agent.Name, tablefile.ShellQuote(file.Path)))
 		}

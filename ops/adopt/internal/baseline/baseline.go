@@ -31,7 +31,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // Options are the choices of the operator that affect a baseline. A mirror is a local file that the agent keeps equal to a raft table, such
@@ -54,7 +54,7 @@ type Baseline struct {
 
 	// Settings and Record are the corrected copies of those in Observed.
 	Settings *observe.Settings
-	Record   *adopted.Record
+	Record   *migration.Record
 
 	// Drifts are the places in which an original table has returned by accident, and in which correction 3 has put its raft table back.
 	Drifts []Drift
@@ -82,7 +82,7 @@ func ForMigration(host *observe.Host, options Options) (*Baseline, error) {
 		return nil, err
 	}
 	b.completeRecord()
-	wasReverted := b.Record.State == adopted.Reverted
+	wasReverted := b.Record.State == migration.Reverted
 	if wasReverted {
 		// The agent has imported no file since the revert. So the plan must compare each file with its raft table again.
 		clear(b.Record.WatchedFiles)

@@ -12,22 +12,23 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // migratedHost returns that relay with some lines of main.cf and master.cf; see adopttest.Settings.
 func migratedHost(t *testing.T, config ...string) *observe.Host {
-	record := adopted.Record{
-		State: adopted.Migrated,
-		Replacements: []adopted.Replacement{
+	record := migration.Record{
+		State: migration.Migrated,
+		Replacements: []migration.Replacement{
 			{Parameter: "debug_peer_list", Original: "hash:/users", RaftTable: "users"},
 			{Parameter: "virtual_alias_maps", Original: "proxy:hash:/users", RaftTable: "users"},
 		},
-		Assignments: []adopted.Assignment{
+		Assignments: []migration.Assignment{
 			{Parameter: "local/unix/alias_maps", Value: "hash:/m/users", IsNew: true},
 			{Parameter: "alias_database", Value: "hash:/users", Before: "$alias_maps"},
 		},
-		Prefixes: []adopted.Prefix{
+		Prefixes: []migration.Prefix{
 			{Parameter: "proxy_read_maps", Table: "mysql:/q"},
 			{Parameter: "transport_maps", Table: "mysql:/q"},
 		},
@@ -155,19 +156,19 @@ func TestForInspection_LostRecord(t *testing.T) {
 		"virtual_alias_maps = hash:/users",
 		"alias_maps = proxy:raft:users",
 		"service local unix - n n - - local -o alias_maps=hash:/m/users")
-	host.Record = adopted.ParseRecord(nil)
+	host.Record = migration.ParseRecord(nil)
 	host.HasLostRecord = true
 	host.Agent.Status.Mirrors = []api.MirrorState{{Table: "users", Target: "hash:/by-hand/users"}, {Table: "users", Target: "hash:/m/users"}}
 	host.Files[host.Agent.AdoptFile] = []byte("mirror = aliases:users=hash:/m/users\n")
-	adopttest.TrackOriginals(t, host, adopted.Original{AdoptedFile: api.AdoptedFile{Table: "users", Path: "/users"}})
+	adopttest.TrackOriginals(t, host, adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "users", Path: "/users"}})
 
 	b := ForInspection(host, Options{})
 
 	adopttest.WantList(t, "mirrors", slices.Sorted(maps.Keys(b.Record.Mirrors)), []string{"hash:/m/users"})
-	adopttest.WantList(t, "assignments", b.Record.Assignments, []adopted.Assignment{
+	adopttest.WantList(t, "assignments", b.Record.Assignments, []migration.Assignment{
 		{Parameter: "local/unix/alias_maps", Value: "hash:/m/users", IsNew: true},
 	})
-	adopttest.WantList(t, "replacements", b.Record.Replacements, []adopted.Replacement{
+	adopttest.WantList(t, "replacements", b.Record.Replacements, []migration.Replacement{
 		{Parameter: "virtual_alias_maps", Original: "hash:/users", RaftTable: "users"},
 	})
 }

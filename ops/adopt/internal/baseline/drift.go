@@ -6,7 +6,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/cfedit"
 )
 
@@ -27,7 +27,7 @@ type Drift struct {
 }
 
 // findDrifts returns the drifts of the baseline. If several raft tables have replaced one use over time, the latest counts.
-func (b *Baseline) findDrifts(current adopted.Live) []Drift {
+func (b *Baseline) findDrifts(current migration.Live) []Drift {
 	tables := b.Scan()
 	var found []Drift
 	isFound := map[*usage.Use]bool{}
@@ -104,10 +104,10 @@ func (drift Drift) previousTable(mirror string) string {
 	return observe.RaftPrefix + drift.RaftTable
 }
 
-// CurrentConfiguration returns the uncorrected configuration of Postfix and the agent, in the form that package adopted compares with the
+// CurrentConfiguration returns the uncorrected configuration of Postfix and the agent, in the form that package migration compares with the
 // record.
-func (b *Baseline) CurrentConfiguration(aliases []api.Alias) adopted.Live {
-	current := adopted.Live{
+func (b *Baseline) CurrentConfiguration(aliases []api.Alias) migration.Live {
+	current := migration.Live{
 		Parameter: func(name string) string {
 			value, _ := b.Observed.Settings.Expand("${" + name + "}")
 			return value
@@ -127,7 +127,7 @@ func (b *Baseline) CurrentConfiguration(aliases []api.Alias) adopted.Live {
 }
 
 // DifferencesFromRecord returns what has been undone of an earlier migration, if there was one.
-func (b *Baseline) DifferencesFromRecord(aliases []api.Alias) []adopted.Difference {
+func (b *Baseline) DifferencesFromRecord(aliases []api.Alias) []migration.Difference {
 	record := b.Observed.Record // This is the record as it is stored. b.Record has been corrected, which could hide a difference.
 	current := b.CurrentConfiguration(aliases)
 	wasAgentAsked := b.Mirrors != nil
@@ -139,5 +139,5 @@ func (b *Baseline) DifferencesFromRecord(aliases []api.Alias) []adopted.Differen
 	if !current.IsMigrated(record) {
 		return nil
 	}
-	return adopted.Compare(record, current)
+	return migration.Compare(record, current)
 }

@@ -22,7 +22,8 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // wantValueForRepairAndRevert derives the baselines of a repair and of a revert, and fails the test unless the parameter has the value in both.
@@ -45,13 +46,13 @@ func TestOrder_RecordBeforeAssignments(t *testing.T) {
 // directly, so it counts as migrated only if the mirror hash:/m/users is already known.
 func TestOrder_MirrorsBeforeOriginals(t *testing.T) {
 	host := migratedHost(t, "virtual_alias_maps = hash:/users", "debug_peer_list = hash:/users")
-	host.Record = adopted.ParseRecord(nil)
+	host.Record = migration.ParseRecord(nil)
 	host.HasLostRecord = true
 
 	// Only the agent still knows the mirror and the original.
 	host.Agent.Status.Mirrors = []api.MirrorState{{Table: "users", Target: "hash:/m/users"}}
 	host.Files[host.Agent.AdoptFile] = []byte("mirror = users=hash:/m/users\n")
-	adopttest.TrackOriginals(t, host, adopted.Original{AdoptedFile: api.AdoptedFile{Table: "users", Path: "/users"}})
+	adopttest.TrackOriginals(t, host, adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "users", Path: "/users"}})
 
 	record := mustDerive(t, host, Options{}).Record
 
@@ -63,7 +64,7 @@ func TestOrder_MirrorsBeforeOriginals(t *testing.T) {
 func TestOrder_AssignmentsBeforePrefixes(t *testing.T) {
 	const assigned = "hash:/m/users.stamp, proxy:mysql:/q"
 	host := migratedHost(t, "transport_maps = "+assigned)
-	host.Record.Assignments = []adopted.Assignment{{Parameter: "transport_maps", Value: assigned, Before: "proxy:mysql:/q"}}
+	host.Record.Assignments = []migration.Assignment{{Parameter: "transport_maps", Value: assigned, Before: "proxy:mysql:/q"}}
 
 	wantValueForRepairAndRevert(t, host, "transport_maps", "mysql:/q")
 }
@@ -73,7 +74,7 @@ func TestOrder_AssignmentsBeforePrefixes(t *testing.T) {
 func TestOrder_AssignmentsBeforeDrifts(t *testing.T) {
 	const assigned = "hash:/m/users.stamp, hash:/users"
 	host := migratedHost(t, "virtual_alias_maps = "+assigned)
-	host.Record.Assignments = []adopted.Assignment{{Parameter: "virtual_alias_maps", Value: assigned, Before: "hash:/users"}}
+	host.Record.Assignments = []migration.Assignment{{Parameter: "virtual_alias_maps", Value: assigned, Before: "hash:/users"}}
 
 	wantValueForRepairAndRevert(t, host, "virtual_alias_maps", "proxy:raft:users")
 }
@@ -94,7 +95,7 @@ func TestOrder_DriftsBeforeWatch(t *testing.T) {
 // hash:/names instead of lmdb:/names.
 func TestOrder_MirrorUsesBeforeOriginals(t *testing.T) {
 	host := migratedHost(t, "debug_peer_list = lmdb:/m/users", "mynetworks = hash:/m/users")
-	host.Record.AddReplacement(adopted.Replacement{Parameter: "canonical_maps", Original: "hash:/names", RaftTable: "names"})
+	host.Record.AddReplacement(migration.Replacement{Parameter: "canonical_maps", Original: "hash:/names", RaftTable: "names"})
 
 	b := ForInspection(host, Options{})
 

@@ -5,7 +5,8 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // This file finds the original of a raft table, which is the table that an earlier migration has replaced by it. The answers come from the
@@ -28,7 +29,7 @@ func (b *Baseline) OriginalAsWritten(parameter, raftTable string) string {
 }
 
 // ExpandOriginal returns the type:name of the original in an entry of the record, without "proxy:".
-func (b *Baseline) ExpandOriginal(replacement adopted.Replacement) string {
+func (b *Baseline) ExpandOriginal(replacement migration.Replacement) string {
 	return dict.TrimProxy(b.expandIfPossible(replacement.Original))
 }
 
@@ -68,25 +69,25 @@ func parseNameOrZero(table string) dict.Name {
 }
 
 // TrackedOriginals returns the original files that Postfix no longer reads, and whose edits the agent reports.
-func (b *Baseline) TrackedOriginals() []adopted.Original {
-	originals, err := adopted.Store(b.Observed.Agent.DataDir).Originals()
+func (b *Baseline) TrackedOriginals() []adoptedfile.Original {
+	originals, err := adoptedfile.Store(b.Observed.Agent.DataDir).Originals()
 	if err != nil {
 		return nil // A plan can do without the list. Package importer reads it too, and reports the error.
 	}
-	isReadByPostfixAgain := func(original adopted.Original) bool { return original.IsRetired }
+	isReadByPostfixAgain := func(original adoptedfile.Original) bool { return original.IsRetired }
 	return slices.DeleteFunc(originals, isReadByPostfixAgain)
 }
 
 // HasMigrated reports whether an earlier run has migrated the table or raft table with this name.
 func (b *Baseline) HasMigrated(name string) bool {
-	return slices.ContainsFunc(b.Record.Replacements, func(replacement adopted.Replacement) bool {
+	return slices.ContainsFunc(b.Record.Replacements, func(replacement migration.Replacement) bool {
 		return name == replacement.RaftTable || dict.TrimProxy(name) == b.ExpandOriginal(replacement)
 	})
 }
 
 // RefersToRaftTable reports whether a word from the command line means the given raft table, by its own name or by that of its original.
 func (b *Baseline) RefersToRaftTable(word, raftTable string) bool {
-	return word == raftTable || slices.ContainsFunc(b.Record.Replacements, func(replacement adopted.Replacement) bool {
+	return word == raftTable || slices.ContainsFunc(b.Record.Replacements, func(replacement migration.Replacement) bool {
 		return replacement.RaftTable == raftTable && dict.TrimProxy(word) == b.ExpandOriginal(replacement)
 	})
 }

@@ -10,7 +10,8 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/lagfilter"
 )
 
@@ -32,8 +33,8 @@ import (
 func (b *Baseline) completeRecord() {
 	// Version 1.2 recorded neither the agent's paths nor whether the host is migrated.
 	b.Record.Agent = b.Observed.Agent.AgentPaths
-	if b.Record.State == adopted.Unknown && b.Observed.AgentHasSeenMigration() {
-		b.Record.State = adopted.Migrated
+	if b.Record.State == migration.Unknown && b.Observed.AgentHasSeenMigration() {
+		b.Record.State = migration.Migrated
 	}
 
 	b.followTypeChanges()
@@ -100,7 +101,7 @@ func (b *Baseline) recognizeMissingMirrors() {
 func (b *Baseline) recognizeMirrorLists() {
 	flushDomains := b.Settings.Parameter("fast_flush_domains")
 	if b.isMirroredList(flushDomains, "relay_domains") {
-		b.recordAssignment(adopted.Assignment{Parameter: flushDomains.String(), Value: flushDomains.Raw, Before: flushDomains.Default})
+		b.recordAssignment(migration.Assignment{Parameter: flushDomains.String(), Value: flushDomains.Raw, Before: flushDomains.Default})
 	}
 	for _, service := range b.Settings.Services {
 		param := service.RecipientList()
@@ -109,7 +110,7 @@ func (b *Baseline) recognizeMirrorLists() {
 		}
 		override := b.Settings.Parameter(service.Name + "/" + param)
 		if b.isMirroredList(override, param) {
-			b.recordAssignment(adopted.Assignment{Parameter: override.String(), Value: override.Raw, IsNew: true})
+			b.recordAssignment(migration.Assignment{Parameter: override.String(), Value: override.Raw, IsNew: true})
 		}
 	}
 }
@@ -141,14 +142,14 @@ func (b *Baseline) recognizeLagFilters() {
 	for _, parameter := range b.Settings.Parameters {
 		before := lagfilter.Remove(parameter.Raw)
 		if before != parameter.Raw {
-			b.recordAssignment(adopted.Assignment{Parameter: parameter.String(), Value: parameter.Raw, Before: before})
+			b.recordAssignment(migration.Assignment{Parameter: parameter.String(), Value: parameter.Raw, Before: before})
 		}
 	}
 }
 
 // recordAssignment adds an assignment to the record, unless that already accounts for the value of its parameter.
-func (b *Baseline) recordAssignment(found adopted.Assignment) {
-	i := slices.IndexFunc(b.Record.Assignments, func(a adopted.Assignment) bool { return a.Parameter == found.Parameter })
+func (b *Baseline) recordAssignment(found migration.Assignment) {
+	i := slices.IndexFunc(b.Record.Assignments, func(a migration.Assignment) bool { return a.Parameter == found.Parameter })
 	switch {
 	case i < 0:
 		b.Record.Assignments = append(b.Record.Assignments, found)
@@ -161,7 +162,7 @@ func (b *Baseline) recordAssignment(found adopted.Assignment) {
 // published, and any other has returned by accident.
 func (b *Baseline) recognizeOriginals() {
 	tables := b.Scan()
-	originals, _ := adopted.Store(b.Observed.Agent.DataDir).Originals() // Steps warns if the list cannot be read.
+	originals, _ := adoptedfile.Store(b.Observed.Agent.DataDir).Originals() // Steps warns if the list cannot be read.
 	for _, original := range originals {
 		_, isWatched := b.WatchSettingOf(original.Table)
 		for _, t := range tables {

@@ -6,7 +6,7 @@ import (
 
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // Each plan starts from a baseline, which is a corrected copy of main.cf and master.cf. Besides replacing tables, an earlier migration may
@@ -27,7 +27,7 @@ import (
 const ReadApprovals = "proxy_read_maps"
 
 // IsApproval reports whether an entry of Record.Prefixes stands for an approval.
-func IsApproval(entry adopted.Prefix) bool {
+func IsApproval(entry migration.Prefix) bool {
 	return entry.Parameter == ReadApprovals
 }
 
@@ -71,8 +71,8 @@ func (b *Baseline) undoProxyPrefixes() {
 }
 
 // RecordedEntry returns the prefix or approval for a word of a parameter, and whether the record lists it.
-func (b *Baseline) RecordedEntry(parameter *observe.Parameter, word *maincf.TableWord) (entry adopted.Prefix, isRecorded bool) {
+func (b *Baseline) RecordedEntry(parameter *observe.Parameter, word *maincf.TableWord) (entry migration.Prefix, isRecorded bool) {
 	table := b.expandIfPossible(word.Text)
-	entry = adopted.Prefix{Parameter: parameter.String(), Table: table}
+	entry = migration.Prefix{Parameter: parameter.String(), Table: table}
 	return entry, slices.Contains(b.Record.Prefixes, entry)
 }

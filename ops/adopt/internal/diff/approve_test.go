@@ -8,7 +8,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/rollout"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // TestChange_TemporaryApprovals ensures that a table which is approved for the time of a migration is added to every proxy_read_maps,
@@ -48,7 +48,7 @@ func TestChange_ApprovalFirst(t *testing.T) {
 func filesApproving(t *testing.T, observed *observe.Settings, temporary observe.Approvals) rollout.Files {
 	t.Helper()
 	var noEdits []Edit
-	change := &Change{Record: &adopted.Record{}}
+	change := &Change{Record: &migration.Record{}}
 	files, err := change.FilesAfter(t.Context(), observed, noEdits, temporary)
 	adopttest.Must(t, err)
 	return files

@@ -9,7 +9,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/cfedit"
 )
 
@@ -38,7 +38,7 @@ type Change struct {
 	undo []Edit
 
 	// Record is the record of this host's migrations, as it is after the change.
-	Record *adopted.Record
+	Record *migration.Record
 
 	// These are the changes to the agent's own configuration.
 	AddedSettings   []observe.AgentSetting
@@ -101,8 +101,8 @@ func parameterEdits(observed *observe.Settings, wanted *plan.Wanted) []Edit {
 }
 
 // editExisting returns the edit that gives an observed parameter another value.
-func editExisting(parameter *observe.Parameter, value string, record *adopted.Record) Edit {
-	isForParameter := func(assignment adopted.Assignment) bool { return assignment.Parameter == parameter.String() }
+func editExisting(parameter *observe.Parameter, value string, record *migration.Record) Edit {
+	isForParameter := func(assignment migration.Assignment) bool { return assignment.Parameter == parameter.String() }
 	isAssignedByMigration := slices.ContainsFunc(record.Assignments, isForParameter) // as alias_database may be
 	if isAssignedByMigration && parameter.Service == "" {
 		// The line stays even if the value is the default, because a revert could not put it back where it was.

@@ -8,7 +8,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/frontend"
 )
 
@@ -27,7 +27,7 @@ func TestParameterEdits_Order(t *testing.T) {
 		"virtual_mailbox_maps = hash:/boxes",
 		"relay_domains = a.test, b.test",
 		"smtp/inet/relocated_maps = hash:/moved")
-	wanted := &plan.Wanted{Values: map[string]string{}, Record: &adopted.Record{}}
+	wanted := &plan.Wanted{Values: map[string]string{}, Record: &migration.Record{}}
 	for _, parameter := range observed.Parameters {
 		wanted.Values[parameter.String()] = parameter.Raw
 	}
@@ -51,7 +51,7 @@ func frontEndChange(t *testing.T) *Change {
 	t.Helper()
 	const defaultRunDir = ""
 	observed := adopttest.Settings(t, "service proxymap unix - - n - 1 postraft_proxymap -n proxymap")
-	change := &Change{Record: &adopted.Record{}}
+	change := &Change{Record: &migration.Record{}}
 	adopttest.Must(t, change.addFrontEnd(observed, &plan.FrontEnd{HasStandby: true, DataDir: "/my data"}, defaultRunDir))
 	return change
 }
@@ -75,7 +75,7 @@ func TestChange_MovedDataDir(t *testing.T) {
 		"service stock unix - - n - - proxymap -n proxymap",
 		"service writer unix - - n - 1 proxymap -n proxywrite")
 	wanted := &plan.FrontEnd{HasStandby: true, DataDir: "/new", ConfirmedDataDir: "/new"}
-	change := &Change{Record: &adopted.Record{}}
+	change := &Change{Record: &migration.Record{}}
 	adopttest.Must(t, change.addFrontEnd(observed, wanted, defaultRunDir))
 	wantCommands(t, change.Connect, []string{
 		"postconf -Me 'proxymap/unix=proxymap unix - - n - 1 postraft_proxymap -n proxymap --passthrough stock --standby --data-dir /new'",
@@ -103,7 +103,7 @@ func TestChange_WrongFrontEnd(t *testing.T) {
 		observed := adopttest.Settings(t,
 			"service proxymap unix - - n - 1 postraft_proxymap -o ipc_timeout=9s "+options,
 			"service proxymap-local unix - - n - - proxymap -n proxymap")
-		change := &Change{Record: &adopted.Record{}}
+		change := &Change{Record: &migration.Record{}}
 		adopttest.Must(t, change.addFrontEnd(observed, &plan.FrontEnd{HasStandby: true, ConfirmedDataDir: "/var/lib/postraft"}, "/agent"))
 		wantCommands(t, change.Connect[:1], []string{corrected + " --standby'"})
 		wantCommands(t, change.Trial[:1], []string{corrected + "'"})
@@ -118,7 +118,7 @@ func TestChange_OtherAgent(t *testing.T) {
 	defer listener.Close()
 
 	observed := adopttest.Settings(t, "service proxymap unix - - n - 1 postraft_proxymap -n proxymap --run-dir "+otherRunDir)
-	change := &Change{Record: &adopted.Record{}}
+	change := &Change{Record: &migration.Record{}}
 	err = change.addFrontEnd(observed, &plan.FrontEnd{ConfirmedDataDir: "/var/lib/postraft"}, "/agent")
 	if err == nil || !strings.Contains(err.Error(), otherRunDir) {
 		t.Errorf("got %v, want an error that names %s", err, otherRunDir)
@@ -130,7 +130,7 @@ func TestChange_WrongPassthrough(t *testing.T) {
 	observed := adopttest.Settings(t,
 		"service proxymap unix - - n - 1 postraft_proxymap --run-dir /agent -n proxymap --passthrough proxymap-local",
 		"service proxymap-local unix - - n - 7 proxymap -o max_idle=9s")
-	change := &Change{Record: &adopted.Record{}}
+	change := &Change{Record: &migration.Record{}}
 	adopttest.Must(t, change.addFrontEnd(observed, &plan.FrontEnd{ConfirmedDataDir: "/var/lib/postraft"}, "/agent"))
 	wantCommands(t, change.Connect[:1], []string{
 		"postconf -Me 'proxymap-local/unix=proxymap-local unix - - n - 7 proxymap -o max_idle=9s -n proxymap'",

@@ -8,7 +8,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 const (
@@ -54,7 +54,7 @@ func TestChange_RemoveFrontEnd(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			const wasMigrated = true
-			change := &Change{Record: &adopted.Record{}}
+			change := &Change{Record: &migration.Record{}}
 			change.removeFrontEnd(damagedSettings(t, test.line, test.lost), wasMigrated)
 			wantCommands(t, change.Disconnect, test.want)
 			adopttest.WantEqual(t, "is broken", slices.Contains(change.Broken, "proxymap"), test.wantBroken)
@@ -64,7 +64,7 @@ func TestChange_RemoveFrontEnd(t *testing.T) {
 
 // TestChange_LostFrontEnd ensures that a repair does not record a lost line as one that the site never had.
 func TestChange_LostFrontEnd(t *testing.T) {
-	change := &Change{Record: &adopted.Record{}}
+	change := &Change{Record: &migration.Record{}}
 	adopttest.Must(t, change.addFrontEnd(damagedSettings(t, "", "proxymap"), &plan.FrontEnd{}, "/agent"))
 	adopttest.WantList(t, "added services", change.Record.AddedServices, nil)
 	adopttest.WantList(t, "broken services", change.Broken, []string{"proxymap"})
@@ -79,7 +79,7 @@ func TestChange_WithoutPassthrough(t *testing.T) {
 		wasMigrated = true
 	)
 	for lost, want := range map[string][]string{"": {addOption}, "proxymap-local": {addService, addOption}} {
-		change := &Change{Record: &adopted.Record{}}
+		change := &Change{Record: &migration.Record{}}
 		change.removeFrontEnd(damagedSettings(t, "service "+line, lost), wasMigrated)
 		wantCommands(t, change.Trial, want)
 		adopttest.WantList(t, "broken services", change.Broken, nil)

@@ -15,7 +15,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/lagfilter"
@@ -29,12 +29,12 @@ import (
 type draft struct {
 	main   *cfedit.Main
 	master *cfedit.Master
-	record *adopted.Record
+	record *migration.Record
 	edits  map[string]Edit // the latest for each target
 }
 
 // newDraft returns a draft without edits.
-func newDraft(s *observe.Settings, record *adopted.Record) *draft {
+func newDraft(s *observe.Settings, record *migration.Record) *draft {
 	return &draft{
 		main:   cfedit.ParseMain(s.MainCF),
 		master: cfedit.ParseMaster(s.MasterCF),

@@ -7,7 +7,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // TestDraft_Confirm ensures that a draft is refused if an edit has missed its target, or has damaged anything else.
@@ -39,7 +39,7 @@ func TestNewChange_AssignedDefault(t *testing.T) {
 	observed.MainCF = []byte("alias_database = $alias_maps\nmyhostname = mx\n")
 	wanted := &plan.Wanted{
 		Values: map[string]string{},
-		Record: &adopted.Record{Assignments: []adopted.Assignment{{Parameter: "alias_database", Value: "hash:/a", Before: "$alias_maps"}}},
+		Record: &migration.Record{Assignments: []migration.Assignment{{Parameter: "alias_database", Value: "hash:/a", Before: "$alias_maps"}}},
 	}
 	for _, parameter := range observed.Parameters {
 		wanted.Values[parameter.String()] = parameter.Raw

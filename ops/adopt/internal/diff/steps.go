@@ -12,7 +12,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/relays/mta"
 	"postraft/proxy/postcmd"
 )
@@ -31,7 +31,7 @@ import (
 //	ForRevert  a revert; its commands are in Steps.Change, and Steps.Back is empty
 
 // notMigratedLine is the line of the record which says that the relay no longer uses postraft.
-const notMigratedLine = string(adopted.Reverted)
+const notMigratedLine = string(migration.Reverted)
 
 // Steps are the commands, notes and warnings for one migration or its revert. The JSON names are part of the output of adopt --json.
 type Steps struct {
@@ -157,7 +157,7 @@ func (s *Steps) addAccessWarnings(ctx context.Context, host *observe.Host) {
 func (s *Steps) addOtherReaders(ctx context.Context, p *plan.Plan, wanted *plan.Wanted) {
 	var host mta.Host
 	host.Configure(mta.Settings{ConfigDir: p.Settings.Dir()})
-	for _, reader := range adopted.FindOtherReaders(ctx, &host, p.UnwatchedOriginals(wanted), p.Settings.Dir()) {
+	for _, reader := range migration.FindOtherReaders(ctx, &host, p.UnwatchedOriginals(wanted), p.Settings.Dir()) {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%s: %s; %s", reader.Summary(), reader.Details(), reader.Advice(p.Observed.Agent.RunDir)))
 	}
 }
@@ -185,7 +185,7 @@ func migrationSteps(ctx context.Context, p *plan.Plan, wanted *plan.Wanted, conf
 
 // addRecordCommands adds the commands that append to the record, from which a later --leave learns the original tables. The record is
 // written before the first table is replaced, and after the last one is restored.
-func (s *Steps) addRecordCommands(p *plan.Plan, replacements []adopted.Replacement) {
+func (s *Steps) addRecordCommands(p *plan.Plan, replacements []migration.Replacement) {
 	var done, undone []string
 	for _, replacement := range replacements {
 		done = append(done, replacement.Line())
@@ -203,7 +203,7 @@ func (s *Steps) addRecordCommands(p *plan.Plan, replacements []adopted.Replaceme
 func ForRevert(revert *plan.Revert, config StepsConfig) *Steps {
 	wanted := revert.Wanted()
 	c := newChange(revert.Observed.Settings, wanted)
-	isRecordedAsMigrated := revert.Record.State == adopted.Migrated || len(revert.Record.ActiveReplacements()) > 0
+	isRecordedAsMigrated := revert.Record.State == migration.Migrated || len(revert.Record.ActiveReplacements()) > 0
 	c.removeFrontEnd(revert.Observed.Settings, isRecordedAsMigrated || revert.Observed.Settings.IsUnfinished())
 	c.recordExplicitDefaults(revert.Observed.Settings)
 

@@ -20,7 +20,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // keysOfLostLines returns the keys of the lost lines of a table. The result is empty if the imported entries are unknown, and for a table of
@@ -28,12 +28,12 @@ import (
 func (e *Export) keysOfLostLines(t *plan.Table) []string {
 	// The agent tracks each original file, and saves the imported entries in its data directory.
 	original := e.trackedOriginal(t)
-	agentStore := adopted.Store(e.revert.Observed.AgentDataDir())
+	agentStore := adoptedfile.Store(e.revert.Observed.AgentDataDir())
 	imported := agentStore.Base(original)
 	if imported == nil || dict.IsPattern(t.Name.Type) {
 		return nil
 	}
-	inSourceFile, err := adopted.ReadEntries(original.AdoptedFile)
+	inSourceFile, err := adoptedfile.ReadEntries(original.AdoptedFile)
 	if err != nil {
 		return nil // Without a readable source file, there are no lines to compare.
 	}

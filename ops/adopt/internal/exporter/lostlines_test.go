@@ -25,7 +25,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 const (
@@ -71,7 +71,7 @@ func recordImport(t *testing.T, host *observe.Host, sourcePath string, entries m
 	adopttest.Must(t, os.WriteFile(entriesPath, encoded.Bytes(), 0o600))
 
 	file := api.AdoptedFile{Table: raftTable, Path: sourcePath, Type: dict.TypeHash, Digest: imported.Digest().String()}
-	adopttest.TrackOriginals(t, host, adopted.Original{AdoptedFile: file})
+	adopttest.TrackOriginals(t, host, adoptedfile.Original{AdoptedFile: file})
 }
 
 // TestPrepare_LostLines ensures that the preview lists exactly the two lost keys.

@@ -21,13 +21,13 @@ import (
 
 	"postraft/dict/safefile"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // A filePair has the permissions of the two files of a table. Those of a missing file are the zero value.
 type filePair struct {
-	text     adopted.Permissions
-	database adopted.Permissions
+	text     adoptedfile.Permissions
+	database adoptedfile.Permissions
 }
 
 // permissionFacts is the input of choosePermissions.
@@ -37,8 +37,8 @@ type permissionFacts struct {
 
 	isTextOutdated bool // the text does not build the database, so it may be a stub
 	isSecret       bool // the entries are private, whatever the permissions of the present files
-	publicDefault  adopted.Permissions
-	secretDefault  adopted.Permissions
+	publicDefault  adoptedfile.Permissions
+	secretDefault  adoptedfile.Permissions
 }
 
 // choosePermissions returns the permissions that the files of a table should have after the revert.
@@ -72,7 +72,7 @@ func choosePermissions(facts permissionFacts) filePair {
 }
 
 // privateIfOtherIs returns the other permissions if only those are private, and otherwise the own ones.
-func privateIfOtherIs(own, other adopted.Permissions) adopted.Permissions {
+func privateIfOtherIs(own, other adoptedfile.Permissions) adoptedfile.Permissions {
 	if own.IsPublic() && other.IsPrivate() {
 		return other
 	}
@@ -82,9 +82,9 @@ func privateIfOtherIs(own, other adopted.Permissions) adopted.Permissions {
 // permissionFactsOf examines the files of a table. databasePath equals the path of the text if the table has no database.
 func (e *Export) permissionFactsOf(t *plan.Table, databasePath string) permissionFacts {
 	facts := permissionFacts{
-		present:        filePair{text: adopted.PermissionsOf(t.Name.Map), database: adopted.PermissionsOf(databasePath)},
+		present:        filePair{text: adoptedfile.PermissionsOf(t.Name.Map), database: adoptedfile.PermissionsOf(databasePath)},
 		isTextOutdated: t.Source == nil,
-		publicDefault:  adopted.Permissions{Mode: 0o644, UID: os.Geteuid(), GID: os.Getegid()},
+		publicDefault:  adoptedfile.Permissions{Mode: 0o644, UID: os.Geteuid(), GID: os.Getegid()},
 		secretDefault:  secretPermissions(e.revert.Settings.Value("mail_owner")),
 	}
 
@@ -107,8 +107,8 @@ func (e *Export) permissionFactsOf(t *plan.Table, databasePath string) permissio
 
 // secretPermissions returns the permissions of a file that only its owner and the group of Postfix's user can read. A user other than root
 // cannot choose that group, and gets the mode 600.
-func secretPermissions(mailOwner string) adopted.Permissions {
-	ownerOnly := adopted.Permissions{Mode: 0o600, UID: os.Geteuid(), GID: os.Getegid()}
+func secretPermissions(mailOwner string) adoptedfile.Permissions {
+	ownerOnly := adoptedfile.Permissions{Mode: 0o600, UID: os.Geteuid(), GID: os.Getegid()}
 	account, err := user.Lookup(mailOwner)
 	if err != nil || os.Geteuid() != 0 {
 		return ownerOnly
@@ -117,12 +117,12 @@ func secretPermissions(mailOwner string) adopted.Permissions {
 	if err != nil {
 		return ownerOnly
 	}
-	return adopted.Permissions{Mode: 0o640, UID: 0, GID: group}
+	return adoptedfile.Permissions{Mode: 0o640, UID: 0, GID: group}
 }
 
 // restrictFile gives an existing file the wanted permissions if it has more readers than those allow, and tells the operator.
-func restrictFile(t *plan.Table, path string, wanted adopted.Permissions) error {
-	if !adopted.PermissionsOf(path).HasMoreReadersThan(wanted) {
+func restrictFile(t *plan.Table, path string, wanted adoptedfile.Permissions) error {
+	if !adoptedfile.PermissionsOf(path).HasMoreReadersThan(wanted) {
 		return nil
 	}
 	file, err := safefile.Open(path)
@@ -144,15 +144,15 @@ func restrictFile(t *plan.Table, path string, wanted adopted.Permissions) error 
 
 // optionsForNewFile returns how to create a file with the wanted permissions. If the table's other file has the same, the new one also gets
 // its access control list and its SELinux label.
-func optionsForNewFile(wanted adopted.Permissions, otherPath string) safefile.Options {
-	if adopted.PermissionsOf(otherPath) == wanted {
+func optionsForNewFile(wanted adoptedfile.Permissions, otherPath string) safefile.Options {
+	if adoptedfile.PermissionsOf(otherPath) == wanted {
 		return safefile.Options{Like: otherPath}
 	}
 	return safefile.Options{Mode: modeFor(wanted), Owner: ownerFor(wanted)}
 }
 
 // ownerFor returns the owner of a file with the wanted permissions, or nil if this process cannot give files away.
-func ownerFor(wanted adopted.Permissions) *safefile.Owner {
+func ownerFor(wanted adoptedfile.Permissions) *safefile.Owner {
 	if os.Geteuid() != 0 {
 		return nil
 	}
@@ -160,7 +160,7 @@ func ownerFor(wanted adopted.Permissions) *safefile.Owner {
 }
 
 // modeFor returns the mode of a file with the wanted permissions. If the file cannot get the wanted group, its own group gets no access.
-func modeFor(wanted adopted.Permissions) os.FileMode {
+func modeFor(wanted adoptedfile.Permissions) os.FileMode {
 	const groupBits = 0o070
 	getsOtherGroup := os.Geteuid() != 0 && wanted.GID != os.Getegid()
 	if getsOtherGroup && wanted.IsPrivate() {

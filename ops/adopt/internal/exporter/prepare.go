@@ -18,7 +18,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/dbfile"
 )
 
@@ -65,26 +65,26 @@ func (e *Export) isBackInUse(t *plan.Table) bool {
 }
 
 // trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.
-func (e *Export) trackedOriginal(t *plan.Table) adopted.Original {
+func (e *Export) trackedOriginal(t *plan.Table) adoptedfile.Original {
 	if original := e.originalOf(t.RaftTable); isFileOf(original, t) {
 		return original
 	}
-	return adopted.Original{}
+	return adoptedfile.Original{}
 }
 
 // originalOf returns what the agent knows about the file that a raft table has replaced, which a revert with --name does not write.
-func (e *Export) originalOf(raftTable string) adopted.Original {
-	originals, _ := adopted.Store(e.revert.Observed.AgentDataDir()).Originals()
+func (e *Export) originalOf(raftTable string) adoptedfile.Original {
+	originals, _ := adoptedfile.Store(e.revert.Observed.AgentDataDir()).Originals()
 	for _, original := range originals {
 		if original.Table == raftTable {
 			return original
 		}
 	}
-	return adopted.Original{}
+	return adoptedfile.Original{}
 }
 
 // isFileOf reports whether a table has the file that the agent knows. The type of its database may have changed since the migration.
-func isFileOf(original adopted.Original, t *plan.Table) bool {
+func isFileOf(original adoptedfile.Original, t *plan.Table) bool {
 	if database, isBare := dbfile.ParseName(original.Database); isBare {
 		return database.Map == t.Name.Map
 	}
@@ -101,8 +101,8 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 	for key, value := range current.All {
 		file.Put(key, value)
 	}
-	edit := adopted.Edit{
-		Base: adopted.Store(e.revert.Observed.AgentDataDir()).Base(e.trackedOriginal(t)),
+	edit := adoptedfile.Edit{
+		Base: adoptedfile.Store(e.revert.Observed.AgentDataDir()).Base(e.trackedOriginal(t)),
 		File: file.Table(),
 	}
 	if e.awaitsImport(t, edit.File) && edit.File.Digest() != raftTable.Permanent().Digest() {
@@ -119,7 +119,7 @@ func (e *Export) awaitsImport(t *plan.Table, file *packed.Table) bool {
 	if !e.revert.IsWatchedHere(t.RaftTable) || len(e.revert.Observed.Agent.OtherWatchers(t.RaftTable)) > 0 {
 		return false
 	}
-	imported := adopted.Store(e.revert.Observed.AgentDataDir()).ImportedDigest(t.RaftTable)
+	imported := adoptedfile.Store(e.revert.Observed.AgentDataDir()).ImportedDigest(t.RaftTable)
 	lastKnown := cmp.Or(imported, e.trackedOriginal(t).Digest)
 	return lastKnown != "" && lastKnown != file.Digest().String()
 }

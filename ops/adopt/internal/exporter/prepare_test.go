@@ -10,7 +10,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // TestExport_FilesInUse ensures that a file which Postfix reads at present loses no entry, and that no temporary entry becomes permanent.
@@ -130,7 +130,7 @@ func TestExport_WatchedFile(t *testing.T) {
 		p := revert(t, "texthash:"+path)
 		adopttest.AddAgent(t, p.Observed)
 		p.Observed.Files[p.Observed.Agent.AdoptFile] = []byte("watch_file = t=" + path + "\n")
-		digestPath := adopted.Store(p.Observed.Agent.DataDir).ImportedDigestPath("t")
+		digestPath := adoptedfile.Store(p.Observed.Agent.DataDir).ImportedDigestPath("t")
 		adopttest.Must(t, os.WriteFile(digestPath, []byte(tableOf(test.imported).Digest().String()), 0o600))
 
 		export, err := Prepare(t.Context(), p, postfix.Run, agent)

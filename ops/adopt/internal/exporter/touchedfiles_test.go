@@ -14,7 +14,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // A migratedTable is a hash table with the entry "ann 1", which the raft table "t" has replaced in one parameter.
@@ -24,7 +24,7 @@ type migratedTable struct {
 	parameter string
 	text      string // the path of the text
 	database  string // the path of the database
-	original  adopted.Original
+	original  adoptedfile.Original
 }
 
 // newMigratedTable creates the files of a table with a mode, and notes them as the agent does.
@@ -124,14 +124,14 @@ func TestExport_DeletedBareDatabase(t *testing.T) {
 	t.Parallel()
 	table := newMigratedTable(t, "virtual_alias_maps", 0o600)
 	table.remove(table.text)
-	table.original = adopted.Original{AdoptedFile: api.AdoptedFile{Table: "t", Path: table.database, Database: "hash:" + table.text}}
+	table.original = adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "t", Path: table.database, Database: "hash:" + table.text}}
 	table.original.Permissions = table.original.CurrentPermissions()
 	table.remove(table.database)
 
 	table.export(agentWithAnn(t), nil)
 
-	adopttest.WantEqual(t, "the text", adopted.PermissionsOf(table.text), adopted.Permissions{})
-	adopttest.WantEqual(t, "the mode of the database", adopted.PermissionsOf(table.database).Mode, 0o600)
+	adopttest.WantEqual(t, "the text", adoptedfile.PermissionsOf(table.text), adoptedfile.Permissions{})
+	adopttest.WantEqual(t, "the mode of the database", adoptedfile.PermissionsOf(table.database).Mode, 0o600)
 }
 
 // TestExport_StubForBareDatabase ensures that the entries of a private database stay private if a public text has taken its place.
@@ -157,7 +157,7 @@ func TestExport_Modes(t *testing.T) {
 	deleteBoth := func(m *migratedTable) { m.remove(m.text, m.database) }
 	withoutNotes := func(touch func(*migratedTable)) func(*migratedTable) {
 		return func(m *migratedTable) {
-			m.original.Permissions = adopted.TablePermissions{}
+			m.original.Permissions = adoptedfile.TablePermissions{}
 			touch(m)
 		}
 	}
@@ -194,8 +194,8 @@ func TestExport_Modes(t *testing.T) {
 
 		table.export(agent, nil)
 
-		adopttest.WantEqual(t, name+": the text", adopted.PermissionsOf(table.text).Mode, test.want)
-		adopttest.WantEqual(t, name+": the database", adopted.PermissionsOf(table.database).Mode, test.want)
+		adopttest.WantEqual(t, name+": the text", adoptedfile.PermissionsOf(table.text).Mode, test.want)
+		adopttest.WantEqual(t, name+": the database", adoptedfile.PermissionsOf(table.database).Mode, test.want)
 	}
 }
 
@@ -213,8 +213,8 @@ func TestExport_Owner(t *testing.T) {
 
 	table.export(agentWithAnn(t), nil)
 
-	adopttest.WantEqual(t, "the text", adopted.PermissionsOf(table.text), adopted.Permissions{Mode: 0o640, UID: 1, GID: 2})
-	adopttest.WantEqual(t, "the database", adopted.PermissionsOf(table.database), adopted.Permissions{Mode: 0o640, UID: 3, GID: 4})
+	adopttest.WantEqual(t, "the text", adoptedfile.PermissionsOf(table.text), adoptedfile.Permissions{Mode: 0o640, UID: 1, GID: 2})
+	adopttest.WantEqual(t, "the database", adoptedfile.PermissionsOf(table.database), adoptedfile.Permissions{Mode: 0o640, UID: 3, GID: 4})
 }
 
 // TestExport_PrivateTableToNewPath ensures that a private table stays private if the operator exports it elsewhere with --name.
@@ -226,6 +226,6 @@ func TestExport_PrivateTableToNewPath(t *testing.T) {
 	table.export(agentWithAnn(t), map[string]string{"hash:" + newPath: "t"})
 
 	for _, path := range []string{newPath, newPath + ".db"} {
-		adopttest.WantEqual(t, path, adopted.PermissionsOf(path), secretPermissions("postfix"))
+		adopttest.WantEqual(t, path, adoptedfile.PermissionsOf(path), secretPermissions("postfix"))
 	}
 }

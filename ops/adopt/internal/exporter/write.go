@@ -20,8 +20,8 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/mirror"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // The files of an original table are written like those of a mirror: the database is built and counted in a temporary directory, and
@@ -60,7 +60,7 @@ func (f tableFile) EditText(format dict.SourceOptions) (text []byte, isEdited bo
 
 // Permissions implements mirror.TextEditor.
 func (f tableFile) Permissions(path string) safefile.Options {
-	if adopted.PermissionsOf(path).IsKnown() {
+	if adoptedfile.PermissionsOf(path).IsKnown() {
 		return safefile.Options{} // An existing file keeps its own.
 	}
 	if path == f.table.Name.Map {

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/localtarget"
 	"postraft/ops/tables"
 )
@@ -32,9 +32,9 @@ const mergeAttempts = 5
 
 // A fileEdit is an edit of an original file that its raft table lacks.
 type fileEdit struct {
-	adopted.Edit                 // the entries of the base and of the file
-	original     api.AdoptedFile // the path of the file, and the name of its raft table
-	nextRecord   baseRecord      // is recorded after the merge
+	adoptedfile.Edit                 // the entries of the base and of the file
+	original         api.AdoptedFile // the path of the file, and the name of its raft table
+	nextRecord       baseRecord      // is recorded after the merge
 
 	hasLocalAliases bool // local(8) looks up aliases in the raft table
 	isNamed         bool // --only names the table, which accepts commands and files in it
@@ -63,7 +63,7 @@ func (o *OriginalEdits) addEdit(e fileEdit, table *fsm.Table) {
 }
 
 // merge returns what the edit does to its raft table.
-func (e fileEdit) merge(table *fsm.Table) adopted.Merge {
+func (e fileEdit) merge(table *fsm.Table) adoptedfile.Merge {
 	merged := e.ApplyTo(table)
 	if e.replacesTable {
 		merged.Entries = e.File
@@ -118,7 +118,7 @@ func (e fileEdit) describe(table *fsm.Table) []string {
 var errLocalTargets = api.Errorf(api.BadData, "it now %s", localtarget.Consequence)
 
 // needsConsent reports whether a merge adds the first alias that delivers to a command or a file, without the operator's consent.
-func (e fileEdit) needsConsent(table *fsm.Table, m adopted.Merge) bool {
+func (e fileEdit) needsConsent(table *fsm.Table, m adoptedfile.Merge) bool {
 	return e.hasLocalAliases && !e.isNamed && localtarget.AreIntroduced(table.Permanent().All(), m.Entries.All())
 }
 

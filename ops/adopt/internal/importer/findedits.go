@@ -4,7 +4,7 @@ package importer
 // unattended, on relays whose files may be years old, and a merge changes the table on all relays.
 //
 // Invariant: without --repair, a run merges only what has changed in the text since its last merge. It leaves out an old difference, which
-// is what the text and its database already disagreed on at the migration (see package adopted).
+// is what the text and its database already disagreed on at the migration (see package adoptedfile).
 //
 // The first row that applies decides:
 //
@@ -25,11 +25,12 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // findFileEdits examines the table files that the agent tracks.
-func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record) error {
+func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted *migration.Record) error {
 	originals, err := o.store.Originals()
 	if err != nil {
 		o.warnf("the original files were not checked for edits: %v", err)
@@ -52,11 +53,11 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 
 // learnTextBase records an unchanged text whose entries the agent has never seen. An earlier release has migrated that text, and the agent
 // may not read it.
-func (o *OriginalEdits) learnTextBase(original adopted.Original) {
+func (o *OriginalEdits) learnTextBase(original adoptedfile.Original) {
 	if original.IndexedAs == "" || original.TextDigest != "" || original.IsRetired || !original.HasBaseStamp() {
 		return
 	}
-	text, err := adopted.ReadEntries(original.AdoptedFile)
+	text, err := adoptedfile.ReadEntries(original.AdoptedFile)
 	if err != nil {
 		return // The agent will report any change of the file, and the error then matters.
 	}
@@ -64,8 +65,8 @@ func (o *OriginalEdits) learnTextBase(original adopted.Original) {
 }
 
 // examineEditedFile applies the table at the top of this file.
-func (o *OriginalEdits) examineEditedFile(ctx context.Context, p *plan.Plan, original adopted.Original) error {
-	text, err := adopted.ReadOriginal(ctx, o.postfix, original.AdoptedFile)
+func (o *OriginalEdits) examineEditedFile(ctx context.Context, p *plan.Plan, original adoptedfile.Original) error {
+	text, err := adoptedfile.ReadOriginal(ctx, o.postfix, original.AdoptedFile)
 	if err != nil {
 		o.warnf("the edit of %s cannot be carried over: %v; correct the file, or rename it if it is no longer in use", original.Path, err)
 		return nil
@@ -114,7 +115,7 @@ func (o *OriginalEdits) examineEditedFile(ctx context.Context, p *plan.Plan, ori
 }
 
 // isUnchangedText reports whether a text is known to have the entries that it had at the migration, or at its last merge.
-func isUnchangedText(original adopted.Original, text *packed.Table) bool {
+func isUnchangedText(original adoptedfile.Original, text *packed.Table) bool {
 	if original.TextDigest == "" {
 		return original.IndexedAs != "" && original.HasBaseStamp()
 	}
@@ -123,7 +124,7 @@ func isUnchangedText(original adopted.Original, text *packed.Table) bool {
 
 // mayBeCopy reports whether a text with a new stamp may be a mere copy of one with an old difference. That is possible only if its earlier
 // entries are unknown.
-func mayBeCopy(original adopted.Original) bool {
+func mayBeCopy(original adoptedfile.Original) bool {
 	return original.IndexedAs != "" && original.TextDigest == "" && original.HasBaseSize()
 }
 
@@ -153,7 +154,7 @@ func (o *OriginalEdits) addChangesSince(textBase *packed.Table, edit fileEdit, t
 
 	text := edit.File
 	edit.Edit = edit.Since(textBase)
-	oldDifference := adopted.Edit{Base: edit.File, File: text}.ApplyTo(table)
+	oldDifference := adoptedfile.Edit{Base: edit.File, File: text}.ApplyTo(table)
 	oldKeys := slices.Concat(oldDifference.Added, oldDifference.Changed, oldDifference.Deleted, oldDifference.Conflicts, oldDifference.Spared)
 	if len(oldKeys) > 0 {
 		o.warnf("%s already differed from its database at the migration, which is not carried over: %s; %s",

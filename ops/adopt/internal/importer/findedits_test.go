@@ -13,7 +13,8 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
@@ -40,8 +41,8 @@ func TestFindOriginalEdits(t *testing.T) {
 		opstest.WriteOldFile(t, file.Path, test.text, 0o644)
 		p := mustPlan(t, test.options)
 		adopttest.AddAgent(t, p.Observed)
-		adopttest.TrackOriginals(t, p.Observed, adopted.Original{AdoptedFile: file, IsEdited: true}, adopted.Original{AdoptedFile: file})
-		edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord([]byte(test.record)), agent)
+		adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: file, IsEdited: true}, adoptedfile.Original{AdoptedFile: file})
+		edits, err := FindOriginalEdits(t.Context(), p, migration.ParseRecord([]byte(test.record)), agent)
 		adopttest.Must(t, err)
 		adopttest.WantLines(t, name, slices.Concat(edits.Descriptions, edits.Warnings), test.want...)
 	}
@@ -52,7 +53,7 @@ func TestFindOriginalEdits_PrivateText(t *testing.T) {
 	const text = "bob 2\n"
 	path := filepath.Join(t.TempDir(), "v")
 	opstest.WriteOldFile(t, path, text, 0o600)
-	original := adopted.Original{
+	original := adoptedfile.Original{
 		AdoptedFile: api.AdoptedFile{Table: "t", Path: path, Type: dict.TypeHash},
 		IsEdited:    true,
 		IndexedAs:   "hash:" + path,
@@ -63,7 +64,7 @@ func TestFindOriginalEdits_PrivateText(t *testing.T) {
 	adopttest.TrackOriginals(t, p.Observed, original)
 
 	agent := adopttest.ScriptedAgent(t, func(string) any { return map[string]string{} })
-	edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord(nil), agent)
+	edits, err := FindOriginalEdits(t.Context(), p, migration.ParseRecord(nil), agent)
 	adopttest.Must(t, err)
 	adopttest.WantLines(t, "the edits", edits.Descriptions)
 	adopttest.WantLines(t, "the warnings", edits.Warnings, "rebuild the database from it")
@@ -131,7 +132,7 @@ func TestCommit_OldDifference(t *testing.T) {
 			fill(t, agent, "t", strings.Fields(database)...)
 			p := mustPlan(t, test.options)
 			adopttest.AddAgent(t, p.Observed)
-			store := adopted.Store(p.Observed.Agent.DataDir)
+			store := adoptedfile.Store(p.Observed.Agent.DataDir)
 			adopttest.Must(t, store.SaveVersion("t", parseEntries(t, database).All()))
 			if !test.lacksTextBase {
 				adopttest.Must(t, store.SaveVersion("t", parseEntries(t, oldText).All()))
@@ -145,9 +146,9 @@ func TestCommit_OldDifference(t *testing.T) {
 				IsPartlyMerged: true, // The difference is reported, although this test has no database.
 			}
 			opstest.WriteOldFile(t, file.Path, test.text, 0o644)
-			adopttest.TrackOriginals(t, p.Observed, adopted.Original{AdoptedFile: file, IsEdited: true})
+			adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: file, IsEdited: true})
 
-			edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord([]byte("virtual_alias_maps hash:/v=t\nmigrated\n")), agent)
+			edits, err := FindOriginalEdits(t.Context(), p, migration.ParseRecord([]byte("virtual_alias_maps hash:/v=t\nmigrated\n")), agent)
 			adopttest.Must(t, err)
 			wasReported := false
 			adopttest.Must(t, edits.Commit(t.Context(), Progress{
@@ -170,7 +171,7 @@ func TestCommit_EarlierAgent(t *testing.T) {
 	opstest.WriteOldFile(t, path, text, 0o600)
 	info, err := os.Stat(path)
 	adopttest.Must(t, err)
-	original := adopted.Original{
+	original := adoptedfile.Original{
 		AdoptedFile: api.AdoptedFile{Table: "t", Path: path, Type: dict.TypeHash, Digest: "of the database"},
 		IndexedAs:   "hash:" + path,
 	}
@@ -188,7 +189,7 @@ func TestCommit_EarlierAgent(t *testing.T) {
 		adopttest.Must(t, json.Unmarshal(body, &recorded))
 		return map[string]string{}
 	})
-	edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord(nil), agent)
+	edits, err := FindOriginalEdits(t.Context(), p, migration.ParseRecord(nil), agent)
 	adopttest.Must(t, err)
 	adopttest.Must(t, edits.Commit(t.Context(), Progress{}))
 
@@ -196,7 +197,7 @@ func TestCommit_EarlierAgent(t *testing.T) {
 		t.Errorf("the agent has recorded %+v", recorded)
 	}
 	original.TextDigest = parseEntries(t, text).Digest().String()
-	if adopted.Store(p.Observed.Agent.DataDir).TextBase(original) == nil {
+	if adoptedfile.Store(p.Observed.Agent.DataDir).TextBase(original) == nil {
 		t.Error("the text base was not saved")
 	}
 }

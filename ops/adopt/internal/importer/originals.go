@@ -8,7 +8,8 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/tables"
 	"postraft/proxy/postcmd"
 )
@@ -29,7 +30,7 @@ type OriginalEdits struct {
 
 	postfix postcmd.Postfix
 	agent   *client.Client
-	store   adopted.Store
+	store   adoptedfile.Store
 	runDir  string // of the agent
 
 	cfCopyUpdates []cfCopyUpdate // for SQL and LDAP tables
@@ -48,11 +49,11 @@ type Progress struct {
 }
 
 // FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.
-func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record, agent *client.Client) (*OriginalEdits, error) {
+func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *migration.Record, agent *client.Client) (*OriginalEdits, error) {
 	edits := &OriginalEdits{
 		postfix: postcmd.Commands(p.Settings.Dir()),
 		agent:   agent.WithTimeout(load.TransferTimeout),
-		store:   adopted.Store(p.Observed.Agent.DataDir),
+		store:   adoptedfile.Store(p.Observed.Agent.DataDir),
 		runDir:  p.Observed.Agent.RunDir,
 	}
 	edits.findFallbackUpdates(p)

@@ -19,7 +19,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // RecordFiles tells the agent which files the verified tables came from, so that it can warn when one of them changes. A generator
@@ -27,7 +27,7 @@ import (
 //
 // The migration does not depend on the warning, so a failure only adds a note to the tables.
 func RecordFiles(ctx context.Context, p *plan.Plan, agent *client.Client) {
-	store := adopted.Store(p.Observed.Agent.DataDir)
+	store := adoptedfile.Store(p.Observed.Agent.DataDir)
 	var files []api.AdoptedFile
 	for _, t := range p.Verified() {
 		if t.HasOriginalFile() && !p.IsToBeWatched(t) {
@@ -57,12 +57,12 @@ func importedFile(t *plan.Table) api.AdoptedFile {
 }
 
 // saveImportedTable takes step 1 for a table that has just been migrated, and returns the request for step 2.
-func saveImportedTable(store adopted.Store, t *plan.Table) api.AdoptedFile {
+func saveImportedTable(store adoptedfile.Store, t *plan.Table) api.AdoptedFile {
 	file := importedFile(t)
 	store.SaveVersion(file.Table, t.Source.All)
 	if t.Source.Kind == load.SourceText {
 		file.TextDigest = file.Digest
-	} else if text, err := adopted.ReadEntries(file); err == nil {
+	} else if text, err := adoptedfile.ReadEntries(file); err == nil {
 		file.TextDigest = text.Digest().String()
 		store.SaveVersion(file.Table, text.All())
 	}

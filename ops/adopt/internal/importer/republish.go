@@ -19,7 +19,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/dbfile"
 )
 
@@ -48,20 +48,20 @@ func isResumed(p *plan.Plan, raftTable string) bool {
 	isNamedAgain := slices.ContainsFunc(p.Tables, func(t *plan.Table) bool {
 		return t.WatchedFor == raftTable && t.RaftTable == "" && p.IsToBeWatched(t)
 	})
-	return isNamedAgain && adopted.Store(agent.DataDir).ImportedDigest(raftTable) == ""
+	return isNamedAgain && adoptedfile.Store(agent.DataDir).ImportedDigest(raftTable) == ""
 }
 
 // isUnchangedSinceMigration reports whether a raft table still has the entries that were migrated from this host's file. The file is
 // then the newer of the two, and the agent imports it without help.
 func isUnchangedSinceMigration(p *plan.Plan, raftTable string, inTable *packed.Table) bool {
-	originals, _ := adopted.Store(p.Observed.Agent.DataDir).Originals() // After an error, the operator has to decide.
-	return slices.ContainsFunc(originals, func(original adopted.Original) bool {
+	originals, _ := adoptedfile.Store(p.Observed.Agent.DataDir).Originals() // After an error, the operator has to decide.
+	return slices.ContainsFunc(originals, func(original adoptedfile.Original) bool {
 		return original.Table == raftTable && original.Digest == inTable.Digest().String()
 	})
 }
 
 func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file api.AdoptedFile) error {
-	inFile, err := adopted.ReadOriginal(ctx, o.postfix, file)
+	inFile, err := adoptedfile.ReadOriginal(ctx, o.postfix, file)
 	if err != nil {
 		return api.Errorf(api.Config, "--watch %s: read %s: %v", file.Table, file.Path, err)
 	}
@@ -80,7 +80,7 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 	}
 
 	edit := fileEdit{
-		Edit:          adopted.Edit{Base: inTable, File: inFile},
+		Edit:          adoptedfile.Edit{Base: inTable, File: inFile},
 		original:      file,
 		nextRecord:    mergedRecord(file, inFile),
 		replacesTable: true,
@@ -165,6 +165,6 @@ func lagsBehindText(file api.AdoptedFile, inDatabase *packed.Table) bool {
 	if !isDatabase {
 		return false
 	}
-	inText, err := adopted.ReadEntries(api.AdoptedFile{Path: database.Map, Type: file.Type, NoUTF8: file.NoUTF8})
+	inText, err := adoptedfile.ReadEntries(api.AdoptedFile{Path: database.Map, Type: file.Type, NoUTF8: file.NoUTF8})
 	return err == nil && inText.Digest() != inDatabase.Digest()
 }

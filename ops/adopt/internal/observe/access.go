@@ -14,7 +14,7 @@ import (
 	"syscall"
 
 	"postraft/dict/tablefile"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // A migration runs as root, but the agent does not. An agent that cannot read main.cf and master.cf does not know how Postfix uses its
@@ -92,7 +92,7 @@ func (h *Host) AccessWarning(ctx context.Context) string {
 	}
 
 	var unreadable, fixes []string
-	for _, name := range []string{"main.cf", "master.cf", adopted.RecordFile} {
+	for _, name := range []string{"main.cf", "master.cf", migration.RecordFile} {
 		path := h.Settings.Path(name)
 		if h.Files[path] == nil {
 			continue

@@ -11,7 +11,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/frontend"
 )
 
@@ -34,7 +34,7 @@ type AgentSetting struct {
 
 // An Agent is what a migration knows about the agent on this host.
 type Agent struct {
-	adopted.AgentPaths // those that are unknown are empty
+	migration.AgentPaths // those that are unknown are empty
 
 	Status api.Status // zero if the agent has not answered
 	Err    error      // why it has not answered, or nil
@@ -54,7 +54,7 @@ type Agent struct {
 }
 
 // findAgent asks the agent about itself. If it is down, its paths come from the record.
-func findAgent(ctx context.Context, config HostConfig, record *adopted.Record) Agent {
+func findAgent(ctx context.Context, config HostConfig, record *migration.Record) Agent {
 	runDir := cmp.Or(config.RunDir, api.DefaultRunDir)
 	status, err := config.Client.Status(ctx)
 	if err != nil {
@@ -64,7 +64,7 @@ func findAgent(ctx context.Context, config HostConfig, record *adopted.Record) A
 	if err != nil && !api.HasKind(err, api.Usage) { // Versions before 1.2 do not know the request.
 		return Agent{AgentPaths: lastKnownPaths(record, runDir), Err: err}
 	}
-	paths := adopted.AgentPaths{
+	paths := migration.AgentPaths{
 		RunDir:     runDir,
 		DataDir:    described.DataDir,
 		ConfigFile: described.File,
@@ -131,11 +131,11 @@ func (a Agent) ConfirmedDataDir() string {
 }
 
 // lastKnownPaths returns the paths of an agent that cannot be asked.
-func lastKnownPaths(record *adopted.Record, runDir string) adopted.AgentPaths {
+func lastKnownPaths(record *migration.Record, runDir string) migration.AgentPaths {
 	if record.Agent.RunDir != "" || runDir != api.DefaultRunDir {
 		return record.Agent
 	}
-	return adopted.AgentPaths{RunDir: runDir, DataDir: PackagedDataDir, ConfigFile: packagedConfigFile}
+	return migration.AgentPaths{RunDir: runDir, DataDir: PackagedDataDir, ConfigFile: packagedConfigFile}
 }
 
 // SettingsFile returns the file that gets new settings. An agent of version 1.2 reads only postraft.cf.

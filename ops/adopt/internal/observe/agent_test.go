@@ -7,12 +7,12 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // TestAgent_MirrorDir ensures that two agents on a host do not share a directory for mirrors.
 func TestAgent_MirrorDir(t *testing.T) {
-	for paths, want := range map[adopted.AgentPaths]string{
+	for paths, want := range map[migration.AgentPaths]string{
 		{RunDir: api.DefaultRunDir, DataDir: "/d"}: "/var/lib/postraft-mirrors",
 		{RunDir: "/r"}:                "/var/lib/postraft-mirrors",
 		{RunDir: "/r", DataDir: "/d"}: "/d-mirrors",

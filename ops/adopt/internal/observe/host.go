@@ -14,7 +14,8 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/lagfilter"
 )
@@ -23,7 +24,7 @@ import (
 // left. It does not change after it was read.
 type Host struct {
 	Settings *Settings
-	Record   *adopted.Record
+	Record   *migration.Record
 	Agent    Agent
 
 	// Files has the content of the files that a migration may write, by path. That of a missing file is nil.
@@ -63,7 +64,7 @@ func ReadHost(ctx context.Context, config HostConfig) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	record, err := adopted.ReadRecord(dir)
+	record, err := migration.ReadRecord(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +96,7 @@ func ReadHost(ctx context.Context, config HostConfig) (*Host, error) {
 
 // HostOf returns a host of which only Postfix is known. That is enough to plan a migration by hand.
 func HostOf(settings *Settings) (*Host, error) {
-	record, err := adopted.ReadRecord(settings.Dir())
+	record, err := migration.ReadRecord(settings.Dir())
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +106,7 @@ func HostOf(settings *Settings) (*Host, error) {
 // instanceFiles returns the files in a configuration directory that a migration may write.
 func instanceFiles(dir string) []string {
 	var paths []string
-	for _, name := range []string{"main.cf", "master.cf", adopted.RecordFile, lagfilter.FileName} {
+	for _, name := range []string{"main.cf", "master.cf", migration.RecordFile, lagfilter.FileName} {
 		paths = append(paths, filepath.Join(dir, name))
 	}
 	return paths
@@ -113,12 +114,12 @@ func instanceFiles(dir string) []string {
 
 // RecordPath returns the path of the record, which may not exist.
 func (h *Host) RecordPath() string {
-	return h.Settings.Path(adopted.RecordFile)
+	return h.Settings.Path(migration.RecordFile)
 }
 
 // AgentHasSeenMigration reports whether the agent lists the instance as migrated. It reads the agent's list at each call.
 func (h *Host) AgentHasSeenMigration() bool {
-	return slices.Contains(adopted.Store(h.Agent.DataDir).Instances(), h.Settings.Dir())
+	return slices.Contains(adoptedfile.Store(h.Agent.DataDir).Instances(), h.Settings.Dir())
 }
 
 // FileHas reports whether one of the agent's configuration files has a setting.
@@ -149,7 +150,7 @@ func (h *Host) Mirrors() []api.MirrorState {
 }
 
 // WithRecordedMirrors returns the given mirrors, and those that only a record has.
-func WithRecordedMirrors(mirrors []api.MirrorState, record *adopted.Record) []api.MirrorState {
+func WithRecordedMirrors(mirrors []api.MirrorState, record *migration.Record) []api.MirrorState {
 	all := slices.Clone(mirrors)
 	for _, target := range slices.Sorted(maps.Keys(record.Mirrors)) {
 		if !slices.ContainsFunc(mirrors, func(m api.MirrorState) bool { return m.Target == target }) {

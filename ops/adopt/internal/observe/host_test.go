@@ -12,7 +12,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/proxy/postcmd"
 )
 
@@ -84,7 +84,7 @@ func TestReadHost_LostRecord(t *testing.T) {
 		{seen: instance.Dir, record: "migrated\n"},
 	} {
 		instance.Write("adopted.instances", test.seen)
-		instance.Write(adopted.RecordFile, test.record)
+		instance.Write(migration.RecordFile, test.record)
 		if got := readHost(t, instance, api.AgentConfiguration{DataDir: instance.Dir}).HasLostRecord; got != test.want {
 			t.Errorf("%+v: got %v", test, got)
 		}
@@ -164,7 +164,7 @@ func TestReadHost_DataDirOfStoppedAgent(t *testing.T) {
 		{options: "--data-dir /front", want: "/front"},
 		{record: "migrated\nagent \"/r\" \"/recorded\" \"\" \"\"\n", configured: "/configured", want: "/recorded"},
 	} {
-		instance.Write(adopted.RecordFile, test.record)
+		instance.Write(migration.RecordFile, test.record)
 		instance.Write("master.cf", "proxymap unix - - n - 1 postraft_proxymap "+test.options+"\n")
 		host, err := observe.ReadHost(t.Context(), observe.HostConfig{ConfigDir: instance.Dir, DataDir: test.configured, Client: stopped})
 		adopttest.Must(t, err)

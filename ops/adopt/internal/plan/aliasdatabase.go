@@ -5,7 +5,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // newaliases(1) rebuilds the databases that alias_database names, and fails at a raft table. Debian spells the file out there, but
@@ -19,7 +19,7 @@ import (
 
 // keepAliasDatabase gives alias_database the original tables in place of raft tables and mirrors. One whose original is unknown is
 // left out. replacements are those of this migration, which the record does not have yet.
-func (o *overrider) keepAliasDatabase(replacements []adopted.Replacement) {
+func (o *overrider) keepAliasDatabase(replacements []migration.Replacement) {
 	record := o.plan.Record.Clone()
 	for _, replacement := range replacements {
 		record.AddReplacement(replacement)

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // TestPlan_WantedForManualEdits ensures that a preview, whose plan has mirrors, prints the same changes as "adopt --yes", which has none.
@@ -25,7 +25,7 @@ func TestPlan_WantedForManualEdits(t *testing.T) {
 		"a template has restored an original": {
 			relay: testRelay{
 				config:     []string{"virtual_alias_maps = hash:/virtual", "relocated_maps = proxy:raft:moved"},
-				record:     recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/virtual", RaftTable: "people"}),
+				record:     recordOf(migration.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/virtual", RaftTable: "people"}),
 				raftTables: []string{"people", "moved"},
 			},
 			want: map[string]string{"virtual_alias_maps": "proxy:raft:people"},
@@ -33,10 +33,10 @@ func TestPlan_WantedForManualEdits(t *testing.T) {
 		"the prefix of a fallback copy stays": {
 			relay: testRelay{
 				config: []string{"virtual_alias_maps = proxy:mysql:/alias.cf hash:/virtual"},
-				record: adopted.Record{
-					State:     adopted.Migrated,
+				record: migration.Record{
+					State:     migration.Migrated,
 					Fallbacks: map[string]string{"mysql:/alias.cf": "fallback.alias"},
-					Prefixes:  []adopted.Prefix{{Parameter: "virtual_alias_maps", Table: "mysql:/alias.cf"}},
+					Prefixes:  []migration.Prefix{{Parameter: "virtual_alias_maps", Table: "mysql:/alias.cf"}},
 				},
 			},
 			want: map[string]string{"virtual_alias_maps": "proxy:mysql:/alias.cf proxy:raft:virtual"},

@@ -7,7 +7,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // These tests cover what a plan requires and chooses when it connects Postfix to the agent.
@@ -38,25 +38,25 @@ func TestPlan_CheckTablesExist(t *testing.T) {
 // agent that supports it.
 func TestPlan_WantedFrontEnd(t *testing.T) {
 	for name, test := range map[string]struct {
-		agent adopted.AgentPaths
+		agent migration.AgentPaths
 		err   error
 		want  FrontEnd
 	}{
 		"the default data directory is not named": {
-			agent: adopted.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: observe.PackagedDataDir},
+			agent: migration.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: observe.PackagedDataDir},
 			want:  FrontEnd{HasStandby: true, ConfirmedDataDir: observe.PackagedDataDir},
 		},
 		"another data directory is named": {
-			agent: adopted.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: "/data"},
+			agent: migration.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: "/data"},
 			want:  FrontEnd{HasStandby: true, DataDir: "/data", ConfirmedDataDir: "/data"},
 		},
 		"an agent that is down confirms nothing": {
-			agent: adopted.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: "/data"},
+			agent: migration.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: "/data"},
 			err:   errors.New("connection refused"),
 			want:  FrontEnd{HasStandby: true, DataDir: "/data"},
 		},
 		"version 1.2 has neither an AdoptFile nor a standby": {
-			agent: adopted.AgentPaths{DataDir: "/data"},
+			agent: migration.AgentPaths{DataDir: "/data"},
 			want:  FrontEnd{HasStandby: false},
 		},
 	} {

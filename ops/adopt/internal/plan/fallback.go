@@ -14,7 +14,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/cfedit"
 )
 
@@ -52,7 +52,7 @@ func (p *Plan) HasRecordedFallback(t *Table) bool {
 }
 
 // recordedFallback returns the copy that an earlier run has given a table.
-func recordedFallback(record *adopted.Record, table string) (Fallback, bool) {
+func recordedFallback(record *migration.Record, table string) (Fallback, bool) {
 	raft := record.Fallbacks[table]
 	from, err := source.Parse("fallback:" + table)
 	return Fallback{RaftTable: raft, Source: from}, raft != "" && err == nil

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/opstest"
 )
 
@@ -36,7 +36,7 @@ func TestRevert_ObsoleteFallbacks(t *testing.T) {
 	for ofOther, want := range map[string]int{ownCopy: 0, ownCopy + "left\n": 1, `fallback "mysql:/q" "other"`: 1} {
 		host := migratedHost(t, ownCopy, "virtual_mailbox_maps = proxy:mysql:/q")
 		other := t.TempDir()
-		opstest.WriteOldFile(t, filepath.Join(other, adopted.RecordFile), ofOther, 0o644)
+		opstest.WriteOldFile(t, filepath.Join(other, migration.RecordFile), ofOther, 0o644)
 		opstest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), other+"\n", 0o644)
 		p, err := ForRevert(host, Options{Apply: true})
 		adopttest.Must(t, err)

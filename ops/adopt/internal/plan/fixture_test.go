@@ -8,14 +8,14 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // A testRelay describes a host to plan for. Its agent is running, and can be configured.
 type testRelay struct {
-	config     []string       // lines of main.cf and master.cf; see adopttest.Settings
-	record     adopted.Record // what earlier migrations have changed; the zero value means that there were none
-	raftTables []string       // the tables that the cluster has
+	config     []string         // lines of main.cf and master.cf; see adopttest.Settings
+	record     migration.Record // what earlier migrations have changed; the zero value means that there were none
+	raftTables []string         // the tables that the cluster has
 }
 
 // host returns the relay as a migration observes it.
@@ -30,8 +30,8 @@ func (r testRelay) host(t *testing.T) *observe.Host {
 }
 
 // recordOf returns the record of a finished migration that has made these replacements.
-func recordOf(replacements ...adopted.Replacement) adopted.Record {
-	return adopted.Record{State: adopted.Migrated, Replacements: replacements}
+func recordOf(replacements ...migration.Replacement) migration.Record {
+	return migration.Record{State: migration.Migrated, Replacements: replacements}
 }
 
 // wantedWithoutImports returns the configuration that a plan leads to if no further table becomes a raft table.

@@ -6,7 +6,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // These tests plan a revert, in which Postfix gets its original tables again. The record of the migration says which those are.
@@ -47,9 +47,9 @@ func TestForRevert_Mirrors(t *testing.T) {
 	const stamp = "pipemap:{inline:{stamp=stamp},lmdb:/m/checks.stamp}"
 	host := testRelay{
 		config: []string{"header_checks = static:DUNNO, " + stamp + ",pcre:/m/checks", "body_checks = pcre:/by-hand"},
-		record: adopted.Record{
-			State:        adopted.Migrated,
-			Replacements: []adopted.Replacement{{Parameter: "header_checks", Original: "pcre:/original", RaftTable: "checks"}},
+		record: migration.Record{
+			State:        migration.Migrated,
+			Replacements: []migration.Replacement{{Parameter: "header_checks", Original: "pcre:/original", RaftTable: "checks"}},
 			Mirrors:      map[string]string{"pcre:/m/checks": "checks"},
 		},
 		raftTables: []string{"checks"},
@@ -72,7 +72,7 @@ func TestForRevert_Mirrors(t *testing.T) {
 func TestRevert_Redirect(t *testing.T) {
 	host := testRelay{
 		config:     []string{"virtual_alias_maps = proxy:raft:users"},
-		record:     recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: "proxy:hash:/original", RaftTable: "users"}),
+		record:     recordOf(migration.Replacement{Parameter: "virtual_alias_maps", Original: "proxy:hash:/original", RaftTable: "users"}),
 		raftTables: []string{"users"},
 	}.host(t)
 	p, err := ForRevert(host, Options{})
@@ -91,8 +91,8 @@ func TestRevert_FailedOriginal(t *testing.T) {
 	host := testRelay{
 		config: []string{"transport_maps = proxy:raft:first proxy:raft:second"},
 		record: recordOf(
-			adopted.Replacement{Parameter: "transport_maps", Original: "hash:/good", RaftTable: "first"},
-			adopted.Replacement{Parameter: "transport_maps", Original: "hash:/bad", RaftTable: "second"}),
+			migration.Replacement{Parameter: "transport_maps", Original: "hash:/good", RaftTable: "first"},
+			migration.Replacement{Parameter: "transport_maps", Original: "hash:/bad", RaftTable: "second"}),
 		raftTables: []string{"first", "second"},
 	}.host(t)
 	p, err := ForRevert(host, Options{})

@@ -12,21 +12,22 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // A shareable is something of the agent that several instances can use, such as a mirror.
 type shareable interface {
-	isNeededBy(record *adopted.Record) bool
+	isNeededBy(record *migration.Record) bool
 }
 
 // otherInstanceNeeding returns the configuration directory of another migrated instance whose record needs something, or "" if there is none.
 // A record that cannot be read needs nothing.
 func otherInstanceNeeding(base *baseline.Baseline, shared shareable) string {
 	for _, dir := range otherInstanceDirs(base) {
-		record, err := adopted.ReadRecord(dir)
-		if err != nil || record.State == adopted.Reverted || hasOtherAgent(base.Record, record) {
+		record, err := migration.ReadRecord(dir)
+		if err != nil || record.State == migration.Reverted || hasOtherAgent(base.Record, record) {
 			continue
 		}
 		if shared.isNeededBy(record) {
@@ -40,7 +41,7 @@ func otherInstanceNeeding(base *baseline.Baseline, shared shareable) string {
 // was down, so main.cf is consulted too.
 func otherInstanceDirs(base *baseline.Baseline) []string {
 	dirs := slices.Concat(
-		adopted.Store(base.Observed.AgentDataDir()).Instances(),
+		adoptedfile.Store(base.Observed.AgentDataDir()).Instances(),
 		dict.Words(base.Settings.Value("multi_instance_directories")),
 		dict.Words(base.Settings.Value("alternate_config_directories")),
 	)
@@ -48,7 +49,7 @@ func otherInstanceDirs(base *baseline.Baseline) []string {
 }
 
 // hasOtherAgent reports whether two instances are known to have been migrated to different agents.
-func hasOtherAgent(own, other *adopted.Record) bool {
+func hasOtherAgent(own, other *migration.Record) bool {
 	ownDir := own.Agent.RunDir
 	otherDir := other.Agent.RunDir
 	return ownDir != "" && otherDir != "" && ownDir != otherDir && !fsutil.IsSameFile(ownDir, otherDir)
@@ -58,7 +59,7 @@ func hasOtherAgent(own, other *adopted.Record) bool {
 type sharedMirror string
 
 // isNeededBy compares only the paths, because hash:PATH and lmdb:PATH have the same text file.
-func (m sharedMirror) isNeededBy(record *adopted.Record) bool {
+func (m sharedMirror) isNeededBy(record *migration.Record) bool {
 	_, path, _ := strings.Cut(string(m), ":")
 	for target := range record.Mirrors {
 		if _, otherPath, _ := strings.Cut(target, ":"); otherPath == path {
@@ -71,22 +72,22 @@ func (m sharedMirror) isNeededBy(record *adopted.Record) bool {
 // A sharedAlias is a setting that makes the agent answer for a table from a raft table.
 type sharedAlias api.Alias
 
-func (a sharedAlias) isNeededBy(record *adopted.Record) bool {
+func (a sharedAlias) isNeededBy(record *migration.Record) bool {
 	return record.Aliases[a.Name] == a.Table
 }
 
 // A sharedWatch is the name of a raft table that the agent imports from a watched file.
 type sharedWatch string
 
-func (w sharedWatch) isNeededBy(record *adopted.Record) bool {
+func (w sharedWatch) isNeededBy(record *migration.Record) bool {
 	return record.WatchedFiles[string(w)] != ""
 }
 
-func (f Fallback) isNeededBy(record *adopted.Record) bool {
+func (f Fallback) isNeededBy(record *migration.Record) bool {
 	return record.Fallbacks[f.Source.FallbackFor().String()] == f.RaftTable
 }
 
-func (file CFCopy) isNeededBy(record *adopted.Record) bool {
+func (file CFCopy) isNeededBy(record *migration.Record) bool {
 	for _, replacement := range record.ActiveReplacements() {
 		if file.mayBeCopyOf(replacement.Original) {
 			return true

@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // TestRevert_CopiedInstance ensures that a revert leaves all settings to a copy of its instance, unless that copy no longer needs them.
@@ -37,7 +37,7 @@ func TestRevert_CopiedInstance(t *testing.T) {
 		"with a mirror of its own": {otherRecord: "mirror regexp:/m/headers@out=headers\nmigrated\n", wantObsolete: all},
 	} {
 		otherDir := t.TempDir()
-		adopttest.Must(t, os.WriteFile(filepath.Join(otherDir, adopted.RecordFile), []byte(test.otherRecord), 0o600))
+		adopttest.Must(t, os.WriteFile(filepath.Join(otherDir, migration.RecordFile), []byte(test.otherRecord), 0o600))
 		config := []string{
 			"header_checks = regexp:/m/headers",
 			"virtual_alias_maps = proxy:raft:virtual",

@@ -8,7 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/lagfilter"
 )
 
@@ -58,7 +58,7 @@ func (b *builder) addOverrides(values map[*observe.Parameter]string) {
 	o.derive()
 	o.keepAliasDatabase(b.wanted.Replacements)
 
-	var assignments []adopted.Assignment
+	var assignments []migration.Assignment
 	for _, derived := range o.overrides {
 		parameter := derived.parameter
 		before := cmp.Or(values[parameter], parameter.Raw)
@@ -66,7 +66,7 @@ func (b *builder) addOverrides(values map[*observe.Parameter]string) {
 			continue
 		}
 		values[parameter] = derived.value
-		assignments = append(assignments, adopted.Assignment{
+		assignments = append(assignments, migration.Assignment{
 			Parameter: parameter.String(),
 			Value:     derived.value,
 			Before:    before,

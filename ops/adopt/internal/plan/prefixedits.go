@@ -7,7 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/baseline"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // This file writes the "proxy:" prefixes that proxyprefix.go has chosen into the wanted configuration, and records them:
@@ -30,18 +30,18 @@ import (
 func (b *builder) addProxyPrefixes() {
 	// The new record starts as a clone of the old one, of which only the approvals carry over.
 	record := b.wanted.Record
-	record.Prefixes = slices.DeleteFunc(record.Prefixes, func(entry adopted.Prefix) bool { return !baseline.IsApproval(entry) })
+	record.Prefixes = slices.DeleteFunc(record.Prefixes, func(entry migration.Prefix) bool { return !baseline.IsApproval(entry) })
 
 	for _, t := range b.plan.Tables {
 		name := t.Name.String()
 		for _, u := range b.plan.prefixedUses(t) {
 			b.renames.Add(u.Parameter, u.Word, "proxy:"+u.Parameter.Raw[u.Word.From:u.Word.To])
-			record.AddPrefix(adopted.Prefix{Parameter: u.Parameter.String(), Table: name})
+			record.AddPrefix(migration.Prefix{Parameter: u.Parameter.String(), Table: name})
 			b.approve(name)
 		}
 	}
 	// A repeated run must arrive at the same record.
-	slices.SortFunc(record.Prefixes, func(a, b adopted.Prefix) int {
+	slices.SortFunc(record.Prefixes, func(a, b migration.Prefix) int {
 		return cmp.Or(cmp.Compare(a.Parameter, b.Parameter), cmp.Compare(a.Table, b.Table))
 	})
 }
@@ -50,7 +50,7 @@ func (b *builder) addProxyPrefixes() {
 func (b *builder) approve(table string) {
 	b.wanted.Proxied.Add(baseline.ReadApprovals, "proxy:"+table)
 	if !b.plan.isNamedInApprovals(table) { // A revert must not remove an approval that the operator has written.
-		b.wanted.Record.AddPrefix(adopted.Prefix{Parameter: baseline.ReadApprovals, Table: table})
+		b.wanted.Record.AddPrefix(migration.Prefix{Parameter: baseline.ReadApprovals, Table: table})
 	}
 }
 
@@ -66,7 +66,7 @@ func (p *Plan) isNamedInApprovals(table string) bool {
 // LosesPrefix reports whether the plan removes a prefix that an earlier run has added. Postfix processes that are already running will
 // keep looking that table up through proxymap(8) until they exit.
 func (p *Plan) LosesPrefix() bool {
-	return slices.ContainsFunc(p.Record.Prefixes, func(entry adopted.Prefix) bool {
+	return slices.ContainsFunc(p.Record.Prefixes, func(entry migration.Prefix) bool {
 		t := findTable(p.Tables, entry.Table)
 		return !baseline.IsApproval(entry) && t != nil && !p.GainsPrefix(t)
 	})

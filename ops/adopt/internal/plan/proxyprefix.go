@@ -14,7 +14,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/catalog"
 )
 
@@ -163,5 +163,5 @@ func (p *Plan) prefixedUses(t *Table) []*Use {
 
 // HasRecordedPrefix reports whether an earlier run has put "proxy:" before a table.
 func (p *Plan) HasRecordedPrefix(t *Table) bool {
-	return slices.ContainsFunc(p.Record.Prefixes, func(prefix adopted.Prefix) bool { return prefix.Table == t.Name.String() })
+	return slices.ContainsFunc(p.Record.Prefixes, func(prefix migration.Prefix) bool { return prefix.Table == t.Name.String() })
 }

@@ -10,7 +10,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // This file plans the repair of a migration that a template or a package upgrade has partly undone. It works from the record, which is
@@ -26,7 +26,7 @@ import (
 // checkRepairable refuses a repair of a relay that was migrated back. Repairs run unattended, from the hooks of panels, and one would
 // make Postfix depend on the agent again. If a template has brought back a part of the migration, Postfix needs the rest too.
 func (p *Plan) checkRepairable() error {
-	if !p.Options.Repair || p.Observed.Record.State != adopted.Reverted {
+	if !p.Options.Repair || p.Observed.Record.State != migration.Reverted {
 		return nil
 	}
 	hasFrontEnd := slices.ContainsFunc(p.Observed.Settings.ProxymapServices(), func(name string) bool {

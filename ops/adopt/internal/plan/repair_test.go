@@ -6,7 +6,8 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // These tests plan for a relay that was migrated, and has since lost a part of that, for example to an outdated template. The record is
@@ -71,7 +72,7 @@ func TestForApply_Drift(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			relay := testRelay{
 				config:     []string{"virtual_alias_maps = hash:/old hash:/new"},
-				record:     recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/old", RaftTable: "users"}),
+				record:     recordOf(migration.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/old", RaftTable: "users"}),
 				raftTables: []string{"users"},
 			}
 			if test.isRaftTableGone {
@@ -86,8 +87,8 @@ func TestForApply_Drift(t *testing.T) {
 // lacks. That includes one which is only in the operator's ConfigFile, where a template could remove it.
 func TestPlan_AddLostSettings(t *testing.T) {
 	host := testRelay{
-		record: adopted.Record{
-			State:   adopted.Migrated,
+		record: migration.Record{
+			State:   migration.Migrated,
 			Mirrors: map[string]string{"lmdb:/recorded": "users"},
 			Aliases: map[string]string{"hash:/lost": "users", "hash:/present": "users"},
 		},
@@ -114,13 +115,13 @@ func TestPlan_AddLostSettings(t *testing.T) {
 func TestForApply_LostRecord(t *testing.T) {
 	host := testRelay{
 		config:     []string{"debug_peer_list = hash:/old", "virtual_alias_maps = hash:/old"},
-		record:     adopted.Record{State: adopted.Migrated},
+		record:     migration.Record{State: migration.Migrated},
 		raftTables: []string{"users"},
 	}.host(t)
 	host.HasLostRecord = true
 	host.Agent.Status.Mirrors = []api.MirrorState{{Table: "users", Target: "hash:/m/users"}, {Table: "users", Target: "hash:/by-hand/users"}}
 	host.Files = map[string][]byte{host.Agent.AdoptFile: []byte("mirror = users=hash:/m/users\n")}
-	adopttest.TrackOriginals(t, host, adopted.Original{AdoptedFile: api.AdoptedFile{Table: "users", Path: "/old"}})
+	adopttest.TrackOriginals(t, host, adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "users", Path: "/old"}})
 
 	p := mustPlanForApply(t, host, Options{})
 

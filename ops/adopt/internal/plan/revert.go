@@ -11,7 +11,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // This file plans a revert, which is what "adopt --leave" does. It replaces each raft table by its original,
@@ -102,7 +102,7 @@ func (r *Revert) HasPasswords(t *Table) bool {
 
 // LosesPrefix reports whether the migration has put "proxy:" before one of the original tables, which it does for a fallback copy.
 func (r *Revert) LosesPrefix() bool {
-	return slices.ContainsFunc(r.Record.Prefixes, func(entry adopted.Prefix) bool {
+	return slices.ContainsFunc(r.Record.Prefixes, func(entry migration.Prefix) bool {
 		return !baseline.IsApproval(entry) && findTable(r.Tables, entry.Table) != nil
 	})
 }

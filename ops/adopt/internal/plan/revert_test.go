@@ -6,7 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // TestForRevert_Unknown ensures that a raft table of which nobody knows what it was is an error that says what to do, and that the
@@ -73,7 +73,7 @@ func TestRevert_SkipsEntries(t *testing.T) {
 	} {
 		host := testRelay{
 			config: []string{test.parameter + " = proxy:raft:t"},
-			record: recordOf(adopted.Replacement{Parameter: test.parameter, Original: test.original, RaftTable: "t"}),
+			record: recordOf(migration.Replacement{Parameter: test.parameter, Original: test.original, RaftTable: "t"}),
 		}.host(t)
 		revert, err := ForRevert(host, Options{})
 		adopttest.Must(t, err)

@@ -5,14 +5,14 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // partlyMigratedHost returns a host on which hash:/virtual has become a raft table, while hash:/routes is still a local file.
 func partlyMigratedHost(t *testing.T) *observe.Host {
 	return testRelay{
 		config:     []string{"transport_maps = hash:/routes", "virtual_alias_maps = proxy:raft:users"},
-		record:     recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/virtual", RaftTable: "users"}),
+		record:     recordOf(migration.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/virtual", RaftTable: "users"}),
 		raftTables: []string{"users"},
 	}.host(t)
 }
@@ -63,8 +63,8 @@ func TestPlan_SelectionWarnings(t *testing.T) {
 		host := testRelay{
 			config: []string{"transport_maps = hash:/routes", "virtual_alias_maps = proxy:raft:users", "smtp_sasl_password_maps = static:a:b"},
 			record: recordOf(
-				adopted.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/virtual", RaftTable: "users"},
-				adopted.Replacement{Parameter: "relocated_maps", Original: "hash:/moved", RaftTable: "moved"}),
+				migration.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/virtual", RaftTable: "users"},
+				migration.Replacement{Parameter: "relocated_maps", Original: "hash:/moved", RaftTable: "moved"}),
 			raftTables: []string{"users", "moved"},
 		}.host(t)
 

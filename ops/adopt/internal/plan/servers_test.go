@@ -10,7 +10,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/opstest"
 )
 
@@ -115,7 +115,7 @@ func TestFallback_RecordsApproval(t *testing.T) {
 		dir := filepath.Dir(strings.TrimPrefix(table, "mysql:"))
 		host := unmigratedHost(t, "virtual_mailbox_maps = "+table, "dir = "+dir, "proxy_read_maps = proxy:"+approved)
 		record := wantedWithoutImports(mustPlanForApply(t, host, Options{})).Record
-		isRecorded := slices.Contains(record.Prefixes, adopted.Prefix{Parameter: "proxy_read_maps", Table: table})
+		isRecorded := slices.Contains(record.Prefixes, migration.Prefix{Parameter: "proxy_read_maps", Table: table})
 		adopttest.WantEqual(t, "is recorded beside "+approved, isRecorded, wantRecorded)
 	}
 }

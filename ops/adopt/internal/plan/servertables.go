@@ -14,7 +14,7 @@ import (
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // A migration can replace an SQL or LDAP table, the original, with a source: a raft table that is synchronized from the same server. That is
@@ -103,7 +103,7 @@ func (p *Plan) wasProxied(original dict.Name) bool {
 	if t := findTable(p.Tables, original.String()); t != nil && t.IsProxied() {
 		return true
 	}
-	return slices.ContainsFunc(p.Record.ActiveReplacements(), func(replacement adopted.Replacement) bool {
+	return slices.ContainsFunc(p.Record.ActiveReplacements(), func(replacement migration.Replacement) bool {
 		expanded, _ := p.Settings.Expand(replacement.Original)
 		return expanded == "proxy:"+original.String()
 	})

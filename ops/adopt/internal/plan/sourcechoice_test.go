@@ -6,7 +6,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/verify"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // TestPlan_FollowsCopyOfCluster ensures that a relay gives a table the copy that another relay has, unless the operator wants a source.
@@ -38,7 +38,7 @@ func TestPlan_DifferingSource(t *testing.T) {
 		"--only":                {only: []string{table}, wantCopy: false},
 		"--only after --except": {only: []string{table}, excepted: []string{table}, wantCopy: true},
 	} {
-		record := adopted.Record{Excepted: test.excepted}
+		record := migration.Record{Excepted: test.excepted}
 		host := adopttest.Host(t, string(record.Bytes()), "virtual_alias_maps = proxy:"+table)
 		adopttest.AddAgent(t, host)
 		p := mustPlanForApply(t, host, Options{Only: test.only})

@@ -14,8 +14,8 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/database/sourcesync"
+	"postraft/ops/internal/migration"
 )
 
 // This file plans the sources of the raft tables that come from SQL and LDAP tables. A source is a setting that makes the agent
@@ -85,7 +85,7 @@ type cfCopyFinder struct {
 }
 
 // findAll returns the .cf copies for the original tables of some replacements and aliases, each once.
-func (f cfCopyFinder) findAll(replacements []adopted.Replacement, aliases []api.Alias) []CFCopy {
+func (f cfCopyFinder) findAll(replacements []migration.Replacement, aliases []api.Alias) []CFCopy {
 	var files []CFCopy
 	add := func(original, raftTable string) {
 		file, isFound := f.find(original, raftTable)

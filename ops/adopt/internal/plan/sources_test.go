@@ -11,7 +11,7 @@ import (
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/opstest"
 )
 
@@ -52,10 +52,10 @@ func TestRevert_ObsoleteCFCopies(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			host := testRelay{
 				config:     []string{"virtual_alias_maps = proxy:raft:people"},
-				record:     recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: table, RaftTable: "people"}),
+				record:     recordOf(migration.Replacement{Parameter: "virtual_alias_maps", Original: table, RaftTable: "people"}),
 				raftTables: []string{"people"},
 			}.host(t)
-			otherRecord := recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: test.otherOriginal, RaftTable: "people"})
+			otherRecord := recordOf(migration.Replacement{Parameter: "virtual_alias_maps", Original: test.otherOriginal, RaftTable: "people"})
 			addOtherInstance(t, host, otherRecord)
 
 			p, err := ForRevert(host, Options{Apply: true})
@@ -69,9 +69,9 @@ func TestRevert_ObsoleteCFCopies(t *testing.T) {
 }
 
 // addOtherInstance creates a configuration directory with a record, and puts it on the agent's list of migrated instances.
-func addOtherInstance(t *testing.T, host *observe.Host, record adopted.Record) {
+func addOtherInstance(t *testing.T, host *observe.Host, record migration.Record) {
 	dir := t.TempDir()
-	opstest.WriteOldFile(t, filepath.Join(dir, adopted.RecordFile), string(record.Bytes()), 0o644)
+	opstest.WriteOldFile(t, filepath.Join(dir, migration.RecordFile), string(record.Bytes()), 0o644)
 	opstest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), dir+"\n", 0o644)
 }
 
@@ -102,6 +102,6 @@ func TestPlan_ApprovesOriginals(t *testing.T) {
 	isOriginal := func(table string) bool { return strings.HasPrefix(table, "proxy:mysql:") }
 	approved := slices.DeleteFunc(wanted.Proxied[baseline.ReadApprovals], func(table string) bool { return !isOriginal(table) })
 	adopttest.WantList(t, "the approved originals", approved, []string{"proxy:" + usable})
-	adopttest.WantList(t, "what a revert removes", wanted.Record.Prefixes, []adopted.Prefix{{Parameter: baseline.ReadApprovals, Table: usable}})
+	adopttest.WantList(t, "what a revert removes", wanted.Record.Prefixes, []migration.Prefix{{Parameter: baseline.ReadApprovals, Table: usable}})
 	adopttest.WantLines(t, "the advice", wanted.Advice, "restore /missing.cf", "ignores accents")
 }

@@ -10,7 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/source"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/proxy/postcmd"
 )
 
@@ -43,7 +43,7 @@ func (p *Plan) recoverOriginals(ctx context.Context, postfix postcmd.Postfix, lo
 			continue
 		}
 		for _, u := range t.Uses {
-			p.Record.AddReplacement(adopted.Replacement{
+			p.Record.AddReplacement(migration.Replacement{
 				Parameter: u.Parameter.String(),
 				Original:  "proxy:" + original.String(),
 				RaftTable: t.MigratedTo,

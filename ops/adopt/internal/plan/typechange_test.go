@@ -14,15 +14,15 @@ import (
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // hostWithHashMirror returns the relay above, with additional lines in main.cf. Its record and its agent still have the mirror as hash:/m/peers.
 func hostWithHashMirror(t *testing.T, mainCF ...string) *observe.Host {
 	record := recordOf(
-		adopted.Replacement{Parameter: "debug_peer_list", Original: "hash:/peers", RaftTable: "peers"},
-		adopted.Replacement{Parameter: "authorized_submit_users", Original: "hash:/peers", RaftTable: "peers"},
-		adopted.Replacement{Parameter: "transport_maps", Original: "hash:/routes", RaftTable: "routes"})
+		migration.Replacement{Parameter: "debug_peer_list", Original: "hash:/peers", RaftTable: "peers"},
+		migration.Replacement{Parameter: "authorized_submit_users", Original: "hash:/peers", RaftTable: "peers"},
+		migration.Replacement{Parameter: "transport_maps", Original: "hash:/routes", RaftTable: "routes"})
 	record.Mirrors = map[string]string{"hash:/m/peers": "peers"}
 	mainCF = append(mainCF, "transport_maps = proxy:raft:routes")
 	host := testRelay{config: mainCF, record: record, raftTables: []string{"peers", "routes"}}.host(t)

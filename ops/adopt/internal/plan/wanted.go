@@ -7,7 +7,7 @@ import (
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // Wanted is the configuration that a relay should have once a plan is carried out. It describes only the result. Package diff
@@ -28,9 +28,9 @@ type Wanted struct {
 	Watches   []api.AdoptedFile // the published files that this run names, or whose setting it adds
 	Generated []string          // the type:name of the tables that a program seems to write, and that the agent could watch
 
-	Record       *adopted.Record
-	Replacements []adopted.Replacement // those that Record gains
-	Pairs        []string              // the arguments with which "adopt --verify" checks the result
+	Record       *migration.Record
+	Replacements []migration.Replacement // those that Record gains
+	Pairs        []string                // the arguments with which "adopt --verify" checks the result
 
 	Notes    []string
 	Advice   []string // those of the Notes on which the operator should act
@@ -67,7 +67,7 @@ type builder struct {
 }
 
 // newBuilder returns a builder that wants only the front end so far. It works on a clone of the record.
-func (p *Plan) newBuilder(record *adopted.Record) *builder {
+func (p *Plan) newBuilder(record *migration.Record) *builder {
 	return &builder{
 		plan:    p,
 		renames: baseline.Renames{},
@@ -85,7 +85,7 @@ func (p *Plan) newBuilder(record *adopted.Record) *builder {
 // settings for the agent, and note what it did in the record.
 func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b := p.newBuilder(p.Record)
-	b.wanted.Record.State = adopted.Migrated
+	b.wanted.Record.State = migration.Migrated
 	b.recordUnchangedTables()
 
 	b.addReplacements(tables)

@@ -9,7 +9,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // migratedHost returns a host whose agent has the raft table "t" and can be configured.
@@ -17,7 +17,7 @@ func migratedHost(t *testing.T, record string, lines ...string) *observe.Host {
 	t.Helper()
 	host := adopttest.Host(t, record, append([]string{"default default_database_type = lmdb", "service local unix - n n - - local"}, lines...)...)
 	dir := t.TempDir()
-	host.Agent.AgentPaths = adopted.AgentPaths{
+	host.Agent.AgentPaths = migration.AgentPaths{
 		RunDir:     api.DefaultRunDir,
 		DataDir:    dir,
 		ConfigFile: filepath.Join(dir, "postraft.cf"),

@@ -24,7 +24,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/proxy/postcmd"
 )
@@ -143,7 +143,7 @@ func (p *Plan) addWatch(wanted *Wanted, t *Table, file api.AdoptedFile) {
 	wanted.Record.WatchedFiles[file.Table] = t.Name.String()
 	wanted.Proxied.Add("proxy_read_maps", observe.RaftPrefix+file.Table) // With postmap -q, the operator can see what the other relays get.
 
-	setting := observe.AgentSetting{Name: baseline.WatchSetting, Value: adopted.WatchSetting(file)}
+	setting := observe.AgentSetting{Name: baseline.WatchSetting, Value: adoptedfile.WatchSetting(file)}
 	present, isPresent := p.WatchSettingOf(file.Table)
 	isWatched := present == setting || p.watchesTextOfCDB(t, file)
 	if isWatched && !p.IsToBeWatched(t) {
@@ -171,7 +171,7 @@ func (p *Plan) watchesTextOfCDB(t *Table, file api.AdoptedFile) bool {
 	}
 	text := api.AdoptedFile{Table: file.Table, Path: t.Name.Map, Type: file.Type}
 	present, _ := p.WatchSettingOf(file.Table)
-	return present.Value == adopted.WatchSetting(text)
+	return present.Value == adoptedfile.WatchSetting(text)
 }
 
 // fileToWatch returns the file that Postfix reads for a published table. For an indexed table that is its database.

@@ -13,7 +13,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/proxy/postcmd"
 )
 
@@ -94,9 +94,9 @@ func silentPostfix() postcmd.Postfix {
 // that a later run leaves it there.
 func TestRestoreWatchedOriginals(t *testing.T) {
 	record := recordOf(
-		adopted.Replacement{Parameter: "mynetworks", Original: "cidr:/nets", RaftTable: "nets"},
-		adopted.Replacement{Parameter: "smtpd_client_restrictions", Original: "proxy:cidr:/nets", RaftTable: "nets"},
-		adopted.Replacement{Parameter: "transport_maps", Original: "hash:/routes", RaftTable: "routes"})
+		migration.Replacement{Parameter: "mynetworks", Original: "cidr:/nets", RaftTable: "nets"},
+		migration.Replacement{Parameter: "smtpd_client_restrictions", Original: "proxy:cidr:/nets", RaftTable: "nets"},
+		migration.Replacement{Parameter: "transport_maps", Original: "hash:/routes", RaftTable: "routes"})
 	record.Mirrors = map[string]string{"cidr:/m/nets": "nets"}
 	relay := testRelay{
 		config: []string{

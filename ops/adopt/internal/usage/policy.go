@@ -6,7 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/catalog"
 )
 
@@ -139,7 +139,7 @@ func (s Scanner) needsVirtualDaemon(settings *observe.Settings) bool {
 	isDefault := !exists || service.Command() == "virtual"
 
 	// The scanned settings may lack the options that a migration has added, so the host's own record has to tell.
-	hasMirror := slices.ContainsFunc(s.Host.Record.Assignments, func(assigned adopted.Assignment) bool {
+	hasMirror := slices.ContainsFunc(s.Host.Record.Assignments, func(assigned migration.Assignment) bool {
 		return strings.HasSuffix(assigned.Parameter, "/virtual_mailbox_maps")
 	})
 	return isDefault || hasMirror || s.Host.Virtual == observe.InUse

@@ -7,7 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration"
 )
 
 // This file has the results of a scan. A table can appear in several parameters, and need a different replacement in each. Here,
@@ -152,8 +152,8 @@ func (u *Use) SyntaxObstacle() (why, help string) {
 
 // ReplacedBy returns the entry for the migration's record which says that a raft table has replaced this use. The use must not be in an
 // expression, because no raft table can replace it there.
-func (u *Use) ReplacedBy(raftTable string) adopted.Replacement {
-	return adopted.Replacement{
+func (u *Use) ReplacedBy(raftTable string) migration.Replacement {
+	return migration.Replacement{
 		Parameter: u.Parameter.String(),
 		Original:  u.Parameter.Raw[u.Word.From:u.Word.To],
 		RaftTable: raftTable,

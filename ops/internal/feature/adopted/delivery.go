@@ -17,6 +17,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route/conf"
@@ -31,8 +32,8 @@ type tableFinder func(name string) *fsm.Table
 
 // findUndeliverable returns a Difference for each service in master.cf that gets mail, but lacks a mirror. The cache must belong to the
 // same Postfix instance as the setup.
-func findUndeliverable(setup mta.Setup, findTable tableFinder, cache *routeCache) []Difference {
-	var differences []Difference
+func findUndeliverable(setup mta.Setup, findTable tableFinder, cache *routeCache) []migration.Difference {
+	var differences []migration.Difference
 	for _, service := range setup.Config.Services() {
 		raftTable := refusedRaftTable(setup, service)
 		if raftTable == "" {
@@ -45,7 +46,7 @@ func findUndeliverable(setup mta.Setup, findTable tableFinder, cache *routeCache
 		if cache.routes.Reach(service) {
 			text := fmt.Sprintf("mail is sent to the service %s, where it stays in the queue, because %s(8) has no mirror of table %s",
 				service, service.Command(), raftTable)
-			differences = append(differences, Difference{Text: text, Impact: api.ImpactDeferred})
+			differences = append(differences, migration.Difference{Text: text, Impact: api.ImpactDeferred})
 		}
 	}
 	return differences

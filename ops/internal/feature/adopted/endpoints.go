@@ -12,6 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
@@ -65,7 +66,7 @@ func checkAccess(r *gate.Request) (map[string]string, error) {
 	}
 	failures := map[string]string{}
 	for _, file := range files {
-		if err := CheckReadable(file.Path); err != nil {
+		if err := adoptedfile.CheckReadable(file.Path); err != nil {
 			failures[file.Table] = err.Error()
 		}
 	}

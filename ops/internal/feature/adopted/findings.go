@@ -1,27 +1,24 @@
 package adopted
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
-	"postraft/ops/internal/postfix/localtarget"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // This file puts the differences of a relay into words, and exchanges them with the other nodes.
 
-const (
-	subject board.Subject = "migration"
-
-	// maxShownDifferences keeps a warning readable if a template has restored dozens of tables.
-	maxShownDifferences = 4
-)
+const subject board.Subject = "migration"
 
 // A finding is what a relay posts about one instance or one original file. It has no key or value of any table.
 type finding struct {
@@ -46,21 +43,10 @@ type finding struct {
 // The flags may include --yes only together with --keep. Otherwise the command carries over the edits of all original files, as they
 // are when it runs, and so can delete entries on every relay. The operator must see that plan first.
 func (m *Monitor) adoptCommand(configDir string, flags ...string) string {
-	return adoptCommand(m.config.RunDir, configDir, flags)
+	return migration.AdoptCommand(m.config.RunDir, configDir, flags)
 }
 
-func adoptCommand(runDir, configDir string, flags []string) string {
-	words := append([]string{"postraft", "adopt", "--apply"}, flags...)
-	if configDir != "" {
-		words = append(words, "--config-dir", tablefile.ShellQuote(configDir))
-	}
-	if runDir != api.DefaultRunDir && runDir != "" {
-		words = append(words, "--run-dir", tablefile.ShellQuote(runDir))
-	}
-	return strings.Join(words, " ")
-}
-
-func (m *Monitor) configurationFinding(dir string, differences []Difference) finding {
+func (m *Monitor) configurationFinding(dir string, differences []migration.Difference) finding {
 	var texts, unused []string
 	for _, d := range differences {
 		texts = append(texts, d.Text)
@@ -71,23 +57,36 @@ func (m *Monitor) configurationFinding(dir string, differences []Difference) fin
 	command := m.adoptCommand(dir, remedyFlags(differences)...)
 	return finding{
 		Summary: fmt.Sprintf("the Postfix in %s is no longer as it was migrated", dir),
-		Details: joinAbridged(texts),
+		Details: migration.JoinAbridged(texts),
 		Advice:  fmt.Sprintf(`run "%s" on that relay, and update any template that has caused this`, command),
 		Impact:  impactOf(differences),
 		Unused:  unused,
 	}
 }
 
+// impactOf returns the impact of some differences together. One whose impact is not known hides only the milder impacts, which say that
+// mail flows.
+func impactOf(differences []migration.Difference) api.Impact {
+	var worst api.Impact
+	for _, d := range differences {
+		if d.Impact == api.ImpactDeferred {
+			return api.ImpactDeferred // Mail that is deferred is not rejected.
+		}
+		worst = worst.Worse(cmp.Or(d.Impact, api.ImpactUnknown))
+	}
+	return worst
+}
+
 // remedyFlags returns the flags with which "postraft adopt --apply" removes some differences. --repair restores a lost watch too, but only
 // --watch publishes the entries that the file has gained meanwhile. It is not combined with other repairs, because it stops at a file
 // that lacks entries, and would hold them up.
-func remedyFlags(differences []Difference) []string {
+func remedyFlags(differences []migration.Difference) []string {
 	flags := []string{"--keep"}
 	for _, d := range differences {
-		if d.unwatchedTable == "" {
+		if d.UnwatchedTable == "" {
 			return []string{"--repair", "--keep", "--yes"}
 		}
-		flags = append(flags, "--watch", d.unwatchedTable)
+		flags = append(flags, "--watch", d.UnwatchedTable)
 	}
 	return flags
 }
@@ -97,7 +96,7 @@ func (m *Monitor) peerFinding(dir string, unshared []unsharedTable) finding {
 	for _, u := range unshared {
 		texts = append(texts, fmt.Sprintf("%s has %s, where %s uses the raft table %s", u.parameter, u.local, u.peer, u.raftTable))
 		unused = append(unused, u.raftTable)
-		if fileNameOf(u.local) != u.raftTable {
+		if migration.DefaultTableName(u.local) != u.raftTable {
 			flags = append(flags, "--name", tablefile.ShellQuote(u.local+"="+u.raftTable))
 		}
 	}
@@ -117,7 +116,7 @@ func (m *Monitor) peerFinding(dir string, unshared []unsharedTable) finding {
 	}
 	return finding{
 		Summary:     fmt.Sprintf("the Postfix in %s still reads files that other relays have migrated", dir),
-		Details:     joinAbridged(texts),
+		Details:     migration.JoinAbridged(texts),
 		Advice:      advice,
 		Impact:      api.ImpactOutdated,
 		Unused:      unused,
@@ -125,78 +124,36 @@ func (m *Monitor) peerFinding(dir string, unshared []unsharedTable) finding {
 	}
 }
 
-// joinAbridged joins the first of some clauses, and counts the others.
-func joinAbridged(clauses []string) string {
-	if hidden := len(clauses) - maxShownDifferences; hidden > 0 {
-		return fmt.Sprintf("%s; and %d more", strings.Join(clauses[:maxShownDifferences], "; "), hidden)
+// otherReaderFindingsLocked returns a finding for each OtherReader. A file that the agent watches or writes stays current.
+func (m *Monitor) otherReaderFindingsLocked(ctx context.Context, dirByTable map[string]string, settings Settings) []finding {
+	var frozen []api.AdoptedFile
+	for _, f := range m.originals.Sorted() {
+		if dirByTable[f.Table] != "" && !settings.Manages(f.AdoptedFile) {
+			frozen = append(frozen, f.AdoptedFile)
+		}
 	}
-	return strings.Join(clauses, "; ")
+	var findings []finding
+	for _, reader := range migration.FindOtherReaders(ctx, m.config.Postfix, frozen, "") {
+		findings = append(findings, finding{
+			Summary:     reader.Summary(),
+			Details:     reader.Details(),
+			Advice:      reader.Advice(m.config.RunDir),
+			Impact:      api.ImpactOutdated,
+			IsSuspicion: true,
+		})
+	}
+	return findings
 }
 
-// unreadableEditFinding reports an original file that has a new size or modification time, and whose entries are unknown. They may well
-// equal those of the table.
-func (m *Monitor) unreadableEditFinding(f *trackedFile, configDir string) finding {
+// editFinding returns the finding for an original file that has an edit which its table lacks.
+func (m *Monitor) editFinding(f *adoptedfile.TrackedFile, configDir string) finding {
+	report := f.Report(m.adoptCommand(configDir, "--repair"))
 	return finding{
 		Table:   f.Table,
-		Summary: fmt.Sprintf("the adopted file %s was rewritten, and the agent cannot compare it with table %s", f.Path, f.Table),
-		Details: "the agent cannot read its entries; if they have changed since the migration, Postfix does not see that",
-		Advice: fmt.Sprintf(`to compare it and merge any changes into the table, run "%s" on that relay; if the file is obsolete, rename it`,
-			m.adoptCommand(configDir, "--repair")),
-		Impact: api.ImpactUnknown,
-	}
-}
-
-// emptiedFinding reports an original file that has lost all its entries. No merge applies that, so the advice names "postraft delete".
-func (m *Monitor) emptiedFinding(f *trackedFile, configDir string) finding {
-	return finding{
-		Table:   f.Table,
-		Summary: fmt.Sprintf("the adopted file %s differs from table %s", f.Path, f.Table),
-		Details: fmt.Sprintf("it has no entries any more, but the table keeps %d of them", len(f.merge.Spared)),
-		Advice: fmt.Sprintf(`to list their keys and end this warning, run "%s" on that relay; to remove an entry, use postraft delete`,
-			m.adoptCommand(configDir, "--repair")),
-		Impact: api.ImpactOutdated,
-	}
-}
-
-func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
-	if f.edit.File == nil {
-		return m.unreadableEditFinding(f, configDir)
-	}
-	if len(f.merge.Spared) > 0 && f.edit.LeavesNoEntries(f.Type) {
-		return m.emptiedFinding(f, configDir)
-	}
-	builder := "postmap"
-	if f.Type == dict.TypeAliases {
-		builder = "newaliases"
-	}
-	event := "it was edited after the migration"
-	switch {
-	case f.WasRemoved || len(f.merge.Spared) > 0 && f.editStamp != f.stamp:
-		event = "it was replaced after the migration"
-	case f.HasOldDifference() && f.editStamp != f.stamp:
-		event = "it was edited after the migration, and already differed from its database before"
-	case f.HasOldDifference():
-		event = "it already differed from its database at the migration"
-	}
-	details := fmt.Sprintf("%s, and %s does not update the table (%s)", event, builder, f.merge.Counts())
-	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`,
-		m.adoptCommand(configDir, "--repair"))
-
-	switch {
-	case f.Type == dict.TypeAliases && len(f.merge.LocalTargets()) > 0:
-		details += "; a new alias " + localtarget.Consequence
-		advice = "move such aliases to a file that is not migrated, and add that to alias_maps; then, " + advice
-	case f.merge.Entries.Digest() == f.edit.File.Digest():
-		// A watched file replaces the whole table, which loses nothing only while nobody else has changed that.
-		advice += "; to let the file replace the table whenever it changes, reload the agent with this in postraft.cf: watch_file = " +
-			WatchSetting(f.AdoptedFile)
-	}
-	return finding{
-		Table:   f.Table,
-		Summary: fmt.Sprintf("the adopted file %s differs from table %s", f.Path, f.Table),
-		Details: details,
-		Advice:  advice,
-		Impact:  api.ImpactOutdated,
+		Summary: report.Summary,
+		Details: report.Details,
+		Advice:  report.Advice,
+		Impact:  report.Impact,
 	}
 }
 

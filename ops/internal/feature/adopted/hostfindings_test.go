@@ -3,7 +3,6 @@ package adopted
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -12,7 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/api"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/relays/mta"
 	"postraft/ops/route/conf"
@@ -78,35 +77,10 @@ func TestRetypedMirrorFindings(t *testing.T) {
 		"pipemap:{inline:{stamp=stamp},cdb:DIR/rules.stamp} proxy:cdb:DIR/boxes": 2,
 	} {
 		in := instanceWith(t, t.TempDir(), map[string]string{"virtual_mailbox_maps": strings.ReplaceAll(tables, "DIR", dir)})
-		in.record = &Record{}
+		in.record = &migration.Record{}
 		in.setup.Mirrors = map[string]string{"hash:" + dir + "/boxes": "boxes", "regexp:" + dir + "/rules": "rules"}
 		if got := retypedMirrorFindings(in, "repair"); strings.Count(fmt.Sprint(got), "has been changed") != want {
 			t.Errorf("%s: %v", tables, got)
-		}
-	}
-}
-
-// TestOriginalsReadBy ensures that an instance counts as a reader of a migrated file unless it has a reason, or never searches the file.
-func TestOriginalsReadBy(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "virtual")
-	opstest.WriteOldFile(t, path, "", 0o644)
-	table := "hash:" + path
-	originals := []api.AdoptedFile{{Table: "mx_virtual", Path: path}}
-	for name, test := range map[string]struct {
-		parameter string
-		record    Record
-		want      map[string]string
-	}{
-		"unmigrated":      {parameter: "virtual_alias_maps", want: map[string]string{table: "mx_virtual"}},
-		"no local domain": {parameter: "local_recipient_maps"},
-		"excepted":        {parameter: "virtual_alias_maps", record: Record{Excepted: []string{table}}},
-		"migrated back":   {parameter: "virtual_alias_maps", record: Record{State: Reverted}},
-	} {
-		dir := t.TempDir()
-		opstest.WriteOldFile(t, filepath.Join(dir, RecordFile), string(test.record.Bytes()), 0o644)
-		in := instanceWith(t, dir, map[string]string{test.parameter: "proxy:" + table})
-		if got := originalsReadBy(in.setup.Config, originals); !maps.Equal(got, test.want) {
-			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict/maincf"
 	"postraft/ops/api"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/dbfile"
 	mirrorstamp "postraft/ops/internal/postfix/stamp"
 	"postraft/ops/internal/relays/mta"
@@ -40,7 +41,7 @@ func retypedMirrorFindings(in instance, repair string) []finding {
 	}
 	return []finding{{
 		Summary: fmt.Sprintf("the Postfix in %s names mirrors that the agent does not write", in.dir),
-		Details: joinAbridged(details),
+		Details: migration.JoinAbridged(details),
 		Advice:  advice,
 		Impact:  api.ImpactDeferred,
 	}}

@@ -16,6 +16,8 @@ import (
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/feature/database/dbsettings"
 	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/relays/mta"
@@ -25,7 +27,7 @@ import (
 
 // Config is the configuration of a Monitor. All fields are required.
 type Config struct {
-	Store   Store
+	Store   adoptedfile.Store
 	RunDir  string // of the agent, as an absolute path
 	Postfix *mta.Host
 	Board   *board.Board
@@ -50,7 +52,7 @@ type Config struct {
 // Settings are those of the agent that matter to a migration.
 type Settings struct {
 	ConfigDir string            // the setting postfix_config; may be empty
-	Mirrors   map[string]string // see Record
+	Mirrors   map[string]string // see migration.Record
 	Aliases   map[string]string
 	Watched   []string // the raft tables that have a watch_file
 
@@ -67,7 +69,7 @@ type Monitor struct {
 	watchedFiles watchedFiles
 
 	mu        sync.Mutex // guards the fields below, and is held for a whole check
-	originals *tracker
+	originals *adoptedfile.Tracker
 	migrated  []string        // the configuration directories of the migrated instances, sorted
 	differed  map[string]bool // the directories of those that differed in the previous check
 	peers     *peerComparer
@@ -79,14 +81,14 @@ type Monitor struct {
 // An instance is a Postfix instance that this agent has a record for.
 type instance struct {
 	dir    string
-	record *Record
-	live   Live
+	record *migration.Record
+	live   migration.Live
 	setup  mta.Setup
 }
 
 // Open returns a Monitor that knows what earlier runs have stored.
 func Open(config Config) *Monitor {
-	originals, err := openTracker(config.Store, config.Table)
+	originals, err := adoptedfile.OpenTracker(config.Store, config.Table)
 	if err != nil {
 		config.Logger.Warn("cannot read the list of adopted files; earlier edits of them will go unnoticed", "err", err)
 	}
@@ -113,9 +115,9 @@ func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[stri
 	for _, file := range files {
 		var err error
 		if file.IsEmptied {
-			err = m.originals.acknowledgeEmptied(file.Table)
+			err = m.originals.AcknowledgeEmptied(file.Table)
 		} else {
-			err = m.originals.track(file)
+			err = m.originals.Track(file)
 		}
 		if err != nil {
 			failures[file.Table] = err.Error()
@@ -125,8 +127,8 @@ func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[stri
 		return failures, err
 	}
 	for _, file := range files {
-		if tracked := m.originals.files[file.Table]; tracked != nil {
-			if err := m.config.Store.deleteObsoleteVersions(tracked.Original); err != nil {
+		if tracked := m.originals.Files[file.Table]; tracked != nil {
+			if err := m.config.Store.DeleteObsoleteVersions(tracked.Original); err != nil {
 				return failures, err
 			}
 		}
@@ -138,8 +140,8 @@ func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[stri
 func (m *Monitor) Digest(table, path string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	f := m.originals.files[table]
-	if f == nil || !IsWatchedAs(f.AdoptedFile, path) {
+	f := m.originals.Files[table]
+	if f == nil || !adoptedfile.IsWatchedAs(f.AdoptedFile, path) {
 		return ""
 	}
 	return f.Digest
@@ -174,16 +176,16 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 	var saveErr error
 	if !slices.Equal(migrated, m.migrated) {
 		m.migrated = migrated
-		saveErr = m.config.Store.saveInstances(migrated)
+		saveErr = m.config.Store.SaveInstances(migrated)
 	}
 
 	dirByTable := m.dirsByTableLocked(instances)
 	m.discoverOriginalsLocked(instances)
 	m.retireOriginalsLocked(instances, dirByTable)
-	m.originals.read = func(file api.AdoptedFile) (*packed.Table, error) {
-		return ReadOriginal(ctx, postcmd.Commands(settings.ConfigDir), file)
+	m.originals.Read = func(file api.AdoptedFile) (*packed.Table, error) {
+		return adoptedfile.ReadOriginal(ctx, postcmd.Commands(settings.ConfigDir), file)
 	}
-	trackErr := m.originals.check(settings.Manages)
+	trackErr := m.originals.Check(settings.Manages)
 	findings := slices.Concat(m.compareLocked(instances, settings), m.serverFileFindings(dirByTable))
 	findings = slices.Concat(findings, m.compareWithPeersLocked(ctx, settings), m.otherReaderFindingsLocked(ctx, dirByTable, settings))
 	findings = append(findings, m.differingFileFindings(settings.Watched)...)
@@ -191,7 +193,7 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 		findings = append(findings, unreadableMirrorFindings(in)...)
 		findings = append(findings, retypedMirrorFindings(in, m.adoptCommand(in.dir, "--repair", "--keep", "--yes"))...)
 	}
-	for _, f := range m.originals.sorted() {
+	for _, f := range m.originals.Sorted() {
 		if f.IsEdited {
 			findings = append(findings, m.editFinding(f, cmp.Or(dirByTable[f.Table], settings.ConfigDir)))
 		}
@@ -215,7 +217,7 @@ func (m *Monitor) readInstancesLocked(ctx context.Context, settings Settings) (i
 		isMigrated := slices.Contains(m.migrated, dir)
 		if err == nil {
 			instances = append(instances, in)
-			staysMigrated := isMigrated && in.record.State == Unknown
+			staysMigrated := isMigrated && in.record.State == migration.Unknown
 			isMigrated = staysMigrated || in.live.IsMigrated(in.record)
 		}
 		if isMigrated {
@@ -228,11 +230,11 @@ func (m *Monitor) readInstancesLocked(ctx context.Context, settings Settings) (i
 var errNotAdopted = errors.New("the instance was not migrated to this agent")
 
 func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings Settings) (instance, error) {
-	record, err := ReadRecord(dir)
+	record, err := migration.ReadRecord(dir)
 	if err != nil {
 		return instance{}, err
 	}
-	isEmpty := record.State == Unknown && len(record.Replacements) == 0
+	isEmpty := record.State == migration.Unknown && len(record.Replacements) == 0
 	isLost := slices.Contains(m.migrated, dir) && hasLostRecord(dir)
 	if isEmpty && !isLost || m.isOfOtherAgent(record) {
 		return instance{}, errNotAdopted
@@ -245,7 +247,7 @@ func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings S
 	if !opened.Config.HasMasterCF() {
 		return instance{}, errors.New("master.cf is missing")
 	}
-	live := Live{
+	live := migration.Live{
 		Parameter:        opened.Config.Value,
 		Master:           cfedit.ParseMaster([]byte(opened.Snapshot.MasterCF)),
 		Mirrors:          settings.Mirrors,
@@ -259,12 +261,12 @@ func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings S
 }
 
 // isOfOtherAgent reports whether an instance was migrated to another agent on this host.
-func (m *Monitor) isOfOtherAgent(record *Record) bool {
+func (m *Monitor) isOfOtherAgent(record *migration.Record) bool {
 	return record.Agent.RunDir != "" && !fsutil.IsSameFile(record.Agent.RunDir, m.config.RunDir)
 }
 
 // replacementsLocked returns the replacements that should be in effect in an instance. There are none unless it is migrated.
-func (m *Monitor) replacementsLocked(in instance) []Replacement {
+func (m *Monitor) replacementsLocked(in instance) []migration.Replacement {
 	if !slices.Contains(m.migrated, in.dir) {
 		return nil
 	}
@@ -293,12 +295,12 @@ func (m *Monitor) discoverOriginalsLocked(instances []instance) {
 	for _, in := range instances {
 		for _, replacement := range m.replacementsLocked(in) {
 			original := in.live.OriginalOf(replacement)
-			m.originals.discover(replacement.RaftTable, original)
-			m.originals.setDatabase(replacement.RaftTable, original)
+			m.originals.Discover(replacement.RaftTable, original)
+			m.originals.SetDatabase(replacement.RaftTable, original)
 		}
 		for table, raftTable := range in.record.Aliases {
 			if original, isDatabase := dbfile.ParseName(table); isDatabase {
-				m.originals.setDatabase(raftTable, original)
+				m.originals.SetDatabase(raftTable, original)
 			}
 		}
 	}
@@ -307,7 +309,7 @@ func (m *Monitor) discoverOriginalsLocked(instances []instance) {
 // retireOriginalsLocked ends the warnings about files that Postfix reads again on purpose. That a table is not in dirByTable does not
 // prove that, because a migration by hand may leave no record. A record must also name the table, or say that it was migrated back.
 func (m *Monitor) retireOriginalsLocked(instances []instance, dirByTable map[string]string) {
-	isReverted := slices.ContainsFunc(instances, func(in instance) bool { return in.record.State == Reverted })
+	isReverted := slices.ContainsFunc(instances, func(in instance) bool { return in.record.State == migration.Reverted })
 	isRecorded := map[string]bool{}
 	for _, in := range instances {
 		for _, replacement := range in.record.Replacements {
@@ -317,7 +319,7 @@ func (m *Monitor) retireOriginalsLocked(instances []instance, dirByTable map[str
 			isRecorded[raft] = true
 		}
 	}
-	for raft, f := range m.originals.files {
+	for raft, f := range m.originals.Files {
 		switch {
 		case dirByTable[raft] != "":
 			f.IsRetired = false
@@ -341,7 +343,7 @@ func (m *Monitor) compareLocked(instances []instance, settings Settings) []findi
 		}
 		differences := slices.Concat(
 			compareOwnFiles(in),
-			Compare(in.record, in.live),
+			migration.Compare(in.record, in.live),
 			comparePublished(in, settings.Watched),
 			findUndeliverable(withPublishedAsMirrors(in), m.config.Table, m.routes[in.dir]))
 		differs[in.dir] = len(differences) > 0
@@ -365,12 +367,12 @@ func (m *Monitor) compareWithPeersLocked(ctx context.Context, settings Settings)
 	for _, in := range instances {
 		in.Close() // Only its Setup is needed.
 		dir := in.Config.Dir()
-		record, err := ReadRecord(dir)
+		record, err := migration.ReadRecord(dir)
 		if err != nil || m.isOfOtherAgent(record) || m.differed[dir] {
 			continue // An instance that differs from its own record has a finding with a better repair.
 		}
-		isReverted := record.State == Reverted || record.State == Unknown && len(record.Replacements) > 0 && !slices.Contains(m.migrated, dir)
-		if isReverted {
+		isRevertedByHand := record.State == migration.Unknown && len(record.Replacements) > 0 && !slices.Contains(m.migrated, dir)
+		if record.State == migration.Reverted || isRevertedByHand {
 			continue
 		}
 		readOnPurpose := slices.AppendSeq(record.Excepted, maps.Values(record.WatchedFiles))

@@ -7,6 +7,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/lagfilter"
 )
 
@@ -29,7 +30,7 @@ func TestMonitor(t *testing.T) {
 func testPublishedFile(t *testing.T, posts *board.Board) {
 	r := newMonitoredRelay(t, posts)
 	r.watched = []string{"virtual"}
-	r.writeRecord(Record{State: Migrated, WatchedFiles: map[string]string{"virtual": "texthash:" + filepath.Join(r.dir, "virtual")}})
+	r.writeRecord(migration.Record{State: migration.Migrated, WatchedFiles: map[string]string{"virtual": "texthash:" + filepath.Join(r.dir, "virtual")}})
 	r.write("main.cf", originalMainCF)
 	r.write("virtual", "b 2\nc 3\n")
 	r.check()
@@ -74,7 +75,7 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 		"master.cf is restored and the record names this agent": {
 			change: func(r *monitoredRelay) {
 				r.write("master.cf", originalMasterCF)
-				r.writeRecord(Record{State: Migrated, Agent: AgentPaths{RunDir: r.config.RunDir}})
+				r.writeRecord(migration.Record{State: migration.Migrated, Agent: migration.AgentPaths{RunDir: r.config.RunDir}})
 			},
 			wantProblem: summary + noFrontEnd,
 			wantImpact:  api.ImpactDeferred,
@@ -84,13 +85,13 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 			change: func(r *monitoredRelay) {
 				r.write("main.cf", originalMainCF)
 				r.write("master.cf", originalMasterCF)
-				r.writeRecord(Record{State: Unknown, Replacements: []Replacement{replacedVirtual}})
+				r.writeRecord(migration.Record{State: migration.Unknown, Replacements: []migration.Replacement{replacedVirtual}})
 			},
 			wantProblem: summary + noFrontEnd + "; " + namesFile,
 			wantImpact:  api.ImpactDeferred,
 		},
 		"the record is deleted": {
-			change:      func(r *monitoredRelay) { r.remove(RecordFile) },
+			change:      func(r *monitoredRelay) { r.remove(migration.RecordFile) },
 			wantProblem: summary + "postraft.adopted was deleted, so Postfix may be reading outdated files",
 			wantImpact:  api.ImpactUnknown,
 		},
@@ -98,10 +99,10 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 			change: func(r *monitoredRelay) {
 				filter := "regexp:" + filepath.Join(r.dir, lagfilter.FileName)
 				r.write("main.cf", migratedMainCF+"header_checks = "+filter+"\n")
-				r.writeRecord(Record{
-					State:        Migrated,
-					Replacements: []Replacement{replacedVirtual},
-					Assignments:  []Assignment{{Parameter: "header_checks", Value: filter}},
+				r.writeRecord(migration.Record{
+					State:        migration.Migrated,
+					Replacements: []migration.Replacement{replacedVirtual},
+					Assignments:  []migration.Assignment{{Parameter: "header_checks", Value: filter}},
 				})
 			},
 			wantProblem: summary + "postraft-lag.regexp was deleted, so mail for a new recipient bounces while its mirror lags",
@@ -152,14 +153,14 @@ func testDeliberateChange(t *testing.T, posts *board.Board) {
 		"another agent has taken over": {
 			change: func(r *monitoredRelay) {
 				r.write("main.cf", originalMainCF)
-				r.writeRecord(Record{State: Migrated, Replacements: []Replacement{replacedVirtual}, Agent: AgentPaths{RunDir: r.t.TempDir()}})
+				r.writeRecord(migration.Record{State: migration.Migrated, Replacements: []migration.Replacement{replacedVirtual}, Agent: migration.AgentPaths{RunDir: r.t.TempDir()}})
 			},
 		},
 		"the migration is undone and the file is edited": {
 			change: func(r *monitoredRelay) {
 				r.write("main.cf", originalMainCF)
 				r.write("virtual", originalEntries+"added 2\n")
-				r.writeRecord(Record{State: Reverted})
+				r.writeRecord(migration.Record{State: migration.Reverted})
 			},
 		},
 		"one replacement is undone and the file is edited": {
@@ -168,14 +169,14 @@ func testDeliberateChange(t *testing.T, posts *board.Board) {
 				undone.IsUndone = true
 				r.write("main.cf", originalMainCF)
 				r.write("virtual", originalEntries+"added 2\n")
-				r.writeRecord(Record{State: Migrated, Replacements: []Replacement{undone}})
+				r.writeRecord(migration.Record{State: migration.Migrated, Replacements: []migration.Replacement{undone}})
 			},
 			wantRemarks: []string{differsFromPeer},
 		},
 		"an empty record says that nothing was migrated": {
 			change: func(r *monitoredRelay) {
 				r.write("main.cf", originalMainCF)
-				r.writeRecord(Record{})
+				r.writeRecord(migration.Record{})
 			},
 			wantRemarks: []string{differsFromPeer},
 		},

@@ -13,9 +13,12 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/feature/database/dbsettings"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/relays/site"
@@ -31,7 +34,7 @@ const (
 )
 
 // replacedVirtual is how the record describes the change from originalMainCF to migratedMainCF.
-var replacedVirtual = Replacement{Parameter: "virtual_alias_maps", Original: "texthash:$config_directory/virtual", RaftTable: "virtual"}
+var replacedVirtual = migration.Replacement{Parameter: "virtual_alias_maps", Original: "texthash:$config_directory/virtual", RaftTable: "virtual"}
 
 // A monitoredRelay is a Postfix instance on the node n1, with one migrated table. Its peer n2 uses that table too.
 type monitoredRelay struct {
@@ -56,14 +59,14 @@ func newMonitoredRelay(t *testing.T, posts *board.Board) *monitoredRelay {
 	r.write("main.cf", migratedMainCF)
 	r.write("master.cf", migratedMasterCF)
 	r.write("virtual", originalEntries)
-	r.writeRecord(Record{State: Migrated, Replacements: []Replacement{replacedVirtual}})
+	r.writeRecord(migration.Record{State: migration.Migrated, Replacements: []migration.Replacement{replacedVirtual}})
 
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: r.dir})
 	peer := &site.Member{Setup: setupOf("", "virtual_alias_domains=example.com; virtual_alias_maps=proxy:raft:virtual")}
 	peer.Name = "n2"
 	r.Monitor = Open(Config{
-		Store:   Store(t.TempDir()),
+		Store:   adoptedfile.Store(t.TempDir()),
 		RunDir:  r.dir,
 		Postfix: host,
 		Board:   posts,
@@ -89,8 +92,8 @@ func (r *monitoredRelay) write(name, text string) {
 	opstest.WriteOldFile(r.t, filepath.Join(r.dir, name), text, 0o644)
 }
 
-func (r *monitoredRelay) writeRecord(record Record) {
-	r.write(RecordFile, string(record.Bytes()))
+func (r *monitoredRelay) writeRecord(record migration.Record) {
+	r.write(migration.RecordFile, string(record.Bytes()))
 }
 
 func (r *monitoredRelay) remove(name string) {
@@ -146,4 +149,14 @@ func (r *monitoredRelay) wantSavedInstances() {
 	if saved := r.config.Store.Instances(); !slices.Equal(saved, r.migrated) {
 		r.t.Errorf("a restart would find the instances %q, want %q", saved, r.migrated)
 	}
+}
+
+// pairs returns the entries of a text such as "a=1 b=2".
+func pairs(text string) *packed.Table {
+	entries := new(packed.Table).Edit()
+	for _, pair := range strings.Fields(text) {
+		key, value, _ := strings.Cut(pair, "=")
+		entries.Put([]byte(key), []byte(value))
+	}
+	return entries.Table()
 }

@@ -11,6 +11,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/relays/mta"
 )
@@ -20,7 +22,7 @@ const maxSampledDomains = 1000
 
 // A domainFile has the first domains that one version of a file lists.
 type domainFile struct {
-	stamp   stamp
+	stamp   adoptedfile.Stamp
 	domains []string
 	err     error
 }
@@ -53,13 +55,15 @@ func (c *peerComparer) isSharedWith(peer mta.Setup, class, word string) bool {
 		return c.lists(peer, class, strings.ToLower(word))
 	}
 
-	hasSameName := func(other string) bool { return strings.Contains(other, "/") && fileNameOf(other) == fileNameOf(word) }
+	hasSameName := func(other string) bool {
+		return strings.Contains(other, "/") && migration.DefaultTableName(other) == migration.DefaultTableName(word)
+	}
 	if slices.ContainsFunc(dict.Words(peer.Config.Value(class)), hasSameName) {
 		return true // The peer's copy cannot be read from here, so its name has to do.
 	}
 	domains, err := c.domainsIn(word)
 	if err != nil {
-		return slices.Contains(peer.RaftTablesOf(class), fileNameOf(word))
+		return slices.Contains(peer.RaftTablesOf(class), migration.DefaultTableName(word))
 	}
 	return slices.ContainsFunc(domains, func(domain string) bool { return c.lists(peer, class, domain) })
 }
@@ -85,7 +89,7 @@ func (c *peerComparer) domainsIn(table string) ([]string, error) {
 	if !isTableFile(table) || dict.IsPattern(typ) {
 		return nil, errors.ErrUnsupported
 	}
-	current, err := stampOf(path)
+	current, err := adoptedfile.StampOf(path)
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +103,7 @@ func (c *peerComparer) domainsIn(table string) ([]string, error) {
 }
 
 func readDomains(path string) ([]string, error) {
-	entries, err := ReadEntries(api.AdoptedFile{Path: path, Type: dict.TypeHash})
+	entries, err := adoptedfile.ReadEntries(api.AdoptedFile{Path: path, Type: dict.TypeHash})
 	if err != nil {
 		return nil, err
 	}

@@ -19,9 +19,10 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/fsm"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/relays/site"
@@ -92,7 +93,7 @@ func findUnshared(own mta.Setup, peer *site.Member) []unsharedTable {
 		files := localFilesOnlyIn(own, peer.Setup, parameter)
 		for i, raftTable := range missing {
 			// A migration names a table after its file, perhaps with a prefix. Without such a name, only the order can pair the two.
-			position := slices.IndexFunc(files, func(file string) bool { return strings.HasSuffix(raftTable, fileNameOf(file)) })
+			position := slices.IndexFunc(files, func(file string) bool { return strings.HasSuffix(raftTable, migration.DefaultTableName(file)) })
 			if position < 0 && len(used) == 0 && len(files) == len(missing) {
 				position = i
 			}
@@ -113,7 +114,7 @@ func decidesRecipients(parameter string) bool {
 // localFilesOnlyIn returns the type:path of the files that an instance reads for a parameter, unless the peer has them there too.
 func localFilesOnlyIn(own, peer mta.Setup, parameter string) []string {
 	ofPeer := tableFileNames(peer, parameter)
-	return slices.DeleteFunc(localFiles(own, parameter), func(file string) bool { return slices.Contains(ofPeer, fileNameOf(file)) })
+	return slices.DeleteFunc(localFiles(own, parameter), func(file string) bool { return slices.Contains(ofPeer, migration.DefaultTableName(file)) })
 }
 
 // localFiles returns the type:path of the files that an instance reads for a parameter, except those that stand for raft tables.
@@ -134,7 +135,7 @@ func tableFileNames(setup mta.Setup, parameter string) []string {
 	var names []string
 	for _, word := range maincf.TableWords(setup.Config.Value(parameter)) {
 		if strings.Contains(word.Text, ":/") {
-			names = append(names, fileNameOf(word.Text))
+			names = append(names, migration.DefaultTableName(word.Text))
 		}
 	}
 	return names
@@ -143,14 +144,5 @@ func tableFileNames(setup mta.Setup, parameter string) []string {
 // isTableFile reports whether a table has its entries in a file, as opposed to a server or its own name.
 func isTableFile(table string) bool {
 	typ, path, _ := strings.Cut(table, ":")
-	return hasSourceText(typ) && filepath.IsAbs(path)
-}
-
-func hasSourceText(tableType string) bool {
-	return dict.DatabaseSuffix(tableType) != "" || tableType == "texthash" || dict.IsPattern(tableType)
-}
-
-// fileNameOf returns the name that a migration would give to the table type:path.
-func fileNameOf(table string) string {
-	return strings.TrimSuffix(filepath.Base(table), ".cf")
+	return adoptedfile.HasSourceText(typ) && filepath.IsAbs(path)
 }

@@ -14,34 +14,18 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
+	"postraft/ops/internal/migration"
 	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/relays/site"
 )
 
 // publishedSubject is where each relay posts the names of the raft tables that it publishes.
 const publishedSubject board.Subject = "published"
-
-// WatchedFor returns the raft table into which a file is imported, or "". If no recorded file has the same type and path, the path alone
-// decides, because the site may have moved from hash to lmdb since.
-func (r *Record) WatchedFor(file string) string {
-	_, path, _ := strings.Cut(file, ":")
-	var withOtherType string
-	for _, raftTable := range slices.Sorted(maps.Keys(r.WatchedFiles)) {
-		if r.WatchedFiles[raftTable] == file {
-			return raftTable
-		}
-		if strings.HasSuffix(r.WatchedFiles[raftTable], ":"+path) {
-			withOtherType = raftTable
-		}
-	}
-	return withOtherType
-}
 
 // publishedInUse returns the type:path under which an instance reads each of its published files, by raft table. If it reads
 // one path with several types, the recorded type wins, because the agent still imports that one.
@@ -78,8 +62,8 @@ func withPublishedAsMirrors(in instance) mta.Setup {
 
 // comparePublished returns a difference for each published file whose changes do not reach its raft table. watched has the raft
 // tables for which the agent has a watch_file setting.
-func comparePublished(in instance, watched []string) []Difference {
-	var differences []Difference
+func comparePublished(in instance, watched []string) []migration.Difference {
+	var differences []migration.Difference
 	inUse := publishedInUse(in)
 	for _, raftTable := range slices.Sorted(maps.Keys(inUse)) {
 		hasNewType := inUse[raftTable] != in.record.WatchedFiles[raftTable]
@@ -93,7 +77,7 @@ func comparePublished(in instance, watched []string) []Difference {
 		default:
 			continue
 		}
-		differences = append(differences, Difference{Text: text, unwatchedTable: raftTable})
+		differences = append(differences, migration.Difference{Text: text, UnwatchedTable: raftTable})
 	}
 	return differences
 }
@@ -136,7 +120,7 @@ func (m *Monitor) renameFinding(dir string, u unsharedTable) finding {
 func (m *Monitor) postPublished(instances []instance) error {
 	published := map[string]string{}
 	for _, in := range instances {
-		if in.record.State != Reverted {
+		if in.record.State != migration.Reverted {
 			maps.Copy(published, publishedInUse(in))
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"postraft/cluster"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // A File is imported into a raft table whenever it changes.
@@ -45,7 +45,7 @@ func (s Settings) Tables() []string {
 // Imports reports whether a file that "postraft adopt" has imported once is also watched.
 func (s Settings) Imports(file api.AdoptedFile) bool {
 	return slices.ContainsFunc(s.Files, func(watched File) bool {
-		return watched.Table == file.Table && adopted.IsWatchedAs(file, watched.Path)
+		return watched.Table == file.Table && adoptedfile.IsWatchedAs(file, watched.Path)
 	})
 }
 

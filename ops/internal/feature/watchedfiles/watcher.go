@@ -17,6 +17,7 @@ import (
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/watchedfiles/filewatch"
 	"postraft/ops/internal/filestate"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/task"
 )
@@ -24,7 +25,7 @@ import (
 // newFileWatcher returns the watcher for one watch_file, which must run under ctx. It keeps the digest of its last import in
 // the data directory.
 func (s *Set) newFileWatcher(ctx context.Context, settings *Settings, file File, warnings *task.Warnings) *filewatch.Watcher {
-	digestFile := adopted.Store(s.config.DataDir).ImportedDigestPath(file.Table)
+	digestFile := adoptedfile.Store(s.config.DataDir).ImportedDigestPath(file.Table)
 	digest, err := os.ReadFile(digestFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.config.Logger.Warn("cannot read the digest of the last import", "table", file.Table, "err", err)
@@ -66,7 +67,7 @@ func (s *Set) newFileWatcher(ctx context.Context, settings *Settings, file File,
 // database. That database is watched instead, if the agent may read it.
 func (s *Set) pathToWatch(file File) string {
 	database := dict.Name{Type: "cdb", Map: file.Path}
-	if err := adopted.CheckReadable(dbfile.FileOf(database.String())); err != nil {
+	if err := adoptedfile.CheckReadable(dbfile.FileOf(database.String())); err != nil {
 		return file.Path
 	}
 	if published, _ := s.config.Migrations.PublishedFile(file.Table); published != database {

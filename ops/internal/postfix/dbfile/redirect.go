@@ -7,6 +7,7 @@ package dbfile
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -80,4 +81,20 @@ func (r *Redirects) configDir(ctx context.Context) string {
 	defaults, _ := postcmd.AskDefaults(ctx, "postconf") // After an error, the question for the type fails too.
 	r.defaultDir = defaults["config_directory"]
 	return r.defaultDir
+}
+
+// FindFile returns the file of a table such as hash:/etc/postfix/virtual, or "" if there is none. Postfix 3.11 can redirect the
+// types hash and btree to lmdb or cdb.
+func FindFile(table string) string {
+	name, isDatabase := ParseName(table)
+	if !isDatabase {
+		return ""
+	}
+	for _, databaseType := range []string{name.Type, "lmdb", "cdb"} {
+		path := name.Map + dict.DatabaseSuffix(databaseType)
+		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+			return path
+		}
+	}
+	return ""
 }

@@ -9,8 +9,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/filestate"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/dbfile"
 )
 
@@ -95,7 +95,7 @@ func (w *Watcher) unreadableError(cause error) error {
 		advice = "make the file readable by the agent's user, or remove the setting"
 	case errors.Is(cause, fs.ErrPermission):
 		advice = "to let the agent read it again, run: " + filestate.PublishCommand(w.Table) +
-			"; " + adopted.LastingAccessAdvice(w.realPath(), "the agent's user")
+			"; " + adoptedfile.LastingAccessAdvice(w.realPath(), "the agent's user")
 	case w.isDatabase():
 		advice = "let the program that writes the database build it again, or rebuild it from its text with postmap or postalias"
 	default:

@@ -1,4 +1,4 @@
-package adopted
+package migration
 
 // A host can run several Postfix instances, and two of them may name the same file. A migration changes only one. The other then keeps
 // reading the original file, which gets none of the changes of its raft table. This file finds such instances among those that
@@ -102,38 +102,17 @@ func (r OtherReader) Details() string {
 	for _, table := range slices.Sorted(maps.Keys(r.Tables)) {
 		clauses = append(clauses, fmt.Sprintf("%s has become the raft table %s", table, r.Tables[table]))
 	}
-	return joinAbridged(clauses)
+	return JoinAbridged(clauses)
 }
 
 // Advice names the command that migrates the instance to the agent with the given run directory.
 func (r OtherReader) Advice(runDir string) string {
 	var flags []string
 	for _, table := range slices.Sorted(maps.Keys(r.Tables)) {
-		if fileNameOf(table) != r.Tables[table] {
+		if DefaultTableName(table) != r.Tables[table] {
 			flags = append(flags, "--name", tablefile.ShellQuote(table+"="+r.Tables[table]))
 		}
 	}
 	return fmt.Sprintf(`run "%s" on that host; only if a table belongs to that instance alone, add --except with its name`,
-		adoptCommand(runDir, r.Dir, flags))
-}
-
-// otherReaderFindingsLocked returns a finding for each OtherReader. A file that the agent watches or writes stays current.
-func (m *Monitor) otherReaderFindingsLocked(ctx context.Context, dirByTable map[string]string, settings Settings) []finding {
-	var frozen []api.AdoptedFile
-	for _, f := range m.originals.sorted() {
-		if dirByTable[f.Table] != "" && !settings.Manages(f.AdoptedFile) {
-			frozen = append(frozen, f.AdoptedFile)
-		}
-	}
-	var findings []finding
-	for _, reader := range FindOtherReaders(ctx, m.config.Postfix, frozen, "") {
-		findings = append(findings, finding{
-			Summary:     reader.Summary(),
-			Details:     reader.Details(),
-			Advice:      reader.Advice(m.config.RunDir),
-			Impact:      api.ImpactOutdated,
-			IsSuspicion: true,
-		})
-	}
-	return findings
+		AdoptCommand(runDir, r.Dir, flags))
 }

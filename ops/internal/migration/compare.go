@@ -1,7 +1,6 @@
-package adopted
+package migration
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -39,20 +38,7 @@ type Difference struct {
 
 	Impact api.Impact // empty if it is not known
 
-	unwatchedTable string // the raft table of a published file, if the difference is that the agent does not watch that file
-}
-
-// impactOf returns the impact of some differences together. One whose impact is not known hides only the milder impacts, which say that
-// mail flows.
-func impactOf(differences []Difference) api.Impact {
-	var worst api.Impact
-	for _, d := range differences {
-		if d.Impact == api.ImpactDeferred {
-			return api.ImpactDeferred // Mail that is deferred is not rejected.
-		}
-		worst = worst.Worse(cmp.Or(d.Impact, api.ImpactUnknown))
-	}
-	return worst
+	UnwatchedTable string // the raft table of a published file, if the difference is that the agent does not watch that file
 }
 
 // Compare returns what has been undone of a migration. It reports only what has returned to its state before the migration, because
@@ -97,7 +83,7 @@ func compareAssignments(record *Record, live Live) []Difference {
 		if service != "" && live.Master.Command(service) == nil {
 			continue
 		}
-		if slices.Equal(dict.Words(live.value(a.Parameter)), dict.Words(live.expand(a.Before))) {
+		if slices.Equal(dict.Words(live.Value(a.Parameter)), dict.Words(live.expand(a.Before))) {
 			text := fmt.Sprintf("%s has lost the value of %s that the migration has set", fileOf(a.Parameter), a.Parameter)
 			differences = append(differences, Difference{Text: text})
 		}
@@ -134,7 +120,7 @@ func describeLostMirror(target, raftTable string) Difference {
 // isFileMissing reports whether the file that Postfix opens for a table does not exist. That is the database, if the type has one.
 func isFileMissing(table string) bool {
 	if _, isDatabase := dbfile.ParseName(table); isDatabase {
-		return findDatabaseFile(table) == ""
+		return dbfile.FindFile(table) == ""
 	}
 	_, path, _ := strings.Cut(table, ":")
 	_, err := os.Stat(path)
@@ -166,7 +152,7 @@ func (l Live) RevertedTo(record *Record, x Replacement) string {
 	if l.isInEffect(record, x) {
 		return ""
 	}
-	for _, word := range maincf.TableWords(l.value(x.Parameter)) {
+	for _, word := range maincf.TableWords(l.Value(x.Parameter)) {
 		_, path, _ := strings.Cut(word.Text, ":")
 		isServed := l.Mirrors[word.Text] != "" || word.Proxied && l.Aliases[word.Text] != ""
 		if l.isOriginal(x, path) && !isServed {
@@ -186,7 +172,7 @@ func (l Live) isOriginal(x Replacement, path string) bool {
 
 // isInEffect reports whether the parameter of a replacement names its raft table, or a mirror of it.
 func (l Live) isInEffect(record *Record, x Replacement) bool {
-	for table := range maincf.Names(l.value(x.Parameter)) {
+	for table := range maincf.Names(l.Value(x.Parameter)) {
 		if table == dict.RaftType+":"+x.RaftTable || record.HasMirror(table, x.RaftTable) {
 			return true
 		}
@@ -196,7 +182,7 @@ func (l Live) isInEffect(record *Record, x Replacement) bool {
 
 // reads reports whether a recorded parameter names a mirror.
 func (l Live) reads(record *Record, mirror string) bool {
-	names := func(parameter string) bool { return maincf.Names(l.value(parameter))[mirror] }
+	names := func(parameter string) bool { return maincf.Names(l.Value(parameter))[mirror] }
 	return slices.ContainsFunc(record.Replacements, func(x Replacement) bool { return names(x.Parameter) }) ||
 		slices.ContainsFunc(record.Assignments, func(a Assignment) bool { return names(a.Parameter) })
 }
@@ -210,8 +196,8 @@ func (l Live) isFrontEnd(service string) bool {
 	return frontend.Trace(files, frontend.Need{Service: service}, frontend.Agent{}).HasFrontEnd
 }
 
-// value returns the expanded value of a parameter. That of a missing override is empty.
-func (l Live) value(parameter string) string {
+// Value returns the expanded value of a parameter. That of a missing override is empty.
+func (l Live) Value(parameter string) string {
 	service, name := splitService(parameter)
 	if service == "" {
 		return l.Parameter(name)

@@ -1,4 +1,4 @@
-package adopted
+package migration
 
 import (
 	"os"

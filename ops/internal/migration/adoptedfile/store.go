@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 import (
 	"bytes"
@@ -32,7 +32,7 @@ const (
 // the table has taken over.
 type Original struct {
 	api.AdoptedFile
-	stamp
+	Stamp
 
 	IsEdited  bool `json:"edited,omitempty"`  // the file has an edit that the table lacks
 	IsRetired bool `json:"retired,omitempty"` // Postfix reads the file again, on purpose
@@ -46,18 +46,18 @@ type Original struct {
 	// WasRebuilt is true if the file already differed from its base at the migration, and postmap has since built the database from it. The
 	// file then counts as edited, although it has the stamp of its base. DatabaseStamp is the version of that database at the last check.
 	WasRebuilt    bool  `json:"rebuilt,omitempty"`
-	DatabaseStamp stamp `json:"database_stamp,omitzero"`
+	DatabaseStamp Stamp `json:"database_stamp,omitzero"`
 
 	// IndexedAs is the Postfix table that postmap builds from the file, such as hash:/etc/postfix/virtual. It is empty if there is none, or
 	// if no record has named it.
 	IndexedAs string `json:"indexed_as,omitempty"`
 
 	// EmptiedStamp is the version of the file whose loss of all entries the operator has acknowledged. It is zero if there is none.
-	EmptiedStamp stamp `json:"emptied_stamp,omitzero"`
+	EmptiedStamp Stamp `json:"emptied_stamp,omitzero"`
 }
 
-// A stamp identifies a version of a file without reading it.
-type stamp struct {
+// A Stamp identifies a version of a file without reading it.
+type Stamp struct {
 	Size     int64 `json:"size"`
 	Modified int64 `json:"modified"` // in nanoseconds since 1970
 }
@@ -104,7 +104,7 @@ func (s Store) Instances() []string {
 	return strings.FieldsFunc(string(data), func(r rune) bool { return r == '\n' })
 }
 
-func (s Store) saveInstances(dirs []string) error {
+func (s Store) SaveInstances(dirs []string) error {
 	return private.WriteFile(s.path(instancesFile), []byte(strings.Join(dirs, "\n")+"\n"))
 }
 

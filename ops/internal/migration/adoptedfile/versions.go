@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 // A merge compares an original file with earlier versions of its entries. The agent often cannot provide those, because it may not read a
 // file with passwords. So "postraft adopt" saves them in the agent's data directory, before it names their digests to the agent:
@@ -88,8 +88,8 @@ func (s Store) promoteVersion(table, digest string) error {
 	return os.Rename(s.path(versionName(table, digest)), s.path(basePrefix+table))
 }
 
-// deleteObsoleteVersions deletes all versions of a file except its base and its text base.
-func (s Store) deleteObsoleteVersions(o Original) error {
+// DeleteObsoleteVersions deletes all versions of a file except its base and its text base.
+func (s Store) DeleteObsoleteVersions(o Original) error {
 	files, err := os.ReadDir(string(s))
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 import (
 	"bytes"
@@ -19,7 +19,7 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// A tracker notices the edits of original files that their tables lack.
+// A Tracker notices the edits of original files that their tables lack.
 //
 // The base of a file is the last version whose edits the table has. Each check takes these steps:
 //
@@ -35,19 +35,21 @@ import (
 // A file that has lost all its entries is never merged. Once the operator has acknowledged that, it is no longer reported, but it keeps its
 // base. Otherwise the entries that were deleted from the table would count as new when the file returns.
 //
-// A tracker is not safe for concurrent use.
-type tracker struct {
+// A Tracker is not safe for concurrent use.
+type Tracker struct {
 	store Store
-	table func(name string) *fsm.Table // see Config.Table
-	files map[string]*trackedFile      // by table
+	table func(name string) *fsm.Table // returns nil if the table is missing, or the node is still catching up
 	saved []Original                   // as the store has them
 
-	// read returns the entries that a file has now.
-	read func(api.AdoptedFile) (*packed.Table, error)
+	// Files has the tracked files, by table. A caller may set their IsRetired.
+	Files map[string]*TrackedFile
+
+	// Read returns the entries that a file has now.
+	Read func(api.AdoptedFile) (*packed.Table, error)
 }
 
-// A trackedFile is an Original with what the tracker keeps in memory only.
-type trackedFile struct {
+// A TrackedFile is an Original with what the tracker keeps in memory only.
+type TrackedFile struct {
 	Original
 	pendingEdit
 
@@ -57,44 +59,44 @@ type trackedFile struct {
 // A pendingEdit caches the comparison of an edited file, so that a check reads and merges only after a change. It is zero until the file
 // differs from its base.
 type pendingEdit struct {
-	editStamp    stamp  // of the version that was read
+	editStamp    Stamp  // of the version that was read
 	edit         Edit   // its File is nil if the agent cannot read the entries
 	merge        Merge  // of edit and the table; zero without a File
 	tableVersion uint64 // when the two were last compared
 }
 
-// openTracker returns a tracker with the files of earlier runs. After an error, it is usable but empty.
-func openTracker(store Store, table func(string) *fsm.Table) (*tracker, error) {
+// OpenTracker returns a tracker with the files of earlier runs. After an error, it is usable but empty.
+func OpenTracker(store Store, table func(string) *fsm.Table) (*Tracker, error) {
 	saved, err := store.Originals()
-	t := &tracker{store: store, table: table, files: map[string]*trackedFile{}, saved: saved, read: ReadEntries}
+	t := &Tracker{store: store, table: table, Files: map[string]*TrackedFile{}, saved: saved, Read: ReadEntries}
 	for _, o := range saved {
-		t.files[o.Table] = &trackedFile{Original: o, isBaseUnsaved: !store.hasBase(o.Table)}
+		t.Files[o.Table] = &TrackedFile{Original: o, isBaseUnsaved: !store.hasBase(o.Table)}
 	}
 	return t, err
 }
 
-// track makes the present version of a file its base. A file in a directory that the agent may not search is tracked despite the error,
+// Track makes the present version of a file its base. A file in a directory that the agent may not search is tracked despite the error,
 // because a revert must know whether the table had a text.
-func (t *tracker) track(file api.AdoptedFile) error {
-	current, err := stampOf(file.Path)
+func (t *Tracker) Track(file api.AdoptedFile) error {
+	current, err := StampOf(file.Path)
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	original := Original{AdoptedFile: file, stamp: current}
-	if known := t.files[file.Table]; known != nil && known.Path == file.Path && !known.IsRetired {
+	original := Original{AdoptedFile: file, Stamp: current}
+	if known := t.Files[file.Table]; known != nil && known.Path == file.Path && !known.IsRetired {
 		original.Permissions = known.Permissions
 	}
-	t.files[file.Table] = &trackedFile{Original: original, isBaseUnsaved: true}
+	t.Files[file.Table] = &TrackedFile{Original: original, isBaseUnsaved: true}
 	return err
 }
 
-// acknowledgeEmptied ends the report that the present version of a table's file has no entries.
-func (t *tracker) acknowledgeEmptied(table string) error {
-	f := t.files[table]
+// AcknowledgeEmptied ends the report that the present version of a table's file has no entries.
+func (t *Tracker) AcknowledgeEmptied(table string) error {
+	f := t.Files[table]
 	if f == nil {
 		return errors.New("the file is not tracked")
 	}
-	current, err := stampOf(f.Path)
+	current, err := StampOf(f.Path)
 	if err != nil {
 		return err
 	}
@@ -103,10 +105,10 @@ func (t *tracker) acknowledgeEmptied(table string) error {
 	return nil
 }
 
-// discover tracks the original of a table, unless one is known. That is needed after the loss of the data directory.
-func (t *tracker) discover(name string, original dict.Name) {
+// Discover tracks the original of a table, unless one is known. That is needed after the loss of the data directory.
+func (t *Tracker) Discover(name string, original dict.Name) {
 	table := t.table(name)
-	if t.files[name] != nil || table == nil || !hasSourceText(original.Type) {
+	if t.Files[name] != nil || table == nil || !HasSourceText(original.Type) {
 		return
 	}
 	text, err := openRegular(original.Map)
@@ -121,23 +123,23 @@ func (t *tracker) discover(name string, original dict.Name) {
 	if entries, err := ReadEntries(file); err == nil {
 		file.Digest = entries.Digest().String()
 	}
-	t.track(file) // It fails only if the file has just been removed.
+	t.Track(file) // It fails only if the file has just been removed.
 }
 
-// sorted returns the files in the order of their tables.
-func (t *tracker) sorted() []*trackedFile {
-	var files []*trackedFile
-	for _, name := range slices.Sorted(maps.Keys(t.files)) {
-		files = append(files, t.files[name])
+// Sorted returns the files in the order of their tables.
+func (t *Tracker) Sorted() []*TrackedFile {
+	var files []*TrackedFile
+	for _, name := range slices.Sorted(maps.Keys(t.Files)) {
+		files = append(files, t.Files[name])
 	}
 	return files
 }
 
-// check updates IsEdited of all files, and the store. See Settings.Manages for isManaged.
-func (t *tracker) check(isManaged func(api.AdoptedFile) bool) error {
+// Check updates IsEdited of all files, and the store. It leaves out the files that isManaged reports, which the agent imports or writes.
+func (t *Tracker) Check(isManaged func(api.AdoptedFile) bool) error {
 	var errs []error
 	var originals []Original
-	for _, f := range t.sorted() {
+	for _, f := range t.Sorted() {
 		f.IsEdited = false
 		f.Permissions = f.CurrentPermissions()
 		if table := t.table(f.Table); table != nil && !f.IsRetired && !isManaged(f.AdoptedFile) {
@@ -150,7 +152,7 @@ func (t *tracker) check(isManaged func(api.AdoptedFile) bool) error {
 }
 
 // save stores the originals unless the store has them. After a failure, the next check tries again.
-func (t *tracker) save(originals []Original) error {
+func (t *Tracker) save(originals []Original) error {
 	if slices.Equal(originals, t.saved) {
 		return nil
 	}
@@ -162,9 +164,9 @@ func (t *tracker) save(originals []Original) error {
 }
 
 // checkFile sets IsEdited of a file that has an edit which its table lacks.
-func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
+func (t *Tracker) checkFile(f *TrackedFile, table *fsm.Table) error {
 	saveErr := t.saveBase(f, table)
-	current, err := stampOf(f.Path)
+	current, err := StampOf(f.Path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		f.WasRemoved = true
@@ -172,21 +174,21 @@ func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 		return saveErr
 	case err != nil:
 		return saveErr
-	case f.stamp == stamp{}:
-		f.stamp = current // The agent has never been able to see the file.
+	case f.Stamp == Stamp{}:
+		f.Stamp = current // The agent has never been able to see the file.
 	}
 
-	isNewVersion := current != f.stamp && current != f.editStamp
+	isNewVersion := current != f.Stamp && current != f.editStamp
 	if isNewVersion {
 		t.readEdit(f, current, table)
 		if f.edit.File != nil && f.isSameText(f.edit.File, current) {
 			f.restamp(f.edit.File.Digest().String())
 		}
 	}
-	if current == f.stamp {
+	if current == f.Stamp {
 		f.WasRemoved = false // The base itself may have been moved back.
 		if current != f.EmptiedStamp {
-			f.EmptiedStamp = stamp{}
+			f.EmptiedStamp = Stamp{}
 		}
 		saveErr = errors.Join(saveErr, t.detectRebuild(f))
 		saveErr = errors.Join(saveErr, t.saveTextBase(f))
@@ -218,7 +220,7 @@ func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 }
 
 // saveBase stores the entries of a new base. If they cannot be found, the base remains unknown.
-func (t *tracker) saveBase(f *trackedFile, table *fsm.Table) error {
+func (t *Tracker) saveBase(f *TrackedFile, table *fsm.Table) error {
 	if !f.isBaseUnsaved {
 		return nil
 	}
@@ -236,11 +238,11 @@ func (t *tracker) saveBase(f *trackedFile, table *fsm.Table) error {
 }
 
 // findBase returns the entries of the base, or nil if neither the table nor the file still has them.
-func (t *tracker) findBase(f *trackedFile, table *fsm.Table) *packed.Table {
+func (t *Tracker) findBase(f *TrackedFile, table *fsm.Table) *packed.Table {
 	if entries := table.Permanent(); f.matchesBase(entries) {
 		return entries
 	}
-	if entries, err := t.read(f.AdoptedFile); err == nil && f.matchesBase(entries) {
+	if entries, err := t.Read(f.AdoptedFile); err == nil && f.matchesBase(entries) {
 		return entries
 	}
 	return nil
@@ -252,8 +254,8 @@ func (o Original) matchesBase(entries *packed.Table) bool {
 
 // readEdit reads a new version of a file, and compares it with the table. A version that the agent cannot read counts as an edit too, because
 // root may be able to carry it over.
-func (t *tracker) readEdit(f *trackedFile, current stamp, table *fsm.Table) {
-	entries, _ := t.read(f.AdoptedFile)
+func (t *Tracker) readEdit(f *TrackedFile, current Stamp, table *fsm.Table) {
+	entries, _ := t.Read(f.AdoptedFile)
 	f.pendingEdit = pendingEdit{
 		editStamp: current,
 		edit:      t.store.EditOf(f.Original, entries),
@@ -261,8 +263,8 @@ func (t *tracker) readEdit(f *trackedFile, current stamp, table *fsm.Table) {
 	f.compareWith(table)
 
 	// An acknowledgement lasts as long as the file has no entries, however often a deployment writes it.
-	if entries != nil && f.EmptiedStamp != (stamp{}) {
-		f.EmptiedStamp = stamp{}
+	if entries != nil && f.EmptiedStamp != (Stamp{}) {
+		f.EmptiedStamp = Stamp{}
 		if f.edit.LeavesNoEntries(table.Type) {
 			f.EmptiedStamp = current
 		}
@@ -270,7 +272,7 @@ func (t *tracker) readEdit(f *trackedFile, current stamp, table *fsm.Table) {
 }
 
 // compareWith makes the trial merge. It stays empty if the file has the entries of its base, as after an edit of a comment.
-func (f *trackedFile) compareWith(table *fsm.Table) {
+func (f *TrackedFile) compareWith(table *fsm.Table) {
 	f.tableVersion = table.Version
 	if f.edit.File != nil && !f.matchesBase(f.edit.File) {
 		f.merge = f.edit.ApplyTo(table)
@@ -278,7 +280,7 @@ func (f *trackedFile) compareWith(table *fsm.Table) {
 }
 
 // hasNews reports whether the trial merge has found anything to tell the operator.
-func (f *trackedFile) hasNews() bool {
+func (f *TrackedFile) hasNews() bool {
 	if f.WasRemoved {
 		return len(f.merge.Added) > 0
 	}
@@ -286,29 +288,30 @@ func (f *trackedFile) hasNews() bool {
 }
 
 // restamp accepts the version that was read as unchanged, and keeps the base. digest is that of its entries, or empty if they are unknown.
-func (f *trackedFile) restamp(digest string) {
-	f.stamp = f.editStamp
+func (f *TrackedFile) restamp(digest string) {
+	f.Stamp = f.editStamp
 	f.TextDigest = digest
 	f.pendingEdit = pendingEdit{}
 }
 
 // rebase makes the edited version the base. digest is that of its entries, or empty if they are unknown.
-func (f *trackedFile) rebase(digest string) {
+func (f *TrackedFile) rebase(digest string) {
 	f.restamp(digest)
 	f.Digest = digest
 	f.WasRemoved = false
 	f.WasRebuilt = false
 	f.IsPartlyMerged = false
-	f.EmptiedStamp = stamp{}
+	f.EmptiedStamp = Stamp{}
 	f.isBaseUnsaved = true
 }
 
-func stampOf(path string) (stamp, error) {
+// StampOf returns the stamp that a file has now.
+func StampOf(path string) (Stamp, error) {
 	info, err := os.Stat(path)
 	if err != nil {
-		return stamp{}, err
+		return Stamp{}, err
 	}
-	return stamp{Size: info.Size(), Modified: info.ModTime().UnixNano()}, nil
+	return Stamp{Size: info.Size(), Modified: info.ModTime().UnixNano()}, nil
 }
 
 // ReadOriginal is like ReadEntries, but also reads a database without source text.
@@ -357,4 +360,9 @@ func openRegular(path string) (*os.File, error) {
 		return nil, errors.New("it is not a regular file")
 	}
 	return file, nil
+}
+
+// HasSourceText reports whether a type of table has its entries in a text file.
+func HasSourceText(tableType string) bool {
+	return dict.DatabaseSuffix(tableType) != "" || tableType == "texthash" || dict.IsPattern(tableType)
 }

@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 // This file decides when the agent reports an old difference, which is what the text of a table and its database disagreed on at the
 // migration (see olddifference.go).
@@ -17,10 +17,10 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// setDatabase tells the tracker which Postfix table, such as hash:/etc/postfix/virtual, a raft table has replaced. The tracker needs the type
+// SetDatabase tells the tracker which Postfix table, such as hash:/etc/postfix/virtual, a raft table has replaced. The tracker needs the type
 // to find the database. A type without a database, such as cidr, is ignored.
-func (t *tracker) setDatabase(raftTable string, original dict.Name) {
-	file := t.files[raftTable]
+func (t *Tracker) SetDatabase(raftTable string, original dict.Name) {
+	file := t.Files[raftTable]
 	hasDatabase := dict.DatabaseSuffix(original.Type) != ""
 	if file != nil && file.Path == original.Map && hasDatabase {
 		file.IndexedAs = original.String()
@@ -36,7 +36,7 @@ func (o Original) database() api.AdoptedFile {
 //
 // If the earlier entries are unknown, only another size proves a change. To take an edit for a copy is the safe mistake, because that only
 // delays the edit until the next postmap. The opposite mistake would delete the entries that only the database has.
-func (o Original) isSameText(entries *packed.Table, current stamp) bool {
+func (o Original) isSameText(entries *packed.Table, current Stamp) bool {
 	if o.TextDigest == "" {
 		return o.IndexedAs != "" && current.Size == o.Size
 	}
@@ -64,7 +64,7 @@ func (o Original) reportsOldDifference() bool {
 //	a file is unreadable           a rebuild if the text is newer than an earlier database
 //	the database equals the text   a rebuild
 //	otherwise                      no rebuild, as after "postmap -i"
-func (t *tracker) detectRebuild(file *trackedFile) error {
+func (t *Tracker) detectRebuild(file *TrackedFile) error {
 	previousStamp := file.DatabaseStamp
 	currentStamp, exists := stampOfDatabase(file.IndexedAs)
 	if !exists || currentStamp == previousStamp {
@@ -76,12 +76,12 @@ func (t *tracker) detectRebuild(file *trackedFile) error {
 	}
 
 	// If the agent may not read a file, this guess remains. "postraft adopt" runs as root, and compares the entries.
-	if previousStamp != (stamp{}) {
+	if previousStamp != (Stamp{}) {
 		file.WasRebuilt = file.reportsOldDifference() || previousStamp.Modified < file.Modified
 		file.IsPartlyMerged = false
 	}
 
-	textEntries, err := t.read(file.AdoptedFile)
+	textEntries, err := t.Read(file.AdoptedFile)
 	if err != nil {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (t *tracker) detectRebuild(file *trackedFile) error {
 		file.WasRebuilt = false
 		return nil
 	}
-	databaseEntries, err := t.read(file.database())
+	databaseEntries, err := t.Read(file.database())
 	if err != nil {
 		return nil
 	}
@@ -106,13 +106,13 @@ func (t *tracker) detectRebuild(file *trackedFile) error {
 
 // stampOfDatabase returns the stamp of a database. Postfix 3.11 can redirect the types hash and btree to lmdb or cdb, so the newest of the
 // possible files counts.
-func stampOfDatabase(name string) (newest stamp, exists bool) {
+func stampOfDatabase(name string) (newest Stamp, exists bool) {
 	database, isDatabase := dbfile.ParseName(name)
 	if !isDatabase {
-		return stamp{}, false
+		return Stamp{}, false
 	}
 	for _, databaseType := range []string{database.Type, "lmdb", "cdb"} {
-		candidate, err := stampOf(database.Map + dict.DatabaseSuffix(databaseType))
+		candidate, err := StampOf(database.Map + dict.DatabaseSuffix(databaseType))
 		if err == nil && candidate.Modified >= newest.Modified {
 			newest = candidate
 			exists = true

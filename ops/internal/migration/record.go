@@ -1,4 +1,4 @@
-package adopted
+package migration
 
 // A Record says what "postraft adopt" has changed in one Postfix instance, so that the migration can be checked, repaired and undone.
 // For example, suppose that it has changed main.cf like this:
@@ -16,7 +16,11 @@ package adopted
 //
 // recordfile.go has the format in which a record is stored.
 
-import "slices"
+import (
+	"maps"
+	"slices"
+	"strings"
+)
 
 // A Record describes the migration of one Postfix instance.
 type Record struct {
@@ -231,4 +235,20 @@ func (r *Record) MarkReverted() {
 	for i := range r.Replacements {
 		r.Replacements[i].IsUndone = true
 	}
+}
+
+// WatchedFor returns the raft table into which a file is imported, or "". If no recorded file has the same type and path, the path alone
+// decides, because the site may have moved from hash to lmdb since.
+func (r *Record) WatchedFor(file string) string {
+	_, path, _ := strings.Cut(file, ":")
+	var withOtherType string
+	for _, raftTable := range slices.Sorted(maps.Keys(r.WatchedFiles)) {
+		if r.WatchedFiles[raftTable] == file {
+			return raftTable
+		}
+		if strings.HasSuffix(r.WatchedFiles[raftTable], ":"+path) {
+			withOtherType = raftTable
+		}
+	}
+	return withOtherType
 }

@@ -1,4 +1,4 @@
-package adopted
+package migration
 
 // local(8) and virtual(8) refuse proxy:, so a migration overrides their list of tables in master.cf, with mirrors in place of the raft
 // tables. A table that is added to main.cf afterwards, as by a list manager, is missing from that override. smtpd(8) then accepts
@@ -25,7 +25,7 @@ func compareOverrides(record *Record, live Live) []Difference {
 func compareOverride(record *Record, live Live, transportParameter, listParameter string) []Difference {
 	service, _, _ := strings.Cut(live.Parameter(transportParameter), ":")
 	override := service + "/unix/" + listParameter
-	overridden := maincf.Names(live.value(override))
+	overridden := maincf.Names(live.Value(override))
 	isMirrored := map[string]bool{} // by raft:NAME
 	for target, raft := range record.Mirrors {
 		if overridden[target] {
@@ -35,7 +35,7 @@ func compareOverride(record *Record, live Live, transportParameter, listParamete
 
 	var differences []Difference
 	isDerived := false
-	for _, table := range maincf.TableWords(live.value(listParameter)) {
+	for _, table := range maincf.TableWords(live.Value(listParameter)) {
 		switch {
 		case isMirrored[table.Text]:
 			isDerived = true

@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 // People delete the original files of a migrated table, and packages put stubs in their place. "postraft adopt --leave" then writes the
 // entries again, and must not show them to more users than before. So the agent notes the permissions of the files at each check:
@@ -11,12 +11,10 @@ package adopted
 
 import (
 	"cmp"
-	"errors"
 	"io/fs"
 	"os"
 	"syscall"
 
-	"postraft/dict"
 	"postraft/ops/internal/acl"
 	"postraft/ops/internal/postfix/dbfile"
 )
@@ -72,12 +70,12 @@ func (p Permissions) HasMoreReadersThan(other Permissions) bool {
 // NotedPermissions are the permissions of one version of a file.
 type NotedPermissions struct {
 	Permissions
-	Version stamp `json:"version"`
+	Version Stamp `json:"version"`
 }
 
 // updated returns the new note for the file at path, according to the table at the top of this file.
 func (noted NotedPermissions) updated(path string) NotedPermissions {
-	version, err := stampOf(path)
+	version, err := StampOf(path)
 	current := PermissionsOf(path)
 	if err != nil || !current.IsKnown() {
 		return noted
@@ -100,22 +98,6 @@ func (o Original) CurrentPermissions() TablePermissions {
 	if o.Database == "" {
 		permissions.Text = permissions.Text.updated(o.Path)
 	}
-	permissions.Database = permissions.Database.updated(findDatabaseFile(cmp.Or(o.Database, o.IndexedAs)))
+	permissions.Database = permissions.Database.updated(dbfile.FindFile(cmp.Or(o.Database, o.IndexedAs)))
 	return permissions
-}
-
-// findDatabaseFile returns the file of a table such as hash:/etc/postfix/virtual, or "" if there is none. Postfix 3.11 can redirect the
-// types hash and btree to lmdb or cdb.
-func findDatabaseFile(table string) string {
-	name, isDatabase := dbfile.ParseName(table)
-	if !isDatabase {
-		return ""
-	}
-	for _, databaseType := range []string{name.Type, "lmdb", "cdb"} {
-		path := name.Map + dict.DatabaseSuffix(databaseType)
-		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
-			return path
-		}
-	}
-	return ""
 }

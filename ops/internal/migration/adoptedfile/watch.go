@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 // The agent can watch the original file of a table, and then imports each of its changes. This file relates an original to the setting
 // watch_file, which names either its text or its database:

@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 import (
 	"os"
@@ -15,7 +15,7 @@ import (
 // A trackedSite is one original file, its table, and their tracker.
 type trackedSite struct {
 	t         *testing.T
-	tracker   *tracker
+	tracker   *Tracker
 	path      string
 	table     *fsm.Table
 	version   uint64
@@ -32,7 +32,7 @@ func newTrackedSite(t *testing.T) *trackedSite {
 
 func (s *trackedSite) restart() {
 	var err error
-	s.tracker, err = openTracker(Store(filepath.Dir(s.path)), func(string) *fsm.Table { return s.table })
+	s.tracker, err = OpenTracker(Store(filepath.Dir(s.path)), func(string) *fsm.Table { return s.table })
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -53,12 +53,12 @@ func (s *trackedSite) setTable(entries string) {
 // wantWarning fails unless the finding about the file contains a text, or there is none and the text is empty. It returns the finding.
 func (s *trackedSite) wantWarning(when, want string) string {
 	s.t.Helper()
-	if err := s.tracker.check(func(api.AdoptedFile) bool { return s.isManaged }); err != nil {
+	if err := s.tracker.Check(func(api.AdoptedFile) bool { return s.isManaged }); err != nil {
 		s.t.Fatal(err)
 	}
 	got := ""
-	if f := s.tracker.files["t"]; f.IsEdited {
-		found := new(Monitor).editFinding(f, "")
+	if f := s.tracker.Files["t"]; f.IsEdited {
+		found := f.Report("postraft adopt --apply --repair")
 		got = found.Details + found.Advice
 	}
 	if (got == "") != (want == "") || !strings.Contains(got, want) {
@@ -71,7 +71,7 @@ func (s *trackedSite) wantWarning(when, want string) string {
 // it suggests watch_file only if that deletes nothing.
 func TestTracker(t *testing.T) {
 	s := newTrackedSite(t)
-	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.tracker.Discover("t", dict.Name{Type: "hash", Map: s.path})
 	s.wantWarning("at first", "")
 	s.write("# generated again\na: 1\n")
 	s.wantWarning("after a new comment", "")
@@ -105,7 +105,7 @@ func TestTracker_RecreatedFile(t *testing.T) {
 	s := newTrackedSite(t)
 	s.write("a: 1\nb: 1\nc: 1\n")
 	s.setTable("a=1 b=1 c=1")
-	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.tracker.Discover("t", dict.Name{Type: "hash", Map: s.path})
 	s.wantWarning("at first", "")
 	recreate := func(text string) {
 		if err := os.Remove(s.path); err != nil {
@@ -133,13 +133,13 @@ func TestTracker_EmptiedFile(t *testing.T) {
 	s := newTrackedSite(t)
 	s.write("a: 1\nb: 1\n")
 	s.setTable("a=1 b=1")
-	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.tracker.Discover("t", dict.Name{Type: "hash", Map: s.path})
 	s.wantWarning("at first", "")
 	s.setTable("a=1")
 
 	s.write("# unused\n")
 	s.wantWarning("without entries", "postraft delete")
-	if err := s.tracker.acknowledgeEmptied("t"); err != nil {
+	if err := s.tracker.AcknowledgeEmptied("t"); err != nil {
 		t.Fatal(err)
 	}
 	s.wantWarning("after the acknowledgement", "")
@@ -158,7 +158,7 @@ func TestTracker_EmptyStub(t *testing.T) {
 	s := newTrackedSite(t)
 	s.write("a: 1\nb: 1\n")
 	s.setTable("a=1 b=1")
-	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.tracker.Discover("t", dict.Name{Type: "hash", Map: s.path})
 	s.wantWarning("at first", "")
 	s.setTable("a=1")
 
@@ -175,7 +175,7 @@ func TestTracker_EmptyStub(t *testing.T) {
 // TestTracker_Database ensures that a changed database is reported until its table changes.
 func TestTracker_Database(t *testing.T) {
 	s := newTrackedSite(t)
-	if err := s.tracker.track(api.AdoptedFile{Table: "t", Path: s.path, Database: "hash:/lists"}); err != nil {
+	if err := s.tracker.Track(api.AdoptedFile{Table: "t", Path: s.path, Database: "hash:/lists"}); err != nil {
 		t.Fatal(err)
 	}
 	s.wantWarning("at first", "")
@@ -188,13 +188,13 @@ func TestTracker_Database(t *testing.T) {
 // TestTracker_RetriesStore ensures that a repair, which reads the store, learns of an edit that was noticed while writes failed.
 func TestTracker_RetriesStore(t *testing.T) {
 	s := newTrackedSite(t)
-	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.tracker.Discover("t", dict.Name{Type: "hash", Map: s.path})
 	s.wantWarning("at first", "")
 
 	store := s.tracker.store
 	s.tracker.store = Store(s.path) // This is no directory.
 	s.write("a: 1\nb: 2\n")
-	if err := s.tracker.check(func(api.AdoptedFile) bool { return false }); err == nil {
+	if err := s.tracker.Check(func(api.AdoptedFile) bool { return false }); err == nil {
 		t.Fatal("the failed write was not reported")
 	}
 
@@ -209,13 +209,13 @@ func TestTracker_RetriesStore(t *testing.T) {
 // TestTracker_UnreadableFile ensures that a file whose entries are unknown is reported, but not as different from its table.
 func TestTracker_UnreadableFile(t *testing.T) {
 	s := newTrackedSite(t)
-	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.tracker.Discover("t", dict.Name{Type: "hash", Map: s.path})
 	s.wantWarning("at first", "")
-	s.tracker.read = func(api.AdoptedFile) (*packed.Table, error) { return nil, os.ErrPermission }
+	s.tracker.Read = func(api.AdoptedFile) (*packed.Table, error) { return nil, os.ErrPermission }
 	s.write("# generated again\na: 1\n")
 	s.wantWarning("after a rewrite", "cannot read")
 
-	found := new(Monitor).editFinding(s.tracker.files["t"], "")
+	found := s.tracker.Files["t"].Report("postraft adopt --apply --repair")
 	if strings.Contains(found.Summary, "differs") || found.Impact != api.ImpactUnknown {
 		t.Errorf("the finding is %+v", found)
 	}

@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 import (
 	"os"
@@ -24,12 +24,12 @@ func TestStore_Versions(t *testing.T) {
 		Digest:     pairs("base=1").Digest().String(),
 		TextDigest: pairs("text=1").Digest().String(),
 	}
-	if err := s.tracker.track(file); err != nil {
+	if err := s.tracker.Track(file); err != nil {
 		t.Fatal(err)
 	}
 	s.wantWarning("after the migration", "")
-	original := s.tracker.files["t"].Original
-	if err := store.deleteObsoleteVersions(original); err != nil {
+	original := s.tracker.Files["t"].Original
+	if err := store.DeleteObsoleteVersions(original); err != nil {
 		t.Fatal(err)
 	}
 

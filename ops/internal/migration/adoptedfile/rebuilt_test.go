@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 // After a migration, the tracker warns about edits of a Postfix table that its raft table lacks. These tests cover a table whose files already
 // disagreed at the migration. They use three versions of its entries:
@@ -52,18 +52,18 @@ func newDatabaseSite(t *testing.T, writeFiles func(*databaseSite)) *databaseSite
 	s.setTable(strings.Join(entries, " "))
 	s.restart()
 	text := api.AdoptedFile{Table: "t", Path: s.path, Type: dict.TypeHash, Digest: imported.Digest().String()}
-	if err := s.tracker.track(text); err != nil {
+	if err := s.tracker.Track(text); err != nil {
 		t.Fatal(err)
 	}
-	s.tracker.setDatabase("t", dict.Name{Type: "hash", Map: s.path})
+	s.tracker.SetDatabase("t", dict.Name{Type: "hash", Map: s.path})
 	return s
 }
 
 // restart replaces the tracker, as a restart of the agent does.
 func (s *databaseSite) restart() {
 	s.trackedSite.restart()
-	s.tracker.setDatabase("t", dict.Name{Type: "hash", Map: s.path})
-	s.tracker.read = func(file api.AdoptedFile) (*packed.Table, error) {
+	s.tracker.SetDatabase("t", dict.Name{Type: "hash", Map: s.path})
+	s.tracker.Read = func(file api.AdoptedFile) (*packed.Table, error) {
 		s.reads++
 		if s.isPrivate {
 			return nil, os.ErrPermission
@@ -172,7 +172,7 @@ func TestTracker_DatabaseCopiedBack(t *testing.T) {
 func TestTracker_SavesTextBase(t *testing.T) {
 	s := newDatabaseSite(t, withOlderText)
 	s.wantWarning("after the migration", noWarning)
-	original := s.tracker.files["t"].Original
+	original := s.tracker.Files["t"].Original
 	textBasePath := s.tracker.store.path(versionName("t", original.TextDigest))
 	upgrade := func() {
 		if err := os.Remove(textBasePath); err != nil {
@@ -202,14 +202,14 @@ func TestTracker_PartlyMerged(t *testing.T) {
 		s.isPrivate = isPrivate
 		s.writeText("a 1\nc 3\nd 4\n")
 		s.setTable("a=1 b=2 c=3 d=4")
-		merged := s.tracker.files["t"].AdoptedFile
+		merged := s.tracker.Files["t"].AdoptedFile
 		merged.Digest = pairs("a=1 b=2 c=3 d=4").Digest().String()
 		merged.TextDigest = pairs("a=1 c=3 d=4").Digest().String()
 		merged.IsPartlyMerged = true
-		if err := s.tracker.track(merged); err != nil {
+		if err := s.tracker.Track(merged); err != nil {
 			t.Fatal(err)
 		}
-		s.tracker.setDatabase("t", dict.Name{Type: "hash", Map: s.path})
+		s.tracker.SetDatabase("t", dict.Name{Type: "hash", Map: s.path})
 		s.wantWarning("after the merge", want)
 		s.restart()
 		s.postmap()

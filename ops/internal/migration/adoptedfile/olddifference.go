@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 // A migration imports the database of a table, such as virtual.db, because Postfix has used that. Edits are read from the text, such as
 // /etc/postfix/virtual. What the two disagreed on at the migration is the old difference. Nobody can tell which side of it is right:
@@ -32,13 +32,13 @@ func (o Original) HasOldDifference() bool {
 
 // HasBaseStamp reports whether the file still has the size and the modification time that it had when its base was made.
 func (o Original) HasBaseStamp() bool {
-	current, err := stampOf(o.Path)
-	return err == nil && current == o.stamp
+	current, err := StampOf(o.Path)
+	return err == nil && current == o.Stamp
 }
 
 // HasBaseSize is like HasBaseStamp, but ignores the modification time.
 func (o Original) HasBaseSize() bool {
-	current, err := stampOf(o.Path)
+	current, err := StampOf(o.Path)
 	return err == nil && current.Size == o.Size
 }
 
@@ -77,11 +77,11 @@ func (e Edit) Since(textBase *packed.Table) Edit {
 
 // saveTextBase saves the text base of a file with an old difference, unless "postraft adopt" has done so. Earlier releases have not. The
 // caller has checked that the file has its base stamp.
-func (t *tracker) saveTextBase(file *trackedFile) error {
+func (t *Tracker) saveTextBase(file *TrackedFile) error {
 	if !file.HasOldDifference() || t.store.hasVersion(file.Table, file.TextDigest) {
 		return nil
 	}
-	entries, err := t.read(file.AdoptedFile)
+	entries, err := t.Read(file.AdoptedFile)
 	if err != nil || entries.Digest().String() != file.TextDigest {
 		return nil // An edit of this file will need --repair.
 	}

@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 import (
 	"io/fs"
@@ -34,7 +34,7 @@ func TestTracker_Permissions(t *testing.T) {
 				}
 			}
 			store := Store(t.TempDir())
-			tracker, err := openTracker(store, func(string) *fsm.Table { return nil })
+			tracker, err := OpenTracker(store, func(string) *fsm.Table { return nil })
 			must(err)
 			file := api.AdoptedFile{Table: "passwords", Path: filepath.Join(t.TempDir(), "passwords"), Type: dict.TypeHash}
 			for _, path := range []string{file.Path, file.Path + ".db"} {
@@ -42,9 +42,9 @@ func TestTracker_Permissions(t *testing.T) {
 				must(os.Chmod(path, test.before))
 			}
 			check := func() {
-				must(tracker.track(file)) // A repair tracks the file again.
-				tracker.setDatabase(file.Table, dict.Name{Type: "hash", Map: file.Path})
-				must(tracker.check(func(api.AdoptedFile) bool { return false }))
+				must(tracker.Track(file)) // A repair tracks the file again.
+				tracker.SetDatabase(file.Table, dict.Name{Type: "hash", Map: file.Path})
+				must(tracker.Check(func(api.AdoptedFile) bool { return false }))
 			}
 			check()
 
@@ -58,7 +58,7 @@ func TestTracker_Permissions(t *testing.T) {
 					must(os.Chmod(path, test.after))
 				}
 			}
-			must(tracker.check(func(api.AdoptedFile) bool { return false }))
+			must(tracker.Check(func(api.AdoptedFile) bool { return false }))
 			if test.after != 0 {
 				check()
 			}

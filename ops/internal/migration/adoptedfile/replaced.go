@@ -1,4 +1,4 @@
-package adopted
+package adoptedfile
 
 // This file tells an edited file from one that has been replaced. The file system cannot, because editors replace files too, so the
 // content decides. A wrong guess is safe in one direction only: entries that are kept can still be deleted by hand.
