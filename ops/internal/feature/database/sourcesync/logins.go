@@ -66,6 +66,8 @@ func (c *Coordinator) LastRefusal(table string) time.Time {
 }
 
 // HasRefused reports whether RefusedNodes returns any node.
+//
+// Deprecated: Use [Coordinator.RefusedNodes].
 func (c *Coordinator) HasRefused(table, login string) bool {
 	return len(c.RefusedNodes(table, login)) > 0
 }

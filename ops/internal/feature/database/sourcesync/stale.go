@@ -59,6 +59,8 @@ func withTransient(stale []api.StaleTable, table, reason string) []api.StaleTabl
 }
 
 // IsSynchronized reports whether some node has a source or a watched file for a table. It does not block.
+//
+// Deprecated: Use [Syncer.Registered].
 func (s *Syncer) IsSynchronized(table string) bool {
 	c := s.coordinator.Load()
 	if c == nil {
