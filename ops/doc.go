@@ -1,25 +1,26 @@
 // Package ops is the root of everything that an agent does with a cluster: it serves the HTTP API, checks and commits changes, migrates
-// relays, and synchronizes tables from their sources.
+// relays, and synchronizes tables from their sources. Other programs need only the packages client and api.
 //
-// Other programs need two of the packages below this one:
+// These are the folders in ops and ops/internal. Each imports only those that are listed before it:
 //
-//	client      the client of the HTTP API
-//	api         its requests, replies, errors and warnings
-//
-// Every agent uses these:
-//
-//	agent       the long-running process, which starts and connects all parts
-//	tables      the operations on the replicated tables
-//	keyring     reads and rotates the cluster secret
-//	internal    the write path (service), the HTTP servers (server), and the features, such as the console (feature)
-//
-// A site can do without the others:
-//
-//	adopt       migrates a Postfix instance to raft tables, and back
-//	check       finds mistakes in tables
-//	route       predicts what Postfix does with a message
-//	filewatch   imports a file whenever it changes
-//	sourcesync  synchronizes tables from SQL, LDAP, commands and other clusters
+//	acl, board, cachesettings         small helpers that import nothing else of ops
+//	changeset, hold, threeway         comparing and merging the versions of a table
+//	hostmemory, lastexit, loginpause  facts about this host and its agent
+//	tables                            the operations on the replicated tables
+//	api, opstest                      the types of the HTTP API; fixtures for tests
+//	fsutil, task, filestate           files and background jobs
+//	keyring, autosave                 the cluster secret; automatic snapshots
+//	postfix                           main.cf, master.cf, and what each parameter means
+//	route, access                     what Postfix does with a message; who may do what
+//	relays                            the Postfix instances of this host and of the site
+//	migration                         the record of a migration, and its original files
+//	check, client                     mistakes in tables; the client of the HTTP API
+//	service                           the core: rights, writes, reads, members and snapshots
+//	server                            the HTTP servers
+//	feature                           what is built on the core
+//	agent                             the process that starts and connects all parts
+//	adopt                             migrates a Postfix instance to raft tables, and back
+//	sourcesync, filewatch, watch      the previous names of internal packages
 //
 // The directory docs contains the manual, and dist the files that the packages install.
 //

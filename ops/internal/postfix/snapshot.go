@@ -1,4 +1,4 @@
-// Package postfix is the one reader of a Postfix instance's configuration, and the lowest layer of ops.
+// Package postfix is the one reader of a Postfix instance's configuration.
 //
 // A Snapshot is main.cf and master.cf at one moment, parsed and expanded. Everything that postraft concludes about an instance is a
 // function of one. It needs neither root nor Postfix; see Release. A Reading follows the files over time, and keeps the last good
