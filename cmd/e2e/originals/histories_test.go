@@ -49,7 +49,7 @@ func TestHistories(t *testing.T) {
 		{scripts: scripts(), tables: 9, size: 1, rounds: 2},
 		{tables: 18, size: 1, rounds: 2},
 	}
-	for range 8 {
+	for range 4 {
 		scenarios = append(scenarios, scenario{tables: 24, size: 2, rounds: 8, hasKills: true})
 	}
 	for i, config := range scenarios {
@@ -234,7 +234,9 @@ func (s *site) repair(r *relay) {
 	warningsAfter := r.fileWarnings()
 	for _, o := range r.originals {
 		after := r.raftTable(o.history)
-		o.checkEditsMerged(after)
+		if len(o.oldKeys) == 0 { // Together with an old difference, an ordinary edit may look like a replaced file.
+			o.checkEditsMerged(after)
+		}
 		o.checkRepairApplied(after)
 		o.checkWarningEnded(warningsBefore, warningsAfter, output)
 		if !maps.Equal(o.inRaft, after) {

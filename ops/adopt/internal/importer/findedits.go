@@ -152,8 +152,9 @@ func (o *OriginalEdits) addChangesSince(textBase *packed.Table, edit fileEdit, t
 		return
 	}
 
-	text := edit.File
-	edit.Edit = edit.Since(textBase)
+	whole := edit.Edit
+	text := whole.File
+	edit.Edit = whole.Since(textBase)
 	oldDifference := adoptedfile.Edit{Base: edit.File, File: text}.ApplyTo(table)
 	oldKeys := slices.Concat(oldDifference.Added, oldDifference.Changed, oldDifference.Deleted, oldDifference.Conflicts, oldDifference.Spared)
 	if len(oldKeys) > 0 {
@@ -163,10 +164,9 @@ func (o *OriginalEdits) addChangesSince(textBase *packed.Table, edit fileEdit, t
 	if len(oldKeys) > 0 && textBase.Digest() == text.Digest() {
 		return // The text has no change of its own.
 	}
-	edit.nextRecord = baseRecord{file: edit.original, base: edit.File, text: text, isPartlyMerged: true}
-	if len(oldKeys) == 0 {
-		// The table has got the old difference by other means, so the whole text counts as imported.
-		edit.nextRecord = mergedRecord(edit.original, text)
+	// The whole text counts as imported if the table has got the old difference by other means, or if a repair could not apply any of it.
+	if nextBase := whole.BaseAfter(edit.Edit); len(oldKeys) > 0 && nextBase.Digest() != text.Digest() {
+		edit.nextRecord = baseRecord{file: edit.original, base: nextBase, text: text, isPartlyMerged: true}
 	}
 	o.addEdit(edit, table)
 }

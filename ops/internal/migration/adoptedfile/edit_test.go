@@ -97,6 +97,23 @@ func TestEdit_Since(t *testing.T) {
 	}
 }
 
+// TestEdit_BaseAfter ensures that the next base keeps an old difference, but that a stub leaves nothing for a repair to delete or change.
+func TestEdit_BaseAfter(t *testing.T) {
+	const (
+		base     = "a=1 b=1 c=1 old=new x=1"
+		textBase = "a=1 b=1 c=1 old=old forgotten=1"
+	)
+	for text, want := range map[string]string{
+		textBase + " d=1":         base + " d=1",
+		"d=1 old=old forgotten=1": "d=1 old=old",
+	} {
+		whole := Edit{Base: pairs(base), File: pairs(text)}
+		if got := whole.BaseAfter(whole.Since(pairs(textBase))); got.Digest() != pairs(want).Digest() {
+			t.Errorf("after the text %q, the base has the values %q, want %q", text, linesOf(got), want)
+		}
+	}
+}
+
 // TestEdit_ReplacedRules ensures that a pattern table keeps its rules if the file has lost most of them, but not if it has changed them.
 func TestEdit_ReplacedRules(t *testing.T) {
 	const base = "# ours\n/a/ OK\n/b/ OK\n/c/ OK\n"

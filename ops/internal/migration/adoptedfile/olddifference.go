@@ -56,8 +56,8 @@ func (s Store) TextBase(o Original) *packed.Table {
 	return s.version(o.Table, o.TextDigest)
 }
 
-// Since returns the part of an edit that was made since the text base. The File of the result is the base with only those changes, so it
-// is the next base. The edit must have a base, and must not be that of a pattern table, which has no database.
+// Since returns the part of an edit that was made since the text base. The File of the result is the base with only those changes. The
+// edit must have a base, and must not be that of a pattern table, which has no database.
 func (e Edit) Since(textBase *packed.Table) Edit {
 	changed := e.Base.Edit()
 	for change := range fsm.Diff(textBase, e.File) {
@@ -73,6 +73,22 @@ func (e Edit) Since(textBase *packed.Table) Edit {
 		File:          changed.Table(),
 		IsReplacement: e.IsReplacement || ofText.replacesBase(dict.TypeHash),
 	}
+}
+
+// BaseAfter returns the next base once a result of Since has been merged. It differs from the text in what a repair may still apply.
+func (e Edit) BaseAfter(merged Edit) *packed.Table {
+	if !merged.IsReplacement && !e.replacesBase(dict.TypeHash) {
+		return merged.File
+	}
+
+	// A replaced text may only add entries. Its other differences are dropped, or a repair would later take them for an ordinary edit.
+	base := e.File.Edit()
+	for change := range fsm.Diff(merged.File, e.File) {
+		if change.Old == nil {
+			base.Delete(change.Key)
+		}
+	}
+	return base.Table()
 }
 
 // saveTextBase saves the text base of a file with an old difference, unless "postraft adopt" has done so. Earlier releases have not. The
