@@ -57,8 +57,8 @@ func choosePermissions(facts permissionFacts) filePair {
 	hasText := facts.present.text.IsKnown()
 	hasDatabase := facts.present.database.IsKnown()
 	mayBeStub := hasDatabase && facts.isTextOutdated
-	hasReplacedBareDatabase := !hasDatabase && !facts.noted.text.IsKnown() // The agent notes no text for a bare database.
-	if hasDatabase && !hasText || mayBeStub || hasReplacedBareDatabase {
+	wasBare := facts.noted.database.IsKnown() && !facts.noted.text.IsKnown() // The agent notes no text for a bare database.
+	if hasDatabase && !hasText || mayBeStub || wasBare {
 		chosen.text = privateIfOtherIs(chosen.text, database)
 	}
 	if hasText && !hasDatabase {
