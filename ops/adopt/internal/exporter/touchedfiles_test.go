@@ -138,15 +138,15 @@ func TestExport_DeletedBareDatabase(t *testing.T) {
 func TestExport_StubForBareDatabase(t *testing.T) {
 	t.Parallel()
 	table := newMigratedTable(t, "virtual_alias_maps", 0o600)
-	table.original = adopted.Original{AdoptedFile: api.AdoptedFile{Table: "t", Path: table.database, Database: "hash:" + table.text}}
+	table.original = adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "t", Path: table.database, Database: "hash:" + table.text}}
 	table.original.Permissions = table.original.CurrentPermissions()
 	table.remove(table.database)
 	table.replaceTextByStub()
 
 	table.export(agentWithAnn(t), nil)
 
-	adopttest.WantEqual(t, "the mode of the text", adopted.PermissionsOf(table.text).Mode, 0o600)
-	adopttest.WantEqual(t, "the mode of the database", adopted.PermissionsOf(table.database).Mode, 0o600)
+	adopttest.WantEqual(t, "the mode of the text", adoptedfile.PermissionsOf(table.text).Mode, 0o600)
+	adopttest.WantEqual(t, "the mode of the database", adoptedfile.PermissionsOf(table.database).Mode, 0o600)
 }
 
 // TestExport_Modes ensures that both files end with the right mode, whichever of them has survived.
