@@ -290,8 +290,9 @@ func TestBubbles_ThroughTestkit(t *testing.T) {
 
 // TestFileWriters_OnlyOne ensures that no package besides safefile publishes a file under a new name, as an atomic writer must.
 func TestFileWriters_OnlyOne(t *testing.T) {
-	// These move an existing file aside or a socket into place, and write none.
-	movers := []string{"cluster/store/dir.go", "cluster/internal/disk/setaside.go", "cmd/internal/setup/switch.go", "ops/internal/fsutil/socket.go"}
+	// These move a complete file or a socket, and write nothing under a temporary name.
+	movers := []string{"cluster/store/dir.go", "cluster/internal/disk/setaside.go", "cmd/internal/setup/switch.go", "ops/internal/fsutil/socket.go",
+		"ops/internal/migration/adoptedfile/versions.go"}
 	for _, file := range parseSources(t, "cmd/internal/cli", "cmd/internal/setup", "cmd/postraft", "cmd/postraft-proxymap",
 		"cluster", "fsm", "proxy", "dict", "ops") {
 		if file.isTest || file.pkg == "postraft/dict/safefile" || slices.Contains(movers, file.path) {
