@@ -46,7 +46,7 @@ func (c *Checker) auditSNITable(table mta.SNITable) {
 	problem := api.Problem{
 		Kind:  api.StaleDatabase,
 		Table: table.Name.String(),
-		File:  table.Name.Map,
+		File:  table.Source,
 		Hint:  fmt.Sprintf("run %q", table.Command()),
 	}
 	state, err := table.State(c.Ctx)

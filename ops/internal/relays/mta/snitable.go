@@ -29,14 +29,15 @@ import (
 
 // An SNITable is a database in tls_server_sni_maps.
 type SNITable struct {
-	Name     dict.Name // its Map is the path of the text
+	Name     dict.Name // such as hash:/etc/postfix/sni
+	Source   string    // the path of the text
 	Compiled string    // the path that Postfix opens
 
 	configDir string
 }
 
-// SNITables returns the databases in which the SMTP servers of an instance look up their certificates. It needs a configuration of
-// this host, because a profile lacks the parameter.
+// SNITables returns the databases in which the SMTP servers of an instance look up their certificates. The instance must be on this
+// host, because other nodes do not publish tls_server_sni_maps.
 func SNITables(config *conf.Config) []SNITable {
 	var tables []SNITable
 	for _, service := range config.UsedServices() {
@@ -47,6 +48,7 @@ func SNITables(config *conf.Config) []SNITable {
 			name, isDatabase := dbfile.ParseName(dict.TrimProxy(conf.TrimDebug(word)))
 			table := SNITable{
 				Name:      name,
+				Source:    name.Map,
 				Compiled:  dbfile.FileOf(name.String()),
 				configDir: config.Dir(),
 			}
@@ -77,11 +79,16 @@ func (t SNITable) Command() string {
 	return "postmap -F " + t.Name.String()
 }
 
-// State compares the database with its text, and with the files that the text names. It is never Touched.
+// State compares the database with its text, and with the files that the text names:
 //
-// Usually only root can read the private keys. So a comparison that fails is an error only if a file is newer than the database.
+//	NeverCompiled   only the text exists
+//	Outdated        "postmap -F" would change the database
+//	an error        a file is newer than the database, but the comparison has failed
+//	Current         nothing suggests that postmap was forgotten
+//
+// A failed comparison alone is no error, because usually only root can read the private keys.
 func (t SNITable) State(ctx context.Context) (DatabaseState, error) {
-	if !exists(t.Name.Map) {
+	if !exists(t.Source) {
 		return Current, nil
 	}
 	if isMissing(t.Compiled) {
@@ -114,7 +121,7 @@ func (t SNITable) hasSameChains(ctx context.Context) (bool, error) {
 		}
 	}
 	// Unless the text has been edited since, an additional host was added on purpose, with "postmap -i".
-	hasRemovedHost := len(actual) > len(wanted) && t.isNewer(t.Name.Map)
+	hasRemovedHost := len(actual) > len(wanted) && t.isNewer(t.Source)
 	return !hasRemovedHost, nil
 }
 
@@ -126,7 +133,7 @@ func (t SNITable) hasNewerInput() bool {
 			return true
 		}
 	}
-	return t.isNewer(t.Name.Map)
+	return t.isNewer(t.Source)
 }
 
 // isNewer reports whether a file is known to be newer than the database.
@@ -141,7 +148,7 @@ func (t SNITable) isNewer(path string) bool {
 
 // readText returns the files that the text lists for each host name.
 func (t SNITable) readText() (map[string][]string, error) {
-	text, err := os.ReadFile(t.Name.Map)
+	text, err := os.ReadFile(t.Source)
 	if err != nil {
 		return nil, err
 	}
