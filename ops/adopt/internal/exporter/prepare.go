@@ -49,14 +49,24 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 	entries := raftTable.Permanent()
 	if e.isBackInUse(t) || e.revert.IsWatchedHere(t.RaftTable) {
 		entries = e.mergeFileEdits(ctx, t, raftTable)
-	} else if e.trackedOriginal(t).IsEdited {
-		t.AddNote("its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair")
+	} else if original := e.trackedOriginal(t); original.IsEdited {
+		t.AddNote(describeUnmergedEdit(original))
 	}
 	e.contents[t] = newContents(t.RaftTable, raftTable, entries)
 	if note := e.contents[t].describeOmittedEntries(); note != "" {
 		t.AddNote(note)
 	}
 	return nil
+}
+
+// describeUnmergedEdit says what becomes of an edit that the raft table lacks. A repair would also apply an old difference on all relays, so
+// the advice then has a condition.
+func describeUnmergedEdit(original adoptedfile.Original) string {
+	if original.HasOldDifference() {
+		return "its text already differed from its database at the migration, and stays only in a backup; " +
+			"if the text is right, first run --apply --repair"
+	}
+	return "its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair"
 }
 
 // isBackInUse reports whether main.cf or master.cf already names an original table again, in place of its raft table.

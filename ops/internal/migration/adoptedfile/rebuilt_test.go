@@ -135,6 +135,21 @@ func TestTracker_ForgottenPostmap(t *testing.T) {
 	s.wantWarning("after a later edit", "edited after the migration, and postmap does not update the table (1 added")
 }
 
+// TestTracker_AdviceOnOlderText ensures that no warning advises, without a condition, to apply a text that would delete "b".
+func TestTracker_AdviceOnOlderText(t *testing.T) {
+	s := newDatabaseSite(t, withOlderText)
+	s.wantWarning("after the migration", noWarning)
+	s.postmap()
+	if got := s.wantWarning("after postmap", "if the text is right"); strings.Contains(got, "watch_file") {
+		t.Errorf("the advice would delete an entry: %s", got)
+	}
+
+	s.isPrivate = true
+	s.writeText("a 1\nc 3\nd 4\n")
+	s.wantWarning("after an edit that the agent cannot read", "already differed from its database")
+	s.wantWarning("after an edit that the agent cannot read", "if the text is right")
+}
+
 // TestTracker_PostmapBeforeFirstCheck ensures that a rebuild is detected even if the tracker never saw the old database, as after an upgrade.
 func TestTracker_PostmapBeforeFirstCheck(t *testing.T) {
 	s := newDatabaseSite(t, withNewerText)

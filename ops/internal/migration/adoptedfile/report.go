@@ -39,13 +39,16 @@ func (f *TrackedFile) Report(repair string) Report {
 	}
 	details := fmt.Sprintf("%s, and %s does not update the table (%s)", event, builder, f.merge.Counts())
 	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`, repair)
+	if f.HasOldDifference() {
+		advice = adviceOnOldDifference(repair)
+	}
 
 	switch {
 	case f.Type == dict.TypeAliases && len(f.merge.LocalTargets()) > 0:
 		details += "; a new alias " + localtarget.Consequence
 		advice = "move such aliases to a file that is not migrated, and add that to alias_maps; then, " + advice
-	case f.merge.Entries.Digest() == f.edit.File.Digest():
-		// A watched file replaces the whole table, which loses nothing only while nobody else has changed that.
+	case f.merge.Entries.Digest() == f.edit.File.Digest() && !f.HasOldDifference():
+		// A watched file replaces the whole table. That is safe only if the file is up to date, and nobody else has changed the table.
 		advice += "; to let the file replace the table whenever it changes, reload the agent with this in postraft.cf: watch_file = " +
 			WatchSetting(f.AdoptedFile)
 	}
@@ -60,13 +63,23 @@ func (f *TrackedFile) Report(repair string) Report {
 // reportUnreadable describes an original file that has a new size or modification time, and whose entries are unknown. They may well
 // equal those of the table.
 func (f *TrackedFile) reportUnreadable(repair string) Report {
-	return Report{
+	report := Report{
 		Summary: fmt.Sprintf("the adopted file %s was rewritten, and the agent cannot compare it with table %s", f.Path, f.Table),
 		Details: "the agent cannot read its entries; if they have changed since the migration, Postfix does not see that",
 		Advice: fmt.Sprintf(`to compare it and merge any changes into the table, run "%s" on that relay; if the file is obsolete, rename it`,
 			repair),
 		Impact: api.ImpactUnknown,
 	}
+	if f.HasOldDifference() {
+		report.Details = "the agent cannot read its entries, but it already differed from its database at the migration"
+		report.Advice = adviceOnOldDifference(repair)
+	}
+	return report
+}
+
+// adviceOnOldDifference leaves the choice to the operator. The text may be years old, and a repair would then delete valid entries.
+func adviceOnOldDifference(repair string) string {
+	return fmt.Sprintf(`if the text is right, run "%s" on that relay, and review the keys; if the table is right, rename the file`, repair)
 }
 
 // reportEmptied describes an original file that has lost all its entries. No merge applies that, so the advice names "postraft delete".
