@@ -3,6 +3,7 @@ package pgsql
 import (
 	"errors"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,6 +19,9 @@ const (
 	invalidAuthorizationClass = "28"
 	insufficientPrivilege     = "42501"
 )
+
+// databasePath matches the directory of a database, such as base/16384, which is the same in every translation of a message.
+var databasePath = regexp.MustCompile(`\b(base|pg_tblspc)/[0-9]+`)
 
 // stateOf returns the SQLSTATE with which a server has answered, or "" if the error is no answer.
 func stateOf(err error) string {
@@ -53,11 +57,14 @@ func isFileAccessError(err error) bool {
 	if !ok {
 		return false
 	}
+	if answer.Routine == "InitPostgres" {
+		// This function also refuses a role that is no superuser, as during a binary upgrade. Only its error about a file has a path.
+		return databasePath.MatchString(answer.Message)
+	}
 	storageFiles := []string{"md.c", "fd.c", "buffile.c", "relmapper.c", "slru.c", "xlog.c", "dsm_impl.c"}
 
-	// The source files of these functions also check privileges. For example, InitPostgres opens the directory of the database, whereas
-	// CheckMyDatabase, which is beside it, checks the privilege CONNECT.
-	storageFunctions := []string{"InitPostgres", "ValidatePgVersion", "internal_load_library"}
+	// The source files of these functions also check privileges.
+	storageFunctions := []string{"ValidatePgVersion", "internal_load_library"}
 	return slices.Contains(storageFiles, answer.File) || slices.Contains(storageFunctions, answer.Routine)
 }
 

@@ -19,6 +19,7 @@ type failingLogin struct {
 	code         string
 	file         string // the source file of the server that raises the error
 	routine      string // the function in that file
+	message      string
 	asksPassword bool
 	asksProof    bool
 	confirmsIt   bool
@@ -42,7 +43,7 @@ func (l failingLogin) serve(client net.Conn) {
 	if l.confirmsIt {
 		backend.Send(&pgproto3.AuthenticationOk{})
 	}
-	backend.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: l.code, File: l.file, Routine: l.routine})
+	backend.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: l.code, File: l.file, Routine: l.routine, Message: l.message})
 	backend.Flush()
 }
 
@@ -63,6 +64,11 @@ func askProof(backend *pgproto3.Backend) {
 	backend.Receive()
 }
 
+// failingStart returns a login that fails in the function InitPostgres, which uses one code for files and for privileges.
+func failingStart(message string) failingLogin {
+	return failingLogin{code: "42501", file: "postinit.c", routine: "InitPostgres", message: message}
+}
+
 // TestOpen_Refusals ensures that only a failure which needs a correction is a refusal, although PgBouncer uses one code for all, and
 // PostgreSQL uses one for missing privileges and for files that it cannot open.
 func TestOpen_Refusals(t *testing.T) {
@@ -79,13 +85,16 @@ func TestOpen_Refusals(t *testing.T) {
 		"a pooler has no server":        {login: failingLogin{code: "08P01", asksPassword: true, confirmsIt: true}},
 		"the server is starting":        {login: failingLogin{code: "57P03"}},
 
-		"CONNECT is revoked":          {login: failingLogin{code: "42501", file: "postinit.c", routine: "CheckMyDatabase"}, want: true},
-		"a parameter may not be set":  {login: failingLogin{code: "42501", file: "guc.c", routine: "set_config_option_ext"}, want: true},
-		"a role may not be assumed":   {login: failingLogin{code: "42501", file: "miscinit.c", routine: "SetSessionAuthorization"}, want: true},
-		"the disk is read-only":       {login: failingLogin{code: "42501", file: "md.c", routine: "mdopenfork"}},
-		"a file map is unreadable":    {login: failingLogin{code: "42501", file: "relmapper.c", routine: "load_relmap_file"}},
-		"PG_VERSION is unreadable":    {login: failingLogin{code: "42501", file: "miscinit.c", routine: "ValidatePgVersion"}},
-		"a directory is inaccessible": {login: failingLogin{code: "42501", file: "postinit.c", routine: "InitPostgres"}},
+		"CONNECT is revoked":         {login: failingLogin{code: "42501", file: "postinit.c", routine: "CheckMyDatabase"}, want: true},
+		"a parameter may not be set": {login: failingLogin{code: "42501", file: "guc.c", routine: "set_config_option_ext"}, want: true},
+		"a role may not be assumed":  {login: failingLogin{code: "42501", file: "miscinit.c", routine: "SetSessionAuthorization"}, want: true},
+		"the disk is read-only":      {login: failingLogin{code: "42501", file: "md.c", routine: "mdopenfork"}},
+		"a file map is unreadable":   {login: failingLogin{code: "42501", file: "relmapper.c", routine: "load_relmap_file"}},
+		"PG_VERSION is unreadable":   {login: failingLogin{code: "42501", file: "miscinit.c", routine: "ValidatePgVersion"}},
+
+		"a directory is inaccessible":  {login: failingStart(`konnte nicht auf Verzeichnis »base/16384« zugreifen: Keine Berechtigung`)},
+		"a tablespace is inaccessible": {login: failingStart(`could not access directory "pg_tblspc/16390/PG_15_202209061/16384"`)},
+		"only a superuser may connect": {login: failingStart("must be superuser to connect in binary upgrade mode"), want: true},
 	}
 	for name, test := range tests {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
