@@ -10,8 +10,8 @@ import (
 )
 
 // CacheWriteDeadline is the write deadline of a table with max-entries or expire-after that has no write-deadline, and of a
-// table that verify(8) or postscreen(8) has created. It is short because a daemon does nothing else while it waits for a write to
-// its cache.
+// cache that a daemon such as verify(8) or smtp(8) has created. It is short because the daemon does nothing else while it waits for
+// a write.
 const CacheWriteDeadline = 100 * time.Millisecond
 
 // Limits of Settings. All nodes must use the same ones, so a change needs a new level of commands (fsm.Level).

@@ -90,6 +90,7 @@ func (f *features) extendProxy(proxyConfig *proxy.Config) {
 	proxyConfig.Misses = f.staleness
 	proxyConfig.Catalog = f.databases.Fallbacks()
 	proxyConfig.Mailboxes = f.mirrors
+	proxyConfig.Tables = f.caches
 	proxyConfig.Caches = f.caches.Buffer()
 	proxyConfig.CachePeers = f.caches
 }

@@ -172,7 +172,7 @@ func (t *Table) write(ctx context.Context, op fsm.Op) (fsm.OpStatus, error) {
 }
 
 // Create creates an empty hash table for a client of proxywrite, unless the table exists. The table has no settings, because the client
-// may be postmap(1), whose entries must stay and whose writes may wait. verify(8) and postscreen(8) get their tables from package caches.
+// may be postmap(1), whose entries must stay and whose writes may wait. Package caches creates the tables of Postfix's daemons.
 func (t *Table) Create(ctx context.Context) error {
 	create := &fsm.Create{Table: t.name, Type: dict.TypeHash}
 	if _, err := t.node.log().ApplyIf(ctx, t.way, nil, create); err != nil {

@@ -7,6 +7,7 @@
 //	forwarder.go   sends the buffered writes to the leader
 //	deletions.go   removes the keys that an operator deletes
 //	peers.go       asks the other relays to remove them too
+//	unbuffered.go  gives the caches of other daemons, such as smtp(8), a short write deadline
 package caches
 
 import (

@@ -67,12 +67,16 @@ func (r *relay) answer(ctx context.Context, from string, question []byte) ([]byt
 	return feature.Answer(ctx, from, question)
 }
 
-// useOf knows that Postfix looks up the table "aliases", and nothing about other tables.
+// useOf knows that Postfix looks up the table "aliases" and keeps a cache in "sasl", and nothing about other tables.
 func useOf(_ context.Context, table string) tables.TableUse {
-	if table == "aliases" {
+	switch table {
+	case "aliases":
 		return tables.MailUse
+	case "sasl":
+		return tables.CacheUse
+	default:
+		return tables.UnknownUse
 	}
-	return tables.UnknownUse
 }
 
 func (r *relay) startFeature() {
