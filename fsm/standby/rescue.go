@@ -6,7 +6,7 @@ package standby
 //
 //   - The API tokens stay out, because an old version would revive revoked ones.
 //   - A cache that Postfix has created stays out, because Postfix creates and fills it again.
-//   - Any other table is added, such as a block list with expire-after, or one that postmap(1) has created. That includes a cache which
+//   - Any other table is added, such as a block list with expire-after, or one with a cache's write deadline. That includes a cache which
 //     "postraft adopt" has created. Its old entries are harmless, because Postfix stores their times in them.
 
 import (

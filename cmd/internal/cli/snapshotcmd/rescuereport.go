@@ -69,7 +69,7 @@ func (r *rescuedDir) standbyWarnings() []string {
 			"after index %d: %s", standby.LogIndex, strings.Join(standby.Vanished, ", ")))
 	}
 	return append(warnings, `the snapshot lacks the API tokens, the bases with which "postraft apply" detects changes by others, `+
-		"and any table that it does not list, such as a cache, a table with expiring entries, or one that postmap(1) has created; "+
+		"and any table that it does not list, such as a cache, or a table with expiring entries or a write deadline of 100ms; "+
 		"after a restore, create the tokens again")
 }
 
