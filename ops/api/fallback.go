@@ -42,6 +42,9 @@ type Dependency struct {
 	Tables      int  `json:"tables,omitempty"`
 	NeedsRepair bool `json:"needs_repair,omitempty"`
 
+	// LoginRefused says that a database has refused Postfix's login, so that postraft's copies do not answer for it.
+	LoginRefused bool `json:"login_refused,omitempty"`
+
 	// Rehearsal is set for a database. Its obstacles are among the others.
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty"`
 }
@@ -64,6 +67,8 @@ func (d Dependency) String() string {
 	switch {
 	case len(deferring) > 0:
 		return text + "mail is deferred because of " + strings.Join(slices.Concat(deferring, unknown, delaying), ", ")
+	case d.LoginRefused:
+		return text + "mail is deferred as long as the last attempt to log in was refused"
 	case len(unknown) > 0:
 		return text + "the result is not known because of " + strings.Join(slices.Concat(unknown, delaying), ", ")
 	case d.Rehearsal != nil && !d.Rehearsal.hasPassed():

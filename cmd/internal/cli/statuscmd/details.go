@@ -4,10 +4,12 @@ package statuscmd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"postraft/cmd/internal/cli/screen"
+	"postraft/dict/plural"
 	"postraft/ops/api"
 )
 
@@ -20,12 +22,33 @@ func (c *statusCommand) printText(status api.Status) {
 }
 
 func (c *statusCommand) printWarnings(status api.Status) {
-	for _, warning := range status.Warnings {
+	warnings := slices.Clone(status.Warnings)
+	if refill := describeRefill(status.Fallbacks); refill != "" {
+		warnings = append(warnings, refill)
+	}
+	for _, warning := range warnings {
 		c.PrintItem("WARNING: ", warning)
 	}
-	if len(status.Warnings) > 0 {
+	if len(warnings) > 0 {
 		c.PrintBlankLine()
 	}
+}
+
+// describeRefill warns of the fallback copies that are being filled again, or returns "" if there are none. The agent reports no problem
+// for them, because a refill defers no mail while the server is up, and so must not fail a health check.
+func describeRefill(fallbacks []api.FallbackState) string {
+	var tables []string
+	for _, state := range fallbacks {
+		if state.Refilling {
+			tables = append(tables, state.Table)
+		}
+	}
+	if len(tables) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the fallback %s of %s %s being filled again, because Postfix's encoding or a column's type has changed; "+
+		"an outage would defer some known mail, so keep the server up until this ends",
+		plural.Form(len(tables), "copy", "copies"), strings.Join(tables, ", "), plural.Form(len(tables), "is", "are"))
 }
 
 func (c *statusCommand) printNode(status api.Status) {

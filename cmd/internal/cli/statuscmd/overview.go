@@ -32,6 +32,7 @@ func (c *statusCommand) printOverview(status api.Status) {
 			c.printPart("Outage", describe.Dependency(dependency))
 		}
 	}
+	c.printPart("Refill", describeRefill(status.Fallbacks))
 	if status.Snapshots != nil {
 		c.printPart("Backup", describeBackup(*status.Snapshots))
 	}
@@ -109,7 +110,9 @@ func describeTables(status api.Status) string {
 func (c *statusCommand) printDatabase(dependency api.Dependency) {
 	if dependency.Tables > 0 {
 		text := describe.TablesOn(dependency.Without, dependency.Tables)
-		if len(dependency.Obstacles) == 0 {
+		if dependency.LoginRefused {
+			text += "; postraft does not answer while the login is refused"
+		} else if len(dependency.Obstacles) == 0 {
 			text += describe.AnswersWhileDown
 		}
 		c.printPart("Database", text)

@@ -133,3 +133,33 @@ Details   postraft status --verbose
 		t.Errorf("got:\n%swant:\n%s", &out, want)
 	}
 }
+
+// TestStatus_Refill ensures that both forms of the status mention a refill, and that it is no problem for --check.
+func TestStatus_Refill(t *testing.T) {
+	status := api.Status{Fallbacks: []api.FallbackState{{Table: "pgsql:/t.cf", Ready: true, Refilling: true}}}
+	status.Ready = true
+	for _, printStatus := range []func(*statusCommand, api.Status){(*statusCommand).printText, (*statusCommand).printOverview} {
+		var out strings.Builder
+		printStatus(&statusCommand{App: app.New(app.Config{Stdout: &out})}, status)
+		if !strings.Contains(out.String(), "pgsql:/t.cf is being filled again") {
+			t.Errorf("the status lacks the refill:\n%s", &out)
+		}
+	}
+	if incidents := incidentsOf(status, nil); len(incidents) > 0 {
+		t.Errorf("the problems are %+v", incidents)
+	}
+}
+
+// TestStatus_RefusedLogin ensures that the status promises no cover for an outage while the copies may not answer.
+func TestStatus_RefusedLogin(t *testing.T) {
+	database := api.Dependency{Without: "the database", Tables: 2, LoginRefused: true}
+	var out strings.Builder
+	c := &statusCommand{App: app.New(app.Config{Stdout: &out})}
+	c.printDatabase(database)
+	if !strings.Contains(out.String(), "postraft does not answer") {
+		t.Errorf("the overview has %q", &out)
+	}
+	if note := database.String(); !strings.Contains(note, "mail is deferred") {
+		t.Errorf("the note is %q", note)
+	}
+}

@@ -88,6 +88,9 @@ func (m *Manager) dependenciesOf(instance *mta.Instance, fallbacks []api.Fallbac
 		Unapproved:   instance.UnapprovedOriginals(),
 		MaxStaleness: m.maxStalenessOf,
 	})
+	for i, d := range dependencies {
+		dependencies[i].LoginRefused = slices.ContainsFunc(databases[d.Without], m.keeper.IsRefusedFor)
+	}
 	if !m.isReachableFrom(instance) {
 		dependencies = slices.DeleteFunc(dependencies, func(d api.Dependency) bool { return d.Without == api.WithoutAgent })
 	}

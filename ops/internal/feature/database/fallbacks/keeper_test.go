@@ -403,7 +403,7 @@ func TestKeeper_BeforeAttach(t *testing.T) {
 	}
 }
 
-// TestKeeper_Refill ensures that the status reports a refill, but not as a doubt, and that the copy remains in use meanwhile.
+// TestKeeper_Refill ensures that the status reports a refill, but not as a doubt or a problem, and that the copy remains in use meanwhile.
 func TestKeeper_Refill(t *testing.T) {
 	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
 		c.set("{rule}", `{"refilling":true}`)
@@ -412,8 +412,8 @@ func TestKeeper_Refill(t *testing.T) {
 		if state := status.Fallbacks[0]; !state.Refilling || !state.Ready || state.Incomplete != "" {
 			t.Errorf("the state is %+v", state)
 		}
-		if len(status.Warnings) != 1 || !strings.Contains(status.Warnings[0], table+" is being filled again") {
-			t.Errorf("the warnings are %q", status.Warnings)
+		if len(status.Warnings) != 0 {
+			t.Errorf("the warnings %q would fail a health check", status.Warnings)
 		}
 
 		c.set("{rule}", "{}")

@@ -39,6 +39,12 @@ func (k *Keeper) IsAnyLoginRefused() bool {
 	return slices.ContainsFunc(k.standIns(), func(standIn fallback.Copy) bool { return k.isRefusalInForce(standIn.Table) })
 }
 
+// IsRefusedFor reports whether the server of a table such as mysql:/etc/postfix/alias.cf refuses its login, so that no copy would answer.
+func (k *Keeper) IsRefusedFor(table string) bool {
+	raftTable := k.standInOf(table).Table
+	return raftTable != "" && k.isRefusalInForce(raftTable)
+}
+
 // isRefusalInForce reports whether the server has refused the login of a table to an agent, and has not answered Postfix since.
 func (k *Keeper) isRefusalInForce(raftTable string) bool {
 	refusedSince, isRefused := k.parts.Logins.RefusedSince(raftTable)

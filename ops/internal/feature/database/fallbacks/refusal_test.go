@@ -34,13 +34,13 @@ func (l *fakeLogins) refuseNow() {
 func TestRefusal_WhoseLogin(t *testing.T) {
 	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
 		c.isLoginRefused.Store(true)
-		if keeper.IsLoginRefused("copy") || keeper.IsAnyLoginRefused() {
+		if keeper.IsLoginRefused("copy") || keeper.IsAnyLoginRefused() || keeper.IsRefusedFor(table) {
 			t.Error("the reader's login counts as that of Postfix")
 		}
 
 		c.isLoginRefused.Store(false)
 		c.logins.refuseNow()
-		if !keeper.IsLoginRefused("copy") || !keeper.IsAnyLoginRefused() || !keeper.MustAvoid(table) {
+		if !keeper.IsLoginRefused("copy") || !keeper.IsAnyLoginRefused() || !keeper.IsRefusedFor(table) || !keeper.MustAvoid(table) {
 			t.Error("the refusal of Postfix's login is ignored")
 		}
 	})

@@ -58,13 +58,7 @@ func (k *Keeper) TableUses(node, raftTable string) []api.TableUse {
 func (k *Keeper) AddTo(status *api.Status) {
 	status.Fallbacks = k.States()
 	k.correctSyncWarnings(status.TypedWarnings)
-	warnings := slices.Concat(
-		k.refusalWarnings(),
-		k.outageWarnings(status.Fallbacks),
-		distrustWarnings(status.Fallbacks),
-		refillWarnings(status.Fallbacks),
-	)
-	for _, warning := range warnings {
+	for _, warning := range slices.Concat(k.refusalWarnings(), k.outageWarnings(status.Fallbacks), distrustWarnings(status.Fallbacks)) {
 		status.AddWarning(warning)
 	}
 }
@@ -112,25 +106,6 @@ func distrustWarnings(states []api.FallbackState) []api.Warning {
 				"copy's reader does; if the relays have different databases, run: postraft adopt --apply --name %[1]s=NEW-NAME", state.Table)
 			warnings = append(warnings, api.Warning{Kind: api.WarnFallback, Table: state.Copy, Text: text})
 		}
-	}
-	return warnings
-}
-
-// refillWarnings returns a warning for each copy that is being filled again, so that the operator does not stop its server meanwhile.
-func refillWarnings(states []api.FallbackState) []api.Warning {
-	var warnings []api.Warning
-	for _, state := range states {
-		if !state.Refilling {
-			continue
-		}
-		warnings = append(warnings, api.Warning{
-			Kind:   api.WarnFallback,
-			Table:  state.Copy,
-			Text:   "the fallback copy of " + state.Table + " is being filled again, because Postfix's encoding or a column's type has changed",
-			Advice: "keep the server up until this warning ends; to check, run: postraft status",
-			Origin: api.Origin{Kind: api.OriginOther, Name: "refill"},
-			Mail:   "while the server fails, mail is deferred for the addresses that have not been looked up again",
-		})
 	}
 	return warnings
 }
