@@ -88,7 +88,7 @@ func TestAdopt_Plan(t *testing.T) {
 	c.Fails(cli.ExitNoAgent, []string{"no agent at"}, "adopt", "--config-dir", site, "--lines", "change")
 	c.Fails(cli.ExitNoAgent, []string{"no agent at"}, "adopt", "--config-dir", site, "--leave")
 	c.Fails(cli.ExitUsage, []string{"postraft adopt"}, "adopt", "--config-dir", site, "--leave", "--lines", "back")
-	c.Fails(cli.ExitUsage, []string{"[leave only]"}, "adopt", "--config-dir", site, "--leave", "--only", "x")
+	c.Fails(cli.ExitUsage, []string{"cannot combine --leave with --only"}, "adopt", "--config-dir", site, "--leave", "--only", "x")
 	c.Fails(cli.ExitNotFound, []string{"nothing to revert"}, "adopt", "--config-dir", site, "--lines", "back", "--only", "alias_maps")
 	c.Fails(cli.ExitUsage, []string{"main.cf"}, "adopt", "--config-dir", "/nowhere")
 	c.Fails(cli.ExitUsage, []string{"want change, back or template"}, "adopt", "--config-dir", site, "--lines", "x")
