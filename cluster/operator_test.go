@@ -40,7 +40,7 @@ func TestNode_OperatorCertificates(t *testing.T) {
 	oldCA, newCA := testkit.NewCA(t), testkit.NewCA(t)
 	oldRoot := oldCA.Issue("x", nil).CA
 	c := clustertest.New(t, 3, func(cfg *cluster.Config) {
-		cfg.HeartbeatTimeout = 2 * time.Second // a busy machine elects no other leader
+		cfg.HeartbeatTimeout = 5 * time.Second // On a busy machine, the load can delay a heartbeat by two seconds.
 		dir := t.TempDir()
 		cfg.Certificates = trust.Files{Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key"), CA: filepath.Join(dir, "ca")}
 		issued := oldCA.Issue(cfg.Name, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(10 * 24 * time.Hour) })
