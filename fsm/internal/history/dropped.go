@@ -11,7 +11,8 @@ package history
 //
 // Small tables are "spared": the smallest displaced tables stay, as many as fit into maxSpared bytes. Forgetting them would free almost
 // nothing, and a table of aliases that a person has dropped by mistake should outlast a week of that script's lists. A spared table keeps
-// only the record of its drop, so that its earlier changes do not compete with those of existing tables.
+// only the record of its drop, so that its earlier changes do not compete with those of existing tables. It remains displaced
+// even if the later drops are evicted or reverted, so it never takes room that another change needs.
 //
 // There is a second exception, because an undo is refused unless the history has the records of all tables that its log entry has changed:
 //
@@ -46,6 +47,7 @@ func (h *History) keepSmallestDropsLocked(drops []drop, room int64) {
 		room -= d.size
 		for _, table := range d.tables {
 			if room >= 0 {
+				table.completeSince = max(table.completeSince, d.index) // See isSpared.
 				toRemove.markRecordsBefore(table, d.index)
 			} else {
 				toRemove.markRecordsAt(table, d.index) // Removing the drop also removes the earlier records of the table.
@@ -92,12 +94,15 @@ func (h *History) displacedDropsLocked() []drop {
 	return drops
 }
 
-// displacedTablesLocked returns the dropped tables after which more than maxBytes were dropped. Tables that were dropped by the same log
-// entry do not displace each other.
+// displacedTablesLocked returns the spared tables, and the other dropped tables after which more than maxBytes were dropped. Tables that
+// were dropped by the same log entry do not displace each other.
 func (h *History) displacedTablesLocked(maxBytes int64) []*tableHistory {
-	var dropped []*tableHistory
+	var spared, dropped []*tableHistory
 	for _, table := range h.tables {
-		if table.isDropped() {
+		switch {
+		case table.isSpared() && table.lastRecord().size() <= h.maxSpared:
+			spared = append(spared, table)
+		case table.isDropped():
 			dropped = append(dropped, table)
 		}
 	}
@@ -109,12 +114,12 @@ func (h *History) displacedTablesLocked(maxBytes int64) []*tableHistory {
 	for i, table := range dropped {
 		record := table.lastRecord()
 		if keptBytes > maxBytes && record.Index != lastKeptIndex {
-			return dropped[i:]
+			return slices.Concat(spared, dropped[i:])
 		}
 		keptBytes += record.size()
 		lastKeptIndex = record.Index
 	}
-	return nil
+	return spared
 }
 
 // newestIndexesOfExistingTablesLocked returns a set with one log index for each existing table: the index that has last changed or created
@@ -133,6 +138,12 @@ func (h *History) newestIndexesOfExistingTablesLocked() map[uint64]bool {
 // isDropped reports whether the table was dropped, and no other table has taken its name.
 func (t *tableHistory) isDropped() bool {
 	return t.lastRecord().kind() == tableDropped
+}
+
+// isSpared reports whether the table was displaced, and all that remains of it is its drop. A drop that is merely the oldest record left
+// comes after completeSince, so snapshots need no flag for this.
+func (t *tableHistory) isSpared() bool {
+	return len(t.records) == 1 && t.isDropped() && t.completeSince == t.lastRecord().Index
 }
 
 func (t *tableHistory) lastRecord() *Record {

@@ -227,3 +227,30 @@ func TestHistory_SparedTablesYield(t *testing.T) {
 		t.Errorf("the history reports the losses %v, want none", losses)
 	}
 }
+
+// TestHistory_SparedTablesStaySpared ensures that a spared table still yields once the drops that have displaced it no longer count.
+func TestHistory_SparedTablesStaySpared(t *testing.T) {
+	t.Parallel()
+	m := newSparingMachine(t)
+	m.dropAliases("short", 3000)
+	m.dropLists("x", "y", "z")
+	m.create("x")
+	m.put("x", "k", "new") // Only y and z are still dropped, and they are within the limit.
+	m.importEntries("large", 5)
+	before := m.table("large")
+	m.importAll(syncer, "large", nil)
+	m.f = restarted(t, m.f)
+	m.wantTablesInHistory("large", "short", "x", "y", "z")
+
+	limits := m.f.History().Limits()
+	limits.MaxChanges = 20_000
+	limits.MaxAll = m.f.History().ProtectedSize() - 2500 // Without "short", all newest changes fit.
+	m.f.History().SetLimits(limits)
+	m.create("other")
+
+	m.wantTablesInHistory("large", "other", "x", "y", "z")
+	m.wantVersion("large", before.Version, before)
+	if losses := m.f.History().Losses(); len(losses) > 0 {
+		t.Errorf("the history reports the losses %v, want none", losses)
+	}
+}

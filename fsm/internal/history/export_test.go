@@ -35,6 +35,7 @@ func (h *History) SetLimits(l Limits) {
 func (h *History) SetMaxChanges(size int64) { h.maxChanges = size }
 
 func (h *History) ChangesSize() int64       { return h.usage[classChange] }
+func (h *History) ProtectedSize() int64     { return h.usage[classProtected] }
 func (h *History) OlderVersionsSize() int64 { return h.usage[classOlderVersion] }
 
 func (h *History) TotalSize() int64 {
