@@ -64,6 +64,11 @@ func TestUndoRestore_OrderOfNetworks(t *testing.T) {
 			saved: "import cidr 10.0.0.0/8 NO,10.0.0.1 OK", unsaved: "import cidr 10.0.0.1 OK,10.0.0.0/8 NO", later: "put 192.0.2.1 OK",
 			want: "192.0.2.1 OK,10.0.0.1 OK,10.0.0.0/8 NO",
 		},
+		"an exception returns before its network, although another rule was moved since": {
+			saved: "import cidr 192.0.2.1 OK,10.0.0.0/8 NO", unsaved: "import cidr 192.0.2.1 OK,10.0.0.1 OK,10.0.0.0/8 NO",
+			later: "import cidr 10.0.0.0/8 NO,192.0.2.1 OK",
+			want:  "192.0.2.1 OK,10.0.0.1 OK,10.0.0.0/8 NO",
+		},
 		"both have chosen another place for a rule": {
 			saved: "import cidr 10.0.0.0/8 NO", unsaved: "import cidr 10.0.0.0/8 NO,10.0.0.1 OLD", later: "import cidr 10.0.0.1 OK,10.0.0.0/8 NO",
 			want: "10.0.0.1 OK,10.0.0.0/8 NO", keepsTable: true,

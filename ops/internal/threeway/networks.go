@@ -5,15 +5,17 @@ package threeway
 //
 // The order of two networks matters only if one contains the other. So a table that was merely sorted can still be merged.
 
-import "net/netip"
+import (
+	"net/netip"
+	"slices"
+)
 
 // MergeNetworks returns a text that has the current rule of each network for which isTheirs is true, and the wanted rule of any other. The
-// text has the wanted order, unless only they have moved rules. ok is false if they have changed a rule that is not for one network, or if
-// nobody can tell under which IF a rule belongs.
+// text has the wanted order, unless only they have moved rules and their order hides no returning rule. ok is false if they have changed a
+// rule that is not for one network, or if nobody can tell under which IF a rule belongs.
 func (r *Rules) MergeNetworks(isTheirs func(netip.Prefix) bool) (merged []byte, ok bool) {
 	for line := range r.currentAndRemoved() {
-		isOtherRule := !line.isNetwork() && !line.isBlank() && !line.isComment()
-		if isOtherRule && r.haveTheyChanged(line.ruleID) {
+		if line.isOther() && r.haveTheyChanged(line.ruleID) {
 			return nil, false
 		}
 	}
@@ -21,11 +23,7 @@ func (r *Rules) MergeNetworks(isTheirs func(netip.Prefix) bool) (merged []byte, 
 		return nil, false
 	}
 
-	first, second := r.wanted, r.current
-	if len(r.current.movedSince(r.base)) > 0 && len(r.wanted.movedSince(r.base)) == 0 {
-		first, second = r.current, r.wanted
-	}
-	rules := interleave(first, second, func(id ruleID) *rule {
+	choose := func(id ruleID) *rule {
 		switch {
 		case !id.network.IsValid():
 			return r.winningRule(id)
@@ -34,9 +32,31 @@ func (r *Rules) MergeNetworks(isTheirs func(netip.Prefix) bool) (merged []byte, 
 		default:
 			return r.wanted.find(id)
 		}
-	})
+	}
+	rules := interleave(r.wanted, r.current, choose)
+	if len(r.current.movedSince(r.base)) > 0 && len(r.wanted.movedSince(r.base)) == 0 {
+		if inTheirOrder := interleave(r.current, r.wanted, choose); r.keepsOurOrder(inTheirOrder) {
+			rules = inTheirOrder
+		}
+	}
 	merged = join(rules)
 	return merged, hasSameConditions(rules, parse(r.typ, merged))
+}
+
+// keepsOurOrder reports whether some merged rules have each order that the wanted text has chosen. A returning rule follows its
+// predecessor, so it is hidden if they have moved that predecessor behind a larger network.
+func (r *Rules) keepsOurOrder(merged []*rule) bool {
+	// Nobody can tell which networks a returning rule of another kind overlaps.
+	if slices.ContainsFunc(r.wanted.rules, func(line rule) bool { return line.isOther() && r.base.find(line.ruleID) == nil }) {
+		return false
+	}
+	ours := &Rules{typ: r.typ, base: r.base, current: r.wanted, wanted: parse(r.typ, join(merged))}
+	return ours.KeepsTheirOrder()
+}
+
+// isOther reports whether a line is a rule, but not that of one network.
+func (r *rule) isOther() bool {
+	return !r.isNetwork() && !r.isBlank() && !r.isComment()
 }
 
 // KeepsTheirOrder reports whether the wanted text has each order that they have chosen, as far as a lookup can tell.

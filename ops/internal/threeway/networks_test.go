@@ -24,6 +24,10 @@ func TestRules_MergeNetworks(t *testing.T) {
 		"only they have moved a rule": {
 			base: networkRule + hostRule, current: hostRule + networkRule, wanted: networkRule + hostRule, merged: hostRule + networkRule,
 		},
+		"their order would hide a returning rule": {
+			base: otherRule + networkRule, current: networkRule + otherRule, wanted: otherRule + "10.0.0.2 OK\n" + networkRule,
+			merged: otherRule + "10.0.0.2 OK\n" + networkRule,
+		},
 		"they have added a negated rule":  {base: hostRule, current: hostRule + "!" + networkRule, wanted: otherRule},
 		"we have put their rule in an IF": {base: hostRule + otherRule, current: otherRule, wanted: "if 10.0.0.0/8\n" + hostRule + "endif\n"},
 	} {
