@@ -233,16 +233,20 @@ func (s *modelSite) write(kind changeKind, command, name, key, value string, det
 	s.run(kind, strings.Join([]string{command, name, key, value}, " "), op)
 }
 
-func (s *modelSite) put(name, key string) {
-	kind := writesBoth
+// plainWriteKind returns the kind of a plain put or delete in a table.
+func plainWriteKind(name string) changeKind {
 	if modelTypes[name] == dict.TypeCIDR {
-		kind = writesLikePut // The put of a network has a condition, like the end of a temporary value.
+		return writesLikePut // The write of a network has a condition, like the end of a temporary value.
 	}
-	s.write(kind, "put", name, key, pick(s, modelValues...), tables.Details{})
+	return writesBoth
+}
+
+func (s *modelSite) put(name, key string) {
+	s.write(plainWriteKind(name), "put", name, key, pick(s, modelValues...), tables.Details{})
 }
 
 func (s *modelSite) delete(name, key string) {
-	s.write(writesBoth, "delete", name, key, "", tables.Details{})
+	s.write(plainWriteKind(name), "delete", name, key, "", tables.Details{})
 }
 
 // expiry returns a time in about so many hours, or in a few seconds for 0. No other temporary value ends at that time.
@@ -322,7 +326,7 @@ func (s *modelSite) editMembers(name, key string) {
 
 func (s *modelSite) replace(name, _ string) {
 	request := tables.Replacement{Old: "ann@example.com", New: "bob@example.com", Tables: []string{name}}
-	s.run(writesLikePut, "replace ann by bob in "+name, &tables.ReplaceRecipient{Request: request, SkipReason: func(string) string { return "" }})
+	s.run(writesChanged, "replace ann by bob in "+name, &tables.ReplaceRecipient{Request: request, SkipReason: func(string) string { return "" }})
 }
 
 // undoKey reverts the latest change of a key, unless that is the restore or precedes it.

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/ops/tables"
 )
@@ -100,18 +101,29 @@ const (
 	cancelsWrite                    // an undo
 )
 
-// valuesWrittenBy returns the values that a command has written, which has turned the key before into after.
-func valuesWrittenBy(kind changeKind, before, after seenKey, now time.Time) []string {
+// valuesWrittenBy returns the values that a command has written, which has turned a key from before into after.
+func valuesWrittenBy(kind changeKind, key string, before, after seenKey, now time.Time) []string {
 	changed := differingValues(before, after, now)
 	if kind != writesBoth && kind != writesLikePut || after.isTemporary() {
 		return changed
 	}
 	looksLikeUnban := len(after) == 0 && !slices.Contains(changed, permanentValue) && !slices.Contains(changed, personValue)
-	looksLikeEarlyEnd := kind == writesLikePut && len(after) > 0 && !slices.Contains(changed, permanentValue)
-	if looksLikeUnban || looksLikeEarlyEnd {
+	looksLikeEarlyEnd := !slices.Contains(changed, permanentValue)
+	looksLikeReplace := slices.Contains(modelKeysByType[dict.TypeHash], key) && swapsOneAddress(before[permanentValue], after[permanentValue])
+	if looksLikeUnban || kind == writesLikePut && (looksLikeEarlyEnd || looksLikeReplace) {
 		return changed
 	}
 	return []string{permanentValue, personValue}
+}
+
+// swapsOneAddress reports whether a permanent value has kept its note, and has lost one address or has got another one in its place.
+func swapsOneAddress(before, after seenValue) bool {
+	oldList, oldNote, _ := strings.Cut(before.text, noteMark)
+	newList, newNote, _ := strings.Cut(after.text, noteMark)
+	countMissing := func(list, from string) int {
+		return len(slices.DeleteFunc(strings.Split(list, ", "), func(address string) bool { return strings.Contains(from, address) }))
+	}
+	return newList != "" && oldNote == newNote && countMissing(oldList, newList) == 1 && countMissing(newList, oldList) <= 1
 }
 
 // A modelWrite is one write of a key since the restore.
@@ -150,7 +162,7 @@ func (m *modelTable) write(kind changeKind, before, after seenTable, now time.Ti
 			m.writes[key] = writes[:last]
 			continue
 		}
-		m.writes[key] = append(writes, modelWrite{previous: before[key], values: valuesWrittenBy(kind, before[key], after[key], now)})
+		m.writes[key] = append(writes, modelWrite{previous: before[key], values: valuesWrittenBy(kind, key, before[key], after[key], now)})
 	}
 }
 

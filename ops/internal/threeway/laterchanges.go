@@ -87,16 +87,17 @@ func (c *LaterChanges) of(key []byte) []change {
 	var changes []change
 	for _, position := range positions {
 		s := c.steps[position]
+		isNetwork := s.after.text != nil
 		if !s.record.Whole {
 			before := s.before.withText(key, s.record.OldItem())
 			after := s.after.withText(key, s.record.NewItem())
-			changes = append(changes, change{record: s.record, before: before, after: after})
+			changes = append(changes, change{record: s.record, before: before, after: after, isNetwork: isNetwork})
 			continue
 		}
 		before := s.before.Item(key)
 		after := s.after.Item(key)
 		if !difference(before, after, s.record.Time).isEmpty() {
-			changes = append(changes, change{record: s.record, before: before, after: after})
+			changes = append(changes, change{record: s.record, before: before, after: after, isNetwork: isNetwork})
 		}
 	}
 	return changes

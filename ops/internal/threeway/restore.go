@@ -11,6 +11,7 @@ package threeway
 //	a put with an expiry                the temporary value
 //	a jail's ban or unban               only the hold of that jail; see package hold
 //	an import, an apply or a restore    the values that it has changed
+//	a replace or "delete --temporary"   the same
 //	an undo                             the same, unless it cancels the key's latest write
 //	an expiry or an eviction            nothing
 //
@@ -41,6 +42,7 @@ type Outcome struct {
 type change struct {
 	record        *fsm.Record
 	before, after dict.Item
+	isNetwork     bool // the key is one of a cidr table
 }
 
 // values names some of the values of a key.
@@ -129,21 +131,53 @@ func (c change) writes() values {
 }
 
 // isPlainWrite reports whether the change is a put without an expiry, or a delete. The history labels all commands alike, so this follows
-// from the effect: a plain write leaves no temporary value. "postraft replace" looks like a batch of puts, and counts as one.
+// from the effect, and from the form of the record: only a plain write without a condition has no Record.Together. Any other command counts
+// as a plain write unless its effect has another explanation, because in doubt the undo should bring a value back rather than lose it.
 func (c change) isPlainWrite() bool {
 	isCommand := c.record.Way == fsm.WayCommand || c.record.Way == fsm.WayProxywrite
-	if !isCommand || c.after.IsTemporary() {
+	switch {
+	case !isCommand || c.after.IsTemporary() || c.removesOnlyBans():
+		return false
+	case c.record.Together == 0:
+		return true
+	default:
+		return !c.onlyEndsTemporary() && !c.replacesRecipient()
+	}
+}
+
+// onlyEndsTemporary reports whether a change that leaves no temporary value has the effect of "delete --temporary" or of an unban.
+func (c change) onlyEndsTemporary() bool {
+	return c.before.IsTemporary() && samePermanent(c.before, c.after)
+}
+
+// removesOnlyBans reports whether the change has deleted a key that was only banned. That counts as an unban.
+func (c change) removesOnlyBans() bool {
+	return c.onlyEndsTemporary() && c.after.Permanent.Value == nil && !hold.Changed(c.before, c.after, c.record.Time).HasPerson()
+}
+
+// replacesRecipient reports whether the change has the effect of "postraft replace": an alias has lost one recipient, and has gained at
+// most one. An alias that has lost its last recipient counts as deleted.
+func (c change) replacesRecipient() bool {
+	before := c.before.Permanent
+	after := c.after.Permanent
+	if c.isNetwork || after.Value == nil || before.Note != after.Note || dict.IsActionOrTransport(string(before.Value)) {
 		return false
 	}
-	if !c.before.IsTemporary() || !samePermanent(c.before, c.after) {
-		return true
-	}
+	oldRecipients := dict.BareRecipients(string(before.Value))
+	newRecipients := dict.BareRecipients(string(after.Value))
+	return countMissing(oldRecipients, newRecipients) == 1 && countMissing(newRecipients, oldRecipients) <= 1
+}
 
-	// The command has only ended a temporary value, as an unban and "delete --temporary" do too.
-	if c.after.Permanent.Value == nil {
-		return hold.Changed(c.before, c.after, c.record.Time).HasPerson() // Deleting a key that is only banned counts as an unban.
+// countMissing returns how many different addresses of a list another list lacks.
+func countMissing(list, other []string) int {
+	missing := map[string]bool{}
+	for _, address := range list {
+		missing[address] = true
 	}
-	return c.record.Together == 0 // Only a plain put shares its log entry with other writers. This one has repeated the permanent value.
+	for _, address := range other {
+		delete(missing, address)
+	}
+	return len(missing)
 }
 
 // difference returns the values that differ between two items. The place of a network among the rules is no part of its value.
