@@ -82,7 +82,7 @@ type Warning struct {
 	// For WarnDisconnected: raft tables work, but the lookups in Postfix's other proxy: tables are denied or fail.
 	LacksPassthrough bool
 
-	// For WarnMissingTable: the new name of a renamed table, or the last version of a dropped one.
+	// For WarnMissingTable: the new name of a renamed table, or the version that would bring back a dropped one.
 	RenamedTo string
 	Version   uint64
 

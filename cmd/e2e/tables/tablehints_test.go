@@ -34,7 +34,7 @@ smtpd_sender_restrictions = check_sender_access proxy:raft:senders
 	return clitest.StartAgent(t, "--postfix-config", dir)
 }
 
-// TestHints_MissingTable ensures that put never advises an empty table where Postfix would then reject mail.
+// TestHints_MissingTable ensures that put and status never advise an empty table where Postfix would then reject mail.
 func TestHints_MissingTable(t *testing.T) {
 	t.Parallel()
 	n := startSiteWithoutTables(t)
@@ -75,7 +75,12 @@ func TestHints_MissingTable(t *testing.T) {
 		for _, command := range loss.commands {
 			n.Must("", strings.Fields(command)...)
 		}
-		n.Must("", strings.Fields(adviceOfPut(loss.table))...)
+		advice := adviceOfPut(loss.table)
+		command, _, _ := strings.Cut(advice, " --run-dir")
+		if status := n.Run("status"); !strings.Contains(status.Out, command) {
+			t.Errorf("after %q, put advises %q, but status does not: %s", loss.commands, command, status.Out)
+		}
+		n.Must("", strings.Fields(advice)...)
 		n.Finds(loss.table, "ann@example.com", "OK")
 	}
 }

@@ -42,6 +42,7 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 		return api.Status{}, err
 	}
 	status := s.service.status()
+	s.correctVersionsToRestore(&status)
 	if !s.rights.IsRestricted() {
 		status.Incidents = verdict.Incidents(status)
 		return status, nil

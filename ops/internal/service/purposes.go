@@ -65,6 +65,20 @@ func (s *Session) purposeOf(table string, usage catalog.Usage) api.TablePurpose 
 	return purpose
 }
 
+// correctVersionsToRestore makes the warnings about missing tables advise the same version as Purpose. They start with the last version,
+// which may be empty, and restoring an empty table of recipients would make Postfix reject the mail that it now defers.
+func (s *Session) correctVersionsToRestore(status *api.Status) {
+	for i, warning := range status.TypedWarnings {
+		if warning.Kind != api.WarnMissingTable || warning.Version == LastVersionWithEntries(s.node.FSM(), warning.Table) {
+			continue
+		}
+		usage := s.service.relays.Usage(context.Background()) // Usage has a time limit of its own.
+		corrected := slices.Clone(status.TypedWarnings)
+		corrected[i].Version = s.purposeOf(warning.Table, usage).VersionToRestore
+		status.SetWarnings(corrected)
+	}
+}
+
 // isList returns api.TablePurpose.IsList for a table with these uses.
 func isList(uses []catalog.Use) bool {
 	needsValue := func(use catalog.Use) bool {
