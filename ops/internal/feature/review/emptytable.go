@@ -44,9 +44,10 @@ func (c *Change) emptyTableNotices(ctx context.Context, plan *tables.Plan) []str
 // emptyTableNotice returns the notice for one new, empty table, or "" if nothing suggests that mail depends on its entries.
 func (c *Change) emptyTableNotice(ctx context.Context, plan *tables.Plan, name string) string {
 	advice := fmt.Sprintf("import its entries with: postraft table import %s FILE", name)
-	filledVersion := service.LastVersionWithEntries(c.viewer.Node.FSM(), name)
-	if filledVersion != 0 {
-		advice += fmt.Sprintf("; or restore them with: postraft table restore %s --at-version %d", name, filledVersion)
+	recovery := c.recoveryAdvice(name)
+	hasHadEntries := recovery != ""
+	if hasHadEntries {
+		advice += "; or " + recovery
 	}
 
 	if parameters := c.parametersLeftEmpty(ctx, plan, name); len(parameters) > 0 {
@@ -54,9 +55,25 @@ func (c *Change) emptyTableNotice(ctx context.Context, plan *tables.Plan, name s
 			name, strings.Join(parameters, " or "), advice)
 	}
 	uses := c.reviewer.config.Site.View(ctx).Uses(name)
-	if filledVersion != 0 && len(uses) > 0 && catalog.ValidatesRecipients(uses...) {
+	if hasHadEntries && len(uses) > 0 && catalog.ValidatesRecipients(uses...) {
 		return fmt.Sprintf("table %s is empty, although it has had entries, so Postfix rejects or misroutes the mail that depends on those; %s",
 			name, advice)
+	}
+	return ""
+}
+
+// recoveryAdvice says how to get back the entries that a missing table has had. It returns "" if the history knows of none.
+func (c *Change) recoveryAdvice(name string) string {
+	machine := c.viewer.Node.FSM()
+	if version := service.LastVersionWithEntries(machine, name); version != 0 {
+		return fmt.Sprintf("restore them with: postraft table restore %s --at-version %d", name, version)
+	}
+
+	// A renamed table takes its earlier versions with it.
+	state := machine.State()
+	newName := machine.History().RenamedTo(state, name)
+	if renamed, exists := state.Table(newName); exists && renamed.Len() > 0 && c.viewer.CanSeeTable(newName) {
+		return fmt.Sprintf("drop it, and give the renamed table its name back with: postraft table rename %s %s", newName, name)
 	}
 	return ""
 }

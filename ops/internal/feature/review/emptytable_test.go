@@ -128,3 +128,18 @@ sender_bcc_maps = proxy:raft:bcc_copies
 		}
 	})
 }
+
+// TestChange_EmptyTableAfterRename ensures that an empty table gets the notice if it takes the place of one that was renamed.
+func TestChange_EmptyTableAfterRename(t *testing.T) {
+	const mainCF = "relay_recipient_maps = proxy:raft:recipients proxy:raft:partners\n"
+	testkit.Simulate(t, func(t *testing.T) {
+		receiver := startRelays(t, mainCF)[0]
+		receiver.submit(&tables.ImportTable{Table: "partners", Entries: opstest.Pairs("ann@example.org", "OK")})
+		opstest.Alter(t, tables.Node{Node: receiver.node.Node}, &fsm.Rename{Table: "partners", To: "former"})
+
+		const wantAdvice = "table rename former partners"
+		if notice := onlyNotice(t, receiver.submit(createTable("partners"))); !strings.HasSuffix(notice, wantAdvice) {
+			t.Errorf("got %q, want the advice %q", notice, wantAdvice)
+		}
+	})
+}
