@@ -113,11 +113,11 @@ func (v *findings) newSearch(node tables.Node, site domains.Site) *nearmiss.Sear
 	}
 }
 
-// sampleDomains returns the sorted domains from main.cf, from the changed keys, and from the first keys of each table. It also returns the
+// sampleDomains returns the domains from main.cf, from the changed keys, and from the first keys of each table. It also returns the
 // tables of domains that have further keys.
 func sampleDomains(site domains.Site, targets []target) (sampled, largeTables []string) {
 	names := map[string]bool{}
-	for _, name := range slices.Concat(site.Configured, site.Granted) {
+	for _, name := range site.Granted {
 		names[name] = true
 	}
 	for _, to := range targets {
@@ -135,7 +135,8 @@ func sampleDomains(site domains.Site, targets []target) (sampled, largeTables []
 			addDomainsOfKeys(names, site.Entries(table))
 		}
 	}
-	return slices.Sorted(maps.Keys(names)), largeTables
+	// A list file can have a thousand domains, which are too many to sort for each write.
+	return slices.Concat(site.Configured, slices.Sorted(maps.Keys(names))), largeTables
 }
 
 // addDomainsOfKeys adds the domains of the first keys of a table to a set, and reports whether those were all keys.
