@@ -409,11 +409,16 @@ func TestSite_SyncAnywhere(t *testing.T) {
 		}
 
 		s.write("a", "new v\n")
-		if result, err := s.sync(plain, tables.ImportOptions{DryRun: true}); err != nil || result.Refused == "" || result.Removed != 80 {
-			t.Errorf("a dry run: %+v, %v", result, err)
+		dryRun, err := s.sync(plain, tables.ImportOptions{DryRun: true})
+		if err != nil || dryRun.Refused == "" || dryRun.Removed != 80 {
+			t.Errorf("a dry run: %+v, %v", dryRun, err)
 		}
-		if _, err := s.sync(plain, tables.ImportOptions{}); !api.HasKind(err, api.BadData) || !strings.Contains(err.Error(), "sync t --force") {
-			t.Errorf("without force: %v", err)
+		_, err = s.sync(plain, tables.ImportOptions{})
+		if !api.HasKind(err, api.BadData) || !strings.Contains(err.Error(), "sync t --force") {
+			t.Fatalf("without force: %v", err)
+		}
+		if dryRun.Refused != err.Error() {
+			t.Errorf("the dry run says %q, want the words of the sync, %q", dryRun.Refused, err)
 		}
 		if _, err := s.sync(plain, tables.ImportOptions{Force: true}); err != nil {
 			t.Error(err)
