@@ -29,12 +29,12 @@ var disabledPassword = regexp.MustCompile(`(?m)^([ \t]*#.*?password.*?\b(?:stati
 type passwordFilter struct {
 	settings *observe.Settings
 
-	// isReferenced has the parameters that provide a part of a password, as "login" does for static:$login.
-	isReferenced map[string]bool
+	// isPartOfPassword is a set of parameter names. For "smtp_sasl_password_maps = static:$login", it contains "login".
+	isPartOfPassword map[string]bool
 }
 
 func newPasswordFilter(settings *observe.Settings) passwordFilter {
-	f := passwordFilter{settings: settings, isReferenced: map[string]bool{}}
+	f := passwordFilter{settings: settings, isPartOfPassword: map[string]bool{}}
 	for _, parameter := range settings.Parameters {
 		if hasPasswords(parameter.Name) {
 			f.addReferences(parameter.Raw)
@@ -51,18 +51,18 @@ func hasPasswords(name string) bool {
 
 // addReferences marks the parameters to which the secret words of a value refer, directly or through other parameters.
 func (f passwordFilter) addReferences(value string) {
-	secretWords := slices.DeleteFunc(dict.Words(value), f.isHarmless)
+	secretWords := slices.DeleteFunc(dict.Words(value), f.isSafeToShow)
 	for _, name := range maincf.References(strings.Join(secretWords, " ")) {
-		if f.isReferenced[name] {
+		if f.isPartOfPassword[name] {
 			continue
 		}
-		f.isReferenced[name] = true
+		f.isPartOfPassword[name] = true
 		f.addReferences(f.settings.Parameter(name).Raw)
 	}
 }
 
-// isHarmless reports whether a word names a table whose entries are stored elsewhere.
-func (f passwordFilter) isHarmless(word string) bool {
+// isSafeToShow reports whether a word names a table whose entries are stored elsewhere.
+func (f passwordFilter) isSafeToShow(word string) bool {
 	expanded, _ := f.settings.Expand(word) // A word that cannot be expanded is returned unchanged.
 	tableType, name, _ := strings.Cut(dict.TrimProxy(expanded), ":")
 	if tableType == "static" || !maincf.IsTable(tableType, name) {
@@ -75,7 +75,7 @@ func (f passwordFilter) isHarmless(word string) bool {
 func (f passwordFilter) hide(text string, assignments []maincf.Assignment) string {
 	var replacements []maincf.Replacement
 	for _, assignment := range assignments {
-		if !hasPasswords(assignment.Name) && !f.isReferenced[assignment.Name] {
+		if !hasPasswords(assignment.Name) && !f.isPartOfPassword[assignment.Name] {
 			continue
 		}
 		for _, span := range assignment.ValueWords {
@@ -91,7 +91,7 @@ func (f passwordFilter) hideList(list string) string {
 	words := strings.Split(list, ",")
 	for i, word := range words {
 		switch {
-		case word == "" || f.isHarmless(word):
+		case word == "" || f.isSafeToShow(word):
 			continue
 		case strings.HasPrefix(word, "static:"):
 			words[i] = "static:" + hidden

@@ -1,16 +1,16 @@
 package exporter
 
 // This file decides who may read the files that a revert writes. A table has a text, such as /etc/postfix/sasl_passwd, and usually a
-// database that postmap(1) builds from it, such as sasl_passwd.db. Either may have been deleted since the migration, or replaced by a stub.
+// database that postmap(1) builds from it, such as sasl_passwd.db. Either may have been deleted since the migration, or replaced by a stub,
+// which is a placeholder such as a text with only a comment. The agent notes the permissions of both files while they exist.
 //
 // Invariant: a revert shows the entries of a table to nobody who could not read them before.
 //
-// A file that has stayed in place keeps its permissions. For any other, these rules apply in order:
+// A file is public if all users can read it, and private otherwise. choosePermissions takes three steps:
 //
-//  1. It gets the permissions that the agent has noted for it, or else those of the table's other file.
-//  2. If all users could then read it, although they cannot read the other file, it gets the permissions of the other file.
-//  3. If nothing is known, it gets the mode 644. A table with secrets gets 640 and Postfix's group instead, because proxymap(8) may have
-//     to read it.
+//  1. Each file starts with its previous permissions, or else those of the other file, or else a default.
+//  2. A file that is missing or may be a stub becomes private if the other file is private.
+//  3. Both files become private if the entries are secret.
 
 import (
 	"cmp"
@@ -54,25 +54,34 @@ func choosePermissions(facts permissionFacts) filePair {
 		database: cmp.Or(database, text, fallback),
 	}
 
-	hasText := facts.present.text.IsKnown()
-	hasDatabase := facts.present.database.IsKnown()
-	mayBeStub := hasDatabase && facts.isTextOutdated
-	wasBare := facts.noted.database.IsKnown() && !facts.noted.text.IsKnown() // The agent notes no text for a bare database.
-	if hasDatabase && !hasText || mayBeStub || wasBare {
-		chosen.text = privateIfOtherIs(chosen.text, database)
+	if facts.textMayBeNew() {
+		chosen.text = preferPrivate(chosen.text, database)
 	}
-	if hasText && !hasDatabase {
-		chosen.database = privateIfOtherIs(chosen.database, text)
+	if facts.lacksOnlyDatabase() {
+		chosen.database = preferPrivate(chosen.database, text)
 	}
+
 	if facts.isSecret {
-		chosen.text = privateIfOtherIs(chosen.text, facts.secretDefault)
-		chosen.database = privateIfOtherIs(chosen.database, facts.secretDefault)
+		chosen.text = preferPrivate(chosen.text, facts.secretDefault)
+		chosen.database = preferPrivate(chosen.database, facts.secretDefault)
 	}
 	return chosen
 }
 
-// privateIfOtherIs returns the other permissions if only those are private, and otherwise the own ones.
-func privateIfOtherIs(own, other adoptedfile.Permissions) adoptedfile.Permissions {
+// textMayBeNew reports whether the permissions of the text may not be the operator's choice for the entries, unlike those of the database.
+func (facts permissionFacts) textMayBeNew() bool {
+	hasDatabase := facts.present.database.IsKnown()
+	isMissingOrStub := !facts.present.text.IsKnown() || facts.isTextOutdated
+	wasMigratedWithoutText := facts.noted.database.IsKnown() && !facts.noted.text.IsKnown()
+	return (hasDatabase && isMissingOrStub) || wasMigratedWithoutText
+}
+
+func (facts permissionFacts) lacksOnlyDatabase() bool {
+	return facts.present.text.IsKnown() && !facts.present.database.IsKnown()
+}
+
+// preferPrivate returns other if own is public and other is private. Otherwise it returns own.
+func preferPrivate(own, other adoptedfile.Permissions) adoptedfile.Permissions {
 	if own.IsPublic() && other.IsPrivate() {
 		return other
 	}
@@ -98,15 +107,16 @@ func (e *Export) permissionFactsOf(t *plan.Table, databasePath string) permissio
 		facts.isSecret = noted.Text.IsPrivate() || noted.Database.IsPrivate()
 	}
 
-	// Files that all users can read are the operator's choice only if they already contain passwords.
-	if e.revert.HasPasswords(t) && !e.hasEntriesOnDisk[t] {
+	// The operator may keep passwords in a public file on purpose. But the revert must not write them to a public file that is now empty.
+	areFilesEmptyOrMissing := !e.hasEntriesOnDisk[t]
+	if e.revert.HasPasswords(t) && areFilesEmptyOrMissing {
 		facts.isSecret = true
 	}
 	return facts
 }
 
-// secretPermissions returns the permissions of a file that only its owner and the group of Postfix's user can read. A user other than root
-// cannot choose that group, and gets the mode 600.
+// secretPermissions returns the permissions of a file that only its owner and the group of Postfix's user can read. The group lets
+// proxymap(8) read it. A user other than root cannot choose the group, and gets the mode 600.
 func secretPermissions(mailOwner string) adoptedfile.Permissions {
 	ownerOnly := adoptedfile.Permissions{Mode: 0o600, UID: os.Geteuid(), GID: os.Getegid()}
 	account, err := user.Lookup(mailOwner)

@@ -1,7 +1,9 @@
 package exporter
 
-// People rename, delete and overwrite the files of a table after its migration. Each test here migrates a table, touches its files in such a
-// way, and then exports it. The result must be a text that builds the table, and that no more users can read than before.
+// People rename, delete and overwrite the files of a table after its migration: the text, such as /etc/postfix/virtual, and its database,
+// virtual.db. Each test here migrates a table, disturbs its files, and exports the table, as "adopt --leave" does.
+//
+// The export must leave a text from which postmap builds the table, and must not let more users read the entries than before.
 
 import (
 	"io/fs"
@@ -111,14 +113,14 @@ func TestDescribeUnmergedEdit(t *testing.T) {
 func TestExport_RestoresText(t *testing.T) {
 	t.Parallel()
 	agent := agentWithAnn(t)
-	for name, touch := range map[string]func(*migratedTable){
+	for name, disturb := range map[string]func(*migratedTable){
 		"text deleted":       func(m *migratedTable) { m.remove(m.text) },
 		"both files deleted": func(m *migratedTable) { m.remove(m.text, m.database) },
 		"stub":               (*migratedTable).replaceTextByStub,
 	} {
 		for parameter, want := range map[string]string{"virtual_alias_maps": "ann 1", "alias_maps": "ann: 1"} {
 			table := newMigratedTable(t, parameter, 0o644)
-			touch(table)
+			disturb(table)
 
 			table.export(agent, nil)
 
@@ -165,42 +167,42 @@ func TestExport_Modes(t *testing.T) {
 	const aliases, passwords = "virtual_alias_maps", "smtp_sasl_password_maps"
 	secretMode := secretPermissions("postfix").Mode
 	deleteBoth := func(m *migratedTable) { m.remove(m.text, m.database) }
-	withoutNotes := func(touch func(*migratedTable)) func(*migratedTable) {
+	withoutNotes := func(disturb func(*migratedTable)) func(*migratedTable) {
 		return func(m *migratedTable) {
 			m.original.Permissions = adoptedfile.TablePermissions{}
-			touch(m)
+			disturb(m)
 		}
 	}
 	agent := agentWithAnn(t)
 	for name, test := range map[string]struct {
 		parameter string
 		mode      fs.FileMode // at the migration
-		touch     func(*migratedTable)
+		disturb   func(*migratedTable)
 		want      fs.FileMode
 	}{
-		"both deleted":             {parameter: aliases, mode: 0o640, touch: deleteBoth, want: 0o640},
-		"both deleted, not noted":  {parameter: aliases, mode: 0o640, touch: withoutNotes(deleteBoth), want: 0o644},
-		"passwords":                {parameter: passwords, mode: 0o600, touch: deleteBoth, want: 0o600},
-		"passwords, not noted":     {parameter: passwords, mode: 0o600, touch: withoutNotes(deleteBoth), want: secretMode},
-		"public passwords deleted": {parameter: passwords, mode: 0o644, touch: deleteBoth, want: secretMode},
-		"public passwords kept":    {parameter: passwords, mode: 0o644, touch: func(m *migratedTable) { m.remove(m.text) }, want: 0o644},
-		"stub":                     {parameter: aliases, mode: 0o600, touch: (*migratedTable).replaceTextByStub, want: 0o600},
-		"stub, not noted":          {parameter: aliases, mode: 0o600, touch: withoutNotes((*migratedTable).replaceTextByStub), want: 0o600},
-		"stub without a database": {parameter: aliases, mode: 0o600, want: 0o600, touch: func(m *migratedTable) {
+		"both deleted":             {parameter: aliases, mode: 0o640, disturb: deleteBoth, want: 0o640},
+		"both deleted, not noted":  {parameter: aliases, mode: 0o640, disturb: withoutNotes(deleteBoth), want: 0o644},
+		"passwords":                {parameter: passwords, mode: 0o600, disturb: deleteBoth, want: 0o600},
+		"passwords, not noted":     {parameter: passwords, mode: 0o600, disturb: withoutNotes(deleteBoth), want: secretMode},
+		"public passwords deleted": {parameter: passwords, mode: 0o644, disturb: deleteBoth, want: secretMode},
+		"public passwords kept":    {parameter: passwords, mode: 0o644, disturb: func(m *migratedTable) { m.remove(m.text) }, want: 0o644},
+		"stub":                     {parameter: aliases, mode: 0o600, disturb: (*migratedTable).replaceTextByStub, want: 0o600},
+		"stub, not noted":          {parameter: aliases, mode: 0o600, disturb: withoutNotes((*migratedTable).replaceTextByStub), want: 0o600},
+		"stub without a database": {parameter: aliases, mode: 0o600, want: 0o600, disturb: func(m *migratedTable) {
 			m.remove(m.database)
 			m.replaceTextByStub()
 		}},
-		"text deleted, database restricted": {parameter: aliases, mode: 0o644, want: 0o600, touch: func(m *migratedTable) {
+		"text deleted, database restricted": {parameter: aliases, mode: 0o644, want: 0o600, disturb: func(m *migratedTable) {
 			m.remove(m.text)
 			m.chmod(0o600, m.database)
 		}},
-		"database deleted, text restricted": {parameter: aliases, mode: 0o644, want: 0o600, touch: func(m *migratedTable) {
+		"database deleted, text restricted": {parameter: aliases, mode: 0o644, want: 0o600, disturb: func(m *migratedTable) {
 			m.remove(m.database)
 			m.chmod(0o600, m.text)
 		}},
 	} {
 		table := newMigratedTable(t, test.parameter, test.mode)
-		test.touch(table)
+		test.disturb(table)
 
 		table.export(agent, nil)
 

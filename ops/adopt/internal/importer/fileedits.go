@@ -34,10 +34,10 @@ const mergeAttempts = 5
 type fileEdit struct {
 	adoptedfile.Edit                 // the entries of the base and of the file
 	original         api.AdoptedFile // the path of the file, and the name of its raft table
-	nextRecord       baseRecord      // is recorded after the merge
+	nextRecord       fileRecord      // is recorded after the merge
 
 	hasLocalAliases bool // local(8) looks up aliases in the raft table
-	isNamed         bool // --only names the table, which accepts commands and files in it
+	allowsCommands  bool // --only names the table, which accepts commands and files in it
 	replacesTable   bool // the raft table becomes equal to the file, however much that deletes; see republish.go
 }
 
@@ -119,7 +119,7 @@ var errLocalTargets = api.Errorf(api.BadData, "it now %s", localtarget.Consequen
 
 // needsConsent reports whether a merge adds the first alias that delivers to a command or a file, without the operator's consent.
 func (e fileEdit) needsConsent(table *fsm.Table, m adoptedfile.Merge) bool {
-	return e.hasLocalAliases && !e.isNamed && localtarget.AreIntroduced(table.Permanent().All(), m.Entries.All())
+	return e.hasLocalAliases && !e.allowsCommands && localtarget.AreIntroduced(table.Permanent().All(), m.Entries.All())
 }
 
 // commitFileEdits commits the edits, and returns the first failure. The guards of an ordinary import apply, such as the removal limit.
@@ -163,5 +163,5 @@ func (o *OriginalEdits) commitEdit(ctx context.Context, e fileEdit, progress Pro
 	if result.Modified() > 0 && progress.OnMerge != nil {
 		progress.OnMerge(e.original.Path, result)
 	}
-	return o.recordBase(ctx, e.nextRecord)
+	return o.saveAndSend(ctx, e.nextRecord)
 }

@@ -1,24 +1,21 @@
 package importer
 
-// This file decides what a run does with each original file that the agent reports as edited. Playbooks run "adopt --apply --yes"
-// unattended, on relays whose files may be years old, and a merge changes the table on all relays.
+// This file decides what "adopt" does with an edited original: a file, such as /etc/postfix/virtual, that a raft table has replaced. To
+// merge an edit is to apply it to the raft table, which all relays use.
 //
-// Invariant: without --repair, a run merges only what has changed in the text since its last merge. It leaves out an old difference, which
-// is what the text and its database already disagreed on at the migration (see package adoptedfile).
+// The migration has imported the database (virtual.db), but people edit the text (virtual). The two may have disagreed even then, for
+// example after a forgotten postmap. Their disagreement is the old difference, and nobody knows which side of it is right.
 //
-// The first row that applies decides:
+// Invariant: only --repair merges an old difference. Any other run may be unattended, and merges only what has changed in the text.
 //
-//	the file                                  without --repair            with --repair
-//	is unchanged, and needs no attention      end the agent's warning     likewise
-//	may be either a copy or an edit           warn                        likewise
-//	has lost all its entries                  warn                        list the keys, and end the agent's warning
-//	has no old difference                     merge the edit              likewise
-//	has an old difference                     merge the rest, and warn    merge both
+// The agent remembers two earlier versions of each original:
+//
+//   - The base (Original.Digest) has the entries that the raft table has received from the file.
+//   - The previous text (Original.TextDigest) is the text at the migration, or at the last merge. Version 1.11 did not save it.
 
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -36,12 +33,13 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 		o.warnf("the original files were not checked for edits: %v", err)
 	}
 	for _, original := range originals {
-		// --repair covers all files that the agent tracks. Otherwise only those count whose raft tables this instance uses.
-		if !p.Options.Repair && !wanted.UsesTable(original.Table) {
+		// The agent also tracks the files of other Postfix instances, which only --repair covers.
+		isInScope := p.Options.Repair || wanted.UsesTable(original.Table)
+		if !isInScope {
 			continue
 		}
 		if !original.IsEdited {
-			o.learnTextBase(original)
+			o.recordUnknownText(original)
 			continue
 		}
 		if err := o.examineEditedFile(ctx, p, original); err != nil {
@@ -51,20 +49,20 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 	return nil
 }
 
-// learnTextBase records an unchanged text whose entries the agent has never seen. An earlier release has migrated that text, and the agent
-// may not read it.
-func (o *OriginalEdits) learnTextBase(original adoptedfile.Original) {
-	if original.IndexedAs == "" || original.TextDigest != "" || original.IsRetired || !original.HasBaseStamp() {
+// recordUnknownText saves an unedited text as the previous text, if none is known. The agent cannot save a file that only root may read.
+func (o *OriginalEdits) recordUnknownText(original adoptedfile.Original) {
+	isUnchangedOnDisk := original.HasBaseStamp() // It compares the size and the modification time.
+	if !lacksPreviousText(original) || original.IsRetired || !isUnchangedOnDisk {
 		return
 	}
 	text, err := adoptedfile.ReadEntries(original.AdoptedFile)
 	if err != nil {
 		return // The agent will report any change of the file, and the error then matters.
 	}
-	o.baseRecords = append(o.baseRecords, baseRecord{file: original.AdoptedFile, text: text})
+	o.pendingRecords = append(o.pendingRecords, fileRecord{file: original.AdoptedFile, text: text})
 }
 
-// examineEditedFile applies the table at the top of this file.
+// examineEditedFile reads a file that the agent reports as edited, and plans a record, a warning or a merge.
 func (o *OriginalEdits) examineEditedFile(ctx context.Context, p *plan.Plan, original adoptedfile.Original) error {
 	text, err := adoptedfile.ReadOriginal(ctx, o.postfix, original.AdoptedFile)
 	if err != nil {
@@ -72,19 +70,20 @@ func (o *OriginalEdits) examineEditedFile(ctx context.Context, p *plan.Plan, ori
 		return nil
 	}
 
-	// The agent reports each new stamp of a file that it may not read, so only root can tell whether anything has happened.
-	isUnchanged := isUnchangedText(original, text)
-	equalsBase := text.Digest().String() == original.Digest
-	if equalsBase || isUnchanged && !original.IsPartlyMerged && !original.DatabaseEquals(ctx, o.postfix, text) {
-		o.baseRecords = append(o.baseRecords, baseRecord{file: original.AdoptedFile, text: text})
+	if o.isFalseAlarm(ctx, original, text) {
+		o.pendingRecords = append(o.pendingRecords, fileRecord{file: original.AdoptedFile, text: text})
 		return nil
 	}
-	if !isUnchanged && mayBeCopy(original) && !original.DatabaseEquals(ctx, o.postfix, text) {
+	if o.mayBeOnlyTouched(ctx, original, text) {
 		o.warnf("%s differs from its database, and may have done so at the migration, so it is not carried over; if the text is right, "+
 			"rebuild the database from it and repeat the command; if it is no longer in use, rename it", original.Path)
 		return nil
 	}
+	return o.planMerge(ctx, p, original, text)
+}
 
+// planMerge plans to merge as much of a text as the invariant allows.
+func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, original adoptedfile.Original, text *packed.Table) error {
 	table, err := fetchTable(ctx, o.agent, original.Table)
 	if err != nil {
 		return err
@@ -92,9 +91,9 @@ func (o *OriginalEdits) examineEditedFile(ctx context.Context, p *plan.Plan, ori
 	edit := fileEdit{
 		Edit:            o.store.EditOf(original, text),
 		original:        original.AdoptedFile,
-		nextRecord:      mergedRecord(original.AdoptedFile, text),
+		nextRecord:      fullyMergedRecord(original.AdoptedFile, text),
 		hasLocalAliases: original.Type == dict.TypeAliases || p.HasLocalAliasesIn(original.Table),
-		isNamed:         p.IsNamedByOnly(original.Table),
+		allowsCommands:  p.IsNamedByOnly(original.Table),
 	}
 	switch {
 	case edit.LeavesNoEntries(table.Type):
@@ -104,31 +103,57 @@ func (o *OriginalEdits) examineEditedFile(ctx context.Context, p *plan.Plan, ori
 		if original.HasOldDifference() {
 			o.Descriptions = append(o.Descriptions, "    this includes what the text and its database disagreed on at the migration")
 		}
-	case isUnchanged:
+	case equalsPreviousText(original, text):
 		o.addChangesSince(text, edit, table)
 	case original.HasOldDifference():
-		o.addChangesSince(o.store.TextBase(original), edit, table)
+		previousText := o.store.TextBase(original)
+		o.addChangesSince(previousText, edit, table)
 	default:
 		o.addEdit(edit, table)
 	}
 	return nil
 }
 
-// isUnchangedText reports whether a text is known to have the entries that it had at the migration, or at its last merge.
-func isUnchangedText(original adoptedfile.Original, text *packed.Table) bool {
-	if original.TextDigest == "" {
-		return original.IndexedAs != "" && original.HasBaseStamp()
+// isFalseAlarm reports whether a file needs neither a merge nor a warning. The agent reports even a touch(1) of a file that it may not read.
+func (o *OriginalEdits) isFalseAlarm(ctx context.Context, original adoptedfile.Original, text *packed.Table) bool {
+	equalsBase := text.Digest().String() == original.Digest
+	if equalsBase {
+		return true
+	}
+	if !equalsPreviousText(original, text) {
+		return false
+	}
+
+	// Only the old difference remains. It deserves a warning once the text is in use: somebody has edited it, or has run postmap on it.
+	isTextInUse := original.IsPartlyMerged || original.DatabaseEquals(ctx, o.postfix, text)
+	return !isTextInUse
+}
+
+// mayBeOnlyTouched reports whether an edit cannot be told from an old difference in a text that was only touched or copied: the previous
+// text is unknown, the file has a new time but the same size, and nobody has run postmap on it.
+func (o *OriginalEdits) mayBeOnlyTouched(ctx context.Context, original adoptedfile.Original, text *packed.Table) bool {
+	if !lacksPreviousText(original) {
+		return false
+	}
+	hasOnlyNewTime := original.HasBaseSize() && !original.HasBaseStamp()
+	return hasOnlyNewTime && !original.DatabaseEquals(ctx, o.postfix, text)
+}
+
+// lacksPreviousText reports whether a file may have an old difference, but its previous text is unknown.
+func lacksPreviousText(original adoptedfile.Original) bool {
+	hasDatabase := original.IndexedAs != "" // An example is hash:/etc/postfix/virtual.
+	return hasDatabase && original.TextDigest == ""
+}
+
+// equalsPreviousText reports whether a text is known to be unchanged since the migration, or since its last merge.
+func equalsPreviousText(original adoptedfile.Original, text *packed.Table) bool {
+	if lacksPreviousText(original) {
+		return original.HasBaseStamp() // Only the size and the modification time can be compared.
 	}
 	return text.Digest().String() == original.TextDigest
 }
 
-// mayBeCopy reports whether a text with a new stamp may be a mere copy of one with an old difference. That is possible only if its earlier
-// entries are unknown.
-func mayBeCopy(original adoptedfile.Original) bool {
-	return original.IndexedAs != "" && original.TextDigest == "" && original.HasBaseSize()
-}
-
-// addEmptiedFile handles a file that has lost all its entries. A stub looks the same, so the raft table stays as it is.
+// addEmptiedFile handles a file that has lost all its entries. It may be a placeholder, such as a mere comment, so nothing is deleted.
 func (o *OriginalEdits) addEmptiedFile(edit fileEdit, table *fsm.Table, options plan.Options) {
 	warning := edit.original.Path + " has no entries, which is not carried over"
 	if kept := edit.ApplyTo(table).Spared; len(kept) > 0 {
@@ -141,34 +166,6 @@ func (o *OriginalEdits) addEmptiedFile(edit fileEdit, table *fsm.Table, options 
 	}
 	o.warnf("%s", warning)
 	o.emptiedFiles = append(o.emptiedFiles, edit.original)
-}
-
-// addChangesSince adds the part of an edit that was made since textBase, and warns of the old difference. textBase is nil if it is unknown.
-func (o *OriginalEdits) addChangesSince(textBase *packed.Table, edit fileEdit, table *fsm.Table) {
-	const advice = "if the text is right, repeat the command with --repair; if the raft table is right, correct or rename the text"
-	path := edit.original.Path
-	if textBase == nil || edit.Base == nil {
-		o.warnf("%s is not carried over, because it already differed from its database at the migration; %s", path, advice)
-		return
-	}
-
-	whole := edit.Edit
-	text := whole.File
-	edit.Edit = whole.Since(textBase)
-	oldDifference := adoptedfile.Edit{Base: edit.File, File: text}.ApplyTo(table)
-	oldKeys := slices.Concat(oldDifference.Added, oldDifference.Changed, oldDifference.Deleted, oldDifference.Conflicts, oldDifference.Spared)
-	if len(oldKeys) > 0 {
-		o.warnf("%s already differed from its database at the migration, which is not carried over: %s; %s",
-			path, verify.Abridge(oldKeys), advice)
-	}
-	if len(oldKeys) > 0 && textBase.Digest() == text.Digest() {
-		return // The text has no change of its own.
-	}
-	// The whole text counts as imported if the table has got the old difference by other means, or if a repair could not apply any of it.
-	if nextBase := whole.BaseAfter(edit.Edit); len(oldKeys) > 0 && nextBase.Digest() != text.Digest() {
-		edit.nextRecord = baseRecord{file: edit.original, base: nextBase, text: text, isPartlyMerged: true}
-	}
-	o.addEdit(edit, table)
 }
 
 func (o *OriginalEdits) warnf(format string, args ...any) {

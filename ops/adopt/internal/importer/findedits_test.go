@@ -1,5 +1,13 @@
 package importer
 
+// These tests edit a file that the raft table "t" has replaced, and check what a later run of adopt merges into the table. They use a real
+// agent for the table, but write the agent's knowledge of the file by hand, as an adoptedfile.Original:
+//
+//	IsEdited     the agent has noticed a change of the file
+//	IndexedAs    postmap builds a database from the file, such as hash:/etc/postfix/virtual
+//	Digest       identifies the entries that were migrated, which come from the database
+//	TextDigest   identifies the entries that the text had at the migration
+
 import (
 	"encoding/json"
 	"os"
@@ -19,17 +27,19 @@ import (
 	"postraft/ops/tables"
 )
 
+// usesTable is the migration record of a Postfix instance in which the raft table "t" has replaced hash:/v.
+const usesTable = "virtual_alias_maps hash:/v=t\nmigrated\n"
+
 // TestFindOriginalEdits ensures that an edit is carried over only for the tables of this run, and never with --keep or from an empty file.
 func TestFindOriginalEdits(t *testing.T) {
 	t.Parallel()
 	agent := adopttest.Agent(t)
 	fill(t, agent, "t", "ann", "1")
-	const usesTable = "virtual_alias_maps hash:/v=t\nmigrated\n"
 	for name, test := range map[string]struct {
 		record  string
 		text    string
 		options plan.Options
-		want    []string
+		want    []string // a part of each line of the plan and its warnings
 	}{
 		"edited":              {record: usesTable, text: "bob 2\n", want: []string{"1 added, 0 changed, 0 deleted", `"bob"`, "nothing is deleted"}},
 		"emptied":             {record: usesTable, want: []string{"has no entries"}},
@@ -66,7 +76,7 @@ func TestFindOriginalEdits_PrivateText(t *testing.T) {
 	agent := adopttest.ScriptedAgent(t, func(string) any { return map[string]string{} })
 	edits, err := FindOriginalEdits(t.Context(), p, migration.ParseRecord(nil), agent)
 	adopttest.Must(t, err)
-	adopttest.WantLines(t, "the edits", edits.Descriptions)
+	adopttest.WantLines(t, "the edits", edits.Descriptions) // No line is wanted.
 	adopttest.WantLines(t, "the warnings", edits.Warnings, "rebuild the database from it")
 }
 
@@ -77,8 +87,8 @@ func parseEntries(t *testing.T, text string) *packed.Table {
 	return entries
 }
 
-// TestCommit_OldDifference ensures that only --repair applies what a text and its database disagreed on at the migration, that the later
-// edits are merged all the same, and that each change of the table is reported for its undo.
+// TestCommit_OldDifference covers a text that disagreed with its database at the migration, on "desk" and "shop". Only --repair may apply
+// the disagreement, but any run must merge a line that was added later. Each change of the table must be reported, for its undo.
 func TestCommit_OldDifference(t *testing.T) {
 	t.Parallel()
 	const (
@@ -88,11 +98,11 @@ func TestCommit_OldDifference(t *testing.T) {
 		migrated = "ann=1 bob=1 desk=new shop=1"
 	)
 	for name, test := range map[string]struct {
-		text          string
-		options       plan.Options
-		lacksTextBase bool
-		wantTable     string
-		wantWarnings  []string
+		text             string
+		options          plan.Options
+		isOldTextUnsaved bool
+		wantTable        string
+		wantWarnings     []string
 	}{
 		"unchanged": {
 			text:         oldText,
@@ -105,10 +115,10 @@ func TestCommit_OldDifference(t *testing.T) {
 			wantWarnings: []string{`not carried over: "desk", "shop"`},
 		},
 		"edited, without a text base": {
-			text:          oldText + newLine,
-			lacksTextBase: true,
-			wantTable:     migrated,
-			wantWarnings:  []string{"with --repair"},
+			text:             oldText + newLine,
+			isOldTextUnsaved: true,
+			wantTable:        migrated,
+			wantWarnings:     []string{"with --repair"},
 		},
 		"unchanged, with --repair": {
 			text:      oldText,
@@ -134,7 +144,7 @@ func TestCommit_OldDifference(t *testing.T) {
 			adopttest.AddAgent(t, p.Observed)
 			store := adoptedfile.Store(p.Observed.Agent.DataDir)
 			adopttest.Must(t, store.SaveVersion("t", parseEntries(t, database).All()))
-			if !test.lacksTextBase {
+			if !test.isOldTextUnsaved {
 				adopttest.Must(t, store.SaveVersion("t", parseEntries(t, oldText).All()))
 			}
 			file := api.AdoptedFile{
@@ -143,12 +153,12 @@ func TestCommit_OldDifference(t *testing.T) {
 				Type:           dict.TypeHash,
 				Digest:         parseEntries(t, database).Digest().String(),
 				TextDigest:     parseEntries(t, oldText).Digest().String(),
-				IsPartlyMerged: true, // The difference is reported, although this test has no database.
+				IsPartlyMerged: true, // Without this flag, the warning would need a real database that postmap has rebuilt.
 			}
 			opstest.WriteOldFile(t, file.Path, test.text, 0o644)
 			adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: file, IsEdited: true})
 
-			edits, err := FindOriginalEdits(t.Context(), p, migration.ParseRecord([]byte("virtual_alias_maps hash:/v=t\nmigrated\n")), agent)
+			edits, err := FindOriginalEdits(t.Context(), p, migration.ParseRecord([]byte(usesTable)), agent)
 			adopttest.Must(t, err)
 			wasReported := false
 			adopttest.Must(t, edits.Commit(t.Context(), Progress{
@@ -163,8 +173,8 @@ func TestCommit_OldDifference(t *testing.T) {
 	}
 }
 
-// TestCommit_EarlierAgent covers a private text that version 1.11 has migrated, and whose agent is still running. That agent has never seen
-// the entries, so the run must save them. It refuses the new fields, so the run must also repeat its request without them.
+// TestCommit_EarlierAgent covers an agent of version 1.11 that may not read the text. The run must save the entries of the text for it. The
+// agent refuses the field text_digest, so the run must also repeat its request without the field.
 func TestCommit_EarlierAgent(t *testing.T) {
 	const text = "relay secret\n"
 	path := filepath.Join(t.TempDir(), "passwords")

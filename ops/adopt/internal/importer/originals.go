@@ -38,8 +38,8 @@ type OriginalEdits struct {
 	lostTables    []lostTable    // for watched files; see losttables.go
 
 	// These change no table, but only what the agent knows about its file.
-	baseRecords  []baseRecord
-	emptiedFiles []api.AdoptedFile
+	pendingRecords []fileRecord
+	emptiedFiles   []api.AdoptedFile
 }
 
 // Progress has the functions with which Commit reports what it does.
@@ -76,7 +76,7 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *migration.Reco
 // Commit carries the edits over. One that fails does not hold up the others.
 func (o *OriginalEdits) Commit(ctx context.Context, progress Progress) error {
 	cfCopyErr := o.updateCFCopies(ctx, progress.OnStep)
-	o.recordUnmergedFiles(ctx)
+	o.sendPendingRecords(ctx)
 	fileErr := o.commitFileEdits(ctx, progress)
 	creationErr := o.createLostTables(ctx)
 	return cmp.Or(cfCopyErr, fileErr, creationErr)

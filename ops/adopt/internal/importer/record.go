@@ -1,13 +1,16 @@
 package importer
 
-// This file tells the agent which version of an original file counts as imported, at the migration and after each merge. The agent reports
-// any later version as an edit. A record takes two steps:
+// The agent warns when somebody edits a file that a raft table has replaced, such as /etc/postfix/virtual. This file sends it the record
+// that it compares the file with, at the migration and after each merge of an edit. A record identifies two versions by their digests:
 //
-//  1. The entries are saved in the agent's data directory, because the agent may not be allowed to read the file.
-//  2. A request names their digests. Until then, the previous record applies.
+//	Digest       the base: the entries that the raft table has received, at first from virtual.db
+//	TextDigest   the entries of the text, virtual; they differ from the base after a forgotten postmap, for example
 //
-// A failure of step 1 is ignored, as when a user other than root migrates by hand. The agent then takes the entries from the raft table or
-// from the file.
+// The entries are first saved in the agent's data directory, because the agent may not be allowed to read the file. The record is sent
+// afterwards, and the previous record applies until then.
+//
+// A failure to save is ignored, because a user other than root may migrate by hand. The agent then takes the entries from the raft table
+// or from the file.
 
 import (
 	"context"
@@ -31,46 +34,50 @@ func RecordFiles(ctx context.Context, p *plan.Plan, agent *client.Client) {
 	var files []api.AdoptedFile
 	for _, t := range p.Verified() {
 		if t.HasOriginalFile() && !p.IsToBeWatched(t) {
-			files = append(files, saveImportedTable(store, t))
+			files = append(files, saveOriginal(store, t))
 		}
 	}
-	recordImportedFiles(ctx, p, files, agent)
+	sendAndNoteFailures(ctx, p, files, agent)
 }
 
-// RecordWatchedFiles is RecordFiles for the files that the agent is to watch. It must be called after the agent has got access to them, and
-// so needs no step 1.
+// RecordWatchedFiles is RecordFiles for the files that the agent is to watch. Call it once the agent may read the files. It saves no
+// entries, because the agent reads them itself.
 func RecordWatchedFiles(ctx context.Context, p *plan.Plan, agent *client.Client) {
 	var files []api.AdoptedFile
 	for _, t := range p.Verified() {
 		if t.HasOriginalFile() && p.IsToBeWatched(t) {
-			files = append(files, importedFile(t))
+			files = append(files, describeOriginal(t))
 		}
 	}
-	recordImportedFiles(ctx, p, files, agent)
+	sendAndNoteFailures(ctx, p, files, agent)
 }
 
-// importedFile describes the file of a table that has just been migrated.
-func importedFile(t *plan.Table) api.AdoptedFile {
+// describeOriginal returns the record of a table that has just been migrated, without a TextDigest.
+func describeOriginal(t *plan.Table) api.AdoptedFile {
 	file := t.Original()
 	file.Digest = packed.DigestOf(t.Source.All).String()
 	return file
 }
 
-// saveImportedTable takes step 1 for a table that has just been migrated, and returns the request for step 2.
-func saveImportedTable(store adoptedfile.Store, t *plan.Table) api.AdoptedFile {
-	file := importedFile(t)
+// saveOriginal saves the base and the text of a table that has just been migrated, and returns its record.
+func saveOriginal(store adoptedfile.Store, t *plan.Table) api.AdoptedFile {
+	file := describeOriginal(t)
 	store.SaveVersion(file.Table, t.Source.All)
 	if t.Source.Kind == load.SourceText {
-		file.TextDigest = file.Digest
-	} else if text, err := adoptedfile.ReadEntries(file); err == nil {
-		file.TextDigest = text.Digest().String()
-		store.SaveVersion(file.Table, text.All())
+		file.TextDigest = file.Digest // The base was read from the text.
+		return file
 	}
+	text, err := adoptedfile.ReadEntries(file)
+	if err != nil {
+		return file // An empty TextDigest means that the text is unknown.
+	}
+	file.TextDigest = text.Digest().String()
+	store.SaveVersion(file.Table, text.All())
 	return file
 }
 
-// recordImportedFiles takes step 2, and adds a note to each table whose file the agent has not recorded.
-func recordImportedFiles(ctx context.Context, p *plan.Plan, files []api.AdoptedFile, agent *client.Client) {
+// sendAndNoteFailures sends the records, and adds a note to each table whose file the agent has not recorded.
+func sendAndNoteFailures(ctx context.Context, p *plan.Plan, files []api.AdoptedFile, agent *client.Client) {
 	if len(files) == 0 {
 		return
 	}
@@ -78,7 +85,7 @@ func recordImportedFiles(ctx context.Context, p *plan.Plan, files []api.AdoptedF
 	for _, t := range p.Verified() {
 		isSent := slices.ContainsFunc(files, func(file api.AdoptedFile) bool { return file.Table == t.RaftTable })
 		why := failures[t.RaftTable]
-		if api.HasKind(err, api.Usage) { // This is the reply to a request that the agent does not know.
+		if isUnknownRequest(err) {
 			why = "it runs an earlier version"
 		} else if err != nil {
 			why = api.Classify(err).Text
@@ -89,22 +96,22 @@ func recordImportedFiles(ctx context.Context, p *plan.Plan, files []api.AdoptedF
 	}
 }
 
-// A baseRecord has the versions with which later edits of a file are compared.
-type baseRecord struct {
+// A fileRecord is a record that has yet to be saved and sent.
+type fileRecord struct {
 	file api.AdoptedFile
 	base *packed.Table // the entries that count as imported; nil keeps the present base
-	text *packed.Table // the entries that the file has
+	text *packed.Table // the entries of the text as it is now
 
-	isPartlyMerged bool // see api.AdoptedFile
+	isPartlyMerged bool // a merge has left out some entries of the text, so the agent must keep warning
 }
 
-// mergedRecord returns the record of a file whose entries all count as imported.
-func mergedRecord(file api.AdoptedFile, entries *packed.Table) baseRecord {
-	return baseRecord{file: file, base: entries, text: entries}
+// fullyMergedRecord returns the record of a file whose entries all count as imported.
+func fullyMergedRecord(file api.AdoptedFile, entries *packed.Table) fileRecord {
+	return fileRecord{file: file, base: entries, text: entries}
 }
 
-// recordBase takes both steps for one file.
-func (o *OriginalEdits) recordBase(ctx context.Context, record baseRecord) error {
+// saveAndSend saves the entries of one record, and then sends it.
+func (o *OriginalEdits) saveAndSend(ctx context.Context, record fileRecord) error {
 	file := record.file
 	file.IsPartlyMerged = record.isPartlyMerged
 	file.TextDigest = record.text.Digest().String()
@@ -119,11 +126,11 @@ func (o *OriginalEdits) recordBase(ctx context.Context, record baseRecord) error
 	return err
 }
 
-// recordUnmergedFiles records the files that change no table. Errors are ignored, because they only leave a warning in the agent's status,
+// sendPendingRecords sends the records that accompany no merge. Errors are ignored, because they only leave a warning in the agent's status,
 // and the next run tries again.
-func (o *OriginalEdits) recordUnmergedFiles(ctx context.Context) {
-	for _, record := range o.baseRecords {
-		o.recordBase(ctx, record)
+func (o *OriginalEdits) sendPendingRecords(ctx context.Context) {
+	for _, record := range o.pendingRecords {
+		o.saveAndSend(ctx, record)
 	}
 	for _, file := range o.emptiedFiles {
 		file.IsEmptied = true
@@ -131,10 +138,11 @@ func (o *OriginalEdits) recordUnmergedFiles(ctx context.Context) {
 	}
 }
 
-// sendRecords takes step 2. If the agent still runs version 1.11 or earlier, it repeats the request without the fields that it refuses.
+// sendRecords sends records, and returns the agent's reason for each one that it has refused, by raft table. An agent of version 1.11 or
+// earlier rejects the newer fields, so it gets a second request without them.
 func sendRecords(ctx context.Context, agent *client.Client, files []api.AdoptedFile) (failures map[string]string, err error) {
 	failures, err = agent.RecordAdoptedFiles(ctx, files)
-	if !api.HasKind(err, api.Usage) {
+	if !isUnknownRequest(err) {
 		return failures, err
 	}
 	files = slices.Clone(files)
@@ -143,4 +151,9 @@ func sendRecords(ctx context.Context, agent *client.Client, files []api.AdoptedF
 		files[i].IsPartlyMerged = false
 	}
 	return agent.RecordAdoptedFiles(ctx, files)
+}
+
+// isUnknownRequest reports whether the agent is too old to understand a request.
+func isUnknownRequest(err error) bool {
+	return api.HasKind(err, api.Usage)
 }

@@ -82,7 +82,7 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 	edit := fileEdit{
 		Edit:          adoptedfile.Edit{Base: inTable, File: inFile},
 		original:      file,
-		nextRecord:    mergedRecord(file, inFile),
+		nextRecord:    fullyMergedRecord(file, inFile),
 		replacesTable: true,
 	}
 	if isNewlyWatchedTables(p, file.Table) {
@@ -119,7 +119,7 @@ func (o *OriginalEdits) addOverwrite(p *plan.Plan, edit fileEdit, table *fsm.Tab
 	if !p.Options.Replace {
 		// An alias that runs a command is never a harmless addition. These fields make the commit refuse the first one without --only.
 		edit.hasLocalAliases = file.Type == dict.TypeAliases
-		edit.isNamed = p.IsNamedByOnly(file.Table)
+		edit.allowsCommands = p.IsNamedByOnly(file.Table)
 	}
 	o.addEdit(edit, table)
 	return nil

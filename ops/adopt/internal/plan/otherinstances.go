@@ -1,7 +1,8 @@
 package plan
 
 // One agent serves all Postfix instances of its host, and they can share what a migration has set up. An instance that began as a copy of
-// a migrated one even shares its mirrors, because the copy includes the record of the migration.
+// a migrated one even shares its mirrors, which are local files with the entries of raft tables. The record of an instance lists what its
+// migration has set up, and is copied along with main.cf.
 //
 // Invariant: a run for one instance removes nothing that the record of another instance needs. The last instance to leave removes it.
 
@@ -69,7 +70,7 @@ func (m sharedMirror) isNeededBy(record *migration.Record) bool {
 	return false
 }
 
-// A sharedAlias is a setting that makes the agent answer for a table from a raft table.
+// A sharedAlias is an agent setting that redirects lookups, for example from hash:/etc/postfix/virtual to the raft table "virtual".
 type sharedAlias api.Alias
 
 func (a sharedAlias) isNeededBy(record *migration.Record) bool {
@@ -83,10 +84,12 @@ func (w sharedWatch) isNeededBy(record *migration.Record) bool {
 	return record.WatchedFiles[string(w)] != ""
 }
 
+// isNeededBy reports whether a record uses the same fallback copy: a raft table that answers while an SQL or LDAP server is down.
 func (f Fallback) isNeededBy(record *migration.Record) bool {
 	return record.Fallbacks[f.Source.FallbackFor().String()] == f.RaftTable
 }
 
+// isNeededBy reports whether a record has an SQL or LDAP table for which the agent may keep this copy of a .cf file.
 func (file CFCopy) isNeededBy(record *migration.Record) bool {
 	for _, replacement := range record.ActiveReplacements() {
 		if file.mayBeCopyOf(replacement.Original) {

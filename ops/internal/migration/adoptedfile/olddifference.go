@@ -1,7 +1,7 @@
 package adoptedfile
 
 // A migration imports the database of a table, such as virtual.db, because Postfix has used that. Edits are read from the text, such as
-// /etc/postfix/virtual. What the two disagreed on at the migration is the old difference. Nobody can tell which side of it is right:
+// /etc/postfix/virtual. The entries on which the two disagreed at the migration are the old difference. Either side may be right:
 //
 //   - somebody may have added an alias to the text, and forgotten postmap; or
 //   - a program may have added an alias to the database with "postmap -i", or a deployment may have copied only the database.
@@ -16,6 +16,8 @@ package adoptedfile
 //
 // The base has the entries that count as imported, and Original.Digest identifies it. The text base is the text as it was at the migration
 // or at its last merge, and Original.TextDigest identifies it. On most relays the two are equal.
+//
+// An Edit is a pair of versions: Edit.Base is the earlier one, and Edit.File the later one.
 //
 // rebuilt.go decides when the agent reports an old difference.
 
@@ -56,32 +58,36 @@ func (s Store) TextBase(o Original) *packed.Table {
 	return s.version(o.Table, o.TextDigest)
 }
 
-// Since returns the part of an edit that was made since the text base. The File of the result is the base with only those changes. The
-// edit must have a base, and must not be that of a pattern table, which has no database.
+// Since returns the edit without its old difference. In the example above, the result only adds press@ to the base.
+//
+// e.Base must not be nil. The file must have a database, which rules out pattern tables.
 func (e Edit) Since(textBase *packed.Table) Edit {
-	changed := e.Base.Edit()
+	editedBase := e.Base.Edit()
 	for change := range fsm.Diff(textBase, e.File) {
 		if change.New == nil {
-			changed.Delete(change.Key)
+			editedBase.Delete(change.Key)
 		} else {
-			changed.Put(change.Key, change.New)
+			editedBase.Put(change.Key, change.New)
 		}
 	}
-	ofText := Edit{Base: textBase, File: e.File}
+	textEdit := Edit{Base: textBase, File: e.File}
+	seemsAnotherFile := textEdit.replacesBase(dict.TypeHash) // The text has lost too many entries for an ordinary edit.
 	return Edit{
 		Base:          e.Base,
-		File:          changed.Table(),
-		IsReplacement: e.IsReplacement || ofText.replacesBase(dict.TypeHash),
+		File:          editedBase.Table(),
+		IsReplacement: e.IsReplacement || seemsAnotherFile,
 	}
 }
 
-// BaseAfter returns the next base once a result of Since has been merged. It differs from the text in what a repair may still apply.
+// BaseAfter returns the next base after a partial merge, which is the last column of the example above. merged is the result of e.Since.
 func (e Edit) BaseAfter(merged Edit) *packed.Table {
-	if !merged.IsReplacement && !e.replacesBase(dict.TypeHash) {
+	wasReplaced := merged.IsReplacement || e.replacesBase(dict.TypeHash)
+	if !wasReplaced {
 		return merged.File
 	}
 
-	// A replaced text may only add entries. Its other differences are dropped, or a repair would later take them for an ordinary edit.
+	// Another file has taken the place of the text, so a repair may add its entries, but must not change or delete any. The next base is
+	// therefore the text without the entries that have yet to be added.
 	base := e.File.Edit()
 	for change := range fsm.Diff(merged.File, e.File) {
 		if change.Old == nil {
@@ -91,8 +97,8 @@ func (e Edit) BaseAfter(merged Edit) *packed.Table {
 	return base.Table()
 }
 
-// saveTextBase saves the text base of a file with an old difference, unless "postraft adopt" has done so. Earlier releases have not. The
-// caller has checked that the file has its base stamp.
+// saveTextBase saves the text base of a file with an old difference, unless "postraft adopt" has done so. Version 1.11 did not. The
+// file must be unchanged on disk, according to HasBaseStamp.
 func (t *Tracker) saveTextBase(file *TrackedFile) error {
 	if !file.HasOldDifference() || t.store.hasVersion(file.Table, file.TextDigest) {
 		return nil

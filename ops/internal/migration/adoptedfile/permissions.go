@@ -32,8 +32,8 @@ type Permissions struct {
 	GID  int         `json:"gid"`
 }
 
-// PermissionsOf returns the permissions of a file, or the zero value if it cannot be examined. Their mode grants nothing that only an
-// access control list of the file grants.
+// PermissionsOf returns the permissions of a file, or the zero value if it cannot be examined. If the file has an access control
+// list, the mode omits the rights that the list adds.
 func PermissionsOf(path string) Permissions {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -95,9 +95,11 @@ type TablePermissions struct {
 // CurrentPermissions returns o.Permissions, updated from the files as they are now.
 func (o Original) CurrentPermissions() TablePermissions {
 	permissions := o.Permissions
-	if o.Database == "" {
+	hasText := o.Database == "" // o.Database is set only for a table that was migrated without a text.
+	if hasText {
 		permissions.Text = permissions.Text.updated(o.Path)
 	}
-	permissions.Database = permissions.Database.updated(dbfile.FindFile(cmp.Or(o.Database, o.IndexedAs)))
+	databaseName := cmp.Or(o.Database, o.IndexedAs) // An example is hash:/etc/postfix/virtual.
+	permissions.Database = permissions.Database.updated(dbfile.FindFile(databaseName))
 	return permissions
 }

@@ -1,5 +1,14 @@
 package adoptedfile
 
+// This file words the warning of "postraft status" about an adopted file: one that a raft table has replaced, such as /etc/postfix/virtual.
+// The warning depends on what has happened to the file since:
+//
+//	unreadable       it has a new size or time, but the agent may not read it
+//	emptied          it has lost all its entries
+//	replaced         it was deleted and created again, or lacks so many entries that it seems to be another file
+//	edited           it has any other change
+//	old difference   it already disagreed with its database at the migration, for example after a forgotten postmap
+
 import (
 	"fmt"
 
@@ -16,39 +25,31 @@ type Report struct {
 	Impact  api.Impact
 }
 
-// Report describes the edit of a file that has IsEdited. repair is the complete "postraft adopt --apply --repair" for its instance.
+// Report returns the warning about an edited file. repair is the command to advise, such as "postraft adopt --apply --repair".
 func (f *TrackedFile) Report(repair string) Report {
-	if f.edit.File == nil {
+	isReadable := f.edit.File != nil
+	if !isReadable {
 		return f.reportUnreadable(repair)
 	}
-	if len(f.merge.Spared) > 0 && f.edit.LeavesNoEntries(f.Type) {
+	if f.lacksKeptEntries() && f.edit.LeavesNoEntries(f.Type) {
 		return f.reportEmptied(repair)
 	}
 	builder := "postmap"
 	if f.Type == dict.TypeAliases {
 		builder = "newaliases"
 	}
-	event := "it was edited after the migration"
-	switch {
-	case f.WasRemoved || len(f.merge.Spared) > 0 && f.editStamp != f.Stamp:
-		event = "it was replaced after the migration"
-	case f.HasOldDifference() && f.editStamp != f.Stamp:
-		event = "it was edited after the migration, and already differed from its database before"
-	case f.HasOldDifference():
-		event = "it already differed from its database at the migration"
-	}
-	details := fmt.Sprintf("%s, and %s does not update the table (%s)", event, builder, f.merge.Counts())
+	details := fmt.Sprintf("%s, and %s does not update the table (%s)", f.describeEvent(), builder, f.merge.Counts())
 	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`, repair)
 	if f.HasOldDifference() {
 		advice = adviceOnOldDifference(repair)
 	}
 
+	addsCommandOrFileAlias := f.Type == dict.TypeAliases && len(f.merge.LocalTargets()) > 0
 	switch {
-	case f.Type == dict.TypeAliases && len(f.merge.LocalTargets()) > 0:
+	case addsCommandOrFileAlias:
 		details += "; a new alias " + localtarget.Consequence
 		advice = "move such aliases to a file that is not migrated, and add that to alias_maps; then, " + advice
-	case f.merge.Entries.Digest() == f.edit.File.Digest() && !f.HasOldDifference():
-		// A watched file replaces the whole table. That is safe only if the file is up to date, and nobody else has changed the table.
+	case f.isSafeToWatch():
 		advice += "; to let the file replace the table whenever it changes, reload the agent with this in postraft.cf: watch_file = " +
 			WatchSetting(f.AdoptedFile)
 	}
@@ -58,6 +59,33 @@ func (f *TrackedFile) Report(repair string) Report {
 		Advice:  advice,
 		Impact:  api.ImpactOutdated,
 	}
+}
+
+// describeEvent says what has happened to a file that is readable and not emptied.
+func (f *TrackedFile) describeEvent() string {
+	wasWritten := f.editStamp != f.Stamp // The file has a new size or modification time.
+	wasReplaced := f.WasRemoved || (wasWritten && f.lacksKeptEntries())
+	switch {
+	case wasReplaced:
+		return "it was replaced after the migration"
+	case !f.HasOldDifference():
+		return "it was edited after the migration"
+	case wasWritten:
+		return "it was edited after the migration, and already differed from its database before"
+	default:
+		return "it already differed from its database at the migration"
+	}
+}
+
+// lacksKeptEntries reports whether the file has lost entries that a merge would not delete, because the loss does not look like an edit.
+func (f *TrackedFile) lacksKeptEntries() bool {
+	return len(f.merge.Spared) > 0
+}
+
+// isSafeToWatch reports whether the file could overwrite the whole table without a loss, as it would with the setting watch_file.
+func (f *TrackedFile) isSafeToWatch() bool {
+	mergeEqualsFile := f.merge.Entries.Digest() == f.edit.File.Digest() // The table has no changes of its own.
+	return mergeEqualsFile && !f.HasOldDifference()
 }
 
 // reportUnreadable describes an original file that has a new size or modification time, and whose entries are unknown. They may well
@@ -82,7 +110,7 @@ func adviceOnOldDifference(repair string) string {
 	return fmt.Sprintf(`if the text is right, run "%s" on that relay, and review the keys; if the table is right, rename the file`, repair)
 }
 
-// reportEmptied describes an original file that has lost all its entries. No merge applies that, so the advice names "postraft delete".
+// reportEmptied describes an original file that has lost all its entries. A merge never empties a table, so it advises "postraft delete".
 func (f *TrackedFile) reportEmptied(repair string) Report {
 	return Report{
 		Summary: fmt.Sprintf("the adopted file %s differs from table %s", f.Path, f.Table),

@@ -1,10 +1,14 @@
 package adoptedfile
 
-// A merge compares an original file with earlier versions of its entries. The agent often cannot provide those, because it may not read a
-// file with passwords. So "postraft adopt" saves them in the agent's data directory, before it names their digests to the agent:
+// To find out what somebody has edited in a file such as /etc/postfix/virtual, a merge needs two earlier versions of its entries:
 //
-//	adopted-virtual@DIGEST   a version of the entries, for the table "virtual"
-//	adopted-virtual          the version that is the base; the agent renames it into place, because all releases look for it there
+//   - The base (Original.Digest) is what the raft table has received from the file.
+//   - The text base (Original.TextDigest) is the text at its last merge. It differs from the base after a forgotten postmap, for example.
+//
+// The agent may not read a file with passwords, so two processes share the work in its data directory:
+//
+//  1. "postraft adopt", as root, saves each version as adopted-virtual@DIGEST, and then sends the digests to the agent.
+//  2. The agent renames the base to adopted-virtual, where all releases look for it, and deletes the obsolete versions.
 //
 // Invariant: a version is used only if its entries have the wanted digest. A file that an interrupted run or another release has left
 // behind is therefore harmless.
@@ -52,7 +56,7 @@ func (s Store) SaveVersion(table string, entries iter.Seq2[[]byte, []byte]) erro
 
 // version returns the entries with the given digest, or nil if the store lacks them.
 func (s Store) version(table, digest string) *packed.Table {
-	// In this order, a concurrent promoteVersion cannot hide the entries.
+	// The agent may rename the file from the first name to the second at any time, so the order matters.
 	for _, name := range []string{versionName(table, digest), basePrefix + table} {
 		entries, err := s.readEntries(name)
 		if err == nil && entries.Digest().String() == digest {
