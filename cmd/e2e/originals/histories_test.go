@@ -1,6 +1,9 @@
 package originals
 
-// This file generates the histories. A run of "postraft adopt" takes much longer than any other step, so one site has many tables, each with
+// This file generates histories. A history is what happens to the files of one table, for example: add a line, migrate, run postmap, rename
+// the text, revert. A relayTable is the test's model of one table on one relay.
+//
+// A run of "postraft adopt" takes much longer than any other step, so one site has many tables, each with
 // a history of its own, and they share these runs:
 //
 //  1. Each table takes a few steps, which may leave an old difference. The relays are then migrated.
@@ -31,11 +34,11 @@ const stepsPerPhase = 3
 
 // A scenario says how large and how rough a site is.
 type scenario struct {
-	scripts  []script // need one relay and two rounds
-	tables   int      // the number of random histories
-	size     int      // the number of relays
-	rounds   int
-	hasKills bool // agents and runs of adopt are killed
+	scripts      []script // fixed histories, which need one relay and two rounds
+	randomTables int      // the number of tables with a random history
+	relayCount   int
+	rounds       int
+	hasKills     bool // agents and runs of adopt are killed
 }
 
 // TestHistories ensures that generated histories obey the rules in rules_test.go. HISTORY_SEED selects other ones.
@@ -46,15 +49,15 @@ func TestHistories(t *testing.T) {
 
 	// The cost of a run grows faster than its number of tables, so the short test has two small sites.
 	scenarios := []scenario{
-		{scripts: scripts(), tables: 9, size: 1, rounds: 2},
-		{tables: 18, size: 1, rounds: 2},
+		{scripts: scripts(), randomTables: 9, relayCount: 1, rounds: 2},
+		{randomTables: 18, relayCount: 1, rounds: 2},
 	}
 	for range 4 {
-		scenarios = append(scenarios, scenario{tables: 24, size: 2, rounds: 8, hasKills: true})
+		scenarios = append(scenarios, scenario{randomTables: 24, relayCount: 2, rounds: 8, hasKills: true})
 	}
 	for i, config := range scenarios {
 		seed := firstSeed + uint64(i)
-		t.Run(fmt.Sprintf("seed %d on %d relays", seed, config.size), func(t *testing.T) {
+		t.Run(fmt.Sprintf("seed %d on %d relays", seed, config.relayCount), func(t *testing.T) {
 			if config.hasKills {
 				testkit.Long(t)
 			}
@@ -76,10 +79,10 @@ type site struct {
 // newSite returns a site whose agents are running. No relay is migrated, and all have equal files.
 func newSite(t *testing.T, seed uint64, config scenario) *site {
 	s := &site{scenario: config, t: t, random: rand.New(rand.NewPCG(seed, 0))}
-	for _, agent := range kit.NewCluster(t, kit.ClusterConfig{Size: config.size, Program: kit.Program(t, "postraft")}) {
+	for _, agent := range kit.NewCluster(t, kit.ClusterConfig{Size: config.relayCount, Program: kit.Program(t, "postraft")}) {
 		s.relays = append(s.relays, newRelay(t, agent))
 	}
-	for i := range config.tables {
+	for i := range config.randomTables {
 		s.addHistory(kinds()[i%len(kinds())], nil)
 	}
 	for _, scripted := range config.scripts {
@@ -97,16 +100,16 @@ func newSite(t *testing.T, seed uint64, config scenario) *site {
 func (s *site) addHistory(k kind, script map[phase][]string) {
 	random := rand.New(rand.NewPCG(s.random.Uint64(), 0)) // A history that takes another course does not affect the others.
 	h := &history{
-		table:       fmt.Sprintf("%s%02d", k.name, len(s.relays[0].originals)),
-		hasRules:    k.tableType == "cidr",
-		script:      script,
-		random:      random,
-		wasImported: map[string]bool{},
+		table:      fmt.Sprintf("%s%02d", k.name, len(s.relays[0].tables)),
+		hasRules:   k.tableType == "cidr",
+		script:     script,
+		random:     random,
+		isKnownKey: map[string]bool{},
 	}
 	content := entries{}
 	for _, r := range s.relays {
-		o := &original{history: h, relay: r}
-		o.files = &files{
+		rt := &relayTable{history: h, relay: r}
+		rt.files = &files{
 			kind:        k,
 			t:           s.t,
 			path:        r.postfix.Path("tables/" + h.table),
@@ -115,16 +118,16 @@ func (s *site) addHistory(k kind, script map[phase][]string) {
 		}
 		if len(content) == 0 {
 			for range 1 + random.IntN(5) {
-				content[o.newKey()] = o.newValue()
+				content[rt.newKey()] = rt.newValue()
 			}
 		}
-		o.writeText(content)
-		kit.Must(s.t, os.Chmod(o.path, k.mode))
+		rt.writeText(content)
+		kit.Must(s.t, os.Chmod(rt.path, k.mode))
 		if k.builder != "" {
-			o.build()
+			rt.build()
 		}
-		o.note("create")
-		r.originals = append(r.originals, o)
+		rt.logStep("create")
+		r.tables = append(r.tables, rt)
 	}
 }
 
@@ -137,8 +140,8 @@ func (s *site) run() {
 		} else {
 			r.migrate("--keep")
 		}
-		for _, o := range r.originals {
-			o.noteMigration()
+		for _, rt := range r.tables {
+			rt.markMigrated()
 		}
 	}
 
@@ -177,27 +180,27 @@ func (s *site) awaitAgents() {
 // takeSteps lets each table of a relay take the steps of the next phase.
 func (s *site) takeSteps(r *relay) {
 	for number := range stepsPerPhase {
-		for _, o := range r.originals {
-			if o.script == nil {
-				o.takeRandomStep()
-			} else if names := o.script[s.phase]; number < len(names) {
-				o.takeNamedStep(names[number])
+		for _, rt := range r.tables {
+			if rt.script == nil {
+				rt.takeRandomStep()
+			} else if names := rt.script[s.phase]; number < len(names) {
+				rt.takeNamedStep(names[number])
 			}
 		}
-		if r.originals[0].isMigrated {
+		if r.tables[0].isMigrated {
 			s.observeStatus(r)
 		}
 	}
 	s.phase++
 }
 
-// observeStatus checks the warnings of a relay. A file without a warning needs no merge, because the raft table has its edits already.
+// observeStatus checks the warnings of a relay. The model counts a file as merged if the agent does not warn about it.
 func (s *site) observeStatus(r *relay) {
 	warnings := r.fileWarnings()
-	for _, o := range r.originals {
-		o.checkReported(warnings)
-		if _, isReported := warnings[o.table]; !isReported {
-			o.noteMerge()
+	for _, rt := range r.tables {
+		rt.checkReported(warnings)
+		if _, isReported := warnings[rt.table]; !isReported {
+			rt.markMerged()
 		}
 	}
 }
@@ -214,16 +217,14 @@ func (s *site) adopt(r *relay, flags ...string) (output string, wasKilled bool) 
 // merge runs adopt as a playbook does.
 func (s *site) merge(r *relay, flags ...string) {
 	output, wasKilled := s.adopt(r, flags...)
-	for _, o := range r.originals {
-		after := r.raftTable(o.history)
-		o.checkOnlyChangesMerged(after)
-		o.checkEditsMerged(after)
-		if !wasKilled && !maps.Equal(o.inRaft, after) {
-			o.checkUndoPrinted(output)
+	for _, rt := range r.tables {
+		after := r.raftTable(rt.history)
+		rt.checkOnlyChangesMerged(after)
+		rt.checkEditsMerged(after)
+		if !wasKilled && !maps.Equal(rt.inRaft, after) {
+			rt.checkUndoPrinted(output)
 		}
-		o.observeRaftTable(r)
-		o.noteMerge()
-		o.note("adopt")
+		rt.finishRun("adopt")
 	}
 }
 
@@ -232,32 +233,37 @@ func (s *site) repair(r *relay) {
 	warningsBefore := r.fileWarnings()
 	output := r.adopt("--repair")
 	warningsAfter := r.fileWarnings()
-	for _, o := range r.originals {
-		after := r.raftTable(o.history)
-		if len(o.oldKeys) == 0 { // Together with an old difference, an ordinary edit may look like a replaced file.
-			o.checkEditsMerged(after)
+	for _, rt := range r.tables {
+		after := r.raftTable(rt.history)
+		if len(rt.oldDifference) == 0 { // Together with an old difference, an ordinary edit may look like a replaced file.
+			rt.checkEditsMerged(after)
 		}
-		o.checkRepairApplied(after)
-		o.checkWarningEnded(warningsBefore, warningsAfter, output)
-		if !maps.Equal(o.inRaft, after) {
-			o.checkUndoPrinted(output)
+		rt.checkRepairApplied(after)
+		rt.checkWarningEnded(warningsBefore, warningsAfter, output)
+		if !maps.Equal(rt.inRaft, after) {
+			rt.checkUndoPrinted(output)
 		}
-		o.observeRaftTable(r)
-		o.noteMerge()
-		o.note("adopt --repair")
+		rt.finishRun("adopt --repair")
 	}
+}
+
+// finishRun brings the model up to date after a run of adopt. Call it after the checks, which need the state from before the run.
+func (rt *relayTable) finishRun(command string) {
+	rt.refreshRaftTable(rt.relay)
+	rt.markMerged()
+	rt.logStep(command)
 }
 
 // revert migrates a relay back to its original files.
 func (s *site) revert(r *relay) {
-	before := map[*original]map[string]fs.FileInfo{}
-	for _, o := range r.originals {
-		before[o] = o.statFiles()
+	before := map[*relayTable]map[string]fs.FileInfo{}
+	for _, rt := range r.tables {
+		before[rt] = rt.statFiles()
 	}
 	s.adopt(r, "--leave")
-	for _, o := range r.originals {
-		o.note("adopt --leave")
-		o.checkNotMoreReadable(before[o])
-		o.checkTextBuildsTable()
+	for _, rt := range r.tables {
+		rt.logStep("adopt --leave")
+		rt.checkNotMoreReadable(before[rt])
+		rt.checkTextBuildsTable()
 	}
 }

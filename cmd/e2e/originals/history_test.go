@@ -1,6 +1,11 @@
 package originals
 
-// This file has the state of one history. It records only what an attentive operator would know, and imitates no decision of the product.
+// This file has the model of one history: a sequence of steps, such as "postmap", that an operator takes on one table. The model records
+// only what an attentive operator would know, and imitates no decision of the product.
+//
+// A table has a text (/etc/postfix/virtual) and usually a database (virtual.db). Its source is the file whose edits adopt merges into the
+// raft table: the text, or the database if there was no text at the migration. The entries of a missing file are nil, and those of an
+// empty file are an empty map.
 
 import (
 	"fmt"
@@ -22,61 +27,60 @@ type history struct {
 
 	inRaft entries // the raft table after the last step
 
-	// wasImported has each key that the raft table has ever had, or that a relay's Postfix had at its migration. Any other key is new.
-	wasImported map[string]bool
+	// isKnownKey has each key that the raft table has ever had, or that a relay's Postfix had at its migration. Any other key is new.
+	isKnownKey map[string]bool
 }
 
-// An original is the part of a history that happens on one relay.
-type original struct {
-	*history
-	*files
-	relay *relay
+// A relayTable is the table of a history on one relay.
+type relayTable struct {
+	*history // is shared by all relays; provides table, inRaft and isKnownKey
+	*files   // belong to this relay; provide path, text and database
+	relay    *relay
 
-	isMigrated bool
-	isBare     bool
-	imported   entries // what Postfix had at the migration
+	isMigrated     bool
+	isDatabaseOnly bool     // the table had no text at the migration
+	atMigration    entries  // what Postfix found at the migration
+	oldDifference  []string // the keys on which the text and the database disagreed at the migration
 
-	merged     entries  // the source at the migration, or at its last merge
-	oldKeys    []string // the keys of the old difference
-	wasMissing bool     // the source has been missing since its last merge
-
+	lastMerged entries // the source at the migration, or at its last merge
+	wasMissing bool    // the source has been missing since its last merge
 }
 
 // source returns the entries of the file whose edits are merged, or nil if that is missing.
-func (o *original) source() entries {
-	if o.isBare {
-		return o.database
+func (rt *relayTable) source() entries {
+	if rt.isDatabaseOnly {
+		return rt.database
 	}
-	return o.text
+	return rt.text
 }
 
-func (o *original) sourcePath() string {
-	if o.isBare {
-		return o.databasePath()
+func (rt *relayTable) sourcePath() string {
+	if rt.isDatabaseOnly {
+		return rt.databasePath()
 	}
-	return o.path
+	return rt.path
 }
 
 // discardSource removes a file whose edit adopt has refused.
-func (o *original) discardSource() {
-	if o.isBare {
-		deleteDatabase(o)
+func (rt *relayTable) discardSource() {
+	if rt.isDatabaseOnly {
+		deleteDatabase(rt)
 	} else {
-		renameText(o)
+		renameText(rt)
 	}
-	o.note("discard a refused edit")
+	rt.logStep("discard a refused edit")
 }
 
-func (o *original) newKey() string {
-	o.lastNumber++
-	key := fmt.Sprintf(o.key, o.lastNumber)
-	o.keys = append(o.keys, key)
+func (rt *relayTable) newKey() string {
+	rt.lastNumber++
+	key := fmt.Sprintf(rt.key, rt.lastNumber)
+	rt.keys = append(rt.keys, key)
 	return key
 }
 
-func (o *original) newValue() string {
-	o.lastNumber++
-	return fmt.Sprintf(o.value, o.lastNumber)
+func (rt *relayTable) newValue() string {
+	rt.lastNumber++
+	return fmt.Sprintf(rt.value, rt.lastNumber)
 }
 
 func (h *history) pickKey(from entries) string {
@@ -84,83 +88,84 @@ func (h *history) pickKey(from entries) string {
 }
 
 // takeRandomStep takes one of the possible steps, or sometimes none.
-func (o *original) takeRandomStep() {
-	if o.random.IntN(4) == 0 {
+func (rt *relayTable) takeRandomStep() {
+	if rt.random.IntN(4) == 0 {
 		return
 	}
 	var candidates []step
 	for _, s := range steps() {
-		if s.isPossible(o) {
+		if s.isPossible(rt) {
 			candidates = append(candidates, slices.Repeat([]step{s}, s.weight)...)
 		}
 	}
-	chosen := candidates[o.random.IntN(len(candidates))]
-	chosen.take(o)
-	o.note(chosen.name)
+	chosen := candidates[rt.random.IntN(len(candidates))]
+	chosen.take(rt)
+	rt.logStep(chosen.name)
 }
 
 // takeNamedStep takes a step of a script.
-func (o *original) takeNamedStep(name string) {
+func (rt *relayTable) takeNamedStep(name string) {
 	for _, s := range steps() {
-		if s.name == name && s.isPossible(o) {
-			s.take(o)
-			o.note(name)
+		if s.name == name && s.isPossible(rt) {
+			s.take(rt)
+			rt.logStep(name)
 			return
 		}
 	}
-	o.t.Fatalf("table %s cannot take the step %q", o.table, name)
+	rt.t.Fatalf("table %s cannot take the step %q", rt.table, name)
 }
 
-func (o *original) note(event string) {
-	o.log = append(o.log, fmt.Sprintf("%s: %s; %v, raft table %v", o.relay.agent.Name, event, o.files, o.inRaft))
+func (rt *relayTable) logStep(event string) {
+	rt.log = append(rt.log, fmt.Sprintf("%s: %s; %v, raft table %v", rt.relay.agent.Name, event, rt.files, rt.inRaft))
 }
 
-// noteMigration records the files from which the relay has just been migrated.
-func (o *original) noteMigration() {
-	o.isMigrated = true
-	o.isBare = o.text == nil
-	o.imported = o.text
-	if o.builder != "" {
-		o.imported = o.database
+// markMigrated records the files from which the relay has just been migrated.
+func (rt *relayTable) markMigrated() {
+	rt.isMigrated = true
+	rt.isDatabaseOnly = rt.text == nil
+	rt.atMigration = rt.text
+	if rt.builder != "" {
+		rt.atMigration = rt.database
 	}
-	for key := range o.imported {
-		o.wasImported[key] = true
+	for key := range rt.atMigration {
+		rt.isKnownKey[key] = true
 	}
-	o.merged = o.source()
-	o.oldKeys = differingKeys(o.merged, o.imported)
-	o.observeRaftTable(o.relay)
-	o.note("migrate")
+	rt.lastMerged = rt.source()
+	rt.oldDifference = differingKeys(rt.lastMerged, rt.atMigration)
+	rt.refreshRaftTable(rt.relay)
+	rt.logStep("migrate")
 }
 
-// noteMerge records that the source counts as merged. A source without entries does so only if the raft table has lost them all too.
-func (o *original) noteMerge() {
-	isStillInRaft := func(key string) bool { return o.inRaft[key] != "" }
+// markMerged updates the model once the raft table has received the edits of the source. adopt never merges the loss of all entries, so an
+// empty source counts as merged only after somebody has deleted its keys from the raft table.
+func (rt *relayTable) markMerged() {
+	isStillInRaft := func(key string) bool { return rt.inRaft[key] != "" }
 	switch {
-	case o.source() == nil:
-		o.wasMissing = true
-	case len(o.source()) > 0:
-		o.merged = o.source()
-		o.wasMissing = false
-	case !slices.ContainsFunc(o.merged.sortedKeys(), isStillInRaft):
-		o.merged = o.source()
+	case rt.source() == nil:
+		rt.wasMissing = true
+	case len(rt.source()) > 0:
+		rt.lastMerged = rt.source()
+		rt.wasMissing = false
+	case !slices.ContainsFunc(rt.lastMerged.sortedKeys(), isStillInRaft):
+		rt.lastMerged = rt.source()
 	}
 }
 
-// observeRaftTable reads the raft table from a relay.
-func (h *history) observeRaftTable(r *relay) {
+// refreshRaftTable reads the raft table from a relay.
+func (h *history) refreshRaftTable(r *relay) {
 	h.inRaft = r.raftTable(h)
 	for key := range h.inRaft {
-		h.wasImported[key] = true
+		h.isKnownKey[key] = true
 	}
 }
 
 // newKeys returns the keys that somebody has added to the source, and that the cluster has never had.
-func (o *original) newKeys() []string {
-	return slices.DeleteFunc(o.source().sortedKeys(), func(key string) bool { return o.wasImported[key] })
+func (rt *relayTable) newKeys() []string {
+	return slices.DeleteFunc(rt.source().sortedKeys(), func(key string) bool { return rt.isKnownKey[key] })
 }
 
 // failf fails the test with the whole history.
-func (o *original) failf(format string, args ...any) {
-	o.t.Helper()
-	o.t.Errorf("table %s on %s: %s\n\t%s", o.table, o.relay.agent.Name, fmt.Sprintf(format, args...), strings.Join(o.log, "\n\t"))
+func (rt *relayTable) failf(format string, args ...any) {
+	rt.t.Helper()
+	rt.t.Errorf("table %s on %s: %s\n\t%s", rt.table, rt.relay.agent.Name, fmt.Sprintf(format, args...), strings.Join(rt.log, "\n\t"))
 }

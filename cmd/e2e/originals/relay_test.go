@@ -35,7 +35,7 @@ type relay struct {
 	agent   *kit.Agent
 	admin   *client.Client
 
-	originals []*original // one for each history
+	tables []*relayTable // the model of each table in main.cf
 }
 
 // newRelay returns a relay without tables, whose agent has not been started.
@@ -57,11 +57,11 @@ func newRelay(t *testing.T, agent *kit.Agent) *relay {
 // configure writes main.cf and master.cf. The table in header_checks belongs to no history. It gets a mirror, which a copied instance shares.
 func (r *relay) configure() {
 	values := entries{"header_checks": "regexp:" + r.postfix.Write("header_checks", "/^Subject: lottery/ REJECT\n")}
-	for _, o := range r.originals {
-		if o.parameter == "smtpd_client_restrictions" {
-			values[o.parameter] += " check_client_access"
+	for _, rt := range r.tables {
+		if rt.parameter == "smtpd_client_restrictions" {
+			values[rt.parameter] += " check_client_access"
 		}
-		values[o.parameter] += " " + o.name()
+		values[rt.parameter] += " " + rt.name()
 	}
 	values["alias_database"] = values["alias_maps"]
 
@@ -90,9 +90,9 @@ func (r *relay) adopt(flags ...string) string {
 		return output
 	}
 	refusal := refusedEdit.FindStringSubmatch(output)
-	for _, o := range r.originals {
-		if refusal != nil && o.sourcePath() == refusal[1] {
-			o.discardSource()
+	for _, rt := range r.tables {
+		if refusal != nil && rt.sourcePath() == refusal[1] {
+			rt.discardSource()
 			return output + r.adopt(flags...)
 		}
 	}
@@ -119,12 +119,15 @@ func (r *relay) killAdopt(stages int, flags ...string) {
 // migrate migrates all tables. --only is needed for the private ones.
 func (r *relay) migrate(flags ...string) {
 	flags = append(flags, "--only", "header_checks")
-	for _, o := range r.originals {
-		flags = append(flags, "--only", o.name())
+	for _, rt := range r.tables {
+		flags = append(flags, "--only", rt.name())
 	}
 	r.adopt(flags...)
+	r.backdateMainCF()
+}
 
-	// Each of Postfix's commands would wait for the new main.cf to become older.
+// backdateMainCF writes main.cf again, with an earlier modification time. Postfix's commands sleep if the file has only just been changed.
+func (r *relay) backdateMainCF() {
 	r.postfix.Write("main.cf", r.read(r.postfix.Path("etc/main.cf")))
 }
 
@@ -152,9 +155,9 @@ func (r *relay) fileWarnings() map[string]string {
 	kit.Must(r.t, err)
 	warnings := map[string]string{}
 	for _, warning := range status.Warnings {
-		for _, o := range r.originals {
-			if strings.Contains(warning, "adopted file "+o.sourcePath()+" ") {
-				warnings[o.table] = warning
+		for _, rt := range r.tables {
+			if strings.Contains(warning, "adopted file "+rt.sourcePath()+" ") {
+				warnings[rt.table] = warning
 			}
 		}
 	}
@@ -170,6 +173,7 @@ func (r *relay) copyInstance() string {
 	}
 	r.postfix.Mkdir("d-copy", "postfix", 0o700)
 
+	// The copy needs its own queue_directory ("q") and data_directory ("d").
 	copied := r.read(filepath.Join(dir, "main.cf"))
 	for _, name := range []string{"q", "d"} {
 		copied = strings.Replace(copied, r.postfix.Path(name)+"\n", r.postfix.Path(name+"-copy")+"\n", 1)

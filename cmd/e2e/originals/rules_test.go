@@ -1,6 +1,12 @@
 package originals
 
-// This file judges the histories. There are four rules:
+// This file checks what adopt has done to a table against the test's model of it, a relayTable. The model has three versions of the entries:
+//
+//	source()     the file that people edit, usually the text, such as /etc/postfix/virtual
+//	lastMerged   the source when adopt last merged it into the raft table
+//	inRaft       the raft table before the run that is being checked
+//
+// The old difference is the set of keys on which the text and its database disagreed at the migration. The rules are:
 //
 //  1. Without --repair, adopt carries over only what has changed in the text since its last merge, and prints the undo.
 //  2. The remedy of a warning ends it, or says what will.
@@ -8,7 +14,7 @@ package originals
 //  4. The revert makes nothing more readable, and takes nothing from another instance.
 //
 // A program that never merges or warns would satisfy the first two. So the opposite is checked too: an ordinary edit is carried over, and
-// the status reports a new entry that Postfix would have got.
+// the status reports a new entry that Postfix would have found without the migration.
 
 import (
 	"errors"
@@ -27,132 +33,167 @@ import (
 )
 
 // checkOnlyChangesMerged checks rule 1. after is the raft table after a run without --repair.
-func (o *original) checkOnlyChangesMerged(after entries) {
-	source := o.source()
-	for _, key := range differingKeys(o.inRaft, after) {
-		isEdited := len(source) > 0 && source[key] != o.merged[key]
+func (rt *relayTable) checkOnlyChangesMerged(after entries) {
+	source := rt.source()
+	for _, key := range differingKeys(rt.inRaft, after) {
+		isEdited := len(source) > 0 && source[key] != rt.lastMerged[key]
 		if !isEdited || after[key] != source[key] {
-			o.failf("adopt has made a change that nobody has asked for: %s was %q, and is %q", key, o.inRaft[key], after[key])
+			rt.failf("adopt has made a change that nobody has asked for: %s was %q, and is %q", key, rt.inRaft[key], after[key])
 		}
 	}
 }
 
 // checkUndoPrinted checks that the output of a run has the undo of its change to the raft table.
-func (o *original) checkUndoPrinted(output string) {
-	info, err := o.relay.admin.Table(o.t.Context(), o.table)
-	kit.Must(o.t, err)
+func (rt *relayTable) checkUndoPrinted(output string) {
+	info, err := rt.relay.admin.Table(rt.t.Context(), rt.table)
+	kit.Must(rt.t, err)
 	if undo := fmt.Sprintf("postraft undo --index %d ", info.Version); !strings.Contains(output, undo) {
-		o.failf("adopt has printed no undo: want %q", undo)
+		rt.failf("adopt has printed no undo: want %q", undo)
 	}
 }
 
-// checkEditsMerged checks that a run has carried over each new entry, and each ordinary edit of an entry that the cluster has not changed.
-func (o *original) checkEditsMerged(after entries) {
-	source := o.source()
-	lostKeys := slices.DeleteFunc(o.merged.sortedKeys(), func(key string) bool { return source[key] != "" })
-	mayBeReplaced := o.wasMissing || len(source) == 0 || len(lostKeys) > 1 || len(o.oldKeys) > 0 && len(lostKeys) > 0
-	for _, key := range differingKeys(o.merged, source) {
-		isNew := source[key] != "" && !o.wasImported[key]
-		isOrdinary := !mayBeReplaced && o.merged[key] != "" && o.inRaft[key] == o.merged[key] && !slices.Contains(o.oldKeys, key)
-		if (isNew || isOrdinary) && after[key] != source[key] {
-			o.failf("adopt has not carried over an edit: %s is %q in the file, and %q in the raft table", key, source[key], after[key])
+// mayLookReplaced reports whether adopt may take the source for another file, from which it only adds entries.
+func (rt *relayTable) mayLookReplaced() bool {
+	source := rt.source()
+	if rt.wasMissing || len(source) == 0 {
+		return true
+	}
+	lostKeys := slices.DeleteFunc(rt.lastMerged.sortedKeys(), func(key string) bool { return source[key] != "" })
+	if len(rt.oldDifference) > 0 {
+		return len(lostKeys) > 0 // The old difference may count as additional losses.
+	}
+	return len(lostKeys) > 1 // The tables are small, so two keys can be most of a file.
+}
+
+// mustMerge reports whether adopt has to merge the edit of a key.
+func (rt *relayTable) mustMerge(key string) bool {
+	isNewKey := rt.source()[key] != "" && !rt.isKnownKey[key]
+	if isNewKey {
+		return true
+	}
+	if rt.mayLookReplaced() || slices.Contains(rt.oldDifference, key) {
+		return false
+	}
+	wasInFile := rt.lastMerged[key] != ""
+	isChangedInCluster := rt.inRaft[key] != rt.lastMerged[key] // In a conflict, the raft table wins.
+	return wasInFile && !isChangedInCluster
+}
+
+// checkEditsMerged checks that a run has merged each edit that it must. after is the raft table after the run.
+func (rt *relayTable) checkEditsMerged(after entries) {
+	source := rt.source()
+	for _, key := range differingKeys(rt.lastMerged, source) {
+		if rt.mustMerge(key) && after[key] != source[key] {
+			rt.failf("adopt has not carried over an edit: %s is %q in the file, and %q in the raft table", key, source[key], after[key])
 		}
 	}
 }
 
-// overdueKeys returns the new keys that plain Postfix would have by now, and that the agent can see. They include an old difference.
-func (o *original) overdueKeys() []string {
-	isInEffect := o.builder == "" || maps.Equal(o.source(), o.database)
-	if !isInEffect || !o.isReadableByAgent() {
+// missedKeys returns the new keys of the source that Postfix would find if the table had not been migrated. It returns none if the agent
+// cannot read the source, and so cannot know of them.
+func (rt *relayTable) missedKeys() []string {
+	awaitsPostmap := rt.builder != "" && !maps.Equal(rt.source(), rt.database)
+	if awaitsPostmap || !rt.isReadableByAgent() {
 		return nil
 	}
-	return o.newKeys()
+	return rt.newKeys()
 }
 
-// checkReported checks that the status reports the overdue keys.
-func (o *original) checkReported(warnings map[string]string) {
-	if _, isReported := warnings[o.table]; !isReported && len(o.overdueKeys()) > 0 {
-		o.failf("the status does not report %v", o.overdueKeys())
+// checkReported checks that the status reports the missed keys.
+func (rt *relayTable) checkReported(warnings map[string]string) {
+	if _, isReported := warnings[rt.table]; !isReported && len(rt.missedKeys()) > 0 {
+		rt.failf("the status does not report %v", rt.missedKeys())
 	}
 }
 
-// checkRepairApplied checks that a repair has carried over the overdue keys.
-func (o *original) checkRepairApplied(after entries) {
-	for _, key := range o.overdueKeys() {
-		if after[key] != o.source()[key] {
-			o.failf("the repair has not carried over %s", key)
+// checkRepairApplied checks that a repair has carried over the missed keys.
+func (rt *relayTable) checkRepairApplied(after entries) {
+	for _, key := range rt.missedKeys() {
+		if after[key] != rt.source()[key] {
+			rt.failf("the repair has not carried over %s", key)
 		}
 	}
 }
 
-// checkWarningEnded checks rule 2, with the warnings before and after a repair. The repair cannot apply a text that has lost all its entries,
-// so its output must name the keys and the command that deletes them.
-func (o *original) checkWarningEnded(before, after map[string]string, output string) {
-	if warning, remains := after[o.table]; remains {
-		o.failf("a warning has survived its repair: %s", warning)
+// checkWarningEnded checks rule 2, with the warnings before and after a repair, and the output of the repair.
+func (rt *relayTable) checkWarningEnded(before, after map[string]string, output string) {
+	if warning, remains := after[rt.table]; remains {
+		rt.failf("a warning has survived its repair: %s", warning)
 	}
-	_, wasReported := before[o.table]
-	isEmptied := o.source() != nil && len(o.source()) == 0
-	if !wasReported || !isEmptied || len(o.oldKeys) > 0 {
+	_, wasReported := before[rt.table]
+	isEmptied := rt.source() != nil && len(rt.source()) == 0
+	if wasReported && isEmptied && len(rt.oldDifference) == 0 {
+		rt.checkDeleteAdvised(output)
+	}
+}
+
+// checkDeleteAdvised checks the output of a repair for an emptied source. A repair never empties a raft table, so it must list the remaining
+// keys and the command that deletes them.
+func (rt *relayTable) checkDeleteAdvised(output string) {
+	keptKeys := slices.DeleteFunc(rt.lastMerged.sortedKeys(), func(key string) bool { return rt.inRaft[key] == "" })
+	if len(keptKeys) == 0 {
 		return
 	}
-	remarks := regexp.MustCompile(regexp.QuoteMeta(o.path)+`\b.*`).FindAllString(output, -1)
-	said := strings.Join(remarks, "\n")
-	kept := slices.DeleteFunc(o.merged.sortedKeys(), func(key string) bool { return o.inRaft[key] == "" })
-	if len(kept) > 0 && !(strings.Contains(said, strconv.Quote(kept[0])) && strings.Contains(said, "delete")) {
-		o.failf("the repair does not say how to remove %v: %q", kept, said)
+	linesAboutFile := regexp.MustCompile(regexp.QuoteMeta(rt.path)+`\b.*`).FindAllString(output, -1)
+	advice := strings.Join(linesAboutFile, "\n")
+	listsKey := strings.Contains(advice, strconv.Quote(keptKeys[0]))
+	if !listsKey || !strings.Contains(advice, "delete") {
+		rt.failf("the repair does not say how to remove %v: %q", keptKeys, advice)
 	}
 }
 
 // statFiles returns the descriptions of the files that exist, by path.
-func (o *original) statFiles() map[string]fs.FileInfo {
+func (rt *relayTable) statFiles() map[string]fs.FileInfo {
 	infos := map[string]fs.FileInfo{}
-	for _, path := range o.paths() {
+	for _, path := range rt.paths() {
 		info, err := os.Stat(path)
 		if !errors.Is(err, fs.ErrNotExist) {
-			kit.Must(o.t, err)
+			kit.Must(rt.t, err)
 			infos[path] = info
 		}
 	}
 	return infos
 }
 
-// checkNotMoreReadable checks the first half of rule 4, for each file that the revert has written. o.mode is what the operator has chosen.
-func (o *original) checkNotMoreReadable(beforeRevert map[string]fs.FileInfo) {
-	for path, info := range o.statFiles() {
+// checkNotMoreReadable checks the first half of rule 4, for each file that the revert has written. rt.mode is what the operator has chosen.
+func (rt *relayTable) checkNotMoreReadable(beforeRevert map[string]fs.FileInfo) {
+	for path, info := range rt.statFiles() {
 		previous := beforeRevert[path]
 		isUntouched := previous != nil && previous.ModTime().Equal(info.ModTime())
-		if !isUntouched && info.Mode().Perm()&^o.mode != 0 {
-			o.failf("the revert has made a file more readable: %s has the mode %o instead of %o", path, info.Mode().Perm(), o.mode)
+		hasExtraRights := info.Mode().Perm()&^rt.mode != 0
+		if !isUntouched && hasExtraRights {
+			rt.failf("the revert has made a file more readable: %s has the mode %o instead of %o", path, info.Mode().Perm(), rt.mode)
 		}
 	}
 }
 
-// checkTextBuildsTable checks rule 3. A bare database must stay without a text, because postmap would undo the changes of its owner.
-func (o *original) checkTextBuildsTable() {
-	_, hasText := o.statFiles()[o.path]
+// checkTextBuildsTable checks rule 3. A table that was migrated without a text must get none, because a program writes its database,
+// and postmap would undo its changes.
+func (rt *relayTable) checkTextBuildsTable() {
+	_, hasText := rt.statFiles()[rt.path]
 	if hasText {
-		o.touch(o.path) // Postfix waits for a texthash file that has just been written.
+		rt.touch(rt.path) // Postfix waits for a texthash file that has just been written.
 	}
-	if found := o.lookUp(o.keys); !maps.Equal(found, o.inRaft) {
-		o.failf("after the revert, Postfix finds other entries than the raft table has: %v", found)
+	if found := rt.lookUp(rt.keys); !maps.Equal(found, rt.inRaft) {
+		rt.failf("after the revert, Postfix finds other entries than the raft table has: %v", found)
 	}
 	switch {
-	case o.isBare && o.text == nil && o.database != nil && hasText:
-		o.failf("the revert has given a bare database a text")
-	case o.isBare:
+	case rt.isDatabaseOnly && rt.text == nil && rt.database != nil && hasText:
+		rt.failf("the revert has given a bare database a text")
+	case rt.isDatabaseOnly:
 		return
 	case !hasText:
-		o.failf("the revert has left no text")
-	case o.builder != "":
-		o.run("", o.builder, o.name())
-		if found := o.lookUp(o.keys); !maps.Equal(found, o.inRaft) {
-			o.failf("the revert has left an outdated text, from which %s builds %v", o.builder, found)
+		rt.failf("the revert has left no text")
+	case rt.builder != "":
+		rt.run("", rt.builder, rt.name())
+		if found := rt.lookUp(rt.keys); !maps.Equal(found, rt.inRaft) {
+			rt.failf("the revert has left an outdated text, from which %s builds %v", rt.builder, found)
 		}
 	}
 }
 
-// checkMirrorsKept checks the second half of rule 4: each mirror that the instance in configDir names still exists, and is still updated.
+// checkMirrorsKept checks the second half of rule 4: each mirror of the Postfix instance in configDir still exists, and is still updated. A
+// mirror is a local file that the agent keeps equal to a raft table.
 func (r *relay) checkMirrorsKept(configDir string) {
 	status, err := r.agent.Status()
 	kit.Must(r.t, err)

@@ -15,8 +15,8 @@ type step struct {
 	name   string
 	weight int // how often it is chosen, relative to the others
 
-	isPossible func(*original) bool
-	take       func(*original)
+	isPossible func(*relayTable) bool
+	take       func(*relayTable)
 }
 
 func steps() []step {
@@ -28,7 +28,7 @@ func steps() []step {
 		{name: "replace the text with a comment", weight: 1, isPossible: isMigrated, take: replaceWithComment},
 		{name: "touch", weight: 1, isPossible: hasText, take: touch},
 		{name: "chmod", weight: 1, isPossible: hasAllFiles, take: chmod},
-		{name: "postmap", weight: 6, isPossible: canBuild, take: (*original).build},
+		{name: "postmap", weight: 6, isPossible: canBuild, take: (*relayTable).build},
 		{name: "postmap -i", weight: 2, isPossible: hasDatabase, take: insertIntoDatabase},
 		{name: "copy only the database", weight: 1, isPossible: hasDatabase, take: copyNewerDatabase},
 		{name: "copy the migrated database back", weight: 3, isPossible: hasOtherDatabase, take: restoreDatabase},
@@ -43,157 +43,157 @@ func steps() []step {
 	}
 }
 
-func always(*original) bool {
+func always(*relayTable) bool {
 	return true
 }
 
-func isMigrated(o *original) bool {
-	return o.isMigrated
+func isMigrated(rt *relayTable) bool {
+	return rt.isMigrated
 }
 
-func hasText(o *original) bool {
-	return o.text != nil
+func hasText(rt *relayTable) bool {
+	return rt.text != nil
 }
 
-func hasLines(o *original) bool {
-	return len(o.text) > 0
+func hasLines(rt *relayTable) bool {
+	return len(rt.text) > 0
 }
 
-func hasDatabase(o *original) bool {
-	return o.database != nil
+func hasDatabase(rt *relayTable) bool {
+	return rt.database != nil
 }
 
-func hasAllFiles(o *original) bool {
-	return hasText(o) && (hasDatabase(o) || o.builder == "")
+func hasAllFiles(rt *relayTable) bool {
+	return hasText(rt) && (hasDatabase(rt) || rt.builder == "")
 }
 
-func canBuild(o *original) bool {
-	return hasText(o) && o.builder != ""
+func canBuild(rt *relayTable) bool {
+	return hasText(rt) && rt.builder != ""
 }
 
-func hasOtherDatabase(o *original) bool {
-	return o.isMigrated && hasDatabase(o) && len(differingKeys(o.database, o.imported)) > 0
+func hasOtherDatabase(rt *relayTable) bool {
+	return rt.isMigrated && hasDatabase(rt) && len(differingKeys(rt.database, rt.atMigration)) > 0
 }
 
 // canLoseText is false for a text that Postfix still reads.
-func canLoseText(o *original) bool {
-	return hasText(o) && (o.isMigrated || hasDatabase(o))
+func canLoseText(rt *relayTable) bool {
+	return hasText(rt) && (rt.isMigrated || hasDatabase(rt))
 }
 
-func canLoseDatabase(o *original) bool {
-	return o.isMigrated && hasDatabase(o)
+func canLoseDatabase(rt *relayTable) bool {
+	return rt.isMigrated && hasDatabase(rt)
 }
 
-func canLoseBothFiles(o *original) bool {
-	return canLoseText(o) && canLoseDatabase(o)
+func canLoseBothFiles(rt *relayTable) bool {
+	return canLoseText(rt) && canLoseDatabase(rt)
 }
 
-func hasRenamedText(o *original) bool {
-	return o.renamed != nil
+func hasRenamedText(rt *relayTable) bool {
+	return rt.renamed != nil
 }
 
-func hasLostAllLines(o *original) bool {
-	return o.isMigrated && !o.isBare && !hasLines(o) && len(o.merged) > 0
+func hasLostAllLines(rt *relayTable) bool {
+	return rt.isMigrated && !rt.isDatabaseOnly && !hasLines(rt) && len(rt.lastMerged) > 0
 }
 
 // canDelete spares the last entry of a raft table, whose deletion would need --force.
-func canDelete(o *original) bool {
-	return o.isMigrated && len(o.inRaft) > 1
+func canDelete(rt *relayTable) bool {
+	return rt.isMigrated && len(rt.inRaft) > 1
 }
 
 // addLine also creates a missing text, as "echo >>FILE" does.
-func addLine(o *original) {
-	o.writeText(o.text.with(o.newKey(), o.newValue()))
+func addLine(rt *relayTable) {
+	rt.writeText(rt.text.with(rt.newKey(), rt.newValue()))
 }
 
-func changeLine(o *original) {
-	o.writeText(o.text.with(o.pickKey(o.text), o.newValue()))
+func changeLine(rt *relayTable) {
+	rt.writeText(rt.text.with(rt.pickKey(rt.text), rt.newValue()))
 }
 
-func removeLine(o *original) {
-	o.writeText(o.text.without(o.pickKey(o.text)))
+func removeLine(rt *relayTable) {
+	rt.writeText(rt.text.without(rt.pickKey(rt.text)))
 }
 
-func removeAllLines(o *original) {
-	o.replaceText("")
-	o.text = entries{}
+func removeAllLines(rt *relayTable) {
+	rt.replaceText("")
+	rt.text = entries{}
 }
 
-func replaceWithComment(o *original) {
-	o.writeText(entries{})
+func replaceWithComment(rt *relayTable) {
+	rt.writeText(entries{})
 }
 
-func touch(o *original) {
-	o.touch(o.path)
+func touch(rt *relayTable) {
+	rt.touch(rt.path)
 }
 
 // chmod makes public files private, and private files public, unless they have passwords.
-func chmod(o *original) {
+func chmod(rt *relayTable) {
 	var mode fs.FileMode = privateMode
-	if o.mode == privateMode && o.kind.name != "passwords" {
+	if rt.mode == privateMode && rt.kind.name != "passwords" {
 		mode = publicMode
 	}
-	for _, path := range o.paths() {
-		kit.Must(o.t, os.Chmod(path, mode))
+	for _, path := range rt.paths() {
+		kit.Must(rt.t, os.Chmod(path, mode))
 	}
-	o.mode = mode
+	rt.mode = mode
 }
 
-func insertIntoDatabase(o *original) {
-	o.insert(o.newKey(), o.newValue())
+func insertIntoDatabase(rt *relayTable) {
+	rt.insert(rt.newKey(), rt.newValue())
 }
 
 // copyNewerDatabase installs a database with one more entry and one changed value.
-func copyNewerDatabase(o *original) {
-	newer := o.database.with(o.newKey(), o.newValue())
-	o.copyDatabase(newer.with(o.pickKey(newer), o.newValue()))
+func copyNewerDatabase(rt *relayTable) {
+	newer := rt.database.with(rt.newKey(), rt.newValue())
+	rt.copyDatabase(newer.with(rt.pickKey(newer), rt.newValue()))
 }
 
-func restoreDatabase(o *original) {
-	o.copyDatabase(o.imported)
+func restoreDatabase(rt *relayTable) {
+	rt.copyDatabase(rt.atMigration)
 }
 
-func renameText(o *original) {
-	kit.Must(o.t, os.Rename(o.path, o.path+".old"))
-	o.renamed = o.text
-	o.text = nil
+func renameText(rt *relayTable) {
+	kit.Must(rt.t, os.Rename(rt.path, rt.path+".old"))
+	rt.renamed = rt.text
+	rt.text = nil
 }
 
-func renameTextBack(o *original) {
-	kit.Must(o.t, os.Rename(o.path+".old", o.path))
-	o.text = o.renamed
-	o.renamed = nil
+func renameTextBack(rt *relayTable) {
+	kit.Must(rt.t, os.Rename(rt.path+".old", rt.path))
+	rt.text = rt.renamed
+	rt.renamed = nil
 }
 
-func deleteText(o *original) {
-	kit.Must(o.t, os.Remove(o.path))
-	o.text = nil
+func deleteText(rt *relayTable) {
+	kit.Must(rt.t, os.Remove(rt.path))
+	rt.text = nil
 }
 
-func deleteDatabase(o *original) {
-	kit.Must(o.t, os.Remove(o.databasePath()))
-	o.database = nil
+func deleteDatabase(rt *relayTable) {
+	kit.Must(rt.t, os.Remove(rt.databasePath()))
+	rt.database = nil
 }
 
-func deleteBothFiles(o *original) {
-	deleteText(o)
-	deleteDatabase(o)
+func deleteBothFiles(rt *relayTable) {
+	deleteText(rt)
+	deleteDatabase(rt)
 }
 
 // restoreText writes the text as it was at its last merge, as a deployment or a restore from a backup does.
-func restoreText(o *original) {
-	o.writeText(o.merged)
+func restoreText(rt *relayTable) {
+	rt.writeText(rt.lastMerged)
 }
 
 // put adds an entry to the raft table, or changes one.
-func put(o *original) {
-	key := o.pickKey(o.inRaft.with(o.newKey(), ""))
-	kit.Must(o.t, o.relay.admin.Put(o.t.Context(), o.table, []byte(key), []byte(o.newValue()), false))
-	o.observeRaftTable(o.relay)
+func put(rt *relayTable) {
+	key := rt.pickKey(rt.inRaft.with(rt.newKey(), ""))
+	kit.Must(rt.t, rt.relay.admin.Put(rt.t.Context(), rt.table, []byte(key), []byte(rt.newValue()), false))
+	rt.refreshRaftTable(rt.relay)
 }
 
-func deleteEntry(o *original) {
-	_, err := o.relay.admin.Delete(o.t.Context(), o.table, []byte(o.pickKey(o.inRaft)), false)
-	kit.Must(o.t, err)
-	o.observeRaftTable(o.relay)
+func deleteEntry(rt *relayTable) {
+	_, err := rt.relay.admin.Delete(rt.t.Context(), rt.table, []byte(rt.pickKey(rt.inRaft)), false)
+	kit.Must(rt.t, err)
+	rt.refreshRaftTable(rt.relay)
 }

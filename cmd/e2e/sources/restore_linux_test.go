@@ -1,10 +1,15 @@
 package sources
 
-// This file runs the commands of "Restore a damaged database" as the manual prints them. They change the firewall, so each test has a
-// network namespace of its own. In it, the server listens on its standard port. The relay reaches it at an address that the firewall takes
-// for that of another host, and the test administers it at 127.0.0.1.
+// This file tests the manual's section "Restore a damaged database", by running its shell commands on a relay whose tables come from
+// MySQL, PostgreSQL or LDAP. The procedure blocks the relay with the firewall, restores the database, and unblocks the relay.
 //
-// Invariant: from step 3 on, no mail is rejected, and mail for the recipients that were not deleted is delivered.
+// Invariant: once the relay is blocked and Postfix is reloaded, no mail is rejected. Mail for deleted recipients is deferred, and all other
+// mail is delivered.
+//
+// The commands change the firewall, so each test runs as root in its own network namespace. The database server has two addresses there:
+//
+//	192.0.2.10   is used by the relay, and gets blocked
+//	127.0.0.1    is used by the test to change the data, and stays open
 
 import (
 	"errors"
@@ -26,10 +31,11 @@ const databaseHost = "192.0.2.10"
 // restoreCommands are the blocks of shell commands in the manual's steps.
 type restoreCommands struct {
 	block   string // sets up the firewall
-	retry   string // makes the reader try the server at once
+	retry   string // makes the agent try the server at once
 	unblock string
 }
 
+// readRestoreCommands extracts the commands from the manual, so that the test fails if the manual is wrong.
 func readRestoreCommands(t *testing.T) restoreCommands {
 	page := string(clitest.ReadFile(t, "../../../ops/docs/databases.md"))
 	_, section, _ := strings.Cut(page, "\n## Restore a damaged database\n")
@@ -56,10 +62,11 @@ func (s *server) listenOnAllAddresses(port string) {
 	s.address = "127.0.0.1:" + port
 }
 
-// A restoreSite has one migrated relay. Its mailboxes have a fallback copy, and its other tables have sources.
+// A restoreSite has one migrated relay. It looks up mailboxes on the database server, and in a copy while the server is unreachable. Its
+// other tables are synchronized from the server.
 type restoreSite struct {
-	*outageSite
-	commands restoreCommands
+	*outageSite // provides the relay, the database server, and its data, whose type is "hosting"
+	commands    restoreCommands
 }
 
 // startRestoreSite must run in a network namespace of its own.
@@ -67,10 +74,14 @@ func startRestoreSite(t *testing.T, kind, port string) *restoreSite {
 	kit.Must(t, exec.Command("ip", "address", "add", databaseHost, "dev", "lo").Run())
 	kit.Must(t, os.WriteFile("/proc/sys/net/ipv4/ip_unprivileged_port_start", []byte("0"), 0)) // slapd does not run as root.
 
-	s := &restoreSite{outageSite: &outageSite{hostingSite: startPanelSite(t, kind, fixedRandom())}, commands: readRestoreCommands(t)}
+	database := startPanelSite(t, kind, fixedRandom()) // It has the schema of a hosting control panel, and two domains.
+	s := &restoreSite{
+		outageSite: &outageSite{hostingSite: database},
+		commands:   readRestoreCommands(t),
+	}
 	s.unchanged = []string{s.addPlainMailbox(), s.data.addAlias()}
 	s.server.store(s.data.hosting)
-	s.exposeServer(port)
+	s.restartOnAllAddresses(port)
 
 	queries := panelQueries(kind)
 	queries["boxes"] = copiedPanelQueries(kind)["boxes"]
@@ -84,8 +95,8 @@ func startRestoreSite(t *testing.T, kind, port string) *restoreSite {
 	return s
 }
 
-// exposeServer restarts the server so that it accepts the relay at databaseHost.
-func (s *restoreSite) exposeServer(port string) {
+// restartOnAllAddresses restarts the server so that it accepts the relay at databaseHost.
+func (s *restoreSite) restartOnAllAddresses(port string) {
 	s.server.stop()
 	switch server := s.server.(type) {
 	case hostingMariaDB:
@@ -131,27 +142,27 @@ func (s *restoreSite) awaitOutcome(want outcome, recipient string) {
 
 // deleteByMistake adds a mailbox and a domain, and deletes them again. It returns their addresses, and the data from before the mistake.
 func (s *restoreSite) deleteByMistake() (deleted []string, backup hosting) {
-	damaged := s.data.hosting
+	withoutAdditions := s.data.hosting
 	mailbox := s.addPlainMailbox()
 	inNewDomain := s.addDomain()
 	backup = s.data.hosting
 	s.synchronize()
 	s.relay.awaitDomainNoticed(inNewDomain)
 
-	s.data.hosting = damaged
+	s.data.hosting = withoutAdditions
 	s.synchronize()
 	s.awaitOutcome(rejected, mailbox)
 	s.awaitOutcome(rejected, inNewDomain)
 	return []string{mailbox, inNewDomain}, backup
 }
 
-// loseAccount makes the server refuse the relay's login, as it does after a restore has removed the account. Open sessions continue.
-func (s *restoreSite) loseAccount() {
+// breakRelayLogin makes the server refuse the relay's login, as it does after a restore has removed the account. Open sessions continue.
+func (s *restoreSite) breakRelayLogin() {
 	s.server.setPassword(databaseAccount{name: s.account.name, password: "lost"})
 }
 
-// awaitExplainedRefusal waits until the status reports that mail is deferred for a refused login, and checks what else it says.
-func (s *restoreSite) awaitExplainedRefusal() {
+// awaitLoginFailureInStatus waits until the status reports that mail is deferred for a refused login, and checks what else it says.
+func (s *restoreSite) awaitLoginFailureInStatus() {
 	s.t.Helper()
 	var status string
 	testkit.Eventually(s.t, "the status reports the refusal", func() error {
@@ -170,15 +181,40 @@ func (s *restoreSite) awaitExplainedRefusal() {
 	}
 }
 
-// restore takes the manual's steps.
+// restore takes the manual's steps, and checks the mail after each. deleted has a mailbox and an address in a deleted domain.
 func (s *restoreSite) restore(deleted []string, backup hosting) {
 	s.t.Helper()
-	wantNoBounce := func() {
-		s.t.Helper()
-		s.relay.wantOutcome(delivered, s.unchanged...)
-		s.relay.wantOutcome(deferred, deleted...)
-	}
+	s.blockRelay()
+	s.awaitOutcome(delivered, s.unchanged[0])
+	s.awaitOutcome(deferred, deleted[1])
+	s.wantNoBounce(deleted)
 
+	// A restore begins with an empty database, which may also lack the account.
+	s.server.store(hosting{})
+	s.breakRelayLogin()
+	s.wantNoBounce(deleted)
+	s.data.hosting = backup
+	s.server.store(backup)
+	s.server.setPassword(s.account)
+
+	s.mustRun(s.commands.unblock)
+	s.relay.postfix.Control("reload")
+	for _, address := range deleted {
+		s.awaitOutcome(delivered, address)
+	}
+	s.relay.wantOutcome(delivered, s.unchanged...)
+}
+
+// wantNoBounce checks the invariant at the top of this file.
+func (s *restoreSite) wantNoBounce(deleted []string) {
+	s.t.Helper()
+	s.relay.wantOutcome(delivered, s.unchanged...)
+	s.relay.wantOutcome(deferred, deleted...)
+}
+
+// blockRelay sets up the firewall, waits until the agent finds the server unreachable, and reloads Postfix.
+func (s *restoreSite) blockRelay() {
+	s.t.Helper()
 	s.mustRun(s.commands.block)
 	if output, err := s.run(s.commands.retry); err == nil || !strings.Contains(output, "connection refused") {
 		s.t.Fatalf("the sync has not failed as the manual says: %v\n%s", err, output)
@@ -191,24 +227,6 @@ func (s *restoreSite) restore(deleted []string, backup hosting) {
 		return nil
 	})
 	s.relay.postfix.Control("reload")
-	s.awaitOutcome(delivered, s.unchanged[0])
-	s.awaitOutcome(deferred, deleted[1])
-	wantNoBounce()
-
-	// A restore begins with an empty database, which may also lack the account.
-	s.server.store(hosting{})
-	s.loseAccount()
-	wantNoBounce()
-	s.data.hosting = backup
-	s.server.store(backup)
-	s.server.setPassword(s.account)
-
-	s.mustRun(s.commands.unblock)
-	s.relay.postfix.Control("reload")
-	for _, address := range deleted {
-		s.awaitOutcome(delivered, address)
-	}
-	s.relay.wantOutcome(delivered, s.unchanged...)
 }
 
 // TestManual_RestoreDatabase takes the steps twice: while the relay has open connections, and after the server has refused its login.
@@ -235,10 +253,10 @@ func TestManual_RestoreDatabase(t *testing.T) {
 				s.restore(deleted, backup)
 
 				deleted, backup = s.deleteByMistake()
-				s.loseAccount()
+				s.breakRelayLogin()
 				s.server.stop() // The restart ends all sessions.
 				s.server.start()
-				s.awaitExplainedRefusal()
+				s.awaitLoginFailureInStatus()
 				s.restore(deleted, backup)
 			})
 		})
