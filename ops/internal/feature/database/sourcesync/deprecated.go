@@ -40,14 +40,9 @@ func (s *Syncer) Run(ctx context.Context, node *cluster.Node) {
 	})
 }
 
-// A Stall says that a table may lack changes of its source or watched file.
-//
-// Deprecated: Use [api.StaleTable].
-type Stall = api.StaleTable
-
 // Stalls returns the stale tables.
 //
 // Deprecated: Use [Syncer.StaleTables].
-func (s *Syncer) Stalls() []Stall {
+func (s *Syncer) Stalls() []api.StaleTable {
 	return s.StaleTables()
 }
