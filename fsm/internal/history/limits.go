@@ -86,7 +86,7 @@ func (h Recorder) FinishEntry(index uint64, now time.Time) {
 	h.limitChangesLocked(now)
 	h.limitCachesLocked()
 	h.limitOlderVersionsLocked(h.maxOlder)
-	h.fitBesideLocked(0)
+	h.fitVersionsLocked(0)
 }
 
 func (h *History) limitChangesLocked(now time.Time) {

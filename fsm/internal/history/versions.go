@@ -2,69 +2,81 @@ package history
 
 // This file limits the memory that previous versions of tables take.
 //
-// A restore or a large import leaves the whole previous table in the history. A table's "last version" is the most recent of these, and the
-// others are its "older versions". The last version matters most, because the undo of a restore needs it even after later changes.
+// A restore or a large import leaves the whole previous table in the history. The history sorts its records into classes:
 //
-// The history has two allowances, each as large as max_table_bytes:
+//	classProtected            the newest change of each table, which this file never evicts
+//	classLastVersion          the most recent previous version of a table, which the undo of a restore needs
+//	classOlderVersion         any earlier version
+//	classChange, classCache   the changes of single entries
 //
-//	allowance   is used by                             what remains is for
-//	first       the newest change of each table        last versions
-//	second      the tables, and all other changes      the remaining last versions, and then older versions
+// Versions have no budget of their own. They use what is left of two budgets, each normally as large as the setting max_table_bytes:
 //
-// For example, suppose that the limit is 32 MB, and that a table of 24 MB is restored. The restore is the newest change of that table, so
-// the previous 24 MB count toward the first allowance. After a put, they become the last version. They would not fit into the 8 MB that the
-// table leaves of the second allowance, but they still fit into the first.
+//	budget      size             is charged first for                  the rest may hold
+//	protected   maxProtected()   the protected changes                 last versions
+//	shared      maxAll           the tables, and changes of entries    last versions, and then older versions
 //
-// Invariant: versions take only the room that remains, so they never cause the eviction of another kind of record.
+// For example, each budget is 32 MB, and a table of 24 MB is restored and then edited. Its last version takes 24 MB. The table leaves only
+// 8 MB of the shared budget, but the version fits into the protected budget.
+//
+// In addition, the whole history must stay below maxHistory bytes, so that it fits into a snapshot.
+//
+// Invariant: versions never cause the eviction of another kind of record.
 
-// FitBeside evicts unprotected versions until the rest fit beside tables of this many bytes.
-func (h Recorder) FitBeside(tables int64) {
+// FitBeside evicts versions until the rest fit into the budgets, given that the current tables take tableBytes.
+func (h Recorder) FitBeside(tableBytes int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.keepAll {
-		h.fitBesideLocked(tables)
+		h.fitVersionsLocked(tableBytes)
 	}
 }
 
-// fitBesideLocked evicts last versions only if they would not fit even without the older ones.
-func (h *History) fitBesideLocked(tables int64) {
-	room := h.roomForVersions(h.usage, tables)
-	if h.usage[classLastVersion] > room.total {
-		// The older versions take part, because one of them would otherwise become the last version of its table.
-		h.evictLocked(eviction{
-			classes:  []class{classOlderVersion, classLastVersion},
-			need:     h.usage[classLastVersion] + h.usage[classOlderVersion] - room.total,
-			byWriter: true,
-		})
+// fitVersionsLocked evicts older versions first. It evicts last versions only if they alone exceed the room for versions.
+func (h *History) fitVersionsLocked(tableBytes int64) {
+	room := h.roomForVersions(h.usage, tableBytes)
+	if h.usage[classLastVersion] > room.forAll {
+		// Evicting a last version promotes an older version in its place, so both classes must shrink together.
+		versionBytes := h.usage[classLastVersion] + h.usage[classOlderVersion]
+		h.evictVersionsLocked(versionBytes-room.forAll, classOlderVersion, classLastVersion)
 	}
-	h.limitOlderVersionsLocked(min(room.older, room.total-h.usage[classLastVersion]))
+	leftByLastVersions := room.forAll - h.usage[classLastVersion]
+	h.limitOlderVersionsLocked(min(room.forOlder, leftByLastVersions))
 }
 
 // limitOlderVersionsLocked evicts older versions until they take at most maxBytes.
 func (h *History) limitOlderVersionsLocked(maxBytes int64) {
 	excess := h.usage[classOlderVersion] - maxBytes
 	if excess > 0 {
-		h.evictLocked(eviction{classes: []class{classOlderVersion}, need: excess, byWriter: true})
+		h.evictVersionsLocked(excess, classOlderVersion)
 	}
 }
 
-// A versionRoom is how many bytes the unprotected versions may take.
+// evictVersionsLocked frees bytesToFree among the records of the classes. The user or program whose records take the most memory loses
+// records first, so a busy script cannot displace the versions of an operator.
+func (h *History) evictVersionsLocked(bytesToFree int64, classes ...class) {
+	h.evictLocked(eviction{classes: classes, need: bytesToFree, byWriter: true})
+}
+
+// A versionRoom is how many bytes versions may take.
 type versionRoom struct {
-	total int64 // for the last and the older versions together
-	older int64 // for the older versions alone
+	forAll   int64 // the last and the older versions together
+	forOlder int64 // the older versions alone
 }
 
-// roomForVersions returns what tables of this many bytes, and the records other than versions, leave of the two allowances.
-func (l limits) roomForVersions(used usage, tables int64) versionRoom {
-	changes := used[classChange] + used[classCache]
-	leftOfMaxHistory := max(0, maxHistory-used[classProtected]-changes)
-	if l.maxAll == 0 {
-		return versionRoom{total: leftOfMaxHistory, older: leftOfMaxHistory}
+// roomForVersions returns what the tables and the other records leave of the budgets.
+func (l limits) roomForVersions(used usage, tableBytes int64) versionRoom {
+	protectedBytes := used[classProtected]
+	entryChangeBytes := used[classChange] + used[classCache]
+	freeInSnapshot := max(0, maxHistory-protectedBytes-entryChangeBytes)
+
+	hasBudgets := l.maxAll != 0
+	if !hasBudgets {
+		return versionRoom{forAll: freeInSnapshot, forOlder: freeInSnapshot}
 	}
-	leftOfFirst := max(0, l.maxProtected()-used[classProtected])
-	leftOfSecond := max(0, l.maxAll-tables-changes)
+	freeInProtected := max(0, l.maxProtected()-protectedBytes)
+	freeInShared := max(0, l.maxAll-tableBytes-entryChangeBytes)
 	return versionRoom{
-		total: min(leftOfFirst+leftOfSecond, leftOfMaxHistory),
-		older: leftOfSecond,
+		forAll:   min(freeInProtected+freeInShared, freeInSnapshot),
+		forOlder: freeInShared,
 	}
 }

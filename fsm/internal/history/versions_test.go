@@ -2,8 +2,11 @@ package history_test
 
 // These tests check which previous versions of tables the history keeps when memory is short.
 //
-// The tables may take 320,000 bytes, and each of their entries takes 10,000. A table of 24 entries therefore fits only once, as in the
-// example of the manual. A machine applies commands to its state machine f, as raft would.
+// An import leaves the previous table in the history; the most recent one is the table's "last version". Sizes here are counted in
+// entries of 10,000 bytes. Last versions may use what is left of two budgets of 32 entries each. The newest change of each table is
+// charged to the first budget. The tables themselves and the changes of single keys are charged to the second.
+//
+// A machine applies commands to its state machine, m.f, as raft would. The writers desk and script are two API tokens.
 
 import (
 	"fmt"
@@ -38,7 +41,7 @@ func (m *machine) replaceAndEdit(table string, entryCount int) *fsm.Table {
 	return replaced
 }
 
-// fillWithChanges writes twice as many changes of one entry as the history keeps.
+// fillWithChanges rewrites one key until its changes exceed MaxChanges. Each change stores both the old and the new value.
 func (m *machine) fillWithChanges() {
 	m.t.Helper()
 	const valueSize = 1000
@@ -60,7 +63,8 @@ func (m *machine) wantWithinLimits() {
 func TestHistory_LastVersion(t *testing.T) {
 	t.Parallel()
 	m := newMachineWithLittleMemory(t)
-	replaced := m.replaceAndEdit("recipients", 24)
+	const entryCount = 24 // The table leaves 8 of the second budget, so its last version fits only into the first.
+	replaced := m.replaceAndEdit("recipients", entryCount)
 	m.wantVersion("recipients", replaced.Version, replaced)
 
 	m.fillWithChanges()
@@ -69,16 +73,22 @@ func TestHistory_LastVersion(t *testing.T) {
 	m.wantWithinLimits()
 }
 
-// TestHistory_LastVersionsTooLarge ensures that the newest changes take precedence over the last versions, of which the largest is evicted.
+// TestHistory_LastVersionsTooLarge ensures that the largest last version is evicted when a newer change needs its room.
 func TestHistory_LastVersionsTooLarge(t *testing.T) {
 	t.Parallel()
 	m := newMachineWithLittleMemory(t)
-	small := m.replaceAndEdit("aliases", 1)
-	large := m.replaceAndEdit("recipients", 20)
+	const (
+		smallEntries = 1
+		largeEntries = 20
+		listEntries  = 32 - smallEntries - largeEntries // The three tables together fill the second budget.
+	)
+	small := m.replaceAndEdit("aliases", smallEntries)
+	large := m.replaceAndEdit("recipients", largeEntries)
 	m.fillWithChanges()
-	m.importEntries("list", 11)
+	m.importEntries("list", listEntries)
 	m.wantVersion("recipients", large.Version, large)
 
+	// The drop is the newest change of list, so the dropped entries are charged to the first budget. Both last versions no longer fit.
 	list := m.table("list")
 	m.mustDo(script, &fsm.Drop{Table: "list"})
 	m.wantVersion("list", list.Version, list)
