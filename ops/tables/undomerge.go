@@ -18,7 +18,7 @@ package tables
 //  2. Read the later changes from the history (readLaterChanges).
 //  3. Choose the versions to compare (chooseVersions). If the table cannot be merged by key, such as a regexp table whose rules were
 //     edited, leave it as it is and list it in Undone.KeptTables.
-//  4. Plan the undo, which asks package threeway about each key (prepareUndo, and undonetworks.go for a cidr table).
+//  4. Plan the undo, which asks package threeway about each key (prepareUndo, and mergeNetworks for a cidr table).
 
 import (
 	"errors"

@@ -1,20 +1,23 @@
 package tables
 
-// This file undoes the restore of a cidr table that has changed since. Package threeway decides the values of each network. What remains is
-// the place of its rule, because the first matching rule wins; see network.go.
+// This file computes the rules that a cidr table has after the undo of a restore.
 //
-// A rule that a later change has written stays an item or a line of the text, as it is now. Any other rule returns in the form that it had
-// before the restore. Items precede the text, so that can undo an order which a later import has chosen:
+// A cidr table stores a rule in one of two forms. An import writes "lines", which make up the text of the table. A put or a ban writes an
+// "item", which is stored under its network as the key. The undo decides each network separately, whatever its form:
 //
-//	before the restore              imported since
-//	10.0.0.0/8 REJECT (an item)     10.0.0.1 OK
-//	                                10.0.0.0/8 REJECT
+//	network       before the restore   after the restore   current         after the undo
+//	192.0.2.1     line: OK             none                none            line: OK
+//	192.0.2.2     line: OK             none                item: REJECT    item: REJECT
 //
-// The merge is then repeated with all items as lines of the text, which is what the import would have made of them without the restore.
+// Invariant: a rule that was written after the restore keeps its current result and form. Any other rule returns as it was before the
+// restore.
+//
+// The steps are: decide each network (decideNetworks), build the text (mergeText), and build the items (mergeItems).
 
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -26,94 +29,119 @@ import (
 
 // A networkMerge is the result of undoing the restore of a cidr table.
 type networkMerge struct {
-	table *fsm.Table
-	kept  []keptEntry
+	table *fsm.Table  // after the undo
+	kept  []keptEntry // the networks to report as not reverted
 }
 
-// mergeNetworks returns a cidr table as it is after the undo. The error is ErrChanged if the later changes cannot be merged.
-func (p *Plan) mergeNetworks(part tablePart, reader *threeway.Reader) (networkMerge, error) {
-	merge, keepsOrder, err := p.mergeNetworksOnce(part, reader)
-	if err != nil || keepsOrder {
-		return merge, err
-	}
-	part.before = withItemsInText(part.before)
-	part.after = withItemsInText(part.after)
-	merge, keepsOrder, err = p.mergeNetworksOnce(part, reader)
-	if err != nil || keepsOrder {
-		return merge, err
-	}
-	return networkMerge{}, changedError(part.name)
+// A networkDecision is what the undo does to one network.
+type networkDecision struct {
+	network []byte    // as a key, such as "192.0.2.0/24"
+	current dict.Item // before the undo
+	outcome threeway.Outcome
 }
 
-// mergeNetworksOnce merges the versions in the form that they have. keepsOrder is false if the result lacks an order that was chosen since.
-func (p *Plan) mergeNetworksOnce(part tablePart, reader *threeway.Reader) (merge networkMerge, keepsOrder bool, err error) {
+// mergeNetworkRules returns a cidr table as it is after the undo. The part holds the three versions of the table: before the restore,
+// after the restore, and current. The error is ErrChanged if the texts cannot be merged.
+func (p *Plan) mergeNetworkRules(part tablePart, reader *threeway.Reader) (networkMerge, error) {
 	versions, err := readVersions(part, reader)
 	if err != nil {
-		return networkMerge{}, false, err
+		return networkMerge{}, err
 	}
-	editor := part.before.EditItems()
-	hasLaterRule := map[string]bool{}
-	for _, network := range versions.changedNetworks() {
-		key := []byte(network)
-		items := versions.of(key)
-		outcome := part.later.Undo(key, items, p.now)
-		editor.Set(key, withoutText(outcome.Item))
-		if outcome.HasLaterPermanent {
-			hasLaterRule[network] = true
-		}
-		if outcome.IsKept {
-			merge.kept = append(merge.kept, newKeptEntry(part.name, key, items.Current.At(p.now), outcome.Item))
-		}
-	}
-	text, err := p.mergeTexts(part, hasLaterRule)
+	decisions := decideNetworks(versions, part.later, p.now)
+	text, err := p.mergeText(part, rewrittenNetworks(decisions))
 	if err != nil {
-		return networkMerge{}, false, err
+		return networkMerge{}, err
 	}
-	merge.table = withoutExpired(editor.Table().WithText(text), p.now)
-	if part.after.Digest() == part.current.Digest() {
-		return merge, true, nil // Only an edit of the text can choose an order.
-	}
-	rules, err := p.compareRules(dict.TypeCIDR, part.after.Permanent(), part.current.Permanent(), merge.table.Permanent())
-	if err != nil {
-		return networkMerge{}, false, err
-	}
-	return merge, rules.KeepsTheirOrder(), nil
+	table := mergeItems(part.before, decisions).WithText(text)
+	return networkMerge{
+		table: withoutExpired(table, p.now),
+		kept:  keptNetworks(part.name, decisions),
+	}, nil
 }
 
-// changedNetworks returns the sorted networks that the restore or a later change has touched.
-func (v partVersions) changedNetworks() []string {
+// decideNetworks returns a decision for each network that the restore or a later change has touched, sorted by key.
+func decideNetworks(versions partVersions, laterChanges *threeway.LaterChanges, now time.Time) []networkDecision {
+	var decisions []networkDecision
+	for _, network := range changedNetworks(versions) {
+		key := []byte(network)
+		items := versions.of(key)
+		decisions = append(decisions, networkDecision{
+			network: key,
+			current: items.Current.At(now),
+			outcome: laterChanges.Undo(key, items, now),
+		})
+	}
+	return decisions
+}
+
+// changedNetworks returns the sorted keys of the networks that differ between the versions.
+func changedNetworks(versions partVersions) []string {
 	var networks []string
-	for _, other := range []threeway.Version{v.before, v.current} {
-		for network := range threeway.ChangedNetworks(v.after, other) {
-			networks = append(networks, string(network))
-		}
+	for network := range threeway.ChangedNetworks(versions.after, versions.before) {
+		networks = append(networks, string(network))
+	}
+	for network := range threeway.ChangedNetworks(versions.after, versions.current) {
+		networks = append(networks, string(network))
 	}
 	slices.Sort(networks)
 	return slices.Compact(networks)
 }
 
-// mergeTexts returns the text from before the restore, with the current lines of the networks in hasLaterRule.
-func (p *Plan) mergeTexts(part tablePart, hasLaterRule map[string]bool) (*packed.Table, error) {
-	if len(hasLaterRule) == 0 && part.after.Digest() == part.current.Digest() {
+// rewrittenNetworks returns the set of networks whose permanent rule was written after the restore.
+func rewrittenNetworks(decisions []networkDecision) map[string]bool {
+	rewritten := map[string]bool{}
+	for _, decision := range decisions {
+		if decision.outcome.HasLaterPermanent {
+			rewritten[string(decision.network)] = true
+		}
+	}
+	return rewritten
+}
+
+// mergeText returns the text from before the restore, except that each rewritten network has its current line.
+func (p *Plan) mergeText(part tablePart, rewritten map[string]bool) (*packed.Table, error) {
+	if len(rewritten) == 0 && !part.hasEditedText() {
 		return part.before.Table, nil
 	}
-	rules, err := p.compareRules(dict.TypeCIDR, part.after.Table, part.current.Table, part.before.Table)
+	textBeforeRestore := part.before.Table
+	textAfterRestore := part.after.Table
+	currentText := part.current.Table
+	rules, err := p.compareRules(dict.TypeCIDR, textAfterRestore, currentText, textBeforeRestore)
 	if err != nil {
 		return nil, err
 	}
-	text, ok := rules.MergeNetworks(func(network netip.Prefix) bool {
-		return hasLaterRule[string(pattern.AppendNetwork(nil, network))]
-	})
+	keepsCurrentLine := func(network netip.Prefix) bool {
+		key := pattern.AppendNetwork(nil, network)
+		return rewritten[string(key)]
+	}
+	merged, ok := rules.MergeNetworks(keepsCurrentLine)
 	if !ok {
 		return nil, changedError(part.name)
 	}
-	return changeset.Pack(p.node.Memory, pattern.Entries(text))
+	return changeset.Pack(p.node.Memory, pattern.Entries(merged))
 }
 
-// withItemsInText returns a cidr table whose permanent rules are all lines of its text, in the same order.
-func withItemsInText(table *fsm.Table) *fsm.Table {
-	imported := table.Reimported(table.Permanent())
-	editor := imported.EditItems()
-	keepRuleNotes(editor, imported, table)
+// hasEditedText reports whether the current text of a cidr table differs from the text after the restore. Items do not count.
+func (part tablePart) hasEditedText() bool {
+	return part.after.Digest() != part.current.Digest()
+}
+
+// mergeItems returns the table from before the restore with the items that were decided. Lines are left to mergeText.
+func mergeItems(beforeRestore *fsm.Table, decisions []networkDecision) *fsm.Table {
+	editor := beforeRestore.EditItems()
+	for _, decision := range decisions {
+		editor.Set(decision.network, withoutText(decision.outcome.Item))
+	}
 	return editor.Table()
+}
+
+// keptNetworks returns the networks of a table that the undo does not revert, because they were written after the restore.
+func keptNetworks(tableName string, decisions []networkDecision) []keptEntry {
+	var kept []keptEntry
+	for _, decision := range decisions {
+		if decision.outcome.IsKept {
+			kept = append(kept, newKeptEntry(tableName, decision.network, decision.current, decision.outcome.Item))
+		}
+	}
+	return kept
 }

@@ -1,15 +1,19 @@
 package tables
 
-// This file lets the undo of a restore continue although a table has been renamed since.
+// This file finds the tables that the undo of a restore leaves unchanged because they were renamed after the restore.
 //
-// The history of a table moves to its new name, so the undo normally follows the table there. But the history of a name shows one table at
-// a time. If a table is renamed to a name that another one has given up since the restore, it loses its own record of the restore:
+// Most renames need no care: the history of a table moves to the new name, and the undo reverts the table there. There are two exceptions.
 //
-//	index 7   the restore   drops virtual, and creates aliases
-//	index 8   a rename      turns aliases into virtual, whose history now has the drop at 7, and not the creation
+// First, the restore has created the table. The undo would drop it, but whoever has renamed it evidently wants it.
 //
-// The undo keeps such a table, and names it. A record that the history has evicted still refuses the undo, because nothing says which table
-// would be left out.
+// Second, the table has reused the name of a table that is gone. The history is stored by name, and has room for one table at a time:
+//
+//	index 7   a restore drops virtual, and creates aliases
+//	index 8   aliases is renamed to virtual
+//
+// For index 7, the history of virtual now shows the drop. The creation of aliases is lost, so the undo cannot revert it.
+//
+// A "part" is what the restore has done to one table. The restore above had two parts, and the history still has one.
 
 import (
 	"slices"
@@ -17,89 +21,76 @@ import (
 	"postraft/fsm"
 )
 
-// renamedTables returns the tables that the undo of a restore keeps because of a later rename.
+// renamedTables returns the tables that the undo leaves unchanged because of a rename. There must be at least one part.
 func (p *Plan) renamedTables(parts []tablePart) []KeptTable {
 	history := p.node.FSM().History()
 	var renamed []KeptTable
 	for _, name := range history.Names() {
 		records, _ := history.Records(p.state, name)
-		if !isKeptForRename(name, records, parts) {
-			continue
+		if wasCreatedThenRenamed(name, records, parts) || wasPartLostToNameReuse(records, parts) {
+			renamed = append(renamed, describeRenamedTable(name, parts))
 		}
-		kept := KeptTable{Table: name, Existed: true, Forgotten: true}
-		if part, hasPart := partOf(parts, name); hasPart {
-			kept = part.asKeptTable()
-		}
-		kept.Renamed = true
-		renamed = append(renamed, kept)
 	}
 	return renamed
 }
 
-// isKeptForRename reports whether the undo of the parts keeps the table with this name and these records because it was renamed.
-func isKeptForRename(name string, records []fsm.Record, parts []tablePart) bool {
-	index := parts[0].index()
-	part, hasPart := partOf(parts, name)
-	if hasPart && part.hasCreatedTable() && part.current != nil && wasRenamedSince(records, index) {
-		return true // The undo would drop or empty the table, although whoever has renamed it wants it.
-	}
-	first, isTakenOver := findTakeover(records, index)
-	if !isTakenOver {
+// wasCreatedThenRenamed reports the first exception: the restore has created a table, which has been renamed to name and still exists.
+func wasCreatedThenRenamed(name string, records []fsm.Record, parts []tablePart) bool {
+	part, found := partOf(parts, name)
+	if !found {
 		return false
 	}
-	// If the history has the whole restore, and the new table from its creation on, the table is merged like one that was created again.
-	isCreation := first.Whole && first.Before == nil
+	stillExists := part.current != nil
+	return part.hasCreatedTable() && stillExists && hasRenameAfter(records, part.index())
+}
+
+// wasPartLostToNameReuse reports the second exception, given the records of one name.
+func wasPartLostToNameReuse(records []fsm.Record, parts []tablePart) bool {
+	restoreIndex := parts[0].index()
+	firstOfNewTable, isReused := findNameReuse(records, restoreIndex)
+	if !isReused {
+		return false
+	}
+	// Nothing is lost if the new table was created after the name became free, and the history has every part of the restore.
+	isCreation := firstOfNewTable.Whole && firstOfNewTable.Before == nil
 	return !isCreation || lacksParts(parts)
 }
 
-// lacksOnlyRenamedParts reports whether renames, and not evictions, explain why the history lacks some parts of a restore.
-func (p *Plan) lacksOnlyRenamedParts(parts []tablePart) bool {
-	history := p.node.FSM().History()
-	index := parts[0].index()
-
-	// No table has the empty name, so its history has only the gaps of those tables whose records were all evicted.
-	if _, completeAfter := history.Records(p.state, ""); completeAfter >= index {
-		return false
+// describeRenamedTable returns what the undo reports about a renamed table.
+func describeRenamedTable(name string, parts []tablePart) KeptTable {
+	part, found := partOf(parts, name)
+	if !found {
+		// Forgotten tells the operator that the history has no version to which the table could return.
+		return KeptTable{Table: name, Existed: true, Renamed: true, Forgotten: true}
 	}
-	hasTakeover := false
-	for _, name := range history.Names() {
-		records, completeAfter := history.Records(p.state, name)
-		_, hasPart := partOf(parts, name)
-		// The history of a name that a table has left begins with that rename, although nothing was evicted.
-		beginsWithRename := slices.ContainsFunc(records, func(r fsm.Record) bool { return r.Index == completeAfter && r.Way == fsm.WayRename })
-		if !hasPart && completeAfter >= index && !beginsWithRename {
-			return false
-		}
-		if _, isTakenOver := findTakeover(records, index); isTakenOver {
-			hasTakeover = true
-		}
-	}
-	return hasTakeover
+	kept := part.asKeptTable()
+	kept.Renamed = true
+	return kept
 }
 
-// findTakeover reports whether a name became free at or after an index, and a table was then renamed to it. first is the record that
-// follows the last time at which that happened.
-func findTakeover(records []fsm.Record, index uint64) (first fsm.Record, found bool) {
+// findNameReuse searches the records of a name, newest first, for a drop at or after restoreIndex that is followed by a rename to the
+// name. Renaming a table away counts as a drop. It returns the record after the drop, which belongs to the new table.
+func findNameReuse(records []fsm.Record, restoreIndex uint64) (firstOfNewTable fsm.Record, found bool) {
 	for i, record := range slices.Backward(records) {
-		if record.Dropped && record.Index >= index && wasRenamedSince(records[i:], record.Index) {
+		freesName := record.Dropped && record.Index >= restoreIndex
+		if freesName && hasRenameAfter(records[i:], record.Index) {
 			return records[i+1], true
 		}
 	}
 	return fsm.Record{}, false
 }
 
-// wasRenamedSince reports whether the records of a name show that a table was renamed to it after an index.
-func wasRenamedSince(records []fsm.Record, index uint64) bool {
-	return slices.ContainsFunc(records, func(r fsm.Record) bool { return r.Index > index && r.Way == fsm.WayRename && !r.Dropped })
+// hasRenameAfter reports whether the records of a name show that a table was renamed to the name after a log index.
+func hasRenameAfter(records []fsm.Record, index uint64) bool {
+	return slices.ContainsFunc(records, func(record fsm.Record) bool {
+		// A rename leaves a record under both names. The record under the old name is marked as Dropped.
+		isRenameToName := record.Way == fsm.WayRename && !record.Dropped
+		return isRenameToName && record.Index > index
+	})
 }
 
-// lacksParts reports whether the log entry of the parts has changed more tables than the history shows.
-func lacksParts(parts []tablePart) bool {
-	return len(parts) < int(parts[0].records[0].Together)
-}
-
-// partOf returns the part of a table, if there is one.
-func partOf(parts []tablePart, name string) (tablePart, bool) {
+// partOf returns the part for the table with a name.
+func partOf(parts []tablePart, name string) (part tablePart, found bool) {
 	for _, part := range parts {
 		if part.name == name {
 			return part, true

@@ -1,7 +1,16 @@
 package hold
 
-// This file compares and merges two versions of a key by holder, so that the undo of a restore can treat each ban separately. A holder is
-// a Jail. The zero Jail stands for the person who has put a temporary value.
+// This file compares and merges two versions of a key, so that the undo of a restore can treat each ban separately.
+//
+// A "hold" is one reason for the temporary value of a key, such as a ban until 12:00. Its "holder" is the fail2ban jail that has set the
+// ban, or the operator. For example, with the jails sasl and recidive:
+//
+//	target                             sasl until 12:00, recidive until 18:00
+//	source                             sasl until 14:00
+//	Changed(target, source)            sasl, recidive
+//	CopyHolds(target, source, sasl)    sasl until 14:00, recidive until 18:00
+//
+// A hold that has expired counts as absent.
 
 import (
 	"bytes"
@@ -11,51 +20,14 @@ import (
 	"postraft/dict"
 )
 
-// Holders is a set of holders.
-type Holders []Jail
-
-// Person returns the set of the one holder that is no jail.
-func Person() Holders {
-	return Holders{Jail{}}
-}
-
-// With returns the union of two sets.
-func (s Holders) With(other Holders) Holders {
-	for _, holder := range other {
-		if !s.has(holder) {
-			s = append(slices.Clip(s), holder)
-		}
-	}
-	return s
-}
-
-// HasPerson reports whether the set has the holder that is no jail.
-func (s Holders) HasPerson() bool {
-	return slices.Contains(s, Jail{})
-}
-
-// Overlaps reports whether two sets have a holder in common.
-func (s Holders) Overlaps(other Holders) bool {
-	return slices.ContainsFunc(other, s.has)
-}
-
-func (s Holders) has(holder Jail) bool {
-	return slices.ContainsFunc(s, func(member Jail) bool {
-		if member.Name == "" {
-			return holder.Name == "" // For owns, no name would mean all jails of a host.
-		}
-		return member.owns(Hold{Jail: holder})
-	})
-}
-
-// Changed returns the holders whose hold differs between two items. A hold that has expired counts as absent.
+// Changed returns the holders whose hold was added, removed or modified between two versions of a key.
 func Changed(before, after dict.Item, now time.Time) Holders {
 	oldHolds := activeHolds(before, now)
 	newHolds := activeHolds(after, now)
 	var changed Holders
 	for _, h := range slices.Concat(oldHolds, newHolds) {
-		isInBoth := slices.ContainsFunc(oldHolds, h.equal) && slices.ContainsFunc(newHolds, h.equal)
-		if !isInBoth && !changed.has(h.Jail) {
+		isUnchanged := slices.ContainsFunc(oldHolds, h.equal) && slices.ContainsFunc(newHolds, h.equal)
+		if !isUnchanged && !changed.contains(h.Jail) {
 			changed = append(changed, h.Jail)
 		}
 	}
@@ -66,18 +38,20 @@ func (h Hold) equal(other Hold) bool {
 	return h.Jail == other.Jail && h.Until.Equal(other.Until) && bytes.Equal(h.Value, other.Value) && h.Remark == other.Remark
 }
 
-// Merge returns item with the holds that some holders have in another item, instead of those that they have in item.
-func Merge(item, other dict.Item, holders Holders, now time.Time) dict.Item {
-	if len(holders) == 0 || !holders.Overlaps(Changed(item, other, now)) {
-		return item
+// CopyHolds returns target with the holds of the selected holders taken from source. A selected holder that has no hold in source
+// loses its hold. All other holds stay as they are in target.
+func CopyHolds(target, source dict.Item, selected Holders, now time.Time) dict.Item {
+	if len(selected) == 0 || !selected.Overlaps(Changed(target, source, now)) {
+		return target
 	}
-	holds := slices.DeleteFunc(activeHolds(item, now), func(h Hold) bool { return holders.has(h.Jail) })
-	for _, h := range activeHolds(other, now) {
-		if holders.has(h.Jail) {
-			holds = append(holds, h)
-			// In a cidr table, the ban must still precede the rules that it has preceded in the other item.
-			item.Temporary.Rank = max(item.Temporary.Rank, other.Temporary.Rank)
-		}
+	isSelected := func(h Hold) bool { return selected.contains(h.Jail) }
+	isNotSelected := func(h Hold) bool { return !isSelected(h) }
+	kept := slices.DeleteFunc(activeHolds(target, now), isSelected)
+	copied := slices.DeleteFunc(activeHolds(source, now), isNotSelected)
+
+	if len(copied) > 0 {
+		// In a cidr table, the rule with the higher rank matches first. A copied ban must match at least as early as it did in source.
+		target.Temporary.Rank = max(target.Temporary.Rank, source.Temporary.Rank)
 	}
-	return withHolds(item, holds)
+	return withHolds(target, slices.Concat(kept, copied))
 }

@@ -17,7 +17,7 @@ func TestChanged(t *testing.T) {
 		before, after dict.Item
 		want          hold.Holders
 	}{
-		"put":     {after: blocked, want: hold.Person()},
+		"put":     {after: blocked, want: hold.Manual()},
 		"ban":     {before: blocked, after: banned, want: hold.Holders{jail(1)}},
 		"renewal": {before: banned, after: ban(banned, 1, 2*dict.Day), want: hold.Holders{jail(1)}},
 		"expiry":  {before: dict.Item{}.PutTemporary([]byte("DEFER"), now)},
@@ -28,8 +28,8 @@ func TestChanged(t *testing.T) {
 	}
 }
 
-// TestMerge ensures that only the holds of the given jails are taken over or removed.
-func TestMerge(t *testing.T) {
+// TestCopyHolds ensures that only the holds of the given jails are taken over or removed.
+func TestCopyHolds(t *testing.T) {
 	blocked := dict.Item{}.PutTemporary([]byte("DEFER"), now.Add(time.Hour))
 	item := ban(ban(blocked, 1, dict.Day), 2, 2*dict.Day)
 	other := ban(ban(dict.Item{}, 3, 3*dict.Day), 4, 4*dict.Day)
@@ -37,7 +37,7 @@ func TestMerge(t *testing.T) {
 
 	want := ban(ban(blocked, 1, dict.Day), 3, 3*dict.Day)
 	want.Temporary.Rank = 7
-	if got := hold.Merge(item, other, hold.Holders{jail(2), jail(3)}, now); !got.Equal(want) {
+	if got := hold.CopyHolds(item, other, hold.Holders{jail(2), jail(3)}, now); !got.Equal(want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -1,10 +1,15 @@
 package threeway
 
-// This file finds the changes of one key among the records of its table.
+// This file lists the changes of one key since a restore, given the history of its table.
 //
-// The history has a record for each put, but only one for a large import, which holds the previous version of the table. Listing the keys
-// of such an import could take more memory than the table. So LaterChanges indexes only the records of single keys, and looks a key up in
-// the versions before and after each replacement of the table.
+// The history has two kinds of record:
+//
+//	kind           made by                 holds
+//	key record     a put, a delete, a ban  one key, with its old and new item
+//	table record   a large import          the whole previous table; fsm.Record.Whole is true
+//
+// Listing the keys that a table record has changed could take more memory than the table. So only key records are indexed by key. For a
+// table record, the key is looked up in the table before and after the record.
 
 import (
 	"slices"
@@ -13,92 +18,119 @@ import (
 	"postraft/fsm"
 )
 
-// LaterChanges are the changes of one table since a restore.
-type LaterChanges struct {
-	steps        []step           // oldest first
-	edits        map[string][]int // by key: the positions in steps of the records of that key
-	replacements []int            // the positions in steps of the records of the whole table
-}
-
-// A step is a record with the table before and after it. For the record of one key, both are the next stored version, which supplies the
-// text of a cidr table.
-type step struct {
-	record        *fsm.Record
-	before, after Version
-}
-
-// A History has the records from which LaterChanges are read.
+// A History is the input from which LaterChanges are built.
 type History struct {
 	Records []fsm.Record // since the restore, oldest first; there may be gaps
 	Current *fsm.Table
 
-	// TableAt returns the table as it was after a log entry, as fsm.History.At does.
+	// TableAt returns the table as it was after a log entry. isKnown is false if a gap in the history hides it.
 	TableAt func(index uint64) (table *fsm.Table, isKnown bool)
+}
+
+// LaterChanges are the changes of one table since a restore.
+type LaterChanges struct {
+	records      []versionedRecord // oldest first
+	keyRecords   map[string][]int  // the positions in records of the key records, by key
+	tableRecords []int             // the positions in records of the table records
+}
+
+// A versionedRecord is a record with the versions of the table that are needed to read it.
+//
+// For a table record, before and after are the table before and after the record. A key record needs only the imported text of a cidr
+// table, which no key record changes. So before and after are both the next version that the history stores.
+type versionedRecord struct {
+	record        *fsm.Record
+	before, after Version
 }
 
 // bytesPerRecord estimates the memory that LaterChanges take for one record.
 const bytesPerRecord = 150
 
-// LaterChanges indexes the records of a history. It fails only if that takes too much memory.
+// LaterChanges indexes the records of a history. It fails only if the index needs too much memory.
 func (r *Reader) LaterChanges(history History) (*LaterChanges, error) {
 	if err := r.memory.Reserve(int64(len(history.Records)) * bytesPerRecord); err != nil {
 		return nil, err
 	}
-	next, err := r.Version(history.Current)
+	records, err := r.attachVersions(history)
 	if err != nil {
 		return nil, err
 	}
-	changes := &LaterChanges{steps: make([]step, len(history.Records)), edits: map[string][]int{}}
-	for i := range slices.Backward(history.Records) {
-		record := &history.Records[i]
-		if !record.Whole {
-			changes.steps[i] = step{record: record, before: next, after: next}
-			changes.edits[string(record.Key)] = append(changes.edits[string(record.Key)], i)
-			continue
+	changes := &LaterChanges{records: records, keyRecords: map[string][]int{}}
+	for position, versioned := range records {
+		if versioned.record.Whole {
+			changes.tableRecords = append(changes.tableRecords, position)
+		} else {
+			key := string(versioned.record.Key)
+			changes.keyRecords[key] = append(changes.keyRecords[key], position)
 		}
-		next, err = r.Version(record.Before)
-		if err != nil {
-			return nil, err
-		}
-		table, isKnown := history.TableAt(record.Index)
-		if !isKnown {
-			continue
-		}
-		after, err := r.Version(table)
-		if err != nil {
-			return nil, err
-		}
-		changes.steps[i] = step{record: record, before: next, after: after}
-		changes.replacements = append(changes.replacements, i)
 	}
 	return changes, nil
 }
 
-// Undo returns what the undo of the restore does to a key. The base item is the result of the restore.
-func (c *LaterChanges) Undo(key []byte, items Items, now time.Time) Outcome {
-	return undoRestore(items, c.of(key), now)
-}
-
-// of returns the changes of a key, oldest first.
-func (c *LaterChanges) of(key []byte) []change {
-	positions := slices.Concat(c.edits[string(key)], c.replacements)
-	slices.Sort(positions)
-
-	var changes []change
-	for _, position := range positions {
-		s := c.steps[position]
-		isNetwork := s.after.text != nil
-		if !s.record.Whole {
-			before := s.before.withText(key, s.record.OldItem())
-			after := s.after.withText(key, s.record.NewItem())
-			changes = append(changes, change{record: s.record, before: before, after: after, isNetwork: isNetwork})
+// attachVersions returns the records with their versions, oldest first. It omits a table record whose result is unknown.
+func (r *Reader) attachVersions(history History) ([]versionedRecord, error) {
+	// The history stores only previous tables, so the loop starts at the current table and walks back in time.
+	nextStored, err := r.Version(history.Current)
+	if err != nil {
+		return nil, err
+	}
+	records := make([]versionedRecord, 0, len(history.Records))
+	for i := range slices.Backward(history.Records) {
+		record := &history.Records[i]
+		if !record.Whole {
+			records = append(records, versionedRecord{record: record, before: nextStored, after: nextStored})
 			continue
 		}
-		before := s.before.Item(key)
-		after := s.after.Item(key)
-		if !difference(before, after, s.record.Time).isEmpty() {
-			changes = append(changes, change{record: s.record, before: before, after: after, isNetwork: isNetwork})
+		before, err := r.Version(record.Before)
+		if err != nil {
+			return nil, err
 		}
+		nextStored = before // for the key records that precede this record
+
+		result, isKnown := history.TableAt(record.Index)
+		if !isKnown {
+			continue
+		}
+		after, err := r.Version(result)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, versionedRecord{record: record, before: before, after: after})
+	}
+	slices.Reverse(records)
+	return records, nil
+}
+
+// Undo returns what the undo of the restore does to a key. In items, Wanted is the key before the restore, and Base the key after it.
+func (c *LaterChanges) Undo(key []byte, items Items, now time.Time) Outcome {
+	return undoRestore(items, c.changesOfKey(key), now)
+}
+
+// changesOfKey returns the changes of a key, oldest first.
+func (c *LaterChanges) changesOfKey(key []byte) []keyChange {
+	positions := slices.Concat(c.keyRecords[string(key)], c.tableRecords)
+	slices.Sort(positions)
+
+	var changes []keyChange
+	for _, position := range positions {
+		change := c.records[position].changeOfKey(key)
+		if change.record.Whole && change.alteredValues().isEmpty() {
+			continue // The table record concerns only other keys.
+		}
+		changes = append(changes, change)
 	}
 	return changes
+}
+
+// changeOfKey returns the item of a key before and after the record.
+func (v versionedRecord) changeOfKey(key []byte) keyChange {
+	change := keyChange{record: v.record, isNetwork: v.after.isCIDR()}
+	if v.record.Whole {
+		change.before = v.before.Item(key)
+		change.after = v.after.Item(key)
+	} else {
+		change.before = v.before.withImportedRule(key, v.record.OldItem())
+		change.after = v.after.withImportedRule(key, v.record.NewItem())
+	}
+	return change
 }

@@ -1,116 +1,99 @@
 package threeway
 
-// This file merges cidr tables for a caller that already knows which side wins for each network. The undo of a restore learns that from the
-// history, whereas the texts alone do not show that somebody has added a network and deleted it again.
+// This file merges two edits of the text of a cidr table, for a caller that knows which edit wins for each network.
 //
-// The order of two networks matters only if one contains the other. So a table that was merely sorted can still be merged.
+// Rules holds three texts. As in a git merge, "we" are the caller, who undoes a restore, and "they" are whoever has edited the table since:
+//
+//	base      the common ancestor    10.0.0.1 OK
+//	wanted    our edit of base       10.0.0.1 HOLD,   10.0.0.2 OK
+//	current   their edit of base     10.0.0.1 REJECT
+//
+// If their edit wins for 10.0.0.1 only, the merged text has "10.0.0.1 REJECT" and "10.0.0.2 OK". The caller picks the winners, because
+// the texts do not show that somebody has added a network and deleted it again.
+//
+// The steps are: refuse an edit that is not about single networks, pick the rule for each network, and pick the order of the rules.
 
 import (
 	"net/netip"
 	"slices"
 )
 
-// MergeNetworks returns a text that has the current rule of each network for which isTheirs is true, and the wanted rule of any other. The
-// text has the wanted order, unless only they have moved rules and their order hides no returning rule. ok is false if they have changed a
-// rule that is not for one network, or if nobody can tell under which IF a rule belongs.
-func (r *Rules) MergeNetworks(isTheirs func(netip.Prefix) bool) (merged []byte, ok bool) {
-	for line := range r.currentAndRemoved() {
-		if line.isOther() && r.haveTheyChanged(line.ruleID) {
-			return nil, false
-		}
-	}
-	if r.wanted.changesConditionsOf(r.base) && r.haveTheyChangedAny() {
+// MergeNetworks returns a text with the current rule of each network for which useCurrent is true, and the wanted rule of every other
+// network. ok is false if the edits cannot be merged safely.
+func (r *Rules) MergeNetworks(useCurrent func(netip.Prefix) bool) (merged []byte, ok bool) {
+	if r.haveTheyChangedComplexRule() {
 		return nil, false
 	}
+	haveWeChangedConditions := r.wanted.changesConditionsOf(r.base)
+	if haveWeChangedConditions && r.haveTheyChangedAny() {
+		return nil, false // Nobody can tell whether their rules belong inside our IF blocks.
+	}
 
-	choose := func(id ruleID) *rule {
+	pickRule := func(id ruleID) *rule {
 		switch {
 		case !id.network.IsValid():
-			return r.winningRule(id)
-		case isTheirs(id.network):
+			return r.winningRule(id) // A line without a network, such as a comment, needs no decision by the caller.
+		case useCurrent(id.network):
 			return r.current.find(id)
 		default:
 			return r.wanted.find(id)
 		}
 	}
-	rules := interleave(r.wanted, r.current, choose)
-	if len(r.current.movedSince(r.base)) > 0 && len(r.wanted.movedSince(r.base)) == 0 {
-		if inTheirOrder := interleave(r.current, r.wanted, choose); r.keepsOurOrder(inTheirOrder) {
-			rules = inTheirOrder
-		}
-	}
+	rules := r.orderedRules(pickRule)
 	merged = join(rules)
+
+	// Parsing the result shows whether a rule has landed in a different IF block.
 	return merged, hasSameConditions(rules, parse(r.typ, merged))
 }
 
-// keepsOurOrder reports whether some merged rules have each order that the wanted text has chosen. A returning rule follows its
-// predecessor, so it is hidden if they have moved that predecessor behind a larger network.
-func (r *Rules) keepsOurOrder(merged []*rule) bool {
-	// Nobody can tell which networks a returning rule of another kind overlaps.
-	if slices.ContainsFunc(r.wanted.rules, func(line rule) bool { return line.isOther() && r.base.find(line.ruleID) == nil }) {
-		return false
-	}
-	ours := &Rules{typ: r.typ, base: r.base, current: r.wanted, wanted: parse(r.typ, join(merged))}
-	return ours.KeepsTheirOrder()
-}
-
-// isOther reports whether a line is a rule, but not that of one network.
-func (r *rule) isOther() bool {
+// isComplex reports whether a line is anything but a plain "NETWORK RESULT" rule, a comment or a blank line. Examples are
+// "!10.0.0.0/8 REJECT" and "if 10.0.0.0/8".
+func (r *rule) isComplex() bool {
 	return !r.isNetwork() && !r.isBlank() && !r.isComment()
 }
 
-// KeepsTheirOrder reports whether the wanted text has each order that they have chosen, as far as a lookup can tell.
-func (r *Rules) KeepsTheirOrder() bool {
-	for _, isLost := range r.lostMoves() {
-		if isLost {
-			return false
+// haveTheyChangedComplexRule reports whether the current text adds, changes or removes a complex rule of the base text.
+func (r *Rules) haveTheyChangedComplexRule() bool {
+	for line := range r.currentAndRemoved() {
+		if line.isComplex() && r.haveTheyChanged(line.ruleID) {
+			return true
 		}
 	}
-	for _, inner := range r.current.rules {
-		if !inner.isNetwork() || inner.repeat > 0 {
-			continue
-		}
-		for _, bits := range r.current.prefixLengths {
-			if bits >= inner.network.Bits() {
-				continue
-			}
-			outer := ruleID{network: netip.PrefixFrom(inner.network.Addr(), bits).Masked()}
-			if r.reversesTheirOrder(inner.ruleID, outer) {
-				return false
-			}
-		}
-	}
-	return true
+	return false
 }
 
-// reversesTheirOrder reports whether they have chosen the order of two rules, and the wanted text gives other answers by reversing it.
-func (r *Rules) reversesTheirOrder(a, b ruleID) bool {
-	current := r.current.orderOf(a, b)
-	wanted := r.wanted.orderOf(a, b)
-	if current == unordered || wanted == unordered || current == wanted {
-		return false
-	}
-	return current != r.base.orderOf(a, b) && !sameRule(r.wanted.find(a), r.wanted.find(b))
+// haveWeAddedComplexRule reports whether the wanted text has a complex rule that the base text lacks.
+func (r *Rules) haveWeAddedComplexRule() bool {
+	return slices.ContainsFunc(r.wanted.rules, func(line rule) bool {
+		return line.isComplex() && r.base.find(line.ruleID) == nil
+	})
 }
 
-// An order says which of two rules comes first in a text.
-type order int
-
-const (
-	unordered order = iota // the text lacks one of the rules
-	ascending
-	descending
-)
-
-func (t *text) orderOf(a, b ruleID) order {
-	positionOfA, hasA := t.positions[a]
-	positionOfB, hasB := t.positions[b]
-	switch {
-	case !hasA || !hasB:
-		return unordered
-	case positionOfA < positionOfB:
-		return ascending
-	default:
-		return descending
+// orderedRules returns the picked rules. They have the current order if only the current text has moved rules, and the move is safe to
+// keep. Otherwise they have the wanted order.
+func (r *Rules) orderedRules(pickRule func(ruleID) *rule) []*rule {
+	haveOnlyTheyMovedRules := len(r.current.movedSince(r.base)) > 0 && len(r.wanted.movedSince(r.base)) == 0
+	if haveOnlyTheyMovedRules {
+		inCurrentOrder := interleave(r.current, r.wanted, pickRule)
+		if r.keepsWantedOrder(inCurrentOrder) {
+			return inCurrentOrder
+		}
 	}
+	return interleave(r.wanted, r.current, pickRule)
+}
+
+// keepsWantedOrder reports whether the merged rules preserve every order that our edit has chosen. For example, if we add "10.0.0.1 OK"
+// before "10.0.0.0/8 REJECT", it must not end up behind the larger network, where it would never match.
+func (r *Rules) keepsWantedOrder(merged []*rule) bool {
+	if r.haveWeAddedComplexRule() {
+		return false // Nobody can tell which networks a complex rule overlaps.
+	}
+	// KeepsCurrentOrder checks a wanted text against a current one. Here, the merged text is checked against our edit.
+	comparison := &Rules{
+		typ:     r.typ,
+		base:    r.base,
+		current: r.wanted,
+		wanted:  parse(r.typ, join(merged)),
+	}
+	return comparison.KeepsCurrentOrder()
 }

@@ -39,8 +39,8 @@ func TestRules_MergeNetworks(t *testing.T) {
 	}
 }
 
-// TestRules_KeepsTheirOrder ensures that an order counts only if they have chosen it, and a lookup can tell.
-func TestRules_KeepsTheirOrder(t *testing.T) {
+// TestRules_KeepsCurrentOrder ensures that an order counts only if they have chosen it, and a lookup can tell.
+func TestRules_KeepsCurrentOrder(t *testing.T) {
 	const sameResult = "10.0.0.1 REJECT\n"
 	for name, test := range map[string]struct {
 		base, current, wanted string
@@ -53,7 +53,7 @@ func TestRules_KeepsTheirOrder(t *testing.T) {
 		"the results are equal":     {base: networkRule, current: sameResult + networkRule, wanted: networkRule + sameResult, want: true},
 	} {
 		rules := NewRules(dict.TypeCIDR, []byte(test.base), []byte(test.current), []byte(test.wanted))
-		if got := rules.KeepsTheirOrder(); got != test.want {
+		if got := rules.KeepsCurrentOrder(); got != test.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

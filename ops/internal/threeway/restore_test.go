@@ -1,7 +1,9 @@
 package threeway_test
 
+// These tests check what the undo of a restore does to one key. Each value returns to its state before the restore, unless a later
+// change has written it. The key counts as "kept" if a later change has written a value that the restore had changed.
+
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -15,80 +17,307 @@ import (
 
 var now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// item parses "PERMANENT/TEMPORARY/JAIL", in which each part may be empty or missing. A jail's ban outlasts a temporary value.
-func item(text string) dict.Item {
-	parts := strings.Split(text+"//", "/")
-	var parsed dict.Item
-	if parts[0] != "" {
-		parsed = dict.PlainItem([]byte(parts[0]))
-	}
-	if parts[1] != "" {
-		parsed = parsed.PutTemporary([]byte(parts[1]), now.Add(time.Hour))
-	}
-	if parts[2] != "" {
-		parsed = hold.Add(parsed, hold.Hold{Jail: hold.Jail{Name: parts[2], Host: "mx1"}, Until: now.Add(dict.Day), Value: []byte("REJECT")}, now)
-	}
-	return parsed
+// keyValues describes the values of a key. An empty field means that the key lacks the value.
+type keyValues struct {
+	permanent string
+	temporary string // from a put that expires in an hour
+	bannedBy  string // the fail2ban jail that has banned the key for a day
 }
 
-// records parses changes of the key k, such as "put a>b, undo b>a". A "command" is a write that has a log entry to itself.
-func records(text string) []fsm.Record {
-	ways := map[string]fsm.Way{"put": fsm.WayCommand, "command": fsm.WayCommand, "import": fsm.WayImport, "undo": fsm.WayUndo, "evict": fsm.WayExpiry}
-	var parsed []fsm.Record
-	for step := range strings.SplitSeq(text, ", ") {
-		verb, items, found := strings.Cut(step, " ")
-		if !found {
-			continue
-		}
-		before, after, _ := strings.Cut(items, ">")
-		record := fsm.Record{Time: now, Origin: fsm.Origin{Way: ways[verb]}, Change: fsm.NewChange([]byte("k"), item(before), item(after))}
-		if verb != "put" {
-			record.Together = 1
-		}
-		parsed = append(parsed, record)
+// absent is a key without any value.
+var absent = keyValues{}
+
+func (v keyValues) item() dict.Item {
+	var item dict.Item
+	if v.permanent != "" {
+		item = dict.PlainItem([]byte(v.permanent))
 	}
-	return parsed
+	if v.temporary != "" {
+		item = item.PutTemporary([]byte(v.temporary), now.Add(time.Hour))
+	}
+	if v.bannedBy != "" {
+		ban := hold.Hold{Jail: hold.Jail{Name: v.bannedBy, Host: "mx1"}, Until: now.Add(dict.Day), Value: []byte("REJECT")}
+		item = hold.Add(item, ban, now)
+	}
+	return item
 }
 
-// TestLaterChanges_Undo ensures that each kind of change writes the values that restore.go lists.
+// newRecord returns the record of a change of the key k.
+func newRecord(way fsm.Way, from, to keyValues) fsm.Record {
+	return fsm.Record{
+		Time:     now,
+		Origin:   fsm.Origin{Way: way},
+		Change:   fsm.NewChange([]byte("k"), from.item(), to.item()),
+		Together: 1, // the number of tables that the command has changed atomically
+	}
+}
+
+// putOrDelete returns the record of a put or a delete without a condition, which the history marks with a Together of zero.
+func putOrDelete(from, to keyValues) fsm.Record {
+	record := newRecord(fsm.WayCommand, from, to)
+	record.Together = 0
+	return record
+}
+
+// otherCommand returns the record of any other command, such as a ban, a batch or "delete --temporary".
+func otherCommand(from, to keyValues) fsm.Record { return newRecord(fsm.WayCommand, from, to) }
+
+func imported(from, to keyValues) fsm.Record { return newRecord(fsm.WayImport, from, to) }
+func undone(from, to keyValues) fsm.Record   { return newRecord(fsm.WayUndo, from, to) }
+func evicted(from, to keyValues) fsm.Record  { return newRecord(fsm.WayExpiry, from, to) }
+
+var undoCases = map[string]struct {
+	beforeRestore keyValues
+	afterRestore  keyValues
+	history       []fsm.Record // since the restore; in the cases named "gap", a record is missing
+	current       keyValues    // just before the undo
+	want          keyValues    // after the undo
+	wantKept      bool
+}{
+	"no change": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  keyValues{permanent: "b"},
+		current:       keyValues{permanent: "b"},
+		want:          keyValues{permanent: "a", temporary: "x"},
+	},
+	"put": {
+		beforeRestore: keyValues{permanent: "b", temporary: "x"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+		},
+		current:  keyValues{permanent: "c"},
+		want:     keyValues{permanent: "c"},
+		wantKept: true,
+	},
+	"put and delete": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  absent,
+		history: []fsm.Record{
+			putOrDelete(absent, keyValues{permanent: "c"}),
+			putOrDelete(keyValues{permanent: "c"}, absent),
+		},
+		current:  absent,
+		want:     absent,
+		wantKept: true,
+	},
+	"put with an expiry": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "b"}, keyValues{permanent: "b", temporary: "y"}),
+		},
+		current: keyValues{permanent: "b", temporary: "y"},
+		want:    keyValues{permanent: "a", temporary: "y"},
+	},
+	"temporary value ended": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b", temporary: "x"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "b", temporary: "x"}, keyValues{permanent: "b"}),
+		},
+		current:  keyValues{permanent: "b"},
+		want:     keyValues{permanent: "a"},
+		wantKept: true,
+	},
+	"put of the hidden value": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b", temporary: "x"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b", temporary: "x"}, keyValues{permanent: "b"}),
+		},
+		current:  keyValues{permanent: "b"},
+		want:     keyValues{permanent: "b"},
+		wantKept: true,
+	},
+	"temporary entry deleted": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  absent,
+		history: []fsm.Record{
+			otherCommand(absent, keyValues{temporary: "y"}),
+			putOrDelete(keyValues{temporary: "y"}, absent),
+		},
+		current:  absent,
+		want:     absent,
+		wantKept: true,
+	},
+	"temporary entry ended": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  absent,
+		history: []fsm.Record{
+			otherCommand(absent, keyValues{temporary: "y"}),
+			otherCommand(keyValues{temporary: "y"}, absent),
+		},
+		current: absent,
+		want:    keyValues{permanent: "a"},
+	},
+	"recipient replaced": {
+		beforeRestore: keyValues{permanent: "a,b", temporary: "x"},
+		afterRestore:  keyValues{permanent: "a,b"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "a,b"}, keyValues{permanent: "a,c"}),
+		},
+		current: keyValues{permanent: "a,c"},
+		want:    keyValues{permanent: "a,c", temporary: "x"},
+	},
+	"recipient removed": {
+		beforeRestore: keyValues{permanent: "a,b", temporary: "x"},
+		afterRestore:  keyValues{permanent: "a,b"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "a,b"}, keyValues{permanent: "a"}),
+		},
+		current: keyValues{permanent: "a"},
+		want:    keyValues{permanent: "a", temporary: "x"},
+	},
+	"batch with another list": {
+		beforeRestore: keyValues{permanent: "a,b", temporary: "x"},
+		afterRestore:  keyValues{permanent: "a,b"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "a,b"}, keyValues{permanent: "c"}),
+		},
+		current:  keyValues{permanent: "c"},
+		want:     keyValues{permanent: "c"},
+		wantKept: true,
+	},
+	"batch with another action": {
+		beforeRestore: keyValues{permanent: "hold", temporary: "x"},
+		afterRestore:  keyValues{permanent: "hold"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "hold"}, keyValues{permanent: "OK"}),
+		},
+		current:  keyValues{permanent: "OK"},
+		want:     keyValues{permanent: "OK"},
+		wantKept: true,
+	},
+	"batch with a deletion": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  keyValues{permanent: "a"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "a"}, absent),
+		},
+		current:  absent,
+		want:     absent,
+		wantKept: true,
+	},
+	"ban": {
+		beforeRestore: keyValues{temporary: "x"},
+		afterRestore:  absent,
+		history: []fsm.Record{
+			otherCommand(absent, keyValues{bannedBy: "sasl"}),
+		},
+		current: keyValues{bannedBy: "sasl"},
+		want:    keyValues{temporary: "x", bannedBy: "sasl"},
+	},
+	"ban and unban": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  absent,
+		history: []fsm.Record{
+			otherCommand(absent, keyValues{bannedBy: "sasl"}),
+			otherCommand(keyValues{bannedBy: "sasl"}, absent),
+		},
+		current: absent,
+		want:    keyValues{permanent: "a", temporary: "x"},
+	},
+	"unban of a ban that was ended": {
+		beforeRestore: keyValues{bannedBy: "sasl"},
+		afterRestore:  absent,
+		history: []fsm.Record{
+			otherCommand(absent, keyValues{bannedBy: "sasl"}),
+			otherCommand(keyValues{bannedBy: "sasl"}, absent),
+		},
+		current:  absent,
+		want:     absent,
+		wantKept: true,
+	},
+	"import": {
+		beforeRestore: keyValues{permanent: "b", temporary: "x"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			imported(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+		},
+		current: keyValues{permanent: "c"},
+		want:    keyValues{permanent: "c", temporary: "x"},
+	},
+	"imports that return": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			imported(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			imported(keyValues{permanent: "c"}, keyValues{permanent: "b"}),
+		},
+		current:  keyValues{permanent: "b"},
+		want:     keyValues{permanent: "b"},
+		wantKept: true,
+	},
+	"put and undo": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			undone(keyValues{permanent: "c"}, keyValues{permanent: "b"}),
+		},
+		current: keyValues{permanent: "b"},
+		want:    keyValues{permanent: "a", temporary: "x"},
+	},
+	"undo of an earlier write": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			putOrDelete(keyValues{permanent: "c"}, keyValues{permanent: "d"}),
+			undone(keyValues{permanent: "d"}, keyValues{permanent: "b"}),
+		},
+		current:  keyValues{permanent: "b"},
+		want:     keyValues{permanent: "b"},
+		wantKept: true,
+	},
+	"eviction": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			evicted(keyValues{permanent: "b"}, absent),
+		},
+		current: absent,
+		want:    keyValues{permanent: "a"},
+	},
+	"eviction of an unchanged value": {
+		beforeRestore: keyValues{permanent: "b", temporary: "x"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			evicted(keyValues{permanent: "b"}, absent),
+		},
+		current: absent,
+		want:    keyValues{temporary: "x"},
+	},
+	"gap": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		current:       keyValues{permanent: "c"},
+		want:          keyValues{permanent: "c"},
+		wantKept:      true,
+	},
+	"gap before an undo": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			undone(keyValues{permanent: "c"}, keyValues{permanent: "b"}),
+		},
+		current: keyValues{permanent: "b"},
+		want:    keyValues{permanent: "a"},
+	},
+}
+
+// TestLaterChanges_Undo ensures that the undo keeps exactly the values that each kind of later change has written.
 func TestLaterChanges_Undo(t *testing.T) {
-	for name, test := range map[string]struct {
-		before, after, later, current string
-		want                          string
-		isKept                        bool
-	}{
-		"no change":                      {before: "a/x", after: "b", current: "b", want: "a/x"},
-		"put":                            {before: "b/x", after: "b", later: "put b>c", current: "c", want: "c", isKept: true},
-		"put and delete":                 {before: "a", later: "put >c, put c>", isKept: true},
-		"put with an expiry":             {before: "a", after: "b", later: "command b>b/y", current: "b/y", want: "a/y"},
-		"temporary value ended":          {before: "a", after: "b/x", later: "command b/x>b", current: "b", want: "a", isKept: true},
-		"put of the hidden value":        {before: "a", after: "b/x", later: "put b/x>b", current: "b", want: "b", isKept: true},
-		"temporary entry deleted":        {before: "a", later: "command >/y, put /y>", isKept: true},
-		"temporary entry ended":          {before: "a", later: "command >/y, command /y>", want: "a"},
-		"recipient replaced":             {before: "a,b/x", after: "a,b", later: "command a,b>a,c", current: "a,c", want: "a,c/x"},
-		"recipient removed":              {before: "a,b/x", after: "a,b", later: "command a,b>a", current: "a", want: "a/x"},
-		"batch with another list":        {before: "a,b/x", after: "a,b", later: "command a,b>c", current: "c", want: "c", isKept: true},
-		"batch with another action":      {before: "hold/x", after: "hold", later: "command hold>OK", current: "OK", want: "OK", isKept: true},
-		"batch with a deletion":          {before: "a/x", after: "a", later: "command a>", isKept: true},
-		"ban":                            {before: "/x", later: "command >//sasl", current: "//sasl", want: "/x/sasl"},
-		"ban and unban":                  {before: "a/x", later: "command >//sasl, command //sasl>", want: "a/x"},
-		"unban of a ban that was ended":  {before: "//sasl", later: "command >//sasl, command //sasl>", isKept: true},
-		"import":                         {before: "b/x", after: "b", later: "import b>c", current: "c", want: "c/x"},
-		"imports that return":            {before: "a", after: "b", later: "import b>c, import c>b", current: "b", want: "b", isKept: true},
-		"put and undo":                   {before: "a/x", after: "b", later: "put b>c, undo c>b", current: "b", want: "a/x"},
-		"undo of an earlier write":       {before: "a", after: "b", later: "put b>c, put c>d, undo d>b", current: "b", want: "b", isKept: true},
-		"eviction":                       {before: "a", after: "b", later: "evict b>", want: "a"},
-		"eviction of an unchanged value": {before: "b/x", after: "b", later: "evict b>", want: "/x"},
-		"gap":                            {before: "a", after: "b", current: "c", want: "c", isKept: true},
-		"gap before an undo":             {before: "a", after: "b", later: "undo c>b", current: "b", want: "a"},
-	} {
-		changes, err := threeway.NewReader(nil).LaterChanges(threeway.History{Records: records(test.later)})
+	for name, test := range undoCases {
+		changes, err := threeway.NewReader(nil).LaterChanges(threeway.History{Records: test.history})
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := changes.Undo([]byte("k"), threeway.Items{Wanted: item(test.before), Base: item(test.after), Current: item(test.current)}, now)
-		if !got.Item.Equal(item(test.want)) || got.IsKept != test.isKept {
-			t.Errorf("%s: got %+v, want %s, kept %t", name, got, test.want, test.isKept)
+		items := threeway.Items{Wanted: test.beforeRestore.item(), Base: test.afterRestore.item(), Current: test.current.item()}
+		got := changes.Undo([]byte("k"), items, now)
+		if !got.Item.Equal(test.want.item()) || got.IsKept != test.wantKept {
+			t.Errorf("%s: got %+v, want %+v, kept %t", name, got, test.want, test.wantKept)
 		}
 	}
 }
@@ -102,19 +331,26 @@ func cidrTable(t *testing.T, text string) *fsm.Table {
 	return fsm.DraftTable(lines, dict.TypeCIDR, dict.Settings{})
 }
 
-// TestLaterChanges_NetworkInText ensures that moving an item into the text is no write of its network, and that changing its line is one.
+// TestLaterChanges_NetworkInText ensures that an import writes a network only if it changes the result. The restore has added
+// "192.0.2.1 OK" as a single rule, and an import then replaces the table with a text. The undo removes the rule unless it was written.
 func TestLaterChanges_NetworkInText(t *testing.T) {
 	key := []byte("192.0.2.1")
-	restored := dict.Item{Permanent: dict.Layer{Value: []byte("OK"), Rank: 5}}
+	restored := dict.Item{Permanent: dict.Layer{Value: []byte("OK"), Rank: 5}} // Any rank above zero marks a rule outside the text.
 	editor := cidrTable(t, "").EditItems()
 	editor.Set(key, restored)
-	withItem := editor.Table()
+	afterRestore := editor.Table()
 
-	for text, isKept := range map[string]bool{"192.0.2.1/32 OK\n192.0.2.1 HIDDEN\n": false, "192.0.2.1 REJECT\n": true} {
-		current := cidrTable(t, text)
+	for _, test := range []struct {
+		importedText string
+		wantKept     bool
+	}{
+		{importedText: "192.0.2.1/32 OK\n192.0.2.1 HIDDEN\n", wantKept: false},
+		{importedText: "192.0.2.1 REJECT\n", wantKept: true},
+	} {
+		current := cidrTable(t, test.importedText)
 		reader := threeway.NewReader(nil)
 		changes, err := reader.LaterChanges(threeway.History{
-			Records: []fsm.Record{{Origin: fsm.Origin{Way: fsm.WayImport}, Whole: true, Before: withItem}},
+			Records: []fsm.Record{{Origin: fsm.Origin{Way: fsm.WayImport}, Whole: true, Before: afterRestore}},
 			Current: current,
 			TableAt: func(uint64) (*fsm.Table, bool) { return current, true },
 		})
@@ -126,8 +362,9 @@ func TestLaterChanges_NetworkInText(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := changes.Undo(key, threeway.Items{Base: restored, Current: version.Item(key)}, now)
-		if got.IsKept != isKept || (got.Item.Permanent.Value != nil) != isKept {
-			t.Errorf("%q: got %+v, want kept %t", text, got, isKept)
+		hasRule := got.Item.Permanent.Value != nil
+		if got.IsKept != test.wantKept || hasRule != test.wantKept {
+			t.Errorf("%q: got %+v, want kept %t", test.importedText, got, test.wantKept)
 		}
 	}
 }

@@ -1,0 +1,50 @@
+package hold
+
+// This file defines a set of holders.
+//
+// A "holder" is whoever has given a key its temporary value. It is either a fail2ban jail, such as Jail{Name: "sasl", Host: "mx1"}, or the
+// "manual holder", who stands for anybody who runs a put with an expiry. The manual holder is the zero Jail.
+
+import "slices"
+
+// Holders is a set of holders. Nil is the empty set.
+type Holders []Jail
+
+// Manual returns the set that contains only the manual holder.
+func Manual() Holders {
+	return Holders{Jail{}}
+}
+
+// HasManual reports whether the set contains the manual holder.
+func (s Holders) HasManual() bool {
+	return slices.Contains(s, Jail{})
+}
+
+// With returns the union of two sets, and modifies neither.
+func (s Holders) With(other Holders) Holders {
+	union := slices.Clone(s)
+	for _, holder := range other {
+		if !union.contains(holder) {
+			union = append(union, holder)
+		}
+	}
+	return union
+}
+
+// Overlaps reports whether two sets have a holder in common.
+func (s Holders) Overlaps(other Holders) bool {
+	return slices.ContainsFunc(other, s.contains)
+}
+
+func (s Holders) contains(holder Jail) bool {
+	return slices.ContainsFunc(s, func(member Jail) bool { return isSameHolder(member, holder) })
+}
+
+// isSameHolder reports whether a and b are both the manual holder, or both the same jail.
+func isSameHolder(a, b Jail) bool {
+	if a.Name == "" || b.Name == "" {
+		return a.Name == b.Name
+	}
+	// Unlike ==, owns ignores the case of the host name, and a node that is unknown.
+	return a.owns(Hold{Jail: b})
+}

@@ -1,0 +1,77 @@
+package threeway
+
+// This file recognizes a "plain write" in the history: a put without an expiry, or a delete. A plain write sets both the permanent and the
+// temporary value of a key, whereas other commands set only the values that they alter.
+//
+// The history does not store which command was run, so the effect must tell:
+//
+//	before               after        taken for
+//	ann                  a ban        a ban, or a put with an expiry
+//	only a ban           no value     an unban
+//	ann, and a ban       ann          an unban, or "delete --temporary"
+//	ann, bob             ann, eve     "postraft replace bob eve"
+//	anything else                     a plain write
+//
+// In doubt, a change is not a plain write. The undo of a restore then brings a value back instead of losing it.
+
+import (
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// isPlainWrite reports whether the change is a put without an expiry, or a delete.
+func (c keyChange) isPlainWrite() bool {
+	isCommand := c.record.Way == fsm.WayCommand || c.record.Way == fsm.WayProxywrite
+	if !isCommand || c.after.IsTemporary() || c.deletesBannedKey() {
+		return false
+	}
+	// Together counts the tables that a command has changed atomically. Only a put or a delete without a condition leaves it at zero,
+	// so the third and the fourth row of the table above cannot apply.
+	isUnconditional := c.record.Together == 0
+	if isUnconditional {
+		return true
+	}
+	return !c.onlyEndsTemporary() && !c.replacesRecipient()
+}
+
+// onlyEndsTemporary reports whether the change has removed the temporary value, and has left the permanent value as it was.
+func (c keyChange) onlyEndsTemporary() bool {
+	return c.before.IsTemporary() && !c.after.IsTemporary() && samePermanent(c.before, c.after)
+}
+
+// deletesBannedKey reports whether the change has deleted a key that had nothing but the bans of fail2ban jails.
+func (c keyChange) deletesBannedKey() bool {
+	if !c.onlyEndsTemporary() || c.after.Permanent.Value != nil {
+		return false
+	}
+	endsManualValue := c.alteredValues().temporary.HasManual()
+	return !endsManualValue
+}
+
+// replacesRecipient reports whether an alias has lost one recipient, and has gained at most one. Losing the last recipient is a delete.
+func (c keyChange) replacesRecipient() bool {
+	before := c.before.Permanent
+	after := c.after.Permanent
+	isAlias := !c.isNetwork && !dict.IsActionOrTransport(string(before.Value))
+	isDeleted := after.Value == nil
+	if !isAlias || isDeleted || before.Note != after.Note {
+		return false
+	}
+	oldRecipients := dict.BareRecipients(string(before.Value))
+	newRecipients := dict.BareRecipients(string(after.Value))
+	lost := countOnlyInFirst(oldRecipients, newRecipients)
+	gained := countOnlyInFirst(newRecipients, oldRecipients)
+	return lost == 1 && gained <= 1
+}
+
+// countOnlyInFirst returns how many distinct addresses are in the first list but not in the second.
+func countOnlyInFirst(first, second []string) int {
+	remaining := map[string]bool{}
+	for _, address := range first {
+		remaining[address] = true
+	}
+	for _, address := range second {
+		delete(remaining, address)
+	}
+	return len(remaining)
+}
