@@ -1,0 +1,143 @@
+package tables_test
+
+// This file is the memory of the model: it records which values of each key have been written since a restore.
+//
+// A key can have a permanent value, a "manual" value from a put with an expiry, and one ban for each fail2ban jail. A command can write
+// a value without changing it. For example, a delete writes both the permanent and the manual value, even if the key had only one of them.
+// The undo of the restore must leave every written value alone.
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/dict"
+)
+
+// A changeKind says which values of a key a command writes.
+type changeKind int
+
+const (
+	// writesChanged is for a command that writes only the values that it changes, such as an import or a ban.
+	writesChanged changeKind = iota
+
+	// writesBoth is for a put or a delete, which writes the permanent and the manual value.
+	writesBoth
+
+	// writesBothIfUnambiguous is for a put or a delete with a condition, such as one in a batch. The history cannot tell it from
+	// "delete --temporary" or "replace". If it has the effect of one of the two, it counts as writesChanged, and otherwise as writesBoth.
+	writesBothIfUnambiguous
+
+	// cancelsWrite is for an undo. It cancels the latest write of a key if it reverts exactly that write.
+	cancelsWrite
+)
+
+// A modelWrite is one write of a key since the restore.
+type modelWrite struct {
+	previous keyState // the key before the write
+	values   []string // the names of the written values
+}
+
+// A modelTable is what the model knows of one table.
+type modelTable struct {
+	before tableState              // just before the restore
+	after  tableState              // just after the restore
+	writes map[string][]modelWrite // since the restore, by key, oldest first
+
+	changeCount      int  // how many commands have changed the table since the restore
+	isRevertedByHand bool // The restore has dropped the table, and the first later command has brought it back.
+	isSynced         bool // A database or a watched file has been imported since the restore.
+	isRenamed        bool
+}
+
+// recordCommand records a command, given the table before and after the command.
+func (m *modelTable) recordCommand(kind changeKind, before, after tableState, now time.Time) {
+	if sameTable(before, after, now) {
+		return
+	}
+	m.changeCount++
+	wasDroppedByRestore := m.after == nil
+	if m.changeCount == 1 && wasDroppedByRestore && sameTable(m.before, after, now) {
+		m.isRevertedByHand = true
+	}
+	for _, key := range sortedKeysOf(before, after) {
+		if sameKeyState(before[key], after[key], now) {
+			continue
+		}
+		writes := m.writes[key]
+		if kind == cancelsWrite && revertsLatestWrite(writes, after[key], now) {
+			m.writes[key] = writes[:len(writes)-1]
+			continue
+		}
+		written := valuesWrittenBy(kind, key, before[key], after[key], now)
+		m.writes[key] = append(writes, modelWrite{previous: before[key], values: written})
+	}
+}
+
+// recordRepeatedWrite records a put or a delete that has left a key as it was.
+func (m *modelTable) recordRepeatedWrite(key string, state keyState) {
+	write := modelWrite{previous: state, values: []string{permanentValue, manualValue}}
+	m.writes[key] = append(m.writes[key], write)
+}
+
+// isWritten reports whether a value of a key has been written since the restore.
+func (m *modelTable) isWritten(key, valueName string) bool {
+	return slices.ContainsFunc(m.writes[key], func(write modelWrite) bool {
+		// Writing the manual value replaces all bans too.
+		replacesTemporary := valueName != permanentValue && slices.Contains(write.values, manualValue)
+		return replacesTemporary || slices.Contains(write.values, valueName)
+	})
+}
+
+func sameKeyState(a, b keyState, now time.Time) bool {
+	return len(differingValues(a, b, now)) == 0
+}
+
+// revertsLatestWrite reports whether result equals the key before the latest of its writes.
+func revertsLatestWrite(writes []modelWrite, result keyState, now time.Time) bool {
+	return len(writes) > 0 && sameKeyState(writes[len(writes)-1].previous, result, now)
+}
+
+// valuesWrittenBy returns the names of the values that a command has written, given a key before and after the command.
+func valuesWrittenBy(kind changeKind, key string, before, after keyState, now time.Time) []string {
+	changed := differingValues(before, after, now)
+	isPutOrDelete := kind == writesBoth || kind == writesBothIfUnambiguous
+	if !isPutOrDelete || after.isTemporary() {
+		return changed
+	}
+	keepsPermanent := !slices.Contains(changed, permanentValue)
+	deletesOnlyBans := len(after) == 0 && keepsPermanent && !slices.Contains(changed, manualValue)
+	if deletesOnlyBans {
+		return changed // Deleting a key that is only banned counts as an unban.
+	}
+	isAlias := slices.Contains(modelKeysByType[dict.TypeHash], key)
+	replacesRecipient := isAlias && swapsOneAddress(before[permanentValue], after[permanentValue])
+	if kind == writesBothIfUnambiguous && (keepsPermanent || replacesRecipient) {
+		return changed
+	}
+	return []string{permanentValue, manualValue}
+}
+
+// swapsOneAddress reports whether an alias has lost one address and gained at most one, as from "ann, eve" to "bob, eve". The alias
+// must still exist, and have the same note.
+func swapsOneAddress(before, after valueState) bool {
+	oldList, oldNote, _ := strings.Cut(before.text, noteSeparator)
+	newList, newNote, _ := strings.Cut(after.text, noteSeparator)
+	if newList == "" || oldNote != newNote {
+		return false
+	}
+	lost := countAddressesNotIn(oldList, newList)
+	gained := countAddressesNotIn(newList, oldList)
+	return lost == 1 && gained <= 1
+}
+
+// countAddressesNotIn returns how many addresses of list do not occur in other.
+func countAddressesNotIn(list, other string) int {
+	count := 0
+	for address := range strings.SplitSeq(list, ", ") {
+		if !strings.Contains(other, address) {
+			count++
+		}
+	}
+	return count
+}
