@@ -1,8 +1,14 @@
 package engine
 
-// This file answers two questions about a change whose answers are not problems, and so never refuse it: whether it blocks the site's own
-// senders, and which addresses show the effect of a new next hop. Each is asked separately from a review, so that it cannot use up the
-// time of one.
+// This file reports two side effects of a change to the tables:
+//
+//   - BlockedSenders: "example.com REJECT" in a sender access table may stop the site's own users from sending.
+//   - ReroutedAddresses: "example.com smtp:[backend]" in a transport table sends the domain's mail to another host.
+//
+// The operator may intend either effect, so neither is a reason to refuse the change. Both functions run apart from the review that can
+// refuse a change, so that they do not use up its time limit.
+//
+// Each function visits every Postfix instance of the site, selects the changed tables that matter to it, and merges the results.
 
 import (
 	"context"
@@ -19,71 +25,95 @@ import (
 	"postraft/ops/internal/postfix/catalog"
 )
 
-// maxReroutedDomains is for how many entries of a transport table an address is sought.
+// maxReroutedDomains is how many changed entries of each transport table get an example address.
 const maxReroutedDomains = 10
 
-// BlockedSenders returns the hosted domains whose users can no longer send mail after a change, each with the relays that stop them.
+// BlockedSenders returns the hosted domains whose users can no longer send mail after a change. It maps each domain to the names of the
+// nodes that stop its mail.
 func BlockedSenders(ctx context.Context, site *model.Site, change Change) map[string][]string {
-	relays := map[string][]string{}
-	for c := range checkersFor(ctx, site, change) {
-		var candidates []string
-		for _, table := range c.changedTables(change, func(u model.Use) bool { return u.Keys == catalog.SenderKeys }) {
-			candidates = append(candidates, c.services.ConcernedSenderDomains(table, change.Entries[table])...)
-		}
-		if len(candidates) == 0 {
-			continue
-		}
-		slices.Sort(candidates)
-		for _, domain := range c.services.BlockedSenderDomains(slices.Compact(candidates)) {
-			relays[domain] = append(relays[domain], c.Nodes()...)
+	nodesByDomain := map[string][]string{}
+	for instance := range instanceCheckers(ctx, site, change) {
+		for _, domain := range instance.blockedSenderDomains(change) {
+			nodesByDomain[domain] = append(nodesByDomain[domain], instance.Nodes()...)
 		}
 	}
-	return relays
+	return nodesByDomain
 }
 
-// ReroutedAddresses returns a few existing addresses whose mail takes another way, because a change alters the transport of their domain.
+// blockedSenderDomains returns the hosted domains whose users can no longer send mail through one instance.
+func (c *checker) blockedSenderDomains(change Change) []string {
+	var candidates []string
+	for _, table := range c.changedTables(change, isLookedUpBySender) {
+		candidates = append(candidates, c.services.AffectedSenderDomains(table, change.Entries[table])...)
+	}
+	if len(candidates) == 0 {
+		return nil
+	}
+	slices.Sort(candidates)
+	return c.services.BlockedSenderDomains(slices.Compact(candidates))
+}
+
+// ReroutedAddresses returns sorted examples of existing addresses whose mail takes another route after a change to a transport table.
 func ReroutedAddresses(ctx context.Context, site *model.Site, change Change) []string {
 	var addresses []string
-	for c := range checkersFor(ctx, site, change) {
+	for instance := range instanceCheckers(ctx, site, change) {
 		var entries []model.Entry
-		for _, table := range c.changedTables(change, func(u model.Use) bool { return u.Role == catalog.Transport }) {
-			entries = append(entries, c.domainRoutes(table, change.Entries[table])...)
+		for _, table := range instance.changedTables(change, isTransportMap) {
+			entries = append(entries, instance.changedDomainEntries(table, change.Entries[table])...)
 		}
-		addresses = append(addresses, c.effects.ReroutedAddresses(entries)...)
+		addresses = append(addresses, instance.effects.ReroutedAddresses(entries)...)
 	}
 	slices.Sort(addresses)
 	return slices.Compact(addresses)
 }
 
-// checkersFor yields a checker for each instance. What they report is discarded.
-func checkersFor(ctx context.Context, site *model.Site, change Change) iter.Seq[*checker] {
+// instanceCheckers yields a checker for each Postfix instance. A checker simulates its instance with the tables before and after the change.
+func instanceCheckers(ctx context.Context, site *model.Site, change Change) iter.Seq[*checker] {
 	return func(yield func(*checker) bool) {
-		for _, inst := range site.Instances {
-			found := findings.NewCollector(site, maxChangeProblems)
-			if !yield(newChecker(pass.New(ctx, inst, found, change.Before, change.After))) {
+		for _, instance := range site.Instances {
+			// A pass, which is the state of one check of one instance, needs a collector for problems. Nothing here reads them.
+			ignoredProblems := findings.NewCollector(site, maxChangeProblems)
+			state := pass.New(ctx, instance, ignoredProblems, change.Before, change.After)
+			if !yield(newChecker(state)) {
 				return
 			}
 		}
 	}
 }
 
-// changedTables returns the sorted tables of a change that have some use in this instance, and still exist afterwards.
-func (c *checker) changedTables(change Change, isWanted func(model.Use) bool) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(change.Entries)), func(table string) bool {
-		return !slices.ContainsFunc(c.Uses[table], isWanted) || c.After(table) == nil
-	})
+// changedTables returns the sorted names of the changed tables for which the instance has a wanted use. A use is one reference to the
+// table in the Postfix configuration, such as transport_maps. Dropped tables are omitted.
+func (c *checker) changedTables(change Change, isWantedUse func(model.Use) bool) []string {
+	var tables []string
+	for _, table := range slices.Sorted(maps.Keys(change.Entries)) {
+		if slices.ContainsFunc(c.Uses[table], isWantedUse) && c.After(table) != nil {
+			tables = append(tables, table)
+		}
+	}
+	return tables
 }
 
-// domainRoutes returns the first changed entries of a transport table that are not for a single address. For a pattern table, it returns
-// one entry without a key.
-func (c *checker) domainRoutes(table string, changes iter.Seq[fsm.Change]) []model.Entry {
+func isLookedUpBySender(use model.Use) bool {
+	return use.Keys == catalog.SenderKeys
+}
+
+func isTransportMap(use model.Use) bool {
+	return use.Role == catalog.Transport
+}
+
+// changedDomainEntries returns up to maxReroutedDomains changed entries of a transport table that apply to whole domains: "example.com",
+// but not "ann@example.com".
+func (c *checker) changedDomainEntries(table string, changes iter.Seq[fsm.Change]) []model.Entry {
 	if dict.IsPattern(c.After(table).Type) {
-		return []model.Entry{{Table: table}}
+		// A regular expression may match any domain. Package effects takes an entry without a key to mean all rules of the table.
+		allRules := model.Entry{Table: table}
+		return []model.Entry{allRules}
 	}
 	var entries []model.Entry
 	for change := range changes {
-		if e := model.EntryOf(table, change); !strings.Contains(e.Key, "@") {
-			entries = append(entries, e)
+		entry := model.EntryOf(table, change)
+		if !strings.Contains(entry.Key, "@") {
+			entries = append(entries, entry)
 		}
 		if len(entries) == maxReroutedDomains {
 			break

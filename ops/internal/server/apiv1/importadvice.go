@@ -1,7 +1,12 @@
 package apiv1
 
-// This file has the advice for a refused import of a file. The general advice for each refusal says how to get past it. For two of them,
-// that would lose mail if the file is not what its sender thinks, so the harmless step comes first here.
+// This file chooses the advice that accompanies a refused "postraft table import".
+//
+// The default advice for a refusal says how to override it. In two cases, following the default advice could lose mail, so a safer step
+// is recommended instead:
+//
+//   - The import would delete too many entries. The file often contains only the new entries: advise --merge before --force.
+//   - The file is empty and the table is missing. An empty table of recipients rejects all mail: advise a restore, not "table create".
 
 import (
 	"postraft/dict"
@@ -9,7 +14,7 @@ import (
 	"postraft/ops/internal/server/gate"
 )
 
-// explainImportRefusal returns the error of an import with the advice for a file, if that differs from the general one.
+// explainImportRefusal adds the safer advice to the error of an import. It returns any other error unchanged.
 func explainImportRefusal(r *gate.Request, err error) error {
 	refusal := api.Classify(err)
 	switch refusal.Reason {
@@ -22,33 +27,39 @@ func explainImportRefusal(r *gate.Request, err error) error {
 	}
 }
 
-// withMergeAdvice advises on an import that would delete too much. Its file often has only the new entries, and forcing it would then
-// empty the table.
+// withMergeAdvice adds advice to the refusal of an import that would delete more entries than the table's limit allows.
 func withMergeAdvice(refusal *api.Error) error {
-	var harmless, forced string
+	details := refusal.Subject // describes the table and the input
+	var safeStep, forcedStep string
 	switch {
-	case refusal.Subject.IsEmpty:
-		harmless = "the input has no entries, so check what has produced it"
-		forced = "only to empty the table, use --force"
-	case dict.IsPattern(refusal.Subject.Type):
-		harmless = "an import replaces all rules, so add yours to the output of: postraft table export " + refusal.Subject.Table
-		forced = "only to delete the others, use --force"
+	case details.IsEmpty:
+		safeStep = "the input has no entries, so check what has produced it"
+		forcedStep = "only to empty the table, use --force"
+	case dict.IsPattern(details.Type):
+		safeStep = "an import replaces all rules, so add yours to the output of: postraft table export " + details.Table
+		forcedStep = "only to delete the others, use --force"
 	default:
-		harmless = "to add the entries and keep the others, import with --merge"
-		forced = "only to delete the others, use --force"
+		safeStep = "to add the entries and keep the others, import with --merge"
+		forcedStep = "only to delete the others, use --force"
 	}
-	advised := refusal.AdviseUnchanged("%s; %s, or raise the limit: %s", harmless, forced, api.RaiseRemovalLimit(refusal.Subject))
-	advised.Summary.Hint = harmless + "; " + forced
+
+	// AdviseUnchanged sets the full advice, after the words "nothing was changed". A terminal shows the shorter Summary.Hint instead.
+	advised := refusal.AdviseUnchanged("%s; %s, or raise the limit: %s", safeStep, forcedStep, api.RaiseRemovalLimit(details))
+	advised.Summary.Hint = safeStep + "; " + forcedStep
 	return advised
 }
 
-// withRestoreAdvice advises on the import of an empty text into a missing table. The general advice is to create the table empty. If it
-// has had recipients, Postfix would then reject the mail that it defers now.
+// withRestoreAdvice adds advice to the refusal of an empty import into a missing table. While a table of recipients is missing, Postfix
+// defers their mail. Once the table exists but is empty, Postfix rejects the mail, so restoring an earlier version is safer.
 func withRestoreAdvice(r *gate.Request, refusal *api.Error) error {
-	purpose, err := r.Session.Purpose(r.Context(), r.Table)
-	if err != nil || !purpose.ValidatesRecipients || purpose.VersionToRestore == 0 {
+	usage, err := r.Session.Purpose(r.Context(), r.Table) // what Postfix uses the table for
+	if err != nil {
+		return refusal // The default advice is better than an unrelated error.
+	}
+	hasEarlierVersion := usage.VersionToRestore != 0
+	if !usage.ValidatesRecipients || !hasEarlierVersion {
 		return refusal
 	}
 	return refusal.Advise("the command that wrote it may have failed; restore the table with: postraft table restore %s --at-version %d",
-		r.Table, purpose.VersionToRestore)
+		r.Table, usage.VersionToRestore)
 }
