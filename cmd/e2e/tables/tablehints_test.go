@@ -13,6 +13,9 @@ import (
 	"postraft/cmd/internal/kit"
 )
 
+// noStdin is the first argument of Node.Must, the standard input, for a command that reads none.
+const noStdin = ""
+
 // startSiteWithoutTables starts an agent whose Postfix uses a table of each kind. None of them exists yet.
 func startSiteWithoutTables(t *testing.T) *clitest.Node {
 	const mainCF = `compatibility_level = 3.6
@@ -34,20 +37,32 @@ smtpd_sender_restrictions = check_sender_access proxy:raft:senders
 	return clitest.StartAgent(t, "--postfix-config", dir)
 }
 
+// commandAdvisedByPut runs a put into a missing table, which must fail. It returns the command that the error recommends, without the
+// program's name, for example "table create senders".
+func commandAdvisedByPut(t *testing.T, n *clitest.Node, table string) string {
+	t.Helper()
+	result := n.Run("put", table, "key@example.com", "OK")
+	if result.Code != cli.ExitData {
+		t.Errorf("put %s: exit %d, want %d: %s", table, result.Code, cli.ExitData, result.Err)
+	}
+	match := regexp.MustCompile(`postraft (table (create|import|restore|rename) [^;\n]*)`).FindStringSubmatch(result.Err)
+	if match == nil {
+		t.Fatalf("put %s advises no command: %s", table, result.Err)
+	}
+	return match[1]
+}
+
 // TestHints_MissingTable ensures that put and status never advise an empty table where Postfix would then reject mail.
 func TestHints_MissingTable(t *testing.T) {
 	t.Parallel()
 	n := startSiteWithoutTables(t)
-	adviceOfPut := func(table string) string {
-		result := n.Run("put", table, "key@example.com", "OK")
-		n.Failed(result, cli.ExitData, nil, "put", table)
-		command := regexp.MustCompile(`postraft (table (create|import|restore|rename) [^;\n]*)`).FindStringSubmatch(result.Err)
-		if command == nil {
-			t.Fatalf("put %s advises no command: %s", table, result.Err)
-		}
-		return command[1]
-	}
+	wantAdviceForNewTables(t, n)
+	wantAdviceToRecoverLostTables(t, n)
+}
 
+// wantAdviceForNewTables checks the advice for tables that have never existed. Postfix rejects mail if a table of domains, recipients or
+// aliases is empty, so put must advise an import for them.
+func wantAdviceForNewTables(t *testing.T, n *clitest.Node) {
 	n.Must("a 1\n", "table", "import", "aliases2", "-") // A similar name must not hide that Postfix needs "aliases".
 	for table, want := range map[string]string{
 		"domains":    "table import domains FILE",
@@ -57,11 +72,15 @@ func TestHints_MissingTable(t *testing.T) {
 		"senders":    "table create senders",
 		"unused":     "table create unused",
 	} {
-		if got := adviceOfPut(table); !strings.HasPrefix(got, want) {
+		if got := commandAdvisedByPut(t, n, table); !strings.HasPrefix(got, want) {
 			t.Errorf("put %s advises %q, want %q", table, got, want)
 		}
 	}
+}
 
+// wantAdviceToRecoverLostTables fills a table, and then drops or renames it. put and status must advise the same command, and running
+// the command must bring the entry back. Each case thus ends with the table in place again.
+func wantAdviceToRecoverLostTables(t *testing.T, n *clitest.Node) {
 	for _, loss := range []struct {
 		table    string
 		commands []string
@@ -73,14 +92,14 @@ func TestHints_MissingTable(t *testing.T) {
 	} {
 		n.Must("ann@example.com OK\n", "table", "import", loss.table, "-")
 		for _, command := range loss.commands {
-			n.Must("", strings.Fields(command)...)
+			n.Must(noStdin, strings.Fields(command)...)
 		}
-		advice := adviceOfPut(loss.table)
+		advice := commandAdvisedByPut(t, n, loss.table)
 		command, _, _ := strings.Cut(advice, " --run-dir")
 		if status := n.Run("status"); !strings.Contains(status.Out, command) {
 			t.Errorf("after %q, put advises %q, but status does not: %s", loss.commands, command, status.Out)
 		}
-		n.Must("", strings.Fields(advice)...)
+		n.Must(noStdin, strings.Fields(advice)...)
 		n.Finds(loss.table, "ann@example.com", "OK")
 	}
 }
@@ -98,7 +117,7 @@ func TestHints_MissingValue(t *testing.T) {
 		"senders":    false,
 		"unused":     false,
 	} {
-		n.Must("", "table", "create", table)
+		n.Must(noStdin, "table", "create", table)
 		result := n.Run("put", table, "key@example.com")
 		if result.Code != cli.ExitUsage || strings.Contains(result.Err, "value OK") != wantsOK {
 			t.Errorf("put %s: got %+v; should it suggest OK? %t", table, result, wantsOK)

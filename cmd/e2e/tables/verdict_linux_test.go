@@ -3,7 +3,7 @@ package tables
 // A command and its dry run must give the same verdict: whatever the command prints as a refusal, a warning or advice, the dry run prints
 // in the same words. The dry run may say more.
 //
-// TestDryRun_SameVerdict takes the commands from the program, so a new one with --dry-run fails until verdictCases has changes for it.
+// The test finds the commands in the program itself. A new command with --dry-run fails the test until verdictCases has cases for it.
 
 import (
 	"fmt"
@@ -60,17 +60,18 @@ func commandsWithDryRun(cmd *cobra.Command) []string {
 	return names
 }
 
-// TestDryRun_AdvisesMember ensures that the one piece of advice which only a terminal gets after a put is in its dry run too.
+// TestDryRun_AdvisesMember ensures that both put and its dry run suggest --member when a list of recipients is overwritten. Only a
+// terminal gets this advice, so the comparison of piped output does not cover it.
 func TestDryRun_AdvisesMember(t *testing.T) {
 	t.Parallel()
-	d := newDesk(t)
-	d.OK("put", "virtual", "team@example.com", "ann@example.com, bob@example.com")
+	terminal := newDesk(t) // Its method sees runs a command on a terminal and matches the screen. "..." matches any text.
+	terminal.OK("put", "virtual", "team@example.com", "ann@example.com, bob@example.com")
 	const put, advice = "put virtual team@example.com eve@example.com", "...To add a recipient and keep the others, use --member...."
-	d.sees(put+" --dry-run", cli.ExitOK, advice)
-	d.sees(put, cli.ExitOK, advice)
+	terminal.sees(put+" --dry-run", cli.ExitOK, advice)
+	terminal.sees(put, cli.ExitOK, advice)
 }
 
-// A verdictSite is an agent for mailSiteMainCF, with these tables:
+// A verdictSite is a running agent with a Postfix configuration that uses these tables:
 //
 //	recipients   ann@, bob@ and eve@example.com
 //	aliases      info@example.com for ann@, and team@example.com for ann@ and bob@
@@ -78,7 +79,7 @@ func TestDryRun_AdvisesMember(t *testing.T) {
 type verdictSite struct {
 	*clitest.Node
 	t   *testing.T
-	dir string
+	dir string // replaces DIR in command lines
 }
 
 func newVerdictSite(t *testing.T) verdictSite {
@@ -99,32 +100,37 @@ func newVerdictSite(t *testing.T) verdictSite {
 	return verdictSite{Node: n, t: t, dir: dir}
 }
 
-// prepare writes the files of a change and runs its preceding commands. It returns the whole command line of the change.
+// prepare writes the files of a change and runs its setup commands. It returns the whole command line of the change.
 func (s verdictSite) prepare(command string, change verdictChange) []string {
 	for name, text := range change.files {
 		clitest.WriteFile(s.t, filepath.Join(s.dir, name), []byte(text))
 	}
 	split := func(line string) []string { return strings.Fields(strings.ReplaceAll(line, "DIR", s.dir)) }
 	args := change.args
-	for i, line := range change.before {
+	for i, line := range change.setup {
 		if result := s.Run(split(line)...); result.Code != cli.ExitOK {
 			s.t.Fatalf("%s: %+v", line, result)
 		}
-		if i == 0 && change.indexOf != "" {
-			var table struct{ Version uint64 }
-			s.Document(&table, "table", "info", change.indexOf)
-			args = strings.ReplaceAll(args, "INDEX", fmt.Sprint(table.Version))
+		if i == 0 && change.versionedTable != "" {
+			args = strings.ReplaceAll(args, "INDEX", fmt.Sprint(s.versionOf(change.versionedTable)))
 		}
 	}
 	return split(command + " " + args)
 }
 
+// versionOf returns the current version of a table, from the JSON output of "table info".
+func (s verdictSite) versionOf(table string) uint64 {
+	var info struct{ Version uint64 }
+	s.Document(&info, "table", "info", table)
+	return info.Version
+}
+
 // runBothWays runs the dry run, which must change nothing, and then the command. Each message of the command must be in the dry run.
 func (s verdictSite) runBothWays(command string, args []string) (dryRun, actual clitest.Result) {
 	s.t.Helper()
-	before := s.Everything()
+	tablesBefore := s.Everything()
 	dryRun = s.runInPipe(withDryRun(args))
-	if s.Everything() != before {
+	if s.Everything() != tablesBefore {
 		s.t.Errorf("the dry run of %q has changed a table", args)
 	}
 	actual = s.runInPipe(args)
@@ -136,7 +142,7 @@ func (s verdictSite) runBothWays(command string, args []string) (dryRun, actual 
 	return dryRun, actual
 }
 
-// runInPipe is like Run, which would not allow warnings before an error.
+// runInPipe runs a command without a terminal. It avoids s.Run, which fails the test if a command prints a warning before its error.
 func (s verdictSite) runInPipe(args []string) clitest.Result {
 	var stdout, stderr clitest.Output
 	code := cli.Run(s.t.Context(), args, cli.Config{
@@ -152,10 +158,16 @@ func withDryRun(args []string) []string {
 	return append(slices.Clone(args), "--dry-run")
 }
 
-// messagesOf returns the warnings and the error in the standard error of a command, without their prefixes. An undo is left out, because
-// a dry run has nothing to undo.
+// messagesOf returns the text of each warning and error that a command has printed. For the command "put", both of these lines yield TEXT:
+//
+//	postraft: warning: TEXT; to revert this change: postraft undo --index 7
+//	postraft: put aliases: TEXT
+//
+// The undo hint is removed because a dry run has nothing to undo.
 func messagesOf(command, stderr string) []string {
-	message := regexp.MustCompile(`(?m)^postraft: (?:warning: |` + command + `(?: \S+)?: )?(.*?)(?:; to revert this change: .*)?$`)
+	const undoHint = `(?:; to revert this change: .*)?`
+	prefix := `postraft: (?:warning: |` + command + `(?: \S+)?: )?`
+	message := regexp.MustCompile(`(?m)^` + prefix + `(.*?)` + undoHint + `$`)
 	var messages []string
 	for _, match := range message.FindAllStringSubmatch(stderr, -1) {
 		messages = append(messages, match[1])
@@ -163,6 +175,7 @@ func messagesOf(command, stderr string) []string {
 	return messages
 }
 
+// compareHarmless checks that a change and its dry run both succeed without a warning.
 func (s verdictSite) compareHarmless(command string, change verdictChange) {
 	args := s.prepare(command, change)
 	dryRun, actual := s.runBothWays(command, args)
@@ -171,36 +184,43 @@ func (s verdictSite) compareHarmless(command string, change verdictChange) {
 	}
 }
 
+// compareHarmful checks that a change and its dry run both succeed with the expected warning.
 func (s verdictSite) compareHarmful(command string, change verdictChange) {
 	args := s.prepare(command, change)
 	dryRun, actual := s.runBothWays(command, args)
-	if actual.Code != cli.ExitOK || !strings.Contains(actual.Err, change.says) {
-		s.t.Errorf("%q: got %+v, want success with the warning %q", args, actual, change.says)
+	if actual.Code != cli.ExitOK || !strings.Contains(actual.Err, change.wantMessage) {
+		s.t.Errorf("%q: got %+v, want success with the warning %q", args, actual, change.wantMessage)
 	}
 	if dryRun.Code != cli.ExitOK || strings.Contains(dryRun.Err, "would be refused") {
 		s.t.Errorf("%q succeeds, but its dry run gives %+v", args, dryRun)
 	}
 }
 
+// compareRefused checks that a change fails with the expected refusal, and that its dry run predicts the refusal.
 func (s verdictSite) compareRefused(command string, change verdictChange) {
 	args := s.prepare(command, change)
 	dryRun, actual := s.runBothWays(command, args)
-	if actual.Code == cli.ExitOK || !strings.Contains(actual.Err, change.says) {
-		s.t.Fatalf("%q: got %+v, want the refusal %q", args, actual, change.says)
+	if actual.Code == cli.ExitOK || !strings.Contains(actual.Err, change.wantMessage) {
+		s.t.Fatalf("%q: got %+v, want the refusal %q", args, actual, change.wantMessage)
 	}
-	if dryRun.Code != change.dryRunCode || strings.Count(dryRun.Err, change.says) != strings.Count(actual.Err, change.says) {
-		s.t.Errorf("%q: the dry run gives %+v, want the exit code %d, and the refusal once", args, dryRun, change.dryRunCode)
+	refusesEquallyOften := strings.Count(dryRun.Err, change.wantMessage) == strings.Count(actual.Err, change.wantMessage)
+	if dryRun.Code != change.wantDryRunExit || !refusesEquallyOften {
+		s.t.Errorf("%q: the dry run gives %+v, want the exit code %d, and the refusal once", args, dryRun, change.wantDryRunExit)
 	}
+	s.compareRefusalOnTerminal(args)
+}
 
-	// A terminal gets a refusal in other words than a pipe.
-	outcome := regexp.MustCompile(`^.*(the change was not saved(, because|:)|error:) `)
-	refusal := outcome.ReplaceAllString(s.screenOf(args), "")
+// compareRefusalOnTerminal repeats the comparison on a terminal, where refusals are worded differently than in a pipe.
+func (s verdictSite) compareRefusalOnTerminal(args []string) {
+	// Only the real command opens with words such as "the change was not saved, because". The reason that follows must be the same.
+	opening := regexp.MustCompile(`^.*(the change was not saved(, because|:)|error:) `)
+	refusal := opening.ReplaceAllString(s.screenOf(args), "")
 	if preview := s.screenOf(withDryRun(args)); refusal == "" || !strings.Contains(preview, refusal) {
 		s.t.Errorf("on a terminal, %q says\n%s\nbut its dry run only\n%s", args, refusal, preview)
 	}
 }
 
-// screenOf runs a command on a terminal, and confirms its question. It returns what follows the last progress bar, as one line in
+// screenOf runs a command on a terminal, and answers "yes" to any prompt. It returns what follows the last progress bar, as one line in
 // lower case.
 func (s verdictSite) screenOf(args []string) string {
 	screen := s.RunOnTerminal("yes", args...).Out

@@ -1,38 +1,52 @@
 package tables
 
-// This file has the changes for TestDryRun_SameVerdict. Each command gets a new verdictSite, and its changes run in the order in which
-// they are written here. So a change sees what the earlier ones have left.
+// This file lists the cases of TestDryRun_SameVerdict, which runs each case with and without --dry-run and compares the messages.
+//
+// Each command starts with a new agent that has these tables (all addresses are in example.com):
+//
+//	recipients   ann, bob and eve
+//	aliases      info -> ann; team -> ann, bob
+//	synced       30 aliases, synchronized from the file DIR/synced, so that direct edits are refused
+//
+// The cases of one command share the agent, and run in order: harmless, harmful, refused. A case therefore sees the changes of the earlier
+// cases. Most harmful cases leave an alias that points to an unknown recipient, such as nobody@example.com.
 
 import "postraft/cmd/internal/cli"
 
-// verdictChanges are the changes of one command.
+// verdictChanges are the cases of one command.
 type verdictChanges struct {
-	harmless verdictChange
+	harmless verdictChange   // succeeds without a warning
 	harmful  []verdictChange // succeed with a warning
-	refused  []verdictChange
+	refused  []verdictChange // fail
 }
 
-// A verdictChange is one use of a command. In args and before, DIR stands for a directory of the test.
+// A verdictChange is one run of a command. In setup and args, DIR is replaced with the test's temporary directory.
 type verdictChange struct {
-	files   map[string]string // are written to DIR first
-	before  []string          // command lines that must succeed
-	indexOf string            // the table whose version, after the first of those lines, INDEX stands for in args
-	args    string            // follow the name of the command
+	files map[string]string // the contents of files to write to DIR first, by name
+	setup []string          // postraft command lines to run next, which must succeed
+	args  string            // the arguments of the command under test
 
-	says       string // a part of the warning or the refusal
-	dryRunCode int    // of a refused change
+	// versionedTable is needed if args contains INDEX. INDEX is replaced with the version that this table has after setup[0].
+	versionedTable string
+
+	wantMessage    string // a part of the warning or the refusal
+	wantDryRunExit int    // for a refused change, the exit code of the dry run; usually 0
 }
 
+// These setup commands turn the warnings about a table into refusals.
 const (
-	aliasesRefuse    = "table set aliases --on-problem refuse"
-	recipientsRefuse = "table set recipients --on-problem refuse"
-
-	// These are parts of messages.
-	unknownRecipient = "[unknown-recipient]"
-	hasProblems      = "make it anyway with --force"
-	hasSource        = "change the source instead"
+	makeAliasesStrict    = "table set aliases --on-problem refuse"
+	makeRecipientsStrict = "table set recipients --on-problem refuse"
 )
 
+// These are parts of the expected messages.
+const (
+	unknownRecipientWarning = "[unknown-recipient]"
+	strictTableRefusal      = "make it anyway with --force"
+	syncedTableRefusal      = "change the source instead"
+)
+
+// verdictCases returns the cases by the name of their command.
 func verdictCases() map[string]verdictChanges {
 	return map[string]verdictChanges{
 		"put":              putChanges(),
@@ -56,12 +70,20 @@ func putChanges() verdictChanges {
 	return verdictChanges{
 		harmless: verdictChange{args: "aliases sales@example.com bob@example.com"},
 		harmful: []verdictChange{
-			{args: "aliases jobs@example.com nobody@example.com", says: unknownRecipient},
-			{before: []string{"table set aliases --max-entries 4"}, args: "aliases news@example.com bob@example.com", says: "max-entries"},
+			{args: "aliases jobs@example.com nobody@example.com", wantMessage: unknownRecipientWarning},
+			{
+				setup:       []string{"table set aliases --max-entries 4"},
+				args:        "aliases news@example.com bob@example.com",
+				wantMessage: "max-entries",
+			},
 		},
 		refused: []verdictChange{
-			{args: "synced new@example.com ann@example.com", says: hasSource},
-			{before: []string{aliasesRefuse}, args: "aliases news@example.com nobody@example.com", says: hasProblems},
+			{args: "synced new@example.com ann@example.com", wantMessage: syncedTableRefusal},
+			{
+				setup:       []string{makeAliasesStrict},
+				args:        "aliases news@example.com nobody@example.com",
+				wantMessage: strictTableRefusal,
+			},
 		},
 	}
 }
@@ -69,49 +91,69 @@ func putChanges() verdictChanges {
 func deleteChanges() verdictChanges {
 	return verdictChanges{
 		harmless: verdictChange{args: "aliases team@example.com --member ann@example.com"},
-		harmful:  []verdictChange{{args: "recipients bob@example.com", says: unknownRecipient}},
-		refused:  []verdictChange{{before: []string{recipientsRefuse}, args: "recipients ann@example.com", says: hasProblems}},
+		harmful:  []verdictChange{{args: "recipients bob@example.com", wantMessage: unknownRecipientWarning}},
+		refused: []verdictChange{{
+			setup:       []string{makeRecipientsStrict},
+			args:        "recipients ann@example.com",
+			wantMessage: strictTableRefusal,
+		}},
 	}
 }
 
 func replaceChanges() verdictChanges {
 	return verdictChanges{
 		harmless: verdictChange{args: "bob@example.com eve@example.com"},
-		harmful:  []verdictChange{{args: "eve@example.com nobody@example.com", says: unknownRecipient}},
+		harmful:  []verdictChange{{args: "eve@example.com nobody@example.com", wantMessage: unknownRecipientWarning}},
 		refused: []verdictChange{
-			{args: "ann@example.com --remove", says: "add another recipient", dryRunCode: cli.ExitData},
-			{args: "ann@example.com --remove --table synced", says: hasSource, dryRunCode: cli.ExitData},
-			{before: []string{aliasesRefuse}, args: "ann@example.com absent@example.com", says: hasProblems},
+			{args: "ann@example.com --remove", wantMessage: "add another recipient", wantDryRunExit: cli.ExitData},
+			{
+				args:           "ann@example.com --remove --table synced",
+				wantMessage:    syncedTableRefusal,
+				wantDryRunExit: cli.ExitData,
+			},
+			{
+				setup:       []string{makeAliasesStrict},
+				args:        "ann@example.com absent@example.com",
+				wantMessage: strictTableRefusal,
+			},
 		},
 	}
 }
 
 func undoChanges() verdictChanges {
 	return verdictChanges{
-		harmless: verdictChange{before: []string{"put aliases info@example.com bob@example.com"}, args: "aliases info@example.com"},
+		harmless: verdictChange{setup: []string{"put aliases info@example.com bob@example.com"}, args: "aliases info@example.com"},
 		harmful: []verdictChange{{
-			before:  []string{"put recipients joe@example.com OK", "put aliases jobs@example.com joe@example.com"},
-			indexOf: "recipients",
-			args:    "--index INDEX",
-			says:    unknownRecipient,
+			setup:          []string{"put recipients joe@example.com OK", "put aliases jobs@example.com joe@example.com"},
+			versionedTable: "recipients",
+			args:           "--index INDEX",
+			wantMessage:    unknownRecipientWarning,
 		}},
 		refused: []verdictChange{{
-			before: []string{"put recipients kim@example.com OK", "put aliases news@example.com kim@example.com", recipientsRefuse},
-			args:   "recipients kim@example.com",
-			says:   hasProblems,
+			setup:       []string{"put recipients kim@example.com OK", "put aliases news@example.com kim@example.com", makeRecipientsStrict},
+			args:        "recipients kim@example.com",
+			wantMessage: strictTableRefusal,
 		}},
 	}
 }
 
-// banFlags completes a ban. Bans are usually in an access table, but only aliases and recipients can have a problem on this site.
+// banFlags are the remaining flags of "postraft ban". A real ban goes into an access table. These cases use aliases and recipients
+// instead, because no other table of the test site can cause a warning.
 const banFlags = " --for 1h --jail sasl --host mx"
 
 func banChanges() verdictChanges {
 	return verdictChanges{
 		harmless: verdictChange{args: "aliases sales@example.com bob@example.com" + banFlags},
-		harmful:  []verdictChange{{args: "aliases jobs@example.com nobody@example.com" + banFlags, says: unknownRecipient}},
+		harmful: []verdictChange{{
+			args:        "aliases jobs@example.com nobody@example.com" + banFlags,
+			wantMessage: unknownRecipientWarning,
+		}},
 		refused: []verdictChange{
-			{before: []string{aliasesRefuse}, args: "aliases news@example.com nobody@example.com" + banFlags, says: hasProblems},
+			{
+				setup:       []string{makeAliasesStrict},
+				args:        "aliases news@example.com nobody@example.com" + banFlags,
+				wantMessage: strictTableRefusal,
+			},
 		},
 	}
 }
@@ -119,37 +161,48 @@ func banChanges() verdictChanges {
 func unbanChanges() verdictChanges {
 	return verdictChanges{
 		harmless: verdictChange{
-			before: []string{"ban aliases info@example.com bob@example.com" + banFlags},
-			args:   "aliases info@example.com --host mx",
+			setup: []string{"ban aliases info@example.com bob@example.com" + banFlags},
+			args:  "aliases info@example.com --host mx",
 		},
 		harmful: []verdictChange{{
-			before: []string{"ban recipients joe@example.com OK" + banFlags, "put aliases jobs@example.com joe@example.com"},
-			args:   "recipients joe@example.com --host mx",
-			says:   unknownRecipient,
+			setup:       []string{"ban recipients joe@example.com OK" + banFlags, "put aliases jobs@example.com joe@example.com"},
+			args:        "recipients joe@example.com --host mx",
+			wantMessage: unknownRecipientWarning,
 		}},
 		refused: []verdictChange{{
-			before: []string{"ban recipients kim@example.com OK" + banFlags, "put aliases news@example.com kim@example.com", recipientsRefuse},
-			args:   "recipients kim@example.com --host mx",
-			says:   hasProblems,
+			setup: []string{
+				"ban recipients kim@example.com OK" + banFlags,
+				"put aliases news@example.com kim@example.com",
+				makeRecipientsStrict,
+			},
+			args:        "recipients kim@example.com --host mx",
+			wantMessage: strictTableRefusal,
 		}},
 	}
 }
 
-// aliasesWith returns the aliases of a new verdictSite, with one more line.
+// aliasesWith returns the initial text of the table "aliases", with one more line.
 func aliasesWith(line string) string {
 	return "info@example.com ann@example.com\nteam@example.com ann@example.com,bob@example.com\n" + line + "\n"
 }
 
 func applyChanges() verdictChanges {
 	return verdictChanges{
-		harmless: verdictChange{files: map[string]string{"tables/aliases": aliasesWith("jobs@example.com bob@example.com")}, args: "DIR/tables"},
-		harmful: []verdictChange{{
-			files: map[string]string{"tables/aliases": aliasesWith("jobs@example.com nobody@example.com")},
+		harmless: verdictChange{
+			files: map[string]string{"tables/aliases": aliasesWith("jobs@example.com bob@example.com")},
 			args:  "DIR/tables",
-			says:  unknownRecipient,
+		},
+		harmful: []verdictChange{{
+			files:       map[string]string{"tables/aliases": aliasesWith("jobs@example.com nobody@example.com")},
+			args:        "DIR/tables",
+			wantMessage: unknownRecipientWarning,
 		}},
 		refused: []verdictChange{
-			{before: []string{"put aliases info@example.com eve@example.com"}, args: "DIR/tables", says: "copy their changes"},
+			{
+				setup:       []string{"put aliases info@example.com eve@example.com"},
+				args:        "DIR/tables",
+				wantMessage: "copy their changes",
+			},
 		},
 	}
 }
@@ -166,14 +219,19 @@ func importChanges() verdictChanges {
 			args: "aliases DIR/more",
 		},
 		harmful: []verdictChange{
-			{args: "aliases DIR/broken", says: unknownRecipient},
-			{args: "aliasse DIR/new", says: `you may mean "aliases"`},
-			{args: "partners DIR/new --merge", says: "check its name"},
+			// These cases, and the refused ones, read the files that the harmless case has written.
+			{args: "aliases DIR/broken", wantMessage: unknownRecipientWarning},
+			{args: "aliasse DIR/new", wantMessage: `you may mean "aliases"`},
+			{args: "partners DIR/new --merge", wantMessage: "check its name"},
 		},
 		refused: []verdictChange{
-			{args: "aliases DIR/new", says: "import with --merge"},
-			{args: "synced DIR/new --merge", says: hasSource},
-			{before: []string{"table drop aliases"}, args: "aliases DIR/empty", says: "restore the table with"},
+			{args: "aliases DIR/new", wantMessage: "import with --merge"},
+			{args: "synced DIR/new --merge", wantMessage: syncedTableRefusal},
+			{
+				setup:       []string{"table drop aliases"},
+				args:        "aliases DIR/empty",
+				wantMessage: "restore the table with",
+			},
 		},
 	}
 }
@@ -181,21 +239,21 @@ func importChanges() verdictChanges {
 func tableRestoreChanges() verdictChanges {
 	return verdictChanges{
 		harmless: verdictChange{
-			before:  []string{"put aliases jobs@example.com bob@example.com", "put aliases jobs@example.com eve@example.com"},
-			indexOf: "aliases",
-			args:    "aliases --at-version INDEX",
+			setup:          []string{"put aliases jobs@example.com bob@example.com", "put aliases jobs@example.com eve@example.com"},
+			versionedTable: "aliases",
+			args:           "aliases --at-version INDEX",
 		},
 		harmful: []verdictChange{{
-			before:  []string{"put aliases jobs@example.com nobody@example.com", "put aliases jobs@example.com eve@example.com"},
-			indexOf: "aliases",
-			args:    "aliases --at-version INDEX",
-			says:    unknownRecipient,
+			setup:          []string{"put aliases jobs@example.com nobody@example.com", "put aliases jobs@example.com eve@example.com"},
+			versionedTable: "aliases",
+			args:           "aliases --at-version INDEX",
+			wantMessage:    unknownRecipientWarning,
 		}},
 		refused: []verdictChange{{
-			before:  []string{"put synced a@example.com ann@example.com --force", "put synced b@example.com ann@example.com --force"},
-			indexOf: "synced",
-			args:    "synced --at-version INDEX",
-			says:    hasSource,
+			setup:          []string{"put synced a@example.com ann@example.com --force", "put synced b@example.com ann@example.com --force"},
+			versionedTable: "synced",
+			args:           "synced --at-version INDEX",
+			wantMessage:    syncedTableRefusal,
 		}},
 	}
 }
@@ -203,24 +261,32 @@ func tableRestoreChanges() verdictChanges {
 func setChanges() verdictChanges {
 	return verdictChanges{
 		harmless: verdictChange{args: "aliases --max-removal 10%"},
-		harmful:  []verdictChange{{args: "recipients --max-entries 1 --force", says: unknownRecipient}},
-		refused:  []verdictChange{{args: "synced --max-entries 1", says: "--max-removal"}},
+		harmful:  []verdictChange{{args: "recipients --max-entries 1 --force", wantMessage: unknownRecipientWarning}},
+		refused:  []verdictChange{{args: "synced --max-entries 1", wantMessage: "--max-removal"}},
 	}
 }
 
 func dropChanges() verdictChanges {
 	return verdictChanges{
-		harmless: verdictChange{before: []string{"table create spare"}, args: "spare"},
-		harmful:  []verdictChange{{args: "aliases", says: "[missing-table]"}},
-		refused:  []verdictChange{{before: []string{recipientsRefuse}, args: "recipients", says: hasProblems}},
+		harmless: verdictChange{setup: []string{"table create spare"}, args: "spare"},
+		harmful:  []verdictChange{{args: "aliases", wantMessage: "[missing-table]"}},
+		refused: []verdictChange{{
+			setup:       []string{makeRecipientsStrict},
+			args:        "recipients",
+			wantMessage: strictTableRefusal,
+		}},
 	}
 }
 
 func renameChanges() verdictChanges {
 	return verdictChanges{
-		harmless: verdictChange{before: []string{"table create spare"}, args: "spare other"},
-		harmful:  []verdictChange{{args: "aliases virtual", says: "[missing-table]"}},
-		refused:  []verdictChange{{before: []string{recipientsRefuse}, args: "recipients users", says: hasProblems}},
+		harmless: verdictChange{setup: []string{"table create spare"}, args: "spare other"},
+		harmful:  []verdictChange{{args: "aliases virtual", wantMessage: "[missing-table]"}},
+		refused: []verdictChange{{
+			setup:       []string{makeRecipientsStrict},
+			args:        "recipients users",
+			wantMessage: strictTableRefusal,
+		}},
 	}
 }
 
@@ -228,11 +294,15 @@ func syncChanges() verdictChanges {
 	return verdictChanges{
 		harmless: verdictChange{files: map[string]string{"synced": manyEntries(31)}, args: "synced"},
 		harmful: []verdictChange{{
-			files: map[string]string{"synced": manyEntries(31) + "jobs@example.com nobody@example.com\n"},
-			args:  "synced",
-			says:  unknownRecipient,
+			files:       map[string]string{"synced": manyEntries(31) + "jobs@example.com nobody@example.com\n"},
+			args:        "synced",
+			wantMessage: unknownRecipientWarning,
 		}},
-		refused: []verdictChange{{files: map[string]string{"synced": manyEntries(2)}, args: "synced", says: "restore the entries in the source"}},
+		refused: []verdictChange{{
+			files:       map[string]string{"synced": manyEntries(2)},
+			args:        "synced",
+			wantMessage: "restore the entries in the source",
+		}},
 	}
 }
 
@@ -242,20 +312,32 @@ func snapshotRestoreChanges() verdictChanges {
 	}
 	return verdictChanges{
 		harmless: verdictChange{
-			before: []string{"snapshot save DIR/start", "put aliases info@example.com bob@example.com"},
-			args:   "DIR/start --table aliases",
+			setup: []string{"snapshot save DIR/start", "put aliases info@example.com bob@example.com"},
+			args:  "DIR/start --table aliases",
 		},
 		harmful: []verdictChange{
-			{before: addRecipient("joe@example.com"), args: "DIR/start --table recipients", says: unknownRecipient},
 			{
-				before: append(addRecipient("kim@example.com"), recipientsRefuse),
-				args:   "DIR/start --table recipients --force",
-				says:   unknownRecipient,
+				setup:       addRecipient("joe@example.com"),
+				args:        "DIR/start --table recipients",
+				wantMessage: unknownRecipientWarning,
+			},
+			{
+				setup:       append(addRecipient("kim@example.com"), makeRecipientsStrict),
+				args:        "DIR/start --table recipients --force",
+				wantMessage: unknownRecipientWarning,
 			},
 		},
 		refused: []verdictChange{
-			{before: append(addRecipient("lee@example.com"), recipientsRefuse), args: "DIR/start --table recipients", says: hasProblems},
-			{before: []string{"put synced a@example.com ann@example.com --force"}, args: "DIR/start --table synced", says: hasSource},
+			{
+				setup:       append(addRecipient("lee@example.com"), makeRecipientsStrict),
+				args:        "DIR/start --table recipients",
+				wantMessage: strictTableRefusal,
+			},
+			{
+				setup:       []string{"put synced a@example.com ann@example.com --force"},
+				args:        "DIR/start --table synced",
+				wantMessage: syncedTableRefusal,
+			},
 		},
 	}
 }
