@@ -129,7 +129,7 @@ func (m *modelTable) expectedKey(key string, current keyState, now time.Time) ke
 			delete(want, valueName)
 		}
 	}
-	// The product does not store a ban that ends before the value of a put with an expiry, because the ban could never apply.
+	// A put with an expiry overrides a ban. If the ban also expires first, it can never apply, so postraft does not store it.
 	for _, jail := range modelJails {
 		if want[jail].until < want[manualValue].until {
 			delete(want, jail)

@@ -34,7 +34,7 @@ func (s *modelSite) write(kind changeKind, command, name, key, value string, det
 // plainWriteKind returns the kind of a plain put or delete in a table.
 func plainWriteKind(name string) changeKind {
 	if modelTypes[name] == dict.TypeCIDR {
-		return writesBothIfUnambiguous // The product writes a network with a condition, so the history cannot tell it from "delete --temporary".
+		return writesBothIfUnambiguous // A write to a cidr table is conditional, so its record can look like "delete --temporary".
 	}
 	return writesBoth
 }

@@ -1,15 +1,13 @@
 package tables
 
-// This file finds out why the history shows fewer tables than a restore has changed.
-//
-// A "part" is what the restore has done to one table. If a restore has changed aliases and virtual, and the history shows only the change
-// of virtual, the part for aliases is missing. There are two possible causes:
+// The undo of a restore must not silently skip a table. For example, a restore has changed aliases and virtual, but the history now shows
+// only the change of virtual. A "part" is what the restore did to one table, so the part for aliases is missing. There are two causes:
 //
 //	cause        example                                                the undo
-//	name reuse   virtual was dropped, and aliases renamed to virtual    can report the renamed table, and revert the others
-//	eviction     the history has discarded records to save memory       is refused, since nobody knows which table it would omit
+//	name reuse   virtual was dropped, and aliases renamed to virtual    reports the renamed table, and reverts the others
+//	eviction     the history has discarded records to save memory       is refused, because the skipped table is unknown
 //
-// The history does not store the cause. So name reuse is accepted as the cause only if a name was reused, and nothing hints at an eviction.
+// The history does not store the cause. This file assumes an eviction unless it can rule one out and finds a reused name.
 
 import (
 	"slices"
@@ -23,7 +21,7 @@ func lacksParts(parts []tablePart) bool {
 	return len(parts) < changedTableCount
 }
 
-// lacksOnlyRenamedParts reports whether name reuse is the only cause of the missing parts.
+// lacksOnlyRenamedParts reports whether name reuse explains the missing parts, and an eviction is ruled out.
 func (p *Plan) lacksOnlyRenamedParts(parts []tablePart) bool {
 	restoreIndex := parts[0].index()
 	if p.mayHaveEvictedWholeTable(restoreIndex) {
@@ -41,7 +39,8 @@ func (p *Plan) lacksOnlyRenamedParts(parts []tablePart) bool {
 // mayHaveEvictedWholeTable reports whether the history may have evicted all records of some table, including a record of the restore.
 // The history then no longer lists the name of the table.
 func (p *Plan) mayHaveEvictedWholeTable(restoreIndex uint64) bool {
-	// For a name that it does not list, the history answers with the newest index that any unlisted table has lost.
+	// The history keeps one log index for all tables that it has evicted entirely: that of the newest record lost. Records returns this
+	// index for any unknown name, and no table has the empty name.
 	const unlistedName = ""
 	_, completeAfter := p.node.FSM().History().Records(p.state, unlistedName)
 	return completeAfter >= restoreIndex

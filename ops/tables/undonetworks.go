@@ -87,7 +87,7 @@ func changedNetworks(versions partVersions) []string {
 	return slices.Compact(networks)
 }
 
-// rewrittenNetworks returns the set of networks whose permanent rule was written after the restore.
+// rewrittenNetworks returns the networks whose permanent rule somebody has put, imported or deleted since the restore. Bans do not count.
 func rewrittenNetworks(decisions []networkDecision) map[string]bool {
 	rewritten := map[string]bool{}
 	for _, decision := range decisions {
@@ -106,6 +106,7 @@ func (p *Plan) mergeText(part tablePart, rewritten map[string]bool) (*packed.Tab
 	textBeforeRestore := part.before.Table
 	textAfterRestore := part.after.Table
 	currentText := part.current.Table
+	// The arguments are those of a three-way merge: the common base, the side with the later edits, and the side that the undo wants.
 	rules, err := p.compareRules(dict.TypeCIDR, textAfterRestore, currentText, textBeforeRestore)
 	if err != nil {
 		return nil, err
@@ -126,7 +127,8 @@ func (part tablePart) hasEditedText() bool {
 	return part.after.Digest() != part.current.Digest()
 }
 
-// mergeItems returns the table from before the restore with the items that were decided. Lines are left to mergeText.
+// mergeItems returns the table from before the restore with the decided items. A decided item may include the result of a line; withoutText
+// removes the result unless it has a note, because mergeText supplies the lines.
 func mergeItems(beforeRestore *fsm.Table, decisions []networkDecision) *fsm.Table {
 	editor := beforeRestore.EditItems()
 	for _, decision := range decisions {

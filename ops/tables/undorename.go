@@ -34,7 +34,7 @@ func (p *Plan) renamedTables(parts []tablePart) []KeptTable {
 	return renamed
 }
 
-// wasCreatedThenRenamed reports the first exception: the restore has created a table, which has been renamed to name and still exists.
+// wasCreatedThenRenamed reports whether the restore has created a table that has since been renamed to name, and still exists.
 func wasCreatedThenRenamed(name string, records []fsm.Record, parts []tablePart) bool {
 	part, found := partOf(parts, name)
 	if !found {
@@ -44,15 +44,16 @@ func wasCreatedThenRenamed(name string, records []fsm.Record, parts []tablePart)
 	return part.hasCreatedTable() && stillExists && hasRenameAfter(records, part.index())
 }
 
-// wasPartLostToNameReuse reports the second exception, given the records of one name.
+// wasPartLostToNameReuse reports whether a rename may have discarded a part of the restore. records is the history of one name.
 func wasPartLostToNameReuse(records []fsm.Record, parts []tablePart) bool {
 	restoreIndex := parts[0].index()
 	firstOfNewTable, isReused := findNameReuse(records, restoreIndex)
 	if !isReused {
 		return false
 	}
-	// Nothing is lost if the new table was created after the name became free, and the history has every part of the restore.
-	isCreation := firstOfNewTable.Whole && firstOfNewTable.Before == nil
+	// A table that was created after the drop is newer than the restore, so the restore has no part for it. A part is then lost only if the
+	// count of parts says so. Any other table that took the name may have existed at the restore.
+	isCreation := firstOfNewTable.Whole && firstOfNewTable.Before == nil // The record replaces a whole table, and there was none.
 	return !isCreation || lacksParts(parts)
 }
 
@@ -68,8 +69,8 @@ func describeRenamedTable(name string, parts []tablePart) KeptTable {
 	return kept
 }
 
-// findNameReuse searches the records of a name, newest first, for a drop at or after restoreIndex that is followed by a rename to the
-// name. Renaming a table away counts as a drop. It returns the record after the drop, which belongs to the new table.
+// findNameReuse reports whether a name was freed at or after restoreIndex, and another table was then renamed to it. Both a drop and a
+// rename free a name. firstOfNewTable is the record after the drop; it exists because the later rename has a record.
 func findNameReuse(records []fsm.Record, restoreIndex uint64) (firstOfNewTable fsm.Record, found bool) {
 	for i, record := range slices.Backward(records) {
 		freesName := record.Dropped && record.Index >= restoreIndex

@@ -99,7 +99,8 @@ func TestUndoRestore_Renamed(t *testing.T) {
 	}
 }
 
-// TestUndoRestore_CreatedAndRenamed ensures that a ban does not make the undo empty a table that somebody has renamed to keep it.
+// TestUndoRestore_CreatedAndRenamed ensures that the undo keeps the entries of a table that the restore has created, and that was then
+// renamed. A ban between the restore and the rename must make no difference.
 func TestUndoRestore_CreatedAndRenamed(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newRestoreSite(t)

@@ -61,7 +61,8 @@ type modelSite struct {
 	latestChangeIndex uint64 // the log index of the latest command since the restore
 	isSnapshotRestore bool   // The restore has loaded the backup, instead of reverting one table.
 
-	// isNameTaken has the names that a table has had just before the restore or since. Renaming the table away releases its name.
+	// isNameTaken is the set of table names in use at any time from just before the restore until now. A rename removes the old name from
+	// the set, but a drop does not.
 	isNameTaken map[string]bool
 
 	// hasReusedName has the table types in which a table was renamed to a taken name: "hash" after "drop virtual, rename aliases virtual".

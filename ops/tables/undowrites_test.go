@@ -24,8 +24,8 @@ const (
 	// writesBoth is for a put or a delete, which writes the permanent and the manual value.
 	writesBoth
 
-	// writesBothIfUnambiguous is for a put or a delete with a condition, such as one in a batch. The history cannot tell it from
-	// "delete --temporary" or "replace". If it has the effect of one of the two, it counts as writesChanged, and otherwise as writesBoth.
+	// writesBothIfUnambiguous is for a conditional put or delete, such as one in a batch. It counts as writesBoth, unless "delete
+	// --temporary" or "replace" could have had the same effect. The history cannot tell the commands apart then, so writesChanged applies.
 	writesBothIfUnambiguous
 
 	// cancelsWrite is for an undo. It cancels the latest write of a key if it reverts exactly that write.

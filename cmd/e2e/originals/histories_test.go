@@ -1,10 +1,10 @@
 package originals
 
-// This file generates histories. A history is what happens to the files of one table, for example: add a line, migrate, run postmap, rename
-// the text, revert. A relayTable is the test's model of one table on one relay.
+// These tests look for sequences of file operations that make "postraft adopt" lose or misapply an edit. A "history" is one sequence for
+// one table, for example: add a line, migrate, run postmap, rename the text, revert. A relayTable models one table on one relay.
 //
-// A run of "postraft adopt" takes much longer than any other step, so one site has many tables, each with
-// a history of its own, and they share these runs:
+// A run of adopt is slow, so one cluster has many tables, each with its own history. A "phase" is the time between two runs, which all
+// tables share. An "old difference" is a disagreement between a text and its database at the migration. The schedule is:
 //
 //  1. Each table takes a few steps, which may leave an old difference. The relays are then migrated.
 //  2. In each round, each table takes a few more steps on one relay, and adopt runs there, with or without --repair.
@@ -235,7 +235,7 @@ func (s *site) repair(r *relay) {
 	warningsAfter := r.fileWarnings()
 	for _, rt := range r.tables {
 		after := r.raftTable(rt.history)
-		if len(rt.oldDifference) == 0 { // Together with an old difference, an ordinary edit may look like a replaced file.
+		if len(rt.oldDifference) == 0 { // Otherwise adopt may count too many lost keys, and take the file for a replaced one.
 			rt.checkEditsMerged(after)
 		}
 		rt.checkRepairApplied(after)

@@ -136,8 +136,8 @@ func (rt *relayTable) markMigrated() {
 	rt.logStep("migrate")
 }
 
-// markMerged updates the model once the raft table has received the edits of the source. adopt never merges the loss of all entries, so an
-// empty source counts as merged only after somebody has deleted its keys from the raft table.
+// markMerged records that the raft table has received the edits of the source. An emptied source is an exception, because adopt never
+// empties a raft table. The model waits until somebody has deleted the keys from the raft table.
 func (rt *relayTable) markMerged() {
 	isStillInRaft := func(key string) bool { return rt.inRaft[key] != "" }
 	switch {

@@ -78,7 +78,7 @@ func (r *relay) adoptArgs(flags []string) []string {
 	return slices.Concat([]string{"adopt", "--apply", "--yes", "--config-dir", r.postfix.Config(), "--run-dir", r.agent.Path("run")}, flags)
 }
 
-// refusedEdit matches the error about an edit that fails a safety check, such as a new key in place of the only one.
+// refusedEdit matches the error with which adopt refuses an unsafe edit, for example one that replaces the only key of a table.
 var refusedEdit = regexp.MustCompile(`the edit of (\S+) was not carried over: .* refused: .* rename the file`)
 
 // adopt runs "postraft adopt --apply", and returns its output. If the run refuses an edit, adopt follows the advice to rename the file, and

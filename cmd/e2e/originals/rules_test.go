@@ -9,9 +9,9 @@ package originals
 // The old difference is the set of keys on which the text and its database disagreed at the migration. The rules are:
 //
 //  1. Without --repair, adopt carries over only what has changed in the text since its last merge, and prints the undo.
-//  2. The remedy of a warning ends it, or says what will.
-//  3. If a table had a text at its migration, the revert leaves a text that builds it.
-//  4. The revert makes nothing more readable, and takes nothing from another instance.
+//  2. The command that a warning advises either clears the warning, or prints what else the operator must do.
+//  3. If a table had a text at its migration, the revert leaves a text from which postmap builds the same table.
+//  4. The revert gives no file additional readers, and removes nothing that another Postfix instance needs.
 //
 // A program that never merges or warns would satisfy the first two. So the opposite is checked too: an ordinary edit is carried over, and
 // the status reports a new entry that Postfix would have found without the migration.
@@ -52,7 +52,7 @@ func (rt *relayTable) checkUndoPrinted(output string) {
 	}
 }
 
-// mayLookReplaced reports whether adopt may take the source for another file, from which it only adds entries.
+// mayLookReplaced reports whether the source has lost so many keys that adopt may treat it as a different file, and merge only additions.
 func (rt *relayTable) mayLookReplaced() bool {
 	source := rt.source()
 	if rt.wasMissing || len(source) == 0 {

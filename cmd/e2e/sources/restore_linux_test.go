@@ -62,8 +62,8 @@ func (s *server) listenOnAllAddresses(port string) {
 	s.address = "127.0.0.1:" + port
 }
 
-// A restoreSite has one migrated relay. It looks up mailboxes on the database server, and in a copy while the server is unreachable. Its
-// other tables are synchronized from the server.
+// A restoreSite is one migrated relay and its database server. The relay queries the server for mailboxes, and falls back on a copy in a
+// raft table during an outage. The other tables of the relay are raft tables that are synchronized from the server.
 type restoreSite struct {
 	*outageSite // provides the relay, the database server, and its data, whose type is "hosting"
 	commands    restoreCommands
@@ -79,7 +79,7 @@ func startRestoreSite(t *testing.T, kind, port string) *restoreSite {
 		outageSite: &outageSite{hostingSite: database},
 		commands:   readRestoreCommands(t),
 	}
-	s.unchanged = []string{s.addPlainMailbox(), s.data.addAlias()}
+	s.unchanged = []string{s.addPlainMailbox(), s.data.addAlias()} // These recipients are never deleted.
 	s.server.store(s.data.hosting)
 	s.restartOnAllAddresses(port)
 
@@ -128,13 +128,13 @@ func (s *restoreSite) mustRun(commands string) {
 	}
 }
 
-// awaitOutcome repeats a message until it has an outcome. The daemons of Postfix take a moment to exit after a reload.
+// awaitOutcome sends mail to a recipient until the outcome is the wanted one. Old Postfix daemons keep running briefly after a reload.
 func (s *restoreSite) awaitOutcome(want outcome, recipient string) {
 	s.t.Helper()
 	testkit.Eventually(s.t, fmt.Sprint("the mail for ", recipient, " is ", want), func() error {
-		fates, err := s.relay.deliver(recipient)
-		if err == nil && fates[recipient].outcome != want {
-			return fmt.Errorf("it is %s", fates[recipient].outcome)
+		deliveries, err := s.relay.deliver(recipient)
+		if err == nil && deliveries[recipient].outcome != want {
+			return fmt.Errorf("it is %s", deliveries[recipient].outcome)
 		}
 		return err
 	})

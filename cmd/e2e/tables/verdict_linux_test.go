@@ -64,7 +64,7 @@ func commandsWithDryRun(cmd *cobra.Command) []string {
 // terminal gets this advice, so the comparison of piped output does not cover it.
 func TestDryRun_AdvisesMember(t *testing.T) {
 	t.Parallel()
-	terminal := newDesk(t) // Its method sees runs a command on a terminal and matches the screen. "..." matches any text.
+	terminal := newDesk(t) // terminal.sees runs a command, and checks its exit code and output. "..." matches any text.
 	terminal.OK("put", "virtual", "team@example.com", "ann@example.com, bob@example.com")
 	const put, advice = "put virtual team@example.com eve@example.com", "...To add a recipient and keep the others, use --member...."
 	terminal.sees(put+" --dry-run", cli.ExitOK, advice)

@@ -35,7 +35,8 @@ func (h Recorder) FitBeside(tableBytes int64) {
 func (h *History) fitVersionsLocked(tableBytes int64) {
 	room := h.roomForVersions(h.usage, tableBytes)
 	if h.usage[classLastVersion] > room.forAll {
-		// Evicting a last version promotes an older version in its place, so both classes must shrink together.
+		// When the last version of a table is evicted, the version before it becomes the last one. Evicting from classLastVersion alone
+		// might therefore free no room in that class.
 		versionBytes := h.usage[classLastVersion] + h.usage[classOlderVersion]
 		h.evictVersionsLocked(versionBytes-room.forAll, classOlderVersion, classLastVersion)
 	}
@@ -60,7 +61,7 @@ func (h *History) evictVersionsLocked(bytesToFree int64, classes ...class) {
 // A versionRoom is how many bytes versions may take.
 type versionRoom struct {
 	forAll   int64 // the last and the older versions together
-	forOlder int64 // the older versions alone
+	forOlder int64 // the older versions alone; forAll limits them too
 }
 
 // roomForVersions returns what the tables and the other records leave of the budgets.

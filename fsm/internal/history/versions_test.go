@@ -2,9 +2,11 @@ package history_test
 
 // These tests check which previous versions of tables the history keeps when memory is short.
 //
-// An import leaves the previous table in the history; the most recent one is the table's "last version". Sizes here are counted in
-// entries of 10,000 bytes. Last versions may use what is left of two budgets of 32 entries each. The newest change of each table is
-// charged to the first budget. The tables themselves and the changes of single keys are charged to the second.
+// An import leaves the previous table in the history; the most recent one is the table's "last version". Sizes here are counted in entries
+// of 10,000 bytes. Last versions may use what is left of two budgets of 32 entries each:
+//
+//	protected budget   is charged first for the newest change of each table
+//	shared budget      is charged first for the tables, and for the changes of single keys
 //
 // A machine applies commands to its state machine, m.f, as raft would. The writers desk and script are two API tokens.
 
@@ -63,7 +65,7 @@ func (m *machine) wantWithinLimits() {
 func TestHistory_LastVersion(t *testing.T) {
 	t.Parallel()
 	m := newMachineWithLittleMemory(t)
-	const entryCount = 24 // The table leaves 8 of the second budget, so its last version fits only into the first.
+	const entryCount = 24 // Only 32 - 24 = 8 entries of the shared budget are free, so the last version needs the protected budget.
 	replaced := m.replaceAndEdit("recipients", entryCount)
 	m.wantVersion("recipients", replaced.Version, replaced)
 
@@ -80,7 +82,7 @@ func TestHistory_LastVersionsTooLarge(t *testing.T) {
 	const (
 		smallEntries = 1
 		largeEntries = 20
-		listEntries  = 32 - smallEntries - largeEntries // The three tables together fill the second budget.
+		listEntries  = 32 - smallEntries - largeEntries // The three tables together fill the shared budget.
 	)
 	small := m.replaceAndEdit("aliases", smallEntries)
 	large := m.replaceAndEdit("recipients", largeEntries)
@@ -88,7 +90,7 @@ func TestHistory_LastVersionsTooLarge(t *testing.T) {
 	m.importEntries("list", listEntries)
 	m.wantVersion("recipients", large.Version, large)
 
-	// The drop is the newest change of list, so the dropped entries are charged to the first budget. Both last versions no longer fit.
+	// The drop is the newest change of list, so the dropped entries are charged to the protected budget. Only one last version fits.
 	list := m.table("list")
 	m.mustDo(script, &fsm.Drop{Table: "list"})
 	m.wantVersion("list", list.Version, list)

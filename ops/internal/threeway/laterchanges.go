@@ -1,6 +1,7 @@
 package threeway
 
-// This file lists the changes of one key since a restore, given the history of its table.
+// The undo of a restore must keep later changes, such as a put of ann@example.com on the next day. This file finds the later changes of one
+// key in the history of its table.
 //
 // The history has two kinds of record:
 //
@@ -36,8 +37,10 @@ type LaterChanges struct {
 
 // A versionedRecord is a record with the versions of the table that are needed to read it.
 //
-// For a table record, before and after are the table before and after the record. A key record needs only the imported text of a cidr
-// table, which no key record changes. So before and after are both the next version that the history stores.
+// For a table record, before and after are the table before and after the record.
+//
+// A key record contains its own old and new item, but not the rule that the imported text of a cidr table has for the key. Only a table
+// record changes the text. So before and after are both the table just before the next table record, or else the current table.
 type versionedRecord struct {
 	record        *fsm.Record
 	before, after Version
@@ -70,7 +73,7 @@ func (r *Reader) LaterChanges(history History) (*LaterChanges, error) {
 // attachVersions returns the records with their versions, oldest first. It omits a table record whose result is unknown.
 func (r *Reader) attachVersions(history History) ([]versionedRecord, error) {
 	// The history stores only previous tables, so the loop starts at the current table and walks back in time.
-	nextStored, err := r.Version(history.Current)
+	nextVersion, err := r.Version(history.Current)
 	if err != nil {
 		return nil, err
 	}
@@ -78,14 +81,14 @@ func (r *Reader) attachVersions(history History) ([]versionedRecord, error) {
 	for i := range slices.Backward(history.Records) {
 		record := &history.Records[i]
 		if !record.Whole {
-			records = append(records, versionedRecord{record: record, before: nextStored, after: nextStored})
+			records = append(records, versionedRecord{record: record, before: nextVersion, after: nextVersion})
 			continue
 		}
 		before, err := r.Version(record.Before)
 		if err != nil {
 			return nil, err
 		}
-		nextStored = before // for the key records that precede this record
+		nextVersion = before // for the key records that precede this record
 
 		result, isKnown := history.TableAt(record.Index)
 		if !isKnown {

@@ -1,15 +1,14 @@
 package threeway
 
-// This file merges two edits of the text of a cidr table, for a caller that knows which edit wins for each network.
+// The undo of a restore must keep the rules of a cidr table that were edited after the restore. This file does so with a three-way merge of
+// the table's text. As in git, "we" and "they" are the two sides:
 //
-// Rules holds three texts. As in a git merge, "we" are the caller, who undoes a restore, and "they" are whoever has edited the table since:
+//	base               just after the restore   10.0.0.1 OK
+//	wanted (ours)      before the restore       10.0.0.1 HOLD,   10.0.0.2 OK
+//	current (theirs)   after later edits        10.0.0.1 REJECT
 //
-//	base      the common ancestor    10.0.0.1 OK
-//	wanted    our edit of base       10.0.0.1 HOLD,   10.0.0.2 OK
-//	current   their edit of base     10.0.0.1 REJECT
-//
-// If their edit wins for 10.0.0.1 only, the merged text has "10.0.0.1 REJECT" and "10.0.0.2 OK". The caller picks the winners, because
-// the texts do not show that somebody has added a network and deleted it again.
+// The merged text has "10.0.0.1 REJECT" and "10.0.0.2 OK". The caller chooses the side for each network from the history, because a
+// comparison of texts would miss a network that was added and deleted again.
 //
 // The steps are: refuse an edit that is not about single networks, pick the rule for each network, and pick the order of the rules.
 
@@ -69,8 +68,8 @@ func (r *Rules) haveWeAddedComplexRule() bool {
 	})
 }
 
-// orderedRules returns the picked rules. They have the current order if only the current text has moved rules, and the move is safe to
-// keep. Otherwise they have the wanted order.
+// orderedRules returns the picked rules in our order. It uses their order instead if only they have moved rules, and keepsWantedOrder
+// agrees.
 func (r *Rules) orderedRules(pickRule func(ruleID) *rule) []*rule {
 	haveOnlyTheyMovedRules := len(r.current.movedSince(r.base)) > 0 && len(r.wanted.movedSince(r.base)) == 0
 	if haveOnlyTheyMovedRules {
@@ -88,7 +87,8 @@ func (r *Rules) keepsWantedOrder(merged []*rule) bool {
 	if r.haveWeAddedComplexRule() {
 		return false // Nobody can tell which networks a complex rule overlaps.
 	}
-	// KeepsCurrentOrder checks a wanted text against a current one. Here, the merged text is checked against our edit.
+	// KeepsCurrentOrder tests whether the field wanted preserves the order of the field current. The order to preserve here is ours, so our
+	// text goes into current.
 	comparison := &Rules{
 		typ:     r.typ,
 		base:    r.base,

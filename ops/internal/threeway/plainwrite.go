@@ -1,9 +1,10 @@
 package threeway
 
-// This file recognizes a "plain write" in the history: a put without an expiry, or a delete. A plain write sets both the permanent and the
-// temporary value of a key, whereas other commands set only the values that they alter.
+// The undo of a restore must not revert a later write. For example, if an operator has deleted a key since the restore, both its permanent
+// and its temporary value must stay deleted. A fail2ban unban, in contrast, says nothing about the permanent value.
 //
-// The history does not store which command was run, so the effect must tell:
+// A "plain write" sets both values: it is a delete, or a put without an expiry. The history does not store which command was run, so this
+// file infers the command from its effect:
 //
 //	before               after        taken for
 //	ann                  a ban        a ban, or a put with an expiry
@@ -25,8 +26,8 @@ func (c keyChange) isPlainWrite() bool {
 	if !isCommand || c.after.IsTemporary() || c.deletesBannedKey() {
 		return false
 	}
-	// Together counts the tables that a command has changed atomically. Only a put or a delete without a condition leaves it at zero,
-	// so the third and the fourth row of the table above cannot apply.
+	// A record with Together == 0 comes from an unconditional put or delete. "delete --temporary" and "replace" always set the field, which
+	// counts the tables that a command has changed atomically.
 	isUnconditional := c.record.Together == 0
 	if isUnconditional {
 		return true

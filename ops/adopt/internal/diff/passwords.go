@@ -6,7 +6,8 @@ package diff
 //	smtp_sasl_password_maps = hash:/etc/postfix/sasl, static:relay:secret   in the file
 //	smtp_sasl_password_maps = hash:/etc/postfix/sasl, static:(hidden)       in the diff
 //
-// Invariant: only the names of files and raft tables remain visible in such a value, and the text keeps its lines.
+// Invariant: in the value of a password parameter, every word is hidden except the name of a file or of a raft table. No line break is
+// added or removed, so the line numbers of the diff stay right.
 
 import (
 	"path/filepath"
@@ -22,7 +23,7 @@ import (
 
 const hidden = "(hidden)"
 
-// disabledPassword matches a comment that used to set a password, as "#smtp_sasl_password_maps = static:relay:secret" does.
+// disabledPassword matches a commented-out password setting, such as "#smtp_sasl_password_maps = static:relay:secret".
 var disabledPassword = regexp.MustCompile(`(?m)^([ \t]*#.*?password.*?\b(?:static|inline):).*$`)
 
 // A passwordFilter hides the passwords in main.cf and master.cf.

@@ -33,7 +33,7 @@ type filePair struct {
 // permissionFacts is the input of choosePermissions.
 type permissionFacts struct {
 	present filePair // of the files as they are now
-	noted   filePair // by the agent
+	noted   filePair // as the agent has recorded them, so they survive the deletion of a file
 
 	isTextOutdated bool // the text does not build the database, so it may be a stub
 	isSecret       bool // the entries are private, whatever the permissions of the present files
@@ -68,7 +68,8 @@ func choosePermissions(facts permissionFacts) filePair {
 	return chosen
 }
 
-// textMayBeNew reports whether the permissions of the text may not be the operator's choice for the entries, unlike those of the database.
+// textMayBeNew reports whether the text is missing, or may have been created after the database. For example, a package may install a
+// public stub of sasl_passwd beside a private sasl_passwd.db. The mode of the stub must not decide who can read the passwords.
 func (facts permissionFacts) textMayBeNew() bool {
 	hasDatabase := facts.present.database.IsKnown()
 	isMissingOrStub := !facts.present.text.IsKnown() || facts.isTextOutdated

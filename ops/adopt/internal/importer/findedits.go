@@ -1,17 +1,17 @@
 package importer
 
-// This file decides what "adopt" does with an edited original: a file, such as /etc/postfix/virtual, that a raft table has replaced. To
-// merge an edit is to apply it to the raft table, which all relays use.
+// After a migration, people may still edit an "original": a file, such as /etc/postfix/virtual, that a raft table has replaced. This file
+// decides whether "adopt" merges the edit into the raft table, warns about it, or only records the new state of the file.
 //
-// The migration has imported the database (virtual.db), but people edit the text (virtual). The two may have disagreed even then, for
-// example after a forgotten postmap. Their disagreement is the old difference, and nobody knows which side of it is right.
+// Not every difference is an edit. After a forgotten postmap, the text (virtual) already disagreed with the database (virtual.db) that the
+// migration imported. Either side of this "old difference" may be right.
 //
 // Invariant: only --repair merges an old difference. Any other run may be unattended, and merges only what has changed in the text.
 //
 // The agent remembers two earlier versions of each original:
 //
-//   - The base (Original.Digest) has the entries that the raft table has received from the file.
-//   - The previous text (Original.TextDigest) is the text at the migration, or at the last merge. Version 1.11 did not save it.
+//	base            the entries that count as imported (Original.Digest)
+//	previous text   the text at the migration or at its last merge (Original.TextDigest, Store.TextBase); version 1.11 did not save it
 
 import (
 	"context"
@@ -49,7 +49,8 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 	return nil
 }
 
-// recordUnknownText saves an unedited text as the previous text, if none is known. The agent cannot save a file that only root may read.
+// recordUnknownText plans to save an unedited text as the previous text, if none is known. The agent cannot do so for a file that only root
+// may read. A retired file, which Postfix reads directly again, is skipped.
 func (o *OriginalEdits) recordUnknownText(original adoptedfile.Original) {
 	isUnchangedOnDisk := original.HasBaseStamp() // It compares the size and the modification time.
 	if !lacksPreviousText(original) || original.IsRetired || !isUnchangedOnDisk {
@@ -124,13 +125,14 @@ func (o *OriginalEdits) isFalseAlarm(ctx context.Context, original adoptedfile.O
 		return false
 	}
 
-	// Only the old difference remains. It deserves a warning once the text is in use: somebody has edited it, or has run postmap on it.
+	// The text is unchanged, so only the old difference remains. The operator is warned only if somebody still maintains the text: an
+	// earlier edit was merged, or postmap has been run.
 	isTextInUse := original.IsPartlyMerged || original.DatabaseEquals(ctx, o.postfix, text)
 	return !isTextInUse
 }
 
-// mayBeOnlyTouched reports whether an edit cannot be told from an old difference in a text that was only touched or copied: the previous
-// text is unknown, the file has a new time but the same size, and nobody has run postmap on it.
+// mayBeOnlyTouched reports whether touch(1) could explain the apparent edit: the file has a new time but the same size, and still differs
+// from its database. Without the previous text, adopt cannot tell an edit of the same size from an old difference.
 func (o *OriginalEdits) mayBeOnlyTouched(ctx context.Context, original adoptedfile.Original, text *packed.Table) bool {
 	if !lacksPreviousText(original) {
 		return false

@@ -153,7 +153,7 @@ func TestCommit_OldDifference(t *testing.T) {
 				Type:           dict.TypeHash,
 				Digest:         parseEntries(t, database).Digest().String(),
 				TextDigest:     parseEntries(t, oldText).Digest().String(),
-				IsPartlyMerged: true, // Without this flag, the warning would need a real database that postmap has rebuilt.
+				IsPartlyMerged: true, // adopt warns only if this is set, or if postmap has rebuilt the database.
 			}
 			opstest.WriteOldFile(t, file.Path, test.text, 0o644)
 			adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: file, IsEdited: true})

@@ -1,13 +1,16 @@
 package importer
 
-// This file merges the recent edits of a text, such as /etc/postfix/virtual, and leaves out its old difference: the entries on which the
-// text and its database already disagreed at the migration. The base is what the raft table has received from the file:
+// Without --repair, adopt must merge new edits of a text file, such as /etc/postfix/virtual, but not its "old difference": the entries on
+// which the text and its database already disagreed at the migration. Below, somebody changed desk@ before the migration and forgot
+// postmap.
+//
+// The base holds the entries that count as imported. The previous text is the text at the migration, or at its last merge.
 //
 //	          base   previous text   text   next base
 //	desk@     edda   olaf            olaf   edda        an old difference, which causes a warning
 //	press@    -      -               ann    ann         a recent edit, which is merged
 //
-// Invariant: the next base still differs from the text by the old difference, so that a later --repair can merge it.
+// A later --repair merges whatever differs between the base and the text. So desk@ must keep its old value in the next base.
 
 import (
 	"slices"
@@ -19,39 +22,40 @@ import (
 )
 
 // addChangesSince plans to merge what has changed since previousText, which is nil if it is unknown. It warns of the old difference.
-func (o *OriginalEdits) addChangesSince(previousText *packed.Table, whole fileEdit, table *fsm.Table) {
+func (o *OriginalEdits) addChangesSince(previousText *packed.Table, fullEdit fileEdit, table *fsm.Table) {
 	const advice = "if the text is right, repeat the command with --repair; if the raft table is right, correct or rename the text"
-	path := whole.original.Path
-	if previousText == nil || whole.Base == nil {
+	path := fullEdit.original.Path
+	if previousText == nil || fullEdit.Base == nil {
 		o.warnf("%s is not carried over, because it already differed from its database at the migration; %s", path, advice)
 		return
 	}
 
-	text := whole.File
-	recent := whole
-	recent.Edit = whole.Since(previousText)
-	oldDifference := adoptedfile.Edit{Base: recent.File, File: text}
-	oldKeys := affectedKeys(oldDifference, table)
-	if len(oldKeys) == 0 {
-		o.addEdit(recent, table) // The raft table has received the old difference by other means, such as "postraft put".
+	text := fullEdit.File
+	recentEdit := fullEdit
+	recentEdit.Edit = fullEdit.Since(previousText)
+	// recentEdit.File is the base plus the recent edits. Whatever else the text contains or lacks is the old difference.
+	oldDifference := adoptedfile.Edit{Base: recentEdit.File, File: text}
+	unmergedKeys := affectedKeys(oldDifference, table)
+	if len(unmergedKeys) == 0 {
+		o.addEdit(recentEdit, table) // The raft table has received the old difference by other means, such as "postraft put".
 		return
 	}
 
 	o.warnf("%s already differed from its database at the migration, which is not carried over: %s; %s",
-		path, verify.Abridge(oldKeys), advice)
+		path, verify.Abridge(unmergedKeys), advice)
 	hasRecentEdits := previousText.Digest() != text.Digest()
 	if !hasRecentEdits {
 		return
 	}
-	nextBase := whole.BaseAfter(recent.Edit)
+	nextBase := fullEdit.BaseAfter(recentEdit.Edit)
 	leavesWorkForRepair := nextBase.Digest() != text.Digest()
 	if leavesWorkForRepair {
-		recent.nextRecord = fileRecord{file: whole.original, base: nextBase, text: text, isPartlyMerged: true}
+		recentEdit.nextRecord = fileRecord{file: fullEdit.original, base: nextBase, text: text, isPartlyMerged: true}
 	}
-	o.addEdit(recent, table)
+	o.addEdit(recentEdit, table)
 }
 
-// affectedKeys returns the keys of an edit whose new state the raft table lacks.
+// affectedKeys returns the keys that an edit changes, except those for which the raft table already agrees with the file.
 func affectedKeys(edit adoptedfile.Edit, table *fsm.Table) []string {
 	merge := edit.ApplyTo(table)
 	return slices.Concat(merge.Added, merge.Changed, merge.Deleted, merge.Conflicts, merge.Spared)

@@ -1,16 +1,14 @@
 package importer
 
-// The agent warns when somebody edits a file that a raft table has replaced, such as /etc/postfix/virtual. This file sends it the record
-// that it compares the file with, at the migration and after each merge of an edit. A record identifies two versions by their digests:
+// The agent warns when somebody edits a file that a raft table has replaced, such as /etc/postfix/virtual. To detect an edit, the agent
+// needs a "record" of the file (api.AdoptedFile). adopt sends one at the migration, and after each merge. A record has two digests:
 //
-//	Digest       the base: the entries that the raft table has received, at first from virtual.db
-//	TextDigest   the entries of the text, virtual; they differ from the base after a forgotten postmap, for example
+//	Digest       of the base: the entries that count as imported, at first those of virtual.db
+//	TextDigest   of the entries in the text file, which differ from the base after a forgotten postmap
 //
-// The entries are first saved in the agent's data directory, because the agent may not be allowed to read the file. The record is sent
-// afterwards, and the previous record applies until then.
-//
-// A failure to save is ignored, because a user other than root may migrate by hand. The agent then takes the entries from the raft table
-// or from the file.
+// The agent may not be allowed to read the file, so adopt first saves the entries in the agent's data directory, and then sends the record.
+// Errors of SaveVersion are ignored, because a user other than root may be unable to write there. The agent then reads the entries from the
+// raft table or from the file.
 
 import (
 	"context"
@@ -83,20 +81,20 @@ func sendAndNoteFailures(ctx context.Context, p *plan.Plan, files []api.AdoptedF
 	}
 	failures, err := sendRecords(ctx, agent, files)
 	for _, t := range p.Verified() {
-		isSent := slices.ContainsFunc(files, func(file api.AdoptedFile) bool { return file.Table == t.RaftTable })
-		why := failures[t.RaftTable]
+		wasInRequest := slices.ContainsFunc(files, func(file api.AdoptedFile) bool { return file.Table == t.RaftTable })
+		reason := failures[t.RaftTable]
 		if isUnknownRequest(err) {
-			why = "it runs an earlier version"
+			reason = "it runs an earlier version"
 		} else if err != nil {
-			why = api.Classify(err).Text
+			reason = api.Classify(err).Text
 		}
-		if isSent && why != "" {
-			t.Notes = append(t.Notes, fmt.Sprintf("the agent will not warn if the file changes later: %s", why))
+		if wasInRequest && reason != "" {
+			t.Notes = append(t.Notes, fmt.Sprintf("the agent will not warn if the file changes later: %s", reason))
 		}
 	}
 }
 
-// A fileRecord is a record that has yet to be saved and sent.
+// A fileRecord holds the entries from which saveAndSend computes the digests of a record.
 type fileRecord struct {
 	file api.AdoptedFile
 	base *packed.Table // the entries that count as imported; nil keeps the present base
@@ -126,8 +124,8 @@ func (o *OriginalEdits) saveAndSend(ctx context.Context, record fileRecord) erro
 	return err
 }
 
-// sendPendingRecords sends the records that accompany no merge. Errors are ignored, because they only leave a warning in the agent's status,
-// and the next run tries again.
+// sendPendingRecords sends the records of the files that needed no merge. Errors are ignored: at worst, "postraft status" keeps its warning
+// until the next run.
 func (o *OriginalEdits) sendPendingRecords(ctx context.Context) {
 	for _, record := range o.pendingRecords {
 		o.saveAndSend(ctx, record)

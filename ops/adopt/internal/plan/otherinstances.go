@@ -23,8 +23,8 @@ type shareable interface {
 	isNeededBy(record *migration.Record) bool
 }
 
-// otherInstanceNeeding returns the configuration directory of another migrated instance whose record needs something, or "" if there is none.
-// A record that cannot be read needs nothing.
+// otherInstanceNeeding returns the configuration directory of another migrated instance that needs shared, or "" if there is none. An
+// instance whose record is missing or unreadable counts as not migrated.
 func otherInstanceNeeding(base *baseline.Baseline, shared shareable) string {
 	for _, dir := range otherInstanceDirs(base) {
 		record, err := migration.ReadRecord(dir)
@@ -89,7 +89,8 @@ func (f Fallback) isNeededBy(record *migration.Record) bool {
 	return record.Fallbacks[f.Source.FallbackFor().String()] == f.RaftTable
 }
 
-// isNeededBy reports whether a record has an SQL or LDAP table for which the agent may keep this copy of a .cf file.
+// isNeededBy reports whether the instance of a record may need this CFCopy, the agent's copy of a file such as mysql-aliases.cf. The
+// instance may need the copy if it has migrated the SQL or LDAP table that the file configures.
 func (file CFCopy) isNeededBy(record *migration.Record) bool {
 	for _, replacement := range record.ActiveReplacements() {
 		if file.mayBeCopyOf(replacement.Original) {

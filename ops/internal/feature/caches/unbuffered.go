@@ -1,10 +1,11 @@
 package caches
 
-// This file keeps a cache's short write deadline for the clients whose writes are not buffered, above all smtp(8) with
-// smtp_sasl_auth_cache_name. It delivers no mail while it waits for a write.
+// This file gives a new cache table a short write deadline, so that a slow cluster does not stall mail. For example, smtp(8) writes to the
+// table in smtp_sasl_auth_cache_name, and delivers nothing until the write returns. The write is "unbuffered": the agent replies only when
+// the cluster has answered, or the deadline has passed.
 //
-// Such a client creates a missing table by opening it, with the same request as postmap(1). Only the relays' configuration can tell a cache
-// from a table of aliases, whose writes may take as long as they need.
+// smtp(8) creates a missing table with the same request that postmap(1) sends for a table of aliases, which needs no short deadline. So the
+// agent consults the Postfix configuration of the relays to find out whether the table is a cache.
 
 import (
 	"context"
@@ -24,14 +25,15 @@ func (c *Caches) Table(name string) proxy.Table {
 	return &unbufferedTable{Table: node.ProxymapTable(name), name: name, caches: c}
 }
 
-// An unbufferedTable is the handle of any raft table. It differs from the embedded one only for a cache that does not exist yet.
+// An unbufferedTable wraps every raft table that Postfix opens. The wrapper matters only while the table is a cache that does not exist
+// yet.
 type unbufferedTable struct {
 	*tables.Table
 	name   string
 	caches *Caches
 }
 
-// WriteWithin implements proxy.Table.
+// WriteWithin returns how long a write may take. A missing cache has no settings yet, so the default deadline of caches applies.
 func (t *unbufferedTable) WriteWithin() time.Duration {
 	ctx, cancel := context.WithTimeout(context.Background(), dict.CacheWriteDeadline)
 	defer cancel()
@@ -41,7 +43,7 @@ func (t *unbufferedTable) WriteWithin() time.Duration {
 	return t.Table.WriteWithin()
 }
 
-// Create implements proxy.Table.
+// Create creates the table. A cache gets the short write deadline as a stored setting.
 func (t *unbufferedTable) Create(ctx context.Context) error {
 	if !t.isMissingCache(ctx) {
 		return t.Table.Create(ctx)
@@ -53,7 +55,7 @@ func (t *unbufferedTable) Create(ctx context.Context) error {
 	return nil
 }
 
-// isMissingCache reports whether the table does not exist, and the relays use it only as the cache of a daemon.
+// isMissingCache reports whether the table does not exist yet, and Postfix is configured to use it only as a cache.
 func (t *unbufferedTable) isMissingCache(ctx context.Context) bool {
 	if _, exists := t.caches.replica.node.FSM().State().Table(t.name); exists {
 		return false

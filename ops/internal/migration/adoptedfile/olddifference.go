@@ -1,25 +1,21 @@
 package adoptedfile
 
-// A migration imports the database of a table, such as virtual.db, because Postfix has used that. Edits are read from the text, such as
-// /etc/postfix/virtual. The entries on which the two disagreed at the migration are the old difference. Either side may be right:
+// This file keeps an unattended "postraft adopt" from merging a stale line. For example, somebody changes desk@ in the text file
+// /etc/postfix/virtual, and forgets postmap. The migration imports virtual.db, so the line looks like a new edit, although it may be years
+// old.
 //
-//   - somebody may have added an alias to the text, and forgotten postmap; or
-//   - a program may have added an alias to the database with "postmap -i", or a deployment may have copied only the database.
+// The "old difference" is the set of entries on which the text and its database disagreed at the migration. Only "adopt --repair" merges
+// them, because the operator sees its plan. To tell them from new edits, two earlier versions of the file are saved:
 //
-// Invariant: only "postraft adopt --repair" applies an old difference, because the operator sees its plan. Any other run may be unattended,
-// and applies only what has changed in the text. To tell the two apart, a file has two earlier versions:
+//	base        the entries that count as imported, at first those of virtual.db (Original.Digest)
+//	text base   the text at the migration, or at its last merge (Original.TextDigest)
 //
-//	            base      text base   text now   base after a run without --repair
-//	desk@       edda      olaf        olaf       edda    an old difference
-//	workshop@   tove      -           -          tove    an old difference
-//	press@      -         -           ann        ann     a change of the text
+// A run without --repair merges only the changes from the text base to the current text:
 //
-// The base has the entries that count as imported, and Original.Digest identifies it. The text base is the text as it was at the migration
-// or at its last merge, and Original.TextDigest identifies it. On most relays the two are equal.
-//
-// An Edit is a pair of versions: Edit.Base is the earlier one, and Edit.File the later one.
-//
-// rebuilt.go decides when the agent reports an old difference.
+//	            base   text base   text now   base after the run
+//	desk@       edda   olaf        olaf       edda                 old difference: not merged
+//	workshop@   tove   -           -          tove                 old difference: not merged
+//	press@      -      -           ann        ann                  new edit: merged
 
 import (
 	"postraft/dict"
@@ -32,7 +28,7 @@ func (o Original) HasOldDifference() bool {
 	return o.TextDigest != "" && o.TextDigest != o.Digest
 }
 
-// HasBaseStamp reports whether the file still has the size and the modification time that it had when its base was made.
+// HasBaseStamp reports whether the file still has the size and the modification time that were recorded with its base.
 func (o Original) HasBaseStamp() bool {
 	current, err := StampOf(o.Path)
 	return err == nil && current == o.Stamp
@@ -44,7 +40,7 @@ func (o Original) HasBaseSize() bool {
 	return err == nil && current.Size == o.Size
 }
 
-// EditOf returns the whole edit of a file that now has the given entries, including any old difference.
+// EditOf returns the edit from the base (Edit.Base) to the current entries of a file (Edit.File). The edit includes any old difference.
 func (s Store) EditOf(o Original, entries *packed.Table) Edit {
 	return Edit{
 		Base:          s.version(o.Table, o.Digest),
@@ -58,7 +54,7 @@ func (s Store) TextBase(o Original) *packed.Table {
 	return s.version(o.Table, o.TextDigest)
 }
 
-// Since returns the edit without its old difference. In the example above, the result only adds press@ to the base.
+// Since returns an edit with only the changes that were made since textBase. In the example above, the edit adds press@ to the base.
 //
 // e.Base must not be nil. The file must have a database, which rules out pattern tables.
 func (e Edit) Since(textBase *packed.Table) Edit {
@@ -70,24 +66,24 @@ func (e Edit) Since(textBase *packed.Table) Edit {
 			editedBase.Put(change.Key, change.New)
 		}
 	}
-	textEdit := Edit{Base: textBase, File: e.File}
-	seemsAnotherFile := textEdit.replacesBase(dict.TypeHash) // The text has lost too many entries for an ordinary edit.
+	recentEdit := Edit{Base: textBase, File: e.File}
+	looksReplaced := recentEdit.replacesBase(dict.TypeHash) // The text has lost most of its keys.
 	return Edit{
 		Base:          e.Base,
 		File:          editedBase.Table(),
-		IsReplacement: e.IsReplacement || seemsAnotherFile,
+		IsReplacement: e.IsReplacement || looksReplaced,
 	}
 }
 
-// BaseAfter returns the next base after a partial merge, which is the last column of the example above. merged is the result of e.Since.
+// BaseAfter returns the base to record once merged, the result of e.Since, has been applied. See the last column of the example above.
 func (e Edit) BaseAfter(merged Edit) *packed.Table {
 	wasReplaced := merged.IsReplacement || e.replacesBase(dict.TypeHash)
 	if !wasReplaced {
 		return merged.File
 	}
 
-	// Another file has taken the place of the text, so a repair may add its entries, but must not change or delete any. The next base is
-	// therefore the text without the entries that have yet to be added.
+	// The text was replaced, for example by a package's default file. A later --repair may add its new keys, but must not change or delete
+	// any. A repair merges whatever differs from the base, so the new base is a copy of the text that lacks only the unmerged new keys.
 	base := e.File.Edit()
 	for change := range fsm.Diff(merged.File, e.File) {
 		if change.Old == nil {
@@ -97,8 +93,8 @@ func (e Edit) BaseAfter(merged Edit) *packed.Table {
 	return base.Table()
 }
 
-// saveTextBase saves the text base of a file with an old difference, unless "postraft adopt" has done so. Version 1.11 did not. The
-// file must be unchanged on disk, according to HasBaseStamp.
+// saveTextBase saves the text base of a file with an old difference if it is missing, as after a migration by version 1.11. The caller must
+// have checked HasBaseStamp.
 func (t *Tracker) saveTextBase(file *TrackedFile) error {
 	if !file.HasOldDifference() || t.store.hasVersion(file.Table, file.TextDigest) {
 		return nil

@@ -17,7 +17,7 @@ import (
 	"postraft/ops/internal/postfix/localtarget"
 )
 
-// A Report tells the operator of an edit that a table lacks. It has no key or value.
+// A Report is the warning that a file was edited, and that its raft table does not have the edit. A Report never quotes keys or values.
 type Report struct {
 	Summary string
 	Details string
@@ -34,11 +34,11 @@ func (f *TrackedFile) Report(repair string) Report {
 	if f.lacksKeptEntries() && f.edit.LeavesNoEntries(f.Type) {
 		return f.reportEmptied(repair)
 	}
-	builder := "postmap"
+	rebuildCommand := "postmap"
 	if f.Type == dict.TypeAliases {
-		builder = "newaliases"
+		rebuildCommand = "newaliases"
 	}
-	details := fmt.Sprintf("%s, and %s does not update the table (%s)", f.describeEvent(), builder, f.merge.Counts())
+	details := fmt.Sprintf("%s, and %s does not update the table (%s)", f.describeEvent(), rebuildCommand, f.merge.Counts())
 	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`, repair)
 	if f.HasOldDifference() {
 		advice = adviceOnOldDifference(repair)
@@ -77,7 +77,8 @@ func (f *TrackedFile) describeEvent() string {
 	}
 }
 
-// lacksKeptEntries reports whether the file has lost entries that a merge would not delete, because the loss does not look like an edit.
+// lacksKeptEntries reports whether the table would keep entries that the file has lost. A merge deletes nothing if the file seems to have
+// been replaced, and lists the lost keys in Spared.
 func (f *TrackedFile) lacksKeptEntries() bool {
 	return len(f.merge.Spared) > 0
 }
