@@ -123,7 +123,7 @@ func (s *modelSite) editMembers(name, key string) {
 		return // A ban has no members.
 	}
 	op := &tables.EditMembers{Table: name, Key: []byte(key), Add: []string{"eve@example.com"}}
-	s.run(writesBothIfUnambiguous, fmt.Sprintf("add eve to %s %s", name, key), op)
+	s.run(writesChanged, fmt.Sprintf("add eve to %s %s", name, key), op)
 }
 
 // replace replaces a recipient in all aliases of the table.

@@ -25,7 +25,8 @@ const (
 	writesBoth
 
 	// writesBothIfUnambiguous is for a conditional put or delete, such as one in a batch. It counts as writesBoth, unless "delete
-	// --temporary" or "replace" could have had the same effect. The history cannot tell the commands apart then, so writesChanged applies.
+	// --temporary", --member or "replace" could have had the same effect. The history cannot tell the commands apart then, so
+	// writesChanged applies.
 	writesBothIfUnambiguous
 
 	// cancelsWrite is for an undo. It cancels the latest write of a key if it reverts exactly that write.
@@ -111,24 +112,27 @@ func valuesWrittenBy(kind changeKind, key string, before, after keyState, now ti
 		return changed // Deleting a key that is only banned counts as an unban.
 	}
 	isAlias := slices.Contains(modelKeysByType[dict.TypeHash], key)
-	replacesRecipient := isAlias && swapsOneAddress(before[permanentValue], after[permanentValue])
-	if kind == writesBothIfUnambiguous && (keepsPermanent || replacesRecipient) {
+	editsList := isAlias && isEditOfMembers(before[permanentValue], after[permanentValue])
+	if kind == writesBothIfUnambiguous && (keepsPermanent || editsList) {
 		return changed
 	}
 	return []string{permanentValue, manualValue}
 }
 
-// swapsOneAddress reports whether an alias has lost one address and gained at most one, as from "ann, eve" to "bob, eve". The alias
-// must still exist, and have the same note.
-func swapsOneAddress(before, after valueState) bool {
+// isEditOfMembers reports whether an alias has only gained addresses, only lost some, or exchanged one, as from "ann, eve" to "bob, eve".
+// The alias must exist before and after, with the same note.
+func isEditOfMembers(before, after valueState) bool {
 	oldList, oldNote, _ := strings.Cut(before.text, noteSeparator)
 	newList, newNote, _ := strings.Cut(after.text, noteSeparator)
-	if newList == "" || oldNote != newNote {
+	if oldList == "" || newList == "" || oldNote != newNote {
 		return false
 	}
 	lost := countAddressesNotIn(oldList, newList)
 	gained := countAddressesNotIn(newList, oldList)
-	return lost == 1 && gained <= 1
+	if lost > 0 && gained > 0 {
+		return lost == 1 && gained == 1
+	}
+	return lost > 0 || gained > 0
 }
 
 // countAddressesNotIn returns how many addresses of list do not occur in other.

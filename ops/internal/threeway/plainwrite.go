@@ -10,7 +10,9 @@ package threeway
 //	ann                  a ban        a ban, or a put with an expiry
 //	only a ban           no value     an unban
 //	ann, and a ban       ann          an unban, or "delete --temporary"
-//	ann, bob             ann, eve     "postraft replace bob eve"
+//	ann, bob             ann, eve     "replace bob eve"
+//	ann                  ann, eve     "put --member eve"
+//	ann, bob             ann          "delete --member bob"
 //	anything else                     a plain write
 //
 // In doubt, a change is not a plain write. The undo of a restore then brings a value back instead of losing it.
@@ -26,13 +28,13 @@ func (c keyChange) isPlainWrite() bool {
 	if !isCommand || c.after.IsTemporary() || c.deletesBannedKey() {
 		return false
 	}
-	// A record with Together == 0 comes from an unconditional put or delete. "delete --temporary" and "replace" always set the field, which
-	// counts the tables that a command has changed atomically.
+	// A record with Together == 0 comes from an unconditional put or delete. The other commands in the table above always set the field,
+	// which counts the tables that a command has changed atomically.
 	isUnconditional := c.record.Together == 0
 	if isUnconditional {
 		return true
 	}
-	return !c.onlyEndsTemporary() && !c.replacesRecipient()
+	return !c.onlyEndsTemporary() && !c.editsMembers()
 }
 
 // onlyEndsTemporary reports whether the change has removed the temporary value, and has left the permanent value as it was.
@@ -49,20 +51,24 @@ func (c keyChange) deletesBannedKey() bool {
 	return !endsManualValue
 }
 
-// replacesRecipient reports whether an alias has lost one recipient, and has gained at most one. Losing the last recipient is a delete.
-func (c keyChange) replacesRecipient() bool {
+// editsMembers reports whether an alias has only gained recipients, has only lost some, or has exchanged one for another. Gaining the
+// first recipient is a put, and losing the last one is a delete.
+func (c keyChange) editsMembers() bool {
 	before := c.before.Permanent
 	after := c.after.Permanent
 	isAlias := !c.isNetwork && !dict.IsActionOrTransport(string(before.Value))
-	isDeleted := after.Value == nil
-	if !isAlias || isDeleted || before.Note != after.Note {
+	isCreatedOrDeleted := before.Value == nil || after.Value == nil
+	if !isAlias || isCreatedOrDeleted || before.Note != after.Note {
 		return false
 	}
 	oldRecipients := dict.BareRecipients(string(before.Value))
 	newRecipients := dict.BareRecipients(string(after.Value))
 	lost := countOnlyInFirst(oldRecipients, newRecipients)
 	gained := countOnlyInFirst(newRecipients, oldRecipients)
-	return lost == 1 && gained <= 1
+	onlyGains := gained > 0 && lost == 0
+	onlyLoses := lost > 0 && gained == 0
+	exchangesOne := lost == 1 && gained == 1
+	return onlyGains || onlyLoses || exchangesOne
 }
 
 // countOnlyInFirst returns how many distinct addresses are in the first list but not in the second.

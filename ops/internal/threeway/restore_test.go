@@ -169,6 +169,24 @@ var undoCases = map[string]struct {
 		current: keyValues{permanent: "a"},
 		want:    keyValues{permanent: "a", temporary: "x"},
 	},
+	"member added": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  keyValues{permanent: "a"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "a"}, keyValues{permanent: "a,b"}),
+		},
+		current: keyValues{permanent: "a,b"},
+		want:    keyValues{permanent: "a,b", temporary: "x"},
+	},
+	"two members removed": {
+		beforeRestore: keyValues{permanent: "a,b,c", temporary: "x"},
+		afterRestore:  keyValues{permanent: "a,b,c"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "a,b,c"}, keyValues{permanent: "a"}),
+		},
+		current: keyValues{permanent: "a"},
+		want:    keyValues{permanent: "a", temporary: "x"},
+	},
 	"batch with another list": {
 		beforeRestore: keyValues{permanent: "a,b", temporary: "x"},
 		afterRestore:  keyValues{permanent: "a,b"},
