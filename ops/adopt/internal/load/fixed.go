@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"syscall"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -30,6 +31,12 @@ func Fixed(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf
 	hasDatabase := dict.DatabaseSuffix(name.Type) != ""
 	if !hasDatabase {
 		return readText(name.Map, opts)
+	}
+
+	// postmap(1) would report a missing database too, but it sleeps for a second after each fatal error.
+	if dbfile.FindFile(name.String()) == "" {
+		missing := fmt.Errorf("open database %s: %w", dbfile.FileOf(name.String()), syscall.ENOENT)
+		return rescueText(ctx, postfix, name, opts, missing)
 	}
 
 	opts.Aliases = dbfile.IsAliases(ctx, postfix, name)

@@ -3,6 +3,7 @@ package load
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"strings"
@@ -36,7 +37,7 @@ func TestLoad_Genuine(t *testing.T) {
 		{"hash:" + same, "text 3 entries, 36 bytes, 2 warnings"},
 		{"lmdb:" + stale, "database 3 entries, 6 bytes, 0 warnings; {OnlyInText:[d] OnlyInDatabase:[c] OtherValue:[b]}"},
 		{"btree:" + gone, "database 1 entries, 2 bytes, 0 warnings"},
-		{"hash:" + never, "error: open database " + never + ".db: No such file"},
+		{"hash:" + never, "error: open database " + never + ".db: no such file"},
 		{"hash:" + empty, "text 0 entries, 0 bytes, 0 warnings"},
 		{"texthash:" + text, "text 2 entries, 4 bytes, 0 warnings"},
 		{"texthash:/nowhere", "error: open /nowhere: no such file"},
@@ -72,17 +73,34 @@ func entries(s *Source) (words []string) {
 // TestLoad_Listing ensures that the keys of a database stay as they are.
 func TestLoad_Listing(t *testing.T) {
 	path := t.TempDir() + "/v"
+	if err := os.WriteFile(path+".db", nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
 	list := adopttest.Scripted(func(string, []string, string) (string, string, error) {
 		return "\u00c4b\t1\n\"q t\"@x\ty  z\n", "", nil
 	})
 	for utf8, want := range map[bool]string{true: "[\"q t\"@x=y  z \u00c4b=1]", false: "[\"q t\"@x=y  z \u00c4b=1]"} {
-		s, err := Table(t.Context(), list, dict.Name{Type: "hash", Map: path + "-gone"}, utf8)
+		s, err := Table(t.Context(), list, dict.Name{Type: "hash", Map: path}, utf8)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := fmt.Sprint(entries(s)); got != want {
 			t.Errorf("utf8 %v: %s, want %s", utf8, got, want)
 		}
+	}
+}
+
+// TestLoad_MissingDatabase ensures that postmap(1) does not run for a missing database, because its failure takes a second.
+func TestLoad_MissingDatabase(t *testing.T) {
+	postfix := adopttest.Scripted(func(program string, _ []string, _ string) (string, string, error) {
+		if program == "postmap" {
+			t.Error("postmap has run")
+		}
+		return "", "", errors.New("not scripted")
+	})
+	_, err := Table(t.Context(), postfix, dict.Name{Type: "hash", Map: t.TempDir() + "/v"}, true)
+	if !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("got %v, want an error about the missing file", err)
 	}
 }
 
