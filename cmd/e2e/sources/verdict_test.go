@@ -39,19 +39,15 @@ func withoutVariables(screen string) string {
 	return screen
 }
 
-// hasSkippedCheck reports whether a screen says that the entries and settings were not checked. Its lines may be wrapped.
-func hasSkippedCheck(screen string) bool {
-	text := strings.Join(strings.Fields(screen), " ")
-	return strings.Contains(text, "entries and settings were not checked") || strings.Contains(text, "to check the entries and settings too")
-}
-
 // wantScreen waits until the status on a terminal equals a golden file. The verdict must also fit the first screen, and agree with --check.
 func wantScreen(t *testing.T, agent *kit.Agent, name, mustHave string) {
 	t.Helper()
 	command := clitest.NewCLI(t, agent.Path("run"))
 	golden := filepath.Join("testdata", "verdict", name+".txt")
+	// By default, the status gives up its check of the entries after three seconds, which a busy machine may need.
+	status := []string{"status", "--timeout", testkit.LongPatience.String()}
 	testkit.Eventually(t, "the screen "+name, func() error {
-		got := withoutVariables(command.RunOnTerminal("", "status").Out)
+		got := withoutVariables(command.RunOnTerminal("", status...).Out)
 		if os.Getenv("UPDATE_GOLDEN") != "" && regexp.MustCompile(mustHave).MatchString(got) {
 			clitest.WriteFile(t, golden, []byte(got))
 		}
@@ -61,18 +57,8 @@ func wantScreen(t *testing.T, agent *kit.Agent, name, mustHave string) {
 		return nil
 	})
 
-	// On a busy machine, the status may give up its check of the entries, and say so. That is another screen than the one to measure.
-	recorded, err := os.ReadFile(golden)
-	kit.Must(t, err)
 	const columns, rows = 80, 24
-	var screen string
-	testkit.Eventually(t, "the screen "+name+" in a window", func() error {
-		screen = command.RunOnWindow(columns, "", "status").Out
-		if hasSkippedCheck(screen) && !hasSkippedCheck(string(recorded)) {
-			return fmt.Errorf("the check has not finished:\n%s", screen)
-		}
-		return nil
-	})
+	screen := command.RunOnWindow(columns, "", status...).Out
 	isTooWide := func(line string) bool { return utf8.RuneCountInString(line) > columns }
 	if lines := strings.Split(screen, "\n"); len(lines) > rows || slices.ContainsFunc(lines, isTooWide) {
 		t.Errorf("%s does not fit the first screen:\n%s", name, screen)

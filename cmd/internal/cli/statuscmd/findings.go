@@ -40,7 +40,11 @@ func (c *statusCommand) quickCheck(ctx context.Context, status api.Status) findi
 	if entries > maxCheckedEntries {
 		return findings{isSkipped: true}
 	}
-	agent := c.Client().WithTimeout(min(c.Timeout, quickCheckTimeout))
+	timeout := quickCheckTimeout
+	if c.TimeoutGiven {
+		timeout = c.Timeout
+	}
+	agent := c.Client().WithTimeout(timeout)
 	agent.Local = true
 	agent.Warn = func(string) {} // The status says the same.
 	review, err := agent.Check(ctx, nil)

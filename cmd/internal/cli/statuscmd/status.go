@@ -36,8 +36,8 @@ func New(a *app.App) *cobra.Command {
 		Use:   "status",
 		Short: "Show the status of this node",
 		Long: `Shows the status of the node on this host. On a terminal, it starts with OK or with a list of problems, each with
-its effect on mail and its remedy. The list includes what "postraft check" finds within three seconds. A line for each
-Postfix instance then says whether it is connected to the agent.
+its effect on mail and its remedy. The list includes what "postraft check" finds within three seconds, or within
+--timeout. A line for each Postfix instance then says whether it is connected to the agent.
 
 --verbose adds the details, such as the node's ID and the fingerprint of the API's certificate.
 Output to a pipe always includes them. In the list of tables, EARLIEST is the earliest version that
