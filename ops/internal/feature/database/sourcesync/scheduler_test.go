@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"postraft/dict/testkit"
+	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/tables"
 )
 
@@ -314,7 +315,7 @@ func TestScheduler_ServerStopsAfterRefusal(t *testing.T) {
 		relay := s.agent(s.Nodes[1])
 		wantLastTried := func(ago time.Duration) {
 			s.Helper()
-			lastTried := relay.coordinator.LastRefusal("aliases")
+			lastTried := sourcesync.LastRefusal(relay.coordinator, "aliases")
 			if age := time.Since(lastTried); age < ago || age > ago+5*time.Second {
 				s.Errorf("the login was last tried %v ago, want %v", age, ago)
 			}
