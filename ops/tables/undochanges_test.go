@@ -86,14 +86,14 @@ func (s *modelSite) apply(name string) {
 func (s *modelSite) restoreTable(name string) {
 	beforeRestore := max(s.restoreIndex, 1) - 1
 	index := pick(s, s.backupIndex, beforeRestore, s.restoreIndex)
-	s.run(writesChanged, fmt.Sprintf("table restore %s --at-version %d", name, index), &tables.RestoreTable{Table: name, Index: index})
+	s.run(cancelsWrite, fmt.Sprintf("table restore %s --at-version %d", name, index), &tables.RestoreTable{Table: name, Index: index})
 }
 
 // restoreSnapshot loads the backup a second time, into all tables or into one. It does nothing before the restore under test.
 func (s *modelSite) restoreSnapshot(name string) {
 	if s.model != nil {
 		op := &tables.LoadSnapshot{Snapshot: bytes.NewReader(s.backup), Tables: pick(s, nil, []string{name})}
-		s.run(writesChanged, fmt.Sprint("snapshot restore ", op.Tables), op)
+		s.run(cancelsWrite, fmt.Sprint("snapshot restore ", op.Tables), op)
 	}
 }
 

@@ -29,7 +29,7 @@ const (
 	// writesChanged applies.
 	writesBothIfUnambiguous
 
-	// cancelsWrite is for an undo. It cancels the latest write of a key if it reverts exactly that write.
+	// cancelsWrite is for an undo or a restore. If it returns a key to its state before a write, it cancels that write and the later ones.
 	cancelsWrite
 )
 
@@ -66,8 +66,8 @@ func (m *modelTable) recordCommand(kind changeKind, before, after tableState, no
 			continue
 		}
 		writes := m.writes[key]
-		if kind == cancelsWrite && revertsLatestWrite(writes, after[key], now) {
-			m.writes[key] = writes[:len(writes)-1]
+		if remaining, hasReverted := writesBefore(after[key], writes, now); kind == cancelsWrite && hasReverted {
+			m.writes[key] = remaining
 			continue
 		}
 		written := valuesWrittenBy(kind, key, before[key], after[key], now)
@@ -94,9 +94,16 @@ func sameKeyState(a, b keyState, now time.Time) bool {
 	return len(differingValues(a, b, now)) == 0
 }
 
-// revertsLatestWrite reports whether result equals the key before the latest of its writes.
-func revertsLatestWrite(writes []modelWrite, result keyState, now time.Time) bool {
-	return len(writes) > 0 && sameKeyState(writes[len(writes)-1].previous, result, now)
+// writesBefore returns the writes up to the last moment at which a key had a certain state. found is false if no write has left that state.
+func writesBefore(state keyState, writes []modelWrite, now time.Time) (earlier []modelWrite, found bool) {
+	for len(writes) > 0 {
+		latest := writes[len(writes)-1]
+		writes = writes[:len(writes)-1]
+		if sameKeyState(latest.previous, state, now) {
+			return writes, true
+		}
+	}
+	return nil, false
 }
 
 // valuesWrittenBy returns the names of the values that a command has written, given a key before and after the command.

@@ -285,8 +285,40 @@ var undoCases = map[string]struct {
 			putOrDelete(keyValues{permanent: "c"}, keyValues{permanent: "d"}),
 			undone(keyValues{permanent: "d"}, keyValues{permanent: "b"}),
 		},
-		current:  keyValues{permanent: "b"},
-		want:     keyValues{permanent: "b"},
+		current: keyValues{permanent: "b"},
+		want:    keyValues{permanent: "a"},
+	},
+	"import and table restore": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  absent,
+		history: []fsm.Record{
+			imported(absent, keyValues{permanent: "c"}),
+			newRecord(fsm.WayRestore, keyValues{permanent: "c"}, absent),
+		},
+		current: absent,
+		want:    keyValues{permanent: "a"},
+	},
+	"another snapshot and the first again": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  absent,
+		history: []fsm.Record{
+			newRecord(fsm.WaySnapshot, absent, keyValues{permanent: "c"}),
+			newRecord(fsm.WaySnapshot, keyValues{permanent: "c"}, absent),
+		},
+		current: absent,
+		want:    keyValues{permanent: "a"},
+	},
+	"table restore to after a delete": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  absent,
+		history: []fsm.Record{
+			putOrDelete(absent, keyValues{permanent: "c"}),
+			putOrDelete(keyValues{permanent: "c"}, absent),
+			imported(absent, keyValues{permanent: "d"}),
+			newRecord(fsm.WayRestore, keyValues{permanent: "d"}, absent),
+		},
+		current:  absent,
+		want:     absent,
 		wantKept: true,
 	},
 	"eviction": {

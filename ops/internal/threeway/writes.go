@@ -8,12 +8,14 @@ package threeway
 //	change                                       writes
 //	a put without an expiry, or a delete         both values
 //	an expiry or an eviction                     nothing
-//	an undo of the key's latest write            nothing, and the latest write no longer counts
+//	an undo or a restore that reverts writes     nothing, and those writes no longer count
 //	anything else, such as a ban or an import    the values that it has altered
 //
-// For example, after "put bob, put eve, undo", only "put bob" counts.
+// For example, after "put bob, put eve, undo", only "put bob" counts. After "table drop, table restore", nothing counts.
 
 import (
+	"slices"
+
 	"postraft/dict"
 	"postraft/fsm"
 )
@@ -34,24 +36,37 @@ func valuesWrittenSince(afterRestore dict.Item, changes []keyChange) valueSet {
 	return written
 }
 
-// effectiveWrites returns the changes without expiries, evictions, and pairs of a write and its undo.
+// effectiveWrites returns the changes without expiries, evictions, reverted writes, and the changes that have reverted them.
 func effectiveWrites(afterRestore dict.Item, changes []keyChange) []keyChange {
 	var writes []keyChange
 	for _, change := range changes {
 		if change.isExpiryOrEviction() {
 			continue
 		}
-		if len(writes) == 0 && change.isUndoTo(afterRestore) {
-			continue // The undo cancels a write that the history no longer has.
+		if len(writes) == 0 && change.revertsTo(afterRestore) {
+			continue // The history no longer has the reverted write.
 		}
-		latest := len(writes) - 1
-		if latest >= 0 && change.isUndoTo(writes[latest].before) {
-			writes = writes[:latest]
+		if first, found := firstRevertedWrite(writes, change); found {
+			writes = writes[:first]
 			continue
 		}
 		writes = append(writes, change)
 	}
 	return writes
+}
+
+// firstRevertedWrite returns the position from which on a change has reverted all writes. If the key has had the same state several
+// times, the change reverts as few writes as possible.
+func firstRevertedWrite(writes []keyChange, change keyChange) (position int, found bool) {
+	if !change.isUndoOrRestore() {
+		return 0, false
+	}
+	for i, write := range slices.Backward(writes) {
+		if change.revertsTo(write.before) {
+			return i, true
+		}
+	}
+	return 0, false
 }
 
 // writtenValues returns the values that one change has written.
@@ -71,7 +86,12 @@ func (c keyChange) isExpiryOrEviction() bool {
 	return c.record.Way == fsm.WayExpiry || c.record.Way == fsm.WayLimit
 }
 
-// isUndoTo reports whether the change is an undo whose result equals an earlier state of the key.
-func (c keyChange) isUndoTo(earlier dict.Item) bool {
-	return c.record.Way == fsm.WayUndo && differingValues(earlier, c.after, c.record.Time).isEmpty()
+func (c keyChange) isUndoOrRestore() bool {
+	way := c.record.Way
+	return way == fsm.WayUndo || way == fsm.WayRestore || way == fsm.WaySnapshot
+}
+
+// revertsTo reports whether the change is an undo or a restore whose result equals an earlier state of the key.
+func (c keyChange) revertsTo(earlier dict.Item) bool {
+	return c.isUndoOrRestore() && differingValues(earlier, c.after, c.record.Time).isEmpty()
 }
