@@ -270,7 +270,7 @@ func (op *UndoChange) checkMissingParts(p *Plan, parts []tablePart) error {
 	completeAfter := max(p.node.FSM().History().CompleteSince(), op.Index)
 	err := incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), completeAfter)
 	switch {
-	case !parts[0].isMergeable() || !p.lacksOnlyRenamedParts(parts):
+	case !parts[0].isMergeable() || p.causeOfMissingParts(parts) == lostToEviction:
 		return err
 	case !op.KeepModified:
 		return withHint(err, keepModifiedHint)

@@ -150,15 +150,15 @@ func (p *Plan) readLaterChanges(part tablePart, reader *threeway.Reader) (*three
 	if first < 0 {
 		first = len(records)
 	}
-	records = records[first:]
-	if part.yieldsToLaterChanges {
-		records = slices.DeleteFunc(slices.Clone(records), isAutomaticImport) // The versions of the part already have these imports.
-	}
-	return reader.LaterChanges(threeway.History{
-		Records: records,
+	later := threeway.History{
+		Records: records[first:],
 		Current: part.current,
 		TableAt: func(index uint64) (*fsm.Table, bool) { return history.At(p.state, part.name, index) },
-	})
+	}
+	if part.yieldsToLaterChanges {
+		later.IsIgnored = isAutomaticImport // The versions of the part already have these imports.
+	}
+	return reader.LaterChanges(later)
 }
 
 // chooseVersions returns the part with the versions that its undo compares. The error is ErrChanged if the table has since been dropped, or

@@ -1,13 +1,7 @@
 package tables
 
-// The undo of a restore must not silently skip a table. For example, a restore has changed aliases and virtual, but the history now shows
-// only the change of virtual. A "part" is what the restore did to one table, so the part for aliases is missing. There are two causes:
-//
-//	cause        example                                                the undo
-//	name reuse   virtual was dropped, and aliases renamed to virtual    reports the renamed table, and reverts the others
-//	eviction     the history has discarded records to save memory       is refused, because the skipped table is unknown
-//
-// The history does not store the cause. This file assumes an eviction unless it can rule one out and finds a reused name.
+// The undo of a restore must not silently skip a table. Suppose that a restore has changed aliases and virtual, but the history now has its
+// record only for virtual. This file works out why the record for aliases is missing, because the history does not store the cause.
 
 import (
 	"slices"
@@ -15,48 +9,63 @@ import (
 	"postraft/fsm"
 )
 
-// lacksParts reports whether the history shows fewer tables than the log entry has changed. There must be at least one part.
+// A lossCause is why the history lacks the record of a restore for some table.
+type lossCause int
+
+const (
+	// lostToEviction means that the history may have discarded the record to save memory. Even the name of the table is then unknown, so the
+	// undo is refused.
+	lostToEviction lossCause = iota
+
+	// lostToRename means that virtual was dropped, and aliases then renamed to virtual. The history keeps one list of records for each name,
+	// and has kept that of the dropped table. The undo reports the renamed table, and reverts the others.
+	lostToRename
+)
+
+// lacksParts reports whether the history has records for fewer tables than the restore has changed. parts has one element for each table
+// with a record, and must not be empty.
 func lacksParts(parts []tablePart) bool {
-	changedTableCount := int(parts[0].records[0].Together) // Every record of the log entry has this count.
+	changedTableCount := int(parts[0].records[0].Together) // Every record of the restore has this count.
 	return len(parts) < changedTableCount
 }
 
-// lacksOnlyRenamedParts reports whether name reuse explains the missing parts, and an eviction is ruled out.
-func (p *Plan) lacksOnlyRenamedParts(parts []tablePart) bool {
+// causeOfMissingParts returns lostToRename only if an eviction is ruled out, and a rename explains the loss.
+func (p *Plan) causeOfMissingParts(parts []tablePart) lossCause {
 	restoreIndex := parts[0].index()
-	if p.mayHaveEvictedWholeTable(restoreIndex) {
-		return false
+	if p.newestIndexOfForgottenTables() >= restoreIndex {
+		return lostToEviction
 	}
 	for _, name := range p.node.FSM().History().Names() {
-		_, hasPart := partOf(parts, name)
-		if !hasPart && p.mayHaveEvictedRecord(name, restoreIndex) {
-			return false
+		_, hasRecord := partOf(parts, name)
+		if !hasRecord && p.hasEvictedSince(name, restoreIndex) {
+			return lostToEviction
 		}
 	}
-	return p.wasAnyNameReused(restoreIndex)
-}
-
-// mayHaveEvictedWholeTable reports whether the history may have evicted all records of some table, including a record of the restore.
-// The history then no longer lists the name of the table.
-func (p *Plan) mayHaveEvictedWholeTable(restoreIndex uint64) bool {
-	// The history keeps one log index for all tables that it has evicted entirely: that of the newest record lost. Records returns this
-	// index for any unknown name, and no table has the empty name.
-	const unlistedName = ""
-	_, completeAfter := p.node.FSM().History().Records(p.state, unlistedName)
-	return completeAfter >= restoreIndex
-}
-
-// mayHaveEvictedRecord reports whether the history of one name may have lost its record of the restore to an eviction.
-func (p *Plan) mayHaveEvictedRecord(name string, restoreIndex uint64) bool {
-	records, completeAfter := p.node.FSM().History().Records(p.state, name)
-	if completeAfter < restoreIndex {
-		return false // The records have no gap from the restore on.
+	if !p.wasAnyNameReused(restoreIndex) {
+		return lostToEviction
 	}
-	// A rename moves the earlier records to the new name. The old name is left with a gap, although nothing was evicted.
-	gapEndsWithRename := slices.ContainsFunc(records, func(record fsm.Record) bool {
-		return record.Index == completeAfter && record.Way == fsm.WayRename
+	return lostToRename
+}
+
+// newestIndexOfForgottenTables returns the log index of the newest lost record among the tables that the history has forgotten entirely.
+func (p *Plan) newestIndexOfForgottenTables() uint64 {
+	// The history no longer knows their names, so it returns this index for every unknown name.
+	const unknownName = ""
+	_, newestLostIndex := p.node.FSM().History().Records(p.state, unknownName)
+	return newestLostIndex
+}
+
+// hasEvictedSince reports whether the history has evicted a record of a table from restoreIndex on.
+func (p *Plan) hasEvictedSince(name string, restoreIndex uint64) bool {
+	records, newestLostIndex := p.node.FSM().History().Records(p.state, name)
+	if newestLostIndex < restoreIndex {
+		return false
+	}
+	// A rename moves the records to the new name. They then count as lost under the old name, although nothing was evicted.
+	wereMovedByRename := slices.ContainsFunc(records, func(record fsm.Record) bool {
+		return record.Index == newestLostIndex && record.Way == fsm.WayRename
 	})
-	return !gapEndsWithRename
+	return !wereMovedByRename
 }
 
 // wasAnyNameReused reports whether a table was renamed to a name that the restore or a later change had freed.

@@ -26,6 +26,9 @@ type History struct {
 
 	// TableAt returns the table as it was after a log entry. isKnown is false if a gap in the history hides it.
 	TableAt func(index uint64) (table *fsm.Table, isKnown bool)
+
+	// IsIgnored selects records that write nothing, although a later restore may return to the state before them. It may be nil.
+	IsIgnored func(fsm.Record) bool
 }
 
 // LaterChanges are the changes of one table since a restore.
@@ -33,6 +36,8 @@ type LaterChanges struct {
 	records      []versionedRecord // oldest first
 	keyRecords   map[string][]int  // the positions in records of the key records, by key
 	tableRecords []int             // the positions in records of the table records
+
+	isIgnored func(fsm.Record) bool // see History.IsIgnored
 }
 
 // A versionedRecord is a record with the versions of the table that are needed to read it.
@@ -58,7 +63,7 @@ func (r *Reader) LaterChanges(history History) (*LaterChanges, error) {
 	if err != nil {
 		return nil, err
 	}
-	changes := &LaterChanges{records: records, keyRecords: map[string][]int{}}
+	changes := &LaterChanges{records: records, keyRecords: map[string][]int{}, isIgnored: history.IsIgnored}
 	for position, versioned := range records {
 		if versioned.record.Whole {
 			changes.tableRecords = append(changes.tableRecords, position)
@@ -106,7 +111,12 @@ func (r *Reader) attachVersions(history History) ([]versionedRecord, error) {
 
 // Undo returns what the undo of the restore does to a key. In items, Wanted is the key before the restore, and Base the key after it.
 func (c *LaterChanges) Undo(key []byte, items Items, now time.Time) Outcome {
-	return undoRestore(items, c.changesOfKey(key), now)
+	versions := keyVersions{
+		beforeRestore: items.Wanted.At(now),
+		afterRestore:  items.Base.At(now),
+		current:       items.Current.At(now),
+	}
+	return undoRestore(versions, c.changesOfKey(key), now)
 }
 
 // changesOfKey returns the changes of a key, oldest first.
@@ -120,6 +130,7 @@ func (c *LaterChanges) changesOfKey(key []byte) []keyChange {
 		if change.record.Whole && change.alteredValues().isEmpty() {
 			continue // The table record concerns only other keys.
 		}
+		change.isIgnored = c.isIgnored != nil && c.isIgnored(*change.record)
 		changes = append(changes, change)
 	}
 	return changes

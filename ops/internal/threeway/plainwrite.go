@@ -1,40 +1,56 @@
 package threeway
 
-// The undo of a restore must not revert a later write. For example, if an operator has deleted a key since the restore, both its permanent
-// and its temporary value must stay deleted. A fail2ban unban, in contrast, says nothing about the permanent value.
+// This file guesses which command has changed a key, because the history stores only the effect. The undo of a restore needs to know that.
+// For example, a deleted alias must not get its old holiday forward back, whereas an alias that has merely gained a member should.
 //
-// A "plain write" sets both values: it is a delete, or a put without an expiry. The history does not store which command was run, so this
-// file infers the command from its effect:
-//
-//	before               after        taken for
-//	ann                  a ban        a ban, or a put with an expiry
-//	only a ban           no value     an unban
-//	ann, and a ban       ann          an unban, or "delete --temporary"
-//	ann, bob             ann, eve     "replace bob eve"
-//	ann                  ann, eve     "put --member eve"
-//	ann, bob             ann          "delete --member bob"
-//	anything else                     a plain write
-//
-// In doubt, a change is not a plain write. The undo of a restore then brings a value back instead of losing it.
+// In doubt, a change is not taken for a plain write. The undo then brings an old value back instead of losing it.
 
 import (
 	"postraft/dict"
 	"postraft/fsm"
 )
 
-// isPlainWrite reports whether the change is a put without an expiry, or a delete.
-func (c keyChange) isPlainWrite() bool {
-	isCommand := c.record.Way == fsm.WayCommand || c.record.Way == fsm.WayProxywrite
-	if !isCommand || c.after.IsTemporary() || c.deletesBannedKey() {
-		return false
+// A commandKind is the kind of command that has probably made a change.
+type commandKind int
+
+const (
+	plainWrite     commandKind = iota // a delete, or a put without an expiry
+	bulkChange                        // an import, a restore or an undo
+	temporaryWrite                    // a put with an expiry, or a ban by fail2ban
+	temporaryEnd                      // "delete --temporary", or an unban
+	memberEdit                        // "replace", or a put or a delete with --member
+)
+
+// guessCommand returns the kind of command that has made the change.
+func (c keyChange) guessCommand() commandKind {
+	switch {
+	case !c.isFromEntryCommand():
+		return bulkChange
+	case c.after.IsTemporary():
+		return temporaryWrite
+	case c.deletesBannedKey():
+		return temporaryEnd
+	case c.isUnconditional():
+		return plainWrite
+	case c.onlyEndsTemporary():
+		return temporaryEnd
+	case c.editsMembers():
+		return memberEdit
+	default:
+		return plainWrite
 	}
-	// A record with Together == 0 comes from an unconditional put or delete. The other commands in the table above always set the field,
-	// which counts the tables that a command has changed atomically.
-	isUnconditional := c.record.Together == 0
-	if isUnconditional {
-		return true
-	}
-	return !c.onlyEndsTemporary() && !c.editsMembers()
+}
+
+// isFromEntryCommand reports whether the change comes from a command for single entries, or from postmap(1).
+func (c keyChange) isFromEntryCommand() bool {
+	return c.record.Way == fsm.WayCommand || c.record.Way == fsm.WayProxywrite
+}
+
+// isUnconditional reports whether the command has written the key without reading it first, which only a put or a delete does. A command
+// that reads first is committed as a transaction, and only a transaction stores its number of tables in the record.
+func (c keyChange) isUnconditional() bool {
+	tablesInTransaction := c.record.Together
+	return tablesInTransaction == 0
 }
 
 // onlyEndsTemporary reports whether the change has removed the temporary value, and has left the permanent value as it was.
@@ -42,13 +58,13 @@ func (c keyChange) onlyEndsTemporary() bool {
 	return c.before.IsTemporary() && !c.after.IsTemporary() && samePermanent(c.before, c.after)
 }
 
-// deletesBannedKey reports whether the change has deleted a key that had nothing but the bans of fail2ban jails.
+// deletesBannedKey reports whether the change has deleted a key that had nothing but bans. An unban leaves the same record.
 func (c keyChange) deletesBannedKey() bool {
 	if !c.onlyEndsTemporary() || c.after.Permanent.Value != nil {
 		return false
 	}
-	endsManualValue := c.alteredValues().temporary.HasManual()
-	return !endsManualValue
+	endsPutWithExpiry := c.alteredValues().temporary.HasManual()
+	return !endsPutWithExpiry
 }
 
 // editsMembers reports whether an alias has only gained recipients, has only lost some, or has exchanged one for another. Gaining the

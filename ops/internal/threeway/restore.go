@@ -10,6 +10,7 @@ package threeway
 //	ann                  bob                 put eve              eve
 //	ann                  no value            put eve, delete      no value
 //	ann                  bob                 a ban                ann, hidden by the ban
+//	ann                  bob                 max-entries evicts   ann
 //
 // In the third row, the key looks untouched since the restore. Only the history shows the writes, so the caller supplies it.
 //
@@ -31,32 +32,47 @@ type Outcome struct {
 	// HasLaterPermanent is true if a later change has written the permanent value. Item then has the current permanent value.
 	HasLaterPermanent bool
 
-	// IsKept is true if the undo does not revert a value that the restore has changed, because a later change has written the value.
+	// IsKept is true if the restore and a later change have both changed the same value. The later change wins, so the undo reports the key.
 	IsKept bool
 }
 
+// keyVersions are the three states of a key that the undo compares. They have no expired temporary value.
+type keyVersions struct {
+	beforeRestore dict.Item
+	afterRestore  dict.Item
+	current       dict.Item
+}
+
 // undoRestore returns what the undo does to one key. The changes of the key since the restore are oldest first.
-func undoRestore(items Items, laterChanges []keyChange, now time.Time) Outcome {
-	beforeRestore := items.Wanted.At(now)
-	afterRestore := items.Base.At(now)
-	current := items.Current.At(now)
-	if len(laterChanges) == 0 && current.Equal(afterRestore) {
-		return Outcome{Item: beforeRestore} // Most keys take this shortcut, which avoids parsing their bans.
+func undoRestore(key keyVersions, laterChanges []keyChange, now time.Time) Outcome {
+	if len(laterChanges) == 0 && key.current.Equal(key.afterRestore) {
+		return Outcome{Item: key.beforeRestore} // Most keys take this shortcut, which avoids parsing their bans.
 	}
+	writtenLater := valuesWrittenSince(key.afterRestore, laterChanges).union(key.visibleWrites(laterChanges, now))
+	changedByRestore := differingValues(key.beforeRestore, key.afterRestore, now)
 
-	changedByRestore := differingValues(beforeRestore, afterRestore, now)
-	visiblyChanged := differingValues(afterRestore, current, now)
-	isGoneByEviction := current.Permanent.Value == nil && wasEvicted(afterRestore, laterChanges)
-	if changedByRestore.permanent && isGoneByEviction {
-		visiblyChanged.permanent = false // An eviction is not a write, so the previous value may return.
+	item := key.temporaryAfterUndo(writtenLater.temporary, now)
+	item.Permanent = key.beforeRestore.Permanent
+	if writtenLater.permanent {
+		item.Permanent = key.current.Permanent
 	}
-	writtenLater := valuesWrittenSince(afterRestore, laterChanges).union(visiblyChanged)
-
 	return Outcome{
-		Item:              revertExcept(writtenLater, beforeRestore, current, now),
+		Item:              withTemporaryFirst(item),
 		HasLaterPermanent: writtenLater.permanent,
 		IsKept:            writtenLater.overwritesAnyOf(changedByRestore),
 	}
+}
+
+// visibleWrites returns the values that no longer equal the result of the restore. It leaves out a permanent value that the restore has
+// changed and that was then evicted, so that the previous value can return.
+func (key keyVersions) visibleWrites(laterChanges []keyChange, now time.Time) valueSet {
+	differing := differingValues(key.afterRestore, key.current, now)
+	isChangedByRestore := !samePermanent(key.beforeRestore, key.afterRestore)
+	isAbsent := key.current.Permanent.Value == nil
+	if isChangedByRestore && isAbsent && wasEvicted(key.afterRestore, laterChanges) {
+		differing.permanent = false
+	}
+	return differing
 }
 
 // wasEvicted reports whether the table's expire-after or max-entries setting has removed the permanent value that the restore wrote.
@@ -67,20 +83,14 @@ func wasEvicted(afterRestore dict.Item, laterChanges []keyChange) bool {
 	})
 }
 
-// revertExcept returns an item that has the current state of the values in keep, and the state before the restore of all other values.
-func revertExcept(keep valueSet, beforeRestore, current dict.Item, now time.Time) dict.Item {
-	var item dict.Item
-	if keep.temporary.HasManual() {
-		item = current // A manual write replaces the whole temporary value, including the bans of all jails.
-	} else {
-		item = hold.CopyHolds(beforeRestore, current, keep.temporary, now)
+// temporaryAfterUndo returns an item with the temporary value that the key gets. writers are those who have written a temporary value
+// since the restore: fail2ban jails, or the "manual" writer of a put or a delete. The caller sets the permanent value.
+func (key keyVersions) temporaryAfterUndo(writers hold.Holders, now time.Time) dict.Item {
+	if writers.HasManual() {
+		return key.current // A manual write replaces the whole temporary value, including the bans of all jails.
 	}
-	if keep.permanent {
-		item.Permanent = current.Permanent
-	} else {
-		item.Permanent = beforeRestore.Permanent
-	}
-	return withTemporaryFirst(item)
+	// The jails among the writers keep their current bans, and everything else returns to its state before the restore.
+	return hold.CopyHolds(key.beforeRestore, key.current, writers, now)
 }
 
 // withTemporaryFirst returns an item whose temporary rule matches before its permanent rule. Only the rules of a cidr table have ranks,

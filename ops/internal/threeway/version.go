@@ -1,14 +1,15 @@
 package threeway
 
-// This file lets the undo of a restore read every type of table in the same way: by key.
+// This file lets the undo of a restore read every type of table in the same way: by key. Each key has a dict.Item, which consists of a
+// permanent value and an optional temporary one, such as a ban. The permanent value depends on the type of the table:
 //
 //	type           key                               permanent value
 //	hash           the key of an entry               the value of the entry
 //	cidr           a network, such as 10.0.0.0/8     the result of its rule, such as REJECT
 //	regexp, pcre   only RulesKey                     a digest of all rules, because they depend on each other
 //
-// A cidr table has two kinds of rule: an "imported rule" is a line of its text, and a "put rule" is stored under its network, as a hash
-// table would store it. If a network has both, the put rule wins.
+// A cidr table stores its rules in two places. An imported rule is a line in the text of the table. A put rule comes from "postraft put",
+// and is stored beside the text, with its network as the key. If a network has both, the put rule wins.
 
 import (
 	"iter"
@@ -31,7 +32,12 @@ type Version struct {
 }
 
 func (v Version) isCIDR() bool {
-	return v.importedRules != nil
+	return v.table != nil && v.table.Type == dict.TypeCIDR
+}
+
+// hasPutRule reports whether the permanent value of a network comes from a put. Only put rules have a rank, which gives their order.
+func hasPutRule(network dict.Item) bool {
+	return network.Permanent.Rank > 0
 }
 
 // Item returns the values of a key, or the zero item if the key is absent.
@@ -55,8 +61,7 @@ func (v Version) Item(key []byte) dict.Item {
 // withImportedRule returns the item of a network with the imported rule as its permanent value. It returns the item unchanged if the
 // network has a permanent put rule, or if the table is not a cidr table.
 func (v Version) withImportedRule(network []byte, item dict.Item) dict.Item {
-	hasPutRule := item.Permanent.Rank > 0 // A put gives its rule a rank, which orders it among the other put rules.
-	if !v.isCIDR() || hasPutRule {
+	if !v.isCIDR() || hasPutRule(item) {
 		return item
 	}
 	result, _ := v.importedRules.Get(network)
@@ -83,7 +88,7 @@ func (v Version) Keys() iter.Seq[[]byte] {
 // only until the next iteration.
 func ChangedNetworks(a, b Version) iter.Seq[[]byte] {
 	changedImportedRules := fsm.Diff(a.importedRules, b.importedRules)
-	changedPutRulesAndNotes := fsm.DiffMetadata(a.table, b.table)
+	changedPutRulesAndNotes := fsm.DiffMetadata(a.table, b.table) // The metadata is all that a table stores beside its text.
 	return keysOf(changedImportedRules, changedPutRulesAndNotes)
 }
 

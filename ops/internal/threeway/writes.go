@@ -25,6 +25,7 @@ type keyChange struct {
 	record        *fsm.Record // Its Way tells the origin of the change, such as a command or an import.
 	before, after dict.Item
 	isNetwork     bool // The key belongs to a cidr table.
+	isIgnored     bool // The change writes nothing; see History.IsIgnored.
 }
 
 // valuesWrittenSince returns the values that the changes after a restore have written. The changes are oldest first.
@@ -71,7 +72,10 @@ func firstRevertedWrite(writes []keyChange, change keyChange) (position int, fou
 
 // writtenValues returns the values that one change has written.
 func (c keyChange) writtenValues() valueSet {
-	if c.isPlainWrite() {
+	if c.isIgnored {
+		return valueSet{}
+	}
+	if c.guessCommand() == plainWrite {
 		return allValues()
 	}
 	return c.alteredValues()

@@ -1,13 +1,7 @@
 package adoptedfile
 
 // This file words the warning of "postraft status" about an adopted file: one that a raft table has replaced, such as /etc/postfix/virtual.
-// The warning depends on what has happened to the file since:
-//
-//	unreadable       it has a new size or time, but the agent may not read it
-//	emptied          it has lost all its entries
-//	replaced         it was deleted and created again, or lacks so many entries that it seems to be another file
-//	edited           it has any other change
-//	old difference   it already disagreed with its database at the migration, for example after a forgotten postmap
+// It first works out what has happened to the file, and then describes that event.
 
 import (
 	"fmt"
@@ -25,20 +19,66 @@ type Report struct {
 	Impact  api.Impact
 }
 
+// A fileEvent is what has happened to an adopted file. An "old difference" means that the text already disagreed with its database at the
+// migration, for example after a forgotten postmap.
+type fileEvent int
+
+const (
+	rewrittenUnreadable     fileEvent = iota // it has a new size or time, and the agent has no permission to read it
+	emptied                                  // it has lost all its entries
+	replaced                                 // it was deleted and created again, or lacks so many entries that it seems to be another file
+	edited                                   // it has any other change
+	editedWithOldDifference                  // it has such a change, and an old difference too
+	onlyOldDifference                        // it has not been written since the migration
+)
+
+// event returns what has happened to a file that differs from its table.
+func (f *TrackedFile) event() fileEvent {
+	if f.edit.File == nil {
+		return rewrittenUnreadable
+	}
+	// A merge does not delete the keys of a file that has lost most of them. It lists them in Spared.
+	hasLostMostKeys := len(f.merge.Spared) > 0
+	wasWritten := f.editStamp != f.Stamp // The file has a new size or modification time.
+	switch {
+	case hasLostMostKeys && f.edit.LeavesNoEntries(f.Type):
+		return emptied
+	case f.WasRemoved, wasWritten && hasLostMostKeys:
+		return replaced
+	case !f.HasOldDifference():
+		return edited
+	case wasWritten:
+		return editedWithOldDifference
+	default:
+		return onlyOldDifference
+	}
+}
+
 // Report returns the warning about an edited file. repair is the command to advise, such as "postraft adopt --apply --repair".
 func (f *TrackedFile) Report(repair string) Report {
-	isReadable := f.edit.File != nil
-	if !isReadable {
+	switch f.event() {
+	case rewrittenUnreadable:
 		return f.reportUnreadable(repair)
-	}
-	if f.lacksKeptEntries() && f.edit.LeavesNoEntries(f.Type) {
+	case emptied:
 		return f.reportEmptied(repair)
+	case replaced:
+		return f.reportDifference("it was replaced after the migration", repair)
+	case editedWithOldDifference:
+		return f.reportDifference("it was edited after the migration, and already differed from its database before", repair)
+	case onlyOldDifference:
+		return f.reportDifference("it already differed from its database at the migration", repair)
+	default:
+		return f.reportDifference("it was edited after the migration", repair)
 	}
+}
+
+// reportDifference describes a file with entries that a merge can carry over. cause says why they differ from the table.
+func (f *TrackedFile) reportDifference(cause, repair string) Report {
 	rebuildCommand := "postmap"
 	if f.Type == dict.TypeAliases {
 		rebuildCommand = "newaliases"
 	}
-	details := fmt.Sprintf("%s, and %s does not update the table (%s)", f.describeEvent(), rebuildCommand, f.merge.Counts())
+	details := fmt.Sprintf("%s, and %s does not update the table (%s)", cause, rebuildCommand, f.merge.Counts())
 	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`, repair)
 	if f.HasOldDifference() {
 		advice = adviceOnOldDifference(repair)
@@ -59,28 +99,6 @@ func (f *TrackedFile) Report(repair string) Report {
 		Advice:  advice,
 		Impact:  api.ImpactOutdated,
 	}
-}
-
-// describeEvent says what has happened to a file that is readable and not emptied.
-func (f *TrackedFile) describeEvent() string {
-	wasWritten := f.editStamp != f.Stamp // The file has a new size or modification time.
-	wasReplaced := f.WasRemoved || (wasWritten && f.lacksKeptEntries())
-	switch {
-	case wasReplaced:
-		return "it was replaced after the migration"
-	case !f.HasOldDifference():
-		return "it was edited after the migration"
-	case wasWritten:
-		return "it was edited after the migration, and already differed from its database before"
-	default:
-		return "it already differed from its database at the migration"
-	}
-}
-
-// lacksKeptEntries reports whether the table would keep entries that the file has lost. A merge deletes nothing if the file seems to have
-// been replaced, and lists the lost keys in Spared.
-func (f *TrackedFile) lacksKeptEntries() bool {
-	return len(f.merge.Spared) > 0
 }
 
 // isSafeToWatch reports whether the file could overwrite the whole table without a loss, as it would with the setting watch_file.

@@ -1,11 +1,14 @@
 package adoptedfile
 
-// To find out what somebody has edited in a file such as /etc/postfix/virtual, a merge needs two earlier versions of its entries:
+// This file stores earlier versions of a migrated file, such as /etc/postfix/virtual, in the agent's data directory. A merge compares the
+// file with them to find out what somebody has edited. There are two, each identified by the digest of its entries:
 //
-//   - The base (Original.Digest) is what the raft table has received from the file.
-//   - The text base (Original.TextDigest) is the text at its last merge. It differs from the base after a forgotten postmap, for example.
+//   - The base (Original.Digest) has the entries that the raft table has received. At the migration, they come from virtual.db.
+//   - The text base (Original.TextDigest) has the entries of the text file, as of the migration or the last merge.
 //
-// The agent may not read a file with passwords, so two processes share the work in its data directory:
+// For example, somebody adds bob@ to the text and forgets postmap. After the migration, only the text base has bob@.
+//
+// The agent has no permission to read a file with passwords, so two processes share the work:
 //
 //  1. "postraft adopt", as root, saves each version as adopted-virtual@DIGEST, and then sends the digests to the agent.
 //  2. The agent renames the base to adopted-virtual, where all releases look for it, and deletes the obsolete versions.
