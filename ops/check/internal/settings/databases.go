@@ -1,7 +1,9 @@
 package settings
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"postraft/dict"
 	"postraft/ops/api"
@@ -54,7 +56,14 @@ func (c *Checker) auditSNITable(table mta.SNITable) {
 	case err != nil:
 		problem.Message = fmt.Sprintf("%s is older than the file or one of its certificates, and could not be compared with them: %v",
 			table.Compiled, err)
-		problem.Hint = `run "postraft check --offline" as root; if a file is missing, restore it before you rebuild the table`
+		problem.Hint = "give each file its absolute path, and restore any missing one before you rebuild the table"
+		if errors.Is(err, fs.ErrPermission) {
+			problem.Hint = `run "postraft check --offline" as root`
+		}
+		c.AddRemark(problem)
+	case state == mta.Diverged:
+		problem.Message = table.Compiled + " differs from the file or from its certificates, although it was written after them"
+		problem.Hint = fmt.Sprintf("if the file is right, run %q; otherwise correct the file, and give each host only one line", table.Command())
 		c.AddRemark(problem)
 	case state == mta.NeverCompiled:
 		problem.Message = table.Compiled + " does not exist, so the TLS handshake fails for each client that sends a server name"

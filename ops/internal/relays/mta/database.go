@@ -39,6 +39,7 @@ const (
 	Touched                            // the text is newer, but has the same entries
 	Outdated                           // the text is newer, and is not known to have the same entries
 	NeverCompiled                      // only the text exists
+	Diverged                           // an SNITable has other entries than its text, but is newer, as after "postmap -r -i"
 )
 
 // Databases returns the databases that the daemons of an instance read, except its SNITables.

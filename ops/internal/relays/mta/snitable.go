@@ -11,6 +11,7 @@ package mta
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -82,7 +83,8 @@ func (t SNITable) Command() string {
 // State compares the database with its text, and with the files that the text names:
 //
 //	NeverCompiled   only the text exists
-//	Outdated        "postmap -F" would change the database
+//	Outdated        a file has changed since "postmap -F", or postmap has run without -F
+//	Diverged        a host has another certificate than the text says, but no file is newer than the database
 //	an error        a file is newer than the database, but the comparison has failed
 //	Current         nothing suggests that postmap was forgotten
 //
@@ -94,35 +96,50 @@ func (t SNITable) State(ctx context.Context) (DatabaseState, error) {
 	if isMissing(t.Compiled) {
 		return NeverCompiled, nil
 	}
-	isSame, err := t.hasSameChains(ctx)
-	switch {
-	case err == nil && !isSame:
-		return Outdated, nil
-	case err != nil && t.hasNewerInput():
-		return Current, err
-	default:
+	state, err := t.compare(ctx)
+	if err != nil && !t.hasNewerInput() {
 		return Current, nil
 	}
+	return state, err
 }
 
-// hasSameChains reports whether the database has what "postmap -F" would store now.
-func (t SNITable) hasSameChains(ctx context.Context) (bool, error) {
-	wanted, err := t.readFiles()
+// compare compares the hosts one by one. It returns the error of an unreadable file only if all other hosts are current.
+func (t SNITable) compare(ctx context.Context) (DatabaseState, error) {
+	pathsByHost, err := t.readText()
 	if err != nil {
-		return false, err
+		return Current, err
 	}
-	actual, err := t.readDatabase(ctx)
+	stored, err := t.readDatabase(ctx)
 	if err != nil {
-		return false, err
-	}
-	for host := range wanted {
-		if !slices.Equal(wanted[host], actual[host]) {
-			return false, nil
-		}
+		return Current, err
 	}
 	// Unless the text has been edited since, an additional host was added on purpose, with "postmap -i".
-	hasRemovedHost := len(actual) > len(wanted) && t.isNewer(t.Source)
-	return !hasRemovedHost, nil
+	for host := range stored {
+		if pathsByHost[host] == nil && t.isNewer(t.Source) {
+			return Outdated, nil
+		}
+	}
+
+	hasDiverged := false
+	var readErr error
+	for _, host := range slices.Sorted(maps.Keys(pathsByHost)) {
+		paths := pathsByHost[host]
+		wanted, err := readChain(host, paths)
+		switch {
+		case err != nil:
+			readErr = cmp.Or(readErr, err)
+		case slices.Equal(wanted, stored[host]):
+			// The host is current.
+		case stored[host] == nil, t.isNewer(t.Source), slices.ContainsFunc(paths, t.isNewer):
+			return Outdated, nil
+		default:
+			hasDiverged = true
+		}
+	}
+	if hasDiverged {
+		return Diverged, nil
+	}
+	return Current, readErr
 }
 
 // hasNewerInput reports whether the text, or a file that it names, is known to be newer than the database.
@@ -167,29 +184,23 @@ func (t SNITable) readText() (map[string][]string, error) {
 // joins their files.
 type chain []string
 
-// readFiles returns the chains in the files that the text names, by host name.
-func (t SNITable) readFiles() (map[string]chain, error) {
-	pathsByHost, err := t.readText()
-	if err != nil {
-		return nil, err
-	}
-	chains := map[string]chain{}
-	for _, host := range slices.Sorted(maps.Keys(pathsByHost)) {
-		for _, path := range pathsByHost[host] {
-			if !filepath.IsAbs(path) {
-				return nil, fmt.Errorf("the line for %s has a relative path", host)
-			}
-			content, err := os.ReadFile(path)
-			if err != nil {
-				return nil, err
-			}
-			chains[host] = append(chains[host], strings.Fields(string(content))...)
+// readChain returns the chain in the files that the text names for a host.
+func readChain(host string, paths []string) (chain, error) {
+	var words chain
+	for _, path := range paths {
+		if !filepath.IsAbs(path) {
+			return nil, fmt.Errorf("the line for %s has a relative path", host)
 		}
+		content, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		words = append(words, strings.Fields(string(content))...)
 	}
-	return chains, nil
+	return words, nil
 }
 
-// readDatabase returns the chains that Postfix uses, by host name.
+// readDatabase returns the chains that Postfix uses, by host name. The chain is nil if Postfix cannot decode it.
 func (t SNITable) readDatabase(ctx context.Context) (map[string]chain, error) {
 	listing, err := dbfile.Text(ctx, postcmd.Commands(t.configDir), t.Name, dict.SourceOptions{})
 	if err != nil {
@@ -201,8 +212,11 @@ func (t SNITable) readDatabase(ctx context.Context) (map[string]chain, error) {
 	}
 	chains := map[string]chain{}
 	for host, value := range entries.All() {
-		// If postmap has run without -F, the value is a path. Whatever part of it decodes differs from the chain.
-		content, _ := base64.StdEncoding.DecodeString(string(value))
+		content, err := base64.StdEncoding.DecodeString(string(value))
+		if err != nil {
+			chains[string(host)] = nil // postmap has run without -F, so the value is a path.
+			continue
+		}
 		chains[string(host)] = strings.Fields(string(content))
 	}
 	return chains, nil

@@ -94,7 +94,7 @@ func (s sniSite) postmap(input string, options ...string) {
 	}
 }
 
-// TestSNITable_State ensures that a database is outdated exactly if "postmap -F" would give a host another certificate.
+// TestSNITable_State ensures that a database is outdated only if "postmap -F" was forgotten, and would give a host another certificate.
 func TestSNITable_State(t *testing.T) {
 	if _, err := os.Stat(postcmd.PostfixCommand("postmap")); err != nil {
 		t.Skip("needs Postfix")
@@ -134,6 +134,18 @@ func TestSNITable_State(t *testing.T) {
 			name:   "postmap -i adds a host",
 			change: func(s sniSite) { s.postmap("mx.example.net "+s.cert+"\n", "-F", "-i") },
 			want:   mta.Current,
+		},
+		{
+			name:   "postmap -r -i replaces a certificate",
+			change: func(s sniSite) { s.postmap("mail.example.org "+s.cert+"\n", "-F", "-r", "-i") },
+			want:   mta.Diverged,
+		},
+		{
+			name: "a host is added after one whose file is missing",
+			change: func(s sniSite) {
+				s.write(s.text, "gone.example.org "+s.cert+".gone\n"+s.line+"mx.example.net "+s.cert+"\n")
+			},
+			want: mta.Outdated,
 		},
 		{
 			name:   "the database is deleted",
