@@ -76,6 +76,9 @@ func wantAdviceForNewTables(t *testing.T, n *clitest.Node) {
 			t.Errorf("put %s advises %q, want %q", table, got, want)
 		}
 	}
+	if advice := n.Run("put", "aliases", "key@example.com", "OK").Err; !strings.Contains(advice, `"aliases2"`) {
+		t.Errorf("put does not mention the similar table, which may have the entries: %s", advice)
+	}
 }
 
 // wantAdviceToRecoverLostTables fills a table, and then drops or renames it. put and status must advise the same command, and running

@@ -42,12 +42,20 @@ func (a *App) missingTableHint(purpose api.TablePurpose, typoHint string) string
 	case purpose.VersionToRestore != 0:
 		return "restore it with: " + a.RestoreByVersion(table, purpose.VersionToRestore).String() +
 			"; or create a new one with: " + a.Suggest("table create", table).String()
-	case purpose.ValidatesRecipients:
-		return "Postfix would reject mail for whatever the table lacks, so import all its entries with: " +
-			a.Suggest("table import", table, "FILE").String()
+	case typoHint != "":
+		return typoHint + "; otherwise, " + a.newTableHint(purpose) // The entries may be in that table, for example after a rename.
 	default:
-		return "create a new one with: " + a.Suggest("table create", table).String()
+		return a.newTableHint(purpose)
 	}
+}
+
+// newTableHint says how to start a table of which no earlier version is known.
+func (a *App) newTableHint(purpose api.TablePurpose) string {
+	if purpose.ValidatesRecipients {
+		return "Postfix would reject mail for whatever the table lacks, so import all its entries with: " +
+			a.Suggest("table import", purpose.Table, "FILE").String()
+	}
+	return "create a new one with: " + a.Suggest("table create", purpose.Table).String()
 }
 
 // MissingValueError returns the error for a "postraft put" that has only a table and a key.
