@@ -38,6 +38,7 @@ type fileEdit struct {
 
 	hasLocalAliases bool // local(8) looks up aliases in the raft table
 	allowsCommands  bool // --only names the table, which accepts commands and files in it
+	isToBeWatched   bool // --watch makes Postfix read the file again
 	replacesTable   bool // the raft table becomes equal to the file, however much that deletes; see republish.go
 }
 

@@ -6,7 +6,8 @@ package importer
 // Not every difference is an edit. After a forgotten postmap, the text (virtual) already disagreed with the database (virtual.db) that the
 // migration imported. Either side of this "old difference" may be right.
 //
-// Invariant: only --repair merges an old difference. Any other run may be unattended, and merges only what has changed in the text.
+// Invariant: only --repair lets an old difference change or delete an entry. Any other run may be unattended, and merges only what has
+// changed in the text. It adds the keys of an old difference only with --watch, or if they cannot be told from new ones.
 //
 // The agent remembers two earlier versions of each original:
 //
@@ -95,6 +96,7 @@ func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, original ad
 		nextRecord:      fullyMergedRecord(original.AdoptedFile, text),
 		hasLocalAliases: original.Type == dict.TypeAliases || p.HasLocalAliasesIn(original.Table),
 		allowsCommands:  p.IsNamedByOnly(original.Table),
+		isToBeWatched:   isNewlyWatchedTables(p, original.Table),
 	}
 	switch {
 	case edit.LeavesNoEntries(table.Type):
@@ -108,6 +110,9 @@ func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, original ad
 		o.addChangesSince(text, edit, table)
 	case original.HasOldDifference():
 		previousText := o.store.TextBase(original)
+		if previousText == nil && edit.Base != nil {
+			previousText = edit.RecoverTextBase(original.TextDigest)
+		}
 		o.addChangesSince(previousText, edit, table)
 	default:
 		o.addEdit(edit, table)

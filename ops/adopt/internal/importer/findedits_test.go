@@ -117,8 +117,14 @@ func TestCommit_OldDifference(t *testing.T) {
 		"edited, without a text base": {
 			text:             oldText + newLine,
 			isOldTextUnsaved: true,
-			wantTable:        migrated,
-			wantWarnings:     []string{"with --repair"},
+			wantTable:        "ann=1 bob=1 desk=new press=1 shop=1",
+			wantWarnings:     []string{`not carried over: "desk", "shop"`},
+		},
+		"an alias deleted, without a text base": {
+			text:             "ann 1\ndesk old\n" + newLine,
+			isOldTextUnsaved: true,
+			wantTable:        "ann=1 desk=new press=1 shop=1",
+			wantWarnings:     []string{`not carried over: "desk", "shop"`},
 		},
 		"unchanged, with --repair": {
 			text:      oldText,
@@ -170,6 +176,37 @@ func TestCommit_OldDifference(t *testing.T) {
 			adopttest.WantEqual(t, "a merge was reported", wasReported, test.wantTable != migrated)
 			adopttest.WantLines(t, "the warnings", edits.Warnings, test.wantWarnings...)
 		})
+	}
+}
+
+// TestFindOriginalEdits_Watch ensures that --watch merges an old difference that only adds entries, and no other.
+func TestFindOriginalEdits_Watch(t *testing.T) {
+	t.Parallel()
+	const database = "ann 1\nbob 1\nshop 1\n"
+	agent := adopttest.Agent(t)
+	fill(t, agent, "t", strings.Fields(database)...)
+	for text, want := range map[string][]string{
+		"ann 1\nbob 1\nforgotten 1\nshop 1\n": {"1 added, 0 changed, 0 deleted", `"forgotten"`},
+		"ann 1\nbob 1\nforgotten 1\n":         {`not carried over: "forgotten", "shop"`},
+	} {
+		p := mustPlan(t, plan.Options{})
+		p.NewlyWatchedTables = []string{"t"}
+		adopttest.AddAgent(t, p.Observed)
+		adopttest.Must(t, adoptedfile.Store(p.Observed.Agent.DataDir).SaveVersion("t", parseEntries(t, database).All()))
+		file := api.AdoptedFile{
+			Table:          "t",
+			Path:           filepath.Join(t.TempDir(), "v"),
+			Type:           dict.TypeHash,
+			Digest:         parseEntries(t, database).Digest().String(),
+			TextDigest:     parseEntries(t, text).Digest().String(),
+			IsPartlyMerged: true,
+		}
+		opstest.WriteOldFile(t, file.Path, text, 0o644)
+		adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: file, IsEdited: true})
+
+		edits, err := FindOriginalEdits(t.Context(), p, migration.ParseRecord([]byte(usesTable)), agent)
+		adopttest.Must(t, err)
+		adopttest.WantLines(t, text, slices.Concat(edits.Descriptions, edits.Warnings), want...)
 	}
 }
 

@@ -41,6 +41,11 @@ func (o *OriginalEdits) addChangesSince(previousText *packed.Table, fullEdit fil
 		return
 	}
 
+	if fullEdit.isToBeWatched && onlyAdds(oldDifference, table) {
+		o.addEdit(fullEdit, table) // The operator asks to publish the file, and no mail can be lost by that.
+		return
+	}
+
 	o.warnf("%s already differed from its database at the migration, which is not carried over: %s; %s",
 		path, verify.Abridge(unmergedKeys), advice)
 	hasRecentEdits := previousText.Digest() != text.Digest()
@@ -59,4 +64,9 @@ func (o *OriginalEdits) addChangesSince(previousText *packed.Table, fullEdit fil
 func affectedKeys(edit adoptedfile.Edit, table *fsm.Table) []string {
 	merge := edit.ApplyTo(table)
 	return slices.Concat(merge.Added, merge.Changed, merge.Deleted, merge.Conflicts, merge.Spared)
+}
+
+// onlyAdds reports whether an edit would change or delete no entry of a table.
+func onlyAdds(edit adoptedfile.Edit, table *fsm.Table) bool {
+	return len(affectedKeys(edit, table)) == len(edit.ApplyTo(table).Added)
 }

@@ -18,6 +18,8 @@ package adoptedfile
 //	press@      -      -           ann        ann                  new edit: merged
 
 import (
+	"iter"
+
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -58,21 +60,26 @@ func (s Store) TextBase(o Original) *packed.Table {
 //
 // e.Base must not be nil. The file must have a database, which rules out pattern tables.
 func (e Edit) Since(textBase *packed.Table) Edit {
-	editedBase := e.Base.Edit()
-	for change := range fsm.Diff(textBase, e.File) {
-		if change.New == nil {
-			editedBase.Delete(change.Key)
-		} else {
-			editedBase.Put(change.Key, change.New)
-		}
-	}
 	recentEdit := Edit{Base: textBase, File: e.File}
 	looksReplaced := recentEdit.replacesBase(dict.TypeHash) // The text has lost most of its keys.
 	return Edit{
 		Base:          e.Base,
-		File:          editedBase.Table(),
+		File:          withChanges(e.Base, fsm.Diff(textBase, e.File)),
 		IsReplacement: e.IsReplacement || looksReplaced,
 	}
+}
+
+// withChanges returns a table to which the changes have been applied.
+func withChanges(table *packed.Table, changes iter.Seq[fsm.Change]) *packed.Table {
+	editor := table.Edit()
+	for change := range changes {
+		if change.New == nil {
+			editor.Delete(change.Key)
+		} else {
+			editor.Put(change.Key, change.New)
+		}
+	}
+	return editor.Table()
 }
 
 // BaseAfter returns the base to record once merged, the result of e.Since, has been applied. See the last column of the example above.
@@ -101,7 +108,7 @@ func (t *Tracker) saveTextBase(file *TrackedFile) error {
 	}
 	entries, err := t.Read(file.AdoptedFile)
 	if err != nil || entries.Digest().String() != file.TextDigest {
-		return nil // An edit of this file will need --repair.
+		return nil // The file has just been edited; see losttextbase.go.
 	}
 	return t.store.SaveVersion(file.Table, entries.All())
 }
