@@ -372,6 +372,34 @@ func TestLaterChanges_Undo(t *testing.T) {
 	}
 }
 
+// TestLaterChanges_Ignored ensures that an ignored change writes nothing, and that a later restore can still revert the writes after it.
+func TestLaterChanges_Ignored(t *testing.T) {
+	synced := keyValues{permanent: "b"}
+	forwarded := keyValues{permanent: "b", temporary: "y"}
+	for name, history := range map[string][]fsm.Record{
+		"two syncs": {
+			newRecord(fsm.WayServer, absent, synced),
+			newRecord(fsm.WayServer, synced, absent),
+		},
+		"a restore to before a sync": {
+			newRecord(fsm.WayServer, absent, synced),
+			otherCommand(synced, forwarded),
+			newRecord(fsm.WayRestore, forwarded, absent),
+		},
+	} {
+		isSync := func(record fsm.Record) bool { return record.Way == fsm.WayServer }
+		changes, err := threeway.NewReader(nil).LaterChanges(threeway.History{Records: history, IsIgnored: isSync})
+		if err != nil {
+			t.Fatal(err)
+		}
+		beforeRestore := keyValues{permanent: "a", temporary: "x"}.item()
+		got := changes.Undo([]byte("k"), threeway.Items{Wanted: beforeRestore}, now)
+		if !got.Item.Equal(beforeRestore) || got.IsKept {
+			t.Errorf("%s: got %+v, want the key as before the restore", name, got)
+		}
+	}
+}
+
 func cidrTable(t *testing.T, text string) *fsm.Table {
 	t.Helper()
 	lines, err := packed.Build(pattern.Entries([]byte(text)))

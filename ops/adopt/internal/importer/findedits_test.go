@@ -185,12 +185,21 @@ func TestFindOriginalEdits_Watch(t *testing.T) {
 	const database = "ann 1\nbob 1\nshop 1\n"
 	agent := adopttest.Agent(t)
 	fill(t, agent, "t", strings.Fields(database)...)
-	for text, want := range map[string][]string{
-		"ann 1\nbob 1\nforgotten 1\nshop 1\n": {"1 added, 0 changed, 0 deleted", `"forgotten"`},
-		"ann 1\nbob 1\nforgotten 1\n":         {`not carried over: "forgotten", "shop"`},
+	const (
+		textWithAddition = "ann 1\nbob 1\nforgotten 1\nshop 1\n"
+		textWithDeletion = "ann 1\nbob 1\nforgotten 1\n"
+	)
+	for _, test := range []struct {
+		text    string
+		watched []string
+		want    []string // a part of each line of the plan and its warnings
+	}{
+		{text: textWithAddition, watched: []string{"t"}, want: []string{"1 added, 0 changed, 0 deleted", `"forgotten"`}},
+		{text: textWithAddition, want: []string{`not carried over: "forgotten"`}},
+		{text: textWithDeletion, watched: []string{"t"}, want: []string{`not carried over: "forgotten", "shop"`}},
 	} {
 		p := mustPlan(t, plan.Options{})
-		p.NewlyWatchedTables = []string{"t"}
+		p.NewlyWatchedTables = test.watched
 		adopttest.AddAgent(t, p.Observed)
 		adopttest.Must(t, adoptedfile.Store(p.Observed.Agent.DataDir).SaveVersion("t", parseEntries(t, database).All()))
 		file := api.AdoptedFile{
@@ -198,15 +207,15 @@ func TestFindOriginalEdits_Watch(t *testing.T) {
 			Path:           filepath.Join(t.TempDir(), "v"),
 			Type:           dict.TypeHash,
 			Digest:         parseEntries(t, database).Digest().String(),
-			TextDigest:     parseEntries(t, text).Digest().String(),
+			TextDigest:     parseEntries(t, test.text).Digest().String(),
 			IsPartlyMerged: true,
 		}
-		opstest.WriteOldFile(t, file.Path, text, 0o644)
+		opstest.WriteOldFile(t, file.Path, test.text, 0o644)
 		adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: file, IsEdited: true})
 
 		edits, err := FindOriginalEdits(t.Context(), p, migration.ParseRecord([]byte(usesTable)), agent)
 		adopttest.Must(t, err)
-		adopttest.WantLines(t, text, slices.Concat(edits.Descriptions, edits.Warnings), want...)
+		adopttest.WantLines(t, test.text, slices.Concat(edits.Descriptions, edits.Warnings), test.want...)
 	}
 }
 
