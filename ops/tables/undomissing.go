@@ -1,7 +1,11 @@
 package tables
 
-// The undo of a restore must not silently skip a table. Suppose that a restore has changed aliases and virtual, but the history now has its
-// record only for virtual. This file works out why the record for aliases is missing, because the history does not store the cause.
+// This file works out why the history lacks the record of a restore for some table, because the undo must not silently skip that table.
+// The history does not store the cause. Either it has evicted the record, or a rename has lost it:
+//
+//	1. A restore changes the tables "aliases" and "virtual". The history records that under each name.
+//	2. "virtual" is dropped.
+//	3. "aliases" is renamed to "virtual". The history keeps one list of records for each name, so the list of "aliases" is lost.
 
 import (
 	"slices"
@@ -17,8 +21,8 @@ const (
 	// undo is refused.
 	lostToEviction lossCause = iota
 
-	// lostToRename means that virtual was dropped, and aliases then renamed to virtual. The history keeps one list of records for each name,
-	// and has kept that of the dropped table. The undo reports the renamed table, and reverts the others.
+	// lostToRename means that the table has taken the name of another one, as in the example above. The undo reports the renamed table, and
+	// reverts the others.
 	lostToRename
 )
 

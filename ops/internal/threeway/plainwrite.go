@@ -3,7 +3,7 @@ package threeway
 // This file guesses which command has changed a key, because the history stores only the effect. The undo of a restore needs to know that.
 // For example, a deleted alias must not get its old holiday forward back, whereas an alias that has merely gained a member should.
 //
-// In doubt, a change is not taken for a plain write. The undo then brings an old value back instead of losing it.
+// If two commands leave the same record, the guess is the one that writes less. The undo then brings an old value back instead of losing it.
 
 import (
 	"postraft/dict"
@@ -22,6 +22,9 @@ const (
 )
 
 // guessCommand returns the kind of command that has made the change.
+//
+// The order of the cases matters. An unban is unconditional like a delete, so it is recognized first. The last three cases tell apart the
+// commands that read the key before they write it.
 func (c keyChange) guessCommand() commandKind {
 	switch {
 	case !c.isFromEntryCommand():

@@ -37,7 +37,8 @@ func valuesWrittenSince(afterRestore dict.Item, changes []keyChange) valueSet {
 	return written
 }
 
-// effectiveWrites returns the changes without expiries, evictions, reverted writes, and the changes that have reverted them.
+// effectiveWrites returns the writes that are still in effect. It keeps them on a stack: a write is pushed, and an undo or a restore pops
+// the writes that it has reverted. Expiries and evictions are no writes.
 func effectiveWrites(afterRestore dict.Item, changes []keyChange) []keyChange {
 	var writes []keyChange
 	for _, change := range changes {
@@ -56,8 +57,8 @@ func effectiveWrites(afterRestore dict.Item, changes []keyChange) []keyChange {
 	return writes
 }
 
-// firstRevertedWrite returns the position from which on a change has reverted all writes. If the key has had the same state several
-// times, the change reverts as few writes as possible.
+// firstRevertedWrite returns the position of the oldest write that the change has reverted, which is the write whose previous state the
+// change has brought back. If several writes began with that state, the newest one counts.
 func firstRevertedWrite(writes []keyChange, change keyChange) (position int, found bool) {
 	if !change.isUndoOrRestore() {
 		return 0, false

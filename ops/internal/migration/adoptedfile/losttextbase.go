@@ -1,10 +1,13 @@
 package adoptedfile
 
-// Version 1.11 stored only the digest of the text base (see olddifference.go). If somebody edits the text before the upgraded agent has
-// saved its entries, they are lost, and a new alias looks just like an old difference. This file recovers the entries from their digest.
+// This file recovers a text base of which only the digest is known.
 //
-// Each key on which the text and the base differ is either an old difference or a new edit. The text base is the base plus the old
-// differences, so the search tries each combination of them:
+// The base has the entries that were imported from a table's database, and the text base has those that the table's text had at that time.
+// Where the two disagree, there is an old difference, which an unattended merge must leave alone (see olddifference.go). Version 1.11 did
+// not save the text base. If somebody edits the text before the upgraded agent has saved it, a new alias looks like an old difference.
+//
+// Each key on which the current text differs from the base is either an old difference or a new edit. The search applies each combination
+// of those keys to the base, until the result has the known digest:
 //
 //	          base   text now   text base, if desk@ is the old difference
 //	desk@     edda   olaf       olaf
@@ -31,20 +34,27 @@ const maxSearchedKeys = 24
 // additions. A merge therefore still adds the new aliases, whose mail would otherwise be rejected, and changes or deletes nothing.
 func (e Edit) RecoverTextBase(textDigest string) *packed.Table {
 	differences := e.differences()
-	if len(differences) <= maxSearchedKeys {
-		old := findOldDifferences(differences, e.Base.Digest(), textDigest)
-		candidate := withChanges(e.Base, slices.Values(old))
-		if candidate.Digest().String() == textDigest {
-			return candidate
-		}
+	if len(differences) > maxSearchedKeys {
+		return withoutAdditions(e.File, differences)
 	}
-	withoutAdditions := e.File.Edit()
+	oldDifferences := findOldDifferences(differences, e.Base.Digest(), textDigest)
+	textBase := withChanges(e.Base, slices.Values(oldDifferences))
+	if textBase.Digest().String() != textDigest {
+		return withoutAdditions(e.File, differences)
+	}
+	return textBase
+}
+
+// withoutAdditions returns the text without the keys that the differences add.
+func withoutAdditions(text *packed.Table, differences []fsm.Change) *packed.Table {
+	editor := text.Edit()
 	for _, difference := range differences {
-		if difference.Old == nil {
-			withoutAdditions.Delete(difference.Key)
+		isAddition := difference.Old == nil
+		if isAddition {
+			editor.Delete(difference.Key)
 		}
 	}
-	return withoutAdditions.Table()
+	return editor.Table()
 }
 
 // differences returns the changes from the base to the file.
@@ -63,6 +73,7 @@ func findOldDifferences(differences []fsm.Change, baseDigest packed.Digest, text
 	decoded, _ := hex.DecodeString(textDigest) // A damaged digest matches no combination.
 	copy(wanted[:], decoded)
 
+	// Each term is what one difference adds to the digest.
 	terms := make([]uint64, len(differences))
 	for i, difference := range differences {
 		terms[i] = entryHash(difference.Key, difference.New) - entryHash(difference.Key, difference.Old)
