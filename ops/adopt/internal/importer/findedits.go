@@ -6,8 +6,8 @@ package importer
 // Not every difference is an edit. After a forgotten postmap, the text (virtual) already disagreed with the database (virtual.db) that the
 // migration imported. Either side of this "old difference" may be right.
 //
-// Invariant: only --repair lets an old difference change or delete an entry. Any other run may be unattended, and merges only what has
-// changed in the text. It adds the keys of an old difference only with --watch, or if they cannot be told from new ones.
+// Invariant: a run without --repair may be unattended, so it merges only what has changed in the text. There are two exceptions: --watch
+// publishes an old difference that only adds keys, and an edit that cannot be told from the old difference is merged together with it.
 //
 // The agent remembers two earlier versions of each original:
 //
@@ -109,15 +109,27 @@ func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, original ad
 	case equalsPreviousText(original, text):
 		o.addChangesSince(text, edit, table)
 	case original.HasOldDifference():
-		previousText := o.store.TextBase(original)
-		if previousText == nil && edit.Base != nil {
-			previousText = edit.RecoverTextBase(original.TextDigest)
-		}
-		o.addChangesSince(previousText, edit, table)
+		o.addEditBesideOldDifference(original, edit, table)
 	default:
 		o.addEdit(edit, table)
 	}
 	return nil
+}
+
+// addEditBesideOldDifference plans to merge the edit of a text that has an old difference.
+func (o *OriginalEdits) addEditBesideOldDifference(original adoptedfile.Original, edit fileEdit, table *fsm.Table) {
+	previousText := o.store.TextBase(original)
+	if previousText == nil {
+		previousText = edit.RecoverTextBase(original.TextDigest)
+	}
+	if previousText == nil {
+		// Dropping the edit would keep mail going to a former recipient. The whole text takes effect, as it would after postmap.
+		o.warnf("the edit of %s cannot be told from what the text and its database disagreed on at the migration, so both are carried "+
+			"over; review the keys", original.Path)
+		o.addEdit(edit, table)
+		return
+	}
+	o.addChangesSince(previousText, edit, table)
 }
 
 // isFalseAlarm reports whether a file needs neither a merge nor a warning. The agent reports even a touch(1) of a file that it may not read.

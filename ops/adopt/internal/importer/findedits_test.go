@@ -126,6 +126,18 @@ func TestCommit_OldDifference(t *testing.T) {
 			wantTable:        "ann=1 desk=new press=1 shop=1",
 			wantWarnings:     []string{`not carried over: "desk", "shop"`},
 		},
+		"the old difference edited again, without a text base": {
+			text:             "ann 2\nbob 1\ndesk other\n",
+			isOldTextUnsaved: true,
+			wantTable:        "ann=2 bob=1 desk=other",
+			wantWarnings:     []string{"so both are carried over"},
+		},
+		"unchanged, without a text base": {
+			text:             oldText,
+			isOldTextUnsaved: true,
+			wantTable:        migrated,
+			wantWarnings:     []string{`not carried over: "desk", "shop"`},
+		},
 		"unchanged, with --repair": {
 			text:      oldText,
 			options:   plan.Options{Repair: true},

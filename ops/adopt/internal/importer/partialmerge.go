@@ -21,11 +21,11 @@ import (
 	"postraft/ops/internal/migration/adoptedfile"
 )
 
-// addChangesSince plans to merge what has changed since previousText, which is nil if it is unknown. It warns of the old difference.
+// addChangesSince plans to merge what has changed since previousText. It warns of the old difference.
 func (o *OriginalEdits) addChangesSince(previousText *packed.Table, fullEdit fileEdit, table *fsm.Table) {
 	const advice = "if the text is right, repeat the command with --repair; if the raft table is right, correct or rename the text"
 	path := fullEdit.original.Path
-	if previousText == nil || fullEdit.Base == nil {
+	if fullEdit.Base == nil {
 		o.warnf("%s is not carried over, because it already differed from its database at the migration; %s", path, advice)
 		return
 	}

@@ -6,7 +6,7 @@ package adoptedfile
 // Where the two disagree, there is an old difference, which an unattended merge must leave alone (see olddifference.go). Version 1.11 did
 // not save the text base. If somebody edits the text before the upgraded agent has saved it, a new alias looks like an old difference.
 //
-// Each key on which the current text differs from the base is either an old difference or a new edit. The search applies each combination
+// Each key on which the current text differs from the base is either an old difference or a new edit. The search applies combinations
 // of those keys to the base, until the result has the known digest:
 //
 //	          base   text now   text base, if desk@ is the old difference
@@ -25,36 +25,21 @@ import (
 	"postraft/fsm/packed"
 )
 
-// maxSearchedKeys keeps the search well below a second, because each key doubles the number of combinations.
-const maxSearchedKeys = 24
+// maxCombinations keeps a search well below a second. It suffices for all combinations of 24 keys, or for any two among 5,000.
+const maxCombinations = 1 << 24
 
-// RecoverTextBase returns the text base that has textDigest. e.Base must not be nil.
-//
-// The search fails if too many keys differ, or if a key of the old difference was edited again. The result is then the text without its
-// additions. A merge therefore still adds the new aliases, whose mail would otherwise be rejected, and changes or deletes nothing.
+// RecoverTextBase returns the text base that has textDigest, or nil if it cannot be found. That happens if the base is unknown, if a key of
+// the old difference was edited again, or if both the old difference and the new edit are large.
 func (e Edit) RecoverTextBase(textDigest string) *packed.Table {
-	differences := e.differences()
-	if len(differences) > maxSearchedKeys {
-		return withoutAdditions(e.File, differences)
+	if e.Base == nil {
+		return nil
 	}
-	oldDifferences := findOldDifferences(differences, e.Base.Digest(), textDigest)
+	oldDifferences := findOldDifferences(e.differences(), e.Base.Digest(), textDigest)
 	textBase := withChanges(e.Base, slices.Values(oldDifferences))
 	if textBase.Digest().String() != textDigest {
-		return withoutAdditions(e.File, differences)
+		return nil
 	}
 	return textBase
-}
-
-// withoutAdditions returns the text without the keys that the differences add.
-func withoutAdditions(text *packed.Table, differences []fsm.Change) *packed.Table {
-	editor := text.Edit()
-	for _, difference := range differences {
-		isAddition := difference.Old == nil
-		if isAddition {
-			editor.Delete(difference.Key)
-		}
-	}
-	return editor.Table()
 }
 
 // differences returns the changes from the base to the file.
@@ -67,7 +52,7 @@ func (e Edit) differences() []fsm.Change {
 	return changes
 }
 
-// findOldDifferences returns the differences that turn the digest of the base into textDigest, or nil if no combination does.
+// findOldDifferences returns the differences that turn the digest of the base into textDigest, or nil if it finds none.
 func findOldDifferences(differences []fsm.Change, baseDigest packed.Digest, textDigest string) []fsm.Change {
 	var wanted packed.Digest
 	decoded, _ := hex.DecodeString(textDigest) // A damaged digest matches no combination.
@@ -75,27 +60,57 @@ func findOldDifferences(differences []fsm.Change, baseDigest packed.Digest, text
 
 	// Each term is what one difference adds to the digest.
 	terms := make([]uint64, len(differences))
+	var sumOfAll uint64
 	for i, difference := range differences {
 		terms[i] = entryHash(difference.Key, difference.New) - entryHash(difference.Key, difference.Old)
+		sumOfAll += terms[i]
 	}
-	positions, _ := findSubset(terms, lowHalf(wanted)-lowHalf(baseDigest))
-	var old []fsm.Change
-	for _, position := range positions {
-		old = append(old, differences[position])
+	sumOfOld := lowHalf(wanted) - lowHalf(baseDigest)
+	maxSize := largestSearchableSubset(len(terms))
+
+	// Usually either the old difference or the new edit is small, and the one determines the other.
+	if oldPositions, found := findSubset(terms, sumOfOld, maxSize); found {
+		var old []fsm.Change
+		for _, position := range oldPositions {
+			old = append(old, differences[position])
+		}
+		return old
 	}
-	return old
+	if newPositions, found := findSubset(terms, sumOfAll-sumOfOld, maxSize); found {
+		old := slices.Clone(differences)
+		for _, position := range slices.Backward(newPositions) {
+			old = slices.Delete(old, position, position+1)
+		}
+		return old
+	}
+	return nil
 }
 
-// findSubset returns the positions of some terms that add up to sum.
-func findSubset(terms []uint64, sum uint64) (positions []int, found bool) {
-	if sum == 0 || len(terms) == 0 {
+// largestSearchableSubset returns the size up to which the subsets of termCount terms are no more than maxCombinations.
+func largestSearchableSubset(termCount int) int {
+	subsetsOfSize := 1 // Only the empty set has the size 0.
+	total := 1
+	for size := 1; size <= termCount; size++ {
+		subsetsOfSize = subsetsOfSize * (termCount - size + 1) / size
+		total += subsetsOfSize
+		if total > maxCombinations {
+			return size - 1
+		}
+	}
+	return termCount
+}
+
+// findSubset returns the ascending positions of at most maxSize terms that add up to sum.
+func findSubset(terms []uint64, sum uint64, maxSize int) (positions []int, found bool) {
+	if sum == 0 || maxSize == 0 {
 		return nil, sum == 0
 	}
-	last := len(terms) - 1
-	if positions, found := findSubset(terms[:last], sum-terms[last]); found {
-		return append(positions, last), true
+	for last, term := range terms {
+		if earlier, found := findSubset(terms[:last], sum-term, maxSize-1); found {
+			return append(earlier, last), true
+		}
 	}
-	return findSubset(terms[:last], sum)
+	return nil, false
 }
 
 // entryHash returns what an entry adds to the low half of a digest. A nil value stands for a missing entry, which adds nothing.
