@@ -3,8 +3,8 @@ package tables_test
 // This file has the random commands that change whole tables in the model test of the undo.
 //
 // Each command takes the name of a table, builds an operation, and passes it to modelSite.run with a changeKind. The kind tells the model
-// which values count as written. For example, an import writes only what it changes (writesChanged), whereas a drop writes both the
-// permanent and the temporary value of each key (writesBoth). s.model is nil until the restore under test has happened.
+// which values count as written. For example, an import writes only what it changes (importsTable), whereas a drop writes both the
+// permanent and the temporary value of each key (dropsTable). s.model is nil until the restore under test has happened.
 
 import (
 	"bytes"
@@ -43,7 +43,7 @@ func (s *modelSite) importText(name, text string, options tables.ImportOptions) 
 	options.Type = modelTypes[name]
 	op := importOp(s.t, "", text, options)
 	op.Table = name
-	return s.run(writesChanged, fmt.Sprintf("import %s %q, merge %t, way %d", name, text, options.Merge, options.Way), op)
+	return s.run(importsTable, fmt.Sprintf("import %s %q, merge %t, way %d", name, text, options.Merge, options.Way), op)
 }
 
 // importFile imports a random file. In a hash table, the file is sometimes merged with the existing entries.
@@ -79,21 +79,21 @@ func (s *modelSite) apply(name string) {
 	if err := op.Add(s.t.Context(), s.Node, tables.DirectoryFile{Table: name, Type: modelTypes[name], Content: file.Content}); err != nil {
 		s.t.Fatal(err)
 	}
-	s.run(writesChanged, fmt.Sprintf("apply %s %q", name, text), op)
+	s.run(importsTable, fmt.Sprintf("apply %s %q", name, text), op)
 }
 
 // restoreTable returns a table to the time of the backup, or to just before or just after the restore under test.
 func (s *modelSite) restoreTable(name string) {
 	beforeRestore := max(s.restoreIndex, 1) - 1
 	index := pick(s, s.backupIndex, beforeRestore, s.restoreIndex)
-	s.run(cancelsWrite, fmt.Sprintf("table restore %s --at-version %d", name, index), &tables.RestoreTable{Table: name, Index: index})
+	s.run(cancelsWrites, fmt.Sprintf("table restore %s --at-version %d", name, index), &tables.RestoreTable{Table: name, Index: index})
 }
 
 // restoreSnapshot loads the backup a second time, into all tables or into one. It does nothing before the restore under test.
 func (s *modelSite) restoreSnapshot(name string) {
 	if s.model != nil {
 		op := &tables.LoadSnapshot{Snapshot: bytes.NewReader(s.backup), Tables: pick(s, nil, []string{name})}
-		s.run(cancelsWrite, fmt.Sprint("snapshot restore ", op.Tables), op)
+		s.run(cancelsWrites, fmt.Sprint("snapshot restore ", op.Tables), op)
 	}
 }
 
@@ -108,7 +108,7 @@ func (s *modelSite) create(name string) {
 }
 
 func (s *modelSite) drop(name string) {
-	s.run(writesBoth, "drop "+name, &tables.AlterTable{Command: &fsm.Drop{Table: name}})
+	s.run(dropsTable, "drop "+name, &tables.AlterTable{Command: &fsm.Drop{Table: name}})
 }
 
 // set changes a setting of a table, and no entry.

@@ -18,8 +18,14 @@ import (
 type changeKind int
 
 const (
-	// writesChanged is for a command that writes only the values that it changes, such as an import or a ban.
+	// writesChanged is for a command that writes only the values that it changes, such as a ban.
 	writesChanged changeKind = iota
+
+	// importsTable is like writesChanged, but for a command for a whole table.
+	importsTable
+
+	// dropsTable is like writesBoth, but for all keys.
+	dropsTable
 
 	// writesBoth is for a put or a delete, which writes the permanent and the manual value.
 	writesBoth
@@ -29,12 +35,21 @@ const (
 	// writesChanged applies.
 	writesBothIfUnambiguous
 
-	// cancelsWrite is for an undo or a restore. If it returns a key to its state before a write, it cancels that write and the later ones.
+	// cancelsWrite is for an undo. If it returns a key to its state before a write, it cancels that write and the later ones.
 	cancelsWrite
+
+	// cancelsWrites is for a restore. It goes on to cancel earlier writes, until it has cancelled one of a whole table.
+	cancelsWrites
 )
+
+// isOfWholeTable reports whether a command is not one for single entries.
+func (kind changeKind) isOfWholeTable() bool {
+	return slices.Contains([]changeKind{importsTable, dropsTable, cancelsWrite, cancelsWrites}, kind)
+}
 
 // A modelWrite is one write of a key since the restore.
 type modelWrite struct {
+	kind     changeKind
 	previous keyState // the key before the write
 	values   []string // the names of the written values
 }
@@ -66,18 +81,18 @@ func (m *modelTable) recordCommand(kind changeKind, before, after tableState, no
 			continue
 		}
 		writes := m.writes[key]
-		if remaining, hasReverted := writesBefore(after[key], writes, now); kind == cancelsWrite && hasReverted {
+		if remaining, hasReverted := uncancelledWrites(kind, after[key], writes, now); hasReverted {
 			m.writes[key] = remaining
 			continue
 		}
 		written := valuesWrittenBy(kind, key, before[key], after[key], now)
-		m.writes[key] = append(writes, modelWrite{previous: before[key], values: written})
+		m.writes[key] = append(writes, modelWrite{kind: kind, previous: before[key], values: written})
 	}
 }
 
 // recordRepeatedWrite records a put or a delete that has left a key as it was.
 func (m *modelTable) recordRepeatedWrite(key string, state keyState) {
-	write := modelWrite{previous: state, values: []string{permanentValue, manualValue}}
+	write := modelWrite{kind: writesBoth, previous: state, values: []string{permanentValue, manualValue}}
 	m.writes[key] = append(m.writes[key], write)
 }
 
@@ -92,6 +107,25 @@ func (m *modelTable) isWritten(key, valueName string) bool {
 
 func sameKeyState(a, b keyState, now time.Time) bool {
 	return len(differingValues(a, b, now)) == 0
+}
+
+// uncancelledWrites returns the writes that remain after a command has left a key in a state. hasReverted is false if all remain.
+func uncancelledWrites(kind changeKind, state keyState, writes []modelWrite, now time.Time) (remaining []modelWrite, hasReverted bool) {
+	if kind != cancelsWrite && kind != cancelsWrites {
+		return writes, false
+	}
+	remaining = writes
+	for {
+		earlier, found := writesBefore(state, remaining, now)
+		if !found {
+			return remaining, hasReverted
+		}
+		if kind == cancelsWrite || writes[len(earlier)].kind.isOfWholeTable() {
+			return earlier, true
+		}
+		remaining = earlier
+		hasReverted = true
+	}
 }
 
 // writesBefore returns the writes up to the last moment at which a key had a certain state. found is false if no write has left that state.
@@ -109,7 +143,7 @@ func writesBefore(state keyState, writes []modelWrite, now time.Time) (earlier [
 // valuesWrittenBy returns the names of the values that a command has written, given a key before and after the command.
 func valuesWrittenBy(kind changeKind, key string, before, after keyState, now time.Time) []string {
 	changed := differingValues(before, after, now)
-	isPutOrDelete := kind == writesBoth || kind == writesBothIfUnambiguous
+	isPutOrDelete := kind == writesBoth || kind == writesBothIfUnambiguous || kind == dropsTable
 	if !isPutOrDelete || after.isTemporary() {
 		return changed
 	}

@@ -321,6 +321,18 @@ var undoCases = map[string]struct {
 		want:     absent,
 		wantKept: true,
 	},
+	"table restore after a put of the restored value": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			putOrDelete(keyValues{permanent: "c"}, keyValues{permanent: "b"}),
+			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "d"}),
+			newRecord(fsm.WayRestore, keyValues{permanent: "d"}, keyValues{permanent: "b"}),
+		},
+		current: keyValues{permanent: "b"},
+		want:    keyValues{permanent: "a"},
+	},
 	"eviction": {
 		beforeRestore: keyValues{permanent: "a"},
 		afterRestore:  keyValues{permanent: "b"},

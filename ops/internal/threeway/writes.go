@@ -57,18 +57,26 @@ func effectiveWrites(afterRestore dict.Item, changes []keyChange) []keyChange {
 	return writes
 }
 
-// firstRevertedWrite returns the position of the oldest write that the change has reverted, which is the write whose previous state the
-// change has brought back. If several writes began with that state, the newest one counts.
+// firstRevertedWrite returns the position of the oldest write that the change has reverted, which is a write whose previous state the
+// change has brought back.
+//
+// Several writes may have begun with that state. An undo then reverts the newest of them. A restore goes further back, but not beyond a
+// change of the whole table, such as a drop, because that is what people revert with a restore.
 func firstRevertedWrite(writes []keyChange, change keyChange) (position int, found bool) {
 	if !change.isUndoOrRestore() {
 		return 0, false
 	}
 	for i, write := range slices.Backward(writes) {
-		if change.revertsTo(write.before) {
-			return i, true
+		if !change.revertsTo(write.before) {
+			continue
+		}
+		position = i
+		found = true
+		if change.record.Way == fsm.WayUndo || write.isOfWholeTable() {
+			break
 		}
 	}
-	return 0, false
+	return position, found
 }
 
 // writtenValues returns the values that one change has written.
@@ -85,6 +93,12 @@ func (c keyChange) writtenValues() valueSet {
 // alteredValues returns the values that differ before and after the change.
 func (c keyChange) alteredValues() valueSet {
 	return differingValues(c.before, c.after, c.record.Time)
+}
+
+// isOfWholeTable reports whether the change comes from a drop, an import, a restore or an undo, rather than from a command for one entry.
+func (c keyChange) isOfWholeTable() bool {
+	isDrop := c.record.Whole && c.after.Current().Value == nil
+	return isDrop || !c.isFromEntryCommand()
 }
 
 func (c keyChange) isExpiryOrEviction() bool {
