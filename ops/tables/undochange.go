@@ -127,7 +127,7 @@ func (op *UndoChange) prepareUndo(p *Plan, part tablePart) (tableUndo, Undone, e
 	if err != nil {
 		return tableUndo{}, Undone{}, err
 	}
-	undo := tableUndo{tablePart: part, entries: outcome.Entries, canRestore: op.canRestore(part)}
+	undo := tableUndo{tablePart: part, entries: outcome.Entries, mayReplace: op.authorizeWholeTable(part.name) == nil}
 	if part.isStructural() && part.before != nil {
 		undo.reverted, err = op.revertedTable(p, part, &outcome)
 		if err != nil {
@@ -147,11 +147,6 @@ func (op *UndoChange) adviseKeepModified(part tablePart, err error) error {
 		return withHint(err, keepModifiedHint)
 	}
 	return err
-}
-
-// canRestore returns tableUndo.canRestore.
-func (op *UndoChange) canRestore(part tablePart) bool {
-	return part.isNewest() && part.before != nil && op.Guard.Key(part.name, nil) == nil
 }
 
 func (op *UndoChange) refuse(reason error, table, why string) error {

@@ -10,9 +10,12 @@ package tables_test
 //	ban a 1                               puts a value that expires in an hour
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/fsm"
@@ -80,6 +83,40 @@ func TestUndoRestore_Evicted(t *testing.T) {
 		undone := s.undoKeepingModified(index)
 		if got := s.content(); got != "a 2" || undone.Kept != 0 {
 			t.Errorf("the table has %q after %+v", got, undone)
+		}
+	})
+}
+
+// TestUndoRestore_LargerThanTheLimit covers a restore that has replaced every key of a table near max_table_bytes. The deletions and the
+// additions of its undo together exceed that limit, although the result fits.
+func TestUndoRestore_LargerThanTheLimit(t *testing.T) {
+	const keyCount = 12_000
+	key := func(prefix string, i int) string { return fmt.Sprintf("%s%060d", prefix, i) }
+	text := func(prefix string) string {
+		var lines strings.Builder
+		for i := range keyCount {
+			fmt.Fprintf(&lines, "%s OK\n", key(prefix, i))
+		}
+		return lines.String()
+	}
+	testkit.Simulate(t, func(t *testing.T) {
+		node := newWith(t, 1, func(cfg *cluster.Config) { cfg.MaxTableBytes = 1300 << 10 }).Leader()
+		n := on(node)
+		old := execute(t, n, importOp(t, "", text("old"), tables.ImportOptions{}))
+		execute(t, n, importOp(t, "", text("new"), tables.ImportOptions{Force: true}))
+		restored := execute(t, n, &tables.RestoreTable{Table: "t", Index: old.Index})
+		node.Put("t", "unrelated", "later")
+		node.Put("t", key("new", 1), "later")
+		node.Put("t", key("old", 1), "later")
+
+		undone := execute(t, n, &tables.UndoChange{Index: restored.Index, Guard: allowAll(), KeepModified: true}).Undone
+
+		node.Want("t", "unrelated", "later")
+		node.Want("t", key("new", 0), "OK")
+		node.Want("t", key("new", 1), "later")
+		node.Want("t", key("old", 1), "later")
+		if got := currentTable(n).Len(); got != keyCount+2 || undone.Kept != 2 {
+			t.Errorf("the table has %d entries, want %d, and the undo has kept %d, want 2", got, keyCount+2, undone.Kept)
 		}
 	})
 }
