@@ -67,6 +67,8 @@ func _() {
 	_ = dict_fallback.State{Incomplete: new(dict_fallback.State).Incomplete}
 	var _ *bool = &new(dict_fallback.State).IsFinished
 	_ = dict_fallback.State{IsFinished: new(dict_fallback.State).IsFinished}
+	var _ *bool = &new(dict_fallback.State).IsRefilling
+	_ = dict_fallback.State{IsRefilling: new(dict_fallback.State).IsRefilling}
 	var _ dict_fallback.Tables
 	var _ dict_fallback.Tables = (interface {
 		dict_stale.Tables

@@ -114,6 +114,7 @@ func _() {
 	_ = dict_source.Outcome{Update: new(dict_source.Outcome).Update}
 	var _ func(text string) (dict_source.Source, error) = dict_source.Parse
 	var _ dict_source.Pool
+	var _ func() time.Time = (*dict_source.Pool)(nil).LastRefusal
 	var _ func(ctx context.Context) = (*dict_source.Pool)(nil).Run
 	var _ dict_source.Probe
 	var _ *bool = &new(dict_source.Probe).IgnoresAccents

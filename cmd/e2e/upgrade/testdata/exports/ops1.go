@@ -168,6 +168,8 @@ func _() {
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*ops.Client)(nil).Members
 	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*ops.Client)(nil).MembersAt
 	var _ func(ctx context.Context) *ops_client.InputLimit = (*ops.Client)(nil).NewInputLimit
+	var _ func(ctx context.Context, snapshot io.Reader, names []string, force bool) (ops_api.RestoreReport, error) = (*ops.Client)(nil).PreviewRestore
+	var _ func(ctx context.Context, table string) (ops_api.TablePurpose, error) = (*ops.Client)(nil).Purpose
 	var _ func(ctx context.Context) ([]ops_api.TablePurpose, error) = (*ops.Client)(nil).Purposes
 	var _ func(ctx context.Context, table string, key []byte, value []byte, force bool) error = (*ops.Client)(nil).Put
 	var _ func(ctx context.Context, table string, key []byte, value []byte, details ops_api.EntryDetails, force bool) error = (*ops.Client)(nil).PutWithDetails
@@ -378,6 +380,4 @@ func _() {
 	var _ func(form ops_tables.CopyForm, name string, signature string, from uint64) *ops_tables.Stepper = (*ops.MirrorNode)(nil).NewStepperFor
 	var _ func() time.Time = (*ops.MirrorNode)(nil).Now
 	var _ func() (cluster.Outage, bool) = (*ops.MirrorNode)(nil).Outage
-	var _ func() uint64 = (*ops.MirrorNode)(nil).Outages
-	var _ func(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).OwnEntries
 }

@@ -26,6 +26,8 @@ import (
 )
 
 func _() {
+	var _ func() uint64 = (*ops.MirrorNode)(nil).Outages
+	var _ func(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).OwnEntries
 	var _ func(table string) func(key []byte) bool = (*ops.MirrorNode)(nil).Owner
 	var _ func(name string, prefix []byte, after []byte, limit int) (_ []fsm.Entry, _ error) = (*ops.MirrorNode)(nil).Page
 	var _ func(name string, table *fsm.Table) *fsm.Table = (*ops.MirrorNode)(nil).Part
@@ -380,6 +382,4 @@ func _() {
 	var _ *[]string = &new(ops.TableUses).Silent
 	_ = ops.TableUses{Silent: new(ops.TableUses).Silent}
 	var _ *[]ops_api.TableUse = &new(ops.TableUses).Uses
-	_ = ops.TableUses{Uses: new(ops.TableUses).Uses}
-	var _ ops.Token
 }

@@ -11,6 +11,8 @@ import (
 )
 
 func _() {
+	_ = ops.TableUses{Uses: new(ops.TableUses).Uses}
+	var _ ops.Token
 	var _ *bool = &new(ops.Token).Admin
 	_ = ops.Token{Admin: new(ops.Token).Admin}
 	var _ *string = &new(ops.Token).By

@@ -161,6 +161,7 @@ func _() {
 	var _ func(ctx context.Context, postfix proxy_postcmd.Postfix, c ops_adopt.StepsConfig, mirrors []ops_api.MirrorState) (notes []string) = (*ops_adopt.Plan)(nil).Leftovers
 	var _ func(ctx context.Context, postfix proxy_postcmd.Postfix) error = (*ops_adopt.Plan)(nil).Load
 	var _ func(ctx context.Context, agent *ops_client.Client) = (*ops_adopt.Plan)(nil).RecordFiles
+	var _ func() []string = (*ops_adopt.Plan)(nil).SelectionWarnings
 	var _ func() []*ops_adopt.Table = (*ops_adopt.Plan)(nil).Shared
 	var _ func(ctx context.Context, tables []*ops_adopt.Table, c ops_adopt.StepsConfig) (*ops_adopt.Steps, error) = (*ops_adopt.Plan)(nil).Steps
 	var _ func(steps *ops_adopt.Steps) []string = (*ops_adopt.Plan)(nil).TemplateLines
@@ -190,6 +191,8 @@ func _() {
 	_ = ops_adopt.RelayConfig{Agent: new(ops_adopt.RelayConfig).Agent}
 	var _ *string = &new(ops_adopt.RelayConfig).DataDir
 	_ = ops_adopt.RelayConfig{DataDir: new(ops_adopt.RelayConfig).DataDir}
+	var _ *func(path string, result ops_tables.ImportResult) = &new(ops_adopt.RelayConfig).OnMerge
+	_ = ops_adopt.RelayConfig{OnMerge: new(ops_adopt.RelayConfig).OnMerge}
 	var _ *func(name string) = &new(ops_adopt.RelayConfig).OnStage
 	_ = ops_adopt.RelayConfig{OnStage: new(ops_adopt.RelayConfig).OnStage}
 	var _ *ops_adopt.StepsConfig = &new(ops_adopt.RelayConfig).Steps

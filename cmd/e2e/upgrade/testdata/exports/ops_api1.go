@@ -17,12 +17,18 @@ func _() {
 	_ = ops_api.AdoptedFile{Database: new(ops_api.AdoptedFile).Database}
 	var _ *string = &new(ops_api.AdoptedFile).Digest
 	_ = ops_api.AdoptedFile{Digest: new(ops_api.AdoptedFile).Digest}
+	var _ *bool = &new(ops_api.AdoptedFile).IsEmptied
+	_ = ops_api.AdoptedFile{IsEmptied: new(ops_api.AdoptedFile).IsEmptied}
+	var _ *bool = &new(ops_api.AdoptedFile).IsPartlyMerged
+	_ = ops_api.AdoptedFile{IsPartlyMerged: new(ops_api.AdoptedFile).IsPartlyMerged}
 	var _ *bool = &new(ops_api.AdoptedFile).NoUTF8
 	_ = ops_api.AdoptedFile{NoUTF8: new(ops_api.AdoptedFile).NoUTF8}
 	var _ *string = &new(ops_api.AdoptedFile).Path
 	_ = ops_api.AdoptedFile{Path: new(ops_api.AdoptedFile).Path}
 	var _ *string = &new(ops_api.AdoptedFile).Table
 	_ = ops_api.AdoptedFile{Table: new(ops_api.AdoptedFile).Table}
+	var _ *string = &new(ops_api.AdoptedFile).TextDigest
+	_ = ops_api.AdoptedFile{TextDigest: new(ops_api.AdoptedFile).TextDigest}
 	var _ *string = &new(ops_api.AdoptedFile).Type
 	_ = ops_api.AdoptedFile{Type: new(ops_api.AdoptedFile).Type}
 	var _ ops_api.AgentConfiguration
@@ -205,6 +211,8 @@ func _() {
 	var _ ops_api.Dependency
 	var _ *string = &new(ops_api.Dependency).Instance
 	_ = ops_api.Dependency{Instance: new(ops_api.Dependency).Instance}
+	var _ *bool = &new(ops_api.Dependency).LoginRefused
+	_ = ops_api.Dependency{LoginRefused: new(ops_api.Dependency).LoginRefused}
 	var _ *bool = &new(ops_api.Dependency).NeedsRepair
 	_ = ops_api.Dependency{NeedsRepair: new(ops_api.Dependency).NeedsRepair}
 	var _ *[]ops_api.Obstacle = &new(ops_api.Dependency).Obstacles
@@ -233,6 +241,8 @@ func _() {
 	_ = ops_api.Effect{AfterExpiry: new(ops_api.Effect).AfterExpiry}
 	var _ *ops_api.Caution = &new(ops_api.Effect).Caution
 	_ = ops_api.Effect{Caution: new(ops_api.Effect).Caution}
+	var _ *time.Time = &new(ops_api.Effect).Expires
+	_ = ops_api.Effect{Expires: new(ops_api.Effect).Expires}
 	var _ *ops_api.Shift = &new(ops_api.Effect).Now
 	_ = ops_api.Effect{Now: new(ops_api.Effect).Now}
 	var _ *string = &new(ops_api.Effect).SameAs
@@ -326,6 +336,8 @@ func _() {
 	_ = ops_api.FallbackState{MaxAgeSeconds: new(ops_api.FallbackState).MaxAgeSeconds}
 	var _ *bool = &new(ops_api.FallbackState).Ready
 	_ = ops_api.FallbackState{Ready: new(ops_api.FallbackState).Ready}
+	var _ *bool = &new(ops_api.FallbackState).Refilling
+	_ = ops_api.FallbackState{Refilling: new(ops_api.FallbackState).Refilling}
 	var _ *string = &new(ops_api.FallbackState).Table
 	_ = ops_api.FallbackState{Table: new(ops_api.FallbackState).Table}
 	const _ = ops_api.FeatureApply
@@ -348,16 +360,4 @@ func _() {
 	const _ ops_api.Impact = ops_api.ImpactRejected
 	const _ ops_api.Impact = ops_api.ImpactUnknown
 	var _ ops_api.ImportReply
-	var _ *int = &new(ops_api.ImportReply).Added
-	var _ *int = &new(ops_api.ImportReply).Changed
-	var _ **ops_api.Coverage = &new(ops_api.ImportReply).Checked
-	var _ *bool = &new(ops_api.ImportReply).Differs
-	var _ *bool = &new(ops_api.ImportReply).DryRun
-	var _ *ops_tables.ImportResult = &new(ops_api.ImportReply).ImportResult
-	_ = ops_api.ImportReply{ImportResult: new(ops_api.ImportReply).ImportResult}
-	var _ *uint64 = &new(ops_api.ImportReply).Index
-	var _ *bool = &new(ops_api.ImportReply).NoUTF8
-	var _ *[]string = &new(ops_api.ImportReply).Notices
-	var _ **ops_api.Preview = &new(ops_api.ImportReply).Preview
-	var _ *ops_api.Problems = &new(ops_api.ImportReply).Problems
 }

@@ -17,6 +17,18 @@ import (
 )
 
 func _() {
+	var _ *int = &new(ops_api.ImportReply).Added
+	var _ *int = &new(ops_api.ImportReply).Changed
+	var _ **ops_api.Coverage = &new(ops_api.ImportReply).Checked
+	var _ *bool = &new(ops_api.ImportReply).Differs
+	var _ *bool = &new(ops_api.ImportReply).DryRun
+	var _ *ops_tables.ImportResult = &new(ops_api.ImportReply).ImportResult
+	_ = ops_api.ImportReply{ImportResult: new(ops_api.ImportReply).ImportResult}
+	var _ *uint64 = &new(ops_api.ImportReply).Index
+	var _ *bool = &new(ops_api.ImportReply).NoUTF8
+	var _ *[]string = &new(ops_api.ImportReply).Notices
+	var _ **ops_api.Preview = &new(ops_api.ImportReply).Preview
+	var _ *ops_api.Problems = &new(ops_api.ImportReply).Problems
 	var _ *ops_api.Reading = &new(ops_api.ImportReply).Reading
 	_ = ops_api.ImportReply{Reading: new(ops_api.ImportReply).Reading}
 	var _ *string = &new(ops_api.ImportReply).Refused
@@ -220,10 +232,16 @@ func _() {
 	_ = ops_api.Preview{Effects: new(ops_api.Preview).Effects}
 	var _ *[]ops_api.PreviewEntry = &new(ops_api.Preview).Entries
 	_ = ops_api.Preview{Entries: new(ops_api.Preview).Entries}
+	var _ *[]ops_api.PreviewEntry = &new(ops_api.Preview).MoreDeletions
+	_ = ops_api.Preview{MoreDeletions: new(ops_api.Preview).MoreDeletions}
 	var _ *bool = &new(ops_api.Preview).MoreEffects
 	_ = ops_api.Preview{MoreEffects: new(ops_api.Preview).MoreEffects}
 	var _ *int = &new(ops_api.Preview).MoreEntries
 	_ = ops_api.Preview{MoreEntries: new(ops_api.Preview).MoreEntries}
+	var _ *bool = &new(ops_api.Preview).MoreRoutes
+	_ = ops_api.Preview{MoreRoutes: new(ops_api.Preview).MoreRoutes}
+	var _ **ops_api.PreviewRefusal = &new(ops_api.Preview).Refusal
+	_ = ops_api.Preview{Refusal: new(ops_api.Preview).Refusal}
 	var _ *string = &new(ops_api.Preview).Refused
 	_ = ops_api.Preview{Refused: new(ops_api.Preview).Refused}
 	var _ *[]ops_api.PreviewRoute = &new(ops_api.Preview).Routes
@@ -244,6 +262,17 @@ func _() {
 	var _ *string = &new(ops_api.PreviewEntry).OldNote
 	var _ *string = &new(ops_api.PreviewEntry).Table
 	_ = ops_api.PreviewEntry{Table: new(ops_api.PreviewEntry).Table}
+	var _ ops_api.PreviewRefusal
+	var _ map[ops_api.PreviewRefusal]bool
+	var _ *ops_api.Kind = &new(ops_api.PreviewRefusal).Kind
+	_ = ops_api.PreviewRefusal{Kind: new(ops_api.PreviewRefusal).Kind}
+	var _ *string = &new(ops_api.PreviewRefusal).Next
+	_ = ops_api.PreviewRefusal{Next: new(ops_api.PreviewRefusal).Next}
+	var _ *ops_api.Summary = &new(ops_api.PreviewRefusal).Summary
+	_ = ops_api.PreviewRefusal{Summary: new(ops_api.PreviewRefusal).Summary}
+	var _ *string = &new(ops_api.PreviewRefusal).Text
+	_ = ops_api.PreviewRefusal{Text: new(ops_api.PreviewRefusal).Text}
+	var _ func() *ops_api.Error = (*ops_api.PreviewRefusal)(nil).AsError
 	var _ ops_api.PreviewRoute
 	var _ map[ops_api.PreviewRoute]bool
 	var _ *string = &new(ops_api.PreviewRoute).Address
@@ -341,33 +370,4 @@ func _() {
 	const _ ops_api.Reason = ops_api.ReasonTokenTable
 	const _ ops_api.Reason = ops_api.ReasonTokensUnconfirmed
 	const _ ops_api.Reason = ops_api.ReasonTooManyRequests
-	const _ ops_api.Reason = ops_api.ReasonUnavailable
-	const _ ops_api.Reason = ops_api.ReasonUndoConflict
-	const _ ops_api.Reason = ops_api.ReasonUndoCreate
-	const _ ops_api.Reason = ops_api.ReasonUndoRename
-	const _ ops_api.Reason = ops_api.ReasonUndoRestore
-	const _ ops_api.Reason = ops_api.ReasonUnknownMember
-	const _ ops_api.Reason = ops_api.ReasonUnknownTable
-	const _ ops_api.Reason = ops_api.ReasonUnknownToken
-	const _ ops_api.Reason = ops_api.ReasonUpgradeNeeded
-	const _ ops_api.Reason = ops_api.ReasonUploadTimeout
-	const _ ops_api.Kind = ops_api.Refused
-	var _ ops_api.Rehearsal
-	var _ map[ops_api.Rehearsal]bool
-	var _ *int = &new(ops_api.Rehearsal).Accepted
-	_ = ops_api.Rehearsal{Accepted: new(ops_api.Rehearsal).Accepted}
-	var _ *int = &new(ops_api.Rehearsal).Messages
-	_ = ops_api.Rehearsal{Messages: new(ops_api.Rehearsal).Messages}
-	var _ *bool = &new(ops_api.Rehearsal).Pending
-	_ = ops_api.Rehearsal{Pending: new(ops_api.Rehearsal).Pending}
-	var _ func() string = (*ops_api.Rehearsal)(nil).String
-	var _ ops_api.RelayDifference
-	var _ *string = &new(ops_api.RelayDifference).Parameter
-	_ = ops_api.RelayDifference{Parameter: new(ops_api.RelayDifference).Parameter}
-	var _ *[]string = &new(ops_api.RelayDifference).Values
-	_ = ops_api.RelayDifference{Values: new(ops_api.RelayDifference).Values}
-	var _ ops_api.RelayGroup
-	var _ *[]string = &new(ops_api.RelayGroup).ConfigDirs
-	_ = ops_api.RelayGroup{ConfigDirs: new(ops_api.RelayGroup).ConfigDirs}
-	var _ *[]string = &new(ops_api.RelayGroup).Nodes
 }

@@ -15,6 +15,35 @@ import (
 )
 
 func _() {
+	const _ ops_api.Reason = ops_api.ReasonUnavailable
+	const _ ops_api.Reason = ops_api.ReasonUndoConflict
+	const _ ops_api.Reason = ops_api.ReasonUndoCreate
+	const _ ops_api.Reason = ops_api.ReasonUndoRename
+	const _ ops_api.Reason = ops_api.ReasonUndoRestore
+	const _ ops_api.Reason = ops_api.ReasonUnknownMember
+	const _ ops_api.Reason = ops_api.ReasonUnknownTable
+	const _ ops_api.Reason = ops_api.ReasonUnknownToken
+	const _ ops_api.Reason = ops_api.ReasonUpgradeNeeded
+	const _ ops_api.Reason = ops_api.ReasonUploadTimeout
+	const _ ops_api.Kind = ops_api.Refused
+	var _ ops_api.Rehearsal
+	var _ map[ops_api.Rehearsal]bool
+	var _ *int = &new(ops_api.Rehearsal).Accepted
+	_ = ops_api.Rehearsal{Accepted: new(ops_api.Rehearsal).Accepted}
+	var _ *int = &new(ops_api.Rehearsal).Messages
+	_ = ops_api.Rehearsal{Messages: new(ops_api.Rehearsal).Messages}
+	var _ *bool = &new(ops_api.Rehearsal).Pending
+	_ = ops_api.Rehearsal{Pending: new(ops_api.Rehearsal).Pending}
+	var _ func() string = (*ops_api.Rehearsal)(nil).String
+	var _ ops_api.RelayDifference
+	var _ *string = &new(ops_api.RelayDifference).Parameter
+	_ = ops_api.RelayDifference{Parameter: new(ops_api.RelayDifference).Parameter}
+	var _ *[]string = &new(ops_api.RelayDifference).Values
+	_ = ops_api.RelayDifference{Values: new(ops_api.RelayDifference).Values}
+	var _ ops_api.RelayGroup
+	var _ *[]string = &new(ops_api.RelayGroup).ConfigDirs
+	_ = ops_api.RelayGroup{ConfigDirs: new(ops_api.RelayGroup).ConfigDirs}
+	var _ *[]string = &new(ops_api.RelayGroup).Nodes
 	_ = ops_api.RelayGroup{Nodes: new(ops_api.RelayGroup).Nodes}
 	var _ *[]string = &new(ops_api.RelayGroup).Tables
 	_ = ops_api.RelayGroup{Tables: new(ops_api.RelayGroup).Tables}
@@ -284,12 +313,20 @@ func _() {
 	var _ ops_api.TablePurpose
 	var _ *bool = &new(ops_api.TablePurpose).IsCache
 	_ = ops_api.TablePurpose{IsCache: new(ops_api.TablePurpose).IsCache}
+	var _ *bool = &new(ops_api.TablePurpose).IsList
+	_ = ops_api.TablePurpose{IsList: new(ops_api.TablePurpose).IsList}
+	var _ *string = &new(ops_api.TablePurpose).RenamedTo
+	_ = ops_api.TablePurpose{RenamedTo: new(ops_api.TablePurpose).RenamedTo}
 	var _ *string = &new(ops_api.TablePurpose).Source
 	_ = ops_api.TablePurpose{Source: new(ops_api.TablePurpose).Source}
 	var _ *string = &new(ops_api.TablePurpose).Table
 	_ = ops_api.TablePurpose{Table: new(ops_api.TablePurpose).Table}
 	var _ *[]string = &new(ops_api.TablePurpose).UsedBy
 	_ = ops_api.TablePurpose{UsedBy: new(ops_api.TablePurpose).UsedBy}
+	var _ *bool = &new(ops_api.TablePurpose).ValidatesRecipients
+	_ = ops_api.TablePurpose{ValidatesRecipients: new(ops_api.TablePurpose).ValidatesRecipients}
+	var _ *uint64 = &new(ops_api.TablePurpose).VersionToRestore
+	_ = ops_api.TablePurpose{VersionToRestore: new(ops_api.TablePurpose).VersionToRestore}
 	var _ ops_api.TableUse
 	var _ map[ops_api.TableUse]bool
 	var _ *int64 = &new(ops_api.TableUse).Ago
@@ -328,41 +365,4 @@ func _() {
 	_ = ops_api.Token{Name: new(ops_api.Token).Name}
 	var _ *[]string = &new(ops_api.Token).Tables
 	_ = ops_api.Token{Tables: new(ops_api.Token).Tables}
-	var _ *bool = &new(ops_api.Token).Write
-	_ = ops_api.Token{Write: new(ops_api.Token).Write}
-	var _ ops_api.TokenChange
-	var _ map[ops_api.TokenChange]bool
-	var _ **bool = &new(ops_api.TokenChange).Admin
-	_ = ops_api.TokenChange{Admin: new(ops_api.TokenChange).Admin}
-	var _ **[]string = &new(ops_api.TokenChange).Domains
-	_ = ops_api.TokenChange{Domains: new(ops_api.TokenChange).Domains}
-	var _ **string = &new(ops_api.TokenChange).Expires
-	_ = ops_api.TokenChange{Expires: new(ops_api.TokenChange).Expires}
-	var _ **bool = &new(ops_api.TokenChange).Manage
-	_ = ops_api.TokenChange{Manage: new(ops_api.TokenChange).Manage}
-	var _ **[]string = &new(ops_api.TokenChange).Tables
-	_ = ops_api.TokenChange{Tables: new(ops_api.TokenChange).Tables}
-	var _ **bool = &new(ops_api.TokenChange).Write
-	_ = ops_api.TokenChange{Write: new(ops_api.TokenChange).Write}
-	const _ ops_api.BackupContent = ops_api.TransientEntries
-	const _ ops_api.ProblemKind = ops_api.UnapprovedTable
-	var _ ops_api.UnbanRequest
-	var _ map[ops_api.UnbanRequest]bool
-	var _ *string = &new(ops_api.UnbanRequest).Host
-	_ = ops_api.UnbanRequest{Host: new(ops_api.UnbanRequest).Host}
-	var _ *string = &new(ops_api.UnbanRequest).Jail
-	_ = ops_api.UnbanRequest{Jail: new(ops_api.UnbanRequest).Jail}
-	const _ ops_api.ProblemKind = ops_api.Unchecked
-	const _ ops_api.Kind = ops_api.UnknownOutcome
-	const _ ops_api.ProblemKind = ops_api.UnknownRecipient
-	const _ ops_api.ProblemKind = ops_api.UnknownTransport
-	const _ ops_api.Caution = ops_api.Unprotected
-	const _ ops_api.ProblemKind = ops_api.UnusableTable
-	const _ ops_api.Kind = ops_api.Usage
-	const _ = ops_api.UserHeader
-	var _ ops_api.Value
-	var _ *bool = &new(ops_api.Value).Found
-	_ = ops_api.Value{Found: new(ops_api.Value).Found}
-	var _ *[]byte = &new(ops_api.Value).Value
-	_ = ops_api.Value{Value: new(ops_api.Value).Value}
 }

@@ -13,6 +13,43 @@ import (
 )
 
 func _() {
+	var _ *bool = &new(ops_api.Token).Write
+	_ = ops_api.Token{Write: new(ops_api.Token).Write}
+	var _ ops_api.TokenChange
+	var _ map[ops_api.TokenChange]bool
+	var _ **bool = &new(ops_api.TokenChange).Admin
+	_ = ops_api.TokenChange{Admin: new(ops_api.TokenChange).Admin}
+	var _ **[]string = &new(ops_api.TokenChange).Domains
+	_ = ops_api.TokenChange{Domains: new(ops_api.TokenChange).Domains}
+	var _ **string = &new(ops_api.TokenChange).Expires
+	_ = ops_api.TokenChange{Expires: new(ops_api.TokenChange).Expires}
+	var _ **bool = &new(ops_api.TokenChange).Manage
+	_ = ops_api.TokenChange{Manage: new(ops_api.TokenChange).Manage}
+	var _ **[]string = &new(ops_api.TokenChange).Tables
+	_ = ops_api.TokenChange{Tables: new(ops_api.TokenChange).Tables}
+	var _ **bool = &new(ops_api.TokenChange).Write
+	_ = ops_api.TokenChange{Write: new(ops_api.TokenChange).Write}
+	const _ ops_api.BackupContent = ops_api.TransientEntries
+	const _ ops_api.ProblemKind = ops_api.UnapprovedTable
+	var _ ops_api.UnbanRequest
+	var _ map[ops_api.UnbanRequest]bool
+	var _ *string = &new(ops_api.UnbanRequest).Host
+	_ = ops_api.UnbanRequest{Host: new(ops_api.UnbanRequest).Host}
+	var _ *string = &new(ops_api.UnbanRequest).Jail
+	_ = ops_api.UnbanRequest{Jail: new(ops_api.UnbanRequest).Jail}
+	const _ ops_api.ProblemKind = ops_api.Unchecked
+	const _ ops_api.Kind = ops_api.UnknownOutcome
+	const _ ops_api.ProblemKind = ops_api.UnknownRecipient
+	const _ ops_api.ProblemKind = ops_api.UnknownTransport
+	const _ ops_api.Caution = ops_api.Unprotected
+	const _ ops_api.ProblemKind = ops_api.UnusableTable
+	const _ ops_api.Kind = ops_api.Usage
+	const _ = ops_api.UserHeader
+	var _ ops_api.Value
+	var _ *bool = &new(ops_api.Value).Found
+	_ = ops_api.Value{Found: new(ops_api.Value).Found}
+	var _ *[]byte = &new(ops_api.Value).Value
+	_ = ops_api.Value{Value: new(ops_api.Value).Value}
 	const _ = ops_api.Version
 	const _ = ops_api.VersionHeader
 	const _ ops_api.WarningKind = ops_api.WarnAdoptedFile

@@ -71,6 +71,8 @@ func _() {
 	_ = ops_check.Report{Checked: new(ops_check.Report).Checked}
 	var _ *int = &new(ops_check.Report).Hidden
 	_ = ops_check.Report{Hidden: new(ops_check.Report).Hidden}
+	var _ *bool = &new(ops_check.Report).MoreAffected
+	_ = ops_check.Report{MoreAffected: new(ops_check.Report).MoreAffected}
 	var _ *ops_api.Problems = &new(ops_check.Report).Problems
 	_ = ops_check.Report{Problems: new(ops_check.Report).Problems}
 	var _ *ops_api.Problems = &new(ops_check.Report).Remarks
@@ -88,8 +90,10 @@ func _() {
 	var _ func(ctx context.Context, tables ops_check.Tables, names []string) ops_check.Report = (*ops_check.Site)(nil).Audit
 	var _ func(ctx context.Context, tables ops_check.Tables) ops_check.Report = (*ops_check.Site)(nil).AuditFiles
 	var _ func(ctx context.Context, tables ops_check.Tables) ops_check.Report = (*ops_check.Site)(nil).AuditRaftTables
+	var _ func(ctx context.Context, change ops_check.Change) map[string][]string = (*ops_check.Site)(nil).BlockedSenders
 	var _ func(table string) bool = (*ops_check.Site)(nil).Checks
 	var _ func(names []string) []string = (*ops_check.Site)(nil).MirrorAdvice
+	var _ func(ctx context.Context, change ops_check.Change) []string = (*ops_check.Site)(nil).ReroutedAddresses
 	var _ func(ctx context.Context, change ops_check.Change) ops_check.Report = (*ops_check.Site)(nil).Review
 	var _ func(ctx context.Context, change ops_check.Change) ops_check.Report = (*ops_check.Site)(nil).ReviewFully
 	var _ func(tables ops_check.Tables, names []string) []string = (*ops_check.Site)(nil).SlowTables

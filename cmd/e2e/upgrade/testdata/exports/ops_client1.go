@@ -82,6 +82,8 @@ func _() {
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*ops_client.Client)(nil).Members
 	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*ops_client.Client)(nil).MembersAt
 	var _ func(ctx context.Context) *ops_client.InputLimit = (*ops_client.Client)(nil).NewInputLimit
+	var _ func(ctx context.Context, snapshot io.Reader, names []string, force bool) (ops_api.RestoreReport, error) = (*ops_client.Client)(nil).PreviewRestore
+	var _ func(ctx context.Context, table string) (ops_api.TablePurpose, error) = (*ops_client.Client)(nil).Purpose
 	var _ func(ctx context.Context) ([]ops_api.TablePurpose, error) = (*ops_client.Client)(nil).Purposes
 	var _ func(ctx context.Context, table string, key []byte, value []byte, force bool) error = (*ops_client.Client)(nil).Put
 	var _ func(ctx context.Context, table string, key []byte, value []byte, details ops_api.EntryDetails, force bool) error = (*ops_client.Client)(nil).PutWithDetails

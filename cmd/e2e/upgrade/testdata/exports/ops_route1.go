@@ -57,6 +57,8 @@ func _() {
 	_ = ops_route.Destination{Address: new(ops_route.Destination).Address}
 	var _ *ops_route.Cause = &new(ops_route.Destination).Cause
 	_ = ops_route.Destination{Cause: new(ops_route.Destination).Cause}
+	var _ *string = &new(ops_route.Destination).File
+	_ = ops_route.Destination{File: new(ops_route.Destination).File}
 	var _ *string = &new(ops_route.Destination).Reason
 	_ = ops_route.Destination{Reason: new(ops_route.Destination).Reason}
 	var _ *ops_route.Status = &new(ops_route.Destination).Status

@@ -31,7 +31,7 @@ func _() {
 	_ = ops_sourcesync.Config{Logger: new(ops_sourcesync.Config).Logger}
 	var _ *string = &new(ops_sourcesync.Config).PostfixConfigDir
 	_ = ops_sourcesync.Config{PostfixConfigDir: new(ops_sourcesync.Config).PostfixConfigDir}
-	var _ *[]ops_sourcesync.Table = &new(ops_sourcesync.Config).Tables
+	var _ *[]ops.SourceTable = &new(ops_sourcesync.Config).Tables
 	_ = ops_sourcesync.Config{Tables: new(ops_sourcesync.Config).Tables}
 	var _ **ops.Warnings = &new(ops_sourcesync.Config).Warnings
 	_ = ops_sourcesync.Config{Warnings: new(ops_sourcesync.Config).Warnings}
@@ -80,7 +80,7 @@ func _() {
 	var _ ops_sourcesync.Syncer
 	var _ func(_ *cluster.Node, from string, settings []byte) []byte = (*ops_sourcesync.Syncer)(nil).Answer
 	_ = (*ops_sourcesync.Syncer)(nil).BeginFilePoll
-	var _ func(tables []ops_sourcesync.Table, postfixConfigDir string) = (*ops_sourcesync.Syncer)(nil).Configure
+	var _ func(tables []ops.SourceTable, postfixConfigDir string) = (*ops_sourcesync.Syncer)(nil).Configure
 	var _ func() map[string]dict_source.Source = (*ops_sourcesync.Syncer)(nil).FallbackSources
 	var _ func(table string) error = (*ops_sourcesync.Syncer)(nil).Forget
 	var _ func(table string) bool = (*ops_sourcesync.Syncer)(nil).HasOriginalAnywhere
@@ -97,10 +97,11 @@ func _() {
 	var _ func(files []cluster.WatchedFile) = (*ops_sourcesync.Syncer)(nil).SetWatchedFiles
 	var _ func(table string) (ops_api.SourceState, bool) = (*ops_sourcesync.Syncer)(nil).SourceOf
 	var _ func() []ops_api.StaleTable = (*ops_sourcesync.Syncer)(nil).StaleTables
-	var _ func() []ops_sourcesync.Stall = (*ops_sourcesync.Syncer)(nil).Stalls
+	var _ func() []ops_api.StaleTable = (*ops_sourcesync.Syncer)(nil).Stalls
 	var _ func() []ops_api.SourceState = (*ops_sourcesync.Syncer)(nil).States
 	_ = (*ops_sourcesync.Syncer)(nil).Sync
 	var _ func() map[string]string = (*ops_sourcesync.Syncer)(nil).Vanished
+	var _ func(table string, _ string) bool = (*ops_sourcesync.Syncer)(nil).WouldRemember
 	var _ ops_sourcesync.Table
 	var _ map[ops_sourcesync.Table]bool
 	var _ *time.Duration = &new(ops_sourcesync.Table).Every

@@ -76,8 +76,12 @@ func _() {
 	var _ map[ops_tables.KeptTable]bool
 	var _ *bool = &new(ops_tables.KeptTable).Existed
 	_ = ops_tables.KeptTable{Existed: new(ops_tables.KeptTable).Existed}
+	var _ *bool = &new(ops_tables.KeptTable).Forgotten
+	_ = ops_tables.KeptTable{Forgotten: new(ops_tables.KeptTable).Forgotten}
 	var _ *bool = &new(ops_tables.KeptTable).HasOtherType
 	_ = ops_tables.KeptTable{HasOtherType: new(ops_tables.KeptTable).HasOtherType}
+	var _ *bool = &new(ops_tables.KeptTable).Renamed
+	_ = ops_tables.KeptTable{Renamed: new(ops_tables.KeptTable).Renamed}
 	var _ *string = &new(ops_tables.KeptTable).Table
 	_ = ops_tables.KeptTable{Table: new(ops_tables.KeptTable).Table}
 	const _ ops_tables.CopyForm = ops_tables.LayeredCopy
@@ -362,8 +366,4 @@ func _() {
 	_ = ops_tables.Result{Found: new(ops_tables.Result).Found}
 	var _ *[]string = &new(ops_tables.Result).Full
 	_ = ops_tables.Result{Full: new(ops_tables.Result).Full}
-	var _ *ops_tables.ImportResult = &new(ops_tables.Result).Import
-	_ = ops_tables.Result{Import: new(ops_tables.Result).Import}
-	var _ *uint64 = &new(ops_tables.Result).Index
-	_ = ops_tables.Result{Index: new(ops_tables.Result).Index}
 }

@@ -15,6 +15,10 @@ import (
 )
 
 func _() {
+	var _ *ops_tables.ImportResult = &new(ops_tables.Result).Import
+	_ = ops_tables.Result{Import: new(ops_tables.Result).Import}
+	var _ *uint64 = &new(ops_tables.Result).Index
+	_ = ops_tables.Result{Index: new(ops_tables.Result).Index}
 	var _ *int = &new(ops_tables.Result).Lifted
 	_ = ops_tables.Result{Lifted: new(ops_tables.Result).Lifted}
 	var _ *int = &new(ops_tables.Result).Lost
@@ -198,6 +202,8 @@ func _() {
 	_ = ops_tables.Undone{KeptSettings: new(ops_tables.Undone).KeptSettings}
 	var _ *[]ops_tables.KeptTable = &new(ops_tables.Undone).KeptTables
 	_ = ops_tables.Undone{KeptTables: new(ops_tables.Undone).KeptTables}
+	var _ *map[string][]string = &new(ops_tables.Undone).PartlyKeptKeys
+	_ = ops_tables.Undone{PartlyKeptKeys: new(ops_tables.Undone).PartlyKeptKeys}
 	var _ *bool = &new(ops_tables.Undone).RestoredLimits
 	_ = ops_tables.Undone{RestoredLimits: new(ops_tables.Undone).RestoredLimits}
 	var _ *[]ops_tables.UndoneEntry = &new(ops_tables.Undone).Sample

@@ -214,6 +214,8 @@ func _() {
 	_ = proxy.Instance{SMTPUTF8: new(proxy.Instance).SMTPUTF8}
 	var _ *string = &new(proxy.Instance).SyslogFacility
 	_ = proxy.Instance{SyslogFacility: new(proxy.Instance).SyslogFacility}
+	var _ *string = &new(proxy.Instance).SyslogName
+	_ = proxy.Instance{SyslogName: new(proxy.Instance).SyslogName}
 	var _ *string = &new(proxy.Instance).WriteMaps
 	_ = proxy.Instance{WriteMaps: new(proxy.Instance).WriteMaps}
 	const _ = proxy.LagQueryPrefix
@@ -396,6 +398,4 @@ func _() {
 	_ = proxy.TableCounts{Sequences: new(proxy.TableCounts).Sequences}
 	var _ *proxy.Results = &new(proxy.TableCounts).Updates
 	_ = proxy.TableCounts{Updates: new(proxy.TableCounts).Updates}
-	var _ proxy.Tables
-	var _ proxy.Tables = (interface{ Table(name string) proxy.Table })(nil)
 }

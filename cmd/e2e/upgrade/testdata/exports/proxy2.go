@@ -7,6 +7,8 @@ import (
 )
 
 func _() {
+	var _ proxy.Tables
+	var _ proxy.Tables = (interface{ Table(name string) proxy.Table })(nil)
 	var _ func(name string) proxy.Table = (proxy.Tables)(nil).Table
 	var _ proxy.TargetFinder
 }

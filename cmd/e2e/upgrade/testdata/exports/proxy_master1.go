@@ -161,6 +161,7 @@ func _() {
 	var _ func() = (*proxy_master.Log)(nil).Open
 	var _ func(level log_slog.Level, text string) = (*proxy_master.Log)(nil).Print
 	var _ func(name string) error = (*proxy_master.Log)(nil).SetFacility
+	var _ func(tag string) = (*proxy_master.Log)(nil).SetTag
 	var _ func(name string) (proxy_master.Account, error) = proxy_master.LookupAccount
 	var _ func(path string, status *proxy_master.Status) (*proxy_master.DeferralFile, error) = proxy_master.OpenDeferralFile
 	var _ proxy_master.Options

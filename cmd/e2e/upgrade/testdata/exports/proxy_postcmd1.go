@@ -41,6 +41,8 @@ func _() {
 	_ = proxy_postcmd.Instance{SMTPUTF8: new(proxy_postcmd.Instance).SMTPUTF8}
 	var _ *string = &new(proxy_postcmd.Instance).SyslogFacility
 	_ = proxy_postcmd.Instance{SyslogFacility: new(proxy_postcmd.Instance).SyslogFacility}
+	var _ *string = &new(proxy_postcmd.Instance).SyslogName
+	_ = proxy_postcmd.Instance{SyslogName: new(proxy_postcmd.Instance).SyslogName}
 	var _ *string = &new(proxy_postcmd.Instance).WriteMaps
 	_ = proxy_postcmd.Instance{WriteMaps: new(proxy_postcmd.Instance).WriteMaps}
 	var _ func(value func(parameter string) string) proxy_postcmd.Instance = proxy_postcmd.NewInstance
