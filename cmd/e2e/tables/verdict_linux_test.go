@@ -66,7 +66,7 @@ func TestDryRun_AdvisesMember(t *testing.T) {
 	t.Parallel()
 	terminal := newDesk(t) // terminal.sees runs a command, and checks its exit code and output. "..." matches any text.
 	terminal.OK("put", "virtual", "team@example.com", "ann@example.com, bob@example.com")
-	const put, advice = "put virtual team@example.com eve@example.com", "...To add a recipient and keep the others, use --member...."
+	const put, advice = "put virtual team@example.com eve@example.com", "...To add a recipient and keep the others, use --member..."
 	terminal.sees(put+" --dry-run", cli.ExitOK, advice)
 	terminal.sees(put, cli.ExitOK, advice)
 }
