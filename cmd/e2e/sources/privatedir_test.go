@@ -70,8 +70,13 @@ func TestAdopt_PrivateDirectory(t *testing.T) {
 
 	// Version 1.6.0 has left a further relay without access.
 	further := relays[1]
+	savedSettings := further.agent.Path("data/dbsettings.json")
+	testkit.Eventually(t, "the saved settings", func() error { // The agent writes them up to a second after the migration.
+		_, err := os.Stat(savedSettings)
+		return err
+	})
 	further.agent.End(syscall.SIGTERM)
-	kit.Must(t, errors.Join(os.Remove(further.agent.Path("data/dbsettings.json")), os.Chmod(dir, 0o700)))
+	kit.Must(t, errors.Join(os.Remove(savedSettings), os.Chmod(dir, 0o700)))
 	further.agent.Start()
 	testkit.Eventually(t, "the warning", func() error {
 		out, _ := further.agent.Command("", "status", "--check")
