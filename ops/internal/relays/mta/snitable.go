@@ -11,7 +11,6 @@ package mta
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -121,13 +120,15 @@ func (t SNITable) compare(ctx context.Context) (DatabaseState, error) {
 	}
 
 	hasDiverged := false
-	var readErr error
+	var firstReadErr error
 	for _, host := range slices.Sorted(maps.Keys(pathsByHost)) {
 		paths := pathsByHost[host]
 		wanted, err := readChain(host, paths)
 		switch {
 		case err != nil:
-			readErr = cmp.Or(readErr, err)
+			if firstReadErr == nil {
+				firstReadErr = err
+			}
 		case slices.Equal(wanted, stored[host]):
 			// The host is current.
 		case stored[host] == nil, t.isNewer(t.Source), slices.ContainsFunc(paths, t.isNewer):
@@ -139,7 +140,7 @@ func (t SNITable) compare(ctx context.Context) (DatabaseState, error) {
 	if hasDiverged {
 		return Diverged, nil
 	}
-	return Current, readErr
+	return Current, firstReadErr
 }
 
 // hasNewerInput reports whether the text, or a file that it names, is known to be newer than the database.
