@@ -26,6 +26,10 @@ type decoder struct {
 	// These say where the entries are for the current caller.
 	tables    stale.Tables
 	raftTable string
+
+	// readErr is set if the current caller could not read some entry. The content has taken that entry for an absent one, so its results
+	// must not be used.
+	readErr error
 }
 
 func newDecoder() *decoder {
@@ -39,6 +43,7 @@ func (c Copy) open(tables stale.Tables) *decoder {
 	d := c.idleOrNewDecoder()
 	d.tables = tables
 	d.raftTable = c.Table
+	d.readErr = nil
 	return d
 }
 
@@ -71,6 +76,9 @@ func (c Copy) release(d *decoder) {
 }
 
 func (d *decoder) get(key []byte) []byte {
-	value, _, _ := d.tables.Lookup(d.raftTable, key) // A missing table then looks like a copy that was never filled, which gives no answer.
+	value, _, err := d.tables.Lookup(d.raftTable, key)
+	if err != nil {
+		d.readErr = err
+	}
 	return value
 }

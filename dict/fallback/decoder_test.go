@@ -1,10 +1,13 @@
 package fallback_test
 
 import (
+	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"testing"
 
+	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/internal/database/copytable"
 )
@@ -29,6 +32,10 @@ func emptyCopy(rule *copytable.Rule) tableVersion {
 
 	entries := copytable.Header{Definition: queryDigest, Rule: rule}.Entries()
 	maps.Insert(entries, proofs.Buckets(copytable.ProofsPrefix))
+	return versionWith(entries)
+}
+
+func versionWith(entries map[string]string) tableVersion {
 	version := tableVersion{}
 	for key, value := range entries {
 		version[key] = []byte(value)
@@ -68,5 +75,68 @@ func TestWithCache_ConcurrentVersions(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// waitingVersion is a version of a table in which the lookup of one key fails, as it does if an uncommitted log entry changes that key.
+type waitingVersion struct {
+	tableVersion
+	waitingKey string
+}
+
+func (v waitingVersion) Lookup(table string, key []byte) (value []byte, found bool, err error) {
+	if string(key) == v.waitingKey {
+		return nil, false, dict.ErrRetry
+	}
+	return v.tableVersion.Lookup(table, key)
+}
+
+// copyWithCatchAll returns the fallback copy of an SQL table in which ann@example.com has an alias, and the other users a catch-all.
+func copyWithCatchAll() tableVersion {
+	rule := &copytable.Rule{Separators: "@"}
+	var list copytable.WordList
+	for word := range rule.Words("ann@example.com") {
+		list.Add(word, 1)
+	}
+	words := list.Set()
+
+	entries := copytable.Header{Definition: queryDigest, Rule: rule}.Entries()
+	var proofs copytable.Set
+	for key, value := range map[string]string{"ann@example.com": "ann@example.net", "zoe@example.com": "all@example.net"} {
+		probe := rule.ProbeFor(key, words)
+		entries[probe.Key] = copytable.Answer{Status: copytable.Found, Value: value}.Encode()
+		proofs = append(proofs, probe.Proof(entries[probe.Key]))
+	}
+	slices.Sort(proofs)
+	maps.Insert(entries, words.Buckets(copytable.WordsPrefix))
+	maps.Insert(entries, proofs.Buckets(copytable.ProofsPrefix))
+	return versionWith(entries)
+}
+
+// TestCopy_EntryWaits ensures that an entry whose lookup fails is never taken for an absent one. Without the bucket that has the word
+// "ann", for example, she would get the catch-all.
+func TestCopy_EntryWaits(t *testing.T) {
+	cached := fallback.Copy{Table: "aliases", Definition: queryDigest}.WithCache()
+	version := copyWithCatchAll()
+	key := []byte("ann@example.com")
+	want := fallback.Answer{Found: true, Value: "ann@example.net"}
+	for waitingKey := range version {
+		got, err := cached.Lookup(waitingVersion{tableVersion: version, waitingKey: waitingKey}, key)
+		if got != want && !errors.Is(err, dict.ErrRetry) {
+			t.Errorf("while %s waits: got %+v, %v", waitingKey, got, err)
+		}
+		if got, err := cached.Lookup(version, key); got != want || err != nil {
+			t.Errorf("after %s has waited: got %+v, %v", waitingKey, got, err)
+		}
+	}
+}
+
+// TestCopy_HeaderWaits ensures that a copy does not pass for finished while the entry that says otherwise cannot be read.
+func TestCopy_HeaderWaits(t *testing.T) {
+	header := copytable.Header{Definition: queryDigest, Rule: &copytable.Rule{}, Incomplete: copytable.Unfinished}
+	version := waitingVersion{tableVersion: versionWith(header.Entries()), waitingKey: "{incomplete}"}
+	state := fallback.Copy{Definition: queryDigest}.State(version)
+	if state != (fallback.State{}) {
+		t.Errorf("got %+v", state)
 	}
 }

@@ -85,6 +85,9 @@ func (c Copy) Lookup(tables stale.Tables, key []byte) (Answer, error) {
 		return Answer{}, errNotFilled
 	}
 	answer := opened.content.Lookup(string(key))
+	if opened.readErr != nil {
+		return Answer{}, fmt.Errorf("its fallback copy cannot be read for this key: %w", opened.readErr)
+	}
 	if answer.Status == copytable.Unknown || !utf8.ValidString(answer.Value) {
 		return Answer{}, errUnknownKey
 	}
@@ -101,12 +104,12 @@ type State struct {
 	IsRefilling bool
 }
 
-// State returns the state of the copy in one version of the raft tables.
+// State returns the state of the copy in one version of the raft tables. It is the zero value if the copy cannot be read.
 func (c Copy) State(tables stale.Tables) State {
 	opened := c.open(tables)
 	defer c.release(opened)
 	header := opened.content.Header()
-	if header.Definition == "" || header.Definition != c.Definition {
+	if opened.readErr != nil || header.Definition == "" || header.Definition != c.Definition {
 		return State{}
 	}
 	return State{

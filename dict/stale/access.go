@@ -31,7 +31,7 @@ func (r *Rule) isRejectedBy(list AccessList, key []byte, tables Tables) bool {
 	if len(domain) == 0 {
 		return list.RejectsOthers
 	}
-	action, found, _ := tables.Lookup(list.RaftTable, domain)
+	action, found, _ := tables.Lookup(list.RaftTable, domain) // If this lookup fails, so does Postfix's next one, which defers the mail.
 	return found && isPermanentRejection(action)
 }
 
