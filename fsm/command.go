@@ -34,7 +34,7 @@ type Command struct {
 
 // A Body says what a command does. It is encoded as JSON, unless it is a compactBody.
 //
-// Which keys an uncommitted command may change, and how much memory a command needs, the program finds out by applying
+// Which answers an uncommitted command would change, and how much memory a command needs, the program finds out by applying
 // it to a copy of the state, see FSM.clone.
 type Body interface {
 	// apply carries out the command. It changes tables only with the methods of batch, which also write the history.

@@ -75,8 +75,7 @@ func TestFSM_Rules(t *testing.T) {
 	}
 }
 
-// TestFSM_UncommittedRules ensures that no key of a pattern table can be looked up while an import of it may be
-// uncommitted.
+// TestFSM_UncommittedRules ensures that an uncommitted import of a pattern table defers only the keys whose answers it would change.
 func TestFSM_UncommittedRules(t *testing.T) {
 	m := newMachine(t)
 	m.loadRules(ID{1}, "nets", dict.TypeCIDR, map[string]string{"00000001": "10.0.0.0/8 x"})
@@ -85,11 +84,13 @@ func TestFSM_UncommittedRules(t *testing.T) {
 	m.logs = []*raft.Log{}
 	m.loadRules(ID{2}, "nets", dict.TypeCIDR, map[string]string{"00000001": "11.0.0.0/8 x"})
 	replica.SetUncommittedTail(m.logs)
-	for _, key := range []string{"10.0.0.1", "11.0.0.1", "12.0.0.1"} {
+	for _, key := range []string{"10.0.0.1", "11.0.0.1"} {
 		if _, _, err := replica.State().Lookup("nets", []byte(key)); !errors.Is(err, dict.ErrRetry) {
 			t.Errorf("lookup of %s: %v, want ErrRetry", key, err)
 		}
 	}
+	restarted := &machine{t: t, f: replica}
+	restarted.want("nets", "12.0.0.1", "")
 }
 
 // TestFSM_RulesForgotten ensures that the history keeps the text of a former version and not its compiled rules, which

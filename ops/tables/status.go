@@ -54,12 +54,6 @@ func (n Node) servingConditions(status cluster.Status) []cluster.Condition {
 			DefersMail: true,
 		})
 	}
-	if n.FSM().State().HasUncommittedTail() {
-		conditions = append(conditions, cluster.Condition{
-			Text:        "the newest log entries may be uncommitted: lookups of the keys that they change wait for a leader",
-			NeedsLeader: true,
-		})
-	}
 	for _, table := range status.Tables {
 		if table.Settings.MaxStaleness > 0 && errors.Is(n.CheckServing(table.Name), cluster.ErrStale) {
 			conditions = append(conditions, cluster.Condition{

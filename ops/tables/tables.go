@@ -292,8 +292,8 @@ func (n Node) Probe(name string, key []byte, flags dict.Flags) (Explanation, err
 		folded = dict.AppendFoldAs(nil, key, table.Settings.NoUTF8)
 	}
 
-	// Unlike Match, Lookup fails if an uncommitted log entry may change the key.
-	if _, _, err := state.Lookup(name, folded); err != nil {
+	// Unlike Match, Lookup fails if an uncommitted log entry would change the answer.
+	if _, _, err := state.LookupFlags(name, folded, flags&dict.NoRegSub); err != nil {
 		return Explanation{}, err
 	}
 	release, err := n.ReserveMatch(name, folded)

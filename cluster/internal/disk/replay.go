@@ -13,7 +13,7 @@ const replayBytes = 4 << 20
 // would wait for a leader to commit those entries.
 //
 // Entries up to the watermark were applied before, so they are committed. Later entries may or may not be committed. Until
-// that is known, the keys that they change cannot be looked up.
+// that is known, a lookup whose answer they would change has to wait.
 func (d *Disk) replay(snapshotIndex uint64) error {
 	tables := d.Tables
 	// The state machine does not see raft's own entries. So a snapshot can end after the last index that the state machine knows.

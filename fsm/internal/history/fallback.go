@@ -14,9 +14,6 @@ import (
 func (h Recorder) ForgetFallbacks(index uint64, isFallback func(name string) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.keepAll {
-		return
-	}
 
 	// Until FinishEntry, h.uncounted lists the tables to which this log entry has added records.
 	touched := h.uncounted

@@ -28,7 +28,7 @@ func TestCopies_EarlierRecordsGo(t *testing.T) {
 func TestCopies_SnapshotOfEarlierRelease(t *testing.T) {
 	m := newMachine(t)
 	m.importAll(syncer, "copy", map[string]string{"{definition}": "0123456789abcdef"})
-	earlier := history.NewUnlimitedRecorder()
+	earlier := history.NewRecorder(0, nil)
 	earlier.Add("copy", 0, fsm.Record{Index: m.index, Change: fsm.Change{Key: []byte("mx.example.com"), Old: []byte("OK secret")}})
 	earlier.FinishEntry(m.index, m.time)
 

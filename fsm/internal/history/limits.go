@@ -3,7 +3,6 @@ package history
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -42,7 +41,6 @@ type limits struct {
 	maxDropped int64 // for the last versions of dropped tables; see dropped.go
 	maxSpared  int64 // for the small dropped tables that stay beyond maxDropped
 	maxAll     int64 // for the newest changes, and again for the rest together with the tables; see versions.go. 0 means no limit
-	keepAll    bool  // no limit applies
 }
 
 // MaxEntryRecords returns how many bytes the records of one import may take in one table. A larger import is recorded as a
@@ -50,9 +48,6 @@ type limits struct {
 func (h Recorder) MaxEntryRecords() int64 { return h.maxEntryRecords() }
 
 func (l limits) maxEntryRecords() int64 {
-	if l.keepAll {
-		return math.MaxInt64
-	}
 	return l.maxChanges / 2
 }
 
@@ -75,9 +70,6 @@ func (h Recorder) FinishEntry(index uint64, now time.Time) {
 	if h.needsRecount {
 		h.recountLocked()
 		h.needsRecount = false
-	}
-	if h.keepAll {
-		return
 	}
 	if dropsTable {
 		h.limitDroppedLocked()

@@ -34,13 +34,6 @@ func NewRecorder(maxTableBytes int64, logger *slog.Logger) Recorder {
 	}}
 }
 
-// NewUnlimitedRecorder returns a Recorder that evicts nothing, for finding out what a few log entries change.
-func NewUnlimitedRecorder() Recorder {
-	h := NewRecorder(0, nil)
-	h.keepAll = true
-	return h
-}
-
 // Add stores a change of a table. version is the version of the table before the change, 0 if it did not exist. The record
 // counts towards the limits once FinishEntry is called.
 func (h Recorder) Add(name string, version uint64, r Record) {

@@ -26,9 +26,7 @@ package history
 func (h Recorder) FitBeside(tableBytes int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.keepAll {
-		h.fitVersionsLocked(tableBytes)
-	}
+	h.fitVersionsLocked(tableBytes)
 }
 
 // fitVersionsLocked evicts older versions first. It evicts last versions only if they alone exceed the room for versions.

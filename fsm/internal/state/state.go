@@ -60,8 +60,8 @@ func (s *State) TableInfo(name string) (table.Info, bool) {
 }
 
 // Lookup returns the value of key in a table. The error is dict.ErrNoTable if the table does not exist. It is a
-// dict.ErrRetry if an entry of the uncommitted tail may change the key. In a table of fixed keys Lookup allocates no
-// memory unless it fails.
+// dict.ErrRetry if the uncommitted tail would change the answer. In a table of fixed keys Lookup allocates no memory
+// unless it fails.
 func (s *State) Lookup(name string, key []byte) (value []byte, found bool, err error) {
 	return s.LookupFlags(name, key, 0)
 }
@@ -74,8 +74,8 @@ func (s *State) LookupFlags(name string, key []byte, flags dict.Flags) (value []
 
 // LookupWithin is LookupFlags with the budget of Table.MatchWithin, where math.MaxInt means no limit.
 func (s *State) LookupWithin(name string, key []byte, flags dict.Flags, budget int) (value []byte, found bool, err error) {
-	if s.tail != nil && s.tail.mayChangeKey(name, key) {
-		return nil, false, errUncommittedTail
+	if s.tailChanges(name) {
+		return s.lookupInBoth(name, key, flags, budget)
 	}
 	t, ok := s.tables[name]
 	if !ok {
@@ -86,9 +86,9 @@ func (s *State) LookupWithin(name string, key []byte, flags dict.Flags, budget i
 }
 
 // Next returns the entry with the smallest key greater than after, or the first entry if after is nil. It fails as
-// Lookup does.
+// Lookup does, and also if the uncommitted tail changes any other entry of the table.
 func (s *State) Next(name string, after []byte) (key, value []byte, found bool, err error) {
-	if s.tail != nil && s.tail.mayChangeTable(name) {
+	if s.tailChanges(name) {
 		return nil, nil, false, errUncommittedTail
 	}
 	t, ok := s.tables[name]

@@ -31,29 +31,6 @@ func TestEditor_Isolation(t *testing.T) {
 	}
 }
 
-// TestInheritTail ensures that a key of the tail is not answered until the last entry of the tail or a later term is applied.
-func TestInheritTail(t *testing.T) {
-	tables := map[string]*table.Table{"t": newTable(dict.TypeHash, nil)}
-	tail := &Tail{Index: 5, Term: 2, Keys: map[string]map[string]struct{}{"t": {"k": {}}}}
-	previous := WithTail(New(3, 2, tables), tail)
-	for _, c := range []struct {
-		index, term uint64
-		want        error
-	}{
-		{index: 4, term: 2, want: dict.ErrRetry},
-		{index: 5, term: 2},
-		{index: 4, term: 3},
-	} {
-		s := InheritTail(New(c.index, c.term, tables), previous)
-		if _, _, err := s.Lookup("t", []byte("k")); !errors.Is(err, c.want) {
-			t.Errorf("%+v: got %v", c, err)
-		}
-		if _, _, err := s.Lookup("t", []byte("other")); err != nil {
-			t.Errorf("%+v: got %v for another key", c, err)
-		}
-	}
-}
-
 // TestState_LookupAllocations ensures that a lookup in a hash table allocates nothing.
 func TestState_LookupAllocations(t *testing.T) {
 	s := New(1, 1, map[string]*table.Table{"t": newTable(dict.TypeHash, map[string]string{"k": "v"})})

@@ -13,6 +13,19 @@ import (
 // queueMayBeFull is the effect on mail of a disk that is full, read-only or broken.
 const queueMayBeFull = "if Postfix's queue is on the disk that the agent cannot write to, all mail is deferred"
 
+// mailMayWait is the effect on mail of lookups that wait for a leader.
+const mailMayWait = "mail may be affected: it is deferred if it needs a lookup that waits for a leader"
+
+// isWaitingTable recognizes the warning about a table whose last changes may be uncommitted.
+func isWaitingTable(warning api.Warning) bool {
+	return warning.Kind == api.WarnTables && warning.Table != "" && warning.Origin.Kind == api.OriginLeader
+}
+
+// mayDeferKnownMail is isWaitingTable for a table that is no cache.
+func mayDeferKnownMail(warning api.Warning) bool {
+	return isWaitingTable(warning) && warning.Impact != api.ImpactNone
+}
+
 // withoutUnfoundedPromises replaces the promises in the incidents of a status, if Postfix itself may be failing.
 func withoutUnfoundedPromises(incidents []api.Incident, status api.Status) []api.Incident {
 	doubt := doubtAboutPostfix(status)
@@ -54,6 +67,8 @@ func doubtAboutPostfix(status api.Status) string {
 		return "mail is deferred unless Postfix can still log in to its database"
 	case slices.ContainsFunc(status.TypedWarnings, hasNewAddress):
 		return "if this host has lost its address, Postfix may be unreachable too"
+	case slices.ContainsFunc(status.TypedWarnings, mayDeferKnownMail):
+		return mailMayWait
 	default:
 		return ""
 	}

@@ -17,6 +17,10 @@ func statusOfMX1(warnings ...api.Warning) api.Status {
 	return status
 }
 
+func waitingTable(name string, impact api.Impact) api.Warning {
+	return api.Warning{Kind: api.WarnTables, Table: name, Origin: api.Origin{Kind: api.OriginLeader}, Impact: impact}
+}
+
 // hasPromise reports whether an incident tells the operator that mail is safe. TestIncidents_DiskOfOtherNode shows that it can be true.
 func hasPromise(incident api.Incident) bool {
 	text := incident.Mail + incident.Impact.Risk()
@@ -34,6 +38,7 @@ func TestIncidents_NoPromise(t *testing.T) {
 		"lost address":   {Kind: api.WarnTask, Setting: "advertise"},
 		"refused login":  {Kind: api.WarnFallback, Table: "alias", Origin: api.Origin{Kind: api.OriginDatabase}, Impact: api.ImpactDeferred},
 		"refused sync":   {Kind: api.WarnTask, Table: "alias", Origin: api.Origin{Kind: api.OriginDatabase}, Impact: api.ImpactUnknown},
+		"waiting table":  waitingTable("clients", api.ImpactUnknown),
 		"disconnected":   {Kind: api.WarnDisconnected, Impact: api.ImpactDeferred},
 	} {
 		const firstKind, lastKind = api.WarnCluster, api.WarnDisconnected
@@ -85,5 +90,22 @@ func TestIncidents_UnrelatedToConnection(t *testing.T) {
 		api.Warning{Kind: api.WarnDisconnected, Advice: "edit", Impact: api.ImpactUnknown}))
 	if len(got) != 2 {
 		t.Errorf("got %+v, want two incidents", got)
+	}
+}
+
+// TestIncidents_WaitingTables ensures that the problem of a missing leader names the tables whose lookups wait for one, and promises that
+// mail flows only if all of them are caches.
+func TestIncidents_WaitingTables(t *testing.T) {
+	noLeader := api.Warning{Kind: api.WarnNoLeader, Text: "no leader"}
+	cache := waitingTable("verify", api.ImpactNone)
+	incidents := verdict.Incidents(statusOfMX1(noLeader, cache))
+	if len(incidents) != 1 || !strings.Contains(incidents[0].Summary, "verify") || !hasPromise(incidents[0]) {
+		t.Errorf("with a cache: %+v", incidents)
+	}
+
+	reload := api.Warning{Kind: api.WarnDeferred} // A reload of Postfix cannot help yet, so it is no problem of its own.
+	incidents = verdict.Incidents(statusOfMX1(noLeader, waitingTable("clients", api.ImpactUnknown), cache, reload))
+	if len(incidents) != 1 || !strings.Contains(incidents[0].Summary, "clients, verify") || !strings.Contains(incidents[0].Mail, "affected") {
+		t.Errorf("with another table: %+v", incidents)
 	}
 }

@@ -23,7 +23,7 @@ func Incidents(status api.Status) []api.Incident {
 		incidents = append(incidents, g.describe(status))
 	}
 	incidents = withReadiness(incidents, status)
-	incidents = withoutPrematureReload(incidents)
+	incidents = withoutPrematureReload(incidents, status)
 	slices.SortStableFunc(incidents, func(a, b api.Incident) int {
 		if a.Impact == b.Impact {
 			return 0
@@ -55,12 +55,12 @@ func withReadiness(incidents []api.Incident, status api.Status) []api.Incident {
 }
 
 // withoutPrematureReload leaves out the advice to reload Postfix after deferred lookups, while another incident still defers some.
-func withoutPrematureReload(incidents []api.Incident) []api.Incident {
+func withoutPrematureReload(incidents []api.Incident, status api.Status) []api.Incident {
 	isReload := func(incident api.Incident) bool { return incident.Kind == api.WarnDeferred }
 	stillDefers := slices.ContainsFunc(incidents, func(incident api.Incident) bool {
 		return !isReload(incident) && (incident.Impact == api.ImpactDeferred || incident.Impact == api.ImpactNewDeferred)
 	})
-	if !stillDefers {
+	if !stillDefers && !slices.ContainsFunc(status.TypedWarnings, mayDeferKnownMail) {
 		return incidents
 	}
 	return slices.DeleteFunc(incidents, isReload)
@@ -81,6 +81,9 @@ func (g *group) describe(status api.Status) api.Incident {
 		incident.Impact = incident.Impact.Worse(impactOf(warning))
 	}
 	incident.Mail = describeMail(main, incident.Impact)
+	if incident.Impact == api.ImpactUnknown && g.has(mayDeferKnownMail) {
+		incident.Mail = mailMayWait
+	}
 	if g.isCausedByStart(status) {
 		incident.Summary = "this node is catching up after its start; " + incident.Summary
 		incident.Action = "wait a few seconds; then run: postraft status"
@@ -180,6 +183,9 @@ func (g *group) summary(status api.Status) string {
 func (g *group) membershipSummary(status api.Status) string {
 	main := g.warnings[0]
 	texts := []string{main.Text}
+	if isWaitingTable(main) {
+		texts = nil // The last clause names it with the others.
+	}
 	if fault, exists := g.fault(); exists && main.Kind != api.WarnFault {
 		texts = []string{fault.Text, main.Text}
 	} else if main.Kind == api.WarnNoLeader && lacksQuorum(status) {
@@ -189,6 +195,16 @@ func (g *group) membershipSummary(status api.Status) string {
 		if warning.Kind == api.WarnUnreachable || warning.Kind == api.WarnQuorumAtRisk {
 			texts = append(texts, warning.Text)
 		}
+	}
+
+	var waiting []string
+	for _, warning := range g.warnings {
+		if isWaitingTable(warning) {
+			waiting = append(waiting, warning.Table)
+		}
+	}
+	if len(waiting) > 0 {
+		texts = append(texts, "the last changes of "+strings.Join(waiting, ", ")+" may be uncommitted, so the lookups that they affect wait")
 	}
 	return strings.Join(texts, "; ")
 }

@@ -65,7 +65,9 @@ func (k *Keeper) IsOverridden(raftTable string, key []byte) bool {
 	if !exists {
 		return false
 	}
-	if table.TemporaryLen() > 0 && table.Item(key).Temporary.Value != nil {
+	// An uncommitted override counts too. The lookup then waits for a leader, instead of getting the answer of the server.
+	laterTable, _ := state.AfterTail().Table(raftTable)
+	if hasTemporaryValue(table, key) || hasTemporaryValue(laterTable, key) {
 		return true
 	}
 
@@ -76,4 +78,8 @@ func (k *Keeper) IsOverridden(raftTable string, key []byte) bool {
 		cache.byTable[raftTable] = cachedKeys{of: table, keys: ForcedKeys(machine.History(), state, raftTable)}
 	}
 	return cache.byTable[raftTable].keys[string(key)]
+}
+
+func hasTemporaryValue(table *fsm.Table, key []byte) bool {
+	return table != nil && table.TemporaryLen() > 0 && table.Item(key).Temporary.Value != nil
 }

@@ -150,6 +150,9 @@ func (r *Rehearser) renew(ctx context.Context, subject Subject) *report {
 	if subject.IsRulePending || subject.IsLoginRefused {
 		return previous
 	}
+	if len(r.config.State().WaitingTables()) > 0 {
+		return previous // A lookup that waits for a leader would look like a missing entry, or like a fault of a copy.
+	}
 	if previous == nil || previous.version.config != subject.Config || previous.hasOldAnswers() {
 		return r.makeFreshReport(ctx, subject)
 	}

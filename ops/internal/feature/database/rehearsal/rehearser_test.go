@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/hashicorp/raft"
+
 	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/testkit"
@@ -62,6 +64,29 @@ func TestRehearser(t *testing.T) {
 	opstest.Import(t, node, "copy", opstest.Pairs("key", "value"))
 	wait.Wake(rehearser.wakeCh) // This only saves the wait for the next check.
 	testkit.Eventually(t, "the obstacle", func() error { return says("mail is deferred because of " + boxes) })
+}
+
+// TestRehearser_UncommittedTail ensures that no rehearsal takes place while lookups wait for a leader.
+func TestRehearser_UncommittedTail(t *testing.T) {
+	var host mta.Host
+	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, masterCF)})
+	instance, err := host.Open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer instance.Close()
+	machine := fsm.New(fsm.Options{})
+	creation := fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: 1}, Body: &fsm.Create{Table: "aliases", Type: dict.TypeHash}})
+	machine.SetUncommittedTail([]*raft.Log{{Index: 1, Term: 1, Type: raft.LogCommand, Data: creation}})
+
+	rehearser := New(Config{
+		State:           machine.State,
+		Copies:          scriptedCopy{suspect: boxes, answer: likeServer},
+		HasUntestedEdit: func(string) bool { return false },
+	})
+	if made := rehearser.renew(t.Context(), Subject{Instance: instance, Databases: map[string][]string{"the database": {boxes}}}); made != nil {
+		t.Errorf("there is a report: %+v", made.results)
+	}
 }
 
 // TestRehearser_ContradictsWithPresentAnswers ensures that a row which changes during a rehearsal does not dispute the copy that has

@@ -3,6 +3,7 @@ package staleness_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"postraft/cluster"
 	"postraft/dict"
@@ -33,6 +36,14 @@ type relay struct {
 	isCutOff   atomic.Bool
 	incomplete error
 	imports    atomic.Pointer[[]api.StaleTable]
+	restarted  atomic.Pointer[fsm.FSM] // replaces the tables of the node, unless it is nil
+}
+
+func (r *relay) FSM() *fsm.FSM {
+	if machine := r.restarted.Load(); machine != nil {
+		return machine
+	}
+	return r.Node.FSM()
 }
 
 func (r *relay) Outage() (cluster.Outage, bool) {
@@ -246,4 +257,37 @@ func BenchmarkMiss(b *testing.B) {
 
 func (r *relay) WatchedFiles() []cluster.WatchedFile {
 	return []cluster.WatchedFile{{Node: "mx1", Table: "aliases"}}
+}
+
+// TestGuard_WaitingTables ensures that the status names each table that an uncommitted log entry changes, and that only a cache
+// is said to leave mail alone.
+func TestGuard_WaitingTables(t *testing.T) {
+	t.Parallel()
+	r := startRelay(t, siteConfig(t), staleness.Defer)
+	limited := dict.Settings{MaxEntries: 10}
+	var log []*raft.Log
+	for i, body := range []fsm.Body{
+		&fsm.Create{Table: "untouched", Type: dict.TypeHash},
+		&fsm.Create{Table: "dropped", Type: dict.TypeHash},
+		&fsm.Drop{Table: "dropped"},
+		&fsm.Create{Table: "cache", Type: dict.TypeHash, Settings: limited},
+		&fsm.Create{Table: "recipients", Type: dict.TypeHash, Settings: limited}, // Postfix looks this one up.
+	} {
+		index := uint64(i + 1)
+		command := fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: index}, Body: body})
+		log = append(log, &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: command})
+	}
+	machine := fsm.New(fsm.Options{})
+	machine.ApplyBatch(log[:2])
+	machine.SetUncommittedTail(log[2:])
+	r.restarted.Store(machine)
+
+	got := map[string]api.Impact{}
+	for _, warning := range r.status().TypedWarnings {
+		got[warning.Table] = warning.Impact
+	}
+	want := map[string]api.Impact{"cache": api.ImpactNone, "dropped": api.ImpactUnknown, "recipients": api.ImpactUnknown}
+	if !maps.Equal(got, want) {
+		t.Errorf("the impacts are %v, want %v", got, want)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/stale/forecast"
 )
@@ -29,7 +30,7 @@ func (g *Guard) Tables() []api.StaleTable {
 	return g.config.StaleForPostfix(g.laggingTables())
 }
 
-// laggingTables returns the tables that may lack changes, sorted by name. Caches are left out, because a missing entry in one harms no mail.
+// laggingTables returns the tables that may lack changes, sorted by name. Caches are left out.
 func (g *Guard) laggingTables() []api.StaleTable {
 	if g.areAllCurrent() {
 		return nil
@@ -37,12 +38,17 @@ func (g *Guard) laggingTables() []api.StaleTable {
 	var states []api.StaleTable
 	for _, table := range g.config.Node.FSM().State().Tables() {
 		state, isStale := g.Of(table.Name)
-		isCache := table.Settings.IsCache() && !g.IsLookedUp(table.Name)
-		if isStale && !isCache && !dict.IsReserved(table.Name) {
+		if isStale && g.decidesMail(table) {
 			states = append(states, state)
 		}
 	}
 	return states
+}
+
+// decidesMail reports whether the entries of a table may decide what happens to a message. A missing entry in a cache harms no mail.
+func (g *Guard) decidesMail(table fsm.TableInfo) bool {
+	isCache := table.Settings.IsCache() && !g.IsLookedUp(table.Name)
+	return !isCache && !dict.IsReserved(table.Name)
 }
 
 // AddTo adds the stale tables, and the warnings and notes about them, to the status of the agent.
@@ -72,6 +78,34 @@ func (g *Guard) AddTo(status *api.Status) {
 	for _, gap := range forecasts.gaps {
 		reportGap(status, gap, lasting)
 	}
+	for _, warning := range g.waitingWarnings() {
+		status.AddWarning(warning)
+	}
+}
+
+// waitingWarnings returns a warning for each table in which some lookups wait for a leader, as they may after a restart without one.
+func (g *Guard) waitingWarnings() []api.Warning {
+	state := g.config.Node.FSM().State()
+	var warnings []api.Warning
+	for _, name := range state.WaitingTables() {
+		table, exists := state.TableInfo(name)
+		if !exists {
+			table, _ = state.AfterTail().TableInfo(name)
+		}
+		warning := api.Warning{
+			Kind:   api.WarnTables,
+			Text:   "the last changes of table " + name + " may be uncommitted, so the lookups that they affect wait for a leader",
+			Table:  name,
+			Origin: api.Origin{Kind: api.OriginLeader},
+			Impact: api.ImpactNone,
+		}
+		if g.decidesMail(table) {
+			warning.Text += ", and mail may be affected"
+			warning.Impact = api.ImpactUnknown
+		}
+		warnings = append(warnings, warning)
+	}
+	return warnings
 }
 
 // EffectOf returns a clause such as "; unknown recipients are deferred" for some stale tables, or "" if no effect on mail is known.
@@ -170,7 +204,7 @@ func (g *Guard) forecastOf(current *plans, dir string) forecast.Forecast {
 	setup := current.setups[dir]
 	plan := current.byDir[dir]
 	state := g.config.Node.FSM().State()
-	return g.forecasts.get(setup, plan, state, func() forecast.Forecast { return forecast.Make(setup, plan, state) })
+	return g.forecasts.get(setup, plan, state, func() forecast.Forecast { return forecast.Make(setup, plan, state.BeforeTail()) })
 }
 
 // impactOf returns what it means for this relay's mail that some tables are stale.
