@@ -49,7 +49,7 @@ type settings struct {
 func readSettings(t *testing.T) settings {
 	t.Helper()
 	// Only a power cut of all nodes shows that an acknowledged write was not synced. Otherwise, some node still has it.
-	s := settings{seed: shortSeed, required: []string{"power-cut-all", "kill", "isolate"}, duration: shortRun}
+	s := settings{seed: shortSeed, required: []string{"power-cut-all", "power-cut-start-one", "kill", "isolate"}, duration: shortRun}
 	var err error
 	if v := os.Getenv("CHAOS_DURATION"); v != "" {
 		if s.duration, err = time.ParseDuration(v); err != nil {

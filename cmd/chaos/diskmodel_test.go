@@ -3,7 +3,6 @@ package chaos
 import (
 	"errors"
 	"io/fs"
-	"math/rand/v2"
 	"os"
 	"testing"
 
@@ -70,11 +69,7 @@ func TestDisk_PowerCut(t *testing.T) {
 			write(root, "renamed, on disk", "NEW and more", false),
 		)
 	})
-	seed := uint64(0)
-	for rand.New(rand.NewPCG(seed, 0)).IntN(5) > 1 { // find a seed for which the power cut keeps nothing that it may remove
-		seed++
-	}
-	account, err := d.powerCut(rand.New(rand.NewPCG(seed, 0)))
+	account, err := d.powerCut(keepingNothing())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,6 +33,7 @@
 //	I15  a node that the leader reaches never answers "not found" for what was written more than 4.5 s ago
 //	I16  a node that the leader reaches becomes ready and answers lookups, even while the fault lasts
 //	I17  with at most one wrong clock, a temporary entry ends no more than 1 s early, or 4 s late while the cluster can commit
+//	I18  a node that starts alone after a power cut serves every answer that its last log entries do not change
 //
 // I15 and I16 are checked during the lasting faults (faults_lasting_test.go): slow disks, closed ports, quick restarts, a stopped
 // leader, two silent hosts and new addresses.
@@ -44,8 +45,8 @@
 // The closing lines say how often each fault came. A violation ends the run. The test then prints the invariant, the latest operations
 // on the key, the seed and all steps, and keeps the agents' logs. The same seed gives the same steps, but the load differs in each run.
 //
-// "make test" has a short run, which always includes a power cut of all nodes, a crash and a partition. "make test-all" adds a run with
-// each fault once. Both share the machine with other tests, so for I7 and I16 they only check that nothing hangs.
+// "make test" has a short run, which always includes both kinds of power cut of all nodes, a crash and a partition. "make test-all" adds a
+// run with each fault once. Both share the machine with other tests, so for I7 and I16 they only check that nothing hangs.
 //
 // Environment variables have the settings:
 //

@@ -42,6 +42,7 @@ func diskFaults() []fault {
 				return errors.Join(append(errs, restartNodes(ctx, l, nodes, 0, func(n *node) error { return l.powerCut(n, r) }))...)
 			}}
 		}},
+		loneStartFault(),
 	}
 	addDiskFault := func(name string, weight int, draw func(r *rand.Rand) (string, diskBehavior)) {
 		faults = append(faults, fault{name, ofDisk, weight, func(r *rand.Rand) act {

@@ -230,6 +230,15 @@ func (im *image) unlink(path string) error {
 	return nil
 }
 
+// keepingNothing returns random numbers with which powerCut keeps none of the changes that it may undo.
+func keepingNothing() *rand.Rand {
+	for seed := uint64(0); ; seed++ {
+		if rand.New(rand.NewPCG(seed, 0)).IntN(5) <= 1 {
+			return rand.New(rand.NewPCG(seed, 0))
+		}
+	}
+}
+
 // powerCut undoes the changes that are not on disk, but keeps a random part of them. Nothing may use the tree meanwhile.
 // account says how many changes there were, and how many survive.
 func (im *image) powerCut(r *rand.Rand) (account string, err error) {
