@@ -50,17 +50,17 @@ func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 	return nil
 }
 
-// createCache creates an empty table with limits that suit the memory of the cluster.
+// createCache creates an empty table with limits that suit the memory of the cluster. If another relay has created it since the plan
+// was made, that table stays as it is.
 func createCache(ctx context.Context, agent *client.Client, name string) error {
 	status, err := agent.Status(ctx)
 	if err != nil {
 		return err
 	}
 	return agent.ChangeTable(ctx, &fsm.Create{
-		Table:        name,
-		Type:         dict.TypeHash,
-		MustNotExist: true,
-		Settings:     cachesettings.New(status.TablesMemoryBytes, status.MaxTableBytes),
+		Table:    name,
+		Type:     dict.TypeHash,
+		Settings: cachesettings.New(status.TablesMemoryBytes, status.MaxTableBytes),
 	})
 }
 

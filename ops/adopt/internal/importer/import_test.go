@@ -2,6 +2,7 @@ package importer
 
 import (
 	"strings"
+	"sync"
 	"testing"
 
 	"postraft/cluster"
@@ -38,6 +39,35 @@ func TestImport_OldNode(t *testing.T) {
 		if err := Verify(t.Context(), p, g.Run, agent); err != nil || len(p.Verified()) != 1 {
 			t.Errorf("%+v, %v", p.Shared()[0].Check, err)
 		}
+	}
+}
+
+// TestImport_CacheOfOtherRelay ensures that relays which are migrated at the same time can all share a cache that none of them has found.
+func TestImport_CacheOfOtherRelay(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t, func(*cluster.Config) {})
+	g := adopttest.NewPostfix(t)
+	var plans []*plan.Plan
+	for range 5 {
+		p := mustPlan(t, plan.Options{Caches: true}, "config_directory = "+g.Dir, "address_verify_map = btree:"+g.Dir+"/verify_cache")
+		if err := Compare(t.Context(), p, agent); err != nil {
+			t.Fatal(err)
+		}
+		plans = append(plans, p)
+	}
+
+	var relays sync.WaitGroup
+	for _, p := range plans {
+		relays.Go(func() {
+			if err := Import(t.Context(), p, agent); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	relays.Wait()
+	status, err := agent.Status(t.Context())
+	if err != nil || len(status.Tables) != 1 || !status.Tables[0].Settings.IsCache() {
+		t.Errorf("the tables are %+v: %v", status.Tables, err)
 	}
 }
 
