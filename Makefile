@@ -5,7 +5,7 @@ GO          ?= go
 BIN         ?= bin
 VERSION     ?= $(shell sh .ci/version)
 COMMIT      ?= $(shell git describe --always --exclude '*' --abbrev=12 --dirty 2>/dev/null || echo unknown)
-LAST_RELEASE = d0d8ced7
+LAST_RELEASE = d8b16cba
 STATICCHECK  = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 PROGRAMS   = ./cmd/postraft ./cmd/postraft-proxymap
