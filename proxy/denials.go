@@ -18,10 +18,14 @@ import (
 // maxDenials limits the denials that a Server remembers, because clients choose the names of tables.
 const maxDenials = 16
 
+// maxDenialGap is the pause after which a denial no longer counts as a repetition of the previous one.
+const maxDenialGap = time.Hour
+
 // A Denial says that a service has refused to open a table, which ends the Postfix process that needs it.
 type Denial struct {
 	Service  string // as in Service.Name
 	Instance string // as in Service.Instance
+	Table    string // without "proxy:"
 	Reason   string // names the table and the remedy, as the log does
 
 	First, Last time.Time
@@ -88,9 +92,13 @@ func (d *denials) add(key denialKey, reason string) {
 	now := time.Now()
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if now.Sub(d.byKey[key].Last) > maxDenialGap {
+		delete(d.byKey, key)
+	}
 	d.byKey[key] = Denial{
 		Service:  key.service,
 		Instance: key.instance,
+		Table:    key.table,
 		Reason:   reason,
 		First:    cmp.Or(d.byKey[key].First, now),
 		Last:     now,

@@ -5,6 +5,7 @@ package agent
 // helped, the next request brings them back, and a missing table that the files still name is reported without any request.
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,10 +14,21 @@ import (
 	"postraft/proxy"
 )
 
+// A daemon that is denied a table exits. master(8) restarts it after service_throttle_time, by default a minute, and it asks again. So
+// a denial that does not recur is most likely a typing error in "postmap -q".
+const (
+	minRecurrence  = 10 * time.Second // an earlier repetition may still come from the same person
+	typoNotePeriod = time.Hour
+)
+
 // addProxymap adds the statistics of the proxymap server to the status, and the warnings about its requests.
 func (a *agent) addProxymap(status *api.Status) {
 	counts := a.proxy.Counts()
-	status.AddProxymap(a.node, requestsSince(counts, mta.LastEdit(&a.postfix)))
+	recent := requestsSince(counts, mta.LastEdit(&a.postfix))
+	var notes []string
+	recent.Denials, notes = separateTypos(recent.Denials, a.postfix.MayNeedTable)
+	status.Notes = append(status.Notes, notes...)
+	status.AddProxymap(a.node, recent)
 	status.Proxymap = counts
 }
 
@@ -30,4 +42,19 @@ func requestsSince(counts proxy.Counts, start time.Time) proxy.Counts {
 		counts.Services[i].Tables = slices.DeleteFunc(slices.Clone(service.Tables), isOldTable)
 	}
 	return counts
+}
+
+// separateTypos returns the denials that may defer mail, and a note for each other recent one.
+func separateTypos(denials []proxy.Denial, mayNeedTable func(configDir, table string) bool) (serious []proxy.Denial, notes []string) {
+	for _, denial := range denials {
+		hasRecurred := denial.Last.Sub(denial.First) >= minRecurrence
+		switch {
+		case hasRecurred || mayNeedTable(denial.Instance, denial.Table):
+			serious = append(serious, denial)
+		case time.Since(denial.Last) < typoNotePeriod:
+			notes = append(notes, fmt.Sprintf("a request for %q was denied at %s; the configuration in %s does not use that table, "+
+				"so it was probably a lookup by hand", "proxy:"+denial.Table, denial.Last.Format(time.TimeOnly), denial.Instance))
+		}
+	}
+	return serious, notes
 }

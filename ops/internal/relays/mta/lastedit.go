@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// lastEditTimeout limits how long LastEdit waits for the list of instances, because the status must not block.
-const lastEditTimeout = time.Second
+// statusTimeout limits how long LastEdit and MayNeedTable wait for the configuration, because the status must not block.
+const statusTimeout = time.Second
 
 // LastEdit returns when a main.cf or master.cf of a host was last modified, or the zero time if that is not known.
 func LastEdit(host *Host) time.Time {
-	ctx, cancel := context.WithTimeout(context.Background(), lastEditTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
 	defer cancel()
 	var last time.Time
 	for _, dir := range host.Directories(ctx) {
