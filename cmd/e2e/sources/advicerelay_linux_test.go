@@ -66,6 +66,12 @@ func adviseOnMistypedTable(s *adviceSite) {
 
 func adviseOnDeniedTable(s *adviceSite) {
 	n := s.startRelay()
+	n.lookUp("raft:virtaul")
+	n.awaitStatus("probably a lookup by hand")
+	n.Must("", "status", "--check")
+
+	n.postconf("-e", "smtpd_etrn_restrictions = check_etrn_access proxy:raft:kept", "proxy_read_maps = $virtual_alias_maps $local_recipient_maps")
+	n.postfix.Control("reload")
 	n.lookUp("raft:kept")
 	problem := n.wantProblem("list proxy:raft:kept in main.cf:proxy_read_maps")
 	problem.says("in main.cf")
@@ -130,7 +136,7 @@ func adviseOnUnfinishedMigration(s *adviceSite) {
 	s.start()
 	nodes[0].adopt()
 	problem := nodes[0].wantProblem("on n2, the Postfix in")
-	clitest.Has(s.t, nodes[0].awaitScreen("; known mail flows\n"), "1 problem: ")
+	clitest.Has(s.t, nodes[0].awaitScreen("; known mail flows\n"), "1 problem; ")
 	problem.runOn(nodes[1])
 }
 
@@ -225,7 +231,7 @@ func adviseOnDatabase(s *adviceSite) {
 func adviseOnFinding(s *adviceSite) {
 	n := s.startRelay()
 	n.Must("", "put", "virtual", "sales@example.com", "inof@example.com")
-	clitest.Has(s.t, n.awaitScreen("; mail is at risk"), "1 problem: ", "inof@example.com", "by postraft check", "did you mean info@example.com?")
+	clitest.Has(s.t, n.awaitScreen("; mail is at risk"), "1 problem; ", "inof@example.com", "by postraft check", "did you mean info@example.com?")
 	clitest.Has(s.t, n.Must("", "status", "--check"), "run: postraft check")
 	if result := clitest.NewCLI(s.t, n.Path("run")).RunOnTerminal("", "status", "--check"); result.Code != 0 {
 		s.t.Errorf("status --check gives %+v", result)

@@ -69,10 +69,13 @@ func wantScreen(t *testing.T, agent *kit.Agent, name, mustHave string) {
 		wantCode = 0
 	}
 	verdict, _, _ := strings.Cut(screen, "\n")
-	if checked := command.Run("status", "--check"); checked.Code != wantCode || !strings.HasPrefix(checked.Out, verdict) {
+	count, risk, _ := strings.Cut(verdict, "; ")
+	checked := command.Run("status", "--check")
+	firstLine, _, _ := strings.Cut(checked.Out, "\n") // For monitoring, it also names the worst problem.
+	if checked.Code != wantCode || !strings.HasPrefix(firstLine, count) || !strings.HasSuffix(firstLine, risk) {
 		t.Errorf("%s: --check gives %+v", name, checked)
 	}
-	if piped, _ := agent.Command("", "status"); strings.Contains(piped, verdict) {
+	if piped, _ := agent.Command("", "status"); strings.Contains(piped, count) {
 		t.Errorf("%s: a pipe gets the verdict:\n%s", name, piped)
 	}
 }

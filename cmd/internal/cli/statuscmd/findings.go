@@ -65,6 +65,6 @@ func (c *statusCommand) printFindings(found findings, first int) {
 	}
 	if hidden := len(found.problems) - maxShownFindings; hidden > 0 {
 		c.PrintBlankLine()
-		c.PrintWrappedf("For the other %s, run: %s", plural.Count(hidden, "problem", "problems"), c.Suggest("check"))
+		c.PrintWrappedf("To see %s, run: %s", plural.Count(hidden, "more problem", "more problems"), c.Suggest("check"))
 	}
 }

@@ -65,15 +65,14 @@ func TestStatus_SkippedCheck(t *testing.T) {
 	}
 }
 
-// TestHeadline ensures that the first line names the worst problem, whether the agent or the check has found it.
+// TestHeadline ensures that the first line names the worst problem for monitoring, which shows no other line.
 func TestHeadline(t *testing.T) {
+	c := &statusCommand{App: app.New(app.Config{Stdout: &bytes.Buffer{}})}
 	down := newIncident("mx3 is down; one more failure will cause quorum loss", api.ImpactNone)
 	missing := newIncident("a table is missing", api.ImpactDeferred)
-	loop := api.Problems{{Kind: api.AliasLoop, Message: "an alias loops"}}
 	for want, got := range map[string]string{
-		"1 problem: mx3 is down; mail is not affected on this relay":   headline([]api.Incident{down}, nil),
-		"2 problems: a table is missing (and 1 more); mail is at risk": headline([]api.Incident{missing, down}, nil),
-		"2 problems: an alias loops (and 1 more); mail is at risk":     headline([]api.Incident{down}, loop),
+		"1 problem: mx3 is down; mail is not affected on this relay":   c.headline([]api.Incident{down}, findings{}),
+		"2 problems: a table is missing (and 1 more); mail is at risk": c.headline([]api.Incident{missing, down}, findings{}),
 	} {
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -5,11 +5,11 @@ package statuscmd
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"postraft/cmd/internal/cli/cmderr"
+	"postraft/cmd/internal/cli/screen"
 	"postraft/dict/plural"
 	"postraft/ops/api"
 	"postraft/proxy/master"
@@ -108,7 +108,7 @@ func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
 	count := len(incidents) + len(found.problems)
 	switch {
 	case count > 0:
-		c.PrintItem("", headline(incidents, found.problems))
+		c.PrintItem("", c.headline(incidents, found))
 	case found.isChecked:
 		c.Printf(allWell)
 	default:
@@ -133,24 +133,20 @@ func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
 	}
 }
 
-// headline names the worst of some problems by the first clause of its summary, and says what they all do to mail. Incidents come with the
-// worst one first.
-func headline(incidents []api.Incident, found api.Problems) string {
-	impact := api.WorstImpact(incidents).Worse(found.Impact())
-	var worst string
-	if len(incidents) > 0 && (len(found) == 0 || incidents[0].Impact == impact) {
-		worst = incidents[0].Summary
-	} else {
-		i := slices.IndexFunc(found, func(problem api.Problem) bool { return api.Problems{problem}.Impact() == impact })
-		worst = found[max(i, 0)].Fact()
+// headline counts the problems, and says what they do to mail.
+func (c *statusCommand) headline(incidents []api.Incident, found findings) string {
+	count := plural.Count(len(incidents)+len(found.problems), "problem", "problems")
+	risk := api.WorstImpact(incidents).Worse(found.problems.Impact()).Risk()
+	if screen.IsTerminal(c.Stdout) {
+		return count + "; " + risk
 	}
-	worst, _, _ = strings.Cut(worst, "; ")
 
-	count := len(incidents) + len(found)
-	if count > 1 {
-		worst += fmt.Sprintf(" (and %d more)", count-1)
+	// Monitoring shows only this line, so it also names the worst incident, which is the first. A pipe gets no findings.
+	worst, _, _ := strings.Cut(incidents[0].Summary, "; ")
+	if len(incidents) > 1 {
+		worst += fmt.Sprintf(" (and %d more)", len(incidents)-1)
 	}
-	return fmt.Sprintf("%s: %s; %s", plural.Count(count, "problem", "problems"), worst, impact.Risk())
+	return fmt.Sprintf("%s: %s; %s", count, worst, risk)
 }
 
 func itemNumber(number int) string {
