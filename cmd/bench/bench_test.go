@@ -12,6 +12,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == minimalCommand {
+		main()
+	}
 	kit.Main(m)
 }
 
@@ -20,8 +23,8 @@ func TestRun_Scenarios(t *testing.T) {
 	testkit.Long(t)
 	bin := filepath.Dir(kit.Program(t, "postraft"))
 	for _, test := range []struct{ path, only, lastRow string }{
-		{os.Getenv("PATH"), "lookups", `(?m)^  64 +[1-9]\d*/s, p99 `},
-		{os.Getenv("PATH"), "mail", `(?m)^  lmdb: +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
+		{os.Getenv("PATH"), "lookups", `(?ms)minimal server +ratio.*^  64 +[1-9]\d*/s, p99 `},
+		{os.Getenv("PATH"), "mail", `(?ms)^  minimal server +[1-9].*^  lmdb: +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
 		{os.Getenv("PATH"), "propagation", `(?m)^  \d\S*s \(`},
 		{os.Getenv("PATH"), "site", `(?m)^  many, local files +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
 		{os.Getenv("PATH"), "sql", `(?m)^  queries a message, at 1/s +[1-9]|^LEFT OUT: this scenario needs root`},

@@ -24,14 +24,11 @@ type server struct {
 	connect func(number int) (requester, error)
 }
 
-// compare prints for each number of clients what the servers do.
+// compare prints for each number of clients what the servers do, and the ratio of the first server to each other one.
 func (b *bench) compare(clientCounts []int, servers []server) error {
-	head := []any{"clients"}
-	for _, s := range servers {
-		head = append(head, s.name)
-	}
-	if len(servers) > 1 {
-		head = append(head, "ratio")
+	head := []any{"clients", servers[0].name}
+	for _, s := range servers[1:] {
+		head = append(head, s.name, "ratio")
 	}
 	b.row(head...)
 	for _, clients := range clientCounts {
@@ -49,9 +46,9 @@ func (b *bench) compare(clientCounts []int, servers []server) error {
 		cells := []any{clients}
 		for i := range servers {
 			cells = append(cells, fmt.Sprintf("%.0f/s, p99 %v", median(rates[i]), round3(median(p99s[i]))))
-		}
-		if len(servers) > 1 {
-			cells = append(cells, ratio(rates[0], rates[1]))
+			if i > 0 {
+				cells = append(cells, ratio(rates[0], rates[i]))
+			}
 		}
 		b.row(cells...)
 	}

@@ -4,13 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 
 	"postraft/cmd/internal/kit"
 )
 
-// lookups compares the agent, which answers from memory, with the stock proxymap(8). master(8) passes the agent the socket of
-// its proxymap service, so the way of a lookup is the same as at the agent's own socket, which is measured here.
+// lookups compares the agent, which answers from memory, with the stock proxymap(8) and the minimal server. master(8) passes the agent
+// the socket of its proxymap service, so the way of a lookup is the same as at the agent's own socket, which is measured here.
 func lookups(b *bench) {
 	agents := b.startAgents(1)
 	agents[0].fillVirtual(entries, 0)
@@ -21,6 +22,13 @@ func lookups(b *bench) {
 	} else {
 		servers = append(servers, server{"stock proxymap", func(int) (requester, error) {
 			conn, err := dialProxymap(socket, "lmdb:"+source)
+			return lookupClient{conn}, err
+		}})
+	}
+	if runtime.GOOS == "linux" {
+		b.startMinimalServer(b.path("minimal"), source)
+		servers = append(servers, server{"minimal server", func(int) (requester, error) {
+			conn, err := dialProxymap(b.path("minimal"), minimalType+source)
 			return lookupClient{conn}, err
 		}})
 	}

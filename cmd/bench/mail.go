@@ -87,24 +87,36 @@ func mail(b *bench) {
 		}
 		b.row(cells...)
 	}
+
+	minimal, local := contenders[1], contenders[3]
+	fmt.Fprintf(b.out, "The minimal server reaches %s of the rate with lmdb:.\n", ratio(minimal.rates, local.rates))
 }
 
-// startContenders starts three instances with the same tables. The first one uses postraft.
+// startContenders starts four instances with the same tables: in postraft, the minimal server, proxymap(8) and local files.
 func (b *bench) startContenders() []*contender {
 	agent := b.startAgents(1)[0]
 	b.writeMailTables()
+	var sources []string
 	for name := range mailTables() {
 		agent.postraft("table", "import", name, b.path(name))
+		sources = append(sources, b.path(name))
 	}
 
 	frontEnd := "postraft_proxymap -n proxymap --run-dir " + agent.Path("run")
 	stock := "proxymap -o max_use=1000000 -o max_idle=1h" // A process that exits would take its CPU time with it.
 	databases := "lmdb:" + b.dir + string(filepath.Separator)
 	ours := b.startRelay(relayConfig{tablePrefix: "proxy:raft:", proxymap: frontEnd})
+	minimal := b.startRelay(relayConfig{
+		tablePrefix:  "proxy:" + minimalType + b.dir + string(filepath.Separator),
+		proxymap:     stock,
+		moreSettings: "proxymap_service_name = minimal\n",
+	})
+	server := b.startMinimalServer(minimal.Path("q/private/minimal"), sources...)
 	proxied := b.startRelay(relayConfig{tablePrefix: "proxy:" + databases, proxymap: stock})
 	local := b.startRelay(relayConfig{tablePrefix: databases, proxymap: stock})
 	return []*contender{
 		{name: "proxy:raft:", relay: ours, tableCPU: func() time.Duration { return cpuTime(agent.Cmd.Process.Pid) }},
+		{name: "minimal server", relay: minimal, tableCPU: func() time.Duration { return cpuTime(server.Cmd.Process.Pid) }},
 		{name: "proxy:lmdb:", relay: proxied, tableCPU: func() time.Duration { return proxied.cpuTimeOf("proxymap") }},
 		{name: "lmdb:", relay: local},
 	}

@@ -23,7 +23,7 @@ type scenario struct {
 }
 
 var scenarios = []scenario{
-	{"mail", "messages a second through smtpd(8) and cleanup(8), beside the same tables in lmdb with and without proxymap(8)", mail},
+	{"mail", "messages a second through smtpd(8) and cleanup(8), beside a minimal server, and lmdb with and without proxymap(8)", mail},
 	{"site", "messages of 20 kB a second after adopt --apply, with content checks, beside local files, proxy:mysql: and the last release", site},
 	{"sql", "messages a second and queries for each, with seven SQL tables on a near and on a far server, beside plain Postfix", sqlSite},
 	{"postfixadmin", "the same for a postfixadmin site after a default migration, with and without no_confirmation", postfixadminSite},
@@ -34,7 +34,7 @@ var scenarios = []scenario{
 	{"alter", "slowest lookup of a plain Postfix while ALTER TABLE meets the first fill of 20000 mailboxes", alterDuringFill},
 	{"soak", "memory of the agent of an SQL site during ten minutes of mail, changed rows and temporary entries", soak},
 	{"propagation", "time until a change of one alias in 100000 has reached three relays, beside rsync(1) and postmap(1)", propagation},
-	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
+	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb and a minimal server", lookups},
 	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},
 	{"updates", "updates a second that two of three servers have on disk, beside etcd", updates},
 	{"caches", "new clients of postscreen(8) and new addresses of verify(8) a second, with a distant leader, beside btree:", sharedCaches},
@@ -56,6 +56,9 @@ func main() {
 }
 
 func run(ctx context.Context, args []string, out io.Writer) error {
+	if len(args) > 0 && args[0] == minimalCommand {
+		return runMinimalServer(args[1:])
+	}
 	var o options
 	flags := pflag.NewFlagSet("postraft-bench", pflag.ContinueOnError)
 	only := flags.StringSlice("only", nil, "`names` of the scenarios to run (default all)")
