@@ -24,6 +24,8 @@ UNIT_PKGS = $(shell $(GO) list $(PKGS) | grep -Ev '/cmd/(e2e|chaos)')
 
 .PHONY: build run quick test test-all test-race postfix servers lint vet cross staticcheck docs exports clean help
 
+##@ To begin with
+
 build: bin/NOTICES ## build bin/postraft and bin/postraft_proxymap (the default)
 	@echo 'Building postraft. The first build takes a minute or two.'
 	@$(GO) build $(BUILDFLAGS) -o $(BIN)/ $(PROGRAMS)
@@ -38,20 +40,22 @@ bin/NOTICES: go.mod .ci/licenses
 run: build ## run a three-node demo with a sample site and the console, until Ctrl-C
 	@exec $(BIN)/postraft dev --demo
 
-quick: ## run the unit tests, except the slow ones
-	@$(GO) test -short -vet=off -run '$(value RUN)' $(UNIT_PKGS)
-
 test: postfix build ## run the tests that need only Go and Postfix, except the long ones; as root, install Postfix
 	@$(TESTRUN) -record bin/skipped-tests -- $(TESTFLAGS) $(PKGS)
 
 test-all: servers build ## run all tests; as root, install the database servers and other programs that they need
 	@LONG=1 $(TESTRUN) -record bin/skipped-tests $(if $(filter true,$(CI)),-forbid-skips) -- $(TESTFLAGS) -p 3 $(PKGS)
 
-test-race: postfix ## run the unit tests with the race detector
-	@CGO_ENABLED=1 $(TESTRUN) -- -race $(TESTFLAGS) -p 3 $(UNIT_PKGS)
-
 postfix servers:
 	@sh .ci/test-programs $@
+
+##@ While you change the code
+
+quick: ## run the unit tests, except the slow ones
+	@$(GO) test -short -vet=off -run '$(value RUN)' $(UNIT_PKGS)
+
+test-race: postfix ## run the unit tests with the race detector
+	@CGO_ENABLED=1 $(TESTRUN) -- -race $(TESTFLAGS) -p 3 $(UNIT_PKGS)
 
 lint: vet cross staticcheck ## run gofmt, go vet and staticcheck, and check that the programs compile for other systems
 
@@ -77,6 +81,7 @@ clean: ## remove bin, including the packages and the test systems
 	rm -rf bin
 
 help:
-	@awk -F ':.*## ' '/^[a-z].*## / { printf "%-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@ / { printf "%s%s:\n", gap, substr($$0, 5); gap = "\n" } \
+	  /^[a-z].*## / { printf "  %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 include .ci/checks.mk .ci/release.mk

@@ -11,6 +11,8 @@ BENCH     ?=
 
 .PHONY: test-rest test-long test-user test-bare race-objects race long stress chaos site-test explore fuzz bench growth
 
+##@ Other ways to run the tests
+
 test-rest: bin/skipped-tests servers build ## run the tests that the last "make test" has skipped, and fail if one is skipped again
 	@LONG=1 $(TESTRUN) -rerun bin/skipped-tests -forbid-skips -- $(TESTFLAGS) -p 3
 
@@ -31,7 +33,7 @@ test-bare: ## the same, as on a host without Postfix and the other servers
 race-objects:
 	@CGO_ENABLED=1 $(GO) build -race ./cmd/internal/cli
 
-race: servers build ## run all tests with the race detector
+race: servers build ## run all tests with the race detector, also the long and end-to-end ones that test-race leaves out
 	@LONG=1 CGO_ENABLED=1 $(TESTRUN) -- -race $(TESTFLAGS) -p 3 -timeout 2h $(PKGS)
 
 long: servers build ## run all tests at full size, one package at a time (several hours)
@@ -39,6 +41,8 @@ long: servers build ## run all tests at full size, one package at a time (severa
 
 stress: postfix build ## repeat "make test" ROUNDS (10) times beside BUSY (2) busy loops
 	@$(TESTRUN) -rounds $(ROUNDS) -busy $(BUSY) -- $(TESTFLAGS) $(PKGS)
+
+##@ Random faults and inputs
 
 # See cmd/chaos/doc.go for the other settings.
 chaos: ## run five agents under random faults for DURATION (1h); SEED repeats a run
@@ -57,6 +61,8 @@ fuzz: ## run each fuzz target for FUZZTIME (60s)
 	    $(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) $$pkg; \
 	  done; \
 	done
+
+##@ Benchmarks
 
 bench: static ## compare postraft with the stock proxymap, etcd and postmap (about an hour); BENCH=--help lists the options
 	@sh .ci/bench

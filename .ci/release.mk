@@ -3,7 +3,7 @@
 .PHONY: static deb rpm packages image testdata install
 .PHONY: release-check vuln packages-check vm site kubernetes postfix-versions newest-servers rolling-upgrade full-size
 
-# Packages
+##@ Packages and installation
 
 NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || date -r CHANGELOG.md +%s)
@@ -30,60 +30,6 @@ image: bin/NOTICES ## build a container image for amd64 and arm64, in bin/postra
 	GOOS=linux GOARCH=amd64 $(BUILD_STATIC) -o bin/amd64/postraft ./cmd/postraft
 	GOOS=linux GOARCH=arm64 $(BUILD_STATIC) -o bin/arm64/postraft ./cmd/postraft
 	@SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) sh .ci/image bin/postraft-image.tar '$(VERSION)' '$(COMMIT)' bin
-
-testdata: servers build ## record the data and the interfaces of VERSION for the upgrade tests; needs root
-	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface|_Exports)?$$' ./cmd/e2e/upgrade
-	TESTDATA=$(VERSION) $(TESTRUN) -forbid-skips -- -count=1 -run '^TestRecordedSite$$' ./cmd/e2e/sources
-
-# The checks before a release. Most of them need root on Debian.
-
-release-check: ## run the checks before a release (over an hour)
-	@bash .ci/release-check
-
-GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.11.0
-vuln: ## list the known vulnerabilities that the programs can reach; VULNDB is the URL of a copy of the database
-	CGO_ENABLED=0 $(GO) run $(GOVULNCHECK) $(if $(VULNDB),-db $(VULNDB)) $(PROGRAMS)
-
-packages-check: servers packages ## inspect, rebuild and install the packages
-	@sh .ci/packages-check
-
-VM_FROM   ?= $(LAST_RELEASE)
-VM_SUITES ?= bookworm trixie
-vm: static $(VM_SUITES:%=bin/vm/%/root.img) ## upgrade, reboot and remove the .deb on Debian 12 and 13, in virtual machines with systemd
-	@sh .ci/vm/run '$(VERSION)' '$(VM_FROM)' $(VM_SUITES)
-
-bin/vm/%/root.img: .ci/vm/image
-	@sh .ci/vm/image $* $(@D)
-
-SITE_SUITE ?= bookworm
-site: static bin/site/$(SITE_SUITE)/root ## migrate three containers with systemd and Postfix, and revert that, while mail flows
-	@MAKEFLAGS= sh .ci/site/run '$(VERSION)' bin/site/$(SITE_SUITE)
-
-bin/site/%/root:
-	@sh .ci/site/root $* $(@D)
-
-KUBERNETES ?= /opt/kubernetes/bin
-kubernetes: ## run the commands of the manual on a Kubernetes with one node, from the directory KUBERNETES
-	@sh .ci/kubernetes/programs '$(KUBERNETES)'
-	@$(MAKE) --no-print-directory servers image bin/site/$(SITE_SUITE)/root
-	@sh .ci/kubernetes/run '$(KUBERNETES)' bin/postraft-image.tar bin/site/$(SITE_SUITE)/root bin/kubernetes
-
-POSTFIX_SUITES ?= trixie testing
-postfix-versions: static ## run the tests of Postfix, routing and databases with the Postfix of Debian 13 and of Debian testing
-	@TEST_BUILT_PROGRAMS='$(abspath $(BIN))' sh .ci/postfix-versions '$(GO)' $(POSTFIX_SUITES)
-
-NEWEST_SERVERS ?= /opt/newest-servers/bin
-newest-servers: servers ## run the tests of SQL tables with MySQL 9 and the newest PostgreSQL, from the directory NEWEST_SERVERS
-	@sh .ci/newest-servers '$(GO)' '$(NEWEST_SERVERS)'
-
-rolling-upgrade: servers static ## upgrade three nodes from the last release, with an outage of their database at each step
-	@sh .ci/last-release $(LAST_RELEASE)
-	@LONG=1 TEST_LAST_RELEASE='$(CURDIR)/bin/release' $(TESTRUN) -forbid-skips -- -count=1 -run '^TestRollingUpgrade$$' ./cmd/e2e/sources
-
-full-size: servers static ## run the tests that have large tables or additional cases with FULL=1
-	@LONG=1 FULL=1 $(TESTRUN) -rerun .ci/full-size-tests -forbid-skips -- -count=1 -p 1 -parallel 1 -timeout 1h
-
-# Installation
 
 PREFIX    ?= /usr/local
 DESTDIR   ?=
@@ -132,3 +78,55 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),static) ## install into DEST
 	@# Postfix warns of symbolic links here. The rename is atomic, because master(8) may start the front end at any time.
 	set -e; for name in postraft_proxymap postraft-proxymap; do to=$(DESTDIR)$(DAEMONDIR)/$$name; \
 	  install -m 755 $(BIN)/postraft_proxymap $$to.new; mv -f $$to.new $$to; done
+
+##@ Releasing (most need root on Debian)
+
+testdata: servers build ## record the data and the interfaces of VERSION for the upgrade tests; needs root
+	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface|_Exports)?$$' ./cmd/e2e/upgrade
+	TESTDATA=$(VERSION) $(TESTRUN) -forbid-skips -- -count=1 -run '^TestRecordedSite$$' ./cmd/e2e/sources
+
+release-check: ## run the checks below and several above, before a release (over an hour)
+	@bash .ci/release-check
+
+GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.11.0
+vuln: ## list the known vulnerabilities that the programs can reach; VULNDB is the URL of a copy of the database
+	CGO_ENABLED=0 $(GO) run $(GOVULNCHECK) $(if $(VULNDB),-db $(VULNDB)) $(PROGRAMS)
+
+packages-check: servers packages ## inspect, rebuild and install the packages
+	@sh .ci/packages-check
+
+VM_FROM   ?= $(LAST_RELEASE)
+VM_SUITES ?= bookworm trixie
+vm: static $(VM_SUITES:%=bin/vm/%/root.img) ## upgrade, reboot and remove the .deb on Debian 12 and 13, in virtual machines with systemd
+	@sh .ci/vm/run '$(VERSION)' '$(VM_FROM)' $(VM_SUITES)
+
+bin/vm/%/root.img: .ci/vm/image
+	@sh .ci/vm/image $* $(@D)
+
+SITE_SUITE ?= bookworm
+site: static bin/site/$(SITE_SUITE)/root ## migrate three containers with systemd and Postfix, and revert that, while mail flows
+	@MAKEFLAGS= sh .ci/site/run '$(VERSION)' bin/site/$(SITE_SUITE)
+
+bin/site/%/root:
+	@sh .ci/site/root $* $(@D)
+
+KUBERNETES ?= /opt/kubernetes/bin
+kubernetes: ## run the commands of the manual on a Kubernetes with one node, from the directory KUBERNETES
+	@sh .ci/kubernetes/programs '$(KUBERNETES)'
+	@$(MAKE) --no-print-directory servers image bin/site/$(SITE_SUITE)/root
+	@sh .ci/kubernetes/run '$(KUBERNETES)' bin/postraft-image.tar bin/site/$(SITE_SUITE)/root bin/kubernetes
+
+POSTFIX_SUITES ?= trixie testing
+postfix-versions: static ## run the tests of Postfix, routing and databases with the Postfix of Debian 13 and of Debian testing
+	@TEST_BUILT_PROGRAMS='$(abspath $(BIN))' sh .ci/postfix-versions '$(GO)' $(POSTFIX_SUITES)
+
+NEWEST_SERVERS ?= /opt/newest-servers/bin
+newest-servers: servers ## run the tests of SQL tables with MySQL 9 and the newest PostgreSQL, from the directory NEWEST_SERVERS
+	@sh .ci/newest-servers '$(GO)' '$(NEWEST_SERVERS)'
+
+rolling-upgrade: servers static ## upgrade three nodes from the last release, with an outage of their database at each step
+	@sh .ci/last-release $(LAST_RELEASE)
+	@LONG=1 TEST_LAST_RELEASE='$(CURDIR)/bin/release' $(TESTRUN) -forbid-skips -- -count=1 -run '^TestRollingUpgrade$$' ./cmd/e2e/sources
+
+full-size: servers static ## run the tests that have large tables or additional cases with FULL=1
+	@LONG=1 FULL=1 $(TESTRUN) -rerun .ci/full-size-tests -forbid-skips -- -count=1 -p 1 -parallel 1 -timeout 1h
