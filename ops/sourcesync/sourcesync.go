@@ -1,5 +1,5 @@
-// Package sourcesync is the previous place of the feature that synchronizes tables from their sources. It keeps what the commands need,
-// because they cannot import the internal packages of ops, and the names of earlier releases.
+// Package sourcesync lets a command inspect the sources of raft tables without a running agent: it tests a source in another cluster, lists
+// those of a stopped agent, and looks up keys with postmap(1). A command cannot import the internal package that implements this.
 package sourcesync
 
 import (
