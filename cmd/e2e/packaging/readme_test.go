@@ -101,7 +101,7 @@ var relaySections = map[section]string{
 }
 
 // sessionHeadings are the sections of the README that form one session on two relays.
-var sessionHeadings = []string{"Join", "Replace proxymap(8)", "Share aliases", "Save and restore a snapshot", "Leave"}
+var sessionHeadings = []string{"Join", "Replace proxymap(8)", "Share aliases", "Save and restore a snapshot", "Let Postfix write", "Leave"}
 
 // connectPostfix is the session on a relay without systemd.
 var connectPostfix = section{page: packages, heading: "Connect Postfix"}
@@ -269,7 +269,9 @@ func TestReadme_Deploy(t *testing.T) {
 			fmt.Fprintf(&script, "%s=$(cat <<'END'\n%s\nEND\n)\n", relaySections[where], strings.Join(commands, "\n"))
 		}
 	}
-	fmt.Fprintf(&script, "readme_session=$(cat <<'END'\n%sEND\n)\n", readSession(t, readme, sessionHeadings...))
+	last := len(sessionHeadings) - 1
+	fmt.Fprintf(&script, "readme_session=$(cat <<'END'\n%sEND\n)\n", readSession(t, readme, sessionHeadings[:last]...))
+	fmt.Fprintf(&script, "readme_leave=$(cat <<'END'\n%sEND\n)\n", readSession(t, readme, sessionHeadings[last]))
 	fmt.Fprintf(&script, "connect_postfix=$(cat <<'END'\n%sEND\n)\n", readSession(t, connectPostfix.page, connectPostfix.heading))
 	script.WriteString(byHandFunctions(t))
 	script.Write(clitest.ReadFile(t, "testdata/deploy"))

@@ -52,6 +52,14 @@ func TestReadme_Uses(t *testing.T) {
 	agent1.Must("", "snapshot", "restore", snapshot, "--table", "virtual")
 	wantOnBoth("sales@alias.test", "250")
 
+	t.Log("Let Postfix write")
+	mx1.Command("postconf", "-e", "proxy_write_maps = proxy:raft:virtual")
+	mx1.Control("reload")
+	if out, status := mx1.Command("postmap", "-d", "info@alias.test", "proxy:raft:virtual"); status != 0 {
+		t.Fatalf("postmap -d: exit status %d: %s", status, out)
+	}
+	wantOnBoth("info@alias.test", "550")
+
 	t.Log("Leave")
 	mx2.apply("", "--leave --yes", cli.ExitOK)
 	agent2.Must("", "leave")
