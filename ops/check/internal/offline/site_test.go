@@ -113,6 +113,14 @@ func TestOffline_SNITable(t *testing.T) {
 	expect(first, "")
 	expect(first+"b.example.com "+dir+"/chain\n", "stale-database")
 	expect(first+"b.example.com "+dir+"/missing\n", "(stale-database)")
+
+	// The time of a certificate that cannot be seen is unknown, so it may have been renewed.
+	checktest.WriteFiles(t, dir, checktest.Texts{"sni": "a.example.com " + dir + "/missing\n"})
+	checktest.SetAge(t, dir+"/sni", 2*time.Hour)
+	review, assumed := checktest.AuditDir(t, dir)
+	if len(review.Problems)+len(review.Remarks.Faults()) > 0 || !strings.Contains(fmt.Sprint(assumed), "not checked: "+dir+"/sni") {
+		t.Errorf("without the certificate: got %+v, and the assumptions %q", review, assumed)
+	}
 }
 
 // BenchmarkOffline_Scaling reports how much more CPU time a check needs for ten times the aliases and domains. Use -benchtime 1x.

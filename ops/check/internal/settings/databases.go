@@ -60,6 +60,10 @@ func (c *Checker) auditSNITable(table mta.SNITable) {
 		if errors.Is(err, fs.ErrPermission) {
 			problem.Hint = `run "postraft check --offline" as root`
 		}
+		if errors.Is(err, mta.ErrUnseenFile) {
+			problem.Kind = api.Unchecked
+			problem.Message = fmt.Sprintf("%s may lack a renewed certificate, but %v", table.Compiled, err)
+		}
 		c.AddRemark(problem)
 	case state == mta.Diverged:
 		problem.Message = table.Compiled + " differs from the file or from its certificates, although it was written after them"

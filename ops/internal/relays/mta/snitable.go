@@ -13,6 +13,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -20,12 +21,17 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/route/conf"
 	"postraft/proxy/postcmd"
 )
+
+// ErrUnseenFile means that a certificate may have been renewed without a trace, because not even the time of its file can be read.
+var ErrUnseenFile = errors.New("some of its files cannot be examined")
 
 // An SNITable is a database in tls_server_sni_maps.
 type SNITable struct {
@@ -84,22 +90,37 @@ func (t SNITable) Command() string {
 //	NeverCompiled   only the text exists
 //	Outdated        a file has changed since "postmap -F", or postmap has run without -F
 //	Diverged        a host has another certificate than the text says, but no file is newer than the database
-//	an error        a file is newer than the database, but the comparison has failed
+//	ErrUnseenFile   the comparison has failed, and the time of some file is not known either
+//	another error   the comparison has failed, and a file is newer than the database
 //	Current         nothing suggests that postmap was forgotten
 //
 // A failed comparison alone is no error, because usually only root can read the private keys.
 func (t SNITable) State(ctx context.Context) (DatabaseState, error) {
-	if !exists(t.Source) {
+	if isMissing(t.Source) {
 		return Current, nil
 	}
 	if isMissing(t.Compiled) {
 		return NeverCompiled, nil
 	}
 	state, err := t.compare(ctx)
-	if err != nil && !t.hasNewerInput() {
+	if err == nil {
+		return state, nil
+	}
+
+	pathsByHost, textErr := t.readText()
+	inputs := []string{t.Source}
+	for _, paths := range pathsByHost {
+		inputs = append(inputs, paths...)
+	}
+	isUnseen := func(path string) bool { return !exists(path) }
+	switch {
+	case slices.ContainsFunc(inputs, t.isNewer):
+		return state, err
+	case textErr != nil || slices.ContainsFunc(inputs, isUnseen):
+		return state, fmt.Errorf("%w: %w", ErrUnseenFile, err)
+	default:
 		return Current, nil
 	}
-	return state, err
 }
 
 // compare compares the hosts one by one. It returns the error of an unreadable file only if all other hosts are current.
@@ -141,17 +162,6 @@ func (t SNITable) compare(ctx context.Context) (DatabaseState, error) {
 		return Diverged, nil
 	}
 	return Current, firstReadErr
-}
-
-// hasNewerInput reports whether the text, or a file that it names, is known to be newer than the database.
-func (t SNITable) hasNewerInput() bool {
-	pathsByHost, _ := t.readText() // An unreadable text still has its time.
-	for _, paths := range pathsByHost {
-		if slices.ContainsFunc(paths, t.isNewer) {
-			return true
-		}
-	}
-	return t.isNewer(t.Source)
 }
 
 // isNewer reports whether a file is known to be newer than the database.
@@ -203,6 +213,10 @@ func readChain(host string, paths []string) (chain, error) {
 
 // readDatabase returns the chains that Postfix uses, by host name. The chain is nil if Postfix cannot decode it.
 func (t SNITable) readDatabase(ctx context.Context) (map[string]chain, error) {
+	// The error of postmap(1) would not show that only a permission is missing.
+	if err := unix.Access(t.Compiled, unix.R_OK); err != nil {
+		return nil, fmt.Errorf("read %s: %w", t.Compiled, err)
+	}
 	listing, err := dbfile.Text(ctx, postcmd.Commands(t.configDir), t.Name, dict.SourceOptions{})
 	if err != nil {
 		return nil, err

@@ -1,6 +1,8 @@
 package mta_test
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -103,7 +105,7 @@ func TestSNITable_State(t *testing.T) {
 		name      string
 		change    func(s sniSite)
 		want      mta.DatabaseState
-		wantError bool
+		wantError error
 	}{
 		{
 			name:   "a comment is added",
@@ -161,9 +163,20 @@ func TestSNITable_State(t *testing.T) {
 			want: mta.Current,
 		},
 		{
-			name:   "the certificate cannot be read",
-			change: func(s sniSite) { s.remove(s.cert) },
-			want:   mta.Current,
+			name:      "the certificate cannot be seen",
+			change:    func(s sniSite) { s.remove(s.cert) },
+			wantError: mta.ErrUnseenFile,
+		},
+		{
+			name: "the certificate is older and cannot be read",
+			change: func(s sniSite) {
+				s.remove(s.cert)
+				if err := os.Mkdir(s.cert, 0o700); err != nil {
+					s.t.Fatal(err)
+				}
+				s.backdate(s.cert)
+			},
+			want: mta.Current,
 		},
 		{
 			name: "the text is newer and the certificate cannot be read",
@@ -171,7 +184,7 @@ func TestSNITable_State(t *testing.T) {
 				s.write(s.text, s.line)
 				s.remove(s.cert)
 			},
-			wantError: true,
+			wantError: fs.ErrNotExist,
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -179,7 +192,7 @@ func TestSNITable_State(t *testing.T) {
 			site := newSNISite(t)
 			test.change(site)
 			got, err := site.table.State(t.Context())
-			if got != test.want || (err != nil) != test.wantError {
+			if got != test.want || !errors.Is(err, test.wantError) || errors.Is(err, mta.ErrUnseenFile) != (test.wantError == mta.ErrUnseenFile) {
 				t.Errorf("got state %v and error %v, want state %v", got, err, test.want)
 			}
 		})
