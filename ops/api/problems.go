@@ -70,6 +70,9 @@ type Problem struct {
 	// Count is the number of addresses or entries that one cause affects, or 0 if it affects only this entry.
 	Count int `json:"count,omitempty"`
 
+	// OnAllRelays is true if every relay has the problem, so that there is no need to name them.
+	OnAllRelays bool `json:"on_all_relays,omitempty"`
+
 	// Scope has the fields that are lists. It is a pointer so that problems remain comparable, and may be nil.
 	*Scope
 }
@@ -78,6 +81,31 @@ type Problem struct {
 type Scope struct {
 	Nodes    []string `json:"nodes,omitempty"`    // the relays, sorted
 	Examples []string `json:"examples,omitempty"` // a few of the addresses or keys that Problem.Count counts
+	CausedBy []Cause  `json:"causes,omitempty"`   // what it may have in common with the problems of other entries
+}
+
+// A Cause is a mistake that can give several entries a Problem. Its text, such as "ann@example.com does not exist", is the same for all.
+type Cause struct {
+	Text string `json:"text"`
+	Hint string `json:"hint"`
+}
+
+// Causes returns the causes of the problem, if any are known.
+func (p Problem) Causes() []Cause {
+	if p.Scope == nil {
+		return nil
+	}
+	return p.CausedBy
+}
+
+// MessageWithoutNodes returns the message without the list of relays at its end, such as " (on mx1, mx2)".
+func (p Problem) MessageWithoutNodes() string {
+	if nodes := p.NodeNames(); len(nodes) > 0 {
+		if start := strings.LastIndex(p.Message, " (on "+nodes[0]); start > 0 {
+			return p.Message[:start]
+		}
+	}
+	return p.Message
 }
 
 // NodeNames returns the relays on which the problem occurs.
@@ -233,6 +261,7 @@ type PreviewRoute struct {
 	Address string `json:"address"`
 	Before  string `json:"before"`
 	After   string `json:"after"`
+	Blocked bool   `json:"blocked,omitempty"` // the address exists after the change, but its mail is rejected, deferred or discarded
 }
 
 // Beside returns the faults that the incidents of a status do not report too. Together with those, they are the problems that "postraft

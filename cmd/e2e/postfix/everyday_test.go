@@ -89,6 +89,39 @@ func TestManual_EverydayTasks(t *testing.T) {
 	r.quiet("status=deferred", "status=bounced")
 }
 
+// TestManual_DepartureWithSecondAddress ensures that the commands in the refusal complete the recipe, even if the site has changed since. The
+// successor gets the second address, but neither the list nor the login.
+func TestManual_DepartureWithSecondAddress(t *testing.T) {
+	t.Parallel()
+	r := startEverydayRelay(t)
+	r.agent.Must("", "put", "virtual", "bob.smith@example.com", "bob@example.com")
+	r.agent.Must("", "put", "virtual", "sales@example.com", "bob@example.com")
+	r.agent.Must("", "put", "virtual", "team@example.com", "alice@example.com, bob@example.com")
+	r.agent.Must("", "put", "logins", "bob@example.com", "bob@example.com")
+	environment := "export POSTRAFT_RUN_DIR=" + r.agent.Path("run")
+
+	tasks := readEverydayTasks(t)
+	recipe := tasks[slices.IndexFunc(tasks, func(task manualTask) bool { return task.heading == "Remove a departing user" })].script
+	refusal := r.path("refusal")
+	r.shell(environment, "! { "+recipe+" } 2>"+refusal)
+	_, commands, _ := strings.Cut(r.read(refusal), "in place of SUCCESSOR: ")
+
+	// Pasted unread, the commands must not turn the placeholder into a recipient.
+	r.shell(environment, "! { "+commands+" }")
+	r.wantCopies("bob.smith@example.com", "ann@example.com")
+
+	r.agent.Must("", "put", "virtual", "sales@example.com", "--member", "carol@example.com")
+	r.shell(environment, "{ "+strings.ReplaceAll(commands, "SUCCESSOR", "ann@example.com")+" } || exit")
+	r.agent.Must("", "delete", "virtual", "bob@example.com", "--temporary")
+	r.wantCopies("bob.smith@example.com", "ann@example.com")
+	r.wantCopies("sales@example.com", "ann@example.com", "carol@example.com")
+	r.wantCopies("team@example.com", "alice@example.com")
+	if logins := r.agent.Must("", "list", "logins"); strings.Contains(logins, "bob@") || strings.Contains(logins, "ann@") {
+		t.Errorf("the logins are:\n%s", logins)
+	}
+	r.quiet("status=deferred", "status=bounced")
+}
+
 // readEverydayTasks returns the tasks in the order of the page.
 func readEverydayTasks(t *testing.T) []manualTask {
 	page, err := os.ReadFile("../../../ops/docs/tables.md")
@@ -118,12 +151,14 @@ func startEverydayRelay(t *testing.T) *relay {
 		"virtual_alias_domains":     "$virtual_alias_maps",
 		"virtual_alias_maps":        "lmdb:$config_directory/virtual",
 		"transport_maps":            "lmdb:$config_directory/transport",
+		"smtpd_sender_login_maps":   "lmdb:$config_directory/logins",
 		"smtpd_sender_restrictions": "check_sender_access lmdb:$config_directory/sender_access",
 	}
 	files := map[string]string{
 		"lmdb:recipients":    "alice@example.com OK\nann@example.com OK\nbob@example.com OK\ncarol@example.com OK\n",
 		"lmdb:virtual":       "postmaster@example.com alice@example.com\n",
 		"lmdb:transport":     "closed.example error:this domain is closed\n",
+		"lmdb:logins":        "alice@example.com alice@example.com\n",
 		"lmdb:sender_access": "old.example REJECT\n",
 	}
 	r := newRelay(t, settings, files)

@@ -90,7 +90,7 @@ func TestEveryday_Confirmations(t *testing.T) {
 		{"table import virtual DIR/more --merge", "Imported ... into virtual: 7 added."},
 		{"table import new DIR/more", "Imported ... into new: 7 added."},
 		{fmt.Sprint("table restore virtual --at-version ", version), "Restored virtual to change ...: 1 removed."},
-		{"table set virtual --max-staleness 1h", "Changed the settings of virtual."},
+		{"table set virtual --max-staleness 1h", "table virtual ... Changed the settings of virtual."},
 		{"table set virtual --max-entries 1", "...Changed the settings of virtual."},
 		{"table create new", "Created table new (proxy:raft:new in main.cf)."},
 		{"table rename spare new", "Renamed table spare to new (proxy:raft:new in main.cf)."},
@@ -110,7 +110,7 @@ func TestEveryday_Confirmations(t *testing.T) {
 	d.sees("put virtual info@example.com ann@example.com", cli.ExitOK, "Nothing was changed, because info@example.com already has that value.")
 	d.sees("put virtual info@example.com --member ann@example.com", cli.ExitOK, "... already has those members.")
 	d.sees("put virtual info@example.com ann@example.com --note hi", cli.ExitOK, `Changed ... to ann@example.com [note "hi"]. ...`)
-	undo := clitest.UndoArguments(d.sees("apply DIR", cli.ExitOK, "... Applied the directory. To undo: ..."))
+	undo := clitest.UndoArguments(d.sees("apply DIR", cli.ExitOK, "... Applied the directory. postraft: warning: no relay ... To undo: ..."))
 	d.sees(undo, cli.ExitOK, `more: deleted user0@example.com ... more: deleted user4@example.com and 2 more
 		Undid change ... in 7 entries of more, and dropped more. To undo: ...`)
 }

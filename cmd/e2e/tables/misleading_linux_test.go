@@ -39,7 +39,7 @@ func TestMisleading_UndoOfSettings(t *testing.T) {
 		before := d.OK("table", "export", "t")
 		settings := d.Object("table", "info", "t")["settings"]
 
-		screen := d.sees("table set t "+test.set, cli.ExitOK, "...Changed the settings of t. ...")
+		screen := d.sees("table set t "+test.set, cli.ExitOK, "table t ... Changed the settings of t...")
 		undo := clitest.UndoArguments(screen)
 		if (undo != "") != test.hasUndo {
 			t.Errorf("%+v shows:\n%s", test, screen)

@@ -89,7 +89,7 @@ func wantResultFirst(d desk) {
 	d.sees("put virtual info@example.com bob@example.com --expires 2099-06-15T12:00:00Z --dry-run", cli.ExitOK,
 		"bob@example.com would get the mail for info@example.com, until ... Jun 2099. ann@example.com would no longer ..."+dryRunEnd)
 	d.sees("table rename virtual other --dry-run", cli.ExitOK,
-		"...This would rename the table virtual to other."+dryRunEnd+" postraft: warning: ... defers mail ...")
+		"...This would rename the table virtual to other."+dryRunEnd+" Warning: ... defers mail ...")
 	d.sees("apply DIR --dry-run", cli.ExitOK,
 		"...This would change the table virtual: 1 changed. ... bob@example.com would get ..."+dryRunEnd)
 }
@@ -178,7 +178,7 @@ func wantNoFlagsHintWithoutFlagOrTerminal(t *testing.T, d desk) {
 // restore that the warning suggests must recover the recipients.
 func wantWarningWithWorkingRestore(t *testing.T, d desk) {
 	created := runOnNarrowTerminal(d, "table", "create", "recipients", "--run-dir", d.RunDir)
-	clitest.Has(t, created.Out, flagsHint(d)+"postraft: warning:", "relay_recipient_maps", "table import recipients FILE")
+	clitest.Has(t, created.Out, flagsHint(d)+"\npostraft: warning:", "relay_recipient_maps", "table import recipients FILE")
 	match := regexp.MustCompile(`postraft (table restore recipients --at-version \d+)`).FindStringSubmatch(created.Out)
 	if created.Code != cli.ExitOK || match == nil {
 		t.Fatalf("got %+v, want success and a command that restores the table", created)

@@ -24,11 +24,11 @@ func TestTableRestore_PrintedUndo(t *testing.T) {
 
 	restored := d.sees("table restore virtual --at-version "+version, cli.ExitOK, "Restored virtual ... 3 removed. To undo: ...")
 	d.OK("put", "virtual", "sales@example.com", "bob@example.com")
-	undone := d.sees(clitest.UndoArguments(restored), cli.ExitOK, "... 1 entry of virtual: sales@example.com ... in 2 entries ...")
+	undone := d.sees(clitest.UndoArguments(restored), cli.ExitOK, "... in 2 entries ... 1 entry of virtual: sales@example.com To undo: ...")
 	d.Finds("virtual", "jobs@example.com", "bob@example.com")
 
 	d.OK("put", "virtual", "jobs@example.com", "eve@example.com")
-	d.sees(clitest.UndoArguments(undone), cli.ExitOK, "... 1 entry of virtual: jobs@example.com ... deleted press@example.com ...")
+	d.sees(clitest.UndoArguments(undone), cli.ExitOK, "... deleted press@example.com ... 1 entry of virtual: jobs@example.com ...")
 	d.Finds("virtual", "jobs@example.com", "eve@example.com")
 }
 

@@ -105,7 +105,7 @@ func replaceChanges() verdictChanges {
 		harmless: verdictChange{args: "bob@example.com eve@example.com"},
 		harmful:  []verdictChange{{args: "eve@example.com nobody@example.com", wantMessage: unknownRecipientWarning}},
 		refused: []verdictChange{
-			{args: "ann@example.com --remove", wantMessage: "add another recipient", wantDryRunExit: cli.ExitData},
+			{args: "ann@example.com --remove", wantMessage: "--member SUCCESSOR", wantDryRunExit: cli.ExitData},
 			{
 				args:           "ann@example.com --remove --table synced",
 				wantMessage:    syncedTableRefusal,

@@ -29,6 +29,9 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
@@ -67,6 +70,9 @@ func Run(ctx context.Context, args []string, config Config) int {
 	case screen.IsTerminal(config.Stderr) && !app.IsSwitchedOn(cmd, "json"):
 		sentence, hint := cmderr.Explain(cmd, err)
 		screen.PrintSentence(config.Stderr, sentence, hint)
+		if advised, ok := errors.AsType[*cmderr.WithCommands](err); ok {
+			fmt.Fprintln(config.Stderr, "  "+strings.Join(advised.Commands, "\n  "))
+		}
 	default:
 		screen.PrintMessage(config.Stderr, agent.ErrorPrefix(config.Stderr, config.Environ)+message)
 	}

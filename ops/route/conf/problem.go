@@ -28,6 +28,9 @@ type Problem struct {
 	Message   string      `json:"message"`             // a clause that says what is wrong
 	Hint      string      `json:"hint"`                // a clause that says what to do
 
+	// Fault is the end of Message if that is about a table, as in "does not exist".
+	Fault string `json:"-"`
+
 	// Line is the number of a malformed line in master.cf, or 0.
 	Line int `json:"line,omitempty"`
 

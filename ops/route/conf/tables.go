@@ -158,6 +158,7 @@ func (s *Service) tableProblem(use TableUse, kind ProblemKind, fault, hint strin
 		Parameter: use.Parameter,
 		Table:     use.Table,
 		Message:   fmt.Sprintf("%s in %s %s", use.Table, use.Parameter, fault),
+		Fault:     fault,
 		Hint:      hint,
 		Fatal:     s.enabled("daemon_table_open_error_is_fatal"),
 	}
@@ -195,10 +196,11 @@ func (s *Service) whyUnusable(parameter, opened string) (fault, hint string) {
 
 // hintForMissing says how to create a table.
 func hintForMissing(table string) string {
-	typ, name, _ := strings.Cut(dict.TrimProxy(table), ":")
+	typ, _, _ := strings.Cut(dict.TrimProxy(table), ":")
 	switch {
 	case typ == dict.RaftType:
-		return fmt.Sprintf(`correct the name, or run "postraft table import %s FILE"`, name)
+		// Only the history shows whether the table was dropped or renamed. An import of an older file would then lose entries.
+		return `correct the name, or run "postraft status" on the relay, which says how to restore or create the table`
 	case typ == "socketmap":
 		return "start the server; a daemon in a chroot jail finds its socket only below queue_directory"
 	case dict.DatabaseSuffix(typ) != "":

@@ -11,6 +11,7 @@ import (
 	"fmt"
 
 	"postraft/cmd/internal/cli/cmderr"
+	"postraft/ops/api"
 )
 
 // A Confirmation describes a change that has been made.
@@ -30,15 +31,27 @@ func (c Confirmation) WithUndo(command Suggestion) Confirmation {
 	return c
 }
 
-// PrintConfirmation prints a confirmation if standard error is a terminal. A command must call it as soon as its change is saved, so that a
-// later error says so.
+// WithAdvice adds another sentence.
+func (c Confirmation) WithAdvice(sentence string) Confirmation {
+	c.sentence += " " + sentence
+	return c
+}
+
+// PrintConfirmation prints a confirmation if standard error is a terminal, with the warnings and problems of the change before its undo. A
+// command must call it as soon as its change is saved, so that a later error says so.
 func (a *App) PrintConfirmation(done Confirmation) {
 	a.write = cmderr.WriteSaved
-	if done.undo.IsZero() {
-		a.Tell(done.sentence, "")
+	if !a.ShowsConfirmations() {
 		return
 	}
-	a.Tell(done.sentence, "To undo: "+done.undo.String())
+	a.HoldWarnings()
+	a.WarnOfProblems(a.Review)
+	a.Review = api.Review{Preview: a.Review.Preview} // RunE must not print the problems again.
+	hint := ""
+	if !done.undo.IsZero() {
+		hint = "To undo: " + done.undo.String()
+	}
+	a.TellResult(done.sentence, hint)
 }
 
 // PrintChange reports a change of a command that also has a result for scripts, which is given as for PrintResult.

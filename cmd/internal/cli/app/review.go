@@ -60,12 +60,19 @@ func (a *App) reportReview(err error) {
 
 // WarnOfProblems prints the problems of a change, and what was not checked, on standard error.
 func (a *App) WarnOfProblems(review api.Review) {
-	for i, problem := range review.Problems {
-		if i == maxWarnedProblems {
-			a.Warnf("and %d more problems, which --json lists", len(review.Problems)-i)
-			break
+	var hidden int
+	if a.ShowsConfirmations() && len(review.Problems) > 0 {
+		groups := describe.GroupProblems(review.Problems)
+		hidden = len(groups) - maxWarnedProblems
+		a.PrintWarning(describe.FormatProblems(a.Stderr, "Warning", groups[:min(len(groups), maxWarnedProblems)]))
+	} else {
+		hidden = len(review.Problems) - maxWarnedProblems
+		for _, problem := range review.Problems[:min(len(review.Problems), maxWarnedProblems)] {
+			a.Warnf("%s", problem)
 		}
-		a.Warnf("%s", problem)
+	}
+	if hidden > 0 {
+		a.Warnf("and %s, which --json lists", plural.Count(hidden, "more problem", "more problems"))
 	}
 	for _, notice := range review.Notices {
 		a.Warnf("%s", notice)

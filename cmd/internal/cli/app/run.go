@@ -20,8 +20,12 @@ func (a *App) RunE(run func(ctx context.Context, args []string) error) func(*cob
 		args = withBareTableNames(cmd, args)
 		if makesOneChange(cmd) {
 			a.write = cmderr.WriteTried
+			if a.ShowsConfirmations() {
+				a.HoldWarnings()
+			}
 		}
 		err := run(cmd.Context(), args)
+		a.ReleaseWarnings()
 		a.reportReview(err)
 		if IsSwitchedOn(cmd, "dry-run") {
 			a.reportRefusal(cmd, err)

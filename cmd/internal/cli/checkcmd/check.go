@@ -12,6 +12,7 @@ import (
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
+	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict/plural"
 	"postraft/ops/api"
@@ -34,9 +35,10 @@ func NewCheck(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check [TABLE...]",
 		Short: "Find entries and settings that break mail; exit 1 if there are any",
-		Long: `Prints one line for each problem of the site: an open relay, settings that stop mail, a forgotten postmap, aliases that lead
+		Long: `Prints the problems of the site: an open relay, settings that stop mail, a forgotten postmap, aliases that lead
 nowhere or form a loop, values that Postfix misreads, keys that never match, failing sources, and tables that a relay cannot use. Without
 TABLE it covers all relays, their local tables and their postraft.cf. A node that does not answer is a problem of the kind "unchecked".
+A terminal gets each cause once, and a pipe one line for each problem.
 
 With --offline it reads plain files instead, and needs no agent and no privileges. It changes nothing. It detects whether the directory is
 this host's live configuration or a checkout. It skips what it cannot read, such as SQL tables or the accounts of another host.
@@ -147,11 +149,19 @@ func (c *checkCommand) printReview(review api.Review) error {
 	if c.offline.isSet {
 		remarks = remarks.Faults() // The assumptions have already named what is unchecked.
 	}
-	for _, remark := range remarks {
-		c.Warnf("%s", screen.OneLine(remark.String()))
+	if c.ShowsConfirmations() && len(remarks) > 0 {
+		c.PrintWarning(describe.FormatProblems(c.Stderr, "Warning", describe.GroupProblems(remarks)) + "\n")
+	} else {
+		for _, remark := range remarks {
+			c.Warnf("%s", remark)
+		}
 	}
-	for _, problem := range review.Problems {
-		c.PrintItem("", problem.String())
+	if screen.IsTerminal(c.Stdout) && len(review.Problems) > 0 {
+		c.Printf("%s", describe.FormatProblems(c.Stdout, "Problem", describe.GroupProblems(review.Problems)))
+	} else {
+		for _, problem := range review.Problems {
+			c.PrintItem("", problem.String())
+		}
 	}
 	if len(review.Problems) == 0 && review.Checked != nil && screen.IsTerminal(c.Stdout) {
 		c.PrintItem("", describeCoverage(*review.Checked))

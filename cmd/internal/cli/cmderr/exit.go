@@ -76,6 +76,20 @@ func (e *Failure) Unwrap() error {
 	return e.Err
 }
 
+// WithCommands is an error whose advice introduces several commands. A terminal shows each on a line of its own.
+type WithCommands struct {
+	Err      error
+	Commands []string
+}
+
+func (e *WithCommands) Error() string {
+	return e.Err.Error()
+}
+
+func (e *WithCommands) Unwrap() error {
+	return e.Err
+}
+
 // Describe returns the line for a pipe or a log, and the exit code, for an error of cmd. The message may be empty.
 func Describe(cmd *cobra.Command, err error) (message string, code int) {
 	if exit, ok := errors.AsType[SilentExit](err); ok {
@@ -92,6 +106,9 @@ func Describe(cmd *cobra.Command, err error) (message string, code int) {
 	}
 	if described.Next == "" {
 		described.Next = defaultAdvice(described.Kind)
+	}
+	if advised, ok := errors.AsType[*WithCommands](err); ok {
+		described.Next += ": " + strings.Join(advised.Commands, "; ")
 	}
 	return "postraft: " + withHint(failure.withSubject(described.Error()), failure.Hint), ExitCode(described.Kind)
 }

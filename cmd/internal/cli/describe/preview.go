@@ -70,11 +70,12 @@ func PlannedChange(table string, counts EntryCounts) string {
 	return fmt.Sprintf("This would change the table %s: %s.", table, counts)
 }
 
-// groupChangedRoutes returns the routes that would change, in groups whose verdicts differ only in the address that they name.
-func groupChangedRoutes(routes []api.PreviewRoute) [][]api.PreviewRoute {
+// groupRoutes returns the routes that would change or stay blocked, in groups whose verdicts differ only in the address that they name.
+func groupRoutes(routes []api.PreviewRoute) [][]api.PreviewRoute {
 	var groups [][]api.PreviewRoute
 	for _, route := range routes {
-		if route.Before == route.After {
+		// The effects do not consider access tables, so they may promise mail that only the route shows to be rejected.
+		if route.Before == route.After && !route.Blocked {
 			continue
 		}
 		isAlike := func(group []api.PreviewRoute) bool { return withoutAddress(group[0]) == withoutAddress(route) }
@@ -93,9 +94,9 @@ func withoutAddress(route api.PreviewRoute) api.PreviewRoute {
 	return api.PreviewRoute{Before: pronoun.Replace(route.Before), After: pronoun.Replace(route.After)}
 }
 
-// printRoutes prints the routes that would change, and says if they are a sample.
+// printRoutes prints the routes, and says if they are a sample.
 func printRoutes(s *screen.Screen, preview api.Preview) {
-	groups := groupChangedRoutes(preview.Routes)
+	groups := groupRoutes(preview.Routes)
 	if len(groups) == 0 {
 		return
 	}

@@ -22,6 +22,9 @@ import (
 
 // putArgs checks the arguments of put, which has no value with --member.
 func (c *writeCommand) putArgs(cmd *cobra.Command, args []string) error {
+	if slices.Contains(c.members, successorPlaceholder) || len(args) == 3 && args[2] == successorPlaceholder {
+		return &cmderr.Usage{Text: "the word " + successorPlaceholder + " is a placeholder", Hint: "replace it with an address"}
+	}
 	if len(c.members) == 0 && len(args) == 2 {
 		return c.MissingValueError(cmd, args[0], args[1])
 	}

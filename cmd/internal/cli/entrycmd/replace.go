@@ -73,7 +73,7 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 	}
 	result, err := c.Reviewed(c.Client()).Replace(ctx, c.request)
 	if err != nil {
-		return err
+		return c.withHandover(ctx, err)
 	}
 	switch {
 	case c.JSON:
@@ -89,7 +89,7 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 
 	if result.Refused != "" {
 		// A dry run fails in the same way as the real run would.
-		return &tables.Refusal{Reason: tables.ErrEmptyAlias, Text: result.Refused}
+		return c.withHandover(ctx, &tables.Refusal{Reason: tables.ErrEmptyAlias, Text: result.Refused})
 	}
 	if len(result.Changes) == 0 {
 		return api.Errorf(api.NotFound, "there is no entry to change").

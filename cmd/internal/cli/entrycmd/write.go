@@ -53,7 +53,8 @@ func (c *writeCommand) reportDryRun(agent *client.Client) error {
 		return nil
 	}
 	for _, entry := range c.Review.Preview.Entries {
-		if entry.Old != nil && entry.New != nil && c.adviseMember(*entry.Old, *entry.New) {
+		if entry.Old != nil && entry.New != nil && c.mayHaveMeantMember(*entry.Old, *entry.New) {
+			c.Tell(memberAdvice, "")
 			break
 		}
 	}
@@ -87,19 +88,17 @@ func (c *writeCommand) confirmChange(ctx context.Context, table string, key []by
 		return
 	}
 	done := describeWrite(table, event, time.Now())
-	c.PrintConfirmation(done.WithUndo(undoCommandForEvent(ctx, c.App, table, event)))
-	if event.New != nil {
-		c.adviseMember(string(event.Old), string(event.New))
+	if event.New != nil && c.mayHaveMeantMember(string(event.Old), string(event.New)) {
+		done = done.WithAdvice(memberAdvice)
 	}
+	c.PrintConfirmation(done.WithUndo(undoCommandForEvent(ctx, c.App, table, event)))
 }
 
-// adviseMember points to --member if a put drops recipients, and reports whether it has done so. Somebody who replaces
-// "ann@example.com, bob@example.com" by "eve@example.com" may have meant to add that address.
-func (c *writeCommand) adviseMember(before, after string) bool {
+const memberAdvice = "To add a recipient and keep the others, use --member."
+
+// mayHaveMeantMember reports whether a put drops recipients. Somebody who replaces "ann@example.com, bob@example.com" by "eve@example.com"
+// may have meant to add that address.
+func (c *writeCommand) mayHaveMeantMember(before, after string) bool {
 	isPlainPut := len(c.members) == 0 && !c.onlyTemporary
-	if !isPlainPut || !dropsMembers(before, after) {
-		return false
-	}
-	c.Tell("To add a recipient and keep the others, use --member.", "")
-	return true
+	return isPlainPut && dropsMembers(before, after)
 }

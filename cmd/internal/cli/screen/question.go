@@ -65,6 +65,7 @@ func (s *Screen) Offer(question string) (bool, error) {
 // readAnswer prints a question with its possible answers, and reads one line. It fails only after a signal. Input that has ended or
 // cannot be read gives an empty answer, which is never consent.
 func (s *Screen) readAnswer(question, choices string) (string, error) {
+	s.ReleaseWarnings() // The answer may depend on them.
 	fmt.Fprint(s.Out, wrapWithTail(question, choices+" ", widthOf(s.Stdout)))
 	answer, err := bufio.NewReader(io.LimitReader(s.In, maxAnswer)).ReadString('\n')
 	if err != nil && IsTerminal(s.Stdout) {

@@ -30,6 +30,7 @@ type Screen struct {
 	Verbose bool // whether a terminal gets all details too
 
 	status statusLine // on Stderr
+	held   heldWarnings
 }
 
 // New returns a screen on the standard streams of a process.
@@ -72,11 +73,6 @@ func (s *Screen) Printf(format string, args ...any) {
 // PrintBlankLine prints an empty line on standard output.
 func (s *Screen) PrintBlankLine() {
 	fmt.Fprintln(s.Out)
-}
-
-// Warnf prints one line on standard error.
-func (s *Screen) Warnf(format string, args ...any) {
-	s.status.printMessage(s.Stderr, "postraft: warning: "+fmt.Sprintf(format, args...))
 }
 
 // PrintJSON prints the document that is the result of a command with --json.

@@ -33,12 +33,12 @@ func (l *statusLine) erase(terminal io.Writer) {
 	l.eraseLocked(terminal)
 }
 
-// printMessage prints a message in place of the line. The next draw shows the line again, below the message.
-func (l *statusLine) printMessage(terminal io.Writer, message string) {
+// printLine prints a text in place of the line. The next draw shows the line again, below the text.
+func (l *statusLine) printLine(terminal io.Writer, text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.eraseLocked(terminal)
-	PrintMessage(terminal, message)
+	fmt.Fprintln(terminal, text)
 }
 
 func (l *statusLine) eraseLocked(terminal io.Writer) {

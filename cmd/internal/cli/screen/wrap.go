@@ -59,7 +59,12 @@ func (s *Screen) PrintWrappedf(format string, args ...any) {
 
 // PrintMessage prints an error, a warning or a hint on standard error.
 func PrintMessage(stderr io.Writer, message string) {
-	fmt.Fprintln(stderr, wrapMessage("", escapeBidi(OneLine(message)), widthOf(stderr)))
+	fmt.Fprintln(stderr, Wrap(stderr, "", message))
+}
+
+// Wrap returns a label, which may be empty, and a text without control characters, in lines that fit a stream.
+func Wrap(stream io.Writer, label, text string) string {
+	return wrapMessage(label, escapeBidi(OneLine(text)), widthOf(stream))
 }
 
 // PrintItem prints a label, which may be empty, and a text on standard output. It prints nothing if the text is empty.

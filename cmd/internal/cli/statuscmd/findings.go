@@ -7,6 +7,7 @@ import (
 	"context"
 	"time"
 
+	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict/plural"
 	"postraft/ops/api"
@@ -24,8 +25,11 @@ const maxShownFindings = 2
 // findings is the result of the check. The zero value means that there was none.
 type findings struct {
 	isChecked bool
-	isSkipped bool         // a person would have got the check, but it takes too long or has failed
-	problems  api.Problems // without those that the status has itself
+	isSkipped bool // a person would have got the check, but it takes too long or has failed
+
+	// These leave out the problems that the status has itself.
+	problems []describe.ProblemGroup
+	impact   api.Impact
 }
 
 // quickCheck checks the site if the status goes to a terminal. Monitoring runs the status often, and must not pay for that.
@@ -51,7 +55,8 @@ func (c *statusCommand) quickCheck(ctx context.Context, status api.Status) findi
 	if err != nil {
 		return findings{isSkipped: true}
 	}
-	return findings{isChecked: true, problems: review.Problems.Beside(status)}
+	problems := review.Problems.Beside(status)
+	return findings{isChecked: true, problems: describe.GroupProblems(problems), impact: problems.Impact()}
 }
 
 // printFindings prints the first few problems, with the numbers from first on.
@@ -59,7 +64,10 @@ func (c *statusCommand) printFindings(found findings, first int) {
 	for i, problem := range found.problems[:min(len(found.problems), maxShownFindings)] {
 		c.PrintBlankLine()
 		c.printAgentFlags(problem.Hint)
-		c.PrintItem(itemNumber(first+i), problem.Fact())
+		c.PrintItem(itemNumber(first+i), problem.Text)
+		for _, affected := range problem.Affected {
+			c.PrintItem("   ", affected)
+		}
 		c.PrintItem("   found  ", "by postraft check, as "+string(problem.Kind))
 		c.PrintSteps("   do     ", problem.Hint)
 	}

@@ -136,7 +136,7 @@ func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
 // headline counts the problems, and says what they do to mail.
 func (c *statusCommand) headline(incidents []api.Incident, found findings) string {
 	count := plural.Count(len(incidents)+len(found.problems), "problem", "problems")
-	risk := api.WorstImpact(incidents).Worse(found.problems.Impact()).Risk()
+	risk := api.WorstImpact(incidents).Worse(found.impact).Risk()
 	if screen.IsTerminal(c.Stdout) {
 		return count + "; " + risk
 	}

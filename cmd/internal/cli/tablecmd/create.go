@@ -74,12 +74,9 @@ func (c *createCommand) run(ctx context.Context, args []string) error {
 	}
 	done := app.Confirmationf("Created table %s (%s in main.cf).", name, describe.PostfixName(name)).
 		WithUndo(c.Suggest("table drop", name))
-	if err := c.PrintChange(done, result, "%s: created; Postfix names it %s", name, describe.PostfixName(name)); err != nil {
-		return err
+	// The notices come from the agent, so their commands lack the flags that select it.
+	if flags := c.GivenAgentFlags(); flags != "" && len(result.Notices) > 0 && c.ShowsConfirmations() {
+		c.PrintWarning("For this agent, add: " + flags)
 	}
-	// The notices are printed after this method has returned. They come from the agent, so their commands lack the flags that select it.
-	if flags := c.GivenAgentFlags(); flags != "" && len(result.Notices) > 0 {
-		c.Tell("For this agent, add: "+flags, "")
-	}
-	return nil
+	return c.PrintChange(done, result, "%s: created; Postfix names it %s", name, describe.PostfixName(name))
 }

@@ -116,15 +116,15 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	if result.Was == 0 {
+		c.warnIfMistyped(ctx, name)
+	}
 	done := c.DescribeImport(fmt.Sprintf("Imported %s into %s", app.DescribeInput(file), name), result)
 	if wasUnknown && !result.Differs {
 		done = app.Confirmationf("Table %s now has the content of %s.", name, app.DescribeInput(file))
 	}
 	if err := c.PrintImport(done, api.ImportReply{ImportResult: result, Reading: api.ReadingOf(content)}); err != nil {
 		return err
-	}
-	if result.Was == 0 {
-		c.warnIfMistyped(ctx, name)
 	}
 	return c.WaitAllIfRequested(ctx, result.Index)
 }

@@ -67,6 +67,14 @@ func (c *setCommand) run(ctx context.Context, args []string) error {
 		return c.PrintJSON(app.ChangeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.Review})
 	}
 
+	// The change is saved, so it is confirmed even if the new settings cannot be shown.
+	table, err := agent.Table(ctx, name)
+	if err == nil {
+		g := &screen.Grid{}
+		g.Add("table", table.Name)
+		addSettingRows(g, table)
+		c.PrintGrid(g)
+	}
 	switch {
 	case !agent.Changed():
 		c.PrintConfirmation(app.Confirmationf("Nothing was changed, because %s already has those settings.", name))
@@ -75,13 +83,5 @@ func (c *setCommand) run(ctx context.Context, args []string) error {
 	default:
 		c.PrintConfirmation(app.Confirmationf("Changed the settings of %s.", name))
 	}
-	table, err := agent.Table(ctx, name)
-	if err != nil {
-		return err
-	}
-	g := &screen.Grid{}
-	g.Add("table", table.Name)
-	addSettingRows(g, table)
-	c.PrintGrid(g)
-	return nil
+	return err
 }

@@ -52,11 +52,8 @@ func (c *createCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	warnOfMissingTables(ctx, c.App, token.Name, token.Tables)
 	c.PrintConfirmation(app.Confirmationf("Created token %s, which is shown only once.", token.Name).
 		WithUndo(c.Suggest("token revoke", token.Name)))
-	if err := c.PrintResult(createResult{Name: token.Name, Token: secret}, "%s", secret); err != nil {
-		return err
-	}
-	warnOfMissingTables(ctx, c.App, token.Name, token.Tables)
-	return nil
+	return c.PrintResult(createResult{Name: token.Name, Token: secret}, "%s", secret)
 }

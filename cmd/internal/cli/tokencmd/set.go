@@ -67,8 +67,8 @@ func (c *setCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	c.PrintConfirmation(app.Confirmationf("Saved the rights of token %s.", token.Name).WithUndo(undo))
 	warnOfMissingTables(ctx, c.App, token.Name, c.rights.Tables)
+	c.PrintConfirmation(app.Confirmationf("Saved the rights of token %s.", token.Name).WithUndo(undo))
 	return c.PrintResult(token, "%s: %s", token.Name, describe.TokenRights(token))
 }
 

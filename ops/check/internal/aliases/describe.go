@@ -48,6 +48,52 @@ func describe(cand *candidate, faults []fault, corrections []correction) (messag
 	return fmt.Sprintf("%s leads to %s, which %s not exist", subject, joinAddresses(faults), verb), hintForUnknown(corrections)
 }
 
+// causesOf returns what other aliases may have in common with faults of one kind. hint is that of their problem.
+func causesOf(cand *candidate, faults []fault, corrections []correction, hint string) []api.Cause {
+	first := faults[0]
+	switch {
+	case cand.verdict.isPrivate || first.address == "":
+		return nil
+	case first.kind == api.AliasLoop && len(cand.verdict.loop) > 0:
+		return []api.Cause{{Text: "the aliases form a loop: " + describeLoop(cycleOf(cand.verdict.loop)), Hint: hint}}
+	case first.kind == api.AliasLoop:
+		return []api.Cause{{Text: "mail fails: " + first.reason, Hint: hint}}
+	case len(faults) > maxNamedAddresses:
+		// One cause for each would make two nested lists fill the screen.
+		return []api.Cause{{Text: "mail cannot be delivered to " + joinAddresses(faults), Hint: hint}}
+	}
+
+	var causes []api.Cause
+	for _, f := range faults {
+		address := findings.Shorten(f.cause())
+		cause := api.Cause{Hint: hint}
+		switch f.kind {
+		case api.UnknownTransport:
+			cause.Text = findings.MissingTransport(f.transport)
+		case api.MailLost:
+			cause.Text = address + " gets no mail: " + f.reason
+		case api.InvalidAddress:
+			cause.Text = "Postfix takes " + address + " for malformed"
+		default:
+			isForOther := func(fix correction) bool { return fix.mistake != f.address }
+			cause.Text = address + " does not exist"
+			cause.Hint = hintForUnknown(slices.DeleteFunc(slices.Clone(corrections), isForOther))
+		}
+		if !slices.Contains(causes, cause) {
+			causes = append(causes, cause)
+		}
+	}
+	return causes
+}
+
+// cycleOf returns the loop at the end of a path, starting at its lowest address: both "x -> b -> a -> b" and "a -> b -> a" become "a -> b -> a".
+func cycleOf(path []string) []string {
+	last := len(path) - 1
+	cycle := path[slices.Index(path, path[last]):last]
+	start := slices.Index(cycle, slices.Min(cycle))
+	return slices.Concat(cycle[start:], cycle[:start+1])
+}
+
 // describeLoop joins the addresses of a loop with arrows, and leaves out the middle of a long one.
 func describeLoop(loop []string) string {
 	const shownAtEachEnd = 4

@@ -92,7 +92,8 @@ func notHostedProblem(domain string, entries *domainEntries) api.Problem {
 	problem := api.Problem{
 		Kind:    api.DomainNotHosted,
 		Message: fmt.Sprintf("no relay accepts mail for %s, the domain of %s", findings.Shorten(domain), findings.Shorten(entries.first.Key)),
-		Hint:    "correct the domain, or add it to an address class",
+		Hint: "correct the domain, or add it to virtual_mailbox_domains if its mailboxes are here, to relay_domains if they are on " +
+			"another server, or to virtual_alias_domains if it has none",
 	}
 	if entries.count > 1 {
 		problem.Message += fmt.Sprintf(" and %d more entries", entries.count-1)

@@ -15,6 +15,8 @@ type fault struct {
 	address string
 	reason  string
 
+	transport string // only its name
+
 	// mayBeIntended is true for a copy that is discarded, or that is refused in a domain which is not hosted.
 	mayBeIntended bool
 }

@@ -121,7 +121,8 @@ func (c *Checker) addDestination(result *outcome, cand *candidate, dest route.De
 			result.delivered[strings.ToLower(dest.Address)] = true
 		}
 	case kind != "":
-		result.addFault(fault{kind: kind, address: dest.Address, reason: dest.Reason})
+		transport, _, _ := strings.Cut(dest.Transport, ":")
+		result.addFault(fault{kind: kind, address: dest.Address, reason: dest.Reason, transport: transport})
 	case isRefusedMember(cand, dest):
 		result.addFault(c.refusalFault(dest))
 	case dest.Status == route.StatusDelivered || model.IsPaused(dest):

@@ -105,6 +105,7 @@ func (c *Checker) reportFaults(cand *candidate, faults []fault) {
 	}
 	fix := firstDirectCorrection(corrections, cand.members)
 	problem := api.Problem{Kind: faults[0].kind, Message: message, Hint: hint, Mistake: fix.mistake, Suggestion: fix.suggestion}
+	problem.Scope = &api.Scope{CausedBy: causesOf(cand, faults, corrections, hint)}
 	c.ReportCaused(cand.Entry, problem, faults[0].cause())
 	c.Found.NoteTroubled(cand.Entry, cand.verdict.address)
 }

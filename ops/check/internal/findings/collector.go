@@ -64,7 +64,7 @@ func (f *Collector) Add(problem api.Problem) {
 }
 
 // AddCaused is like Add, but also records a cause that other problems may share, such as the address of one missing recipient. Group
-// later summarizes the problems with the same cause, unless that is empty.
+// later summarizes the problems with the same cause, unless that is empty. Unlike an api.Cause, this one is never shown.
 func (f *Collector) AddCaused(problem api.Problem, cause string) {
 	id := idOf(problem)
 	if position, isShown := f.positions[id]; isShown {

@@ -40,3 +40,19 @@ func TestMerge(t *testing.T) {
 		t.Errorf("got %+v", merged)
 	}
 }
+
+// TestReview_SummaryKeepsCommonCause ensures that a summary keeps its cause only if its entries can be listed under one table.
+func TestReview_SummaryKeepsCommonCause(t *testing.T) {
+	t.Parallel()
+	for otherTable, wantCauses := range map[string]int{"aliases": 1, "canonical": 0} {
+		s := checktest.Hosting()
+		s.More["mailboxes"] += "\ngone@mail.example x"
+		s.More[otherTable] += "\nother@mail.example gone@mail.example"
+		for i := range 6 {
+			s.More["aliases"] += fmt.Sprintf("\nlist%d@mail.example gone@mail.example", i)
+		}
+		if problems := s.Review(t, "mailboxes gone@mail.example").Problems; len(problems) != 1 || len(problems[0].Causes()) != wantCauses {
+			t.Errorf("with an entry in %s: got %+v, want one problem with %d causes", otherTable, problems, wantCauses)
+		}
+	}
+}

@@ -56,9 +56,19 @@ func summarize(group api.Problems) api.Problem {
 	}
 	problem := WithExamples(group[0], len(group), keys)
 	problem.Message += fmt.Sprintf(", and the same goes for %d more entries, such as %s", len(group)-1, List(keys[1:]))
+	problem.CausedBy = group[0].Causes()
 	for _, member := range group {
 		problem = problem.OnNodes(member.NodeNames()...)
+		if member.Table != problem.Table || !slices.Equal(member.Causes(), problem.CausedBy) {
+			problem.CausedBy = nil // The examples cannot be listed under one cause and one table.
+		}
 	}
+	return problem
+}
+
+// WithCause returns a problem with the text that it shares with the problems of other entries, and a hint that suits them all.
+func WithCause(problem api.Problem, text, hint string) api.Problem {
+	problem.Scope = &api.Scope{CausedBy: []api.Cause{{Text: text, Hint: hint}}}
 	return problem
 }
 

@@ -92,6 +92,11 @@ func LeftOut(count int) api.Problems {
 	return api.Problems{NotChecked("", why, "correct those above, or name fewer tables")}
 }
 
+// MissingTransport returns the cause that the entry with an unknown transport shares with the aliases that lead to it.
+func MissingTransport(name string) string {
+	return fmt.Sprintf("master.cf lacks the transport %q, so mail stays in the queue", Shorten(name))
+}
+
 // LineProblem describes a line that Postfix skips with a warning.
 func LineProblem(table, path string, line dict.Problem) api.Problem {
 	return api.Problem{

@@ -49,7 +49,10 @@ func (c *Checker) CheckKey(e model.Entry) bool {
 			first = found
 		}
 	}
-	c.Report(e, api.IneffectiveKey, fmt.Sprintf("the key %s never matches, because %s", findings.Shorten(e.Key), first.why), first.hint)
+	key := findings.Shorten(e.Key)
+	problem := api.Problem{Kind: api.IneffectiveKey, Message: fmt.Sprintf("the key %s never matches, because %s", key, first.why), Hint: first.hint}
+	hint := fmt.Sprintf("for %s, %s; correct the others likewise", key, first.hint)
+	c.ReportCaused(e, findings.WithCause(problem, "a key never matches, because "+first.why, hint), "")
 	return false
 }
 

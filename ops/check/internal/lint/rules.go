@@ -66,6 +66,7 @@ func (c *Checker) CheckNetworks(table string, before *fsm.Table) {
 			Message: fmt.Sprintf("the rule for %s does not apply for now, because %s matches first", found.rule.Key, found.earlier.Key),
 			Hint:    "choose a smaller network, or save that rule again as a temporary one",
 		}
+		problem = findings.WithCause(problem, "the rule for "+found.earlier.Key+" hides others for now", problem.Hint)
 		c.ReportCaused(found.rule, problem, found.earlier.Key)
 	}
 }
@@ -112,6 +113,8 @@ func (c *Checker) checkShadows(table string, before *fsm.Table) {
 				findings.Shorten(found.rule.Key), findings.Shorten(found.earlier.Key), found.earlier.Line),
 			Hint: "edit the text of the table: move this line before that rule, or remove the line",
 		}
+		cause := fmt.Sprintf("the rule for %s in line %d of %s hides others", findings.Shorten(found.earlier.Key), found.earlier.Line, table)
+		problem = findings.WithCause(problem, cause, "in the text of the table, move them before that rule, or remove them")
 		c.ReportCaused(found.rule, problem, found.earlier.Key)
 	}
 }

@@ -42,7 +42,8 @@ func (c *Checker) checkValueFor(e model.Entry, u *model.Use) {
 		if fault.Kind != "" {
 			isUsable = false
 			message := "the value for " + findings.Shorten(e.Key) + " " + fault.Why
-			c.ReportCaused(e, api.Problem{Kind: fault.Kind, Message: message, Hint: fault.Hint}, fault.Cause)
+			problem := api.Problem{Kind: fault.Kind, Message: message, Hint: fault.Hint}
+			c.ReportCaused(e, findings.WithCause(problem, "the value "+fault.Why, fault.Hint), fault.Cause)
 		}
 	}
 	if !isUsable {
@@ -82,6 +83,8 @@ func (c *Checker) checkService(e model.Entry, value string) {
 	}
 	if c.Config.Transport(transport) != nil {
 		if problem, isBroken := c.DaemonProblem(transport); isBroken {
+			cause := fmt.Sprintf("mail for the transport %q stays in the queue: %s", transport, problem.Message)
+			problem = findings.WithCause(problem, cause, problem.Hint)
 			problem.Message = fmt.Sprintf("%s names the transport %q, whose mail stays in the queue: %s",
 				findings.Shorten(e.Key), transport, problem.Message)
 			c.ReportCaused(e, problem, transport)
@@ -106,7 +109,8 @@ func (c *Checker) checkService(e model.Entry, value string) {
 	}
 	message := fmt.Sprintf("%s names the transport %q, which master.cf lacks, so mail stays in the queue",
 		findings.Shorten(e.Key), findings.Shorten(transport))
-	c.ReportCaused(e, api.Problem{Kind: api.UnknownTransport, Message: message, Hint: hint}, transport)
+	problem := api.Problem{Kind: api.UnknownTransport, Message: message, Hint: hint}
+	c.ReportCaused(e, findings.WithCause(problem, findings.MissingTransport(transport), hint), transport)
 }
 
 // checkLoop reports a transport:nexthop with which smtp(8) connects to the relay itself.
@@ -135,5 +139,6 @@ func (c *Checker) checkLoop(e model.Entry, u *model.Use, value string) {
 		Message: fmt.Sprintf("the next hop %s for %s is the relay itself, so mail bounces", findings.Shorten(nexthop), findings.Shorten(e.Key)),
 		Hint:    "name the server that is to get the mail",
 	}
+	problem = findings.WithCause(problem, "the next hop "+findings.Shorten(nexthop)+" is the relay itself, so mail bounces", problem.Hint)
 	c.ReportOn(looping, e, problem, nexthop)
 }

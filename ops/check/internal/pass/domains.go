@@ -4,7 +4,6 @@ package pass
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -104,9 +103,7 @@ func (p *Pass) ClassesOf(domain string) []string {
 
 // ConflictProblem describes a domain that several address classes list.
 func ConflictProblem(domain string, classes []string) api.Problem {
-	return api.Problem{
-		Kind:    api.DomainClassConflict,
-		Message: fmt.Sprintf("%s is listed in %s, and Postfix uses only the first", findings.Shorten(domain), strings.Join(classes, " and ")),
-		Hint:    "keep the domain in one of them",
-	}
+	conflict := " is listed in " + strings.Join(classes, " and ") + ", and Postfix uses only the first"
+	problem := api.Problem{Kind: api.DomainClassConflict, Message: findings.Shorten(domain) + conflict, Hint: "keep the domain in one of them"}
+	return findings.WithCause(problem, "a domain"+conflict, problem.Hint)
 }

@@ -45,7 +45,11 @@ func (p *Pass) ReportOn(nodes []string, e model.Entry, problem api.Problem, caus
 		return
 	}
 	if p.sharesHost(nodes) && !p.Site.IsRestricted() {
-		problem.Message += " (" + p.Config.Dir() + ")"
+		instance := " (" + p.Config.Dir() + ")"
+		problem.Message += instance
+		for i := range problem.Causes() {
+			problem.CausedBy[i].Text += instance
+		}
 	}
 	p.Found.AddCaused(p.placed(problem, e).OnNodes(nodes...), cause)
 }

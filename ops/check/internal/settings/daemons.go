@@ -14,6 +14,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/pass"
 	"postraft/ops/route/conf"
 )
@@ -69,7 +70,8 @@ func (c *Checker) auditOtherParameters(scope pass.Scope) {
 		c.addConfigProblem(table, conf.Problem{
 			Kind:    conf.MissingTable,
 			Message: fmt.Sprintf("the table in %s does not exist", parameterOf[table]),
-			Hint:    fmt.Sprintf(`correct the name, or run "postraft table import %s FILE"`, table),
+			Fault:   "does not exist",
+			Hint:    `correct the name, or run "postraft status" on the relay, which says how to restore or create the table`,
 		})
 	}
 }
@@ -86,6 +88,13 @@ func (c *Checker) addConfigProblem(raftTable string, problem conf.Problem) {
 	}
 
 	reported := api.Problem{Kind: kind, Table: raftTable, Message: c.dirPrefix() + problem.Message, Hint: problem.Hint}
+	if raftTable != "" && problem.Fault != "" {
+		hint := problem.Hint
+		if strings.Contains(hint, dict.RaftType+":"+raftTable) {
+			hint += ", and do likewise for the others"
+		}
+		reported = findings.WithCause(reported, c.dirPrefix()+"a table "+problem.Fault, hint)
+	}
 	if problem.Line > 0 {
 		// The file name shows the directory already.
 		reported.File = filepath.Join(c.Config.Dir(), "master.cf")

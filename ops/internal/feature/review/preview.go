@@ -96,7 +96,17 @@ func traceRoute(before, after route.Tracer, address string) api.PreviewRoute {
 		oldTrace, _ = before.Trace(mail)
 		newTrace, _ = after.Trace(mail)
 	}
-	return api.PreviewRoute{Address: address, Before: oldTrace.Verdict, After: newTrace.Verdict}
+	return api.PreviewRoute{Address: address, Before: oldTrace.Verdict, After: newTrace.Verdict, Blocked: isBlocked(after, newTrace)}
+}
+
+// isBlocked reports whether the SMTP server stops the mail for an address that exists in a hosted domain, as an access table can make it do.
+func isBlocked(tracer route.Tracer, trace route.Result) bool {
+	domain, _ := tracer.Classify(mailaddr.Domain(trace.Address))
+	if domain.Class == "" || trace.Cause == route.CauseUnknownRecipient {
+		return false
+	}
+	isDiscarded := trace.Result == route.Accepted && len(trace.Destinations) == 0
+	return trace.Result == route.Rejected || trace.Result == route.Deferred || isDiscarded
 }
 
 // hasNewOutgoingTransport reports whether an address is in a domain that is not hosted, and a change gives it another transport.

@@ -82,3 +82,37 @@ func TestPreview_Sample(t *testing.T) {
 		}
 	})
 }
+
+// TestPreview_Blocked ensures that a route is marked if an access table stops its mail, but not if its address is merely unknown or foreign.
+func TestPreview_Blocked(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		receiver := startRelays(t, "smtpd_recipient_restrictions = check_recipient_access proxy:raft:access\n")[0]
+		for _, action := range []string{"REJECT", "DEFER", "DISCARD", "DUNNO"} {
+			receiver.submit(writeEntry("access", "dave@example.com", action))
+			routes := receiver.dryRun(writeEntry("aliases", "dave@example.com", "bob@example.com")).Preview.Routes
+			if len(routes) == 0 || routes[0].Blocked != (action != "DUNNO") {
+				t.Errorf("%s: got %+v", action, routes)
+			}
+		}
+		for _, change := range []*tables.WriteEntry{
+			writeEntry("aliases", "ann@far.example", "ann@new.example"),
+			writeEntry("transport", "nobody@example.com", "smtp:[new.test]"),
+		} {
+			if routes := receiver.dryRun(change).Preview.Routes; len(routes) == 0 || routes[0].Blocked {
+				t.Errorf("%s: got %+v", change.Key, routes)
+			}
+		}
+	})
+}
+
+// TestChange_OnAllRelays ensures that a problem says whether it spares a relay. A node without Postfix is none.
+func TestChange_OnAllRelays(t *testing.T) {
+	for secondNode, want := range map[string]bool{"": true, noPostfix: true, "virtual_alias_maps =\n": false, unreadable: false} {
+		testkit.Simulate(t, func(t *testing.T) {
+			problems := startRelays(t, "", secondNode)[0].submit(writeEntry("aliases", "new@example.com", "gone@example.com")).Problems
+			if len(problems) != 1 || problems[0].OnAllRelays != want {
+				t.Errorf("beside %q: got %+v", secondNode, problems)
+			}
+		})
+	}
+}

@@ -130,11 +130,23 @@ func (v Viewer) unknownRelays(view *site.View) api.Problems {
 	return check.Merge(problems)
 }
 
-// namingRelays adds the relays of each problem to its message.
+// namingRelays adds the relays of each problem to its message, and says whether those are all.
 func namingRelays(problems api.Problems, view *site.View) api.Problems {
+	relays := slices.Collect(maps.Keys(view.Unknown))
+	for _, group := range view.Groups {
+		for _, member := range group.Members {
+			relays = append(relays, member.Name)
+		}
+	}
+	slices.Sort(relays)
+	relays = slices.Compact(relays)
+
 	named := slices.Clone(problems)
 	for i, problem := range named {
 		named[i].Message += onRelays(problem.NodeNames(), view)
+		// A node that was not checked must be named even if it is the only relay, because the others are nodes too.
+		isAboutOneNode := problem.Kind == api.Unchecked && len(relays) == 1
+		named[i].OnAllRelays = slices.Equal(problem.NodeNames(), relays) && !isAboutOneNode
 	}
 	return named
 }

@@ -57,12 +57,7 @@ var kindWordings = map[api.ProblemKind]kindWording{
 
 // Explain returns the words for a problem. A page lists its relays separately.
 func Explain(problem api.Problem) Explanation {
-	message := problem.Message
-	if nodes := problem.NodeNames(); len(nodes) > 0 {
-		if start := strings.LastIndex(message, " (on "+nodes[0]); start > 0 {
-			message = message[:start]
-		}
-	}
+	message := problem.MessageWithoutNodes()
 	words, isKnown := kindWordings[problem.Kind]
 	if !isKnown {
 		words.title = "There is a problem"
@@ -74,6 +69,8 @@ func Explain(problem api.Problem) Explanation {
 		message = "B" + message[1:]
 	}
 	switch {
+	case problem.Kind == api.DomainNotHosted && problem.Suggestion == "":
+		return Explanation{Title: words.title, Cause: message, Advice: "Correct the domain, or ask an operator to add it."}
 	case words.audience == desk:
 		return Explanation{Title: words.title, Cause: message, Advice: Sentence(problem.Hint)}
 	case words.audience == deskWithHint:

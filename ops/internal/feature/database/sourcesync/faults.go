@@ -190,11 +190,14 @@ func (s *Syncer) Problems() api.Problems {
 		if f.Setting != sourceSetting {
 			continue
 		}
+		cause := strings.ReplaceAll(f.Cause.Text, "\n", "; ")
+		hint := cmp.Or(f.Cause.Next, "fix the source; until then the table keeps its entries")
 		problems = append(problems, api.Problem{
 			Kind:    api.FailingSource,
 			Table:   f.Table,
-			Message: f.Effect + ": " + strings.ReplaceAll(f.Cause.Text, "\n", "; "),
-			Hint:    cmp.Or(f.Cause.Next, "fix the source; until then the table keeps its entries"),
+			Message: f.Effect + ": " + cause,
+			Hint:    hint,
+			Scope:   &api.Scope{CausedBy: []api.Cause{{Text: "a source fails: " + cause, Hint: hint}}},
 		})
 	}
 	return problems
