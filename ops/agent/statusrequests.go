@@ -25,8 +25,9 @@ const (
 func (a *agent) addProxymap(status *api.Status) {
 	counts := a.proxy.Counts()
 	recent := requestsSince(counts, mta.LastEdit(&a.postfix))
+	mayNeedTable := func(configDir, table string) bool { return mta.MayNeedTable(&a.postfix, configDir, table) }
 	var notes []string
-	recent.Denials, notes = separateTypos(recent.Denials, a.postfix.MayNeedTable)
+	recent.Denials, notes = separateTypos(recent.Denials, mayNeedTable)
 	status.Notes = append(status.Notes, notes...)
 	status.AddProxymap(a.node, recent)
 	status.Proxymap = counts

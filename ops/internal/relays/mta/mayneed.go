@@ -9,13 +9,13 @@ import (
 
 // MayNeedTable reports whether main.cf or master.cf of the instance in dir opens a table through proxymap. table has no "proxy:". For an
 // instance that is not known, the result is true. The files that a list such as mydestination includes are not searched.
-func (h *Host) MayNeedTable(dir, table string) bool {
+func MayNeedTable(host *Host, dir, table string) bool {
 	if dir == "" {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
 	defer cancel()
-	instance, err := h.LastGoodIn(ctx, dir)
+	instance, err := host.LastGoodIn(ctx, dir)
 	if err != nil {
 		return true
 	}

@@ -7,8 +7,8 @@ import (
 	"postraft/ops/internal/relays/mta"
 )
 
-// TestHost_MayNeedTable ensures that a table is ruled out only if a known configuration does not name it anywhere.
-func TestHost_MayNeedTable(t *testing.T) {
+// TestMayNeedTable ensures that a table is ruled out only if a known configuration does not name it anywhere.
+func TestMayNeedTable(t *testing.T) {
 	mainCF := "alias_maps =\nname = virtual\nvirtual_alias_maps = proxy:raft:$name, hash:/local\ncanonical_maps = unionmap:{proxy:raft:member}\n"
 	masterCF := opstest.SiteMasterCF + "587 inet n - n - - smtpd -o smtpd_sender_login_maps=proxy:raft:logins\n"
 	dir := opstest.PostfixConfig(t, mainCF, masterCF)
@@ -28,12 +28,12 @@ func TestHost_MayNeedTable(t *testing.T) {
 		"raft:virt":    false,
 		"hash:/local":  false,
 	} {
-		if got := host.MayNeedTable(dir, table); got != want {
+		if got := mta.MayNeedTable(&host, dir, table); got != want {
 			t.Errorf("%s: got %v", table, got)
 		}
 	}
 	for _, doubtful := range []string{"", t.TempDir()} {
-		if !host.MayNeedTable(doubtful, "raft:virtaul") {
+		if !mta.MayNeedTable(&host, doubtful, "raft:virtaul") {
 			t.Errorf("a table is ruled out for the instance in %q", doubtful)
 		}
 	}
