@@ -39,6 +39,7 @@ type Difference struct {
 	Impact api.Impact // empty if it is not known
 
 	UnwatchedTable string // the raft table of a published file, if the difference is that the agent does not watch that file
+	NeedsMerge     bool   // Postfix reads an original file beside its table, so a repair must not drop the edits of that file
 }
 
 // Compare returns what has been undone of a migration. It reports only what has returned to its state before the migration, because
@@ -71,6 +72,11 @@ func compareReplacements(record *Record, live Live) []Difference {
 			text := fmt.Sprintf("%s in %s names %s again, so Postfix misses the changes of table %s",
 				x.Parameter, fileOf(x.Parameter), table, x.RaftTable)
 			differences = append(differences, Difference{Table: x.RaftTable, Text: text, Impact: api.ImpactRejected})
+		}
+		if table := live.AddedAgain(record, x); table != "" {
+			text := fmt.Sprintf("%s in %s names %s again, beside table %s, so entries that are deleted from the table keep working",
+				x.Parameter, fileOf(x.Parameter), table, x.RaftTable)
+			differences = append(differences, Difference{Table: x.RaftTable, Text: text, NeedsMerge: true})
 		}
 	}
 	return differences
@@ -154,12 +160,34 @@ func (l Live) RevertedTo(record *Record, x Replacement) string {
 	}
 	for _, word := range maincf.TableWords(l.Value(x.Parameter)) {
 		_, path, _ := strings.Cut(word.Text, ":")
-		isServed := l.Mirrors[word.Text] != "" || word.Proxied && l.Aliases[word.Text] != ""
-		if l.isOriginal(x, path) && !isServed {
+		if l.isOriginal(x, path) && !l.isServed(word) {
 			return word.Text
 		}
 	}
 	return ""
+}
+
+// AddedAgain returns the original table if its parameter names it beside the raft table, and otherwise "". An installer causes that if it
+// appends its table whenever it misses it. A file that is watched or excepted is there on purpose.
+func (l Live) AddedAgain(record *Record, x Replacement) string {
+	if !l.isInEffect(record, x) {
+		return ""
+	}
+	original := l.OriginalOf(x)
+	for _, word := range maincf.TableWords(l.Value(x.Parameter)) {
+		tableType, path, _ := strings.Cut(word.Text, ":")
+		isSameType := tableType == original.Type || (dict.DatabaseSuffix(tableType) != "" && dict.DatabaseSuffix(original.Type) != "")
+		isOnPurpose := record.WatchedFor(word.Text) != "" || slices.Contains(record.Excepted, word.Text)
+		if path == original.Map && isSameType && !isOnPurpose && !l.isServed(word) {
+			return word.Text
+		}
+	}
+	return ""
+}
+
+// isServed reports whether the agent provides the entries of a table under its original name.
+func (l Live) isServed(word *maincf.TableWord) bool {
+	return l.Mirrors[word.Text] != "" || word.Proxied && l.Aliases[word.Text] != ""
 }
 
 // isOriginal reports whether a file is the original of a replacement. An unknown one is recognized by the name of the raft table.

@@ -78,16 +78,31 @@ smtp inet n - n - - smtpd -o relocated_maps=proxy:raft:moved
 local unix - n n - - local -o alias_maps=hash:/m/aliases
 `
 
+// TestCompare_AddedOnPurpose ensures that a file beside its raft table is not reported if it is watched or excepted.
+func TestCompare_AddedOnPurpose(t *testing.T) {
+	watched := ParseRecord([]byte(migratedRecord))
+	watched.WatchedFiles["virtual"] = "hash:/etc/virtual"
+	excepted := ParseRecord([]byte(migratedRecord))
+	excepted.Excepted = []string{"hash:/etc/virtual"}
+	for _, record := range []*Record{watched, excepted} {
+		if got := Compare(record, liveOf(migratedSite+"virtual_alias_maps = proxy:raft:virtual hash:/etc/virtual")); len(got) > 0 {
+			t.Errorf("with the record %s: %v", record.Bytes(), got)
+		}
+	}
+}
+
 // TestCompare ensures that each part of a migration is missed once it is undone, and that other edits are not reported.
 func TestCompare(t *testing.T) {
 	for line, want := range map[string]string{
 		"":                     "",
 		"virtual_alias_maps =": "",
-		"virtual_alias_maps = proxy:raft:virtual hash:/etc/virtual": "",
-		"alias_maps = hash:/m/aliases":                              "",
+		"virtual_alias_maps = proxy:raft:virtual regexp:/etc/virtual hash:/etc/other": "",
+		"alias_maps = hash:/m/aliases": "",
 
 		"address_verify_map = proxy:raft:verify\nproxywrite unix - - n - 1 postraft_proxymap --standby --data-dir /other": "",
 
+		"virtual_alias_maps = proxy:raft:virtual hash:/etc/virtual":   "again, beside table virtual",
+		"virtual_alias_maps = lmdb:/etc/virtual proxy:raft:virtual":   "again, beside table virtual",
 		"virtual_alias_maps = proxy:hash:/etc/virtual":                "main.cf names hash:/etc/virtual again",
 		"virtual_alias_maps = unionmap:{lmdb:/etc/virtual}":           "names lmdb:/etc/virtual again",
 		"smtp inet n - n - - smtpd -o { relocated_maps = hash:/a=b }": "master.cf names hash:/a=b again",

@@ -172,3 +172,14 @@ func TestForInspection_LostRecord(t *testing.T) {
 		{Parameter: "virtual_alias_maps", Original: "hash:/users", RaftTable: "users"},
 	})
 }
+
+// TestForMigration_AppendedOriginal ensures that an original beside its raft table is replaced, and so is not imported again.
+func TestForMigration_AppendedOriginal(t *testing.T) {
+	host := adopttest.Host(t, "virtual_alias_maps hash:/old=users\nmigrated\n", "virtual_alias_maps = proxy:raft:users hash:/old")
+	adopttest.AddAgent(t, host, "users")
+
+	b, err := ForMigration(host, Options{Apply: true})
+
+	adopttest.Must(t, err)
+	adopttest.WantEqual(t, "the parameter", b.Settings.Value("virtual_alias_maps"), "proxy:raft:users proxy:raft:users")
+}

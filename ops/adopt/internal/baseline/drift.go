@@ -1,6 +1,7 @@
 package baseline
 
 import (
+	"cmp"
 	"slices"
 
 	"postraft/ops/adopt/internal/observe"
@@ -19,7 +20,7 @@ import (
 //  2. findDrifts sees that main.cf on disk says virtual_alias_maps = hash:/etc/postfix/virtual.
 //  3. undoDrifts writes virtual_alias_maps = proxy:raft:virtual to the baseline, which is the copy of main.cf from which a plan starts.
 
-// A Drift is a use of an original table in a parameter that should have its raft table.
+// A Drift is a use of an original table in a parameter that should have only its raft table.
 type Drift struct {
 	Table     *usage.Found // the original table
 	Use       *usage.Use
@@ -32,7 +33,7 @@ func (b *Baseline) findDrifts(current migration.Live) []Drift {
 	var found []Drift
 	isFound := map[*usage.Use]bool{}
 	for _, replacement := range slices.Backward(b.Record.ActiveReplacements()) {
-		original := tables.Named(current.RevertedTo(b.Record, replacement))
+		original := tables.Named(cmp.Or(current.RevertedTo(b.Record, replacement), current.AddedAgain(b.Record, replacement)))
 		if original == nil {
 			continue
 		}

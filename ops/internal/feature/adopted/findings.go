@@ -81,6 +81,9 @@ func impactOf(differences []migration.Difference) api.Impact {
 // --watch publishes the entries that the file has gained meanwhile. It is not combined with other repairs, because it stops at a file
 // that lacks entries, and would hold them up.
 func remedyFlags(differences []migration.Difference) []string {
+	if slices.ContainsFunc(differences, func(d migration.Difference) bool { return d.NeedsMerge }) {
+		return []string{"--repair"}
+	}
 	flags := []string{"--keep"}
 	for _, d := range differences {
 		if d.UnwatchedTable == "" {

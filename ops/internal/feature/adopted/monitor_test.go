@@ -22,6 +22,7 @@ func TestMonitor(t *testing.T) {
 	posts := newBoard(t)
 	t.Run("lost migration", func(t *testing.T) { testLostMigration(t, posts) })
 	t.Run("edited original", func(t *testing.T) { testEditedOriginal(t, posts) })
+	t.Run("appended original", func(t *testing.T) { testAppendedOriginal(t, posts) })
 	t.Run("deliberate change", func(t *testing.T) { testDeliberateChange(t, posts) })
 	t.Run("published file", func(t *testing.T) { testPublishedFile(t, posts) })
 }
@@ -136,6 +137,21 @@ func testEditedOriginal(t *testing.T, posts *board.Board) {
 		"it was edited after the migration, and postmap does not update the table (1 added, 0 changed, 0 deleted)"}}
 	r.wantNextCheck(want)
 	r.wantNextCheck(want)
+}
+
+// testAppendedOriginal ensures that a file beside its raft table is a problem, whose repair keeps what a script has written to the file.
+func testAppendedOriginal(t *testing.T, posts *board.Board) {
+	r := newMonitoredRelay(t, posts)
+	r.write("main.cf", strings.Replace(migratedMainCF, "proxy:raft:virtual", "proxy:raft:virtual texthash:"+filepath.Join(r.dir, "virtual"), 1))
+	r.wantNextCheck(reported{})
+	r.wantNextCheck(reported{problems: []string{"on n1, the Postfix in DIR is no longer as it was migrated: virtual_alias_maps in main.cf " +
+		"names texthash:DIR/virtual again, beside table virtual, so entries that are deleted from the table keep working"}})
+	if advice := r.Warnings()[0].Advice; !strings.Contains(advice, "--repair") || strings.Contains(advice, "--keep") {
+		t.Errorf("the advice would drop the edits of the file: %s", advice)
+	}
+	if warnings := r.IgnoredChangeWarnings([]string{"virtual"}); len(warnings) > 0 {
+		t.Errorf("a change of the table is said to have no effect: %v", warnings)
+	}
 }
 
 // testDeliberateChange ensures that a change which the record explains is no problem, even in a second check. A relay that reads
