@@ -42,8 +42,8 @@ func inspect(t *testing.T, s adopttest.Site) *Relay {
 	}
 	if s.HasLostRecord {
 		adopttest.TrackOriginals(t, host,
-			adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "nets", Path: inDir("DIR/nets")}},
-			adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "virtual", Path: inDir("DIR/virtual")}})
+			adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "nets", Path: inDir("DIR/nets")}, Stat: adoptedfile.Stat{Size: 1}},
+			adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "virtual", Path: inDir("DIR/virtual")}, Stat: adoptedfile.Stat{Size: 1}})
 	}
 
 	return newRelay(RelayConfig{Steps: StepsConfig{RunDir: dir, Approved: adopttest.ApproveAll}}, host)

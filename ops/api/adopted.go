@@ -18,8 +18,8 @@ type AdoptedFile struct {
 	// if the file already differed from its database at the migration.
 	TextDigest string `json:"text_digest,omitempty"`
 
-	// IsPartlyMerged is true if the table has got a later edit of the file, but not that old difference. The agent
-	// then keeps reporting the difference.
+	// IsPartlyMerged is true if a merge has left out that old difference, or a conflict. The agent then keeps
+	// reporting the file.
 	IsPartlyMerged bool `json:"partly_merged,omitempty"`
 
 	// IsEmptied says that the operator knows that the file has lost all its entries. The agent stops reporting

@@ -34,6 +34,7 @@ type kind struct {
 	builder   string // the command that builds its database; empty if Postfix reads the text
 	suffix    string // of the database
 	mode      fs.FileMode
+	isHidden  bool // its directory is closed to the agent
 
 	// These formats take a number.
 	key   string
@@ -73,7 +74,10 @@ func kinds() []kind {
 	passwords.name, passwords.parameter, passwords.mode = "passwords", "smtp_sasl_password_maps", privateMode
 	passwords.key, passwords.value = "key%d.test", "user:secret%03d" // A new password keeps the size of the file.
 
-	return []kind{hash, lmdb, aliases, texthash, cidr, passwords}
+	hidden := hash
+	hidden.name, hidden.isHidden = "hidden", true
+
+	return []kind{hash, lmdb, aliases, texthash, cidr, passwords, hidden}
 }
 
 // entries maps the keys of a table to their values. nil stands for a missing file.
@@ -151,7 +155,7 @@ func (f *files) modeOf(path string) fs.FileMode {
 
 // isReadableByAgent reports whether every user can read the files.
 func (f *files) isReadableByAgent() bool {
-	return f.modeOf(f.path) == publicMode && f.modeOf(f.databasePath()) == publicMode
+	return !f.isHidden && f.modeOf(f.path) == publicMode && f.modeOf(f.databasePath()) == publicMode
 }
 
 func (f *files) format(content entries) string {

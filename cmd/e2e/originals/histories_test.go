@@ -116,6 +116,9 @@ func (s *site) addHistory(k kind, script map[phase][]string) {
 			toolsConfig: r.postfix.Path("tables"),
 			clock:       time.Now().Add(-time.Hour),
 		}
+		if k.isHidden {
+			rt.path = r.postfix.Path("tables/hidden/" + h.table)
+		}
 		if len(content) == 0 {
 			for range 1 + random.IntN(5) {
 				content[rt.newKey()] = rt.newValue()
@@ -198,8 +201,12 @@ func (s *site) takeSteps(r *relay) {
 func (s *site) observeStatus(r *relay) {
 	warnings := r.fileWarnings()
 	for _, rt := range r.tables {
+		isEdited := rt.source() != nil && !maps.Equal(rt.source(), rt.lastMerged)
+		rt.isWoken = rt.isWoken || isEdited || maps.Equal(rt.source(), rt.database)
+		rt.forgetEndedConflicts()
 		rt.checkReported(warnings)
-		if _, isReported := warnings[rt.table]; !isReported {
+		rt.markSettled()
+		if _, isReported := warnings[rt.table]; !isReported && !rt.isHidden {
 			rt.markMerged()
 		}
 	}
@@ -221,11 +228,14 @@ func (s *site) merge(r *relay, flags ...string) {
 		after := r.raftTable(rt.history)
 		rt.checkOnlyChangesMerged(after)
 		rt.checkEditsMerged(after)
+		rt.checkConflictsPrinted(after, output)
 		if !wasKilled && !maps.Equal(rt.inRaft, after) {
 			rt.checkUndoPrinted(output)
 		}
 		rt.finishRun("adopt")
 	}
+	s.observeStatus(r)
+	r.checkSecondRun(flags...)
 }
 
 // repair runs the command that the status advises.
@@ -235,16 +245,17 @@ func (s *site) repair(r *relay) {
 	warningsAfter := r.fileWarnings()
 	for _, rt := range r.tables {
 		after := r.raftTable(rt.history)
-		if len(rt.oldDifference) == 0 { // Otherwise adopt may count too many lost keys, and take the file for a replaced one.
-			rt.checkEditsMerged(after)
-		}
+		rt.checkEditsMerged(after)
 		rt.checkRepairApplied(after)
+		rt.checkNotWoken(after)
+		clear(rt.conflicts)
 		rt.checkWarningEnded(warningsBefore, warningsAfter, output)
 		if !maps.Equal(rt.inRaft, after) {
 			rt.checkUndoPrinted(output)
 		}
 		rt.finishRun("adopt --repair")
 	}
+	r.checkSecondRun("--repair")
 }
 
 // finishRun brings the model up to date after a run of adopt. Call it after the checks, which need the state from before the run.

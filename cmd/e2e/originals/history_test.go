@@ -9,6 +9,7 @@ package originals
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -44,6 +45,10 @@ type relayTable struct {
 
 	lastMerged entries // the source at the migration, or at its last merge
 	wasMissing bool    // the source has been missing since its last merge
+
+	isWoken    bool            // the source has been edited, or the database has been rebuilt from it
+	conflicts  entries         // the lines of the source that a run has left out because of the raft table, by key; "" is a removed line
+	wasLeftOut map[string]bool // the keys of all earlier conflicts
 }
 
 // source returns the entries of the file whose edits are merged, or nil if that is missing.
@@ -81,6 +86,16 @@ func (rt *relayTable) newKey() string {
 func (rt *relayTable) newValue() string {
 	rt.lastNumber++
 	return fmt.Sprintf(rt.value, rt.lastNumber)
+}
+
+// lastKey returns the key of the text that is the newest.
+func (rt *relayTable) lastKey() string {
+	for _, key := range slices.Backward(rt.keys) {
+		if rt.text[key] != "" {
+			return key
+		}
+	}
+	return ""
 }
 
 func (h *history) pickKey(from entries) string {
@@ -122,6 +137,8 @@ func (rt *relayTable) logStep(event string) {
 // markMigrated records the files from which the relay has just been migrated.
 func (rt *relayTable) markMigrated() {
 	rt.isMigrated = true
+	rt.conflicts = entries{}
+	rt.wasLeftOut = map[string]bool{}
 	rt.isDatabaseOnly = rt.text == nil
 	rt.atMigration = rt.text
 	if rt.builder != "" {
@@ -149,6 +166,26 @@ func (rt *relayTable) markMerged() {
 	case !slices.ContainsFunc(rt.lastMerged.sortedKeys(), isStillInRaft):
 		rt.lastMerged = rt.source()
 	}
+}
+
+// markSettled records the lines that the agent has seen in both the text and the raft table. A cidr table is only compared as a whole.
+func (rt *relayTable) markSettled() {
+	if !rt.isReadableByAgent() || rt.hasRules || rt.mayLookReplaced() {
+		return
+	}
+	for key, value := range rt.source() {
+		if rt.inRaft[key] == value {
+			rt.lastMerged = rt.lastMerged.with(key, value)
+			rt.oldDifference = slices.DeleteFunc(rt.oldDifference, func(old string) bool { return old == key })
+		}
+	}
+}
+
+// forgetEndedConflicts drops each conflict whose line was edited again, or with which the raft table has come to agree.
+func (rt *relayTable) forgetEndedConflicts() {
+	maps.DeleteFunc(rt.conflicts, func(key, line string) bool {
+		return rt.mayLookReplaced() || rt.source()[key] != line || rt.inRaft[key] == line
+	})
 }
 
 // refreshRaftTable reads the raft table from a relay.

@@ -47,6 +47,7 @@ func newRelay(t *testing.T, agent *kit.Agent) *relay {
 		admin:   agent.Admin(testkit.LongPatience),
 	}
 	r.postfix.Mkdir("tables", "root", 0o755)
+	r.postfix.Mkdir("tables/hidden", "root", 0o700)
 	kit.WriteSettled(t, r.postfix.Path("tables/main.cf"), r.postfix.BaseSettings())
 	kit.WriteSettled(t, r.postfix.Path("postraft.cf"), "log_level = info\n")
 	agent.Args = append(agent.Args, "--config", r.postfix.Path("postraft.cf"), "--postfix-config", r.postfix.Config())

@@ -12,6 +12,10 @@ package originals
 //  2. The command that a warning advises either clears the warning, or prints what else the operator must do.
 //  3. If a table had a text at its migration, the revert leaves a text from which postmap builds the same table.
 //  4. The revert gives no file additional readers, and removes nothing that another Postfix instance needs.
+//  5. A line that the agent has seen in the raft table counts as merged, whatever happens to other lines.
+//  6. An edit that conflicts with the raft table is printed by each run, and stays in the status, until a repair has shown it.
+//  7. A second run changes nothing, and reports no change.
+//  8. A repair does not apply an old difference unless somebody has edited the text, or has run postmap.
 //
 // A program that never merges or warns would satisfy the first two. So the opposite is checked too: an ordinary edit is carried over, and
 // the status reports a new entry that Postfix would have found without the migration.
@@ -59,9 +63,6 @@ func (rt *relayTable) mayLookReplaced() bool {
 		return true
 	}
 	lostKeys := slices.DeleteFunc(rt.lastMerged.sortedKeys(), func(key string) bool { return source[key] != "" })
-	if len(rt.oldDifference) > 0 {
-		return len(lostKeys) > 0 // The old difference may count as additional losses.
-	}
 	return len(lostKeys) > 1 // The tables are small, so two keys can be most of a file.
 }
 
@@ -89,6 +90,49 @@ func (rt *relayTable) checkEditsMerged(after entries) {
 	}
 }
 
+// checkConflictsPrinted checks the first half of rule 6, and notes the new conflicts. A cidr table has no state for single rules.
+func (rt *relayTable) checkConflictsPrinted(after entries, output string) {
+	if rt.hasRules || rt.mayLookReplaced() {
+		return
+	}
+	for _, key := range differingKeys(rt.lastMerged, rt.source()) {
+		mayBePutBack := rt.wasLeftOut[key] || slices.Contains(rt.oldDifference, key) // The line may have its imported value again.
+		if after[key] != rt.source()[key] && !mayBePutBack {
+			rt.conflicts[key] = rt.source()[key]
+		}
+		rt.wasLeftOut[key] = rt.wasLeftOut[key] || after[key] != rt.source()[key]
+	}
+	for key := range rt.conflicts {
+		if !strings.Contains(rt.linesAboutSource(output), strconv.Quote(key)) {
+			rt.failf("adopt does not name the conflict in %s: %q", key, rt.linesAboutSource(output))
+		}
+	}
+}
+
+func (rt *relayTable) linesAboutSource(output string) string {
+	return strings.Join(regexp.MustCompile(regexp.QuoteMeta(rt.path)+`\b.*`).FindAllString(output, -1), "\n")
+}
+
+// checkSecondRun checks rule 7. flags are those of the first run.
+func (r *relay) checkSecondRun(flags ...string) {
+	output := r.adopt(append(flags, "--json")...)
+	if !regexp.MustCompile(`"changed": ?false`).MatchString(output) || strings.Contains(output, `"file_edits"`) {
+		r.t.Errorf("a second run on %s reports a change:\n%s", r.agent.Name, output)
+	}
+	for _, rt := range r.tables {
+		if after := r.raftTable(rt.history); !maps.Equal(rt.inRaft, after) {
+			rt.failf("a second run has changed the raft table to %v", after)
+		}
+	}
+}
+
+// checkNotWoken checks rule 8. after is the raft table after a repair.
+func (rt *relayTable) checkNotWoken(after entries) {
+	if !rt.isWoken && !maps.Equal(rt.inRaft, after) {
+		rt.failf("the repair has applied a text that nobody maintains: %v", after)
+	}
+}
+
 // missedKeys returns the new keys of the source that Postfix would find if the table had not been migrated. It returns none if the agent
 // cannot read the source, and so cannot know of them.
 func (rt *relayTable) missedKeys() []string {
@@ -99,10 +143,16 @@ func (rt *relayTable) missedKeys() []string {
 	return rt.newKeys()
 }
 
-// checkReported checks that the status reports the missed keys.
+// checkReported checks that the status reports the missed keys, and the second half of rule 6.
 func (rt *relayTable) checkReported(warnings map[string]string) {
-	if _, isReported := warnings[rt.table]; !isReported && len(rt.missedKeys()) > 0 {
+	if _, isReported := warnings[rt.table]; isReported {
+		return
+	}
+	if len(rt.missedKeys()) > 0 {
 		rt.failf("the status does not report %v", rt.missedKeys())
+	}
+	if len(rt.conflicts) > 0 && !rt.isHidden {
+		rt.failf("the status no longer reports the conflicts %v", rt.conflicts)
 	}
 }
 
@@ -134,8 +184,7 @@ func (rt *relayTable) checkDeleteAdvised(output string) {
 	if len(keptKeys) == 0 {
 		return
 	}
-	linesAboutFile := regexp.MustCompile(regexp.QuoteMeta(rt.path)+`\b.*`).FindAllString(output, -1)
-	advice := strings.Join(linesAboutFile, "\n")
+	advice := rt.linesAboutSource(output)
 	listsKey := strings.Contains(advice, strconv.Quote(keptKeys[0]))
 	if !listsKey || !strings.Contains(advice, "delete") {
 		rt.failf("the repair does not say how to remove %v: %q", keptKeys, advice)

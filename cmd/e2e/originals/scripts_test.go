@@ -1,7 +1,7 @@
 package originals
 
-// A random history meets a particular combination of steps only now and then. The histories in this file have once gone wrong, or show what
-// must keep working, so every run of the tests has them. The same rules judge them.
+// A random history meets a particular combination of steps only now and then. This file lists the combinations that every run must
+// cover. The same rules judge them.
 
 // A script has the steps that one table takes before each run of adopt, by their names.
 type script struct {
@@ -52,6 +52,31 @@ func scripts() []script {
 			beforeMigration: {"add a line", "postmap"},
 			beforeRepair:    {"remove all lines"},
 			beforeLastMerge: {"delete", "restore the text"},
+		}},
+
+		// A key on which both sides agree is settled, even beside an old difference.
+		{kind: "aliases", steps: map[phase][]string{
+			beforeMigration: {"add a line"},
+			beforeMerge:     {"add a line", "put the last line", "delete the last line's entry"},
+		}},
+		{kind: "lmdb", steps: map[phase][]string{
+			beforeMigration: {"add a line"},
+			beforeMerge:     {"put the last line", "remove the last line"},
+		}},
+
+		// A conflict stays reported until a repair.
+		{kind: "texthash", steps: map[phase][]string{
+			beforeMigration: {"add a line"},
+			beforeMerge:     {"put another value for the last line", "remove the last line"},
+		}},
+
+		// adopt examines a file that the agent cannot see, but a repair leaves its old difference alone.
+		{kind: "hidden", steps: map[phase][]string{
+			beforeMerge: {"change a line", "postmap"},
+		}},
+		{kind: "hidden", steps: map[phase][]string{
+			beforeMigration: {"copy only the database"},
+			beforeRepair:    {"touch"},
 		}},
 
 		// The revert must write a text, and keep it private.

@@ -27,7 +27,7 @@ func steps() []step {
 		{name: "remove all lines", weight: 1, isPossible: hasLines, take: removeAllLines},
 		{name: "replace the text with a comment", weight: 1, isPossible: isMigrated, take: replaceWithComment},
 		{name: "touch", weight: 1, isPossible: hasText, take: touch},
-		{name: "chmod", weight: 1, isPossible: hasAllFiles, take: chmod},
+		{name: "chmod", weight: 1, isPossible: canChangeMode, take: chmod},
 		{name: "postmap", weight: 6, isPossible: canBuild, take: (*relayTable).build},
 		{name: "postmap -i", weight: 2, isPossible: hasDatabase, take: insertIntoDatabase},
 		{name: "copy only the database", weight: 1, isPossible: hasDatabase, take: copyNewerDatabase},
@@ -40,6 +40,10 @@ func steps() []step {
 		{name: "restore the text", weight: 6, isPossible: hasLostAllLines, take: restoreText},
 		{name: "put", weight: 2, isPossible: isMigrated, take: put},
 		{name: "delete", weight: 2, isPossible: canDelete, take: deleteEntry},
+		{name: "put the last line", weight: 3, isPossible: isMigratedWithLines, take: putLastLine},
+		{name: "put another value for the last line", weight: 1, isPossible: isMigratedWithLines, take: putOtherValue},
+		{name: "delete the last line's entry", weight: 2, isPossible: canDeleteLastLine, take: deleteLastLinesEntry},
+		{name: "remove the last line", weight: 1, isPossible: hasLines, take: removeLastLine},
 	}
 }
 
@@ -63,8 +67,9 @@ func hasDatabase(rt *relayTable) bool {
 	return rt.database != nil
 }
 
-func hasAllFiles(rt *relayTable) bool {
-	return hasText(rt) && (hasDatabase(rt) || rt.builder == "")
+// canChangeMode is false for hidden files, whose mode the agent cannot note.
+func canChangeMode(rt *relayTable) bool {
+	return !rt.isHidden && hasText(rt) && (hasDatabase(rt) || rt.builder == "")
 }
 
 func canBuild(rt *relayTable) bool {
@@ -101,6 +106,14 @@ func canDelete(rt *relayTable) bool {
 	return rt.isMigrated && len(rt.inRaft) > 1
 }
 
+func isMigratedWithLines(rt *relayTable) bool {
+	return rt.isMigrated && hasLines(rt)
+}
+
+func canDeleteLastLine(rt *relayTable) bool {
+	return canDelete(rt) && hasLines(rt) && rt.inRaft[rt.lastKey()] != ""
+}
+
 // addLine also creates a missing text, as "echo >>FILE" does.
 func addLine(rt *relayTable) {
 	rt.writeText(rt.text.with(rt.newKey(), rt.newValue()))
@@ -112,6 +125,10 @@ func changeLine(rt *relayTable) {
 
 func removeLine(rt *relayTable) {
 	rt.writeText(rt.text.without(rt.pickKey(rt.text)))
+}
+
+func removeLastLine(rt *relayTable) {
+	rt.writeText(rt.text.without(rt.lastKey()))
 }
 
 func removeAllLines(rt *relayTable) {
@@ -187,13 +204,33 @@ func restoreText(rt *relayTable) {
 
 // put adds an entry to the raft table, or changes one.
 func put(rt *relayTable) {
-	key := rt.pickKey(rt.inRaft.with(rt.newKey(), ""))
-	kit.Must(rt.t, rt.relay.admin.Put(rt.t.Context(), rt.table, []byte(key), []byte(rt.newValue()), false))
+	rt.putEntry(rt.pickKey(rt.inRaft.with(rt.newKey(), "")), rt.newValue())
+}
+
+// putLastLine is what somebody does who has edited the text, and sees no effect.
+func putLastLine(rt *relayTable) {
+	rt.putEntry(rt.lastKey(), rt.text[rt.lastKey()])
+}
+
+func putOtherValue(rt *relayTable) {
+	rt.putEntry(rt.lastKey(), rt.newValue())
+}
+
+func (rt *relayTable) putEntry(key, value string) {
+	kit.Must(rt.t, rt.relay.admin.Put(rt.t.Context(), rt.table, []byte(key), []byte(value), false))
 	rt.refreshRaftTable(rt.relay)
 }
 
 func deleteEntry(rt *relayTable) {
-	_, err := rt.relay.admin.Delete(rt.t.Context(), rt.table, []byte(rt.pickKey(rt.inRaft)), false)
+	rt.deleteKey(rt.pickKey(rt.inRaft))
+}
+
+func deleteLastLinesEntry(rt *relayTable) {
+	rt.deleteKey(rt.lastKey())
+}
+
+func (rt *relayTable) deleteKey(key string) {
+	_, err := rt.relay.admin.Delete(rt.t.Context(), rt.table, []byte(key), false)
 	kit.Must(rt.t, err)
 	rt.refreshRaftTable(rt.relay)
 }

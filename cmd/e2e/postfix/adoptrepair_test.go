@@ -298,3 +298,32 @@ func TestAdoptRepair_CommandInAliases(t *testing.T) {
 	wantAll(t, r.agent.Must("", "get", "aliases", "choir"), "list-post")
 	wantAll(t, r.agent.Must("", "put", "aliases", "team", ":include:/home/ann/members"), "as the agent's user", "bounces")
 }
+
+// TestAdoptRepair_AppendedOriginal ensures that the advised repair takes a file out of main.cf that an installer has appended again, and
+// keeps both what the installer has written and what was deleted from the table.
+func TestAdoptRepair_AppendedOriginal(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newManagedRelay(t)
+	r.apply("", "--yes --only virtual_alias_maps", 0)
+	r.agent.Must("", "delete", "virtual", "gone@alias.test")
+	r.write(r.path("main.cf"), strings.Replace(r.read(r.path("main.cf")), "proxy:raft:virtual", "proxy:raft:virtual lmdb:"+r.path("virtual"), 1))
+	r.write(r.path("virtual"), r.read(r.path("virtual"))+"new@alias.test box@relay.test\n")
+
+	r.followWarning("again, beside table virtual")
+	r.Start()
+	r.wantRcpt("a@sender.test", "new@alias.test", "250")
+	r.wantRcpt("a@sender.test", "gone@alias.test", "550")
+}
+
+// TestAdoptRepair_WarningsOfMerge ensures that a merge warns of what a put warns of, in each form of output.
+func TestAdoptRepair_WarningsOfMerge(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newManagedRelay(t)
+	r.apply("", "--yes --only virtual_alias_maps", 0)
+	for i, flags := range []string{"--yes --repair", "--yes --json"} {
+		r.write(r.path("virtual"), r.read(r.path("virtual"))+fmt.Sprintf("sales%d@alias.test typo%[1]d@alias.test\n", i))
+		r.apply("", flags, 0, fmt.Sprintf("typo%d@alias.test", i), "does not exist")
+	}
+}

@@ -14,12 +14,13 @@ import (
 
 func (c *adoptCommand) relayConfig() adopt.RelayConfig {
 	return adopt.RelayConfig{
-		Steps:   c.stepsConfig,
-		Agent:   c.Client(),
-		Wait:    c.wait,
-		OnStage: c.printStage,
-		OnMerge: c.reportMerge,
-		DataDir: c.ConfiguredDataDir(),
+		Steps:    c.stepsConfig,
+		Agent:    c.Client(),
+		Wait:     c.wait,
+		OnStage:  c.printStage,
+		OnMerge:  c.reportMerge,
+		OnReview: c.WarnOfProblems,
+		DataDir:  c.ConfiguredDataDir(),
 	}
 }
 

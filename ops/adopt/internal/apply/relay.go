@@ -36,6 +36,9 @@ type Config struct {
 
 	// OnMerge is called after the edit of an original file has changed its raft table, even if the run fails later. It may be nil.
 	OnMerge func(path string, result tables.ImportResult)
+
+	// OnReview is called before that, with the problems and warnings of the change. It may be nil.
+	OnReview func(review api.Review)
 }
 
 // A Relay changes the configuration of one Postfix instance and of the agent on this host. It keeps other migrations out from

@@ -29,8 +29,8 @@ func (e *Export) keysOfLostLines(t *plan.Table) []string {
 	// The agent tracks each original file, and saves the imported entries in its data directory.
 	original := e.trackedOriginal(t)
 	agentStore := adoptedfile.Store(e.revert.Observed.AgentDataDir())
-	imported := agentStore.Base(original)
-	if imported == nil || dict.IsPattern(t.Name.Type) {
+	imported := agentStore.Saved(original).Imported
+	if imported == nil || original.WasRemoved || dict.IsPattern(t.Name.Type) {
 		return nil
 	}
 	inSourceFile, err := adoptedfile.ReadEntries(original.AdoptedFile)

@@ -63,8 +63,7 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 // the advice then has a condition.
 func describeUnmergedEdit(original adoptedfile.Original) string {
 	if original.HasOldDifference() {
-		return "its text already differed from its database at the migration, and stays only in a backup; " +
-			"if the text is right, first run --apply --repair"
+		return "its text " + adoptedfile.OldDifferenceCause + ", and stays only in a backup; if the text is right, first run --apply --repair"
 	}
 	return "its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair"
 }
@@ -107,20 +106,37 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 	if err != nil {
 		return raftTable.Permanent() // Postfix cannot read the file either, so no mail depends on its edits.
 	}
-	file := new(packed.Table).Edit()
+	editor := new(packed.Table).Edit()
 	for key, value := range current.All {
-		file.Put(key, value)
+		editor.Put(key, value)
 	}
-	edit := adoptedfile.Edit{
-		Base: adoptedfile.Store(e.revert.Observed.AgentDataDir()).Base(e.trackedOriginal(t)),
-		File: file.Table(),
-	}
-	if e.awaitsImport(t, edit.File) && edit.File.Digest() != raftTable.Permanent().Digest() {
+	inUse := editor.Table()
+	if e.awaitsImport(t, inUse) && inUse.Digest() != raftTable.Permanent().Digest() {
 		t.AddAdvice(fmt.Sprintf("its watched file is newer than the raft table, and keeps its entries; to see what it lacks, run: "+
 			"postraft table diff %s %s", t.RaftTable, tablefile.ShellQuote(t.Name.Map)))
-		return edit.File
+		return inUse
 	}
-	return edit.ApplyTo(raftTable).Entries
+
+	original := e.trackedOriginal(t)
+	var saved adoptedfile.Saved
+	if !original.WasRemoved {
+		saved = adoptedfile.Store(e.revert.Observed.AgentDataDir()).Saved(original)
+	}
+	facts := adoptedfile.Facts{Saved: adoptedfile.Saved{Imported: saved.Imported, Seen: saved.Imported}, Text: inUse}
+	if text, err := adoptedfile.ReadEntries(original.AdoptedFile); err == nil && isTextNewer(t.Name) {
+		// The database lacks the lines that were merged without postmap, which must not count as deleted.
+		facts = original.Facts(saved, text)
+	}
+	facts.Table = raftTable.Permanent()
+	facts.TableType = raftTable.Type
+	return adoptedfile.Decide(facts).Entries
+}
+
+// isTextNewer reports whether the text of a table was written after its database.
+func isTextNewer(table dict.Name) bool {
+	text, textErr := os.Stat(table.Map)
+	database, databaseErr := os.Stat(dbfile.FindFile(table.String()))
+	return textErr == nil && databaseErr == nil && text.ModTime().After(database.ModTime())
 }
 
 // awaitsImport reports whether the agent watches the file of a table, and has not imported these entries of it. If another node watches a

@@ -41,17 +41,22 @@ func TestFindOriginalEdits(t *testing.T) {
 		options plan.Options
 		want    []string // a part of each line of the plan and its warnings
 	}{
-		"edited":              {record: usesTable, text: "bob 2\n", want: []string{"1 added, 0 changed, 0 deleted", `"bob"`, "nothing is deleted"}},
+		"edited":              {record: usesTable, text: "bob 2\n", want: []string{"1 added, 0 changed, 0 deleted", `"bob"`, "is unknown"}},
 		"emptied":             {record: usesTable, want: []string{"has no entries"}},
 		"--keep":              {record: usesTable, text: "bob 2\n", options: plan.Options{Keep: true}, want: []string{"--keep does not carry"}},
 		"of another instance": {text: "bob 2\n"},
-		"--repair":            {text: "ann 2\n", options: plan.Options{Repair: true}, want: []string{"0 changed", "NOT carried over", "nothing is deleted"}},
+		"--repair":            {text: "ann 2\n", options: plan.Options{Repair: true}, want: []string{`NOT carried over: "ann"`}},
 	} {
 		file := api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "v"), Type: dict.TypeHash}
 		opstest.WriteOldFile(t, file.Path, test.text, 0o644)
 		p := mustPlan(t, test.options)
 		adopttest.AddAgent(t, p.Observed)
-		adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: file, IsEdited: true}, adoptedfile.Original{AdoptedFile: file})
+		if name == "emptied" {
+			saved := adoptedfile.Saved{Imported: parseEntries(t, "ann 1")}
+			adopttest.Must(t, adoptedfile.Store(p.Observed.Agent.DataDir).Save("t", saved))
+			file = saved.Describe(file)
+		}
+		adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: file, IsEdited: true}, adoptedfile.Original{AdoptedFile: file, Stat: adoptedfile.Stat{Size: 1}})
 		edits, err := FindOriginalEdits(t.Context(), p, migration.ParseRecord([]byte(test.record)), agent)
 		adopttest.Must(t, err)
 		adopttest.WantLines(t, name, slices.Concat(edits.Descriptions, edits.Warnings), test.want...)
@@ -114,29 +119,35 @@ func TestCommit_OldDifference(t *testing.T) {
 			wantTable:    "ann=1 bob=1 desk=new press=1 shop=1",
 			wantWarnings: []string{`not carried over: "desk", "shop"`},
 		},
-		"edited, without a text base": {
+		"edited, without a seen version": {
 			text:             oldText + newLine,
 			isOldTextUnsaved: true,
-			wantTable:        "ann=1 bob=1 desk=new press=1 shop=1",
-			wantWarnings:     []string{`not carried over: "desk", "shop"`},
+			wantTable:        migrated,
+			wantWarnings:     []string{`not carried over: "desk", "press", "shop"`},
 		},
-		"an alias deleted, without a text base": {
+		"an alias deleted, without a seen version": {
 			text:             "ann 1\ndesk old\n" + newLine,
 			isOldTextUnsaved: true,
-			wantTable:        "ann=1 desk=new press=1 shop=1",
-			wantWarnings:     []string{`not carried over: "desk", "shop"`},
+			wantTable:        migrated,
+			wantWarnings:     []string{`not carried over: "bob", "desk", "press", "shop"`},
 		},
-		"the old difference edited again, without a text base": {
+		"the old difference edited again, without a seen version": {
 			text:             "ann 2\nbob 1\ndesk other\n",
 			isOldTextUnsaved: true,
-			wantTable:        "ann=2 bob=1 desk=other",
-			wantWarnings:     []string{"so both are carried over"},
+			wantTable:        migrated,
+			wantWarnings:     []string{`not carried over: "ann", "desk", "shop"`},
 		},
-		"unchanged, without a text base": {
+		"unchanged, without a seen version": {
 			text:             oldText,
 			isOldTextUnsaved: true,
 			wantTable:        migrated,
 			wantWarnings:     []string{`not carried over: "desk", "shop"`},
+		},
+		"edited, without a seen version, with --repair": {
+			text:             oldText + newLine,
+			isOldTextUnsaved: true,
+			options:          plan.Options{Repair: true},
+			wantTable:        "ann=1 bob=1 desk=old press=1",
 		},
 		"unchanged, with --repair": {
 			text:      oldText,
@@ -206,7 +217,7 @@ func TestFindOriginalEdits_Watch(t *testing.T) {
 		watched []string
 		want    []string // a part of each line of the plan and its warnings
 	}{
-		{text: textWithAddition, watched: []string{"t"}, want: []string{"1 added, 0 changed, 0 deleted", `"forgotten"`}},
+		{text: textWithAddition, watched: []string{"t"}, want: []string{"1 added, 0 changed, 0 deleted", `"forgotten"`, "already differed"}},
 		{text: textWithAddition, want: []string{`not carried over: "forgotten"`}},
 		{text: textWithDeletion, watched: []string{"t"}, want: []string{`not carried over: "forgotten", "shop"`}},
 	} {
@@ -265,7 +276,7 @@ func TestCommit_EarlierAgent(t *testing.T) {
 		t.Errorf("the agent has recorded %+v", recorded)
 	}
 	original.TextDigest = parseEntries(t, text).Digest().String()
-	if adoptedfile.Store(p.Observed.Agent.DataDir).TextBase(original) == nil {
-		t.Error("the text base was not saved")
+	if adoptedfile.Store(p.Observed.Agent.DataDir).Saved(original).Seen == nil {
+		t.Error("the seen version was not saved")
 	}
 }

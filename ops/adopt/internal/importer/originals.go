@@ -37,15 +37,14 @@ type OriginalEdits struct {
 	fileEdits     []fileEdit     // for table files
 	lostTables    []lostTable    // for watched files; see losttables.go
 
-	// These change no table, but only what the agent knows about its file.
-	pendingRecords []fileRecord
-	emptiedFiles   []api.AdoptedFile
+	pendingRecords []fileRecord // for the files that need no merge
 }
 
 // Progress has the functions with which Commit reports what it does.
 type Progress struct {
-	OnStep  func(name string)                             // is called before each step
-	OnMerge func(path string, result tables.ImportResult) // is called after an edit has changed its table; may be nil
+	OnStep   func(name string)                             // is called before each step
+	OnMerge  func(path string, result tables.ImportResult) // is called after an edit has changed its table; may be nil
+	OnReview func(review api.Review)                       // is called before that, with the warnings that a put would get; may be nil
 }
 
 // FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.
@@ -76,7 +75,9 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *migration.Reco
 // Commit carries the edits over. One that fails does not hold up the others.
 func (o *OriginalEdits) Commit(ctx context.Context, progress Progress) error {
 	cfCopyErr := o.updateCFCopies(ctx, progress.OnStep)
-	o.sendPendingRecords(ctx)
+	for _, record := range o.pendingRecords {
+		o.saveAndSend(ctx, record) // After an error, "postraft status" merely keeps its warning until the next run.
+	}
 	fileErr := o.commitFileEdits(ctx, progress)
 	creationErr := o.createLostTables(ctx)
 	return cmp.Or(cfCopyErr, fileErr, creationErr)

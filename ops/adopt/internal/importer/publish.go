@@ -15,40 +15,19 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/dict/pattern"
-	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/client"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
-// An overwrite describes what a file would do to its raft table. Both lists contain keys, or the rules of a pattern table.
-type overwrite struct {
-	added []string
-	lost  []string // deleted or changed
-}
-
-func findOverwrite(tableType string, inTable, inFile *packed.Table) overwrite {
-	var found overwrite
+// compareWithTable returns what a file would do to its raft table. The comments of a pattern table do not count.
+func compareWithTable(tableType string, inTable, inFile *packed.Table) adoptedfile.Changes {
 	if dict.IsPattern(tableType) {
-		for _, change := range pattern.DiffLines(rulesOf(inTable.All()), rulesOf(inFile.All())) {
-			if change.Added {
-				found.added = append(found.added, change.Text)
-			} else {
-				found.lost = append(found.lost, change.Text)
-			}
-		}
-		return found
+		return adoptedfile.CompareLines(rulesOf(inTable.All()), rulesOf(inFile.All()))
 	}
-	for change := range fsm.Diff(inTable, inFile) {
-		if change.Old == nil {
-			found.added = append(found.added, string(change.Key))
-		} else {
-			found.lost = append(found.lost, string(change.Key))
-		}
-	}
-	return found
+	return adoptedfile.Compare(tableType, inTable, inFile)
 }
 
 // rulesOf returns the lines of a pattern table, without comments and empty lines.
@@ -74,11 +53,11 @@ func acceptAdditions(ctx context.Context, p *plan.Plan, agent *client.Client, t 
 	if err != nil {
 		return false, err
 	}
-	found := findOverwrite(table.Type, table.Permanent(), inFile)
-	if len(found.lost) > 0 {
+	changes := compareWithTable(table.Type, table.Permanent(), inFile)
+	if len(changes.Changed)+len(changes.Deleted) > 0 {
 		return false, nil
 	}
-	added := verify.Abridge(found.added)
+	added := verify.Abridge(changes.Added)
 	if t.HasPasswords() && dict.IsPattern(table.Type) {
 		added = "rules with passwords, which are not shown"
 	}

@@ -80,24 +80,23 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 	}
 
 	edit := fileEdit{
-		Edit:          adoptedfile.Edit{Base: inTable, File: inFile},
 		original:      file,
-		nextRecord:    fullyMergedRecord(file, inFile),
+		facts:         adoptedfile.Facts{Text: inFile, Table: inTable, TableType: table.Type},
 		replacesTable: true,
 	}
 	if isNewlyWatchedTables(p, file.Table) {
-		return o.addRestoredFile(p, edit, table)
+		return o.addRestoredFile(p, edit)
 	}
 	if isUnchangedSinceMigration(p, file.Table, inTable) {
 		return nil
 	}
-	return o.addOverwrite(p, edit, table)
+	return o.addOverwrite(p, edit)
 }
 
 // addRestoredFile is addOverwrite for a file that Postfix has not read since an earlier run.
-func (o *OriginalEdits) addRestoredFile(p *plan.Plan, edit fileEdit, table *fsm.Table) error {
+func (o *OriginalEdits) addRestoredFile(p *plan.Plan, edit fileEdit) error {
 	file := edit.original
-	if lagsBehindText(file, edit.File) {
+	if lagsBehindText(file, edit.facts.Text) {
 		return overwriteError(file, "that database differs from its text, so rebuild it with postmap or postalias, and repeat the command")
 	}
 	if p.IsWatchedHere(file.Table) {
@@ -106,14 +105,14 @@ func (o *OriginalEdits) addRestoredFile(p *plan.Plan, edit fileEdit, table *fsm.
 			file.Path, file.Table))
 		return nil
 	}
-	return o.addOverwrite(p, edit, table)
+	return o.addOverwrite(p, edit)
 }
 
 // addOverwrite adds an edit that makes a raft table equal to its file, or returns an error if the operator has not allowed that.
-func (o *OriginalEdits) addOverwrite(p *plan.Plan, edit fileEdit, table *fsm.Table) error {
+func (o *OriginalEdits) addOverwrite(p *plan.Plan, edit fileEdit) error {
 	file := edit.original
-	lostKeys := findOverwrite(table.Type, edit.Base, edit.File).lost
-	if err := checkConsent(p, file, lostKeys); err != nil {
+	changes := compareWithTable(edit.facts.TableType, edit.facts.Table, edit.facts.Text)
+	if err := checkConsent(p, file, slices.Concat(changes.Changed, changes.Deleted)); err != nil {
 		return err
 	}
 	if !p.Options.Replace {
@@ -121,7 +120,7 @@ func (o *OriginalEdits) addOverwrite(p *plan.Plan, edit fileEdit, table *fsm.Tab
 		edit.hasLocalAliases = file.Type == dict.TypeAliases
 		edit.allowsCommands = p.IsNamedByOnly(file.Table)
 	}
-	o.addEdit(edit, table)
+	o.addEdit(edit)
 	return nil
 }
 
@@ -152,7 +151,7 @@ func overwriteError(file api.AdoptedFile, advice string) error {
 func (o *OriginalEdits) entriesAfterEdits(raftTable string, table *fsm.Table) *packed.Table {
 	for _, e := range o.fileEdits {
 		if e.original.Table == raftTable {
-			return e.ApplyTo(table).Entries
+			return e.decide().Entries
 		}
 	}
 	return table.Permanent()

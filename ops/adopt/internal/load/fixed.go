@@ -9,8 +9,8 @@ import (
 	"syscall"
 
 	"postraft/dict"
-	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/proxy/postcmd"
 )
@@ -67,14 +67,8 @@ func preferText(fromText, fromDatabase *Source) (*Source, error) {
 	return fromDatabase, nil
 }
 
-// A TextMismatch has the keys in which the text of a table differs from its database.
-type TextMismatch struct {
-	OnlyInText     []string
-	OnlyInDatabase []string
-	OtherValue     []string
-}
-
-func findMismatch(fromText, fromDatabase *Source) (*TextMismatch, error) {
+// findMismatch returns the changes from the database to the text.
+func findMismatch(fromText, fromDatabase *Source) (*adoptedfile.Changes, error) {
 	inText, err := packed.Build(fromText.All)
 	if err != nil {
 		return nil, err
@@ -83,19 +77,8 @@ func findMismatch(fromText, fromDatabase *Source) (*TextMismatch, error) {
 	if err != nil {
 		return nil, err
 	}
-	mismatch := &TextMismatch{}
-	for change := range fsm.Diff(inDatabase, inText) {
-		key := string(change.Key)
-		switch {
-		case change.Old == nil:
-			mismatch.OnlyInText = append(mismatch.OnlyInText, key)
-		case change.New == nil:
-			mismatch.OnlyInDatabase = append(mismatch.OnlyInDatabase, key)
-		default:
-			mismatch.OtherValue = append(mismatch.OtherValue, key)
-		}
-	}
-	return mismatch, nil
+	mismatch := adoptedfile.Compare(dict.TypeHash, inDatabase, inText)
+	return &mismatch, nil
 }
 
 // parseFixed returns the content of a source text. kind and file say where the text came from.

@@ -14,6 +14,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/dict/source"
+	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/proxy/postcmd"
 )
 
@@ -43,8 +44,8 @@ type Source struct {
 	Note     string         // what is unusual about the table, or empty
 	Warnings []dict.Problem // the lines that Postfix ignores
 
-	// TextMismatch is nil unless the table has both a database and a text, and their entries differ.
-	TextMismatch *TextMismatch
+	// TextMismatch has the changes from the database to the text. It is nil unless the table has both, and their entries differ.
+	TextMismatch *adoptedfile.Changes
 
 	// These are set only for a table in a file.
 	Private   bool   // it has passwords, or not all users can read it

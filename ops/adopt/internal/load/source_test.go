@@ -35,7 +35,7 @@ func TestLoad_Genuine(t *testing.T) {
 	odd := g.Write("odd", "/a(*COMMIT)/ b\n")
 	for _, test := range []struct{ table, want string }{
 		{"hash:" + same, "text 3 entries, 36 bytes, 2 warnings"},
-		{"lmdb:" + stale, "database 3 entries, 6 bytes, 0 warnings; {OnlyInText:[d] OnlyInDatabase:[c] OtherValue:[b]}"},
+		{"lmdb:" + stale, "database 3 entries, 6 bytes, 0 warnings; {Added:[d] Changed:[b] Deleted:[c]}"},
 		{"btree:" + gone, "database 1 entries, 2 bytes, 0 warnings"},
 		{"hash:" + never, "error: open database " + never + ".db: no such file"},
 		{"hash:" + empty, "text 0 entries, 0 bytes, 0 warnings"},

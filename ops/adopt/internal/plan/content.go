@@ -127,9 +127,9 @@ func describeTextMismatch(t *Table) string {
 			differences = append(differences, label+": "+verify.Abridge(keys))
 		}
 	}
-	list("only in the text", t.Source.TextMismatch.OnlyInText)
-	list("only in the database", t.Source.TextMismatch.OnlyInDatabase)
-	list("with different values", t.Source.TextMismatch.OtherValue)
+	list("only in the text", t.Source.TextMismatch.Added)
+	list("only in the database", t.Source.TextMismatch.Deleted)
+	list("with different values", t.Source.TextMismatch.Changed)
 	return fmt.Sprintf("%s does not match its database (%s); the raft table gets the entries of the database, which Postfix uses; "+
 		"to import the text instead, first run: %s %s", t.Name.Map, strings.Join(differences, "; "), t.Source.Builder(), t.Name)
 }

@@ -103,7 +103,7 @@ func Open(config Config) *Monitor {
 	}
 }
 
-// Record makes the present version of each file its base, or acknowledges that it is empty, and then does a Check. For each file that the
+// Record tracks each file from its present version on, or acknowledges that it is empty, and then does a Check. For each file that the
 // agent cannot see, it returns the reason under the name of the table.
 func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
 	m.mu.Lock()
@@ -136,7 +136,7 @@ func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[stri
 	return failures, nil
 }
 
-// Digest returns the digest of the base of a table's original file, or "" if it was not adopted from that file.
+// Digest returns the digest of the imported version of a table's original file, or "" if it was not adopted from that file.
 func (m *Monitor) Digest(table, path string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -22,7 +22,7 @@ const maxSampledDomains = 1000
 
 // A domainFile has the first domains that one version of a file lists.
 type domainFile struct {
-	stamp   adoptedfile.Stamp
+	stat    adoptedfile.Stat
 	domains []string
 	err     error
 }
@@ -89,13 +89,13 @@ func (c *peerComparer) domainsIn(table string) ([]string, error) {
 	if !isTableFile(table) || dict.IsPattern(typ) {
 		return nil, errors.ErrUnsupported
 	}
-	current, err := adoptedfile.StampOf(path)
+	current, err := adoptedfile.StatOf(path)
 	if err != nil {
 		return nil, err
 	}
 	file, isCached := c.domainFiles[path]
-	if !isCached || file.stamp != current {
-		file = domainFile{stamp: current}
+	if !isCached || file.stat != current {
+		file = domainFile{stat: current}
 		file.domains, file.err = readDomains(path)
 		c.domainFiles[path] = file
 	}

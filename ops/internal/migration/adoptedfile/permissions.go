@@ -70,20 +70,20 @@ func (p Permissions) HasMoreReadersThan(other Permissions) bool {
 // NotedPermissions are the permissions of one version of a file.
 type NotedPermissions struct {
 	Permissions
-	Version Stamp `json:"version"`
+	Stat Stat `json:"version"`
 }
 
 // updated returns the new note for the file at path, according to the table at the top of this file.
 func (noted NotedPermissions) updated(path string) NotedPermissions {
-	version, err := StampOf(path)
+	stat, err := StatOf(path)
 	current := PermissionsOf(path)
 	if err != nil || !current.IsKnown() {
 		return noted
 	}
-	if version != noted.Version && current.HasMoreReadersThan(noted.Permissions) {
+	if stat != noted.Stat && current.HasMoreReadersThan(noted.Permissions) {
 		return noted
 	}
-	return NotedPermissions{Permissions: current, Version: version}
+	return NotedPermissions{Permissions: current, Stat: stat}
 }
 
 // TablePermissions has the notes for both files of a table, such as /etc/postfix/virtual and virtual.db.

@@ -1,11 +1,7 @@
 package adoptedfile
 
-// This file decides when the agent reports an old difference, which is what the text of a table and its database disagreed on at the
-// migration (see olddifference.go).
-//
-// Plain Postfix ignores that difference until postmap rebuilds the database from the text. So the agent reports it only while the database
-// equals the text, or once the entries of the text have changed. A new stamp alone, as after "touch", changes nothing. A stamp is the size
-// and the modification time of a file, which reveal a change without reading the file.
+// Plain Postfix ignores an old difference until postmap rebuilds the database from the text, and so does postraft. This file notices such a
+// rebuild. A text that is only touched or copied does not count.
 
 import (
 	"context"
@@ -32,15 +28,15 @@ func (o Original) database() api.AdoptedFile {
 	return api.AdoptedFile{Database: o.IndexedAs, NoUTF8: o.NoUTF8}
 }
 
-// isSameText reports whether a text, which now has the given entries and stamp, is unchanged since its base was made.
+// isSeenText reports whether a file still has the seen entries.
 //
-// If the earlier entries are unknown, only another size proves a change. To take an edit for a copy is the safe mistake, because that only
+// If the seen entries are unknown, only another size proves a change. To take an edit for a copy is the safe mistake, because that only
 // delays the edit until the next postmap. The opposite mistake would delete the entries that only the database has.
-func (o Original) isSameText(entries *packed.Table, current Stamp) bool {
+func (o Original) isSeenText(text *packed.Table, current Stat) bool {
 	if o.TextDigest == "" {
 		return o.IndexedAs != "" && current.Size == o.Size
 	}
-	return entries.Digest().String() == o.TextDigest
+	return hasDigest(text, o.TextDigest)
 }
 
 // DatabaseEquals reports whether the database of a text can be read, and has the given entries.
@@ -52,33 +48,28 @@ func (o Original) DatabaseEquals(ctx context.Context, postfix postcmd.Postfix, e
 	return err == nil && inDatabase.Digest() == entries.Digest()
 }
 
-// reportsOldDifference reports whether a file counts as edited although its text is unchanged.
-func (o Original) reportsOldDifference() bool {
-	return o.WasRebuilt || o.IsPartlyMerged
-}
-
 // detectRebuild decides file.WasRebuilt again whenever the database has changed. So copying the right database back ends the warning that a
 // mistaken postmap has caused. The caller has checked that the text is unchanged. The first case that applies decides:
 //
-//	the text equals the base       no rebuild, because there is no difference
+//	the text equals imported       no rebuild, because there is no difference
 //	a file is unreadable           a rebuild if the text is newer than an earlier database
 //	the database equals the text   a rebuild
 //	otherwise                      no rebuild, as after "postmap -i"
 func (t *Tracker) detectRebuild(file *TrackedFile) error {
-	previousStamp := file.DatabaseStamp
-	currentStamp, exists := stampOfDatabase(file.IndexedAs)
-	if !exists || currentStamp == previousStamp {
+	previousStat := file.DatabaseStat
+	currentStat, exists := statOfDatabase(file.IndexedAs)
+	if !exists || currentStat == previousStat {
 		return nil
 	}
-	file.DatabaseStamp = currentStamp
+	file.DatabaseStat = currentStat
 	if file.TextDigest == file.Digest {
 		return nil
 	}
+	file.dropCache()
 
 	// If the agent may not read a file, this guess remains. "postraft adopt" runs as root, and compares the entries.
-	if previousStamp != (Stamp{}) {
-		file.WasRebuilt = file.reportsOldDifference() || previousStamp.Modified < file.Modified
-		file.IsPartlyMerged = false
+	if previousStat != (Stat{}) {
+		file.WasRebuilt = file.WasRebuilt || previousStat.Modified < file.Modified
 	}
 
 	textEntries, err := t.Read(file.AdoptedFile)
@@ -88,7 +79,7 @@ func (t *Tracker) detectRebuild(file *TrackedFile) error {
 	if file.TextDigest == "" {
 		file.TextDigest = textEntries.Digest().String()
 	}
-	if file.matchesBase(textEntries) {
+	if hasDigest(textEntries, file.Digest) {
 		file.WasRebuilt = false
 		return nil
 	}
@@ -97,22 +88,22 @@ func (t *Tracker) detectRebuild(file *TrackedFile) error {
 		return nil
 	}
 	file.WasRebuilt = databaseEntries.Digest() == textEntries.Digest()
-	if file.matchesBase(databaseEntries) {
-		// If another relay has filled the raft table, only the database may contain the base. Save it before a rebuild overwrites it.
-		return t.store.saveBase(file.Table, databaseEntries)
+	if hasDigest(databaseEntries, file.Digest) {
+		// If another relay has filled the raft table, only the database may have the imported entries, and a rebuild would overwrite them.
+		return t.store.SaveVersion(file.Table, databaseEntries.All())
 	}
 	return nil
 }
 
-// stampOfDatabase returns the stamp of a database. Postfix 3.11 can redirect the types hash and btree to lmdb or cdb, so the newest of the
+// statOfDatabase returns the stat of a database. Postfix 3.11 can redirect the types hash and btree to lmdb or cdb, so the newest of the
 // possible files counts.
-func stampOfDatabase(name string) (newest Stamp, exists bool) {
+func statOfDatabase(name string) (newest Stat, exists bool) {
 	database, isDatabase := dbfile.ParseName(name)
 	if !isDatabase {
-		return Stamp{}, false
+		return Stat{}, false
 	}
 	for _, databaseType := range []string{database.Type, "lmdb", "cdb"} {
-		candidate, err := StampOf(database.Map + dict.DatabaseSuffix(databaseType))
+		candidate, err := StatOf(database.Map + dict.DatabaseSuffix(databaseType))
 		if err == nil && candidate.Modified >= newest.Modified {
 			newest = candidate
 			exists = true

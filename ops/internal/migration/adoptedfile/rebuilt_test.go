@@ -120,7 +120,7 @@ func TestTracker_ForgottenPostmap(t *testing.T) {
 	s := newDatabaseSite(t, withNewerText)
 	s.wantWarning("after the migration", noWarning)
 	s.postmap()
-	s.wantWarning("after postmap", "differed from its database at the migration, and postmap does not update the table (1 added, 0 changed")
+	s.wantWarning("after postmap", "it "+OldDifferenceCause+", and postmap does not update the table (1 added")
 	s.restart()
 	s.wantWarning("after a restart", "1 added")
 
@@ -182,15 +182,15 @@ func TestTracker_DatabaseCopiedBack(t *testing.T) {
 	s.wantWarning("after another postmap", "1 deleted")
 }
 
-// TestTracker_SavesTextBase ensures that the agent saves the text base of a relay that an earlier release has migrated, but only while the
-// text is unchanged.
-func TestTracker_SavesTextBase(t *testing.T) {
+// TestTracker_SavesSeenVersion ensures that the agent saves the seen version on a relay that an earlier release has migrated. If the text
+// has been edited by then, the edit must wait for a repair.
+func TestTracker_SavesSeenVersion(t *testing.T) {
 	s := newDatabaseSite(t, withOlderText)
 	s.wantWarning("after the migration", noWarning)
 	original := s.tracker.Files["t"].Original
-	textBasePath := s.tracker.store.path(versionName("t", original.TextDigest))
+	seenPath := s.tracker.store.path(versionName("t", original.TextDigest))
 	upgrade := func() {
-		if err := os.Remove(textBasePath); err != nil {
+		if err := os.Remove(seenPath); err != nil {
 			t.Fatal(err)
 		}
 		s.restart()
@@ -198,15 +198,15 @@ func TestTracker_SavesTextBase(t *testing.T) {
 
 	upgrade()
 	s.wantWarning("after the upgrade", noWarning)
-	if saved := s.tracker.store.TextBase(original); saved == nil || saved.Digest() != pairs("a=1 c=3").Digest() {
-		t.Errorf("the text base is %v", saved)
+	if saved := s.tracker.store.Saved(original).Seen; saved == nil || saved.Digest() != pairs("a=1 c=3").Digest() {
+		t.Errorf("the seen version is %v", saved)
 	}
 
 	upgrade()
 	s.writeText("a 1\nc 3\nd 4\n")
 	s.wantWarning("after an edit before the upgrade", "1 added")
-	if saved := s.tracker.store.TextBase(original); saved != nil {
-		t.Errorf("the edited text has become the text base: %q", linesOf(saved))
+	if decision := s.decide(); len(decision.OldDifferences) != 2 || decision.Entries.Digest() != s.table.Permanent().Digest() {
+		t.Errorf("an unattended run would leave %q, and report %q", format(decision.Entries), unmergedKeys(decision))
 	}
 }
 
@@ -229,6 +229,8 @@ func TestTracker_PartlyMerged(t *testing.T) {
 		s.restart()
 		s.postmap()
 		s.wantWarning("after a restart and postmap", want)
+		s.writeDatabase("a 1\nc 3\nd 4\ne 5\n")
+		s.wantWarning("after postmap -i", want)
 	}
 }
 
@@ -317,7 +319,7 @@ func TestTracker_EditBackToEarlierText(t *testing.T) {
 	s.wantWarning("after the line was removed again", "(0 added, 0 changed, 1 deleted)")
 }
 
-// TestTracker_TextWrittenBeforeUpgrade covers a record of version 1.10, which has only the stamp of a text. The text has been written again
+// TestTracker_TextWrittenBeforeUpgrade covers a record of version 1.10, which has only the stat of a text. The text has been written again
 // before the first check, so its earlier entries are unknown.
 func TestTracker_TextWrittenBeforeUpgrade(t *testing.T) {
 	for name, test := range map[string]struct {

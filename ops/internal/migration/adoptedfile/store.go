@@ -1,7 +1,6 @@
 package adoptedfile
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -10,8 +9,6 @@ import (
 	"strings"
 
 	"postraft/dict/private"
-	"postraft/fsm"
-	"postraft/fsm/packed"
 	"postraft/ops/api"
 )
 
@@ -24,42 +21,45 @@ type Store string
 const (
 	originalsFile = "adopted.json"
 	instancesFile = "adopted.instances"
-	basePrefix    = "adopted-" // is followed by the name of a table
+	versionPrefix = "adopted-" // is followed by the name of a table
 	watchedPrefix = "watched-" // likewise
 )
 
-// An Original is the file from which a table was migrated. Its digest and stamp describe the base: the last version whose edits
-// the table has taken over.
+// An Original is the file from which a table was migrated. Its Digest identifies the imported version, and its TextDigest the seen one.
 type Original struct {
 	api.AdoptedFile
-	Stamp
+	Stat // of the file when it last had the seen entries; zero while the agent may not search its directory
 
-	IsEdited  bool `json:"edited,omitempty"`  // the file has an edit that the table lacks
+	IsEdited  bool `json:"edited,omitempty"`  // the agent warns about the file
 	IsRetired bool `json:"retired,omitempty"` // Postfix reads the file again, on purpose
 
 	// Permissions are those that the files had when the agent last saw them; see permissions.go. Version 1.11 does not keep them.
 	Permissions TablePermissions `json:"permissions,omitzero"`
 
-	// WasRemoved is true if the file has been missing since its base was made. A file in its place is then no edit of that base.
+	// WasRemoved is true if the file has been missing since it had the seen entries.
 	WasRemoved bool `json:"removed,omitempty"`
 
-	// WasRebuilt is true if the file already differed from its base at the migration, and postmap has since built the database from it. The
-	// file then counts as edited, although it has the stamp of its base. DatabaseStamp is the version of that database at the last check.
-	WasRebuilt    bool  `json:"rebuilt,omitempty"`
-	DatabaseStamp Stamp `json:"database_stamp,omitzero"`
+	// WasRebuilt is true if postmap has built the database from a text with an old difference. DatabaseStat is from the last check.
+	WasRebuilt   bool `json:"rebuilt,omitempty"`
+	DatabaseStat Stat `json:"database_stamp,omitzero"`
 
 	// IndexedAs is the Postfix table that postmap builds from the file, such as hash:/etc/postfix/virtual. It is empty if there is none, or
 	// if no record has named it.
 	IndexedAs string `json:"indexed_as,omitempty"`
 
-	// EmptiedStamp is the version of the file whose loss of all entries the operator has acknowledged. It is zero if there is none.
-	EmptiedStamp Stamp `json:"emptied_stamp,omitzero"`
+	// EmptiedStat is that of the file without entries which the operator has acknowledged. It is zero if there is none.
+	EmptiedStat Stat `json:"emptied_stamp,omitzero"`
 }
 
-// A Stamp identifies a version of a file without reading it.
-type Stamp struct {
+// A Stat reveals a change of a file without reading it.
+type Stat struct {
 	Size     int64 `json:"size"`
 	Modified int64 `json:"modified"` // in nanoseconds since 1970
+}
+
+// HasOldDifference reports whether the two saved versions are known to differ.
+func (o Original) HasOldDifference() bool {
+	return o.TextDigest != "" && o.TextDigest != o.Digest
 }
 
 func (s Store) path(name string) string {
@@ -108,15 +108,6 @@ func (s Store) SaveInstances(dirs []string) error {
 	return private.WriteFile(s.path(instancesFile), []byte(strings.Join(dirs, "\n")+"\n"))
 }
 
-// Base returns the entries of the base of a file, or nil if they are missing, damaged or of another version. A file that was removed has
-// no base either.
-func (s Store) Base(o Original) *packed.Table {
-	if o.WasRemoved {
-		return nil
-	}
-	return s.version(o.Table, o.Digest)
-}
-
 // ImportedDigestPath returns the file in which the watcher of a table keeps the digest of the entries that it has imported last.
 func (s Store) ImportedDigestPath(table string) string {
 	return s.path(watchedPrefix + table)
@@ -126,17 +117,4 @@ func (s Store) ImportedDigestPath(table string) string {
 func (s Store) ImportedDigest(table string) string {
 	digest, _ := s.read(watchedPrefix + table)
 	return string(digest)
-}
-
-func (s Store) hasBase(table string) bool {
-	_, err := os.Stat(s.path(basePrefix + table))
-	return err == nil
-}
-
-func (s Store) saveBase(table string, base *packed.Table) error {
-	var data bytes.Buffer
-	if err := fsm.WriteChanges(&data, fsm.Additions(base.All())); err != nil {
-		return err
-	}
-	return private.WriteFile(s.path(basePrefix+table), data.Bytes())
 }

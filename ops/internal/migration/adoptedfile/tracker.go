@@ -1,39 +1,20 @@
 package adoptedfile
 
 import (
-	"bytes"
-	"context"
 	"errors"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
-	"syscall"
 
 	"postraft/dict"
-	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/dbfile"
-	"postraft/proxy/postcmd"
 )
 
-// A Tracker notices the edits of original files that their tables lack.
-//
-// The base of a file is the last version whose edits the table has. Each check takes these steps:
-//
-//  1. If the file has the stamp or the entries that it had when the base was made, it is unchanged. rebuilt.go has one exception.
-//  2. Otherwise the difference from the base is merged into the table, as a trial. If that has an effect, the table lacks the edit.
-//  3. If it has none, the table has got the edit by some means, and the file becomes the new base.
-//
-// So an edit is reported and carried over only once, and later changes of the table are never undone.
-//
-// Removing the file is how an operator says that it is no longer in use. A package or a generator may then create it again. That file can
-// only add entries, and is reported only if it has new ones that the table lacks.
-//
-// A file that has lost all its entries is never merged. Once the operator has acknowledged that, it is no longer reported, but it keeps its
-// base. Otherwise the entries that were deleted from the table would count as new when the file returns.
+// A Tracker notices the edits of original files that their tables lack. It passes each changed file to Decide, reports what a merge would
+// do, and saves the keys that are settled. Only the agent sees every state of a table, so "postraft adopt" cannot do the latter: an entry
+// that was added to both sides, and then deleted from the table, would look like a new line of the text.
 //
 // A Tracker is not safe for concurrent use.
 type Tracker struct {
@@ -51,18 +32,14 @@ type Tracker struct {
 // A TrackedFile is an Original with what the tracker keeps in memory only.
 type TrackedFile struct {
 	Original
-	pendingEdit
 
-	isBaseUnsaved bool // the base is new, and saveBase has yet to store its entries
-}
+	mayLackImported bool // the store may not have the imported version yet
 
-// A pendingEdit caches the comparison of an edited file, so that a check reads and merges only after a change. It is zero until the file
-// differs from its base.
-type pendingEdit struct {
-	editStamp    Stamp  // of the version that was read
-	edit         Edit   // its File is nil if the agent cannot read the entries
-	merge        Merge  // of edit and the table; zero without a File
-	tableVersion uint64 // when the two were last compared
+	// These fields spare a check the work of the previous one. They are zero while the file has nothing to compare.
+	readStat     Stat     // of the file when it was read
+	facts        Facts    // its Text is nil if the agent cannot read the file
+	tableVersion uint64   // of facts.Table
+	repair       Decision // what "adopt --repair" would do
 }
 
 // OpenTracker returns a tracker with the files of earlier runs. After an error, it is usable but empty.
@@ -70,23 +47,23 @@ func OpenTracker(store Store, table func(string) *fsm.Table) (*Tracker, error) {
 	saved, err := store.Originals()
 	t := &Tracker{store: store, table: table, Files: map[string]*TrackedFile{}, saved: saved, Read: ReadEntries}
 	for _, o := range saved {
-		t.Files[o.Table] = &TrackedFile{Original: o, isBaseUnsaved: !store.hasBase(o.Table)}
+		t.Files[o.Table] = &TrackedFile{Original: o, mayLackImported: !store.hasImported(o.Table)}
 	}
 	return t, err
 }
 
-// Track makes the present version of a file its base. A file in a directory that the agent may not search is tracked despite the error,
-// because a revert must know whether the table had a text.
+// Track starts to report the changes that a file gets from now on. A file in a directory that the agent may not search is tracked despite
+// the error, because "postraft adopt" can examine it.
 func (t *Tracker) Track(file api.AdoptedFile) error {
-	current, err := StampOf(file.Path)
+	current, err := StatOf(file.Path)
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	original := Original{AdoptedFile: file, Stamp: current}
+	original := Original{AdoptedFile: file, Stat: current}
 	if known := t.Files[file.Table]; known != nil && known.Path == file.Path && !known.IsRetired {
 		original.Permissions = known.Permissions
 	}
-	t.Files[file.Table] = &TrackedFile{Original: original, isBaseUnsaved: true}
+	t.Files[file.Table] = &TrackedFile{Original: original, mayLackImported: true}
 	return err
 }
 
@@ -96,12 +73,12 @@ func (t *Tracker) AcknowledgeEmptied(table string) error {
 	if f == nil {
 		return errors.New("the file is not tracked")
 	}
-	current, err := StampOf(f.Path)
+	current, err := StatOf(f.Path)
 	if err != nil {
 		return err
 	}
-	f.EmptiedStamp = current
-	f.pendingEdit = pendingEdit{} // The file is read again, in case it has just got entries.
+	f.EmptiedStat = current
+	f.dropCache() // The file is read again, in case it has just got entries.
 	return nil
 }
 
@@ -143,16 +120,17 @@ func (t *Tracker) Check(isManaged func(api.AdoptedFile) bool) error {
 		f.IsEdited = false
 		f.Permissions = f.CurrentPermissions()
 		if table := t.table(f.Table); table != nil && !f.IsRetired && !isManaged(f.AdoptedFile) {
+			errs = append(errs, t.saveImported(f, table))
 			errs = append(errs, t.checkFile(f, table))
 		}
 		originals = append(originals, f.Original)
 	}
-	errs = append(errs, t.save(originals))
+	errs = append(errs, t.saveOriginals(originals))
 	return errors.Join(errs...)
 }
 
-// save stores the originals unless the store has them. After a failure, the next check tries again.
-func (t *Tracker) save(originals []Original) error {
+// saveOriginals stores the originals unless the store has them. After a failure, the next check tries again.
+func (t *Tracker) saveOriginals(originals []Original) error {
 	if slices.Equal(originals, t.saved) {
 		return nil
 	}
@@ -163,206 +141,164 @@ func (t *Tracker) save(originals []Original) error {
 	return nil
 }
 
-// checkFile sets IsEdited of a file that has an edit which its table lacks.
-func (t *Tracker) checkFile(f *TrackedFile, table *fsm.Table) error {
-	saveErr := t.saveBase(f, table)
-	current, err := StampOf(f.Path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		f.WasRemoved = true
-		f.pendingEdit = pendingEdit{}
-		return saveErr
-	case err != nil:
-		return saveErr
-	case f.Stamp == Stamp{}:
-		f.Stamp = current // The agent has never been able to see the file.
-	}
-
-	isNewVersion := current != f.Stamp && current != f.editStamp
-	if isNewVersion {
-		t.readEdit(f, current, table)
-		if f.edit.File != nil && f.isSameText(f.edit.File, current) {
-			f.restamp(f.edit.File.Digest().String())
+// saveImported stores the imported version under its usual name. If nobody has saved it, the table or the file may still have its entries.
+func (t *Tracker) saveImported(f *TrackedFile, table *fsm.Table) error {
+	if f.mayLackImported && !t.store.hasVersion(f.Table, f.Digest) {
+		entries := table.Permanent()
+		if !hasDigest(entries, f.Digest) {
+			entries, _ = t.Read(f.AdoptedFile) // After an error, the imported version remains unknown.
+		}
+		if hasDigest(entries, f.Digest) {
+			if err := t.store.SaveVersion(f.Table, entries.All()); err != nil {
+				return err
+			}
 		}
 	}
-	if current == f.Stamp {
-		f.WasRemoved = false // The base itself may have been moved back.
-		if current != f.EmptiedStamp {
-			f.EmptiedStamp = Stamp{}
-		}
-		saveErr = errors.Join(saveErr, t.detectRebuild(f))
-		saveErr = errors.Join(saveErr, t.saveTextBase(f))
-		if !f.reportsOldDifference() {
-			return saveErr
-		}
-		if current != f.editStamp {
-			t.readEdit(f, current, table)
-		}
-	}
-	hasTableChanged := table.Version != f.tableVersion
-	if hasTableChanged {
-		f.compareWith(table)
-	}
-
-	switch {
-	case f.Database != "" && f.edit.File == nil && hasTableChanged:
-		// The agent cannot read this database, so the site imports it from a job. The next change of the table must count as that import.
-		f.rebase("")
-	case f.edit.File != nil && f.WasRemoved && f.edit.LeavesNoEntries(table.Type):
-		return saveErr // A stub without entries must not become the base.
-	case f.edit.File != nil && !f.hasNews():
-		f.rebase(f.edit.File.Digest().String())
-	default:
-		f.IsEdited = current != f.EmptiedStamp
-		return saveErr
-	}
-	return errors.Join(saveErr, t.saveBase(f, table))
-}
-
-// saveBase stores the entries of a new base. If they cannot be found, the base remains unknown.
-func (t *Tracker) saveBase(f *TrackedFile, table *fsm.Table) error {
-	if !f.isBaseUnsaved {
+	f.mayLackImported = false
+	if !t.store.hasVersion(f.Table, f.Digest) {
 		return nil
 	}
-	var err error
-	if t.store.hasVersion(f.Table, f.Digest) {
-		err = t.store.promoteVersion(f.Table, f.Digest)
-	} else if base := t.findBase(f, table); base != nil {
-		err = t.store.saveBase(f.Table, base)
-	}
+	return t.store.renameToImported(f.Table, f.Digest)
+}
+
+// checkFile sets IsEdited of one file. It reads the file only if that has changed, or has an old difference.
+func (t *Tracker) checkFile(f *TrackedFile, table *fsm.Table) error {
+	current, err := StatOf(f.Path)
 	if err != nil {
-		return err
+		if errors.Is(err, fs.ErrNotExist) {
+			f.WasRemoved = true
+		} else {
+			f.Stat = Stat{} // This makes "postraft adopt" examine the file.
+		}
+		f.dropCache()
+		return nil
 	}
-	f.isBaseUnsaved = false
-	return nil
+
+	if current != f.Stat {
+		t.read(f, current, table)
+	}
+	var rebuildErr error
+	if current == f.Stat {
+		f.WasRemoved = false // The file may have been moved back.
+		if current != f.EmptiedStat {
+			f.EmptiedStat = Stat{}
+		}
+		rebuildErr = t.detectRebuild(f)
+		if !f.HasOldDifference() && !f.WasRebuilt && !f.IsPartlyMerged {
+			f.dropCache()
+			return rebuildErr
+		}
+		t.read(f, current, table)
+	}
+
+	if f.facts.Text == nil {
+		f.checkUnreadable(table)
+		return rebuildErr
+	}
+	return errors.Join(rebuildErr, t.compare(f, table))
 }
 
-// findBase returns the entries of the base, or nil if neither the table nor the file still has them.
-func (t *Tracker) findBase(f *TrackedFile, table *fsm.Table) *packed.Table {
-	if entries := table.Permanent(); f.matchesBase(entries) {
-		return entries
+// read fills the cache with the entries of a file and its saved versions, unless it has them already. If the file was only touched or
+// copied, read accepts its new stat.
+func (t *Tracker) read(f *TrackedFile, current Stat, table *fsm.Table) {
+	if current == f.readStat {
+		return
 	}
-	if entries, err := t.Read(f.AdoptedFile); err == nil && f.matchesBase(entries) {
-		return entries
+	f.dropCache()
+	f.readStat = current
+	f.tableVersion = table.Version
+	text, err := t.Read(f.AdoptedFile)
+	if err != nil {
+		return
 	}
-	return nil
+	if f.isSeenText(text, current) {
+		f.Stat = current
+		f.TextDigest = text.Digest().String()
+	}
+	f.facts = f.Facts(t.store.Saved(f.Original), text)
 }
 
-func (o Original) matchesBase(entries *packed.Table) bool {
-	return entries.Digest().String() == o.Digest
+func (f *TrackedFile) dropCache() {
+	*f = TrackedFile{Original: f.Original, mayLackImported: f.mayLackImported}
 }
 
-// readEdit reads a new version of a file, and compares it with the table. A version that the agent cannot read counts as an edit too, because
-// root may be able to carry it over.
-func (t *Tracker) readEdit(f *TrackedFile, current Stamp, table *fsm.Table) {
-	entries, _ := t.Read(f.AdoptedFile)
-	f.pendingEdit = pendingEdit{
-		editStamp: current,
-		edit:      t.store.EditOf(f.Original, entries),
+// checkUnreadable reports any change of a file whose entries are unknown, because root may be able to merge it.
+func (f *TrackedFile) checkUnreadable(table *fsm.Table) {
+	isChanged := f.readStat != f.Stat
+	if isChanged && f.Database != "" && table.Version != f.tableVersion {
+		// A site must import such a database from a job, so the next change of the table counts as that import.
+		f.Digest = ""
+		f.TextDigest = ""
+		f.IsPartlyMerged = false
+		f.Stat = f.readStat
+		return
 	}
-	f.compareWith(table)
+	f.IsEdited = (isChanged || f.WasRebuilt || f.IsPartlyMerged) && f.readStat != f.EmptiedStat
+}
+
+// compare decides on a file that has been read, and saves what has been settled.
+func (t *Tracker) compare(f *TrackedFile, table *fsm.Table) error {
+	if f.facts.Table != nil && table.Version == f.tableVersion {
+		f.IsEdited = f.needsWarning()
+		return nil
+	}
+	f.tableVersion = table.Version
+	f.facts.Table = table.Permanent()
+	f.facts.TableType = table.Type
+	asRepair := f.facts
+	asRepair.IsRepair = true
+	f.repair = Decide(asRepair)
 
 	// An acknowledgement lasts as long as the file has no entries, however often a deployment writes it.
-	if entries != nil && f.EmptiedStamp != (Stamp{}) {
-		f.EmptiedStamp = Stamp{}
-		if f.edit.LeavesNoEntries(table.Type) {
-			f.EmptiedStamp = current
+	if !f.repair.IsEmptied {
+		f.EmptiedStat = Stat{}
+	} else if f.EmptiedStat != (Stat{}) {
+		f.EmptiedStat = f.readStat
+	}
+
+	f.IsEdited = f.needsWarning()
+	switch {
+	case f.repair.IsEmptied, f.IsEdited && f.facts.Imported == nil:
+		return nil // An unknown version stays unknown, so that adopt can tell the operator.
+	case f.IsEdited:
+		return t.saveVersions(f, f.repair.Settled)
+	case f.facts.IsRecreated:
+		return t.saveVersions(f, f.repair.Next) // Its later edits count again.
+	default:
+		return t.saveVersions(f, Decide(f.facts).Next)
+	}
+}
+
+// needsWarning reports whether a repair would change the table, or has anything to tell the operator.
+func (f *TrackedFile) needsWarning() bool {
+	changesTable := f.repair.Entries.Digest() != f.facts.Table.Digest()
+	switch {
+	case f.facts.IsRecreated:
+		// Removing a file is how an operator discards it. A package may create it again, which matters only if it has new entries.
+		return changesTable
+	case f.repair.IsEmptied:
+		return f.readStat != f.EmptiedStat
+	default:
+		return changesTable || len(f.repair.Conflicts) > 0 || len(f.repair.Skipped) > 0
+	}
+}
+
+// saveVersions makes next the saved versions of a file. It writes nothing if the store has them.
+func (t *Tracker) saveVersions(f *TrackedFile, next Saved) error {
+	file := next.Describe(f.AdoptedFile)
+	lacksSeen := f.HasOldDifference() && !t.store.hasVersion(f.Table, f.TextDigest) // Version 1.11 has saved only its digest.
+	if file != f.AdoptedFile || lacksSeen {
+		if err := t.store.replaceVersions(f.Original, next); err != nil {
+			f.dropCache() // The next check tries again.
+			return err
 		}
 	}
-}
-
-// compareWith makes the trial merge. It stays empty if the file has the entries of its base, as after an edit of a comment.
-func (f *TrackedFile) compareWith(table *fsm.Table) {
-	f.tableVersion = table.Version
-	if f.edit.File != nil && !f.matchesBase(f.edit.File) {
-		f.merge = f.edit.ApplyTo(table)
+	f.AdoptedFile = file
+	f.facts.Saved = next
+	f.WasRebuilt = f.WasRebuilt && f.HasOldDifference()
+	if hasDigest(f.facts.Text, f.TextDigest) {
+		f.Stat = f.readStat
+		f.WasRemoved = false
 	}
-}
-
-// hasNews reports whether the trial merge has found anything to tell the operator.
-func (f *TrackedFile) hasNews() bool {
-	if f.WasRemoved {
-		return len(f.merge.Added) > 0
-	}
-	return !f.merge.IsEmpty()
-}
-
-// restamp accepts the version that was read as unchanged, and keeps the base. digest is that of its entries, or empty if they are unknown.
-func (f *TrackedFile) restamp(digest string) {
-	f.Stamp = f.editStamp
-	f.TextDigest = digest
-	f.pendingEdit = pendingEdit{}
-}
-
-// rebase makes the edited version the base. digest is that of its entries, or empty if they are unknown.
-func (f *TrackedFile) rebase(digest string) {
-	f.restamp(digest)
-	f.Digest = digest
-	f.WasRemoved = false
-	f.WasRebuilt = false
-	f.IsPartlyMerged = false
-	f.EmptiedStamp = Stamp{}
-	f.isBaseUnsaved = true
-}
-
-// StampOf returns the stamp that a file has now.
-func StampOf(path string) (Stamp, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return Stamp{}, err
-	}
-	return Stamp{Size: info.Size(), Modified: info.ModTime().UnixNano()}, nil
-}
-
-// ReadOriginal is like ReadEntries, but also reads a database without source text.
-func ReadOriginal(ctx context.Context, postfix postcmd.Postfix, file api.AdoptedFile) (*packed.Table, error) {
-	name, isDatabase := dbfile.ParseName(file.Database)
-	if !isDatabase {
-		return ReadEntries(file)
-	}
-	format := dict.SourceOptions{Verbatim: true, NoUTF8: file.NoUTF8, Aliases: dbfile.IsAliases(ctx, postfix, name)}
-	text, err := dbfile.Text(ctx, postfix, name, format)
-	if err != nil {
-		return nil, err
-	}
-	content, _, err := dict.LoadSource(bytes.NewReader(text), format)
-	if err != nil {
-		return nil, err
-	}
-	return packed.Build(content.All())
-}
-
-// ReadEntries returns the entries that Postfix would get from the text of a file.
-func ReadEntries(file api.AdoptedFile) (*packed.Table, error) {
-	if file.Database != "" {
-		return nil, errors.New("it is a database without source text")
-	}
-	text, err := openRegular(file.Path)
-	if err != nil {
-		return nil, err
-	}
-	defer text.Close()
-	typ, options := dict.SourceOptions{Lenient: true, Verbatim: true, NoUTF8: file.NoUTF8}.ForType(file.Type)
-	content, _, err := pattern.Load(text, typ, options)
-	if err != nil {
-		return nil, err
-	}
-	return packed.Build(content.All())
-}
-
-func openRegular(path string) (*os.File, error) {
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // Without O_NONBLOCK, opening a FIFO would block.
-	if err != nil {
-		return nil, err
-	}
-	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
-		file.Close()
-		return nil, errors.New("it is not a regular file")
-	}
-	return file, nil
-}
-
-// HasSourceText reports whether a type of table has its entries in a text file.
-func HasSourceText(tableType string) bool {
-	return dict.DatabaseSuffix(tableType) != "" || tableType == "texthash" || dict.IsPattern(tableType)
+	return nil
 }

@@ -1,6 +1,7 @@
 package adoptedfile
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -127,8 +128,8 @@ func TestTracker_RecreatedFile(t *testing.T) {
 		"replaced after the migration, and newaliases does not update the table (1 added, 0 changed, 0 deleted, 1 kept")
 }
 
-// TestTracker_EmptiedFile ensures that the warning about a file without entries names "delete", and ends with its acknowledgement. The base
-// must stay, so that "b" does not return with the file.
+// TestTracker_EmptiedFile ensures that the warning about a file without entries names "delete", and ends with its acknowledgement. The saved
+// versions must stay, so that "b" does not return with the file.
 func TestTracker_EmptiedFile(t *testing.T) {
 	s := newTrackedSite(t)
 	s.write("a: 1\nb: 1\n")
@@ -153,7 +154,7 @@ func TestTracker_EmptiedFile(t *testing.T) {
 	s.wantWarning("after it was emptied again", "postraft delete")
 }
 
-// TestTracker_EmptyStub ensures that a stub without entries does not become the base of a removed file, whose return would then add "b".
+// TestTracker_EmptyStub ensures that a stub without entries does not become the saved version of a removed file, whose return would then add "b".
 func TestTracker_EmptyStub(t *testing.T) {
 	s := newTrackedSite(t)
 	s.write("a: 1\nb: 1\n")
@@ -219,4 +220,124 @@ func TestTracker_UnreadableFile(t *testing.T) {
 	if strings.Contains(found.Summary, "differs") || found.Impact != api.ImpactUnknown {
 		t.Errorf("the finding is %+v", found)
 	}
+}
+
+// decide returns what an unattended run of adopt would decide from the store.
+func (s *trackedSite) decide() Decision {
+	originals, err := s.tracker.store.Originals()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	text, err := ReadEntries(originals[0].AdoptedFile)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	facts := originals[0].Facts(s.tracker.store.Saved(originals[0]), text)
+	facts.Table = s.table.Permanent()
+	facts.TableType = s.table.Type
+	return Decide(facts)
+}
+
+// TestTracker_SettlesKeys ensures that the agent saves a key on which both sides agree while another edit is pending, that it writes
+// nothing for other changes of the table, and that it leaves no obsolete versions.
+func TestTracker_SettlesKeys(t *testing.T) {
+	s := newDatabaseSite(t, withNewerText)
+	s.wantWarning("after the migration", noWarning)
+	s.writeText("a 1\nb 2\nc 3\nintern 1\njobs 1\n")
+	s.setTable("a=1 c=3 intern=1")
+	s.wantWarning("after the put", "(2 added")
+	s.wantWarning("at the next check", "(2 added")
+	savedFiles, _ := filepath.Glob(s.tracker.store.path(versionPrefix + "*"))
+	if len(savedFiles) != 2 {
+		t.Errorf("the store has %q", savedFiles)
+	}
+
+	importedPath := s.tracker.store.path(versionPrefix + "t")
+	before, _ := os.Stat(importedPath)
+	s.setTable("a=1 c=3 other=1")
+	s.wantWarning("after the deletion", "(2 added")
+	s.wantWarning("at the next check", "(2 added")
+	if after, _ := os.Stat(importedPath); !os.SameFile(before, after) {
+		t.Error("the imported version was written again")
+	}
+	if decision := s.decide(); format(decision.Entries) != "a=1 c=3 jobs=1 other=1" || unmergedKeys(decision) != "old:b" {
+		t.Errorf("an unattended run would leave %q, and report %q", format(decision.Entries), unmergedKeys(decision))
+	}
+}
+
+// TestTracker_SettlesUnreportedDifference ensures that a forgotten line does not return once it has been put and deleted.
+func TestTracker_SettlesUnreportedDifference(t *testing.T) {
+	s := newDatabaseSite(t, withNewerText)
+	s.wantWarning("after the migration", noWarning)
+	s.setTable("a=1 b=2 c=3")
+	s.wantWarning("after the put", noWarning)
+	s.setTable("a=1 c=3")
+	s.postmap()
+	s.wantWarning("after the deletion and postmap", noWarning)
+}
+
+// TestTracker_Conflict ensures that a conflict is reported until the table agrees with the text.
+func TestTracker_Conflict(t *testing.T) {
+	s := newTrackedSite(t)
+	s.tracker.Discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.wantWarning("at first", "")
+	s.setTable("a=3")
+	s.write("a: 22\n")
+	s.wantWarning("after both changes", "1 in conflict")
+	s.setTable("a=22")
+	s.wantWarning("after the put", "")
+}
+
+// TestTracker_RecreatedWithOldDifference ensures that the store tells adopt of a recreated text, which then deletes nothing.
+func TestTracker_RecreatedWithOldDifference(t *testing.T) {
+	s := newDatabaseSite(t, withNewerText)
+	s.wantWarning("after the migration", noWarning)
+	if err := os.Remove(s.path); err != nil {
+		t.Fatal(err)
+	}
+	s.wantWarning("without the text", noWarning)
+	s.writeText("a 1\nb 2\nnew 1\n")
+	s.wantWarning("with another text", "it was replaced")
+	if got := format(s.decide().Entries); got != "a=1 c=3 new=1" {
+		t.Errorf("an unattended run would leave %q", got)
+	}
+}
+
+// TestTracker_HiddenFile ensures that the store tells adopt to examine a file that the agent can no longer see. Root may search any
+// directory, so a loop of links stands in for a closed one.
+func TestTracker_HiddenFile(t *testing.T) {
+	s := newTrackedSite(t)
+	s.tracker.Discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.wantWarning("at first", "")
+	if err := errors.Join(os.Remove(s.path), os.Symlink(s.path, s.path)); err != nil {
+		t.Fatal(err)
+	}
+	s.wantWarning("without access", "")
+	if originals, err := s.tracker.store.Originals(); err != nil || originals[0].Stat != (Stat{}) || originals[0].WasRemoved {
+		t.Errorf("the store has %+v, %v", originals, err)
+	}
+}
+
+// TestTracker_UnknownImported ensures that the agent does not pass the keys that it has settled for the whole imported version.
+func TestTracker_UnknownImported(t *testing.T) {
+	s := newTrackedSite(t)
+	if err := s.tracker.Track(api.AdoptedFile{Table: "t", Path: s.path, Type: dict.TypeAliases, Digest: "lost"}); err != nil {
+		t.Fatal(err)
+	}
+	s.write("a: 1\nb: 2\n")
+	s.wantWarning("after an edit", "(1 added")
+	if digest := s.tracker.Files["t"].Digest; digest != "lost" {
+		t.Errorf("the imported version has become %s", digest)
+	}
+}
+
+// TestTracker_DatabaseWithConflict ensures that a change of the table does not end the warning about a conflict with a database.
+func TestTracker_DatabaseWithConflict(t *testing.T) {
+	s := newTrackedSite(t)
+	if err := s.tracker.Track(api.AdoptedFile{Table: "t", Path: s.path, Database: "hash:/lists", IsPartlyMerged: true}); err != nil {
+		t.Fatal(err)
+	}
+	s.wantWarning("after the merge", "--repair")
+	s.setTable("d=4")
+	s.wantWarning("after a put", "--repair")
 }

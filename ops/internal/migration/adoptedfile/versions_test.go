@@ -5,14 +5,16 @@ import (
 	"testing"
 
 	"postraft/dict"
+	"postraft/fsm/packed"
 	"postraft/ops/api"
 )
 
-// TestStore_Versions ensures that an agent which cannot read a file gets both bases from the saved versions, and keeps no others.
+// TestStore_Versions ensures that an agent which cannot read a file keeps both versions, and no others.
 func TestStore_Versions(t *testing.T) {
 	s := newTrackedSite(t)
+	s.tracker.Read = func(api.AdoptedFile) (*packed.Table, error) { return nil, os.ErrPermission }
 	store := s.tracker.store
-	for _, entries := range []string{"base=1", "text=1", "obsolete=1"} {
+	for _, entries := range []string{"imported=1", "text=1", "obsolete=1"} {
 		if err := store.SaveVersion("t", pairs(entries).All()); err != nil {
 			t.Fatal(err)
 		}
@@ -21,7 +23,7 @@ func TestStore_Versions(t *testing.T) {
 		Table:      "t",
 		Path:       s.path,
 		Type:       dict.TypeAliases,
-		Digest:     pairs("base=1").Digest().String(),
+		Digest:     pairs("imported=1").Digest().String(),
 		TextDigest: pairs("text=1").Digest().String(),
 	}
 	if err := s.tracker.Track(file); err != nil {
@@ -33,21 +35,21 @@ func TestStore_Versions(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if store.Base(original) == nil || store.TextBase(original) == nil {
-		t.Error("a base is missing")
+	if saved := store.Saved(original); saved.Imported == nil || saved.Seen == nil {
+		t.Error("a version is missing")
 	}
-	if !store.hasBase("t") {
-		t.Error("the base is not where earlier releases look for it")
+	if !store.hasImported("t") {
+		t.Error("the imported version is not where earlier releases look for it")
 	}
 	if store.hasVersion("t", pairs("obsolete=1").Digest().String()) {
 		t.Error("an obsolete version is left")
 	}
 
 	// A file with other entries than its name says must not be used.
-	if err := os.Rename(store.path(basePrefix+"t"), store.path(versionName("t", file.TextDigest))); err != nil {
+	if err := os.Rename(store.path(versionPrefix+"t"), store.path(versionName("t", file.TextDigest))); err != nil {
 		t.Fatal(err)
 	}
-	if store.TextBase(original) != nil {
+	if store.Saved(original).Seen != nil {
 		t.Error("a version with another digest is accepted")
 	}
 }

@@ -1,0 +1,197 @@
+package importer
+
+// These tests migrate a real hash table, and then run adopt several times. A real agent has the raft table. The test stands in for the
+// agent's tracker, and behaves like one that may not search the file's directory: it keeps the records, and never reports an edit.
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+
+	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/agent"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/feature/database/sourcesync"
+	"postraft/ops/internal/migration"
+	"postraft/ops/internal/migration/adoptedfile"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/server"
+	"postraft/ops/internal/server/apiv1"
+	"postraft/ops/internal/service"
+)
+
+// A hiddenFile is the text from which the raft table "t" was migrated.
+type hiddenFile struct {
+	t        *testing.T
+	postfix  *adopttest.Postfix
+	agent    *client.Client
+	plan     *plan.Plan
+	original adoptedfile.Original
+	records  int // how many the agent has got
+	reviews  int // how many the runs have passed on
+
+	adopted.Tracker // is nil, because only Record is called
+}
+
+// Record implements adopted.Tracker.
+func (h *hiddenFile) Record(_ context.Context, files []api.AdoptedFile) (map[string]string, error) {
+	h.original.AdoptedFile = files[0]
+	h.records++
+	return map[string]string{}, nil
+}
+
+// startAgent returns a client of a new agent that sends its records to h.
+func (h *hiddenFile) startAgent() *client.Client {
+	node := clustertest.New(h.t, 1).Nodes[0].Node
+	config := agent.NewServerConfig(service.Config{Node: node, Sources: sourcesync.New(sourcesync.Config{})}, nil)
+	config.SocketPath = filepath.Join(opstest.ShortDir(h.t), "s")
+	config.Endpoints = []apiv1.Endpoints{adopted.Reporter{Tracker: h}.Endpoints()}
+	listening, err := server.Listen(config)
+	adopttest.Must(h.t, err)
+	var serving sync.WaitGroup
+	serving.Go(func() { listening.Serve() })
+	h.t.Cleanup(func() {
+		listening.Shutdown(context.Background())
+		serving.Wait()
+	})
+	return client.New(config.SocketPath, testkit.LongPatience)
+}
+
+// migrateHiddenFile migrates a table whose database and text have the given lines.
+func migrateHiddenFile(t *testing.T, database, text string) *hiddenFile {
+	h := &hiddenFile{t: t, postfix: adopttest.NewPostfix(t)}
+	h.agent = h.startAgent()
+	name := "hash:" + h.postfix.Write("t", database)
+	h.postfix.Postmap(name)
+	h.postfix.Write("t", text)
+
+	h.plan = mustPlan(t, plan.Options{}, "config_directory = "+h.postfix.Dir, "virtual_alias_maps = "+name)
+	adopttest.Must(t, h.plan.Load(t.Context(), h.postfix.Run))
+	adopttest.Must(t, Compare(t.Context(), h.plan, h.agent))
+	adopttest.Must(t, Import(t.Context(), h.plan, h.agent))
+	adopttest.AddAgent(t, h.plan.Observed, "t")
+	h.original.AdoptedFile = saveOriginal(adoptedfile.Store(h.plan.Observed.Agent.DataDir), h.plan.Tables[0])
+	h.original.IndexedAs = name
+	return h
+}
+
+// adopt runs adopt, and checks the raft table and the lines of the plan and its warnings.
+func (h *hiddenFile) adopt(options plan.Options, wantTable string, wantLines ...string) {
+	h.t.Helper()
+	adopttest.TrackOriginals(h.t, h.plan.Observed, h.original)
+	h.plan.Options = options
+	edits := &OriginalEdits{postfix: h.postfix.Run, agent: h.agent, store: adoptedfile.Store(h.plan.Observed.Agent.DataDir)}
+	adopttest.Must(h.t, edits.findFileEdits(h.t.Context(), h.plan, migration.ParseRecord([]byte(usesTable))))
+	adopttest.Must(h.t, edits.Commit(h.t.Context(), Progress{OnStep: func(string) {}, OnReview: func(api.Review) { h.reviews++ }}))
+	adopttest.WantEqual(h.t, "the table", entriesOf(h.t, h.agent, "t"), wantTable)
+	adopttest.WantLines(h.t, "the plan", slices.Concat(edits.Descriptions, edits.Warnings), wantLines...)
+}
+
+// TestCommit_AfterForgottenPostmap ensures that the records of a migration and of a partial merge both leave the old difference to a repair.
+func TestCommit_AfterForgottenPostmap(t *testing.T) {
+	t.Parallel()
+	h := migrateHiddenFile(t, "ann 1\ndesk new\n", "ann 1\ndesk old\n")
+	h.adopt(plan.Options{}, "ann=1 desk=new")
+	h.adopt(plan.Options{Repair: true}, "ann=1 desk=new")
+
+	h.postfix.Write("t", "ann 2\ndesk old\n")
+	h.adopt(plan.Options{}, "ann=2 desk=new", "1 changed", `"ann"`, `not carried over: "desk"`)
+	h.adopt(plan.Options{}, "ann=2 desk=new", `not carried over: "desk"`)
+	h.adopt(plan.Options{Repair: true}, "ann=2 desk=old", "1 changed", `"desk"`, "already differed")
+	h.adopt(plan.Options{}, "ann=2 desk=old")
+}
+
+// TestCommit_MistakenPostmap ensures that an unattended run after postmap sends no record, which would end the agent's warning, and that
+// nothing is left to repair once the right database is back.
+func TestCommit_MistakenPostmap(t *testing.T) {
+	t.Parallel()
+	h := migrateHiddenFile(t, "ann 1\ndesk new\n", "ann 1\ndesk old\n")
+	database, err := os.ReadFile(h.original.Path + ".db")
+	adopttest.Must(t, err)
+	h.postfix.Postmap(h.original.IndexedAs)
+	h.adopt(plan.Options{}, "ann=1 desk=new", `not carried over: "desk"`)
+	adopttest.WantEqual(t, "the number of records", h.records, 0)
+
+	adopttest.Must(t, os.WriteFile(h.original.Path+".db", database, 0o644))
+	h.adopt(plan.Options{Repair: true}, "ann=1 desk=new")
+}
+
+// TestCommit_Conflict ensures that a conflict is only a warning, which every run repeats until a repair has shown it.
+func TestCommit_Conflict(t *testing.T) {
+	t.Parallel()
+	h := migrateHiddenFile(t, "ann 1\npayroll 1\n", "ann 1\npayroll 1\n")
+	fill(t, h.agent, "t", "ann", "1", "payroll", "2")
+	h.postfix.Write("t", "ann 1\n")
+	for _, options := range []plan.Options{{}, {}, {Repair: true}} {
+		h.adopt(options, "ann=1 payroll=2", `NOT carried over: "payroll"`)
+		adopttest.WantEqual(t, "the agent is to keep warning", h.original.IsPartlyMerged, !options.Repair)
+	}
+	h.adopt(plan.Options{}, "ann=1 payroll=2")
+}
+
+// TestCommit_ReplacedText ensures that a key which a stub may not change is reported with that reason, and not as a conflict.
+func TestCommit_ReplacedText(t *testing.T) {
+	t.Parallel()
+	h := migrateHiddenFile(t, "ann 1\nbob 1\nroot 1\n", "ann 1\nbob 1\nroot 1\n")
+	h.postfix.Write("t", "root 2\n")
+	h.adopt(plan.Options{}, "ann=1 bob=1 root=1", `can only add entries, and these are NOT deleted or changed: "ann", "bob", "root"`)
+	h.adopt(plan.Options{Repair: true}, "ann=1 bob=1 root=1")
+}
+
+// TestFindOriginalEdits_HiddenFile ensures that a file which the agent cannot see is left alone if it is no longer an unread original.
+func TestFindOriginalEdits_HiddenFile(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*hiddenFile){
+		"retired":  func(h *hiddenFile) { h.original.IsRetired = true },
+		"missing":  func(h *hiddenFile) { adopttest.Must(h.t, os.Remove(h.original.Path)) },
+		"no table": func(h *hiddenFile) { h.plan.Observed.Agent.Status.Tables = nil },
+		"watched": func(h *hiddenFile) {
+			h.plan.Observed.Files[h.plan.Observed.Agent.AdoptFile] = []byte("watch_file = t=" + h.original.Path + "\n")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := migrateHiddenFile(t, "ann 1\n", "ann 1\n")
+			h.postfix.Write("t", "ann 2\n")
+			change(h)
+			h.adopt(plan.Options{Repair: true}, "ann=1")
+		})
+	}
+}
+
+// TestCommit_Review ensures that the caller gets what the agent says about a merge.
+func TestCommit_Review(t *testing.T) {
+	t.Parallel()
+	h := migrateHiddenFile(t, "ann 1\n", "ann 1\n")
+	h.postfix.Write("t", "ann 2\n")
+	h.adopt(plan.Options{}, "ann=2", "1 changed", `"ann"`)
+	adopttest.WantEqual(t, "the number of reviews", h.reviews, 1)
+}
+
+// TestCommit_EmptiedText ensures that only a repair tells the agent to end its warning about a text without entries.
+func TestCommit_EmptiedText(t *testing.T) {
+	t.Parallel()
+	h := migrateHiddenFile(t, "ann 1\n", "ann 1\n")
+	h.postfix.Write("t", "# unused\n")
+	for _, options := range []plan.Options{{}, {Repair: true}} {
+		h.adopt(options, "ann=1", `the raft table keeps "ann"`)
+		adopttest.WantEqual(t, "the agent is told", h.original.IsEmptied, options.Repair)
+	}
+}
+
+// TestCommit_UnknownSeenVersion ensures that a hidden text of which nothing was saved is merged only once postmap has been run.
+func TestCommit_UnknownSeenVersion(t *testing.T) {
+	t.Parallel()
+	h := migrateHiddenFile(t, "desk new\n", "desk old\n")
+	h.original.TextDigest = ""
+	h.adopt(plan.Options{}, "desk=new", "rebuild the database")
+	h.postfix.Postmap(h.original.IndexedAs)
+	h.adopt(plan.Options{}, "desk=old", "1 changed", `"desk"`)
+}
