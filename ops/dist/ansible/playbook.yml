@@ -119,6 +119,12 @@
       register: adopted
       check_mode: false
       changed_when: adopted.rc == 0 and (adopted.stdout | from_json)['pending' if ansible_check_mode else 'changed']
+    - name: Show its warnings, and its merges of edited files with their undo
+      vars:
+        result: "{{ adopted.stdout | from_json }}"
+        messages: "{{ result.warnings | default([]) + adopted.stderr_lines + result.merges | default([]) }}"
+      debug: {msg: "{{ messages }}"}
+      when: has_agent and messages != []
 
     # Step 5 updates the tables from their files. One relay does that for all.
     - name: Deploy the tables, after the last relay
