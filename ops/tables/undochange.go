@@ -7,6 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/threeway"
 )
 
 // A Guard returns an error for each table or key that the caller may not change. Both functions must be set.
@@ -70,7 +71,7 @@ func (op *UndoChange) plan(p *Plan) error {
 	}
 
 	p.result.Undone.Sample = p.sampleOfUndo()
-	p.result.Undone.listKept()
+	p.result.Undone.listNamed()
 	if parts[0].isFromSnapshot() {
 		for _, difference := range p.unrevertedSettings(parts) {
 			if op.Guard.Table(difference.Table) == nil {
@@ -86,7 +87,7 @@ func (op *UndoChange) plan(p *Plan) error {
 // Such a value may still have been written since, so the undo is a merge.
 func (op *UndoChange) planMergeIfUnmodified(p *Plan, parts []tablePart) error {
 	for _, part := range parts {
-		if part.isNewest() {
+		if part.isNewest() || part.isReimported {
 			continue
 		}
 		if _, _, err := op.prepareUndo(p, part); err != nil {
@@ -265,7 +266,7 @@ func (op *UndoChange) checkMissingParts(p *Plan, parts []tablePart) error {
 	completeAfter := max(p.node.FSM().History().CompleteSince(), op.Index)
 	err := incompleteHistoryError(fmt.Sprintf("a part of change %d is", op.Index), completeAfter)
 	switch {
-	case !parts[0].isMergeable() || p.causeOfMissingParts(parts) == lostToEviction:
+	case !parts[0].isMergeable() || !p.renameExplainsMissingParts(parts):
 		return err
 	case !op.KeepModified:
 		return withHint(err, keepModifiedHint)
@@ -311,11 +312,10 @@ func (op *UndoChange) checkPart(p *Plan, part tablePart) (Undone, error) {
 	for change := range part.changes() {
 		current := part.current.Item(change.Key).At(p.now)
 		undone := part.undoKey(change, current, p.now)
-		if undone.IsKept && !part.yieldsToLaterChanges {
-			if err := op.keepModified(p, part, newKeptEntry(part.name, change.Key, current, undone.Item), &outcome); err != nil {
-				return Undone{}, err
-			}
+		if undone.Overlap == threeway.Kept && !op.mayKeep(part) {
+			return Undone{}, op.modifiedAgainError(p, part.name, change.Key)
 		}
+		outcome.recordOverlap(part.name, change.Key, current, undone)
 		// If only one value of the key is kept, the other is still reverted. A value that has expired does not return.
 		if !undone.Item.Equal(current) {
 			outcome.Entries++
@@ -329,19 +329,18 @@ type entryChangedError struct {
 	summarizedError
 }
 
-// keepModified records in outcome that an entry has been modified again, or fails because of that.
-func (op *UndoChange) keepModified(p *Plan, part tablePart, entry keptEntry, outcome *Undone) error {
+// mayKeep reports whether the undo of a part may keep an entry that was modified again, instead of failing.
+func (op *UndoChange) mayKeep(part tablePart) bool {
 	isMerge := part.later != nil
-	if !op.KeepModified && !isMerge {
-		who := p.node.whoChanged(entry.Table, entry.Key, op.Index)
-		return entryChangedError{summarizedError: summarizedError{
-			error: fmt.Errorf("table %s, key %q: %w: %s", entry.Table, entry.Key, ErrChanged, who),
-			cause: fmt.Sprintf("the entry %q in %s was changed again after change %d", entry.Key, entry.Table, op.Index),
-			hint:  "see: postraft history " + entry.Table,
-		}}
-	}
-	outcome.keep(entry)
-	return nil
+	return op.KeepModified || isMerge
+}
+
+func (op *UndoChange) modifiedAgainError(p *Plan, table string, key []byte) error {
+	return entryChangedError{summarizedError: summarizedError{
+		error: fmt.Errorf("table %s, key %q: %w: %s", table, key, ErrChanged, p.node.whoChanged(table, key, op.Index)),
+		cause: fmt.Sprintf("the entry %q in %s was changed again after change %d", key, table, op.Index),
+		hint:  "see: postraft history " + table,
+	}}
 }
 
 func (op *UndoChange) checkStructuralPart(part tablePart) error {

@@ -26,9 +26,10 @@ type undoResult struct {
 	got     tableState // just after the undo
 
 	// These fields come from the report of the undo.
-	keptKeys  []string // the keys that were not reverted
-	isKept    bool     // The whole table was not reverted.
-	isSkipped bool     // The entries were not reverted, because the table is synchronized.
+	keptKeys     []string // the keys that were not reverted
+	revertedKeys []string // the keys that were reverted, although a later change had touched them
+	isKept       bool     // The whole table was not reverted.
+	isSkipped    bool     // The entries were not reverted, because the table is synchronized.
 }
 
 // check returns the ways in which the undo of one table differs from the model. The first case that applies decides.
@@ -89,6 +90,30 @@ func (m *modelTable) checkKeys(name string, result undoResult, now time.Time) []
 		if isWronglyReported || isWronglyOmitted {
 			problems = append(problems, fmt.Sprintf("%s is reported as kept: %t, want %t", key, isReported, isKept))
 		}
+		isNamed := isReported || slices.Contains(result.revertedKeys, key)
+		isTouchedByBoth := m.isTouchedByBoth(key, now)
+		if isNamed && !isTouchedByBoth || !isNamed && isTouchedByBoth && !mayOmitKeys {
+			problems = append(problems, fmt.Sprintf("%s is named: %t, want %t", key, isNamed, isTouchedByBoth))
+		}
+	}
+	return problems
+}
+
+// checkNothingIsSilent checks that each value which the restore has changed returns, or that the undo names its key or its table. It does
+// not depend on what the model knows of the later commands.
+func (m *modelTable) checkNothingIsSilent(result undoResult, now time.Time) []string {
+	if result.isKept || result.isSkipped || m.isRevertedByHand {
+		return nil
+	}
+	var problems []string
+	for _, key := range sortedKeysOf(m.before, m.after) {
+		notReturned := differingValues(m.before[key], result.got[key], now)
+		isMissing := slices.ContainsFunc(differingValues(m.before[key], m.after[key], now), func(valueName string) bool {
+			return slices.Contains(notReturned, valueName)
+		})
+		if isMissing && !slices.Contains(result.keptKeys, key) && !slices.Contains(result.revertedKeys, key) {
+			problems = append(problems, fmt.Sprintf("%s is %v instead of %v, and is not named", key, result.got[key], m.before[key]))
+		}
 	}
 	return problems
 }
@@ -142,6 +167,16 @@ func (m *modelTable) expectedKey(key string, current keyState, now time.Time) ke
 func (m *modelTable) isKeyKept(key string, now time.Time) bool {
 	changedByRestore := differingValues(m.before[key], m.after[key], now)
 	return slices.ContainsFunc(changedByRestore, func(valueName string) bool { return m.isWritten(key, valueName) })
+}
+
+// isTouchedByBoth reports whether the restore has changed a key that was written later. The undo must then name the key. A ban or an
+// unban counts only if it makes the undo keep the key, or if the restore has changed the permanent value.
+func (m *modelTable) isTouchedByBoth(key string, now time.Time) bool {
+	changedByRestore := differingValues(m.before[key], m.after[key], now)
+	if slices.Contains(changedByRestore, permanentValue) {
+		return len(m.writes[key]) > 0
+	}
+	return m.isKeyKept(key, now) || len(changedByRestore) > 0 && m.isWritten(key, permanentValue)
 }
 
 func (k keyState) permanentWithoutNote() string {

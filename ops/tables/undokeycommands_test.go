@@ -123,13 +123,13 @@ func (s *modelSite) editMembers(name, key string) {
 		return // A ban has no members.
 	}
 	op := &tables.EditMembers{Table: name, Key: []byte(key), Add: []string{"eve@example.com"}}
-	s.run(writesChanged, fmt.Sprintf("add eve to %s %s", name, key), op)
+	s.run(writesBothIfUnambiguous, fmt.Sprintf("add eve to %s %s", name, key), op)
 }
 
 // replace replaces a recipient in all aliases of the table.
 func (s *modelSite) replace(name, _ string) {
 	request := tables.Replacement{Old: "ann@example.com", New: "bob@example.com", Tables: []string{name}}
-	s.run(writesChanged, "replace ann by bob in "+name, &tables.ReplaceRecipient{Request: request, SkipReason: func(string) string { return "" }})
+	s.run(writesBothIfUnambiguous, "replace ann by bob in "+name, &tables.ReplaceRecipient{Request: request, SkipReason: func(string) string { return "" }})
 }
 
 // undoKey reverts the latest change of a key, but only if the change is newer than the restore.

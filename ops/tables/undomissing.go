@@ -1,29 +1,15 @@
 package tables
 
 // This file works out why the history lacks the record of a restore for some table, because the undo must not silently skip that table.
-// The history does not store the cause. Either it has evicted the record, or a rename has lost it:
+// The history does not store the cause, and there are two:
 //
-//	1. A restore changes the tables "aliases" and "virtual". The history records that under each name.
-//	2. "virtual" is dropped.
-//	3. "aliases" is renamed to "virtual". The history keeps one list of records for each name, so the list of "aliases" is lost.
+//   - A rename has lost the record; see undorename.go. The undo reports the renamed table, and reverts the others.
+//   - The record was evicted to save memory. Even the name of the table is then unknown, so the undo is refused.
 
 import (
 	"slices"
 
 	"postraft/fsm"
-)
-
-// A lossCause is why the history lacks the record of a restore for some table.
-type lossCause int
-
-const (
-	// lostToEviction means that the history may have discarded the record to save memory. Even the name of the table is then unknown, so the
-	// undo is refused.
-	lostToEviction lossCause = iota
-
-	// lostToRename means that the table has taken the name of another one, as in the example above. The undo reports the renamed table, and
-	// reverts the others.
-	lostToRename
 )
 
 // lacksParts reports whether the history has records for fewer tables than the restore has changed. parts has one element for each table
@@ -33,22 +19,23 @@ func lacksParts(parts []tablePart) bool {
 	return len(parts) < changedTableCount
 }
 
-// causeOfMissingParts returns lostToRename only if an eviction is ruled out, and a rename explains the loss.
-func (p *Plan) causeOfMissingParts(parts []tablePart) lossCause {
+// renameExplainsMissingParts reports whether a rename can have lost the missing parts, and an eviction is ruled out.
+func (p *Plan) renameExplainsMissingParts(parts []tablePart) bool {
 	restoreIndex := parts[0].index()
 	if p.newestIndexOfForgottenTables() >= restoreIndex {
-		return lostToEviction
+		return false
 	}
-	for _, name := range p.node.FSM().History().Names() {
-		_, hasRecord := partOf(parts, name)
-		if !hasRecord && p.hasEvictedSince(name, restoreIndex) {
-			return lostToEviction
+	history := p.node.FSM().History()
+	isAnyNameReused := false
+	for _, name := range history.Names() {
+		records, newestLostIndex := history.Records(p.state, name)
+		_, hasPart := partOf(parts, name)
+		if !hasPart && newestLostIndex >= restoreIndex && !hasRenameAt(records, newestLostIndex) {
+			return false // The part of this table may have been evicted.
 		}
+		isAnyNameReused = isAnyNameReused || wasNameReused(records, restoreIndex)
 	}
-	if !p.wasAnyNameReused(restoreIndex) {
-		return lostToEviction
-	}
-	return lostToRename
+	return isAnyNameReused
 }
 
 // newestIndexOfForgottenTables returns the log index of the newest lost record among the tables that the history has forgotten entirely.
@@ -59,27 +46,8 @@ func (p *Plan) newestIndexOfForgottenTables() uint64 {
 	return newestLostIndex
 }
 
-// hasEvictedSince reports whether the history has evicted a record of a table from restoreIndex on.
-func (p *Plan) hasEvictedSince(name string, restoreIndex uint64) bool {
-	records, newestLostIndex := p.node.FSM().History().Records(p.state, name)
-	if newestLostIndex < restoreIndex {
-		return false
-	}
-	// A rename moves the records to the new name. They then count as lost under the old name, although nothing was evicted.
-	wereMovedByRename := slices.ContainsFunc(records, func(record fsm.Record) bool {
-		return record.Index == newestLostIndex && record.Way == fsm.WayRename
-	})
-	return !wereMovedByRename
-}
-
-// wasAnyNameReused reports whether a table was renamed to a name that the restore or a later change had freed.
-func (p *Plan) wasAnyNameReused(restoreIndex uint64) bool {
-	history := p.node.FSM().History()
-	for _, name := range history.Names() {
-		records, _ := history.Records(p.state, name)
-		if _, isReused := findNameReuse(records, restoreIndex); isReused {
-			return true
-		}
-	}
-	return false
+// hasRenameAt reports whether the log entry at index is a rename. A rename moves the earlier records to the new name. They then count as
+// lost under the old name, although nothing was evicted.
+func hasRenameAt(records []fsm.Record, index uint64) bool {
+	return slices.ContainsFunc(records, func(record fsm.Record) bool { return record.Index == index && record.Way == fsm.WayRename })
 }

@@ -68,11 +68,12 @@ func (s *modelSite) undoAndCheck(restoreIndex uint64) {
 	report := result.Undone
 	for _, name := range slices.Sorted(maps.Keys(modelTypes)) {
 		s.checkTable(name, undoResult{
-			current:   beforeUndo[name],
-			got:       afterUndo[name],
-			keptKeys:  report.KeptKeys[name],
-			isKept:    slices.ContainsFunc(report.KeptTables, func(kept tables.KeptTable) bool { return kept.Table == name }),
-			isSkipped: slices.Contains(report.Skipped, name),
+			current:      beforeUndo[name],
+			got:          afterUndo[name],
+			keptKeys:     report.KeptKeys[name],
+			revertedKeys: report.RevertedModifiedKeys[name],
+			isKept:       slices.ContainsFunc(report.KeptTables, func(kept tables.KeptTable) bool { return kept.Table == name }),
+			isSkipped:    slices.Contains(report.Skipped, name),
 		})
 	}
 }
@@ -98,6 +99,7 @@ func (s *modelSite) checkTable(name string, result undoResult) {
 	tableType := modelTypes[name]
 	if !s.hasReusedName[tableType] {
 		problems = append(problems, s.model[name].check(name, result, time.Now())...)
+		problems = append(problems, s.model[name].checkNothingIsSilent(result, time.Now())...)
 	}
 	for _, problem := range problems {
 		s.t.Errorf("table %s: %s", name, problem)

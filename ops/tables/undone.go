@@ -13,9 +13,11 @@ package tables
 
 import (
 	"bytes"
+	"slices"
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/threeway"
 )
 
 // Undone is the result of an UndoChange.
@@ -27,7 +29,7 @@ type Undone struct {
 	// Kept is the number of entries that were left as they are, because they had been modified again; see UndoChange.KeepModified.
 	Kept int `json:"kept,omitempty"`
 
-	// KeptSample has the table and the key of the first kept entries, at most maxKeptSample.
+	// KeptSample has the table and the key of some kept entries, at most maxNamedEntries.
 	KeptSample []Target `json:"-"`
 
 	// KeptKeys is KeptSample in the form for JSON: the keys, by table.
@@ -35,6 +37,11 @@ type Undone struct {
 
 	// PartlyKeptKeys has those of KeptKeys in which only the permanent or the temporary value is kept, and the other is reverted.
 	PartlyKeptKeys map[string][]string `json:"partly_kept_keys,omitempty"`
+
+	// RevertedModified is the number of entries that the undo of a restore has reverted, although a later change had touched them. The
+	// history shows no conflict, but cannot prove that there is none. RevertedModifiedKeys names some of them, by table.
+	RevertedModified     int                 `json:"reverted_modified,omitempty"`
+	RevertedModifiedKeys map[string][]string `json:"reverted_modified_keys,omitempty"`
 
 	// KeptTables lists the tables that the undo of a restore has tried to revert, but whose later changes it cannot merge.
 	KeptTables []KeptTable `json:"kept_tables,omitempty"`
@@ -56,7 +63,7 @@ type Undone struct {
 	// SettingsToRevert has the settings of each table in KeptSettings.
 	SettingsToRevert []SettingsDifference `json:"settings_to_revert,omitempty"`
 
-	keptSample []keptEntry // from which listKept fills in the exported fields
+	kept, revertedModified []namedEntry // from which listNamed fills in the exported fields
 }
 
 // A SettingsDifference compares the settings of a table after the undo of a snapshot restore with those before the restore.
@@ -83,62 +90,86 @@ type KeptTable struct {
 	Forgotten bool `json:"forgotten,omitempty"`
 }
 
-// maxKeptSample limits Undone.KeptSample.
-const maxKeptSample = 200
+// maxNamedEntries limits how many kept entries an Undone names, and likewise how many reverted ones.
+const maxNamedEntries = 200
 
-// A keptEntry is an entry with a value that the undo does not revert.
-type keptEntry struct {
+// A namedEntry is an entry that both the undone change and a later change have touched.
+type namedEntry struct {
 	Target
-	isPartlyReverted bool // the undo reverts the other value of the entry
+	isChangedByUndo  bool
+	hasOnlyLaterBans bool
 }
 
-// newKeptEntry describes an entry that the undo turns from current into undone. It copies the key.
-func newKeptEntry(table string, key []byte, current, undone dict.Item) keptEntry {
+// recordOverlap counts and names an entry, if a later change has touched it too. current is the entry before the undo.
+func (u *Undone) recordOverlap(table string, key []byte, current dict.Item, outcome threeway.Outcome) {
+	if outcome.Overlap == threeway.NoOverlap {
+		return
+	}
 	// A network that only gets another place among the rules keeps its values.
-	undone.Permanent.Rank = current.Permanent.Rank
-	undone.Temporary.Rank = current.Temporary.Rank
-	return keptEntry{Target: Target{Table: table, Key: bytes.Clone(key)}, isPartlyReverted: !undone.Equal(current)}
+	current.Permanent.Rank = outcome.Item.Permanent.Rank
+	current.Temporary.Rank = outcome.Item.Temporary.Rank
+	entry := namedEntry{
+		Target:           Target{Table: table, Key: bytes.Clone(key)},
+		isChangedByUndo:  !outcome.Item.Equal(current),
+		hasOnlyLaterBans: outcome.HasOnlyLaterBans,
+	}
+	if outcome.Overlap == threeway.Kept {
+		u.Kept++
+		u.kept = appendNamed(u.kept, entry)
+	} else {
+		u.RevertedModified++
+		u.revertedModified = appendNamed(u.revertedModified, entry)
+	}
 }
 
-// add adds the reverted and the kept entries of another result, which is about other tables.
+// add adds the reverted and the named entries of another result, which is about other tables.
 func (u *Undone) add(other Undone) {
 	u.Tables = append(u.Tables, other.Tables...)
 	u.Entries += other.Entries
-	u.addKept(other)
+	u.addNamed(other)
 }
 
-// addKept adds only the kept entries of another result.
-func (u *Undone) addKept(other Undone) {
-	for _, entry := range other.keptSample {
-		u.keep(entry)
-	}
-	u.Kept += other.Kept - len(other.keptSample)
+// addNamed adds only the named entries of another result.
+func (u *Undone) addNamed(other Undone) {
+	u.Kept += other.Kept
+	u.kept = appendNamed(u.kept, other.kept...)
+	u.RevertedModified += other.RevertedModified
+	u.revertedModified = appendNamed(u.revertedModified, other.revertedModified...)
 }
 
-// keep records that an entry is left as it is.
-func (u *Undone) keep(entry keptEntry) {
-	u.Kept++
-	if len(u.keptSample) < maxKeptSample {
-		u.keptSample = append(u.keptSample, entry)
-	}
-}
-
-// listKept fills in the fields that name the kept entries.
-func (u *Undone) listKept() {
-	var partlyKept []Target
-	for _, entry := range u.keptSample {
-		u.KeptSample = append(u.KeptSample, entry.Target)
-		if entry.isPartlyReverted {
-			partlyKept = append(partlyKept, entry.Target)
+// appendNamed appends entries to a list, up to maxNamedEntries. In a full list, banned clients give way to what people have edited.
+func appendNamed(list []namedEntry, entries ...namedEntry) []namedEntry {
+	for _, entry := range entries {
+		if len(list) < maxNamedEntries {
+			list = append(list, entry)
+			continue
+		}
+		banned := slices.IndexFunc(list, func(listed namedEntry) bool { return listed.hasOnlyLaterBans })
+		if banned >= 0 && !entry.hasOnlyLaterBans {
+			list[banned] = entry
 		}
 	}
-	u.KeptKeys = keysByTable(u.KeptSample)
+	return list
+}
+
+// listNamed fills in the exported fields that name entries.
+func (u *Undone) listNamed() {
+	var partlyKept []namedEntry
+	for _, entry := range u.kept {
+		u.KeptSample = append(u.KeptSample, entry.Target)
+		if entry.isChangedByUndo {
+			partlyKept = append(partlyKept, entry)
+		}
+	}
+	u.KeptKeys = keysByTable(u.kept)
 	u.PartlyKeptKeys = keysByTable(partlyKept)
-	u.keptSample = nil
+	u.RevertedModifiedKeys = keysByTable(u.revertedModified)
+	u.kept = nil
+	u.revertedModified = nil
 }
 
 // keysByTable groups the keys of the entries by their table. It returns nil if there are no entries.
-func keysByTable(entries []Target) map[string][]string {
+func keysByTable(entries []namedEntry) map[string][]string {
 	if len(entries) == 0 {
 		return nil
 	}

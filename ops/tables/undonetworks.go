@@ -12,12 +12,11 @@ package tables
 // Invariant: a rule that was written after the restore keeps its current result and form. Any other rule returns as it was before the
 // restore.
 //
-// The steps are: decide each network (decideNetworks), build the text (mergeText), and build the items (mergeItems).
+// Package threeway decides each network. The items take its results at once, and the text is then merged to match (mergeText).
 
 import (
 	"net/netip"
 	"slices"
-	"time"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -29,15 +28,8 @@ import (
 
 // A networkMerge is the result of undoing the restore of a cidr table.
 type networkMerge struct {
-	table *fsm.Table  // after the undo
-	kept  []keptEntry // the networks to report as not reverted
-}
-
-// A networkDecision is what the undo does to one network.
-type networkDecision struct {
-	network []byte    // as a key, such as "192.0.2.0/24"
-	current dict.Item // before the undo
-	outcome threeway.Outcome
+	table *fsm.Table // after the undo
+	named Undone     // has the networks that a later change has touched too
 }
 
 // mergeNetworkRules returns a cidr table as it is after the undo. The part holds the three versions of the table: before the restore,
@@ -47,31 +39,25 @@ func (p *Plan) mergeNetworkRules(part tablePart, reader *threeway.Reader) (netwo
 	if err != nil {
 		return networkMerge{}, err
 	}
-	decisions := decideNetworks(versions, part.later, p.now)
-	text, err := p.mergeText(part, rewrittenNetworks(decisions))
+	var named Undone
+	items := part.before.EditItems()
+	rewritten := map[string]bool{} // the networks whose permanent rule somebody has put, imported or deleted since the restore
+	for _, network := range changedNetworks(versions) {
+		key := []byte(network)
+		keyVersions := versions.of(key)
+		outcome := part.later.Undo(key, keyVersions, p.now)
+		named.recordOverlap(part.name, key, keyVersions.Current.At(p.now), outcome)
+		items.Set(key, withoutText(outcome.Item)) // The result of a line is left to mergeText.
+		if outcome.HasLaterPermanent {
+			rewritten[network] = true
+		}
+	}
+
+	text, err := p.mergeText(part, rewritten)
 	if err != nil {
 		return networkMerge{}, err
 	}
-	table := mergeItems(part.before, decisions).WithText(text)
-	return networkMerge{
-		table: withoutExpired(table, p.now),
-		kept:  keptNetworks(part.name, decisions),
-	}, nil
-}
-
-// decideNetworks returns a decision for each network that the restore or a later change has touched, sorted by key.
-func decideNetworks(versions partVersions, laterChanges *threeway.LaterChanges, now time.Time) []networkDecision {
-	var decisions []networkDecision
-	for _, network := range changedNetworks(versions) {
-		key := []byte(network)
-		items := versions.of(key)
-		decisions = append(decisions, networkDecision{
-			network: key,
-			current: items.Current.At(now),
-			outcome: laterChanges.Undo(key, items, now),
-		})
-	}
-	return decisions
+	return networkMerge{table: withoutExpired(items.Table().WithText(text), p.now), named: named}, nil
 }
 
 // changedNetworks returns the sorted keys of the networks that differ between the versions.
@@ -85,17 +71,6 @@ func changedNetworks(versions partVersions) []string {
 	}
 	slices.Sort(networks)
 	return slices.Compact(networks)
-}
-
-// rewrittenNetworks returns the networks whose permanent rule somebody has put, imported or deleted since the restore. Bans do not count.
-func rewrittenNetworks(decisions []networkDecision) map[string]bool {
-	rewritten := map[string]bool{}
-	for _, decision := range decisions {
-		if decision.outcome.HasLaterPermanent {
-			rewritten[string(decision.network)] = true
-		}
-	}
-	return rewritten
 }
 
 // mergeText returns the text from before the restore, except that each rewritten network has its current line.
@@ -125,25 +100,4 @@ func (p *Plan) mergeText(part tablePart, rewritten map[string]bool) (*packed.Tab
 // hasEditedText reports whether the current text of a cidr table differs from the text after the restore. Items do not count.
 func (part tablePart) hasEditedText() bool {
 	return part.after.Digest() != part.current.Digest()
-}
-
-// mergeItems returns the table from before the restore with the decided items. A decided item may include the result of a line; withoutText
-// removes the result unless it has a note, because mergeText supplies the lines.
-func mergeItems(beforeRestore *fsm.Table, decisions []networkDecision) *fsm.Table {
-	editor := beforeRestore.EditItems()
-	for _, decision := range decisions {
-		editor.Set(decision.network, withoutText(decision.outcome.Item))
-	}
-	return editor.Table()
-}
-
-// keptNetworks returns the networks of a table that the undo does not revert, because they were written after the restore.
-func keptNetworks(tableName string, decisions []networkDecision) []keptEntry {
-	var kept []keptEntry
-	for _, decision := range decisions {
-		if decision.outcome.IsKept {
-			kept = append(kept, newKeptEntry(tableName, decision.network, decision.current, decision.outcome.Item))
-		}
-	}
-	return kept
 }

@@ -54,8 +54,8 @@ type tablePart struct {
 	// later has the changes of the table since the log entry, if that is a restore. Without it, an undo compares only values.
 	later *threeway.LaterChanges
 
-	// yieldsToLaterChanges is true if an entry that was modified again keeps its value, and does not prevent the undo.
-	yieldsToLaterChanges bool
+	// isReimported is true if before and after have the permanent values of a later import from a source or a watched file.
+	isReimported bool
 }
 
 // isCacheChange reports whether the log entry at index has records that findPart leaves out.
@@ -154,11 +154,16 @@ func (part tablePart) isNewest() bool {
 
 // undoKey returns what the undo does to a key that the log entry has changed.
 func (part tablePart) undoKey(change fsm.Change, current dict.Item, now time.Time) threeway.Outcome {
-	if part.later == nil {
-		items := undoItems(change, current, now)
-		return threeway.Outcome{Item: items.Merged(), IsKept: items.Conflicts()}
+	if part.later != nil {
+		versions := threeway.KeyVersions{BeforeRestore: change.OldItem(), AfterRestore: change.NewItem(), Current: current}
+		return part.later.Undo(change.Key, versions, now)
 	}
-	return part.later.Undo(change.Key, threeway.Items{Wanted: change.OldItem(), Base: change.NewItem(), Current: current}, now)
+	items := undoItems(change, current, now)
+	outcome := threeway.Outcome{Item: items.Merged()}
+	if items.Conflicts() {
+		outcome.Overlap = threeway.Kept
+	}
+	return outcome
 }
 
 // isStructural reports whether the part can be undone only as a whole, and not key by key.

@@ -2,18 +2,16 @@ package tables
 
 // This file finds the tables that the undo of a restore leaves unchanged because they were renamed after the restore.
 //
-// Most renames need no care: the history of a table moves to the new name, and the undo reverts the table there. There are two exceptions.
+// The history of a table moves to its new name, so the undo normally reverts the table there. It keeps the table in two cases:
 //
-// First, the restore has created the table. The undo would drop it, but whoever has renamed it evidently wants it.
+//  1. The restore has created the table. The undo would drop it, but whoever has renamed it evidently wants it.
+//  2. The table has taken the name of another one, and the history lacks a part of the restore.
 //
-// Second, the table has reused the name of a table that is gone. The history is stored by name, and has room for one table at a time:
+// A "part" is what the restore has done to one table. The history has room for one table under each name at a time, so this loses a part:
 //
-//	index 7   a restore drops virtual, and creates aliases
-//	index 8   aliases is renamed to virtual
-//
-// For index 7, the history of virtual now shows the drop. The creation of aliases is lost, so the undo cannot revert it.
-//
-// A "part" is what the restore has done to one table. The restore above had two parts, and the history still has one.
+//	index 7   a restore changes aliases and virtual
+//	index 8   virtual is dropped
+//	index 9   aliases is renamed to virtual, which already has a part for index 7; the part of aliases is lost
 
 import (
 	"slices"
@@ -23,62 +21,32 @@ import (
 
 // renamedTables returns the tables that the undo leaves unchanged because of a rename. There must be at least one part.
 func (p *Plan) renamedTables(parts []tablePart) []KeptTable {
+	restoreIndex := parts[0].index()
 	history := p.node.FSM().History()
 	var renamed []KeptTable
 	for _, name := range history.Names() {
 		records, _ := history.Records(p.state, name)
-		if wasCreatedThenRenamed(name, records, parts) || wasPartLostToNameReuse(records, parts) {
-			renamed = append(renamed, describeRenamedTable(name, parts))
+		part, hasPart := partOf(parts, name)
+		isCreatedAndRenamed := hasPart && part.hasCreatedTable() && part.current != nil && hasRenameAfter(records, restoreIndex)
+		mayHaveLostItsPart := lacksParts(parts) && wasNameReused(records, restoreIndex)
+		if !isCreatedAndRenamed && !mayHaveLostItsPart {
+			continue
 		}
+
+		kept := KeptTable{Table: name, Existed: true, Forgotten: true} // Without a part, there is no version to which it could return.
+		if hasPart {
+			kept = part.asKeptTable()
+		}
+		kept.Renamed = true
+		renamed = append(renamed, kept)
 	}
 	return renamed
 }
 
-// wasCreatedThenRenamed reports whether the restore has created a table that has since been renamed to name, and still exists.
-func wasCreatedThenRenamed(name string, records []fsm.Record, parts []tablePart) bool {
-	part, found := partOf(parts, name)
-	if !found {
-		return false
-	}
-	stillExists := part.current != nil
-	return part.hasCreatedTable() && stillExists && hasRenameAfter(records, part.index())
-}
-
-// wasPartLostToNameReuse reports whether a rename may have discarded a part of the restore. records is the history of one name.
-func wasPartLostToNameReuse(records []fsm.Record, parts []tablePart) bool {
-	restoreIndex := parts[0].index()
-	firstOfNewTable, isReused := findNameReuse(records, restoreIndex)
-	if !isReused {
-		return false
-	}
-	// A table that was created after the drop is newer than the restore, so the restore has no part for it. A part is then lost only if the
-	// count of parts says so. Any other table that took the name may have existed at the restore.
-	isCreation := firstOfNewTable.Whole && firstOfNewTable.Before == nil // The record replaces a whole table, and there was none.
-	return !isCreation || lacksParts(parts)
-}
-
-// describeRenamedTable returns what the undo reports about a renamed table.
-func describeRenamedTable(name string, parts []tablePart) KeptTable {
-	part, found := partOf(parts, name)
-	if !found {
-		// Forgotten tells the operator that the history has no version to which the table could return.
-		return KeptTable{Table: name, Existed: true, Renamed: true, Forgotten: true}
-	}
-	kept := part.asKeptTable()
-	kept.Renamed = true
-	return kept
-}
-
-// findNameReuse reports whether a name was freed at or after restoreIndex, and another table was then renamed to it. Both a drop and a
-// rename free a name. firstOfNewTable is the record after the drop; it exists because the later rename has a record.
-func findNameReuse(records []fsm.Record, restoreIndex uint64) (firstOfNewTable fsm.Record, found bool) {
-	for i, record := range slices.Backward(records) {
-		freesName := record.Dropped && record.Index >= restoreIndex
-		if freesName && hasRenameAfter(records[i:], record.Index) {
-			return records[i+1], true
-		}
-	}
-	return fsm.Record{}, false
+// wasNameReused reports whether a drop or a rename has freed a name at or after restoreIndex, and a table was then renamed to the name.
+func wasNameReused(records []fsm.Record, restoreIndex uint64) bool {
+	freed := slices.IndexFunc(records, func(record fsm.Record) bool { return record.Dropped && record.Index >= restoreIndex })
+	return freed >= 0 && hasRenameAfter(records, records[freed].Index)
 }
 
 // hasRenameAfter reports whether the records of a name show that a table was renamed to the name after a log index.

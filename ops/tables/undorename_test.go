@@ -119,6 +119,42 @@ func TestUndoRestore_CreatedAndRenamed(t *testing.T) {
 	})
 }
 
+// TestUndoRestore_Republished covers a script that publishes the table "list" under a temporary name, drops the old table, and renames.
+// The undo must not report that table if the restore has left it alone, and must not lose the new content if the restore has changed it.
+func TestUndoRestore_Republished(t *testing.T) {
+	for name, test := range map[string]struct {
+		restored    []string // nil means all tables
+		changesList bool
+		wantKept    []string // of the list
+	}{
+		"restore of another table":   {restored: []string{"t"}, changesList: true},
+		"restore of an equal table":  {},
+		"restore of an earlier list": {changesList: true, wantKept: []string{"k"}},
+	} {
+		testkit.Simulate(t, func(t *testing.T) {
+			s := newRestoreSite(t)
+			s.run("import hash a 1", 0)
+			s.write(fsm.WayCommand, "list", "k", "saved")
+			s.save()
+			s.run("put a 2", 0)
+			if test.changesList {
+				s.write(fsm.WayCommand, "list", "k", "unsaved")
+			}
+			index := execute(t, s.Node, &tables.LoadSnapshot{Snapshot: &s.backup, Tables: test.restored}).Index
+			s.write(fsm.WayCommand, "next", "k", "published")
+			s.alter(&fsm.Drop{Table: "list"})
+			s.rename("next>list")
+
+			undone := s.undoKeepingModified(index)
+			s.want("t", "a", "2")
+			s.want("list", "k", "published")
+			if len(undone.KeptTables) > 0 || !slices.Equal(undone.KeptKeys["list"], test.wantKept) {
+				t.Errorf("%s: the undo reports %+v", name, undone)
+			}
+		})
+	}
+}
+
 // TestUndoRestore_EvictedPart ensures that the undo is refused if the history has evicted what the restore did to one table, even though
 // another table was renamed. The test fails with its own message if the sizes no longer cause the eviction.
 func TestUndoRestore_EvictedPart(t *testing.T) {

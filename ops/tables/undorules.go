@@ -38,9 +38,10 @@ func (op *UndoChange) revertedTable(p *Plan, part tablePart, outcome *Undone) (*
 		}
 		key := pattern.AppendNetwork(nil, change.Network)
 		if change.Conflicts() {
-			if err := op.keepModified(p, part, keptEntry{Target: Target{Table: part.name, Key: key}}, outcome); err != nil {
-				return nil, err
+			if !op.mayKeep(part) {
+				return nil, op.modifiedAgainError(p, part.name, key)
 			}
+			outcome.recordOverlap(part.name, key, dict.Item{}, threeway.Outcome{Overlap: threeway.Kept})
 			outcome.Entries = max(0, outcome.Entries-1)
 		}
 		item := editor.Item(key)

@@ -24,6 +24,9 @@ import (
 	"postraft/ops/internal/changeset"
 )
 
+// automaticImports are the ways in which a table's source, such as an SQL server, and its watched file change it.
+var automaticImports = []fsm.Way{fsm.WayServer, fsm.WayWatchFile}
+
 // selectRestoredParts returns those parts of a restore that its undo reverts, and the names of the tables whose entries it skips.
 func (p *Plan) selectRestoredParts(parts []tablePart, renamed []KeptTable) (reverted []tablePart, skipped []string) {
 	changesOtherTables := slices.ContainsFunc(parts, func(part tablePart) bool { return !p.holdsTokensOrCache(part) })
@@ -38,7 +41,7 @@ func (p *Plan) selectRestoredParts(parts []tablePart, renamed []KeptTable) (reve
 			skipped = append(skipped, part.name)
 		case part.isDropReverted():
 			// The table needs no undo.
-		case p.isReimported(part):
+		case p.wasImportedSince(part):
 			skipped = append(skipped, part.name)
 			if annotations, ok := part.onlyAnnotations(); ok {
 				reverted = append(reverted, annotations)
@@ -74,21 +77,16 @@ func hasSameContent(a, b *fsm.Table) bool {
 	return a != nil && b != nil && a.Type == b.Type && !changeset.HasAny(fsm.DiffItems(a, b))
 }
 
-// isReimported reports whether a source or a watched file has changed a table since the restore.
-func (p *Plan) isReimported(part tablePart) bool {
+// wasImportedSince reports whether a source or a watched file has changed a table since the restore.
+func (p *Plan) wasImportedSince(part tablePart) bool {
 	// An import that is missing from the history only means that the table is not skipped.
-	return slices.ContainsFunc(p.changesSince(part), isAutomaticImport)
+	return slices.ContainsFunc(p.changesSince(part), func(record fsm.Record) bool { return slices.Contains(automaticImports, record.Way) })
 }
 
 // changesSince returns the records of a table after the restore, oldest first. If the history has a gap, they start after that gap.
 func (p *Plan) changesSince(part tablePart) []fsm.Record {
 	records, _ := p.node.FSM().History().Since(p.state, part.name, part.index())
 	return records
-}
-
-// isAutomaticImport reports whether a change came from a table's source, such as an SQL server, or from its watched file.
-func isAutomaticImport(change fsm.Record) bool {
-	return change.Way == fsm.WayServer || change.Way == fsm.WayWatchFile
 }
 
 // onlyAnnotations reduces a part to its notes and temporary values. Those are the operator's, so an import does not bring them back. ok is
@@ -107,7 +105,7 @@ func (part tablePart) onlyAnnotations() (reduced tablePart, ok bool) {
 	part.kind = replacedEntries
 	part.before = withImportOf(part.before, part.current)
 	part.after = withImportOf(part.after, part.current)
-	part.yieldsToLaterChanges = true // An entry that was modified again keeps its value, and does not prevent the undo.
+	part.isReimported = true
 	return part, !part.isEmpty()
 }
 

@@ -8,10 +8,7 @@ package tables_test
 
 import (
 	"slices"
-	"strings"
 	"time"
-
-	"postraft/dict"
 )
 
 // A changeKind says which values of a key a command writes.
@@ -30,12 +27,12 @@ const (
 	// writesBoth is for a put or a delete, which writes the permanent and the manual value.
 	writesBoth
 
-	// writesBothIfUnambiguous is for a conditional put or delete, such as one in a batch. It counts as writesBoth, unless "delete
-	// --temporary", --member or "replace" could have had the same effect. The history cannot tell the commands apart then, so
-	// writesChanged applies.
+	// writesBothIfUnambiguous is for a conditional write, such as a batch, --member or "replace". It counts as writesBoth, unless "delete
+	// --temporary" could have had the same effect. The history cannot tell the commands apart then, so writesChanged applies.
 	writesBothIfUnambiguous
 
-	// cancelsWrite is for an undo. If it returns a key to its state before a write, it cancels that write and the later ones.
+	// cancelsWrite is for an undo. If it brings back all values that a write has altered, it cancels that write, and the later writes of
+	// those values. Otherwise, if it returns a key to its state before a write, it cancels that write and all later ones.
 	cancelsWrite
 
 	// cancelsWrites is for a restore. It goes on to cancel earlier writes, until it has cancelled one of a whole table.
@@ -50,7 +47,9 @@ func (kind changeKind) isOfWholeTable() bool {
 // A modelWrite is one write of a key since the restore.
 type modelWrite struct {
 	kind     changeKind
+	time     time.Time
 	previous keyState // the key before the write
+	result   keyState // the key after the write
 	values   []string // the names of the written values
 }
 
@@ -81,18 +80,22 @@ func (m *modelTable) recordCommand(kind changeKind, before, after tableState, no
 			continue
 		}
 		writes := m.writes[key]
+		if remaining, hasReverted := withoutUndoneWrite(writes, before[key], after[key], now); hasReverted && kind == cancelsWrite {
+			m.writes[key] = remaining
+			continue
+		}
 		if remaining, hasReverted := uncancelledWrites(kind, after[key], writes, now); hasReverted {
 			m.writes[key] = remaining
 			continue
 		}
-		written := valuesWrittenBy(kind, key, before[key], after[key], now)
-		m.writes[key] = append(writes, modelWrite{kind: kind, previous: before[key], values: written})
+		written := valuesWrittenBy(kind, before[key], after[key], now)
+		m.writes[key] = append(writes, modelWrite{kind: kind, time: now, previous: before[key], result: after[key], values: written})
 	}
 }
 
 // recordRepeatedWrite records a put or a delete that has left a key as it was.
 func (m *modelTable) recordRepeatedWrite(key string, state keyState) {
-	write := modelWrite{kind: writesBoth, previous: state, values: []string{permanentValue, manualValue}}
+	write := modelWrite{kind: writesBoth, previous: state, result: state, values: []string{permanentValue, manualValue}}
 	m.writes[key] = append(m.writes[key], write)
 }
 
@@ -107,6 +110,28 @@ func (m *modelTable) isWritten(key, valueName string) bool {
 
 func sameKeyState(a, b keyState, now time.Time) bool {
 	return len(differingValues(a, b, now)) == 0
+}
+
+// withoutUndoneWrite returns the writes that remain after an undo has brought back all values that one of them had altered. before and
+// after are the key before and after the undo.
+func withoutUndoneWrite(writes []modelWrite, before, after keyState, now time.Time) (remaining []modelWrite, hasReverted bool) {
+	undone := differingValues(before, after, now)
+	isOtherValue := func(name string) bool { return !slices.Contains(undone, name) }
+	for i, write := range slices.Backward(writes) {
+		altered := differingValues(write.previous, write.result, now)
+		isNotBack := func(name string) bool { return write.previous.at(now)[name] != after[name] }
+		if len(altered) == 0 || slices.ContainsFunc(altered, isOtherValue) || slices.ContainsFunc(undone, isNotBack) {
+			continue
+		}
+		remaining = slices.Clone(writes[:i])
+		for _, later := range writes[i+1:] {
+			if slices.ContainsFunc(differingValues(later.previous, later.result, later.time), isOtherValue) {
+				remaining = append(remaining, later)
+			}
+		}
+		return remaining, true
+	}
+	return nil, false
 }
 
 // uncancelledWrites returns the writes that remain after a command has left a key in a state. hasReverted is false if all remain.
@@ -141,7 +166,7 @@ func writesBefore(state keyState, writes []modelWrite, now time.Time) (earlier [
 }
 
 // valuesWrittenBy returns the names of the values that a command has written, given a key before and after the command.
-func valuesWrittenBy(kind changeKind, key string, before, after keyState, now time.Time) []string {
+func valuesWrittenBy(kind changeKind, before, after keyState, now time.Time) []string {
 	changed := differingValues(before, after, now)
 	isPutOrDelete := kind == writesBoth || kind == writesBothIfUnambiguous || kind == dropsTable
 	if !isPutOrDelete || after.isTemporary() {
@@ -152,37 +177,8 @@ func valuesWrittenBy(kind changeKind, key string, before, after keyState, now ti
 	if deletesOnlyBans {
 		return changed // Deleting a key that is only banned counts as an unban.
 	}
-	isAlias := slices.Contains(modelKeysByType[dict.TypeHash], key)
-	editsList := isAlias && isEditOfMembers(before[permanentValue], after[permanentValue])
-	if kind == writesBothIfUnambiguous && (keepsPermanent || editsList) {
+	if kind == writesBothIfUnambiguous && keepsPermanent {
 		return changed
 	}
 	return []string{permanentValue, manualValue}
-}
-
-// isEditOfMembers reports whether an alias has only gained addresses, only lost some, or exchanged one, as from "ann, eve" to "bob, eve".
-// The alias must exist before and after, with the same note.
-func isEditOfMembers(before, after valueState) bool {
-	oldList, oldNote, _ := strings.Cut(before.text, noteSeparator)
-	newList, newNote, _ := strings.Cut(after.text, noteSeparator)
-	if oldList == "" || newList == "" || oldNote != newNote {
-		return false
-	}
-	lost := countAddressesNotIn(oldList, newList)
-	gained := countAddressesNotIn(newList, oldList)
-	if lost > 0 && gained > 0 {
-		return lost == 1 && gained == 1
-	}
-	return lost > 0 || gained > 0
-}
-
-// countAddressesNotIn returns how many addresses of list do not occur in other.
-func countAddressesNotIn(list, other string) int {
-	count := 0
-	for address := range strings.SplitSeq(list, ", ") {
-		if !strings.Contains(other, address) {
-			count++
-		}
-	}
-	return count
 }

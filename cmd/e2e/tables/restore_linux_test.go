@@ -122,6 +122,23 @@ func TestSnapshotRestore_UndoNamesWhatItKeeps(t *testing.T) {
 	}
 }
 
+// TestSnapshotRestore_UndoNamesWhatItReverts ensures that an entry which is reverted despite a later change is named apart from a kept one.
+func TestSnapshotRestore_UndoNamesWhatItReverts(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.OK("snapshot", "save", d.Path("backup"))
+	d.OK("put", "virtual", "jobs@example.com", "bob@example.com")
+	d.OK("put", "virtual", "press@example.com", "bob@example.com")
+	undo := strings.Fields(clitest.UndoArguments(d.RunOnTerminal("yes", "snapshot", "restore", d.Path("backup")).Out))
+	d.OK("put", "virtual", "jobs@example.com", "cover@example.net", "--expires", "7d")
+	d.OK("put", "virtual", "press@example.com", "eve@example.net")
+
+	clitest.Has(t, d.Run(append(undo, "--dry-run", "--json")...).Out, `"reverted_modified": 1`, `"kept": 1`)
+	clitest.Has(t, d.Run(undo...).Err,
+		"kept as modified since: 1 entry of virtual: press@example.com",
+		"reverted although modified since, so check the result: 1 entry of virtual: jobs@example.com")
+}
+
 // TestSnapshotRestore_UndoBesideRename ensures that the printed undo names a renamed table with a command that reverts it, and does not
 // call an entry kept whose temporary value it has brought back.
 func TestSnapshotRestore_UndoBesideRename(t *testing.T) {

@@ -95,9 +95,8 @@ func (i Items) Merged() dict.Item {
 		merged.Temporary = i.Current.Temporary
 		merged.Expires = i.Current.Expires
 	}
-	// In a cidr table, a temporary rule must still match before a newer permanent one from the other side.
-	if keepsPermanent != keepsTemporary && merged.IsTemporary() && merged.Temporary.Rank < merged.Permanent.Rank {
-		merged.Temporary.Rank = merged.Permanent.Rank + 1
+	if keepsPermanent != keepsTemporary {
+		return withTemporaryFirst(merged) // The two values come from different sides.
 	}
 	return merged
 }

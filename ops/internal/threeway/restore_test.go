@@ -1,7 +1,8 @@
 package threeway_test
 
 // These tests check what the undo of a restore does to one key. Each value returns to its state before the restore, unless a later
-// change has written it. The key counts as "kept" if a later change has written a value that the restore had changed.
+// change has written it. The key counts as "kept" if a later change has written a value that the restore had changed, and as "reverted" if
+// it has written only other values.
 
 import (
 	"testing"
@@ -62,9 +63,11 @@ func putOrDelete(from, to keyValues) fsm.Record {
 // otherCommand returns the record of any other command, such as a ban, a batch or "delete --temporary".
 func otherCommand(from, to keyValues) fsm.Record { return newRecord(fsm.WayCommand, from, to) }
 
-func imported(from, to keyValues) fsm.Record { return newRecord(fsm.WayImport, from, to) }
-func undone(from, to keyValues) fsm.Record   { return newRecord(fsm.WayUndo, from, to) }
-func evicted(from, to keyValues) fsm.Record  { return newRecord(fsm.WayExpiry, from, to) }
+func imported(from, to keyValues) fsm.Record   { return newRecord(fsm.WayImport, from, to) }
+func undone(from, to keyValues) fsm.Record     { return newRecord(fsm.WayUndo, from, to) }
+func restored(from, to keyValues) fsm.Record   { return newRecord(fsm.WaySnapshot, from, to) }
+func proxywrite(from, to keyValues) fsm.Record { return newRecord(fsm.WayProxywrite, from, to) }
+func evicted(from, to keyValues) fsm.Record    { return newRecord(fsm.WayExpiry, from, to) }
 
 var undoCases = map[string]struct {
 	beforeRestore keyValues
@@ -72,7 +75,7 @@ var undoCases = map[string]struct {
 	history       []fsm.Record // since the restore; in the cases named "gap", a record is missing
 	current       keyValues    // just before the undo
 	want          keyValues    // after the undo
-	wantKept      bool
+	wantOverlap   threeway.Overlap
 }{
 	"no change": {
 		beforeRestore: keyValues{permanent: "a", temporary: "x"},
@@ -86,9 +89,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
 		},
-		current:  keyValues{permanent: "c"},
-		want:     keyValues{permanent: "c"},
-		wantKept: true,
+		current:     keyValues{permanent: "c"},
+		want:        keyValues{permanent: "c"},
+		wantOverlap: threeway.Kept,
 	},
 	"put and delete": {
 		beforeRestore: keyValues{permanent: "a"},
@@ -97,9 +100,9 @@ var undoCases = map[string]struct {
 			putOrDelete(absent, keyValues{permanent: "c"}),
 			putOrDelete(keyValues{permanent: "c"}, absent),
 		},
-		current:  absent,
-		want:     absent,
-		wantKept: true,
+		current:     absent,
+		want:        absent,
+		wantOverlap: threeway.Kept,
 	},
 	"put with an expiry": {
 		beforeRestore: keyValues{permanent: "a"},
@@ -107,8 +110,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			otherCommand(keyValues{permanent: "b"}, keyValues{permanent: "b", temporary: "y"}),
 		},
-		current: keyValues{permanent: "b", temporary: "y"},
-		want:    keyValues{permanent: "a", temporary: "y"},
+		current:     keyValues{permanent: "b", temporary: "y"},
+		want:        keyValues{permanent: "a", temporary: "y"},
+		wantOverlap: threeway.Reverted,
 	},
 	"temporary value ended": {
 		beforeRestore: keyValues{permanent: "a"},
@@ -116,9 +120,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			otherCommand(keyValues{permanent: "b", temporary: "x"}, keyValues{permanent: "b"}),
 		},
-		current:  keyValues{permanent: "b"},
-		want:     keyValues{permanent: "a"},
-		wantKept: true,
+		current:     keyValues{permanent: "b"},
+		want:        keyValues{permanent: "a"},
+		wantOverlap: threeway.Kept,
 	},
 	"put of the hidden value": {
 		beforeRestore: keyValues{permanent: "a"},
@@ -126,9 +130,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			putOrDelete(keyValues{permanent: "b", temporary: "x"}, keyValues{permanent: "b"}),
 		},
-		current:  keyValues{permanent: "b"},
-		want:     keyValues{permanent: "b"},
-		wantKept: true,
+		current:     keyValues{permanent: "b"},
+		want:        keyValues{permanent: "b"},
+		wantOverlap: threeway.Kept,
 	},
 	"temporary entry deleted": {
 		beforeRestore: keyValues{permanent: "a"},
@@ -137,9 +141,9 @@ var undoCases = map[string]struct {
 			otherCommand(absent, keyValues{temporary: "y"}),
 			putOrDelete(keyValues{temporary: "y"}, absent),
 		},
-		current:  absent,
-		want:     absent,
-		wantKept: true,
+		current:     absent,
+		want:        absent,
+		wantOverlap: threeway.Kept,
 	},
 	"temporary entry ended": {
 		beforeRestore: keyValues{permanent: "a"},
@@ -148,8 +152,9 @@ var undoCases = map[string]struct {
 			otherCommand(absent, keyValues{temporary: "y"}),
 			otherCommand(keyValues{temporary: "y"}, absent),
 		},
-		current: absent,
-		want:    keyValues{permanent: "a"},
+		current:     absent,
+		want:        keyValues{permanent: "a"},
+		wantOverlap: threeway.Reverted,
 	},
 	"recipient replaced": {
 		beforeRestore: keyValues{permanent: "a,b", temporary: "x"},
@@ -157,8 +162,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			otherCommand(keyValues{permanent: "a,b"}, keyValues{permanent: "a,c"}),
 		},
-		current: keyValues{permanent: "a,c"},
-		want:    keyValues{permanent: "a,c", temporary: "x"},
+		current:     keyValues{permanent: "a,c"},
+		want:        keyValues{permanent: "a,c"},
+		wantOverlap: threeway.Kept,
 	},
 	"recipient removed": {
 		beforeRestore: keyValues{permanent: "a,b", temporary: "x"},
@@ -166,8 +172,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			otherCommand(keyValues{permanent: "a,b"}, keyValues{permanent: "a"}),
 		},
-		current: keyValues{permanent: "a"},
-		want:    keyValues{permanent: "a", temporary: "x"},
+		current:     keyValues{permanent: "a"},
+		want:        keyValues{permanent: "a"},
+		wantOverlap: threeway.Kept,
 	},
 	"member added": {
 		beforeRestore: keyValues{permanent: "a", temporary: "x"},
@@ -175,8 +182,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			otherCommand(keyValues{permanent: "a"}, keyValues{permanent: "a,b"}),
 		},
-		current: keyValues{permanent: "a,b"},
-		want:    keyValues{permanent: "a,b", temporary: "x"},
+		current:     keyValues{permanent: "a,b"},
+		want:        keyValues{permanent: "a,b"},
+		wantOverlap: threeway.Kept,
 	},
 	"two members removed": {
 		beforeRestore: keyValues{permanent: "a,b,c", temporary: "x"},
@@ -184,8 +192,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			otherCommand(keyValues{permanent: "a,b,c"}, keyValues{permanent: "a"}),
 		},
-		current: keyValues{permanent: "a"},
-		want:    keyValues{permanent: "a", temporary: "x"},
+		current:     keyValues{permanent: "a"},
+		want:        keyValues{permanent: "a"},
+		wantOverlap: threeway.Kept,
 	},
 	"batch with another list": {
 		beforeRestore: keyValues{permanent: "a,b", temporary: "x"},
@@ -193,9 +202,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			otherCommand(keyValues{permanent: "a,b"}, keyValues{permanent: "c"}),
 		},
-		current:  keyValues{permanent: "c"},
-		want:     keyValues{permanent: "c"},
-		wantKept: true,
+		current:     keyValues{permanent: "c"},
+		want:        keyValues{permanent: "c"},
+		wantOverlap: threeway.Kept,
 	},
 	"batch with another action": {
 		beforeRestore: keyValues{permanent: "hold", temporary: "x"},
@@ -203,9 +212,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			otherCommand(keyValues{permanent: "hold"}, keyValues{permanent: "OK"}),
 		},
-		current:  keyValues{permanent: "OK"},
-		want:     keyValues{permanent: "OK"},
-		wantKept: true,
+		current:     keyValues{permanent: "OK"},
+		want:        keyValues{permanent: "OK"},
+		wantOverlap: threeway.Kept,
 	},
 	"batch with a deletion": {
 		beforeRestore: keyValues{permanent: "a", temporary: "x"},
@@ -213,9 +222,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			otherCommand(keyValues{permanent: "a"}, absent),
 		},
-		current:  absent,
-		want:     absent,
-		wantKept: true,
+		current:     absent,
+		want:        absent,
+		wantOverlap: threeway.Kept,
 	},
 	"ban": {
 		beforeRestore: keyValues{temporary: "x"},
@@ -233,8 +242,9 @@ var undoCases = map[string]struct {
 			otherCommand(absent, keyValues{bannedBy: "sasl"}),
 			otherCommand(keyValues{bannedBy: "sasl"}, absent),
 		},
-		current: absent,
-		want:    keyValues{permanent: "a", temporary: "x"},
+		current:     absent,
+		want:        keyValues{permanent: "a", temporary: "x"},
+		wantOverlap: threeway.Reverted,
 	},
 	"unban of a ban that was ended": {
 		beforeRestore: keyValues{bannedBy: "sasl"},
@@ -243,9 +253,9 @@ var undoCases = map[string]struct {
 			otherCommand(absent, keyValues{bannedBy: "sasl"}),
 			otherCommand(keyValues{bannedBy: "sasl"}, absent),
 		},
-		current:  absent,
-		want:     absent,
-		wantKept: true,
+		current:     absent,
+		want:        absent,
+		wantOverlap: threeway.Kept,
 	},
 	"import": {
 		beforeRestore: keyValues{permanent: "b", temporary: "x"},
@@ -253,8 +263,9 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			imported(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
 		},
-		current: keyValues{permanent: "c"},
-		want:    keyValues{permanent: "c", temporary: "x"},
+		current:     keyValues{permanent: "c"},
+		want:        keyValues{permanent: "c", temporary: "x"},
+		wantOverlap: threeway.Reverted,
 	},
 	"imports that return": {
 		beforeRestore: keyValues{permanent: "a"},
@@ -263,9 +274,9 @@ var undoCases = map[string]struct {
 			imported(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
 			imported(keyValues{permanent: "c"}, keyValues{permanent: "b"}),
 		},
-		current:  keyValues{permanent: "b"},
-		want:     keyValues{permanent: "b"},
-		wantKept: true,
+		current:     keyValues{permanent: "b"},
+		want:        keyValues{permanent: "b"},
+		wantOverlap: threeway.Kept,
 	},
 	"put and undo": {
 		beforeRestore: keyValues{permanent: "a", temporary: "x"},
@@ -317,9 +328,9 @@ var undoCases = map[string]struct {
 			imported(absent, keyValues{permanent: "d"}),
 			newRecord(fsm.WayRestore, keyValues{permanent: "d"}, absent),
 		},
-		current:  absent,
-		want:     absent,
-		wantKept: true,
+		current:     absent,
+		want:        absent,
+		wantOverlap: threeway.Kept,
 	},
 	"table restore after a put of the restored value": {
 		beforeRestore: keyValues{permanent: "a"},
@@ -332,6 +343,206 @@ var undoCases = map[string]struct {
 		},
 		current: keyValues{permanent: "b"},
 		want:    keyValues{permanent: "a"},
+	},
+	"batch with another owner": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  keyValues{permanent: "a"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "a"}, keyValues{permanent: "c"}),
+		},
+		current:     keyValues{permanent: "c"},
+		want:        keyValues{permanent: "c"},
+		wantOverlap: threeway.Kept,
+	},
+	"delete by postmap": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  keyValues{permanent: "a"},
+		history: []fsm.Record{
+			proxywrite(keyValues{permanent: "a"}, absent),
+		},
+		current:     absent,
+		want:        absent,
+		wantOverlap: threeway.Kept,
+	},
+	"repeated write by postmap": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			proxywrite(keyValues{permanent: "b"}, keyValues{permanent: "b"}),
+		},
+		current:     keyValues{permanent: "b"},
+		want:        keyValues{permanent: "b"},
+		wantOverlap: threeway.Kept,
+	},
+	"ban lifted by a delete": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  absent,
+		history: []fsm.Record{
+			otherCommand(absent, keyValues{bannedBy: "sasl"}),
+			putOrDelete(keyValues{bannedBy: "sasl"}, absent),
+		},
+		current:     absent,
+		want:        keyValues{permanent: "a", temporary: "x"},
+		wantOverlap: threeway.Reverted,
+	},
+	"ban lifted by a put in a cidr table": {
+		beforeRestore: keyValues{permanent: "REJECT"},
+		afterRestore:  keyValues{permanent: "OK"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "OK"}, keyValues{permanent: "OK", bannedBy: "sasl"}),
+			otherCommand(keyValues{permanent: "OK", bannedBy: "sasl"}, keyValues{permanent: "OK"}),
+		},
+		current:     keyValues{permanent: "OK"},
+		want:        keyValues{permanent: "REJECT"},
+		wantOverlap: threeway.Reverted,
+	},
+	"ban and unban of a manual block": {
+		beforeRestore: keyValues{temporary: "x"},
+		afterRestore:  absent,
+		history: []fsm.Record{
+			otherCommand(absent, keyValues{bannedBy: "sasl"}),
+			otherCommand(keyValues{bannedBy: "sasl"}, absent),
+		},
+		current: absent,
+		want:    keyValues{temporary: "x"},
+	},
+	"repeated put with an expiry": {
+		beforeRestore: keyValues{permanent: "a", temporary: "y"},
+		afterRestore:  keyValues{permanent: "b", temporary: "y"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "b", temporary: "y"}, keyValues{permanent: "b", temporary: "y"}),
+		},
+		current:     keyValues{permanent: "b", temporary: "y"},
+		want:        keyValues{permanent: "a", temporary: "y"},
+		wantOverlap: threeway.Reverted,
+	},
+	"put of a key that the restore has left alone": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "a"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "a"}, keyValues{permanent: "c"}),
+		},
+		current: keyValues{permanent: "c"},
+		want:    keyValues{permanent: "c"},
+	},
+	"forward between a restore and its undo": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			restored(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			otherCommand(keyValues{permanent: "c"}, keyValues{permanent: "c", temporary: "y"}),
+			undone(keyValues{permanent: "c", temporary: "y"}, keyValues{permanent: "b", temporary: "y"}),
+		},
+		current:     keyValues{permanent: "b", temporary: "y"},
+		want:        keyValues{permanent: "a", temporary: "y"},
+		wantOverlap: threeway.Reverted,
+	},
+	"ban between a put and its undo": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			otherCommand(keyValues{permanent: "c"}, keyValues{permanent: "c", bannedBy: "sasl"}),
+			undone(keyValues{permanent: "c", bannedBy: "sasl"}, keyValues{permanent: "b", bannedBy: "sasl"}),
+		},
+		current:     keyValues{permanent: "b", bannedBy: "sasl"},
+		want:        keyValues{permanent: "a", temporary: "x", bannedBy: "sasl"},
+		wantOverlap: threeway.Reverted,
+	},
+	"import between a forward and its undo": {
+		beforeRestore: keyValues{permanent: "b", temporary: "x"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			otherCommand(keyValues{permanent: "b"}, keyValues{permanent: "b", temporary: "y"}),
+			imported(keyValues{permanent: "b", temporary: "y"}, keyValues{permanent: "c", temporary: "y"}),
+			undone(keyValues{permanent: "c", temporary: "y"}, keyValues{permanent: "c"}),
+		},
+		current:     keyValues{permanent: "c"},
+		want:        keyValues{permanent: "c", temporary: "x"},
+		wantOverlap: threeway.Reverted,
+	},
+	"ended forward between a put and its undo": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			otherCommand(keyValues{permanent: "c"}, keyValues{permanent: "c", temporary: "y"}),
+			otherCommand(keyValues{permanent: "c", temporary: "y"}, keyValues{permanent: "c"}),
+			undone(keyValues{permanent: "c"}, keyValues{permanent: "b"}),
+		},
+		current:     keyValues{permanent: "b"},
+		want:        keyValues{permanent: "a"},
+		wantOverlap: threeway.Kept,
+	},
+	"undo of a put that was repeated since": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			putOrDelete(keyValues{permanent: "c"}, keyValues{permanent: "d"}),
+			putOrDelete(keyValues{permanent: "d"}, keyValues{permanent: "c"}),
+			undone(keyValues{permanent: "c"}, keyValues{permanent: "b"}),
+		},
+		current: keyValues{permanent: "b"},
+		want:    keyValues{permanent: "a"},
+	},
+	"undo after a repeated write by postmap": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			proxywrite(keyValues{permanent: "b"}, keyValues{permanent: "b"}),
+			otherCommand(keyValues{permanent: "b"}, keyValues{permanent: "b", temporary: "y"}),
+			undone(keyValues{permanent: "b", temporary: "y"}, keyValues{permanent: "b"}),
+		},
+		current:     keyValues{permanent: "b"},
+		want:        keyValues{permanent: "b"},
+		wantOverlap: threeway.Kept,
+	},
+	"undo of one of the two values of a put": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  keyValues{permanent: "b", temporary: "y"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b", temporary: "y"}, keyValues{permanent: "c"}),
+			undone(keyValues{permanent: "c"}, keyValues{permanent: "b"}),
+		},
+		current:     keyValues{permanent: "b"},
+		want:        keyValues{permanent: "b"},
+		wantOverlap: threeway.Kept,
+	},
+	"undo that brings back another value": {
+		beforeRestore: keyValues{permanent: "a", temporary: "x"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			undone(keyValues{permanent: "c"}, keyValues{permanent: "d"}),
+		},
+		current:     keyValues{permanent: "d"},
+		want:        keyValues{permanent: "d"},
+		wantOverlap: threeway.Kept,
+	},
+	"undo of a put that has moved a rule": {
+		beforeRestore: keyValues{permanent: "b", temporary: "x"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			imported(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			otherCommand(keyValues{permanent: "c"}, keyValues{permanent: "c"}),
+			undone(keyValues{permanent: "c"}, keyValues{permanent: "c"}),
+		},
+		current:     keyValues{permanent: "c"},
+		want:        keyValues{permanent: "c", temporary: "x"},
+		wantOverlap: threeway.Reverted,
+	},
+	"undo of an undo": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			undone(keyValues{permanent: "c"}, keyValues{permanent: "b"}),
+			undone(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+		},
+		current:     keyValues{permanent: "c"},
+		want:        keyValues{permanent: "c"},
+		wantOverlap: threeway.Kept,
 	},
 	"eviction": {
 		beforeRestore: keyValues{permanent: "a"},
@@ -348,15 +559,16 @@ var undoCases = map[string]struct {
 		history: []fsm.Record{
 			evicted(keyValues{permanent: "b"}, absent),
 		},
-		current: absent,
-		want:    keyValues{temporary: "x"},
+		current:     absent,
+		want:        keyValues{temporary: "x"},
+		wantOverlap: threeway.Reverted,
 	},
 	"gap": {
 		beforeRestore: keyValues{permanent: "a"},
 		afterRestore:  keyValues{permanent: "b"},
 		current:       keyValues{permanent: "c"},
 		want:          keyValues{permanent: "c"},
-		wantKept:      true,
+		wantOverlap:   threeway.Kept,
 	},
 	"gap before an undo": {
 		beforeRestore: keyValues{permanent: "a"},
@@ -376,16 +588,20 @@ func TestLaterChanges_Undo(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		items := threeway.Items{Wanted: test.beforeRestore.item(), Base: test.afterRestore.item(), Current: test.current.item()}
-		got := changes.Undo([]byte("k"), items, now)
-		if !got.Item.Equal(test.want.item()) || got.IsKept != test.wantKept {
-			t.Errorf("%s: got %+v, want %+v, kept %t", name, got, test.want, test.wantKept)
+		versions := threeway.KeyVersions{
+			BeforeRestore: test.beforeRestore.item(),
+			AfterRestore:  test.afterRestore.item(),
+			Current:       test.current.item(),
+		}
+		got := changes.Undo([]byte("k"), versions, now)
+		if !got.Item.Equal(test.want.item()) || got.Overlap != test.wantOverlap {
+			t.Errorf("%s: got %+v, want %+v with the overlap %d", name, got, test.want, test.wantOverlap)
 		}
 	}
 }
 
-// TestLaterChanges_Ignored ensures that an ignored change writes nothing, and that a later restore can still revert the writes after it.
-func TestLaterChanges_Ignored(t *testing.T) {
+// TestLaterChanges_AlreadyMerged ensures that a merged change writes nothing, and that a later restore can still revert the writes after it.
+func TestLaterChanges_AlreadyMerged(t *testing.T) {
 	synced := keyValues{permanent: "b"}
 	forwarded := keyValues{permanent: "b", temporary: "y"}
 	for name, history := range map[string][]fsm.Record{
@@ -399,14 +615,13 @@ func TestLaterChanges_Ignored(t *testing.T) {
 			newRecord(fsm.WayRestore, forwarded, absent),
 		},
 	} {
-		isSync := func(record fsm.Record) bool { return record.Way == fsm.WayServer }
-		changes, err := threeway.NewReader(nil).LaterChanges(threeway.History{Records: history, IsIgnored: isSync})
+		changes, err := threeway.NewReader(nil).LaterChanges(threeway.History{Records: history, AlreadyMerged: []fsm.Way{fsm.WayServer}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		beforeRestore := keyValues{permanent: "a", temporary: "x"}.item()
-		got := changes.Undo([]byte("k"), threeway.Items{Wanted: beforeRestore}, now)
-		if !got.Item.Equal(beforeRestore) || got.IsKept {
+		got := changes.Undo([]byte("k"), threeway.KeyVersions{BeforeRestore: beforeRestore}, now)
+		if !got.Item.Equal(beforeRestore) || got.Overlap != threeway.NoOverlap {
 			t.Errorf("%s: got %+v, want the key as before the restore", name, got)
 		}
 	}
@@ -425,9 +640,9 @@ func cidrTable(t *testing.T, text string) *fsm.Table {
 // "192.0.2.1 OK" as a single rule, and an import then replaces the table with a text. The undo removes the rule unless it was written.
 func TestLaterChanges_NetworkInText(t *testing.T) {
 	key := []byte("192.0.2.1")
-	restored := dict.Item{Permanent: dict.Layer{Value: []byte("OK"), Rank: 5}} // Any rank above zero marks a rule outside the text.
+	restoredRule := dict.Item{Permanent: dict.Layer{Value: []byte("OK"), Rank: 5}} // Any rank above zero marks a rule outside the text.
 	editor := cidrTable(t, "").EditItems()
-	editor.Set(key, restored)
+	editor.Set(key, restoredRule)
 	afterRestore := editor.Table()
 
 	for _, test := range []struct {
@@ -451,9 +666,10 @@ func TestLaterChanges_NetworkInText(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := changes.Undo(key, threeway.Items{Base: restored, Current: version.Item(key)}, now)
+		got := changes.Undo(key, threeway.KeyVersions{AfterRestore: restoredRule, Current: version.Item(key)}, now)
 		hasRule := got.Item.Permanent.Value != nil
-		if got.IsKept != test.wantKept || hasRule != test.wantKept {
+		isKept := got.Overlap == threeway.Kept
+		if isKept != test.wantKept || hasRule != test.wantKept {
 			t.Errorf("%q: got %+v, want kept %t", test.importedText, got, test.wantKept)
 		}
 	}

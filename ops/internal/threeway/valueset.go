@@ -43,13 +43,22 @@ func (s valueSet) union(other valueSet) valueSet {
 	return valueSet{permanent: s.permanent || other.permanent, temporary: s.temporary.With(other.temporary)}
 }
 
+// hasOnlyBans reports whether the set has bans, and no other value.
+func (s valueSet) hasOnlyBans() bool {
+	return len(s.temporary) > 0 && !s.temporary.HasManual() && !s.permanent
+}
+
+func (s valueSet) containsAll(other valueSet) bool {
+	union := s.union(other)
+	return union.permanent == s.permanent && len(union.temporary) == len(s.temporary)
+}
+
+func (s valueSet) overlaps(other valueSet) bool {
+	return s.permanent && other.permanent || s.temporary.Overlaps(other.temporary)
+}
+
 // overwritesAnyOf reports whether writing the values in s replaces at least one value in other.
 func (s valueSet) overwritesAnyOf(other valueSet) bool {
-	if s.permanent && other.permanent {
-		return true
-	}
-	if s.temporary.HasManual() {
-		return len(other.temporary) > 0 // A manual write replaces all bans.
-	}
-	return s.temporary.Overlaps(other.temporary)
+	replacesAllBans := s.temporary.HasManual()
+	return s.overlaps(other) || replacesAllBans && len(other.temporary) > 0
 }

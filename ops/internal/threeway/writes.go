@@ -2,16 +2,18 @@ package threeway
 
 // This file works out which values of a key have been written since a restore. The undo of the restore leaves written values alone.
 //
-// A key has a permanent value and a temporary one. A change can write a value without altering it: a delete of a key that has no temporary
-// value still says that the key should have none.
+// A key has a permanent value and a temporary one. A change can write a value without altering it. For example, deleting an alias also
+// says that the alias should have no holiday forward, even if it had none. The history does not store the command, so its record decides:
 //
-//	change                                       writes
-//	a put without an expiry, or a delete         both values
-//	an expiry or an eviction                     nothing
-//	an undo or a restore that reverts writes     nothing, and those writes no longer count
-//	anything else, such as a ban or an import    the values that it has altered
+//	the record of                                        writes
+//	an entry command that leaves a temporary value       the values that it has altered
+//	an entry command that only ends a temporary value    the values that it has altered
+//	any other entry command                              both values
+//	an import, an apply or a restore                     the values that it has altered
+//	an undo or a restore that reverts earlier writes     nothing, and the reverted writes no longer count
+//	an expiry or an eviction                             nothing
 //
-// For example, after "put bob, put eve, undo", only "put bob" counts. After "table drop, table restore", nothing counts.
+// An "entry command" is a put, a delete, a batch, a replace, a ban, an unban, or a write by postmap(1). A drop deletes every entry.
 
 import (
 	"slices"
@@ -23,71 +25,93 @@ import (
 // A keyChange is what one log entry has done to one key.
 type keyChange struct {
 	record        *fsm.Record // Its Way tells the origin of the change, such as a command or an import.
+	position      int         // of the record in the history
 	before, after dict.Item
-	isNetwork     bool // The key belongs to a cidr table.
-	isIgnored     bool // The change writes nothing; see History.IsIgnored.
 }
 
-// valuesWrittenSince returns the values that the changes after a restore have written. The changes are oldest first.
-func valuesWrittenSince(afterRestore dict.Item, changes []keyChange) valueSet {
-	var written valueSet
-	for _, write := range effectiveWrites(afterRestore, changes) {
-		written = written.union(write.writtenValues())
-	}
-	return written
-}
-
-// effectiveWrites returns the writes that are still in effect. It keeps them on a stack: a write is pushed, and an undo or a restore pops
-// the writes that it has reverted. Expiries and evictions are no writes.
-func effectiveWrites(afterRestore dict.Item, changes []keyChange) []keyChange {
+// effectiveWrites returns the changes that have written a key since the restore, and have not been reverted. Both lists are oldest first.
+func effectiveWrites(changes []keyChange, afterRestore dict.Item) []keyChange {
 	var writes []keyChange
 	for _, change := range changes {
-		if change.isExpiryOrEviction() {
-			continue
+		switch {
+		case change.isExpiryOrEviction():
+			// Nobody has asked for this change of the key.
+		case !change.isUndoOrRestore():
+			writes = append(writes, change)
+		case len(writes) == 0 && change.endsIn(afterRestore):
+			// The history no longer has the write that this change has reverted.
+		case change.record.Way == fsm.WayUndo:
+			writes = writesAfterUndo(writes, change)
+		default:
+			writes = writesAfterRestore(writes, change)
 		}
-		if len(writes) == 0 && change.revertsTo(afterRestore) {
-			continue // The history no longer has the reverted write.
-		}
-		if first, found := firstRevertedWrite(writes, change); found {
-			writes = writes[:first]
-			continue
-		}
-		writes = append(writes, change)
 	}
 	return writes
 }
 
-// firstRevertedWrite returns the position of the oldest write that the change has reverted, which is a write whose previous state the
-// change has brought back.
-//
-// Several writes may have begun with that state. An undo then reverts the newest of them. A restore goes further back, but not beyond a
-// change of the whole table, such as a drop, because that is what people revert with a restore.
-func firstRevertedWrite(writes []keyChange, change keyChange) (position int, found bool) {
-	if !change.isUndoOrRestore() {
-		return 0, false
-	}
+// writesAfterUndo cancels the newest write that an undo has reverted, and the later writes of the same values. A later write of another
+// value stays: after "put, ban, undo of the put", the ban still counts. An undo that reverts none of the writes is a write itself.
+func writesAfterUndo(writes []keyChange, undo keyChange) []keyChange {
+	undoneValues := undo.alteredValues()
 	for i, write := range slices.Backward(writes) {
-		if !change.revertsTo(write.before) {
+		if !bringsBackAll(undo, write) {
 			continue
 		}
-		position = i
-		found = true
-		if change.record.Way == fsm.WayUndo || write.isOfWholeTable() {
+		laterWrites := slices.DeleteFunc(writes[i+1:], func(later keyChange) bool { return undoneValues.containsAll(later.alteredValues()) })
+		return slices.Concat(writes[:i], laterWrites)
+	}
+	return append(writes, undo)
+}
+
+// bringsBackAll reports whether an undo has itself returned each value that a write altered to its state before that write.
+func bringsBackAll(undo, write keyChange) bool {
+	now := undo.record.Time // An undo does not bring back a value that has expired by now.
+	alteredByWrite := differingValues(write.before, write.after, now)
+	alteredByUndo := undo.alteredValues()
+	if alteredByWrite.isEmpty() {
+		return alteredByUndo.isEmpty() // For example, a put has only moved a cidr rule, and the undo has moved it back.
+	}
+	stillDifferent := differingValues(write.before, undo.after, now)
+	return alteredByUndo.containsAll(alteredByWrite) && !alteredByUndo.overlaps(stillDifferent)
+}
+
+// writesAfterRestore cancels the writes since the key had the state to which a restore has returned it. If the key had that state several
+// times, the search continues back to a change of the whole table, such as a drop, because that is what people revert with a restore. A
+// restore that returns to none of those states is a write itself.
+func writesAfterRestore(writes []keyChange, restore keyChange) []keyChange {
+	remaining := append(writes, restore)
+	for i, write := range slices.Backward(writes) {
+		if !restore.endsIn(write.before) {
+			continue
+		}
+		remaining = writes[:i]
+		isOfWholeTable := write.record.Dropped || !write.isFromEntryCommand()
+		if isOfWholeTable {
 			break
 		}
 	}
-	return position, found
+	return remaining
 }
 
 // writtenValues returns the values that one change has written.
 func (c keyChange) writtenValues() valueSet {
-	if c.isIgnored {
-		return valueSet{}
+	if !c.isFromEntryCommand() || c.after.IsTemporary() || c.onlyEndsTemporary() {
+		return c.alteredValues()
 	}
-	if c.guessCommand() == plainWrite {
-		return allValues()
+	return allValues()
+}
+
+// onlyEndsTemporary reports whether an entry command has left the record of an unban or of "delete --temporary". The command must have
+// left no temporary value.
+func (c keyChange) onlyEndsTemporary() bool {
+	if !c.before.IsTemporary() || !samePermanent(c.before, c.after) {
+		return false
 	}
-	return c.alteredValues()
+	// Both commands read the key first, so they are committed as transactions. Only a transaction counts its tables in Together.
+	isTransaction := c.record.Together > 0
+	// Deleting a key that has nothing but bans is the usual way to lift them.
+	hadOnlyBans := c.before.Permanent.Value == nil && !c.alteredValues().temporary.HasManual()
+	return isTransaction || hadOnlyBans
 }
 
 // alteredValues returns the values that differ before and after the change.
@@ -95,10 +119,13 @@ func (c keyChange) alteredValues() valueSet {
 	return differingValues(c.before, c.after, c.record.Time)
 }
 
-// isOfWholeTable reports whether the change comes from a drop, an import, a restore or an undo, rather than from a command for one entry.
-func (c keyChange) isOfWholeTable() bool {
-	isDrop := c.record.Whole && c.after.Current().Value == nil
-	return isDrop || !c.isFromEntryCommand()
+// endsIn reports whether the change leaves the key in the given state.
+func (c keyChange) endsIn(state dict.Item) bool {
+	return differingValues(state, c.after, c.record.Time).isEmpty()
+}
+
+func (c keyChange) isFromEntryCommand() bool {
+	return c.record.Way == fsm.WayCommand || c.record.Way == fsm.WayProxywrite
 }
 
 func (c keyChange) isExpiryOrEviction() bool {
@@ -108,9 +135,4 @@ func (c keyChange) isExpiryOrEviction() bool {
 func (c keyChange) isUndoOrRestore() bool {
 	way := c.record.Way
 	return way == fsm.WayUndo || way == fsm.WayRestore || way == fsm.WaySnapshot
-}
-
-// revertsTo reports whether the change is an undo or a restore whose result equals an earlier state of the key.
-func (c keyChange) revertsTo(earlier dict.Item) bool {
-	return c.isUndoOrRestore() && differingValues(earlier, c.after, c.record.Time).isEmpty()
 }

@@ -62,7 +62,7 @@ since. The restore prints separate commands for tokens, caches and settings.
 Exits 1 without changing anything if an affected entry has been modified since, or if the change is no longer in this node's history.
 With --keep-modified, such entries keep their newer values and are named, and the rest of the change is reverted. The undo of
 a restore, or of another undo, then also keeps and names each table whose later changes it cannot merge, such as an edited regexp
-table, and exits 0 even if nothing is left to undo.`,
+table, and exits 0 even if nothing is left to undo. It names the reverted entries too if they were modified since, as by a ban.`,
 		Example: `  postraft undo virtual_alias info@example.com
   postraft undo --index 1234`,
 		Args:              c.checkArgs,

@@ -22,9 +22,10 @@ import (
 	"postraft/ops/tables"
 )
 
-// warnOfOmissions says what an undo leaves as it is.
+// warnOfOmissions says what an undo leaves as it is, and what it may have reverted wrongly.
 func (c *undoCommand) warnOfOmissions(undone tables.Undone) {
 	c.warnOfKeptEntries(undone)
+	c.warnOfRevertedEntries(undone)
 	for _, table := range undone.KeptTables {
 		c.warnOfKeptTable(table)
 	}
@@ -104,6 +105,19 @@ func (c *undoCommand) warnOfKeptEntries(undone tables.Undone) {
 	}
 	if unnamed > 0 {
 		c.Warnf("kept as modified since: %s in all; see: %s", plural.Count(undone.Kept, "entry", "entries"), c.Suggest("history"))
+	}
+}
+
+// warnOfRevertedEntries names the entries that are reverted although a later change has touched them, because that may be a mistake.
+func (c *undoCommand) warnOfRevertedEntries(undone tables.Undone) {
+	unnamed := undone.RevertedModified
+	for _, table := range slices.Sorted(maps.Keys(undone.RevertedModifiedKeys)) {
+		keys := undone.RevertedModifiedKeys[table]
+		c.Warnf("reverted although modified since, so check the result: %s", describeKeys(table, keys))
+		unnamed -= len(keys)
+	}
+	if unnamed > 0 {
+		c.Warnf("reverted although modified since: %d entries in all; see: %s", undone.RevertedModified, c.Suggest("history"))
 	}
 }
 

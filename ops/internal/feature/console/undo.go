@@ -74,10 +74,14 @@ func (p *undoPage) preview(r *request) (*review, error) {
 		keys := strings.Join(result.Undone.PartlyKeptKeys[table], ", ")
 		p.Remarks = append(p.Remarks, "In "+table+", only the modified value of "+keys+" will stay. The other, permanent or temporary, is reverted.")
 	}
+	for _, table := range slices.Sorted(maps.Keys(result.Undone.RevertedModifiedKeys)) {
+		keys := strings.Join(result.Undone.RevertedModifiedKeys[table], ", ")
+		p.Remarks = append(p.Remarks, "In "+table+", "+keys+" will be reverted although modified since. Check the result below.")
+	}
 	for _, kept := range result.Undone.KeptTables {
 		p.Remarks = append(p.Remarks, "The table "+kept.Table+" has been changed since, and will stay as it is now.")
 	}
-	p.IsSingle = p.key != nil || p.Entries == 1 && p.Kept == 0 && len(result.Undone.KeptTables) == 0
+	p.IsSingle = p.key != nil || p.Entries == 1 && p.Kept == 0 && result.Undone.RevertedModified == 0 && len(result.Undone.KeptTables) == 0
 	if refusal != nil || p.IsSingle || intent.Undo == people.UndoNewest {
 		return &p.review, refusal
 	}
