@@ -32,6 +32,14 @@ func (f *FSM) Fits(body Body, waiting, limit int64) bool {
 	return growth <= 0 || s.Size()+waiting+growth <= limit
 }
 
+// EvictVersions frees the previous versions of a table in this node's history, except one that the newest change of a table needs for its
+// undo. It changes no table, and no other node.
+func (f *FSM) EvictVersions(table string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.history.EvictVersions(table)
+}
+
 // StagedSize estimates how many bytes of memory the imports take that are not committed yet.
 func (f *FSM) StagedSize() (size int64) {
 	f.mu.Lock()

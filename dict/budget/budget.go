@@ -26,6 +26,9 @@ import (
 // ErrExhausted means that work was refused for lack of memory, before it changed anything.
 var ErrExhausted = errors.New("the memory budget is full")
 
+// errHeapFull is the ErrExhausted that freeing memory can avoid, unlike that for the share of an owner.
+var errHeapFull = fmt.Errorf("%w: the tables and the work in progress would need more", ErrExhausted)
+
 // Fractions of the limit.
 const (
 	// largestShare is the fraction that one request of an owner may reserve.
@@ -126,7 +129,7 @@ func (b *Budget) tryGrant(r *Reservation, wanted claim, margin int64) (collectio
 	reserved := b.reserved - b.claims[r].reserved + wanted.reserved
 	needed := b.config.InUse() + reserved + margin
 	if needed > b.config.Limit {
-		err := fmt.Errorf("%w: the tables and the work in progress would need more than %s", ErrExhausted, FormatSize(b.config.Limit))
+		err := fmt.Errorf("%w than %s", errHeapFull, FormatSize(b.config.Limit))
 		return reserved < b.config.Limit, err
 	}
 	b.claims[r] = wanted

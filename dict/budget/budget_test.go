@@ -111,3 +111,25 @@ func TestBudget_Garbage(t *testing.T) {
 	runtime.KeepAlive(held)
 	wantGranted(t, "30 beside 40 of garbage", b.NewReservation("").Reserve(30*mb))
 }
+
+// TestReservation_OnShortage ensures that work sacrifices memory only if the heap is too full for it, and then continues.
+func TestReservation_OnShortage(t *testing.T) {
+	inUse := int64(90 * mb)
+	b := newBudget(&inUse)
+	newReservation := func(owner string) *budget.Reservation {
+		memory := b.NewReservation(owner)
+		memory.OnShortage(func() { inUse = 40 * mb })
+		return memory
+	}
+
+	wantGranted(t, "5 of 10 free", newReservation("").Reserve(5*mb))
+	wantRefused(t, "more than the share of a token", newReservation("token").Reserve(51*mb))
+	if inUse != 90*mb {
+		t.Fatal("memory was sacrificed without need")
+	}
+	wantGranted(t, "30 for a later step", newReservation("").Sibling().Reserve(30*mb))
+	if refusal := b.LastRefusal(); refusal.Owner != "token" {
+		t.Errorf("the shortage is recorded as a refusal: %v", refusal.Err)
+	}
+	wantRefused(t, "30 of 25 free", newReservation("").Reserve(30*mb))
+}

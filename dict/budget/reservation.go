@@ -2,6 +2,7 @@ package budget
 
 import (
 	"errors"
+	"slices"
 	"sync"
 )
 
@@ -25,6 +26,8 @@ type Reservation struct {
 	hasClaim  bool
 	released  bool
 	err       error
+
+	onShortage []func() // see OnShortage
 }
 
 // NewReservation returns an empty Reservation, which the caller must release. The reservations of one owner together get only
@@ -43,7 +46,20 @@ func (r *Reservation) Sibling() *Reservation {
 	if r == nil {
 		return nil
 	}
-	return &Reservation{budget: r.budget, owner: r.owner, request: r.request}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return &Reservation{budget: r.budget, owner: r.owner, request: r.request, onShortage: slices.Clone(r.onShortage)}
+}
+
+// OnShortage adds a function that frees memory which this work may sacrifice. The function is called only if the work, or a later
+// Sibling, would otherwise be refused because the heap is full. It must not use the Reservation.
+func (r *Reservation) OnShortage(free func()) {
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.onShortage = append(r.onShortage, free)
 }
 
 // Reserve announces that the caller is about to allocate n bytes. They stay reserved until Release.
@@ -76,7 +92,14 @@ func (r *Reservation) grow(n int64, more claim) error {
 		return nil
 	}
 	r.unchecked = 0
-	if err := r.budget.grant(r, r.wanted); err != nil {
+	err := r.budget.grant(r, r.wanted)
+	if errors.Is(err, errHeapFull) && len(r.onShortage) > 0 {
+		for _, free := range r.onShortage {
+			free()
+		}
+		err = r.budget.grant(r, r.wanted)
+	}
+	if err != nil {
 		return r.refuseLocked(err)
 	}
 	r.hasClaim = true

@@ -143,6 +143,11 @@ func (n Node) Execute(ctx context.Context, op Operation, opts ExecuteOptions) (R
 		return Result{}, err
 	}
 	if upload, ok := op.(loader); ok {
+		if !opts.DryRun {
+			for _, target := range op.Targets() {
+				n.EvictVersionsOnShortage(target.Table)
+			}
+		}
 		if err := upload.load(ctx, n); err != nil {
 			return Result{}, err
 		}
@@ -160,6 +165,15 @@ func (n Node) Execute(ctx context.Context, op Operation, opts ExecuteOptions) (R
 		}
 	}
 	return e.retry(ctx)
+}
+
+// EvictVersionsOnShortage lets the previous versions of a table give way to the work that uses n.Memory, if that work would otherwise be
+// refused. It is for an import or a restore, which needs a second copy of the table, and which an old version would block permanently.
+func (n Node) EvictVersionsOnShortage(table string) {
+	// A caller that is limited to some domains must not cost the others their undo.
+	if !n.hasDomains() {
+		n.Memory.OnShortage(func() { n.FSM().EvictVersions(table) })
+	}
 }
 
 // An attemptKind says what has preceded a plan.

@@ -44,3 +44,39 @@ func TestImport_MergeNeedsRoom(t *testing.T) {
 		}
 	})
 }
+
+// TestImport_EvictsOldVersion ensures that an import which lacks memory evicts the previous version of its table, unless it is a dry run or
+// its caller is limited to some domains.
+func TestImport_EvictsOldVersion(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newRestoreSite(t)
+		s.run("import hash a@example.com 1", 0)
+		s.save()
+		s.restore()
+		s.run("put a@example.com 2", 0)
+		versionCount := func() int64 {
+			versions, _ := s.FSM().History().Versions(s.FSM().State(), "t")
+			return int64(len(versions))
+		}
+		const limit = 100 << 20
+		fullWhileAnyVersionRemains := budget.New(budget.Config{Limit: limit, InUse: func() int64 { return 2 * limit * versionCount() }})
+		importLarge := func(n tables.Node, opts tables.ExecuteOptions) error {
+			n.Memory = fullWhileAnyVersionRemains.NewReservation("")
+			defer n.Memory.Release()
+			_, err := n.Execute(t.Context(), importOp(t, "", "a@example.com "+strings.Repeat("v", 100_000)+"\n", tables.ImportOptions{}), opts)
+			return err
+		}
+
+		delegate := s.Node
+		delegate.Domains = []string{"example.com"}
+		if err := importLarge(delegate, tables.ExecuteOptions{}); !errors.Is(err, budget.ErrExhausted) {
+			t.Errorf("the import of one domain returns %v", err)
+		}
+		if err := importLarge(s.Node, tables.ExecuteOptions{DryRun: true}); !errors.Is(err, budget.ErrExhausted) {
+			t.Errorf("a dry run returns %v", err)
+		}
+		if err := importLarge(s.Node, tables.ExecuteOptions{}); err != nil {
+			t.Error(err)
+		}
+	})
+}

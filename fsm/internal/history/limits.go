@@ -141,6 +141,7 @@ func (h *History) evictLargestProtectedLocked(index uint64, excess int64) {
 		for _, t := range h.protected[change.index].tables {
 			evicted.markRecordsAt(t, change.index)
 			if t.newestChange == change.index {
+				// One of the versions would otherwise become protected, and displace the newest change of another table.
 				h.addUnprotectedVersionsLocked(evicted, t)
 				h.reportLossLocked(t.name, fmt.Sprintf("change %d can no longer be undone, because the newest changes of "+
 					"all tables need more than %d MiB; see max_table_bytes", change.index, limit>>20))
@@ -150,13 +151,11 @@ func (h *History) evictLargestProtectedLocked(index uint64, excess int64) {
 	h.removeLocked(evicted)
 }
 
-// addUnprotectedVersionsLocked marks the unprotected versions of a table that loses its newest change. One of them would
-// otherwise become protected, and displace the newest change of another table.
+// addUnprotectedVersionsLocked marks the previous versions of a table that are not part of a protected change.
 func (h *History) addUnprotectedVersionsLocked(v victims, t *tableHistory) {
-	evicted := v.of(t)
 	for i := range t.records {
 		if r := &t.records[i]; r.holdsOldTable() && h.protected[r.Index] == nil {
-			evicted[i] = true
+			v.of(t)[i] = true
 		}
 	}
 }

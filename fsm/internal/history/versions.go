@@ -29,6 +29,17 @@ func (h Recorder) FitBeside(tableBytes int64) {
 	h.fitVersionsLocked(tableBytes)
 }
 
+// EvictVersions evicts the versions of one table, except for a protected one. It must not be called during a log entry.
+func (h Recorder) EvictVersions(name string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if t := h.tables[name]; t != nil {
+		evicted := victims{}
+		h.addUnprotectedVersionsLocked(evicted, t)
+		h.removeLocked(evicted)
+	}
+}
+
 // fitVersionsLocked evicts older versions first. It evicts last versions only if they alone exceed the room for versions.
 func (h *History) fitVersionsLocked(tableBytes int64) {
 	room := h.roomForVersions(h.usage, tableBytes)

@@ -100,3 +100,24 @@ func TestHistory_LastVersionsTooLarge(t *testing.T) {
 	}
 	m.wantWithinLimits()
 }
+
+// TestHistory_EvictVersions ensures that only the versions of the named table are evicted, and none that its newest change needs.
+func TestHistory_EvictVersions(t *testing.T) {
+	t.Parallel()
+	m := newMachineWithLittleMemory(t)
+	evicted := m.replaceAndEdit("recipients", 2)
+	other := m.replaceAndEdit("aliases", 2)
+	m.importEntries("list", 2)
+	protected := m.table("list")
+	m.importEntries("list", 2)
+
+	for _, table := range []string{"recipients", "list", "unknown"} {
+		m.f.EvictVersions(table)
+	}
+	if m.knows("recipients", evicted.Version) {
+		t.Error("the version remains")
+	}
+	m.wantVersion("aliases", other.Version, other)
+	m.wantVersion("list", protected.Version, protected)
+	m.wantWithinLimits()
+}

@@ -48,7 +48,7 @@ func (s *Session) Apply(ctx context.Context, dir Directory, req ApplyRequest) (a
 	if err := s.Barrier(ctx); err != nil {
 		return api.ApplyReply{}, nil, err
 	}
-	reading, err := s.readDirectory(ctx, dir, op)
+	reading, err := s.readDirectory(ctx, dir, op, req)
 	if err != nil {
 		return api.ApplyReply{}, nil, err
 	}
@@ -75,7 +75,7 @@ func (s *Session) Apply(ctx context.Context, dir Directory, req ApplyRequest) (a
 }
 
 // readDirectory adds the files that are not ignored to the operation.
-func (s *Session) readDirectory(ctx context.Context, dir Directory, op *tables.ApplyDirectory) (api.Reading, error) {
+func (s *Session) readDirectory(ctx context.Context, dir Directory, op *tables.ApplyDirectory, req ApplyRequest) (api.Reading, error) {
 	if err := s.Memory().Reserve(BufferBytes); err != nil {
 		return api.Reading{}, err
 	}
@@ -91,7 +91,17 @@ func (s *Session) readDirectory(ctx context.Context, dir Directory, op *tables.A
 		if tablefile.IsIgnored(name) {
 			continue
 		}
-		reading, err := s.readDirFile(ctx, name, content, op)
+		file, err := tablefile.ParseFileName(name)
+		if err != nil {
+			return api.Reading{}, err
+		}
+		if err := s.Require(auth.WriteTable, file.Table); err != nil {
+			return api.Reading{}, err
+		}
+		if !req.DryRun {
+			s.node.EvictVersionsOnShortage(file.Table)
+		}
+		reading, err := s.readDirFile(ctx, file, content, op)
 		if err != nil {
 			return api.Reading{}, err
 		}
@@ -104,14 +114,7 @@ func (s *Session) readDirectory(ctx context.Context, dir Directory, op *tables.A
 	}
 }
 
-func (s *Session) readDirFile(ctx context.Context, name string, content io.Reader, op *tables.ApplyDirectory) (api.Reading, error) {
-	file, err := tablefile.ParseFileName(name)
-	if err != nil {
-		return api.Reading{}, err
-	}
-	if err := s.Require(auth.WriteTable, file.Table); err != nil {
-		return api.Reading{}, err
-	}
+func (s *Session) readDirFile(ctx context.Context, file tablefile.DirFile, content io.Reader, op *tables.ApplyDirectory) (api.Reading, error) {
 	text, err := file.Load(content, dict.SourceOptions{NoUTF8: s.node.SettingsOf(file.Table).NoUTF8, Memory: s.Memory(), Clock: s})
 	if err == nil {
 		err = op.Add(ctx, s.node, tables.DirectoryFile{Table: file.Table, Type: file.Type, Content: text.Content, Annotations: text.Annotations})

@@ -67,6 +67,9 @@ func (s *Session) ParseText(ctx context.Context, req ImportRequest, r io.Reader)
 	if err := s.admit(newSubmission(req.operation(nil), req.WriteOptions)); err != nil {
 		return Text{}, err
 	}
+	if !req.DryRun {
+		s.node.EvictVersionsOnShortage(req.Table)
+	}
 	return s.parseText(ctx, req, r)
 }
 

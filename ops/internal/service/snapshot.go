@@ -22,6 +22,12 @@ import (
 func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names []string, opts WriteOptions) (Result, error) {
 	isForced := opts.OverrideSource && len(names) > 0
 	opts.OverrideSource = opts.OverrideSource || len(names) == 0
+	for table := range s.node.FSM().State().Each() {
+		isRestored := len(names) == 0 || slices.Contains(names, table)
+		if isRestored && !opts.DryRun {
+			s.node.EvictVersionsOnShortage(table)
+		}
+	}
 	op := &tables.LoadSnapshot{Snapshot: snapshot, Tables: names, Memory: s.Memory()}
 	result, err := s.submitWith(ctx, op, opts, &tokenReporter{})
 	if err != nil {

@@ -39,7 +39,9 @@ func (s *Set) newFileWatcher(ctx context.Context, settings *Settings, file File,
 		Type:    file.Type,
 		Format:  format,
 		Options: dict.SourceOptions{Clock: agreedClock{ctx: ctx, node: s.config.Node}},
-		Budget:  s.config.Budget,
+
+		Budget:     s.config.Budget,
+		OnShortage: func() { s.config.Node.FSM().EvictVersions(file.Table) },
 
 		ConfigDir: settings.PostfixConfig,
 		To: client.ChangeLimit{

@@ -98,7 +98,7 @@ func (e storedEntries) IsBlank() bool {
 // roundTable describes a table for the reader. The caller must release the memory of its source.
 func (b *batch) roundTable(ctx context.Context, t *tableSync) source.RoundTable {
 	table := source.RoundTable{Name: t.name(), Source: t.src.table.Source, Type: t.options.Type, Rows: t.rows}
-	table.Source.Memory = b.syncer.config.Budget.NewReservation("")
+	table.Source.Memory = b.newReservation(t)
 	if !t.isFallback() {
 		return table
 	}
@@ -112,6 +112,16 @@ func (b *batch) roundTable(ctx context.Context, t *tableSync) source.RoundTable 
 		table.Stored = base
 	}
 	return table
+}
+
+// newReservation returns the memory for reading the source of a table. The caller must release it.
+func (b *batch) newReservation(t *tableSync) *budget.Reservation {
+	node := b.service.Node()
+	node.Memory = b.syncer.config.Budget.NewReservation("")
+	if !t.options.DryRun {
+		node.EvictVersionsOnShortage(t.name())
+	}
+	return node.Memory
 }
 
 // readError returns why a table could not be read, or nil.

@@ -153,7 +153,7 @@ func (b *batch) recordLoss(t *tableSync) {
 func (b *batch) readAlone(ctx context.Context, t *tableSync, rows *atomic.Int64, pool *source.Pool) (*source.Reading, error) {
 	table := t.src.table
 	finder := PostmapFinder(postcmd.Commands(t.src.postfixConfigDir))
-	memory := b.syncer.config.Budget.NewReservation("")
+	memory := b.newReservation(t)
 	defer memory.Release()
 	table.Source.Memory = memory
 	table.Source.Pool = pool

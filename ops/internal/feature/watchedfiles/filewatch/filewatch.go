@@ -64,6 +64,9 @@ type Watcher struct {
 	// Budget limits the memory for reading the file. Nil means no limit.
 	Budget *budget.Budget
 
+	// OnShortage, if not nil, frees memory when the file does not fit the Budget.
+	OnShortage func()
+
 	// Format selects text or CSV. By default, the name of the file decides.
 	Format tablefile.Options
 

@@ -5,10 +5,12 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/testkit"
 	"postraft/fsm"
 )
@@ -75,4 +77,32 @@ func TestWatcher_FileChangesWhileParsed(t *testing.T) {
 	if !s.has("carl=") || !s.has("dora=") {
 		t.Errorf("the finished file was not imported: %s; warning: %s", s.content(), s.warning())
 	}
+}
+
+// TestWatcher_OnShortage ensures that a file is imported if it fits the budget once OnShortage has freed memory.
+func TestWatcher_OnShortage(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "source")
+		if err := os.WriteFile(path, []byte("a "+strings.Repeat("x", 100_000)+"\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		inUse := int64(200 << 20)
+		to := &importer{}
+		watcher := &Watcher{
+			Table:      "t",
+			Path:       path,
+			To:         to,
+			Logger:     slog.New(slog.DiscardHandler),
+			Poll:       time.Second,
+			Budget:     budget.New(budget.Config{Limit: 100 << 20, InUse: func() int64 { return inUse }}),
+			OnShortage: func() { inUse = 0 },
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		watcher.Run(ctx)
+
+		if _, count := to.get(); count == 0 {
+			t.Error("the file was not imported")
+		}
+	})
 }
