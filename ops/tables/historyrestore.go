@@ -33,6 +33,11 @@ func isRestoreOfTable(record fsm.TableRecord) bool {
 	return coversWholeTable && existedBeforeAndAfter && isRestoreOrUndo
 }
 
+// RestoresEqualTable reports whether a record says that a restore has replaced a table, although no entry has changed.
+func (n Node) RestoresEqualTable(record fsm.TableRecord) bool {
+	return record.Key == nil && isRestoreOfTable(record) && len(n.expandRestore(n.FSM().State(), record)) == 0
+}
+
 // expandRestore returns the records to show in place of the record of a restore. The caller has checked isRestoreOfTable.
 func (n Node) expandRestore(state *fsm.State, record fsm.TableRecord) []fsm.TableRecord {
 	after, isKnown := n.FSM().History().At(state, record.Table, record.Index)

@@ -36,10 +36,13 @@ func TestConsole_EndDate(t *testing.T) {
 	t.Parallel()
 	_, r := newDesk(t, "")
 	r.wants(200, "", "PUT", "/v1/tables/nets?type=cidr", "192.0.2.0/24 OK\n10.0.0.0/8 OK\n")
-	for _, path := range []string{"/tables/virtual/entry?exact&key=ann@example.com", "/tables/nets/entry?exact&key=192.0.2.0/24"} {
+	for path, afterwards := range map[string]string{
+		"/tables/virtual/entry?exact&key=ann@example.com": "The forward then ends",
+		"/tables/nets/entry?exact&key=192.0.2.0/24":       "This entry is then deleted",
+	} {
 		form := r.shows(true, "Delete it when it expires", path)
 		form = r.send(422, "would return to the same value", path, hidden(form, "expires", "7d")...)
-		r.send(303, "It is then deleted", path, hidden(form, "final", "on")...)
+		r.send(303, afterwards, path, hidden(form, "final", "on")...)
 	}
 	if editor := r.shows(true, "10.0.0.0/8", "/tables/nets/import"); strings.Contains(editor, "192.0.2.0") {
 		t.Errorf("the editor has a temporary rule: %s", editor)

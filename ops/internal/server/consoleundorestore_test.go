@@ -56,6 +56,42 @@ func TestConsole_UndoRestore(t *testing.T) {
 	})
 }
 
+// TestConsole_RestoreNamesChangedTables ensures that the log names only the tables that a restore has changed, and that its undo asks
+// before it reverts an entry which has got a temporary value since.
+func TestConsole_RestoreNamesChangedTables(t *testing.T) {
+	t.Parallel()
+	node := opstest.NewNode(t, nil)
+	admin, browser := serveRemote(t, node, nil)
+	browser.token = token(t, admin, api.Token{Name: "desk", Write: true})
+	browser.step(http.MethodPut, "/v1/tables/untouched", "a b\n")
+	browser.step(http.MethodPut, "/v1/tables/t/entries/z", `{"value":"saved"}`)
+	var snapshot bytes.Buffer
+	if err := node.SaveSnapshot(t.Context(), &snapshot); err != nil {
+		t.Fatal(err)
+	}
+	restore := func() uint64 {
+		return opstest.Execute(t, node, &tables.LoadSnapshot{Snapshot: bytes.NewReader(snapshot.Bytes())}).Index
+	}
+
+	restore()
+	browser.shows(true, "restored tables without changing any entry", "/changes")
+
+	browser.step(http.MethodPut, "/v1/tables/t/entries/z", `{"value":"unsaved"}`)
+	index := restore()
+	browser.shows(true, "changed the table t from a snapshot", "/changes")
+	browser.shows(true, "changed the table t from a snapshot", fmt.Sprint("/change?index=", index))
+	browser.step(http.MethodPut, "/v1/tables/t/entries/z", `{"value":"cover","expires":"1h"}`)
+	browser.postForm(formPost{
+		path:       fmt.Sprint("/undo?index=", index),
+		wantStatus: http.StatusOK,
+		wantText:   "In t, z will be reverted although modified since",
+	})
+
+	browser.step(http.MethodPut, "/v1/tables/zone", "a b\n")
+	restore()
+	browser.shows(true, "changed the tables t, zone from a snapshot", "/changes")
+}
+
 // A formPost is a POST request to the console, and the expected reply.
 type formPost struct {
 	path   string

@@ -68,19 +68,16 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 		view.What = tokenVerbs[first.Op] + " the token " + string(first.Key)
 		return view
 	}
-	var names []string
 	for _, record := range slices.Backward(records) {
-		if !slices.Contains(names, record.Table) {
-			names = append(names, record.Table)
-		}
 		view.addRecord(r, record, maxRows)
 		if isAboutTable(record) && r.isSought != nil {
 			view.addWholeTable(r, record, maxRows)
 		}
 	}
 	view.Keys = summarizeKeys(soughtRecords(r, records))
-	view.What = describeChange(records) + " " + strings.Join(names, ", ") + waySuffixes[first.Way] + describeDomainChange(r, records)
+	view.What = describeChange(r, r.desk().WithoutEqualTables(records))
 
+	names := tablesOf(records)
 	readOnly := slices.DeleteFunc(slices.Clone(names), func(table string) bool { return r.Session.CheckTemporaryWritable(table) == nil })
 	synchronized := slices.DeleteFunc(slices.Clone(names), func(table string) bool { return r.Session.CheckWritable(table) == nil })
 	mayWriteAll := !slices.ContainsFunc(records, func(record fsm.TableRecord) bool {
@@ -179,10 +176,22 @@ func describeDomainChange(r *request, records []fsm.TableRecord) string {
 	return ", which added the domain " + name
 }
 
-// describeChange returns the start of a sentence about a change. The names of its tables complete it.
-func describeChange(records []fsm.TableRecord) string {
+// describeChange returns a sentence without its subject, such as "changed 3 entries of virtual by an import".
+func describeChange(r *request, records []fsm.TableRecord) string {
+	if len(records) == 0 {
+		return "restored tables without changing any entry"
+	}
+	names := tablesOf(records)
+	slices.Sort(names)
+	return describeAction(records) + " " + strings.Join(names, ", ") + waySuffixes[records[0].Way] + describeDomainChange(r, records)
+}
+
+// describeAction returns the start of a sentence about a change. The names of its tables complete it.
+func describeAction(records []fsm.TableRecord) string {
 	first := records[0]
 	switch {
+	case isAboutTable(first) && first.Way != fsm.WayRename && len(tablesOf(records)) > 1:
+		return "changed the tables" // A restore may create one table and drop another.
 	case isAboutTable(first):
 		return tableVerbs[first.Op] + " the table"
 	case first.EndsTemporary():

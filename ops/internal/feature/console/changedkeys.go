@@ -18,34 +18,43 @@ const keysPerVerb = 3
 type changedKeys struct {
 	Verb string
 	Keys []string
-	More int // the number of entries with other keys
+	More int // the number of further keys
 }
 
 // summarizeKeys sorts the keys of one change by what has happened to them. The records must be only those that the caller may see,
-// newest first. A key that is in several tables is named once.
+// newest first. A key that is in several tables is named once. It counts as changed unless all of them have added it, or all have
+// deleted it. For example, a departure deletes the mailbox of an address, and adds a forward for it.
 func summarizeKeys(records []fsm.TableRecord) []changedKeys {
-	added := changedKeys{Verb: "Added"}
-	changed := changedKeys{Verb: "Changed"}
-	deleted := changedKeys{Verb: "Deleted"}
+	added := &changedKeys{Verb: "Added"}
+	changed := &changedKeys{Verb: "Changed"}
+	deleted := &changedKeys{Verb: "Deleted"}
+	var keys []string
+	groupOf := map[string]*changedKeys{}
 	for _, record := range slices.Backward(records) {
+		group := changed
 		switch {
 		case record.IsEmpty():
-			// The record is about a whole table, or its entry was saved unchanged.
+			continue // The record is about a whole table, or its entry was saved unchanged.
 		case record.Old == nil:
-			added.add(string(record.Key))
+			group = added
 		case record.New == nil:
-			deleted.add(string(record.Key))
-		default:
-			changed.add(string(record.Key))
+			group = deleted
+		}
+		key := string(record.Key)
+		if groupOf[key] == nil {
+			keys = append(keys, key)
+			groupOf[key] = group
+		} else if groupOf[key] != group {
+			groupOf[key] = changed
 		}
 	}
-	return slices.DeleteFunc([]changedKeys{added, changed, deleted}, func(group changedKeys) bool { return len(group.Keys) == 0 })
+	for _, key := range keys {
+		groupOf[key].add(key)
+	}
+	return slices.DeleteFunc([]changedKeys{*added, *changed, *deleted}, func(group changedKeys) bool { return len(group.Keys) == 0 })
 }
 
 func (c *changedKeys) add(key string) {
-	if slices.Contains(c.Keys, key) {
-		return
-	}
 	if len(c.Keys) == keysPerVerb {
 		c.More++
 		return

@@ -9,6 +9,9 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/internal/feature/console/wording"
 	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/route"
 	"postraft/ops/tables"
@@ -26,6 +29,8 @@ type entryPage struct {
 	Editable bool     // the key is that of an entry or a network, and not only a text to test rules with
 	Binary   bool     // a browser would alter the value, so it cannot be edited
 	Route    *outcome // nil if the key is not an address or the trace has failed
+
+	AfterForward string // what happens when a temporary alias without a permanent value expires; empty for any other entry
 }
 
 func (entryPage) template() string { return "entry" }
@@ -65,7 +70,25 @@ func showEntry(r *request) (response, error) {
 	if hasLocalPart && !page.Purpose.Blocks {
 		page.Route = tryRoute(r, lookup.Asked)
 	}
+	if page.Purpose.List {
+		page.AfterForward = describeEndOfForward(r, page.Key)
+	}
 	return show(page), nil
+}
+
+// describeEndOfForward traces the mail for an address without its alias, if that alias is only temporary. Otherwise it returns "".
+func describeEndOfForward(r *request, address string) string {
+	alias := r.Session.Item(r.Table, []byte(address))
+	if !alias.IsTemporary() || alias.Permanent.Value != nil {
+		return ""
+	}
+	expiry := &fsm.Record{Change: fsm.NewChange([]byte(address), alias, dict.Item{})}
+	for _, effect := range r.desk().PastOutlook(r.Context(), []fsm.TableRecord{expiry.In(r.Table)}).Effects {
+		if effect.Address == address && !effect.Unknown {
+			return wording.EndOfForward(effect)
+		}
+	}
+	return "The forward then ends, and the mail goes where it would go without this alias."
 }
 
 // tryRoute traces a message to an address. It returns nil on failure, because the page is useful without the trace.

@@ -41,6 +41,11 @@ func (d *Desk) RecordsAt(index uint64) ([]fsm.TableRecord, error) {
 	return visible, nil
 }
 
+// WithoutEqualTables returns the records of a change, except for those of tables that a restore has left as they were.
+func (d *Desk) WithoutEqualTables(records []fsm.TableRecord) []fsm.TableRecord {
+	return slices.DeleteFunc(slices.Clone(records), d.node.RestoresEqualTable)
+}
+
 // ExpandRecord yields the changes of the caller's entries that a record for a whole table stands for,
 // in no particular order. It yields nothing if the history no longer knows them.
 func (d *Desk) ExpandRecord(record fsm.TableRecord) iter.Seq[fsm.Change] {

@@ -43,6 +43,19 @@ func Confirmation(effect api.Effect, expiry time.Time) string {
 	}
 }
 
+// EndOfForward says where the mail for an address goes once its temporary alias has expired. effect is that of deleting the alias.
+func EndOfForward(effect api.Effect) string {
+	mail := "The forward then ends, and mail for " + Addressee(effect)
+	switch recipients := effect.Now.Recipients; {
+	case len(recipients) == 0:
+		return mail + " reaches nobody."
+	case slices.Equal(recipients, []string{effect.Address}):
+		return mail + " goes only to their own mailbox."
+	default:
+		return mail + " goes to " + fewRecipients(recipients) + "."
+	}
+}
+
 // fewRecipients names the recipients of a confirmation, or counts them if they are many.
 func fewRecipients(addresses []string) string {
 	if len(addresses) > maxConfirmedRecipients {

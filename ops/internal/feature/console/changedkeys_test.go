@@ -1,0 +1,27 @@
+package console
+
+import (
+	"fmt"
+	"testing"
+
+	"postraft/dict"
+	"postraft/fsm"
+)
+
+// TestSummarizeKeys_Departure ensures that an address counts as changed, and only once, if one table loses it and another gains it.
+func TestSummarizeKeys_Departure(t *testing.T) {
+	value := dict.PlainItem([]byte("value"))
+	record := func(table, key string, before, after dict.Item) fsm.TableRecord {
+		return (&fsm.Record{Change: fsm.NewChange([]byte(key), before, after)}).In(table)
+	}
+	got := summarizeKeys([]fsm.TableRecord{
+		record("virtual", "carol", dict.Item{}, value),
+		record("mailboxes", "carol", value, dict.Item{}),
+		record("logins", "carol", value, dict.Item{}),
+		record("virtual", "c.smith", value, dict.Item{}),
+		record("logins", "c.smith", value, dict.Item{}),
+	})
+	if want := "[{Changed [carol] 0} {Deleted [c.smith] 0}]"; fmt.Sprint(got) != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}
