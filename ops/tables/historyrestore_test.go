@@ -102,3 +102,26 @@ func TestChanges_ExpandRestoresWithinDomains(t *testing.T) {
 		}
 	})
 }
+
+// TestHistory_RestoresEqualTable ensures that, of the records of a snapshot restore, only those of unchanged tables count as equal.
+func TestHistory_RestoresEqualTable(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newRestoreSite(t)
+		s.write(fsm.WayCommand, "equal", "k", "old")
+		s.write(fsm.WayCommand, "changed", "k", "old")
+		s.save()
+		s.write(fsm.WayCommand, "changed", "k", "new")
+		s.write(fsm.WayCommand, "dropped", "k", "new")
+		s.restore()
+
+		records, err := s.Changes(tables.Filter{Limit: 3}, func(string) bool { return true })
+		if err != nil || len(records) != 3 {
+			t.Fatal(records, err)
+		}
+		for _, record := range records {
+			if got := s.RestoresEqualTable(record); got != (record.Table == "equal") {
+				t.Errorf("%s: got %t", record.Table, got)
+			}
+		}
+	})
+}

@@ -69,6 +69,18 @@ func restored(from, to keyValues) fsm.Record   { return newRecord(fsm.WaySnapsho
 func proxywrite(from, to keyValues) fsm.Record { return newRecord(fsm.WayProxywrite, from, to) }
 func evicted(from, to keyValues) fsm.Record    { return newRecord(fsm.WayExpiry, from, to) }
 
+// dropped returns what the drop of a table does to the key.
+func dropped(from keyValues) fsm.Record {
+	record := putOrDelete(from, absent)
+	record.Dropped = true
+	return record
+}
+
+func nextDay(record fsm.Record) fsm.Record {
+	record.Time = now.Add(dict.Day)
+	return record
+}
+
 var undoCases = map[string]struct {
 	beforeRestore keyValues
 	afterRestore  keyValues
@@ -544,6 +556,40 @@ var undoCases = map[string]struct {
 		want:        keyValues{permanent: "c"},
 		wantOverlap: threeway.Kept,
 	},
+	"repeated write by postmap between a put and its undo": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b"}, keyValues{permanent: "c"}),
+			proxywrite(keyValues{permanent: "c"}, keyValues{permanent: "c"}),
+			undone(keyValues{permanent: "c"}, keyValues{permanent: "b"}),
+		},
+		current: keyValues{permanent: "b"},
+		want:    keyValues{permanent: "a"},
+	},
+	"undo of a put whose forward has expired": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b", temporary: "x"},
+		history: []fsm.Record{
+			putOrDelete(keyValues{permanent: "b", temporary: "x"}, keyValues{permanent: "c"}),
+			nextDay(undone(keyValues{permanent: "c"}, keyValues{permanent: "b"})),
+		},
+		current:     keyValues{permanent: "b"},
+		want:        keyValues{permanent: "a"},
+		wantOverlap: threeway.Kept, // At the time of this test's undo, the forward is visibly missing.
+	},
+	"table restore after a drop": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			proxywrite(keyValues{permanent: "b"}, keyValues{permanent: "b"}),
+			dropped(keyValues{permanent: "b"}),
+			restored(absent, keyValues{permanent: "b"}),
+		},
+		current:     keyValues{permanent: "b"},
+		want:        keyValues{permanent: "b"},
+		wantOverlap: threeway.Kept,
+	},
 	"eviction": {
 		beforeRestore: keyValues{permanent: "a"},
 		afterRestore:  keyValues{permanent: "b"},
@@ -596,6 +642,19 @@ func TestLaterChanges_Undo(t *testing.T) {
 		got := changes.Undo([]byte("k"), versions, now)
 		if !got.Item.Equal(test.want.item()) || got.Overlap != test.wantOverlap {
 			t.Errorf("%s: got %+v, want %+v with the overlap %d", name, got, test.want, test.wantOverlap)
+		}
+	}
+}
+
+// TestLaterChanges_OnlyBans ensures that the outcome tells a key that only a jail has changed from one that a person has.
+func TestLaterChanges_OnlyBans(t *testing.T) {
+	for current, want := range map[keyValues]bool{{bannedBy: "sasl"}: true, {temporary: "y"}: false, {permanent: "c", bannedBy: "sasl"}: false} {
+		changes, err := threeway.NewReader(nil).LaterChanges(threeway.History{Records: []fsm.Record{otherCommand(absent, current)}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := changes.Undo([]byte("k"), threeway.KeyVersions{Current: current.item()}, now); got.HasOnlyLaterBans != want {
+			t.Errorf("%+v: got %t, want %t", current, got.HasOnlyLaterBans, want)
 		}
 	}
 }
