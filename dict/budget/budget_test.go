@@ -119,6 +119,7 @@ func TestReservation_OnShortage(t *testing.T) {
 	newReservation := func(owner string) *budget.Reservation {
 		memory := b.NewReservation(owner)
 		memory.OnShortage(func() { inUse = 40 * mb })
+		memory.OnShortage(func() {}) // It frees nothing, and must not displace the first.
 		return memory
 	}
 

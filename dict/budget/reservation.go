@@ -2,7 +2,6 @@ package budget
 
 import (
 	"errors"
-	"slices"
 	"sync"
 )
 
@@ -27,7 +26,13 @@ type Reservation struct {
 	released  bool
 	err       error
 
-	onShortage []func() // see OnShortage
+	onShortage *shortageHandler // the newest one; see OnShortage
+}
+
+// A shortageHandler is an element of an immutable list, which siblings share.
+type shortageHandler struct {
+	free     func()
+	previous *shortageHandler
 }
 
 // NewReservation returns an empty Reservation, which the caller must release. The reservations of one owner together get only
@@ -48,7 +53,7 @@ func (r *Reservation) Sibling() *Reservation {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return &Reservation{budget: r.budget, owner: r.owner, request: r.request, onShortage: slices.Clone(r.onShortage)}
+	return &Reservation{budget: r.budget, owner: r.owner, request: r.request, onShortage: r.onShortage}
 }
 
 // OnShortage adds a function that frees memory which this work may sacrifice. The function is called only if the work, or a later
@@ -59,7 +64,7 @@ func (r *Reservation) OnShortage(free func()) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.onShortage = append(r.onShortage, free)
+	r.onShortage = &shortageHandler{free: free, previous: r.onShortage}
 }
 
 // Reserve announces that the caller is about to allocate n bytes. They stay reserved until Release.
@@ -93,9 +98,9 @@ func (r *Reservation) grow(n int64, more claim) error {
 	}
 	r.unchecked = 0
 	err := r.budget.grant(r, r.wanted)
-	if errors.Is(err, errHeapFull) && len(r.onShortage) > 0 {
-		for _, free := range r.onShortage {
-			free()
+	if errors.Is(err, errHeapFull) && r.onShortage != nil {
+		for handler := r.onShortage; handler != nil; handler = handler.previous {
+			handler.free()
 		}
 		err = r.budget.grant(r, r.wanted)
 	}

@@ -50,7 +50,8 @@ func (d desk) undoTheRest() {
 // addTemporary adds an address for a trade fair, and then lets it expire early.
 func (d desk) addTemporary() {
 	d.press("New alias").keys("Address", "fair@alias.test").keys("Recipients", "ann@corp.test")
-	d.keys("Note", "Hannover, hall 4").keys("Expires", "7d").press("Save").wants("Temporary until", "The forward then ends, and mail for fair@alias.test reaches nobody")
+	d.keys("Note", "Hannover, hall 4").keys("Expires", "7d").press("Save")
+	d.wants("Temporary until", "The forward then ends, and mail for fair@alias.test reaches nobody")
 	d.postfixGets("fair", "ann@corp.test")
 	d.keys("Search all", "hannover").press("Find").wants("fair@alias.test", "hall 4")
 
