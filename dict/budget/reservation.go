@@ -57,9 +57,9 @@ func (r *Reservation) Sibling() *Reservation {
 }
 
 // OnShortage adds a function that frees memory which this work may sacrifice. The function is called only if the work, or a later
-// Sibling, would otherwise be refused because the heap is full. It must not use the Reservation.
+// Sibling, would otherwise be refused because the heap is full. It must not use the Reservation. Nil adds nothing.
 func (r *Reservation) OnShortage(free func()) {
-	if r == nil {
+	if r == nil || free == nil {
 		return
 	}
 	r.mu.Lock()

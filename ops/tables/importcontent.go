@@ -87,9 +87,7 @@ func (op *ImportTable) withPermanentValues(before *fsm.Table) *fsm.Table {
 func (op *ImportTable) adjustNotes(imported, before *fsm.Table) *fsm.Table {
 	switch {
 	case before != nil && before.Type == dict.TypeCIDR && !op.isOwnExport(before):
-		editor := imported.EditItems()
-		keepRuleNotes(editor, imported, before)
-		return editor.Table()
+		return withRuleNotes(imported, before)
 	case op.hasAllNotes && imported.Type == dict.TypeHash:
 		return op.withoutOtherNotes(imported)
 	default:

@@ -93,8 +93,9 @@ func (n Node) addTextEvents(history *fsm.KeyHistory, state *fsm.State, name stri
 	}
 }
 
-// keepRuleNotes gives the rules in the text of an imported cidr table the notes that their networks had before. editor edits that table.
-func keepRuleNotes(editor *fsm.ItemEditor, imported, before *fsm.Table) {
+// withRuleNotes returns an imported cidr table in which the rules of the text have the notes that their networks had before.
+func withRuleNotes(imported, before *fsm.Table) *fsm.Table {
+	editor := imported.EditItems()
 	notes := map[string]string{}
 	for network, item := range before.AnnotatedItems() {
 		if item.Permanent.Note != "" {
@@ -102,7 +103,7 @@ func keepRuleNotes(editor *fsm.ItemEditor, imported, before *fsm.Table) {
 		}
 	}
 	if len(notes) == 0 {
-		return
+		return editor.Table()
 	}
 	var network []byte
 	for rule := range pattern.NetworkRules(textOf(imported)) {
@@ -116,4 +117,5 @@ func keepRuleNotes(editor *fsm.ItemEditor, imported, before *fsm.Table) {
 		editor.Set(network, item)
 		delete(notes, string(network)) // Only the first rule of a network counts.
 	}
+	return editor.Table()
 }

@@ -22,10 +22,12 @@ func lacksParts(parts []tablePart) bool {
 // renameExplainsMissingParts reports whether a rename can have lost the missing parts, and an eviction is ruled out.
 func (p *Plan) renameExplainsMissingParts(parts []tablePart) bool {
 	restoreIndex := parts[0].index()
-	if p.newestIndexOfForgottenTables() >= restoreIndex {
+	history := p.node.FSM().History()
+	// For a name that it does not know, the history reports the newest lost record of the tables that it has forgotten entirely.
+	const unknownName = ""
+	if _, newestLostIndex := history.Records(p.state, unknownName); newestLostIndex >= restoreIndex {
 		return false
 	}
-	history := p.node.FSM().History()
 	isAnyNameReused := false
 	for _, name := range history.Names() {
 		records, newestLostIndex := history.Records(p.state, name)
@@ -36,14 +38,6 @@ func (p *Plan) renameExplainsMissingParts(parts []tablePart) bool {
 		isAnyNameReused = isAnyNameReused || wasNameReused(records, restoreIndex)
 	}
 	return isAnyNameReused
-}
-
-// newestIndexOfForgottenTables returns the log index of the newest lost record among the tables that the history has forgotten entirely.
-func (p *Plan) newestIndexOfForgottenTables() uint64 {
-	// The history no longer knows their names, so it returns this index for every unknown name.
-	const unknownName = ""
-	_, newestLostIndex := p.node.FSM().History().Records(p.state, unknownName)
-	return newestLostIndex
 }
 
 // hasRenameAt reports whether the log entry at index is a rename. A rename moves the earlier records to the new name. They then count as

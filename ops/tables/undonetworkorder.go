@@ -69,8 +69,5 @@ func (p *Plan) mergeAndCheckOrder(part tablePart, reader *threeway.Reader) (netw
 // withItemsAsLines returns a cidr table as it would be after an export and an import: every permanent rule is a line. The order of the
 // rules, their notes and the temporary rules stay the same.
 func withItemsAsLines(table *fsm.Table) *fsm.Table {
-	imported := table.Reimported(table.Permanent())
-	editor := imported.EditItems()
-	keepRuleNotes(editor, imported, table)
-	return editor.Table()
+	return withRuleNotes(table.Reimported(table.Permanent()), table)
 }

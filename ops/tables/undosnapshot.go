@@ -10,11 +10,7 @@ package tables
 //   - the entries of a table that its source or watched file has imported again, because those are newer than what the undo would write;
 //   - the tokens, because an undo of other tables must not change who has access.
 //
-// A "part" is what the restore has done to one table, with up to three versions of it. For a restore at 10:00 and an undo at 10:05:
-//
-//	before    the table at 09:59, to which the undo returns; nil if the restore has created it
-//	after     the table as the restore has left it at 10:00; nil if the restore has dropped it
-//	current   the table at 10:05; nil if it does not exist now
+// A "part" is what the restore has done to one table; see tablePart.
 
 import (
 	"slices"
@@ -119,10 +115,7 @@ func withImportOf(earlier, current *fsm.Table) *fsm.Table {
 	if current.Type != dict.TypeCIDR {
 		return earlier.Reimported(current.Permanent())
 	}
-	imported := earlier.Reimported(current.Table)
-	editor := imported.EditItems()
-	keepRuleNotes(editor, imported, earlier)
-	return editor.Table()
+	return withRuleNotes(earlier.Reimported(current.Table), earlier)
 }
 
 // unrevertedSettings returns the tables whose settings after the undo will still differ from those before the restore. The plan must

@@ -24,8 +24,7 @@ import (
 
 // warnOfOmissions says what an undo leaves as it is, and what it may have reverted wrongly.
 func (c *undoCommand) warnOfOmissions(undone tables.Undone) {
-	c.warnOfKeptEntries(undone)
-	c.warnOfRevertedEntries(undone)
+	c.warnOfModifiedEntries(undone)
 	for _, table := range undone.KeptTables {
 		c.warnOfKeptTable(table)
 	}
@@ -89,45 +88,35 @@ func (c *undoCommand) undoOfUndo(index uint64) app.Suggestion {
 	return c.withForce(command)
 }
 
-// warnOfKeptEntries names the entries that keep a later change. The agent names only the first ones, and an older agent names none.
-func (c *undoCommand) warnOfKeptEntries(undone tables.Undone) {
-	unnamed := undone.Kept
+// warnOfModifiedEntries names the entries that a later change has touched. The agent names only some, and an older agent names none.
+func (c *undoCommand) warnOfModifiedEntries(undone tables.Undone) {
+	unnamed := undone.Kept + undone.RevertedModified
 	for _, table := range slices.Sorted(maps.Keys(undone.KeptKeys)) {
 		partly := undone.PartlyKeptKeys[table]
 		wholly := slices.DeleteFunc(slices.Clone(undone.KeptKeys[table]), func(key string) bool { return slices.Contains(partly, key) })
-		if len(wholly) > 0 {
-			c.Warnf("kept as modified since: %s", describeKeys(table, wholly))
-		}
-		if len(partly) > 0 {
-			c.Warnf("kept one value as modified since, and reverted the other (permanent or temporary): %s", describeKeys(table, partly))
-		}
+		c.warnOfKeys("kept as modified since", table, wholly)
+		c.warnOfKeys("kept one value as modified since, and reverted the other (permanent or temporary)", table, partly)
 		unnamed -= len(undone.KeptKeys[table])
 	}
-	if unnamed > 0 {
-		c.Warnf("kept as modified since: %s in all; see: %s", plural.Count(undone.Kept, "entry", "entries"), c.Suggest("history"))
-	}
-}
-
-// warnOfRevertedEntries names the entries that are reverted although a later change has touched them, because that may be a mistake.
-func (c *undoCommand) warnOfRevertedEntries(undone tables.Undone) {
-	unnamed := undone.RevertedModified
 	for _, table := range slices.Sorted(maps.Keys(undone.RevertedModifiedKeys)) {
-		keys := undone.RevertedModifiedKeys[table]
-		c.Warnf("reverted although modified since, so check the result: %s", describeKeys(table, keys))
-		unnamed -= len(keys)
+		c.warnOfKeys("reverted although modified since, so check the result", table, undone.RevertedModifiedKeys[table])
+		unnamed -= len(undone.RevertedModifiedKeys[table])
 	}
 	if unnamed > 0 {
-		c.Warnf("reverted although modified since: %d entries in all; see: %s", undone.RevertedModified, c.Suggest("history"))
+		c.Warnf("of the entries that were modified since, %d are kept and %d reverted in all; see: %s",
+			undone.Kept, undone.RevertedModified, c.Suggest("history"))
 	}
 }
 
-// describeKeys returns a text such as "2 entries of virtual: info, sales".
-func describeKeys(table string, keys []string) string {
+// warnOfKeys prints a warning such as "kept as modified since: 2 entries of virtual: info, sales", unless there are no keys.
+func (c *undoCommand) warnOfKeys(verdict, table string, keys []string) {
 	var fields []string
 	for _, key := range keys {
 		fields = append(fields, screen.FormatField([]byte(key)))
 	}
-	return fmt.Sprintf("%s of %s: %s", plural.Count(len(keys), "entry", "entries"), table, strings.Join(fields, ", "))
+	if len(fields) > 0 {
+		c.Warnf("%s: %s of %s: %s", verdict, plural.Count(len(keys), "entry", "entries"), table, strings.Join(fields, ", "))
+	}
 }
 
 // revertCommands returns a line for the shell that gives a kept table its state before the restore.

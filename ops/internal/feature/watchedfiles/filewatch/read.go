@@ -71,9 +71,7 @@ func (w *Watcher) readVersion(ctx context.Context, expected activity) (*version,
 	}
 	memory := w.Budget.NewReservation("")
 	defer memory.Release()
-	if w.OnShortage != nil {
-		memory.OnShortage(w.OnShortage)
-	}
+	memory.OnShortage(w.OnShortage)
 	textOptions.Memory = memory
 
 	var text io.Reader = file
