@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -24,29 +23,11 @@ func (l *delayLine) setRoundTrip(roundTrip time.Duration) {
 func (l *delayLine) forward(b *bench, address, target string) {
 	listener, err := net.Listen("tcp", address)
 	kit.Must(b, err)
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			running.Go(func() { l.serve(ctx, client, target) })
-		}
-	})
-	b.Cleanup(func() {
-		listener.Close()
-		cancel()
-		running.Wait()
-	})
+	kit.ServeConns(b, listener, func(client net.Conn) { l.serve(client, target) })
 }
 
 // serve passes one connection on. Its errors reach the client as a closed connection.
-func (l *delayLine) serve(ctx context.Context, client net.Conn, target string) {
-	defer client.Close()
-	stop := context.AfterFunc(ctx, func() { client.Close() })
-	defer stop()
+func (l *delayLine) serve(client net.Conn, target string) {
 	server, err := net.Dial("tcp", target)
 	if err != nil {
 		return

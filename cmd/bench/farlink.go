@@ -29,32 +29,13 @@ func (b *bench) startFarLink(name, server string) *farLink {
 	link := &farLink{socket: b.path(name + ".sock"), server: server}
 	listener, err := net.Listen("unix", link.socket)
 	kit.Must(b, err)
-	var passing sync.WaitGroup
-	passing.Go(func() {
-		var clients []net.Conn
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				break
-			}
-			clients = append(clients, client)
-			passing.Go(func() { link.pass(client) })
-		}
-		for _, client := range clients {
-			client.Close()
-		}
-	})
-	b.Cleanup(func() {
-		listener.Close()
-		passing.Wait()
-	})
+	kit.ServeConns(b, listener, link.pass)
 	kit.Must(b, os.Chmod(link.socket, 0o666))
 	return link
 }
 
 // pass serves one connection. Its errors reach the client as a closed connection.
 func (l *farLink) pass(client net.Conn) {
-	defer client.Close()
 	uid, _, err := master.Peer(client)
 	if err != nil {
 		return

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/dict/testkit"
+	"postraft/dict/throttle"
 )
 
 // Dialog reads an SMTP server's greeting, sends commands, and returns the last line of the reply to each. With an error, it returns
@@ -49,27 +50,29 @@ func readLastLine(session *textproto.Conn) (string, error) {
 	}
 }
 
-// Serve handles each connection to a listener on a goroutine of its own, until the test ends.
-func Serve(t testing.TB, listener net.Listener, handle func(*textproto.Conn)) {
+// ServeConns handles each connection to a listener on a goroutine of its own, and then closes it. The listener and all connections are
+// closed when the test ends.
+func ServeConns(t testing.TB, listener net.Listener, handle func(net.Conn)) {
+	ctx, cancel := context.WithCancel(t.Context())
 	var handlers sync.WaitGroup
 	t.Cleanup(func() {
-		listener.Close()
+		cancel()
 		handlers.Wait()
 	})
-	handlers.Go(func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			handlers.Go(func() {
-				defer conn.Close()
-				stop := context.AfterFunc(t.Context(), func() { conn.Close() })
-				defer stop()
-				handle(textproto.NewConn(conn))
-			})
-		}
-	})
+	serve := func(conn net.Conn) {
+		handlers.Go(func() {
+			defer conn.Close()
+			stop := context.AfterFunc(ctx, func() { conn.Close() })
+			defer stop()
+			handle(conn)
+		})
+	}
+	handlers.Go(func() { throttle.Accept(ctx, listener, serve, func(error) {}) })
+}
+
+// Serve is ServeConns for a protocol of text lines.
+func Serve(t testing.TB, listener net.Listener, handle func(*textproto.Conn)) {
+	ServeConns(t, listener, func(conn net.Conn) { handle(textproto.NewConn(conn)) })
 }
 
 // ServeMail speaks SMTP or LMTP. It gets its replies from answer: for MAIL, RCPT and RSET, and with the command "." for the message.
