@@ -156,22 +156,10 @@ func applyStyle(network netip.Prefix, style string) (netip.Prefix, error) {
 	case "subnet":
 	case "class":
 		if addr.Is4() {
-			bits = classBits(addr)
+			bits, _ = net.IP(addr.AsSlice()).DefaultMask().Size() // that of its class A, B or C network
 		}
 	default:
 		return netip.Prefix{}, errors.New("the value is none of host, subnet and class")
 	}
 	return addr.Prefix(bits)
-}
-
-// classBits returns the prefix length of the class A, B or C network of an IPv4 address.
-func classBits(addr netip.Addr) int {
-	switch first := addr.As4()[0]; {
-	case first < 128:
-		return 8
-	case first < 192:
-		return 16
-	default:
-		return 24
-	}
 }
