@@ -47,27 +47,17 @@ func (c Copy) open(tables stale.Tables) *decoder {
 	return d
 }
 
-func (c Copy) hasCache() bool {
-	return c.idleCh != nil
-}
-
 func (c Copy) idleOrNewDecoder() *decoder {
-	if !c.hasCache() {
-		return newDecoder()
-	}
 	select {
 	case d := <-c.idleCh:
 		return d
-	default:
+	default: // The cache is empty, or there is none.
 		return newDecoder()
 	}
 }
 
 // release keeps a decoder for another lookup, if the copy has a cache with room for it.
 func (c Copy) release(d *decoder) {
-	if !c.hasCache() {
-		return
-	}
 	d.tables = nil // An idle decoder must not keep an old version of all tables in memory.
 	select {
 	case c.idleCh <- d:
