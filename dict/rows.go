@@ -20,10 +20,9 @@ func LoadRows(read func(add func(key, value []byte) error) error) (*Source, erro
 
 // LoadRowsWithin is LoadRows, subject to a memory budget.
 func LoadRowsWithin(memory *budget.Reservation, read func(add func(key, value []byte) error) error) (*Source, error) {
-	source := &Source{}
-	input := memory.NewInput()
+	builder := NewSourceBuilder(memory)
 	var folded []byte
-	rows, stored := 0, 0
+	rows := 0
 	err := read(func(key, value []byte) error {
 		rows++
 		if len(key) == 0 || len(value) == 0 {
@@ -33,21 +32,18 @@ func LoadRowsWithin(memory *budget.Reservation, read func(add func(key, value []
 		if err := CheckEntry(folded, value); err != nil {
 			return fmt.Errorf("row %d: %w", rows, err)
 		}
-		if err := input.AddEntry(folded, value); err != nil {
-			return err
-		}
-		source.add(sourceEntry{key: folded, value: value})
-		stored++
-		return nil
+		builder.Add(0, folded, value)
+		return builder.err
 	})
 	if err != nil {
 		return nil, err
 	}
 
-	if err := memory.Reserve(int64(stored) * entryRefBytes); err != nil {
+	if err := builder.Finish(); err != nil {
 		return nil, err
 	}
-	source.index(stored)
+	source := &builder.source
+	source.index(builder.count)
 	source.sort()
 	if err := source.joinValues(memory); err != nil {
 		return nil, err
