@@ -39,7 +39,7 @@ func (c *compiler) repeatSet(n *node) {
 
 func (c *compiler) repeatGroup(n *node) {
 	body := n.subs[0]
-	nullable := body.nullable()
+	nullable := minLen(body) == 0
 	if nullable && n.max != 1 {
 		c.re.emptyLoop = true
 	}

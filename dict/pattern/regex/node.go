@@ -1,5 +1,7 @@
 package regex
 
+import "slices"
+
 // op is the kind of a node.
 type op uint8
 
@@ -89,43 +91,7 @@ func assertNode(a assert) *node { return &node{op: opAssert, assert: a} }
 
 // any reports whether f is true for n or a node below it.
 func (n *node) any(f func(*node) bool) bool {
-	if f(n) {
-		return true
-	}
-	for _, sub := range n.subs {
-		if sub.any(f) {
-			return true
-		}
-	}
-	return false
-}
-
-// nullable reports whether n can match without any byte.
-func (n *node) nullable() bool {
-	switch n.op {
-	case opSet, opFail:
-		return false
-	case opCat:
-		for _, sub := range n.subs {
-			if !sub.nullable() {
-				return false
-			}
-		}
-		return true
-	case opAlt:
-		for _, sub := range n.subs {
-			if sub.nullable() {
-				return true
-			}
-		}
-		return false
-	case opRepeat:
-		return n.min == 0 || n.subs[0].nullable()
-	case opCapture, opAtomic:
-		return n.subs[0].nullable()
-	default:
-		return true
-	}
+	return f(n) || slices.ContainsFunc(n.subs, func(sub *node) bool { return sub.any(f) })
 }
 
 // width returns the number of bytes that n matches. ok is false if that is not always the same.

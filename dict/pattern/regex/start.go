@@ -45,14 +45,17 @@ func leadingRun(n *node) (set, bool) {
 	return set{}, false
 }
 
-// minLen returns a lower bound for the length of a match of n.
+// minLen returns a lower bound for the length of a match of n. It is 0 only if n can match without any byte.
 func minLen(n *node) int {
 	switch n.op {
-	case opSet:
+	case opSet, opFail:
 		return 1
 	case opCapture, opAtomic:
 		return minLen(n.subs[0])
 	case opRepeat:
+		if n.min == 0 {
+			return 0 // The body of x{0} is never compiled, so no limit would bound repeated walks through it.
+		}
 		return min(n.min*minLen(n.subs[0]), maxProgram)
 	case opCat:
 		sum := 0
