@@ -103,11 +103,7 @@ func (i *Identity) Secrets() Secrets { return *i.secrets.Load() }
 
 // GossipKeys returns the encryption keys for gossip. The first one is in use.
 func (i *Identity) GossipKeys() [][]byte {
-	var keys [][]byte
-	for _, secret := range i.Secrets() {
-		keys = append(keys, derive(secret, "gossip", 32))
-	}
-	return keys
+	return i.Secrets().DeriveKeys("gossip")
 }
 
 // Warnings returns what the operator should do about the certificate.
