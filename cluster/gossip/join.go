@@ -123,14 +123,11 @@ func (m *Members) contactJoinAddresses(ctx context.Context, warn bool) {
 
 // resolveJoin returns the addresses in Config.Join, and records the names that do not resolve.
 func (m *Members) resolveJoin(ctx context.Context) ([]string, error) {
-	var addresses []string
-	var errs []error
+	addresses, errs := resolveAll(ctx, m.cfg.Network, m.cfg.Join)
 	unresolved := map[string]error{}
-	for i, r := range resolveEach(ctx, m.cfg.Network, m.cfg.Join) {
-		addresses = append(addresses, r.addresses...)
-		errs = append(errs, r.err)
-		if r.err != nil {
-			unresolved[m.cfg.Join[i]] = oneLine(r.err)
+	for i, err := range errs {
+		if err != nil {
+			unresolved[m.cfg.Join[i]] = oneLine(err)
 		}
 	}
 	m.mu.Lock()
@@ -156,8 +153,8 @@ func (m *Members) Unresolved() map[string]error {
 func (m *Members) ContactAll(ctx context.Context) error {
 	resolving, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	addresses, err := resolveAll(resolving, m.cfg.Network, m.cfg.Join)
-	if err != nil {
+	addresses, errs := resolveAll(resolving, m.cfg.Network, m.cfg.Join)
+	if err := errors.Join(errs...); err != nil {
 		previous, resolved := m.latestJoinAddresses()
 		if !resolved {
 			return fmt.Errorf("the join addresses are not resolved yet: %w", oneLine(err))
@@ -181,13 +178,13 @@ func (m *Members) latestJoinAddresses() (addresses []string, resolved bool) {
 
 // Join contacts the gossip of all members with these names (see Resolve). One answer is enough.
 func (m *Members) Join(names []string) error {
-	addresses, resolveErr := resolveAll(m.port.ctx, m.cfg.Network, names)
+	addresses, resolveErrs := resolveAll(m.port.ctx, m.cfg.Network, names)
 	began := time.Now()
 	answered, contactErr := m.contact(m.port.ctx, addresses, 0)
 	if answered {
 		return nil
 	}
-	err := oneLine(errors.Join(contactErr, resolveErr))
+	err := oneLine(errors.Join(contactErr, errors.Join(resolveErrs...)))
 	if time.Since(began) >= joinTimeout {
 		// A member that is only slow still reads the request, and then introduces this one to its cluster.
 		return fmt.Errorf("%w: no member has answered within %v: %v", dict.ErrUnknownOutcome, joinTimeout, err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,37 +16,21 @@ import (
 // or _SERVICE._tcp.DOMAIN for SRV records. Memberlist's own resolver is not used, because it asks the first name server before
 // it reads /etc/hosts.
 func Resolve(ctx context.Context, names ...string) (addresses []string, failed error) {
-	return resolveAll(ctx, peer.SystemNetwork{}, names)
-}
-
-func resolveAll(ctx context.Context, network peer.Network, names []string) ([]string, error) {
-	var addresses []string
-	var errs []error
-	for _, r := range resolveEach(ctx, network, names) {
-		addresses = append(addresses, r.addresses...)
-		errs = append(errs, r.err)
-	}
+	addresses, errs := resolveAll(ctx, peer.SystemNetwork{}, names)
 	return addresses, errors.Join(errs...)
 }
 
-// A resolution is the result of resolving one name. An SRV name can have both addresses and an error.
-type resolution struct {
-	addresses []string
-	err       error
-}
-
-// resolveEach returns the resolutions in the order of the names. It resolves them concurrently, so that one slow name does not
-// use up the time of the others.
-func resolveEach(ctx context.Context, network peer.Network, names []string) []resolution {
-	results := make([]resolution, len(names))
+// resolveAll returns the addresses of all names, and an error or nil for each name. An SRV name can have both addresses and an error.
+// The names are resolved concurrently, so that one slow name does not use up the time of the others.
+func resolveAll(ctx context.Context, network peer.Network, names []string) (addresses []string, errs []error) {
+	found := make([][]string, len(names))
+	errs = make([]error, len(names))
 	var lookups sync.WaitGroup
 	for i, name := range names {
-		lookups.Go(func() {
-			results[i].addresses, results[i].err = resolveName(ctx, network, name)
-		})
+		lookups.Go(func() { found[i], errs[i] = resolveName(ctx, network, name) })
 	}
 	lookups.Wait()
-	return results
+	return slices.Concat(found...), errs
 }
 
 func resolveName(ctx context.Context, network peer.Network, name string) ([]string, error) {
