@@ -50,29 +50,19 @@ func (b *Buffer) TakeNeeded() []string {
 
 // BeginUpdates begins a batch with the oldest updates. The previous batch must have ended.
 func (b *Buffer) BeginUpdates() []Write {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	var writes []Write
-	for _, e := range b.beginLocked(&b.updates) {
-		writes = append(writes, Write{Table: e.id.table, Key: e.id.key, Value: e.value.text})
-	}
-	return writes
+	return b.begin(&b.updates)
 }
 
 // BeginDeletions begins a batch with the oldest deletions. The previous batch must have ended.
 func (b *Buffer) BeginDeletions() []Write {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	var writes []Write
-	for _, e := range b.beginLocked(&b.deletions) {
-		writes = append(writes, Write{Table: e.id.table, Key: e.id.key, Value: e.hides.value.text})
-	}
-	return writes
+	return b.begin(&b.deletions)
 }
 
-// beginLocked returns the oldest entries of a queue, and records them as in flight. It removes those that no longer need to be sent.
-func (b *Buffer) beginLocked(queue *list.List) []*entry {
-	var batch []*entry
+// begin returns the oldest writes of a queue, and records them as in flight. It removes those that no longer need to be sent.
+func (b *Buffer) begin(queue *list.List) []Write {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var batch []Write
 	now := b.currentFreshness()
 	examinedBytes := 0
 	next := queue.Front()
@@ -88,7 +78,11 @@ func (b *Buffer) beginLocked(queue *list.List) []*entry {
 			continue
 		}
 		b.inFlight[e.id] = e
-		batch = append(batch, e)
+		write := Write{Table: e.id.table, Key: e.id.key, Value: e.value.text}
+		if !e.value.exists {
+			write.Value = e.hides.value.text
+		}
+		batch = append(batch, write)
 	}
 	return batch
 }
