@@ -42,10 +42,10 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 		f.checkpoints = nil
 		f.history.Restore(s.history, s.State)
 		f.publish(state.InheritTail(s.State, f.State()))
-		if s.hasItems() {
+		if s.has((*Table).HasMetadata, stagedTable.holdsItems) {
 			f.noteItemsUsed()
 		}
-		if s.hasBases() {
+		if s.has(func(t *Table) bool { return t.Base() != nil }, stagedTable.holdsBase) {
 			f.noteLevel(baseLevel)
 		}
 	}
@@ -56,30 +56,15 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 	return nil
 }
 
-// hasItems reports whether a table or a stage of the snapshot has notes or temporary values.
-func (s *Snapshot) hasItems() bool {
+// has reports whether any table of the snapshot, or any part of its stages, passes a test.
+func (s *Snapshot) has(inTable func(*Table) bool, inPart func(stagedTable) bool) bool {
 	for _, t := range s.State.Each() {
-		if t.HasMetadata() {
+		if inTable(t) {
 			return true
 		}
 	}
 	for _, stage := range s.stages {
-		if slices.ContainsFunc(stage.tables, stagedTable.holdsItems) {
-			return true
-		}
-	}
-	return false
-}
-
-// hasBases reports whether a table or a stage of the snapshot has a Base.
-func (s *Snapshot) hasBases() bool {
-	for _, t := range s.State.Each() {
-		if t.Base() != nil {
-			return true
-		}
-	}
-	for _, stage := range s.stages {
-		if slices.ContainsFunc(stage.tables, stagedTable.holdsBase) {
+		if slices.ContainsFunc(stage.tables, inPart) {
 			return true
 		}
 	}
