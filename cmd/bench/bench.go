@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
+	"postraft/dict/wait"
 )
 
 type options struct {
@@ -87,10 +88,7 @@ func (b *bench) withPrograms(name, bin string) *bench {
 
 // sleep waits for the given time, or until the run is interrupted.
 func (b *bench) sleep(duration time.Duration) {
-	select {
-	case <-time.After(duration):
-	case <-b.ctx.Done():
-	}
+	wait.Sleep(b.ctx, duration)
 }
 
 func (b *bench) path(name string) string { return filepath.Join(b.dir, name) }

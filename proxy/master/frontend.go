@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"postraft/dict/throttle"
+	"postraft/dict/wait"
 )
 
 // maxMainCfAge is the age at which the main.cf settings that a front end has sent may be out of date.
@@ -57,8 +58,8 @@ type FrontEnd struct {
 	offersPrivate bool          // false for the front end of version 1.4 or earlier; see DialPrivate
 	lastClient    atomic.Uint64 // number of the last connection that was shared
 
-	dialTurnCh chan struct{} // has an element during DialStock, so that there is one request at a time
-	lastDial   int           // number of the last request for a connection; guarded by dialTurnCh
+	dialing    wait.Lock // is held during DialStock, so that there is one request at a time
+	lastDial   int       // number of the last request for a connection; guarded by dialing
 	stockConns chan stockConn
 }
 
@@ -70,7 +71,7 @@ func newFrontEnd(conn *net.UnixConn, isAgentReady func() bool) *FrontEnd {
 		connected:    time.Now(),
 		gone:         make(chan struct{}),
 		isAgentReady: isAgentReady,
-		dialTurnCh:   make(chan struct{}, 1),
+		dialing:      wait.NewLock(),
 		stockConns:   make(chan stockConn, 1),
 	}
 }
@@ -267,12 +268,10 @@ func (f *FrontEnd) DialPrivate(ctx context.Context) (net.Conn, error) {
 func (f *FrontEnd) dial(ctx context.Context, request *message) (net.Conn, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, linkTimeout, errUnresponsive)
 	defer cancel()
-	select {
-	case f.dialTurnCh <- struct{}{}:
-		defer func() { <-f.dialTurnCh }()
-	case <-ctx.Done():
-		return nil, fmt.Errorf("wait for a connection from the front end: %w", context.Cause(ctx))
+	if err := f.dialing.Acquire(ctx); err != nil {
+		return nil, fmt.Errorf("wait for a connection from the front end: %w", err)
 	}
+	defer f.dialing.Release()
 
 	f.lastDial++
 	request.Dial = f.lastDial

@@ -12,6 +12,7 @@ import (
 
 	"postraft/dict/internal/database"
 	"postraft/dict/internal/database/conn"
+	"postraft/dict/wait"
 )
 
 // ErrConnectionLost closes the session of a query if an Interceptor returns it.
@@ -138,15 +139,10 @@ func (s *Server) Intercept(interceptor Interceptor) {
 // Delay makes each query that contains a text take some time. It replaces any Interceptor.
 func (s *Server) Delay(text string, delay time.Duration) {
 	s.Intercept(func(ctx context.Context, query string) error {
-		if !strings.Contains(query, text) {
-			return nil
-		}
-		select {
-		case <-time.After(delay):
-			return nil
-		case <-ctx.Done():
+		if strings.Contains(query, text) && !wait.Sleep(ctx, delay) {
 			return context.Cause(ctx)
 		}
+		return nil
 	})
 }
 
