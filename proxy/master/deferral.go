@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -142,10 +143,7 @@ func (f *FrontEnds) Deferrals() []Deferral {
 		}
 	}
 	slices.SortFunc(deferrals, func(a, b Deferral) int {
-		if a.ConfigDir != b.ConfigDir {
-			return strings.Compare(a.ConfigDir, b.ConfigDir)
-		}
-		return a.First.Compare(b.First)
+		return cmp.Or(strings.Compare(a.ConfigDir, b.ConfigDir), a.First.Compare(b.First))
 	})
 	return slices.CompactFunc(deferrals, func(a, b Deferral) bool { return a.ConfigDir == b.ConfigDir })
 }

@@ -175,13 +175,9 @@ func ensureSecret(path string) error {
 
 // agentEnviron removes everything from an environment that belongs to this host's real agent.
 func agentEnviron(environ []string) []string {
-	var kept []string
-	for _, entry := range environ {
-		if !strings.HasPrefix(entry, agent.EnvPrefix) && !strings.HasPrefix(entry, "NOTIFY_SOCKET=") {
-			kept = append(kept, entry)
-		}
-	}
-	return kept
+	return slices.DeleteFunc(slices.Clone(environ), func(entry string) bool {
+		return strings.HasPrefix(entry, agent.EnvPrefix) || strings.HasPrefix(entry, "NOTIFY_SOCKET=")
+	})
 }
 
 // Start starts the agents, waits until all are ready, and creates the sample tables if necessary.

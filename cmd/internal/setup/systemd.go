@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,13 +43,8 @@ func systemctl(ctx context.Context, args ...string) error {
 		return nil
 	}
 	// systemctl says only that a service has failed. The agent has logged why.
-	reason := lastServiceError(ctx, began)
-	if reason == "" {
-		reason = strings.Join(strings.Fields(string(output)), " ")
-	}
-	if reason == "" {
-		reason = err.Error()
-	}
+	printed := strings.Join(strings.Fields(string(output)), " ")
+	reason := cmp.Or(lastServiceError(ctx, began), printed, err.Error())
 	return api.Errorf(api.Config, "systemctl %s: %s", strings.Join(args, " "), reason).
 		Advise("correct that and repeat this command; see also: journalctl -u postraft")
 }

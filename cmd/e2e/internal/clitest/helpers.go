@@ -2,6 +2,7 @@ package clitest
 
 import (
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"slices"
@@ -11,12 +12,7 @@ import (
 
 // Fields sorts the names in a JSON object.
 func Fields(v map[string]any) string {
-	var names []string
-	for k := range v {
-		names = append(names, k)
-	}
-	slices.Sort(names)
-	return strings.Join(names, " ")
+	return strings.Join(slices.Sorted(maps.Keys(v)), " ")
 }
 
 // Fetch returns the body of a page that must be there.

@@ -1,6 +1,8 @@
 package reader
 
 import (
+	"slices"
+
 	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/copyfill"
 )
@@ -55,11 +57,5 @@ func (t *task) work(connection *conn.Connection) conn.Work {
 
 // workingTasks returns the tasks that have not failed so far.
 func workingTasks(tasks []*task) []*task {
-	var working []*task
-	for _, t := range tasks {
-		if !t.hasFailed() {
-			working = append(working, t)
-		}
-	}
-	return working
+	return slices.DeleteFunc(slices.Clone(tasks), (*task).hasFailed)
 }

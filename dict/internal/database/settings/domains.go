@@ -131,13 +131,7 @@ func (d *Domains) HasTables() bool {
 
 // AllowedNames returns the domains that the list allows by name, sorted.
 func (d *Domains) AllowedNames() []string {
-	var allowed []string
-	for _, name := range slices.Sorted(maps.Keys(d.names)) {
-		if d.names[name].allows {
-			allowed = append(allowed, name)
-		}
-	}
-	return allowed
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.names)), func(name string) bool { return !d.names[name].allows })
 }
 
 // MayAllow reports whether Postfix may ask the server for a key. With tables, that is true for all keys, and only Allows can tell.
