@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"postraft/cmd/internal/kit"
 )
 
 // Fields sorts the names in a JSON object.
@@ -19,9 +21,7 @@ func Fields(v map[string]any) string {
 func Fetch(t *testing.T, url string) string {
 	t.Helper()
 	resp, err := http.Get(url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	kit.Must(t, err)
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusOK {
@@ -44,18 +44,14 @@ func Has(t *testing.T, text string, words ...string) {
 func ReadFile(t *testing.T, path string) []byte {
 	t.Helper()
 	content, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	kit.Must(t, err)
 	return content
 }
 
 // WriteFile writes a file that only its owner can read.
 func WriteFile(t *testing.T, path string, content []byte) {
 	t.Helper()
-	if err := os.WriteFile(path, content, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	kit.Must(t, os.WriteFile(path, content, 0o600))
 }
 
 // ServerPassword is the password of the SQL and LDAP users in tests. It needs quoting, and must never be shown.

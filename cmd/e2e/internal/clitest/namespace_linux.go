@@ -22,12 +22,8 @@ func OwnRun(t *testing.T) {
 	if err := unix.Unshare(unix.CLONE_FS | unix.CLONE_NEWNS); err != nil {
 		t.Skipf("this user may not make namespaces: %v", err)
 	}
-	if err := unix.Mount("", "/", "", unix.MS_PRIVATE|unix.MS_REC, ""); err != nil {
-		t.Fatal(err)
-	}
-	if err := unix.Mount("tmpfs", "/run", "tmpfs", 0, "mode=755"); err != nil {
-		t.Fatal(err)
-	}
+	kit.Must(t, unix.Mount("", "/", "", unix.MS_PRIVATE|unix.MS_REC, ""))
+	kit.Must(t, unix.Mount("tmpfs", "/run", "tmpfs", 0, "mode=755"))
 }
 
 // onOwnHostVariable is set in the process that OnOwnHost starts.

@@ -68,24 +68,15 @@ func StartAgent(t *testing.T, args ...string) *Node {
 func StartAgentWithEnv(t *testing.T, env []string, args ...string) *Node {
 	t.Helper()
 	dir := kit.MemoryDir(t)
-	secret := filepath.Join(dir, "secret")
-	if err := os.WriteFile(secret, []byte(trust.NewSecret()), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	WriteFile(t, filepath.Join(dir, "secret"), []byte(trust.NewSecret()))
 	return startAgentIn(t, dir, env, append([]string{"--bootstrap-expect", "1"}, args...)...)
 }
 
 // JoinAgent starts another agent of the same cluster.
 func JoinAgent(t *testing.T, member *Node, args ...string) *Node {
 	t.Helper()
-	secret, err := os.ReadFile(filepath.Join(member.Dir, "secret"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	dir := kit.MemoryDir(t)
-	if err := os.WriteFile(filepath.Join(dir, "secret"), secret, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	WriteFile(t, filepath.Join(dir, "secret"), ReadFile(t, member.Path("secret")))
 	return StartAgentIn(t, dir, append([]string{"--join", member.Gossip}, args...)...)
 }
 
@@ -110,9 +101,7 @@ func (n *Node) Request(method, path, body, timeout string) *http.Response {
 	n.CLI.t.Helper()
 	t := n.CLI.t
 	req, err := http.NewRequestWithContext(t.Context(), method, "http://agent"+path, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	kit.Must(t, err)
 	req.Header.Set("Postraft-Timeout", timeout)
 	return n.Send(req)
 }
@@ -125,9 +114,7 @@ func (n *Node) Send(req *http.Request) *http.Response {
 		return net.Dial("unix", filepath.Join(n.RunDir, api.AdminSocket))
 	}}
 	resp, err := socket.RoundTrip(req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	kit.Must(t, err)
 	t.Cleanup(func() { resp.Body.Close() })
 	return resp
 }
