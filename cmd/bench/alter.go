@@ -5,6 +5,7 @@ package main
 // fill of the copies, and times the lookups of a plain Postfix meanwhile.
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -65,15 +66,15 @@ func (b *bench) slowestLookupDuring(panel *panelDatabase, work func()) time.Dura
 		return err
 	}
 
-	doneCh := make(chan struct{})
+	ctx, cancel := context.WithCancel(context.Background())
 	var lookupErr, alterErr error
 	var running sync.WaitGroup
-	running.Go(func() { lookupErr = repeatUntil(doneCh, lookUp) })
-	running.Go(func() { alterErr = repeatUntil(doneCh, alter) })
-	stop := sync.OnceFunc(func() {
-		close(doneCh)
+	running.Go(func() { lookupErr = repeatUntil(ctx, lookUp) })
+	running.Go(func() { alterErr = repeatUntil(ctx, alter) })
+	stop := func() {
+		cancel()
 		running.Wait()
-	})
+	}
 	defer stop() // The work may end the scenario.
 	work()
 	stop()
@@ -85,16 +86,12 @@ func (b *bench) lookUpMailbox(panel *panelDatabase) error {
 	return b.command("postmap", "-c", b.dir, "-q", "box1@d1.example", panel.table("mailboxes"))
 }
 
-// repeatUntil calls step until it fails, or until a channel is closed.
-func repeatUntil(doneCh <-chan struct{}, step func() error) error {
-	for {
-		select {
-		case <-doneCh:
-			return nil
-		default:
-		}
+// repeatUntil calls step until it fails, or until ctx ends.
+func repeatUntil(ctx context.Context, step func() error) error {
+	for ctx.Err() == nil {
 		if err := step(); err != nil {
 			return err
 		}
 	}
+	return nil
 }
