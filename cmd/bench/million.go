@@ -72,19 +72,9 @@ func restart(b *bench) {
 		follower.End(syscall.SIGTERM)
 		begin := time.Now()
 		follower.Start()
-		kit.Must(b, b.waitFor("a lookup at the new agent", follower.lookup))
+		kit.Must(b, b.waitFor("a lookup at the new agent", func() error { return lookUpOnce(follower.Socket("proxymap"), million/2) }))
 		took = append(took, time.Since(begin))
 		b.awaitCluster(agents)
 	}
 	b.row(spread(took))
-}
-
-// lookup looks one entry up on a new connection.
-func (a *agent) lookup() error {
-	c, err := a.lookupClient()
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	return c.request(million / 2)
 }

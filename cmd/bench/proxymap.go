@@ -77,6 +77,16 @@ func (c lookupClient) request(entry int) error {
 	return c.lookUp(fmt.Sprintf(keyFormat, entry), fmt.Sprintf(valueFormat, entry))
 }
 
+// lookUpOnce looks one entry of the table virtual up on a new connection, as a Postfix daemon would.
+func lookUpOnce(socket string, entry int) error {
+	conn, err := dialProxymap(socket, "raft:virtual")
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return lookupClient{conn}.request(entry)
+}
+
 // An updateClient gives entries random values.
 type updateClient struct{ *proxymapConn }
 

@@ -67,7 +67,7 @@ func (b *bench) startStandbyRelay() *standbyRelay {
 	})
 
 	// The agent learns of the Postfix instance when its front end starts.
-	kit.Must(b, r.lookup())
+	kit.Must(b, lookUpOnce(r.socket(), 0))
 	err := b.waitFor("a standby copy for the relay", func() error {
 		saved, err := standby.Load(dataDir)
 		if err == nil && saved.Rules[r.Config()] == nil {
@@ -101,13 +101,3 @@ func (r *standbyRelay) checkAgentServes() error {
 }
 
 func (r *standbyRelay) socket() string { return r.Path("q/private/proxymap") }
-
-// lookup makes one lookup as a Postfix daemon would.
-func (r *standbyRelay) lookup() error {
-	conn, err := dialProxymap(r.socket(), "raft:virtual")
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	return lookupClient{conn}.request(0)
-}
