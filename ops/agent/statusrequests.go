@@ -53,8 +53,8 @@ func separateTypos(denials []proxy.Denial, mayNeedTable func(configDir, table st
 		case hasRecurred || mayNeedTable(denial.Instance, denial.Table):
 			serious = append(serious, denial)
 		case time.Since(denial.Last) < typoNotePeriod:
-			notes = append(notes, fmt.Sprintf("a request for %q was denied at %s; the configuration in %s does not use that table, "+
-				"so it was probably a lookup by hand", "proxy:"+denial.Table, denial.Last.Format(time.TimeOnly), denial.Instance))
+			notes = append(notes, fmt.Sprintf("a request for %q was denied at %s; main.cf and master.cf in %s do not name that table, "+
+				"so it counts as a lookup by hand unless it recurs", "proxy:"+denial.Table, denial.Last.Format(time.TimeOnly), denial.Instance))
 		}
 	}
 	return serious, notes

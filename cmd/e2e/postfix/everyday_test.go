@@ -90,13 +90,14 @@ func TestManual_EverydayTasks(t *testing.T) {
 }
 
 // TestManual_DepartureWithSecondAddress ensures that the commands in the refusal complete the recipe, even if the site has changed since. The
-// successor gets the second address, but neither the list nor the login.
+// successor gets the second address, but neither the list nor the login. The refusal names the list that has the second address.
 func TestManual_DepartureWithSecondAddress(t *testing.T) {
 	t.Parallel()
 	r := startEverydayRelay(t)
 	r.agent.Must("", "put", "virtual", "bob.smith@example.com", "bob@example.com")
 	r.agent.Must("", "put", "virtual", "sales@example.com", "bob@example.com")
 	r.agent.Must("", "put", "virtual", "team@example.com", "alice@example.com, bob@example.com")
+	r.agent.Must("", "put", "virtual", "board@example.com", "alice@example.com, bob.smith@example.com")
 	r.agent.Must("", "put", "logins", "bob@example.com", "bob@example.com")
 	environment := "export POSTRAFT_RUN_DIR=" + r.agent.Path("run")
 
@@ -104,7 +105,8 @@ func TestManual_DepartureWithSecondAddress(t *testing.T) {
 	recipe := tasks[slices.IndexFunc(tasks, func(task manualTask) bool { return task.heading == "Remove a departing user" })].script
 	refusal := r.path("refusal")
 	r.shell(environment, "! { "+recipe+" } 2>"+refusal)
-	_, commands, _ := strings.Cut(r.read(refusal), "in place of SUCCESSOR: ")
+	advice, commands, _ := strings.Cut(r.read(refusal), "in place of SUCCESSOR: ")
+	wantAll(t, advice, "also gets the mail for board@example.com unless you take bob.smith@example.com out of it")
 
 	// Pasted unread, the commands must not turn the placeholder into a recipient.
 	r.shell(environment, "! { "+commands+" }")

@@ -67,7 +67,7 @@ func adviseOnMistypedTable(s *adviceSite) {
 func adviseOnDeniedTable(s *adviceSite) {
 	n := s.startRelay()
 	n.lookUp("raft:virtaul")
-	n.awaitStatus("probably a lookup by hand")
+	n.awaitStatus("counts as a lookup by hand")
 	n.Must("", "status", "--check")
 
 	n.postconf("-e", "smtpd_etrn_restrictions = check_etrn_access proxy:raft:kept", "proxy_read_maps = $virtual_alias_maps $local_recipient_maps")

@@ -12,7 +12,9 @@ package entrycmd
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"postraft/cmd/internal/cli/app"
@@ -31,56 +33,76 @@ const (
 	maxHandovers = 50
 )
 
-// withHandover adds the commands for a successor to the refusal to leave entries empty. It returns any other error unchanged.
+// withHandover returns the error of a removal. If the removal was refused, it adds the commands that hand the entries to a successor.
 func (c *replaceCommand) withHandover(ctx context.Context, refusal error) error {
-	if !c.request.Remove || !api.HasKind(refusal, api.BadData) {
+	if !c.request.Remove || c.request.Force || !api.HasKind(refusal, api.BadData) {
 		return refusal
 	}
-	// The refusal has only a text, whereas a dry run lists the entries.
-	request := c.request
-	request.DryRun = true
-	planned, err := c.DetailsClient().Replace(ctx, request)
-	if err != nil || planned.Refused == "" {
+	changes := c.previewRemoval(ctx, c.request.Old) // The refusal has only a text, whereas a dry run lists the entries.
+	emptied := slices.DeleteFunc(changes, func(entry tables.ReplacedEntry) bool { return entry.Value != "" })
+	if len(emptied) == 0 {
 		return refusal
 	}
 
-	const advice = "with --force, those entries are deleted; to keep their mail, run these commands with an address in place of " + successorPlaceholder
-	caveat := ""
-	var commands []string
-	for _, entry := range planned.Changes {
-		if entry.Value != "" || len(commands) == maxHandovers {
-			continue
-		}
+	var commands, cautions []string
+	for _, entry := range emptied[:min(len(emptied), maxHandovers)] {
 		purpose, err := c.DetailsClient().Purpose(ctx, entry.Table)
 		if err != nil {
 			return refusal
 		}
-		// Some sites use their table of aliases for the logins too.
-		if slices.Contains(purpose.UsedBy, "smtpd_sender_login_maps") && !isOnlyForSenders(purpose) {
-			caveat = ", who may then also send from those addresses"
-		}
 		commands = append(commands, c.handOver(entry, purpose).String())
+		cautions = append(cautions, c.inheritedWith(ctx, entry, purpose)...)
 	}
 	again := c.Suggest("replace", c.request.Old).With("--remove")
 	for _, table := range c.request.Tables {
 		again = again.With("--table", table)
 	}
+
+	advice := "with --force, those entries are deleted; to keep their mail, give them to a successor"
+	if len(cautions) > 0 {
+		advice += ", who then also " + strings.Join(cautions, ", and ")
+	}
 	return &cmderr.WithCommands{
-		Err:      api.Classify(refusal).AdviseUnchanged("%s%s", advice, caveat),
+		Err:      api.Classify(refusal).AdviseUnchanged("%s; run these commands with an address in place of %s", advice, successorPlaceholder),
 		Commands: append(commands, again.String()),
 	}
+}
+
+// previewRemoval returns the entries that name an address, with their values after its removal. It returns none if the agent fails, because
+// the refusal is right without any advice.
+func (c *replaceCommand) previewRemoval(ctx context.Context, address string) []tables.ReplacedEntry {
+	planned, _ := c.DetailsClient().Replace(ctx, tables.Replacement{Old: address, Remove: true, Tables: c.request.Tables, DryRun: true})
+	return planned.Changes
+}
+
+// inheritedWith says what a successor gets together with an entry, such as the mail of a list that contains the entry's address.
+func (c *replaceCommand) inheritedWith(ctx context.Context, entry tables.ReplacedEntry, purpose api.TablePurpose) []string {
+	if isOnlyForSenders(purpose) {
+		return nil // The entry is deleted.
+	}
+	var clauses []string
+	if slices.Contains(purpose.UsedBy, "smtpd_sender_login_maps") { // Some sites use their table of aliases for the logins too.
+		clauses = append(clauses, "may send from "+entry.Key)
+	}
+	for _, list := range c.previewRemoval(ctx, entry.Key) {
+		if list.Value != "" {
+			clauses = append(clauses, fmt.Sprintf("gets the mail for %s unless you take %s out of it", list.Key, entry.Key))
+		}
+	}
+	return clauses
 }
 
 // handOver returns the command after which the removal no longer leaves an entry empty.
 func (c *replaceCommand) handOver(entry tables.ReplacedEntry, purpose api.TablePurpose) app.Suggestion {
 	key := fsm.ToBytes(entry.Key, entry.KeyBase64)
+	hasAliases := slices.Contains(purpose.UsedBy, "virtual_alias_maps") || slices.Contains(purpose.UsedBy, "alias_maps")
 	var command app.Suggestion
 	switch {
 	case isOnlyForSenders(purpose):
 		command = c.Suggest("delete", entry.Table, string(key))
 	case !entry.Expires.IsZero():
 		command = c.Suggest("put", entry.Table, string(key), successorPlaceholder).With("--expires", entry.Expires.Format(time.RFC3339))
-	case purpose.ValidatesRecipients:
+	case hasAliases:
 		// Unlike a new value, --member keeps any recipient that somebody adds in the meantime.
 		command = c.Suggest("put", entry.Table, string(key)).With("--member", successorPlaceholder)
 	default:

@@ -15,7 +15,7 @@ func TestHandOver(t *testing.T) {
 	aliases := api.TablePurpose{UsedBy: []string{"virtual_alias_maps"}, ValidatesRecipients: true}
 	shared := api.TablePurpose{UsedBy: []string{"smtpd_sender_login_maps", "virtual_alias_maps"}, ValidatesRecipients: true}
 	logins := api.TablePurpose{UsedBy: []string{"smtpd_sender_login_maps"}}
-	canonical := api.TablePurpose{UsedBy: []string{"canonical_maps"}}
+	canonical := api.TablePurpose{UsedBy: []string{"recipient_canonical_maps"}, ValidatesRecipients: true}
 	expiry := time.Date(2030, 1, 31, 17, 0, 0, 0, time.UTC)
 
 	c := &replaceCommand{App: app.New(app.Config{})}

@@ -19,6 +19,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/mailaddr"
+	"postraft/dict/plural"
 	"postraft/dict/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
@@ -96,7 +97,7 @@ func notHostedProblem(domain string, entries *domainEntries) api.Problem {
 			"another server, or to virtual_alias_domains if it has none",
 	}
 	if entries.count > 1 {
-		problem.Message += fmt.Sprintf(" and %d more entries", entries.count-1)
+		problem.Message += " and " + plural.Count(entries.count-1, "more entry", "more entries")
 		problem = findings.WithExamples(problem, entries.count, entries.keys)
 	}
 	return problem
