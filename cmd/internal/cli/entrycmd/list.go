@@ -76,7 +76,7 @@ func (c *listCommand) listNetworks(ctx context.Context, table string, emit func(
 			last := &rules[len(rules)-1].Permanent
 			last.Value = append(last.Value, line...)
 		default:
-			rules = append(rules, withValue(item, bytes.Clone(line)))
+			rules = append(rules, item.WithValue(bytes.Clone(line)))
 		}
 		return nil
 	})
@@ -89,21 +89,11 @@ func (c *listCommand) listNetworks(ctx context.Context, table string, emit func(
 		if end < 0 {
 			end = len(line)
 		}
-		if err := emit(line[:end], withValue(rule, bytes.Trim(line[end:], dict.Blanks))); err != nil {
+		if err := emit(line[:end], rule.WithValue(bytes.Trim(line[end:], dict.Blanks))); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// withValue returns an item with another value in the layer that lookups see.
-func withValue(item dict.Item, value []byte) dict.Item {
-	if item.IsTemporary() {
-		item.Temporary.Value = value
-	} else {
-		item.Permanent.Value = value
-	}
-	return item
 }
 
 func addLongFlag(cmd *cobra.Command, long *bool) {
