@@ -57,13 +57,9 @@ func describePlannedImport(result tables.ImportResult) string {
 	}
 }
 
-// DescribeImport returns the confirmation of an import, with its undo. action starts the sentence, as in "Imported FILE into TABLE".
-func (a *App) DescribeImport(action string, result tables.ImportResult) Confirmation {
-	return summarizeImport(action, result).WithUndo(a.undoOfImport(result))
-}
-
-// DescribeRestore is DescribeImport for the restore of an earlier version. undoFlags are added if its undo is "undo --index".
-func (a *App) DescribeRestore(action string, result tables.ImportResult, undoFlags ...string) Confirmation {
+// DescribeImport returns the confirmation of an import or a restore, with its undo. action starts the sentence, as in "Imported FILE into
+// TABLE". undoFlags are added if the undo is "undo --index".
+func (a *App) DescribeImport(action string, result tables.ImportResult, undoFlags ...string) Confirmation {
 	return summarizeImport(action, result).WithUndo(a.undoOfImport(result, undoFlags...))
 }
 

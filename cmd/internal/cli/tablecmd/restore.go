@@ -72,7 +72,7 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 	default:
 		replaced = fmt.Sprintf("in place of version %d", result.Was)
 	}
-	done := c.DescribeRestore(fmt.Sprintf("Restored %s to change %d", result.Table, c.version), result, c.undoFlags(ctx, result.Table)...)
+	done := c.DescribeImport(fmt.Sprintf("Restored %s to change %d", result.Table, c.version), result, c.undoFlags(ctx, result.Table)...)
 	return c.PrintChange(done, result, "%s: as at index %d, %s: %s", result.Table, c.version, replaced, describe.ImportCounts(result))
 }
 
