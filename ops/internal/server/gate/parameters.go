@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict/spelling"
 	"postraft/ops/api"
 )
 
@@ -66,7 +67,7 @@ func intendedParameter(name string) string {
 	}
 	for _, known := range knownParameters {
 		wanted := lettersOf(known)
-		if typed == wanted || typed == wanted+"s" || len(wanted) >= minLengthForTypos && differByOneTypo(typed, wanted) {
+		if typed == wanted || typed == wanted+"s" || len(wanted) >= minLengthForTypos && spelling.Distance(typed, wanted, 2) == 1 {
 			return known
 		}
 	}
@@ -81,16 +82,4 @@ func lettersOf(name string) string {
 		}
 		return -1
 	}, strings.ToLower(name))
-}
-
-// differByOneTypo reports whether one letter is missing, added, wrong, or swapped with the next.
-func differByOneTypo(a, b string) bool {
-	for a != "" && b != "" && a[0] == b[0] {
-		a, b = a[1:], b[1:]
-	}
-	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
-		a, b = a[:len(a)-1], b[:len(b)-1]
-	}
-	isSwap := len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
-	return isSwap || max(len(a), len(b)) == 1
 }
