@@ -8,6 +8,7 @@ import (
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/exporter"
 	"postraft/ops/adopt/internal/importer"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
@@ -123,10 +124,16 @@ func (p *Plan) Verified() []*Table {
 
 // TotalBytes returns the size of the content of all shared tables.
 func (p *Plan) TotalBytes() (bytes int64) {
+	var sources []*load.Source
 	if p.revert != nil {
-		return p.currentRevert().TotalBytes()
+		sources = p.currentRevert().Sources()
+	} else {
+		sources = p.currentMigration().Sources()
 	}
-	return p.currentMigration().TotalBytes()
+	for _, source := range sources {
+		bytes += source.Bytes
+	}
+	return bytes
 }
 
 // Load reads the content of the tables. A table stays as it is if its content cannot be read or verified, or is private.

@@ -97,18 +97,6 @@ func sourcesOf(tables []*Table) []*load.Source {
 	return sources
 }
 
-// TotalBytes returns the size of the content of all shared tables.
-func (p *Plan) TotalBytes() int64 {
-	return totalBytes(p.Sources())
-}
-
-func totalBytes(sources []*load.Source) (bytes int64) {
-	for _, source := range sources {
-		bytes += source.Bytes
-	}
-	return bytes
-}
-
 // ForApply is New for a migration that package apply carries out.
 func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	options.Apply = true

@@ -88,11 +88,6 @@ func (r *Revert) Sources() []*load.Source {
 	return sourcesOf(r.Tables)
 }
 
-// TotalBytes returns the size of the content of all original tables that have been read.
-func (r *Revert) TotalBytes() int64 {
-	return totalBytes(r.Sources())
-}
-
 // HasPasswords reports whether an original table gets passwords. Unlike the uses of that table, those of its raft table include the
 // parameters that refer to it by $name.
 func (r *Revert) HasPasswords(t *Table) bool {
