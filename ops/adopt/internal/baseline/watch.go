@@ -22,7 +22,6 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/postfix/stamp"
 )
 
@@ -76,7 +75,7 @@ func (b *Baseline) renamesToOriginal(raftTable string) Renames {
 	edits := Renames{}
 	mirror := b.RecordedMirror(raftTable)
 	hasMirror := mirror != ""
-	for _, parameter := range lookupParameters(b.Settings) {
+	for _, parameter := range b.Settings.LookupParameters() {
 		original := b.OriginalAsWritten(parameter.String(), raftTable)
 		for _, word := range b.Settings.TableWords(parameter) { // Each word is the text of one table in the value.
 			table := b.expandIfPossible(word.Text)
@@ -92,17 +91,4 @@ func (b *Baseline) renamesToOriginal(raftTable string) Renames {
 		}
 	}
 	return edits
-}
-
-// lookupParameters returns the parameters that can name a table in which Postfix looks up keys.
-func lookupParameters(settings *observe.Settings) []*observe.Parameter {
-	var parameters []*observe.Parameter
-	for _, parameter := range settings.Parameters {
-		isOnlyList := observe.OnlyListsTables(parameter.Name) // For example, proxy_read_maps lists tables without using them.
-		isPartOfName := settings.NameParts[parameter.Name]    // For example, $indexed is only a part of ${indexed}transport.
-		if !isOnlyList && !isPartOfName {
-			parameters = append(parameters, parameter)
-		}
-	}
-	return parameters
 }

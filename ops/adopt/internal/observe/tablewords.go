@@ -95,3 +95,16 @@ func (s *Settings) Referrers() map[string][]*Parameter {
 	}
 	return referrers
 }
+
+// LookupParameters returns the parameters that can name a table in which Postfix looks up keys.
+func (s *Settings) LookupParameters() []*Parameter {
+	var parameters []*Parameter
+	for _, parameter := range s.Parameters {
+		isOnlyList := OnlyListsTables(parameter.Name) // For example, proxy_read_maps lists tables without using them.
+		isPartOfName := s.NameParts[parameter.Name]   // For example, $indexed is only a part of ${indexed}transport.
+		if !isOnlyList && !isPartOfName {
+			parameters = append(parameters, parameter)
+		}
+	}
+	return parameters
+}

@@ -34,12 +34,7 @@ type Scanner struct {
 func (s Scanner) Scan(settings *observe.Settings) Tables {
 	var tables Tables
 	referrers := settings.Referrers()
-	for _, parameter := range settings.Parameters {
-		isOnlyListed := observe.OnlyListsTables(parameter.Name) // as in proxy_read_maps
-		isPartOfName := settings.NameParts[parameter.Name]      // as "indexed" is in ${indexed}transport
-		if isOnlyListed || isPartOfName {
-			continue
-		}
+	for _, parameter := range settings.LookupParameters() {
 		for _, o := range occurrencesIn(settings, parameter) {
 			use := newUse(parameter, o.word)
 			use.addReferrers(o.table, referrers[parameter.Name])
