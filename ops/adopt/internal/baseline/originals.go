@@ -49,7 +49,8 @@ func (b *Baseline) expandIfPossible(text string) string {
 // For any other table, both results are zero. The original is also zero if it is not known.
 func (b *Baseline) FindRaftTableAndOriginal(table string) (raftTable string, original dict.Name) {
 	if aliased := b.Record.Aliases[table]; aliased != "" {
-		return aliased, parseNameOrZero(table)
+		original, _ = dict.ParseName(table)
+		return aliased, original
 	}
 	raftTable, isRaft := strings.CutPrefix(table, dict.RaftType+":")
 	if !isRaft {
@@ -57,15 +58,8 @@ func (b *Baseline) FindRaftTableAndOriginal(table string) (raftTable string, ori
 	}
 	const anyParameter = ""
 	expanded := b.expandIfPossible(b.OriginalAsWritten(anyParameter, raftTable))
-	return raftTable, parseNameOrZero(dict.TrimProxy(expanded))
-}
-
-func parseNameOrZero(table string) dict.Name {
-	name, err := dict.ParseName(table)
-	if err != nil {
-		return dict.Name{}
-	}
-	return name
+	original, _ = dict.ParseName(dict.TrimProxy(expanded)) // After an error, the name is zero.
+	return raftTable, original
 }
 
 // TrackedOriginals returns the original files that Postfix no longer reads, and whose edits the agent reports.
