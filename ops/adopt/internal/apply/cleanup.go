@@ -35,10 +35,16 @@ func (r *Relay) deleteMirrors(ctx context.Context, mirrors []api.MirrorState) (n
 		for _, suffix := range stamp.FileSuffixes() {
 			paths = append(paths, stamp.Path(target.Map)+suffix)
 		}
-		for _, path := range paths {
-			if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
-				notes = append(notes, fmt.Sprintf("a mirror is no longer in use, but could not be deleted: %v", err))
-			}
+		notes = append(notes, deleteMirrorFiles(paths)...)
+	}
+	return notes
+}
+
+// deleteMirrorFiles deletes files such as aliases.db, which the agent no longer updates. It returns a note for each failure.
+func deleteMirrorFiles(paths []string) (notes []string) {
+	for _, path := range paths {
+		if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+			notes = append(notes, fmt.Sprintf("a mirror is no longer in use, but could not be deleted: %v", err))
 		}
 	}
 	return notes

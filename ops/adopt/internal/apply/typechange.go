@@ -12,10 +12,7 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/internal/postfix/stamp"
@@ -62,14 +59,4 @@ func (r *Relay) buildStamp(ctx context.Context, configDir, stampTable string) er
 		return fmt.Errorf("build %s: %w", stampTable, postcmd.CommandError("postmap", string(out), err))
 	}
 	return nil
-}
-
-// deleteMirrorFilesOfOldType deletes files such as aliases.db, which the agent no longer updates. It returns a note for each failure.
-func deleteMirrorFilesOfOldType(paths []string) (notes []string) {
-	for _, path := range paths {
-		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			notes = append(notes, fmt.Sprintf("a mirror is no longer in use, but could not be deleted: %v", err))
-		}
-	}
-	return notes
 }
