@@ -10,7 +10,6 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/internal/changeset"
-	"postraft/ops/tables/internal/commit"
 )
 
 // bulkChanges is the number of changed entries above which a condition for each is a large part of the cost of a commit.
@@ -47,7 +46,7 @@ func (p *Plan) addContent(c content) (*TableChange, changeset.Counts, error) {
 		counted = fsm.DiffForCounting(c.before, c.after)
 	}
 	changed := changeset.Count(counted)
-	version := commit.VersionOf(c.before)
+	version := changeset.VersionOf(c.before)
 	p.result.Import = ImportResult{
 		Table:     c.table,
 		Added:     changed.Added,

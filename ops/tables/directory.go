@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/tables/internal/commit"
+	"postraft/ops/internal/changeset"
 )
 
 // ApplyDirectory is the Operation that atomically gives several tables the content of their files, and creates those that are
@@ -178,7 +178,7 @@ func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {
 		Changed:   changed.Changed,
 		Removed:   changed.Removed,
 		Unchanged: p.result.Import.Unchanged,
-		version:   commit.VersionOf(before),
+		version:   changeset.VersionOf(before),
 	}
 	p.result.Applied.Tables = append(p.result.Applied.Tables, applied)
 

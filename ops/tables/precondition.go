@@ -12,7 +12,6 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/changeset"
-	"postraft/ops/tables/internal/commit"
 )
 
 // A Precondition is what a caller expects of the tables. It is called with each plan, and returns an ErrChanged unless it holds. It
@@ -103,7 +102,7 @@ func PreviewDigest(preview iter.Seq2[string, fsm.Change]) string {
 // changes, or if the history does not reach back that far. Unlike the others, it is verified only when the plan is made.
 func IfNoChangeSince(table string, index uint64, matters func(Event) bool) Precondition {
 	return func(p *Plan) error {
-		if commit.VersionOf(p.Peek(table)) <= index {
+		if changeset.VersionOf(p.Peek(table)) <= index {
 			return nil
 		}
 		history := p.node.FSM().History()
@@ -122,7 +121,7 @@ func (o ImportOptions) preconditions(table string) []Precondition {
 	}
 	if o.IfVersion != nil {
 		all = append(all, func(p *Plan) error {
-			return changedUnless(commit.VersionOf(p.Read(table)) == *o.IfVersion, table)
+			return changedUnless(changeset.VersionOf(p.Read(table)) == *o.IfVersion, table)
 		})
 	}
 	if o.IfDigest != "" {

@@ -219,7 +219,7 @@ func (p *Plan) addRestoredTable(name string, content *fsm.Table) {
 		Dropped: content == nil,
 
 		Uncovered:       changed.Uncovered,
-		PreviousVersion: commit.VersionOf(before),
+		PreviousVersion: changeset.VersionOf(before),
 
 		Cache:    p.restoresPostfixCache(name, before, content),
 		Fallback: fallback.IsCopy(name, before.Item) || fallback.IsCopy(name, content.Item),

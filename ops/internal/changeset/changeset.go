@@ -91,6 +91,14 @@ func HasAny(changes iter.Seq[fsm.Change]) bool {
 	return false
 }
 
+// VersionOf returns the version of a table, which grows with each change, or 0 if the table is nil.
+func VersionOf(table *fsm.Table) uint64 {
+	if table == nil {
+		return 0
+	}
+	return table.Version
+}
+
 // SameValue compares two values. Nil stands for no entry, which differs from an empty value.
 func SameValue(a, b []byte) bool {
 	return bytes.Equal(a, b) && (a == nil) == (b == nil)

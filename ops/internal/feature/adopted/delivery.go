@@ -17,6 +17,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/internal/migration"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/relays/mta"
@@ -78,7 +79,7 @@ func (c *routeCache) isCurrent(config *conf.Config, findTable tableFinder) bool 
 		return false
 	}
 	for name, version := range c.tableVersions {
-		if versionOf(findTable(name)) != version {
+		if changeset.VersionOf(findTable(name)) != version {
 			return false
 		}
 	}
@@ -100,7 +101,7 @@ func searchRoutes(setup mta.Setup, findTable tableFinder) routeCache {
 		if table != nil && isAccessTable && table.Len() > maxFilterSearchEntries {
 			return mta.Listing{}, false
 		}
-		tableVersions[name] = versionOf(table) // The creation of a missing table must start a new search too.
+		tableVersions[name] = changeset.VersionOf(table) // The creation of a missing table must start a new search too.
 		if table == nil {
 			return mta.Listing{}, false
 		}
@@ -109,12 +110,4 @@ func searchRoutes(setup mta.Setup, findTable tableFinder) routeCache {
 
 	routes := mta.FindRoutes(setup.Config, listEntries)
 	return routeCache{routes: routes, config: setup.Config, tableVersions: tableVersions}
-}
-
-// versionOf returns a number that grows with each change of a raft table, or 0 for a missing table.
-func versionOf(table *fsm.Table) uint64 {
-	if table == nil {
-		return 0
-	}
-	return table.Version
 }

@@ -7,6 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/check"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/tables"
 )
 
@@ -33,14 +34,14 @@ func newDraft(plan *tables.Plan, examined []*tables.TableChange) *draft {
 	}
 	for _, table := range plan.Tables {
 		d.changes[table.Name] = table
-		d.versions[table.Name] = versionOf(plan.Peek(table.Name))
+		d.versions[table.Name] = changeset.VersionOf(plan.Peek(table.Name))
 	}
 	return d
 }
 
 func (d *draft) before(name string) *fsm.Table {
 	table := d.plan.Peek(name)
-	d.versions[name] = versionOf(table)
+	d.versions[name] = changeset.VersionOf(table)
 	return table
 }
 
@@ -112,11 +113,4 @@ func isDropped(table *tables.TableChange) bool {
 
 func withoutTemporary(table *fsm.Table) *fsm.Table {
 	return fsm.DraftTable(table.Permanent(), table.Type, table.Settings)
-}
-
-func versionOf(table *fsm.Table) uint64 {
-	if table == nil {
-		return 0
-	}
-	return table.Version
 }

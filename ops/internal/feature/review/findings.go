@@ -8,6 +8,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/check"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/internal/relays/site"
 	"postraft/ops/tables"
 )
@@ -42,7 +43,7 @@ func (f findings) lacksPostfix() bool {
 // plan changes no further table.
 func (f findings) applyTo(plan *tables.Plan) bool {
 	for name, version := range f.versions {
-		if versionOf(plan.Peek(name)) != version {
+		if changeset.VersionOf(plan.Peek(name)) != version {
 			return false
 		}
 	}

@@ -111,11 +111,3 @@ func (d Dependencies) On(name string) *Dependency {
 	}
 	return d[name]
 }
-
-// VersionOf returns the version of a table, or 0 if the table is nil.
-func VersionOf(table *fsm.Table) uint64 {
-	if table == nil {
-		return 0
-	}
-	return table.Version
-}

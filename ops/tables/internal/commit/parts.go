@@ -61,7 +61,7 @@ func (c *Change) checkedVersion(t *Table) *uint64 {
 	if t.Action != fsm.ActionImport || c.Forced || !mayHaveLimit {
 		return nil
 	}
-	return new(VersionOf(before))
+	return new(changeset.VersionOf(before))
 }
 
 // parts returns the conditions, the removed keys and the entries of a table. Its items travel inside the third part.

@@ -119,7 +119,7 @@ func (c *Change) requiredVersions() map[string]uint64 {
 	versions := map[string]uint64{}
 	for name, dependency := range c.Dependencies {
 		if dependency.WholeTable {
-			versions[name] = VersionOf(c.table(name))
+			versions[name] = changeset.VersionOf(c.table(name))
 		}
 	}
 	return versions
