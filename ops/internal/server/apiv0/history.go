@@ -1,7 +1,6 @@
 package apiv0
 
 import (
-	"encoding/json"
 	"strconv"
 	"time"
 
@@ -77,12 +76,12 @@ func watchTable(r *gate.Request) error {
 	request := service.WatchRequest{
 		Table: r.Table,
 		OnEvent: func(e tables.Event) error {
-			return writeLine(r, newEvent(e))
+			return gate.WriteLine(r, newEvent(e))
 		},
 		// This is called before the first event.
 		OnProgress: func(index uint64) error {
 			started = true
-			return writeLine(r, progressLine{At: index})
+			return gate.WriteLine(r, progressLine{At: index})
 		},
 	}
 	if text := r.Query("from"); text != "" {
@@ -99,14 +98,6 @@ func watchTable(r *gate.Request) error {
 	if !started {
 		return err
 	}
-	writeLine(r, newErrorReply(err))
+	gate.WriteLine(r, newErrorReply(err))
 	return nil
-}
-
-// writeLine sends one line of a watch at once.
-func writeLine[T event | progressLine | errorReply](r *gate.Request, line T) error {
-	if err := json.NewEncoder(r.Writer).Encode(line); err != nil {
-		return err
-	}
-	return r.Flush()
 }

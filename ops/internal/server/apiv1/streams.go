@@ -2,7 +2,6 @@ package apiv1
 
 import (
 	"context"
-	"encoding/json"
 	"io"
 	"strconv"
 	"sync/atomic"
@@ -37,7 +36,7 @@ func watchTable(r *gate.Request) error {
 	started := false
 	send := func(line api.WatchLine) error {
 		started = true
-		return writeLine(r, line)
+		return gate.WriteLine(r, line)
 	}
 	request := service.WatchRequest{
 		Table:      r.Table,
@@ -132,22 +131,14 @@ func syncSource(r *gate.Request) error {
 		return r.Session.SyncSource(ctx, r.Table, opts, &rows)
 	}
 	result, err := runWithTicks(sync, syncProgressInterval, func() {
-		writeLine(r, api.SyncLine{Rows: rows.Load()})
+		gate.WriteLine(r, api.SyncLine{Rows: rows.Load()})
 	})
 	if err != nil {
-		writeLine(r, api.SyncLine{Error: api.ForOperator(err)})
+		gate.WriteLine(r, api.SyncLine{Error: api.ForOperator(err)})
 		return nil
 	}
-	writeLine(r, api.SyncLine{Result: new(result.ImportReport()), Review: &result.Review})
+	gate.WriteLine(r, api.SyncLine{Result: new(result.ImportReport()), Review: &result.Review})
 	return nil
-}
-
-// writeLine sends one line of JSON at once.
-func writeLine[T api.WatchLine | api.SyncLine](r *gate.Request, line T) error {
-	if err := json.NewEncoder(r.Writer).Encode(line); err != nil {
-		return err
-	}
-	return r.Flush()
 }
 
 // runWithTicks calls work and returns its result. While work runs, another goroutine calls tick once per

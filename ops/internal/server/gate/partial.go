@@ -2,7 +2,6 @@ package gate
 
 import (
 	"io"
-	"net/http"
 	"strconv"
 
 	"postraft/ops/api"
@@ -14,8 +13,7 @@ import (
 // rejectPartialBody returns an error if the body of a request is declared to be a range, as in a resumed upload. See
 // RFC 9110, section 14.5.
 func (r *Request) rejectPartialBody() error {
-	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if isRead || len(r.Header.Values("Content-Range")) == 0 {
+	if r.IsRead() || len(r.Header.Values("Content-Range")) == 0 {
 		return nil
 	}
 	return api.Errorf(api.Usage, "the request has a Content-Range, but uploads cannot be resumed; nothing was changed").

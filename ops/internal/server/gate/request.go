@@ -2,6 +2,7 @@ package gate
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"net/http"
 	"strconv"
@@ -135,6 +136,14 @@ func TextMediaType(table fsm.TableInfo) string {
 // Flush sends the buffered part of a streamed reply.
 func (r *Request) Flush() error {
 	return http.NewResponseController(r.Writer).Flush()
+}
+
+// WriteLine sends one line of JSON at once.
+func WriteLine[T any](r *Request, line T) error {
+	if err := json.NewEncoder(r.Writer).Encode(line); err != nil {
+		return err
+	}
+	return r.Flush()
 }
 
 // StreamContext returns the context for a long-running reply. It also ends when the server shuts down. The
