@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"postraft/dict/wait"
 	"postraft/ops/internal/postfix/frontend"
 	"postraft/proxy"
 	"postraft/proxy/master"
@@ -62,7 +63,7 @@ type Host struct {
 	inputs    inputs
 	state     *state        // nil before the first scan
 	changedCh chan struct{} // see Changed; may be nil
-	scanCh    chan struct{} // has an element during a scan; may be nil
+	scanLock  wait.Lock     // is held during a scan; may be nil
 
 	otherRunDirs []string // in which Links has found another agent
 }

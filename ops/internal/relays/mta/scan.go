@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/wait"
 	"postraft/ops/internal/postfix"
 )
 
@@ -55,19 +56,17 @@ func (h *Host) current() (inputs, *state) {
 
 // scan brings the state up to date and returns it. It fails only if ctx ends.
 func (h *Host) scan(ctx context.Context, retryAge time.Duration) (*state, error) {
-	// scanCh is a lock for which a caller can stop waiting when ctx ends. It is made here so that the zero Host is usable.
+	// The lock is made here so that the zero Host is usable.
 	h.mu.Lock()
-	if h.scanCh == nil {
-		h.scanCh = make(chan struct{}, 1)
+	if h.scanLock == nil {
+		h.scanLock = wait.NewLock()
 	}
-	scanCh := h.scanCh
+	scanLock := h.scanLock
 	h.mu.Unlock()
-	select {
-	case scanCh <- struct{}{}:
-		defer func() { <-scanCh }()
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+	if err := scanLock.Acquire(ctx); err != nil {
+		return nil, err
 	}
+	defer scanLock.Release()
 
 	in, previous := h.current()
 	next := nextState(ctx, in, previous, retryAge)

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"postraft/dict/source"
+	"postraft/dict/wait"
 	"postraft/ops/internal/loginpause"
 )
 
@@ -17,9 +18,9 @@ import (
 // A databaseReader reads the tables in one lane of a database for this node.
 type databaseReader struct {
 	readerKey
-	reader  source.Reader
-	pause   loginpause.Pause
-	batchCh chan struct{} // holds a value during a batch, from its read to its commit
+	reader    source.Reader
+	pause     loginpause.Pause
+	batchLock wait.Lock // is held during a batch, from its read to its commit
 }
 
 // A readerKey identifies a databaseReader.
@@ -33,12 +34,10 @@ func (d *databaseReader) lock(ctx context.Context) (unlock func(), err error) {
 	if d == nil {
 		return func() {}, nil
 	}
-	select {
-	case d.batchCh <- struct{}{}:
-		return func() { <-d.batchCh }, nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+	if err := d.batchLock.Acquire(ctx); err != nil {
+		return nil, err
 	}
+	return d.batchLock.Release, nil
 }
 
 // databaseReaders holds the readers of this node's sources. A reader outlasts the node's jobs, because it remembers a refused login. The
@@ -60,7 +59,7 @@ func (r *databaseReaders) of(src *trackedSource) *databaseReader {
 		r.byKey = map[readerKey]*databaseReader{}
 	}
 	if r.byKey[key] == nil {
-		r.byKey[key] = &databaseReader{readerKey: key, batchCh: make(chan struct{}, 1)}
+		r.byKey[key] = &databaseReader{readerKey: key, batchLock: wait.NewLock()}
 	}
 	return r.byKey[key]
 }
