@@ -26,6 +26,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/route/conf"
 )
@@ -129,7 +130,7 @@ func (in inputs) isAbsent(reading *postfix.Reading) bool {
 	// There was an instance. It still counts if the settings name it, or if it has used this agent and its directory remains.
 	isConfigured := reading.Dir == in.settings.ConfigDir
 	hasConnected := in.frontEnds[reading.Dir] != nil
-	isExpected := isConfigured || (hasConnected && !isDestroyed(reading.Dir))
+	isExpected := isConfigured || (hasConnected && !fsutil.IsMissing(reading.Dir))
 	return !isExpected
 }
 

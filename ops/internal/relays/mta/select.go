@@ -4,14 +4,12 @@ package mta
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 )
 
 // A Scope selects the instances of a host.
@@ -50,7 +48,7 @@ func (s *state) selectedDir() (string, error) {
 	}
 	dirs := slices.Sorted(maps.Keys(s.frontEnds))
 	if len(dirs) > 1 {
-		dirs = slices.DeleteFunc(dirs, isDestroyed)
+		dirs = slices.DeleteFunc(dirs, fsutil.IsMissing)
 	}
 	switch len(dirs) {
 	case 0:
@@ -61,12 +59,6 @@ func (s *state) selectedDir() (string, error) {
 		return "", api.Errorf(api.Config, "this agent serves several Postfix instances: %s", strings.Join(dirs, ", ")).
 			Advise("choose one with --config-dir, or with postfix_config in postraft.cf")
 	}
-}
-
-// isDestroyed reports whether the directory of an instance is gone.
-func isDestroyed(dir string) bool {
-	_, err := os.Stat(dir)
-	return errors.Is(err, fs.ErrNotExist)
 }
 
 // Directories returns the configuration directories of the instances that root has set up on this host, in sorted order:

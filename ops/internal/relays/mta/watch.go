@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/task"
 )
@@ -113,7 +114,7 @@ func (s *state) save() error {
 	for _, dir := range s.own {
 		e := s.entries[dir]
 		switch {
-		case e.isAbsent && isDestroyed(dir):
+		case e.isAbsent && fsutil.IsMissing(dir):
 			errs = append(errs, store.Remove(dir))
 		case e.reading.LastGood != nil && s.isInUse(e, nil):
 			errs = append(errs, store.Save(e.reading.LastGood.Files))
