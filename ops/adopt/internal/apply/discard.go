@@ -87,12 +87,17 @@ func (r *Relay) dropUnlessUsed(ctx context.Context, p *plan.Plan, table string, 
 	if isUsedHere || r.isUsedElsewhere(relays.Groups, table) {
 		return nil
 	}
+	return r.forgetAndDrop(ctx, table, deadline)
+}
+
+// forgetAndDrop forgets the source of a raft table, and drops the table unless another relay still has that source.
+func (r *Relay) forgetAndDrop(ctx context.Context, table string, deadline time.Time) error {
 	if isRefused := r.forgetSource(ctx, table, deadline); isRefused {
 		return nil
 	}
-	err = r.config.Agent.AlterTable(ctx, &fsm.Drop{Table: table}, true)
+	err := r.config.Agent.AlterTable(ctx, &fsm.Drop{Table: table}, true)
 	if api.HasKind(err, api.NoTable) || api.HasKind(err, api.NotFound) {
-		return nil
+		return nil // The table was never filled.
 	}
 	return err
 }

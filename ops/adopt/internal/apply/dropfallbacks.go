@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"postraft/dict/source"
-	"postraft/fsm"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/api"
 	"postraft/ops/internal/migration"
 )
 
@@ -82,13 +80,5 @@ func (r *Relay) dropUnusedFallback(ctx context.Context, table string, deadline t
 	if r.Host.Agent.Err != nil || r.Host.Agent.Status.Leader == "" {
 		return errors.New("the cluster is unavailable")
 	}
-	isRefused := r.forgetSource(ctx, table, deadline)
-	if isRefused {
-		return nil // Another relay still needs the copy.
-	}
-	err := r.config.Agent.AlterTable(ctx, &fsm.Drop{Table: table}, true)
-	if api.HasKind(err, api.NoTable) || api.HasKind(err, api.NotFound) {
-		return nil // The copy was never filled.
-	}
-	return err
+	return r.forgetAndDrop(ctx, table, deadline)
 }
