@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
@@ -77,9 +76,7 @@ func Settings(t *testing.T, lines ...string) *observe.Settings {
 	}
 
 	snapshot, err := postfix.NewSnapshot(files, postfix.Release{Defaults: defaults, IsInstalled: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return observe.FromSnapshot(snapshot)
 }
 
@@ -143,13 +140,7 @@ func NewPostfix(t *testing.T, lines ...string) *Postfix {
 func (p *Postfix) Write(name, text string) string {
 	p.t.Helper()
 	path := filepath.Join(p.Dir, name)
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		p.t.Fatal(err)
-	}
-	past := time.Now().Add(-time.Hour)
-	if err := os.Chtimes(path, past, past); err != nil {
-		p.t.Fatal(err)
-	}
+	opstest.WriteOldFile(p.t, path, text, 0o644)
 	return path
 }
 
@@ -165,13 +156,9 @@ func (p *Postfix) Postmap(table string) {
 func (p *Postfix) Host() *observe.Host {
 	p.t.Helper()
 	settings, err := observe.ReadInstance(p.t.Context(), p.Dir)
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	Must(p.t, err)
 	host, err := observe.HostOf(settings)
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	Must(p.t, err)
 	return host
 }
 
@@ -183,9 +170,7 @@ func Agent(t *testing.T, options ...func(*cluster.Config)) *client.Client {
 	config := agent.NewServerConfig(service.Config{Node: n, Sources: sourcesync.New(sourcesync.Config{})}, nil)
 	config.SocketPath = path
 	s, err := server.Listen(config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	var serving sync.WaitGroup
 	serving.Go(func() { s.Serve() })
 	t.Cleanup(func() {

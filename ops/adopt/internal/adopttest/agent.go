@@ -39,9 +39,7 @@ func ScriptedAgentWithBodies(t *testing.T, reply func(request string, body []byt
 	t.Helper()
 	socket := filepath.Join(opstest.ShortDir(t), "s")
 	listener, err := net.Listen("unix", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	var mu sync.Mutex
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
