@@ -182,12 +182,8 @@ func ItemMatcher(text string) func(key []byte, item dict.Item) bool {
 }
 
 func itemContains(item dict.Item, m *textsearch.Matcher) bool {
-	for _, layer := range []dict.Layer{item.Permanent, item.Temporary} {
-		if m.IsIn([]byte(layer.Note)) || m.IsIn(layer.Value) {
-			return true
-		}
-	}
-	return false
+	contains := func(layer dict.Layer) bool { return m.IsIn([]byte(layer.Note)) || m.IsIn(layer.Value) }
+	return contains(item.Permanent) || contains(item.Temporary)
 }
 
 // union merges two sequences of entries in key order, and yields each key once.

@@ -135,20 +135,10 @@ func (r *Record) ActiveReplacements() []Replacement {
 // UsesTable reports whether the instance should be using the entries of a raft table: in a parameter, under an alias, or in the file that
 // is published as that table.
 func (r *Record) UsesTable(raftTable string) bool {
-	if r.WatchedFiles[raftTable] != "" {
-		return true
-	}
-	for _, x := range r.ActiveReplacements() {
-		if x.RaftTable == raftTable {
-			return true
-		}
-	}
-	for _, aliased := range r.Aliases {
-		if aliased == raftTable {
-			return true
-		}
-	}
-	return false
+	isWatched := r.WatchedFiles[raftTable] != ""
+	isInParameter := slices.ContainsFunc(r.ActiveReplacements(), func(x Replacement) bool { return x.RaftTable == raftTable })
+	isAliased := slices.Contains(slices.Collect(maps.Values(r.Aliases)), raftTable)
+	return isWatched || isInParameter || isAliased
 }
 
 // HasMirror reports whether the migration has set up the table type:path as a mirror of a raft table.

@@ -116,21 +116,14 @@ func (s *Service) isSMTPServer() bool {
 
 // bypassesFilter reports whether master.cf turns off a content filter for the service.
 func (s *Service) bypassesFilter() bool {
-	for _, parameter := range []string{"content_filter", "smtpd_proxy_filter"} {
-		if s.hasOption(parameter) && s.Value(parameter) == "" {
-			return true
-		}
-	}
-	return false
+	isTurnedOff := func(parameter string) bool { return s.hasOption(parameter) && s.Value(parameter) == "" }
+	return isTurnedOff("content_filter") || isTurnedOff("smtpd_proxy_filter")
 }
 
 // sendsTo reports whether the service passes its mail to a filter.
 func (s *Service) sendsTo(filter endpoint) bool {
 	_, afterQueue, _ := strings.Cut(s.Value("content_filter"), ":")
-	for _, nexthop := range []string{afterQueue, s.Value("smtpd_proxy_filter")} {
-		if nexthop != "" && parseEndpoint(strings.TrimPrefix(nexthop, "inet:")) == filter {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc([]string{afterQueue, s.Value("smtpd_proxy_filter")}, func(nexthop string) bool {
+		return nexthop != "" && parseEndpoint(strings.TrimPrefix(nexthop, "inet:")) == filter
+	})
 }

@@ -75,12 +75,8 @@ func isDiscarded(trace route.Result) bool {
 }
 
 func isDeliveredToAll(trace route.Result) bool {
-	for _, dest := range trace.Destinations {
-		if !arrives(dest) {
-			return false
-		}
-	}
-	return isAccepted(trace) && len(trace.Destinations) > 0
+	isLost := func(dest route.Destination) bool { return !arrives(dest) }
+	return isAccepted(trace) && len(trace.Destinations) > 0 && !slices.ContainsFunc(trace.Destinations, isLost)
 }
 
 func isDeliveredTo(trace route.Result, address string) bool {

@@ -128,12 +128,9 @@ func (b *Baseline) changeTypeOfOriginals(change typeChange, raftTable string) {
 // alias_database, do not count.
 func usesType(tables usage.Tables, tableType string) bool {
 	isChosenBySite := func(u *usage.Use) bool { return u.Parameter.Raw != u.Parameter.Default }
-	for _, t := range tables {
-		if t.Name.Type == tableType && slices.ContainsFunc(t.Uses, isChosenBySite) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(tables, func(t *usage.Found) bool {
+		return t.Name.Type == tableType && slices.ContainsFunc(t.Uses, isChosenBySite)
+	})
 }
 
 // MirrorFilesOfOldType returns the files that a change of type leaves unused, such as aliases.db after a change from hash to lmdb. A change

@@ -9,6 +9,7 @@ import (
 
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/api"
 	"postraft/ops/internal/postfix/lagfilter"
 )
 
@@ -126,10 +127,6 @@ func migratedParameters(base *baseline.Baseline, c *Change) []string {
 // dependsOnAgent reports whether a parameter names a raft table, a mirror or the filter for a lagging mirror. The record lacks the parameters
 // that were set by hand.
 func dependsOnAgent(base *baseline.Baseline, parameter *observe.Parameter) bool {
-	for _, m := range base.Mirrors {
-		if strings.Contains(parameter.Raw, m.Target) {
-			return true
-		}
-	}
-	return strings.Contains(parameter.Raw, observe.RaftPrefix) || strings.Contains(parameter.Raw, lagfilter.FileName)
+	namesMirror := slices.ContainsFunc(base.Mirrors, func(m api.MirrorState) bool { return strings.Contains(parameter.Raw, m.Target) })
+	return namesMirror || strings.Contains(parameter.Raw, observe.RaftPrefix) || strings.Contains(parameter.Raw, lagfilter.FileName)
 }

@@ -123,14 +123,10 @@ func (p *Plan) wantsFallback(t *Table) bool {
 // hasTableAlias reports whether a raft table answers under the name of a table, or will after this run. A copy would never be used then.
 func (p *Plan) hasTableAlias(t *Table) bool {
 	name := t.Name.String()
-	for _, alias := range p.Observed.Agent.Status.Aliases {
-		if alias.Name == name {
-			return true
-		}
-	}
+	isInEffect := slices.ContainsFunc(p.Observed.Agent.Status.Aliases, func(alias api.Alias) bool { return alias.Name == name })
 	isRecorded := p.Record.Aliases[name] != ""
 	isPlanned := p.Options.Alias && t.RaftTable != ""
-	return isRecorded || isPlanned
+	return isInEffect || isRecorded || isPlanned
 }
 
 // assignFallback sets the Fallback of a table from its configuration file. If that fails, an existing copy stays as it is.

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -76,14 +77,10 @@ func proxiedCaches(tables usage.Tables, raftByLocal map[string]string) map[strin
 
 // isSASLCache reports whether smtp(8) or lmtp(8) stores failed logins in a table. Both exit unless that table has "proxy:".
 func isSASLCache(uses []*Use) bool {
-	for _, use := range uses {
-		for _, parameter := range use.ReadThrough {
-			if strings.HasSuffix(parameter.Name, "_sasl_auth_cache_name") {
-				return true
-			}
-		}
+	namesSASLCache := func(parameter *observe.Parameter) bool {
+		return strings.HasSuffix(parameter.Name, "_sasl_auth_cache_name")
 	}
-	return false
+	return slices.ContainsFunc(uses, func(use *Use) bool { return slices.ContainsFunc(use.ReadThrough, namesSASLCache) })
 }
 
 // isSharedByPostscreens reports whether several postscreen(8) services write to a table. Without "proxy:", the first one locks the file,

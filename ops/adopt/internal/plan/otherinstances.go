@@ -7,6 +7,7 @@ package plan
 // Invariant: a run for one instance removes nothing that the record of another instance needs. The last instance to leave removes it.
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -97,10 +98,5 @@ func (file CFCopy) isNeededBy(record *migration.Record) bool {
 			return true
 		}
 	}
-	for original := range record.Aliases {
-		if file.mayBeCopyOf(original) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Keys(record.Aliases)), file.mayBeCopyOf)
 }

@@ -7,6 +7,7 @@ package address
 import (
 	"encoding/binary"
 	"net"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -37,12 +38,9 @@ func isTemporary(ip net.IP) bool {
 	if err != nil {
 		return false
 	}
-	for _, message := range messages {
-		if hasTemporaryFlag(message) && addressIn(message).Equal(ip) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(messages, func(message syscall.NetlinkMessage) bool {
+		return hasTemporaryFlag(message) && addressIn(message).Equal(ip)
+	})
 }
 
 // hasTemporaryFlag reports whether a netlink message describes a temporary address.

@@ -63,12 +63,8 @@ func (c Certificate) needsRenewal(leaf *x509.Certificate, now time.Time, require
 	if c.isKeptFromVersion1(leaf) {
 		return false
 	}
-	for _, name := range required {
-		if leaf.VerifyHostname(name) != nil {
-			return true
-		}
-	}
-	return exceedsLifetime(leaf)
+	lacksName := slices.ContainsFunc(required, func(name string) bool { return leaf.VerifyHostname(name) != nil })
+	return lacksName || exceedsLifetime(leaf)
 }
 
 // isKeptFromVersion1 reports whether leaf is a ten-year certificate made by version 1.0 that the

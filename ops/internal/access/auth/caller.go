@@ -2,6 +2,7 @@ package auth
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"postraft/dict"
@@ -113,10 +114,5 @@ func (c Caller) IsForeignAddress(address string) bool {
 	if bytes.ContainsAny(localPart, `@%!"(<,;:\ `) {
 		return true
 	}
-	for _, own := range c.token.Domains {
-		if bytes.Equal(dict.Fold([]byte(own)), domain) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(c.token.Domains, func(own string) bool { return bytes.Equal(dict.Fold([]byte(own)), domain) })
 }

@@ -212,12 +212,8 @@ func isWithin(list, allowed []string) bool {
 	if len(list) == 0 {
 		return false
 	}
-	for _, item := range list {
-		if !slices.Contains(allowed, item) {
-			return false
-		}
-	}
-	return true
+	isForbidden := func(item string) bool { return !slices.Contains(allowed, item) }
+	return !slices.ContainsFunc(list, isForbidden)
 }
 
 // Denied returns an error of the kind api.Denied.

@@ -39,14 +39,10 @@ func (c *Change) findBlockedSenders(ctx context.Context, view *site.View, propos
 
 // includesSenderTable reports whether Postfix looks up sender addresses in any of the changed tables.
 func includesSenderTable(changed []*tables.TableChange, view *site.View) bool {
-	for _, table := range changed {
-		for _, use := range view.Uses(table.Name) {
-			if catalog.Of(use).Keys == catalog.SenderKeys {
-				return true
-			}
-		}
-	}
-	return false
+	hasSenderKeys := func(use catalog.Use) bool { return catalog.Of(use).Keys == catalog.SenderKeys }
+	return slices.ContainsFunc(changed, func(table *tables.TableChange) bool {
+		return slices.ContainsFunc(view.Uses(table.Name), hasSenderKeys)
+	})
 }
 
 func (b blockedSenders) domains() []string {

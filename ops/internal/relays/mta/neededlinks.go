@@ -11,6 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/frontend"
+	"postraft/ops/route/conf"
 )
 
 // findLinks returns a link for each service through which a configuration opens any table, without its outcome.
@@ -44,12 +45,7 @@ func isForAbsentPostscreen(setup Setup, use catalog.Use) bool {
 	if !strings.HasPrefix(use.Parameter, "postscreen_") || !setup.Config.HasMasterCF() {
 		return false
 	}
-	for _, daemon := range setup.Config.UsedServices() {
-		if daemon.Command() == "postscreen" {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(setup.Config.UsedServices(), func(daemon *conf.Service) bool { return daemon.Command() == "postscreen" })
 }
 
 // addUse adds a table with "proxy:" to the link of its service. valueOf returns the parameters of the daemon that opens the table.

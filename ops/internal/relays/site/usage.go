@@ -4,11 +4,13 @@ package site
 
 import (
 	"context"
+	"slices"
 
 	"postraft/dict/maincf"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/frontend"
 	"postraft/ops/internal/relays/mta"
+	"postraft/ops/route/conf"
 )
 
 // Dependents returns the configuration directories of the Postfix instances on this host that need the agent. isComplete is false if it
@@ -36,12 +38,7 @@ func dependsOnAgent(setup mta.Setup) bool {
 	if !setup.Config.HasMasterCF() {
 		return false
 	}
-	for _, service := range setup.Config.Services() {
-		if frontend.IsProgram(service.Command()) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(setup.Config.Services(), func(service *conf.Service) bool { return frontend.IsProgram(service.Command()) })
 }
 
 // LocalUses returns where the instances on this host use a table outside postraft, such as hash:/etc/postfix/virtual.

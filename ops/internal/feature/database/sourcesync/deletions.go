@@ -146,27 +146,18 @@ func hasAny(entries iter.Seq2[[]byte, []byte]) bool {
 
 // isDatabaseEmpty reports whether no table of the database has entries. A table whose sync fails is no evidence to the contrary.
 func (b *batch) isDatabaseEmpty() bool {
-	for _, t := range b.tables {
-		if t.err == nil && !b.sizeOf(t).isEmpty {
-			return false
-		}
-	}
-	for _, src := range b.skipped {
-		if !src.hasFailed() && b.storesAnyKey(src) {
-			return false
-		}
-	}
-	return true
+	hasReadEntries := func(t *tableSync) bool { return t.err == nil && !b.sizeOf(t).isEmpty }
+	hasStoredEntries := func(src *trackedSource) bool { return !src.hasFailed() && b.storesAnyKey(src) }
+	return !slices.ContainsFunc(b.tables, hasReadEntries) && !slices.ContainsFunc(b.skipped, hasStoredEntries)
 }
 
 // hasLostRecipients reports whether some table of the database has lost all its recipients or domains, in this sync or an earlier one.
 func (b *batch) hasLostRecipients(ctx context.Context) bool {
-	for _, t := range b.readTables() {
-		if b.sizeOf(t).hasLostAll() && b.service.ValidatesRecipients(ctx, t.nameInPostfix()) {
-			return true
-		}
+	losesThemNow := func(t *tableSync) bool {
+		return b.sizeOf(t).hasLostAll() && b.service.ValidatesRecipients(ctx, t.nameInPostfix())
 	}
-	return slices.ContainsFunc(b.skipped, func(src *trackedSource) bool { return src.report().IsEmptied })
+	wasEmptied := func(src *trackedSource) bool { return src.report().IsEmptied }
+	return slices.ContainsFunc(b.readTables(), losesThemNow) || slices.ContainsFunc(b.skipped, wasEmptied)
 }
 
 // mayOverlookEmptyDatabase reports whether a table would lose all its entries only because other tables seem to have entries. Most

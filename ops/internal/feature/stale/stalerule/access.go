@@ -58,12 +58,9 @@ func (p *planner) addAccessLists() {
 // hasOtherAddressUse reports whether Postfix also looks up addresses in a table outside check_recipient_access. A request does not say
 // which use it is for, so RETRY would hit that use too.
 func (p *planner) hasOtherAddressUse(table string) bool {
-	for _, use := range p.uses {
-		if use.Table == table && use.Restriction != recipientAccess && !hasNoAddressKeys(use) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.uses, func(use catalog.Use) bool {
+		return use.Table == table && use.Restriction != recipientAccess && !hasNoAddressKeys(use)
+	})
 }
 
 // An accessCheck is one occurrence of check_recipient_access in a restriction list.
@@ -94,12 +91,7 @@ func (p *planner) accessChecksOf(raftTable string) []accessCheck {
 }
 
 func allPrecedeReject(checks []accessCheck) bool {
-	for _, check := range checks {
-		if !check.precedesReject {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(checks, func(check accessCheck) bool { return !check.precedesReject })
 }
 
 func startsWithReject(list []restriction.Restriction) bool {
