@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"sync/atomic"
@@ -36,10 +37,7 @@ func (a *agent) retryLoop(ctx context.Context, failure task.Failure, try attempt
 	}
 	tryOnce()
 
-	interval := retryInterval
-	if a.options.WatchPoll != 0 {
-		interval = a.options.WatchPoll
-	}
+	interval := cmp.Or(a.options.WatchPoll, retryInterval)
 	a.tasks.Go(func() {
 		ticker := time.NewTicker(interval)
 		defer ticker.Stop()

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"math"
@@ -66,10 +67,7 @@ func hostBound() inputBound {
 
 func newInputLimit(bound func() inputBound) *InputLimit {
 	limit := &InputLimit{bound: sync.OnceValue(bound)}
-	heap := hostmemory.Limit("/") / 100 * heapPercent
-	if heap == 0 {
-		heap = math.MaxInt64
-	}
+	heap := cmp.Or(hostmemory.Limit("/")/100*heapPercent, math.MaxInt64)
 	limit.memory = budget.New(budget.Config{Limit: heap, CheckInput: limit.Check}).NewReservation("")
 	return limit
 }

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -191,10 +192,7 @@ func (r *recorder) skip(c condition) {
 	}
 	r.record(step, newFinding(c.parameter, "What %s does is not known: %s.", c.check, c.reason))
 
-	label := c.label
-	if label == "" {
-		label = c.check
-	}
+	label := cmp.Or(c.label, c.check)
 	if !slices.Contains(r.skippedChecks, label) {
 		r.skippedChecks = append(r.skippedChecks, label)
 	}

@@ -317,9 +317,7 @@ func (s *session) requestDeferIfPermit(sc scope, deferral *rejection) {
 
 // requestDeferIfReject sets deferIfReject, unless it is already set.
 func (s *session) requestDeferIfReject(deferral *rejection) {
-	if s.deferIfReject == nil {
-		s.deferIfReject = deferral
-	}
+	s.deferIfReject = cmp.Or(s.deferIfReject, deferral)
 }
 
 // defersEitherWay reports whether the message is deferred regardless of what further restrictions decide.

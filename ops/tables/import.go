@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -52,9 +53,7 @@ func (op *ImportTable) Targets() []Target {
 }
 
 func (op *ImportTable) setDefaults() {
-	if op.Options.Type == "" {
-		op.Options.Type = dict.TypeHash
-	}
+	op.Options.Type = cmp.Or(op.Options.Type, dict.TypeHash)
 	if op.Options.Way == fsm.WayUnknown {
 		op.Options.Way = fsm.WayImport
 	}

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -35,10 +36,7 @@ type Leader struct {
 func (l Leader) Lead(ctx context.Context, node *cluster.Node) {
 	m := &maintainer{
 		node:         node,
-		stageTimeout: l.StageTimeout,
-	}
-	if m.stageTimeout == 0 {
-		m.stageTimeout = defaultStageTimeout
+		stageTimeout: cmp.Or(l.StageTimeout, defaultStageTimeout),
 	}
 
 	// A cache with many overdue entries must not delay the temporary entries.

@@ -26,6 +26,7 @@ package tables
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -160,10 +161,7 @@ func (n Node) TypeOf(name, wanted string) string {
 	if table, exists := n.FSM().State().Table(name); exists {
 		return table.Type
 	}
-	if wanted != "" {
-		return wanted
-	}
-	return dict.TypeHash
+	return cmp.Or(wanted, dict.TypeHash)
 }
 
 // SettingsOf returns the settings of a table. They are zero if the table does not exist.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -71,10 +72,7 @@ func printHelp(cmd *cobra.Command, _ []string) {
 
 // printDescription wraps the paragraphs of a command's description. Indented lines are printed as they are.
 func printDescription(out io.Writer, cmd *cobra.Command) {
-	description := strings.TrimSpace(cmd.Long)
-	if description == "" {
-		description = cmd.Short + "."
-	}
+	description := cmp.Or(strings.TrimSpace(cmd.Long), cmd.Short+".")
 
 	var paragraph string
 	flush := func() {

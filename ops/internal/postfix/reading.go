@@ -5,6 +5,7 @@ package postfix
 // fault, and saved.go keeps it across a restart.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,10 +45,7 @@ func Read(ctx context.Context, dir string) (*Snapshot, error) {
 
 // LastGoodOrPresent returns the last good snapshot. If there has never been one, it returns Present, which may be nil.
 func (r *Reading) LastGoodOrPresent() *Snapshot {
-	if r.LastGood != nil {
-		return r.LastGood
-	}
-	return r.Present
+	return cmp.Or(r.LastGood, r.Present)
 }
 
 // Renew returns the next reading, which is r itself unless a file or the name of the host has changed. That case costs no more than

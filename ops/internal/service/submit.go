@@ -176,9 +176,7 @@ func (s *Session) inspect(r *inspection, advisers []Adviser) error {
 		if err != nil && (!r.options.DryRun || s.Memory().Err() != nil) {
 			return err
 		}
-		if refusal == nil {
-			refusal = err
-		}
+		refusal = cmp.Or(refusal, err)
 	}
 	return refusal
 }

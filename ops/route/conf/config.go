@@ -227,10 +227,7 @@ func (c *Config) link() {
 // require returns the service that a parameter of the caller names. If master.cf has no such service, it returns a
 // substitute with a fatal problem.
 func (c *Config) require(caller *Service, parameter, defaultName string, types ...string) *Service {
-	name := caller.Value(parameter)
-	if name == "" {
-		name = defaultName
-	}
+	name := cmp.Or(caller.Value(parameter), defaultName)
 	for _, service := range c.services {
 		if service.name == name && slices.Contains(types, service.typ) && !service.disabled {
 			return service

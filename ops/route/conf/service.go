@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -120,10 +121,7 @@ func (s *Service) Cleanup() *Service {
 // Server returns the service that speaks SMTP with a client of s: the one to which postscreen(8) passes its clients, or
 // else s itself.
 func (s *Service) Server() *Service {
-	if s.server != nil {
-		return s.server
-	}
-	return s
+	return cmp.Or(s.server, s)
 }
 
 // Tables returns the tables that the daemon opens.

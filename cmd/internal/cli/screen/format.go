@@ -2,6 +2,7 @@ package screen
 
 import (
 	"bytes"
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -39,10 +40,7 @@ func OneLine(text string) string {
 
 // TextOrDash returns a text, or Dash if it is empty.
 func TextOrDash(text string) string {
-	if text == "" {
-		return Dash
-	}
-	return text
+	return cmp.Or(text, Dash)
 }
 
 // TimeOrDash formats a time for a script, in UTC. It returns Dash for the zero time.

@@ -1,6 +1,7 @@
 package tablecmd
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -39,9 +40,7 @@ func retryBulk[T any](ctx context.Context, timeout time.Duration, what string,
 			wasUnknown = true
 			reported = failure.Advise("it is safe to repeat the %s", what)
 		}
-		if reported == nil {
-			reported = failure
-		}
+		reported = cmp.Or(reported, failure)
 		if !time.Now().Before(deadline) || !wait.Sleep(ctx, bulkRetryInterval) {
 			return result, wasUnknown, reported
 		}

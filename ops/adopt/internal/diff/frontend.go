@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -76,10 +77,7 @@ func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, 
 		return api.Errorf(api.Config, "master.cf cannot hold the directory %q", runDir).
 			Advise("choose a run_dir without white space and special characters")
 	}
-	agentDir := runDir
-	if agentDir == "" {
-		agentDir = api.DefaultRunDir
-	}
+	agentDir := cmp.Or(runDir, api.DefaultRunDir)
 	standby := standbyArguments(wanted)
 	for _, name := range observed.ProxymapServices() {
 		service, _ := observed.Service(unixService(name))

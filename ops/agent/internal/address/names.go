@@ -3,6 +3,7 @@ package address
 // This file finds the names and addresses for the self-signed certificate of the HTTPS API.
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"os"
@@ -24,10 +25,7 @@ var validHostName = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
 // OfListener returns the HOST:PORT at which other hosts reach a listen address such as 0.0.0.0:7953.
 func (a Advertised) OfListener(listen string) string {
 	_, port, _ := net.SplitHostPort(listen)
-	host := HostOf(listen)
-	if host == "" {
-		host = a.IP.String()
-	}
+	host := cmp.Or(HostOf(listen), a.IP.String())
 	return net.JoinHostPort(host, port)
 }
 

@@ -3,6 +3,7 @@
 package checktest
 
 import (
+	"cmp"
 	"errors"
 	"iter"
 	"maps"
@@ -270,10 +271,7 @@ func (s Site) Audit(t *testing.T, names ...string) check.Report {
 func Summarize(report check.Report) string {
 	var lines []string
 	for _, problem := range report.Problems {
-		subject := problem.Key
-		if subject == "" {
-			subject = problem.Table
-		}
+		subject := cmp.Or(problem.Key, problem.Table)
 		lines = append(lines, string(problem.Kind)+" "+subject)
 	}
 	slices.Sort(lines)

@@ -8,6 +8,7 @@ package effects
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -206,9 +207,7 @@ func (s *sampler) groupOf(domain []byte) *sampleGroup {
 		group = s.groups[name]
 		_, name, _ = strings.Cut(name, ".")
 	}
-	if group == nil {
-		group = s.groups[allDomains]
-	}
+	group = cmp.Or(group, s.groups[allDomains])
 	s.groupCache[string(domain)] = group
 	return group
 }

@@ -2,6 +2,7 @@
 package loginuser
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -41,8 +42,5 @@ func Of(pid, uid int, claimed string) string {
 	if account, err := user.LookupId(number); err == nil && isValidName(account.Username) {
 		return account.Username
 	}
-	if claimed != "" {
-		return claimed
-	}
-	return "uid-" + number
+	return cmp.Or(claimed, "uid-"+number)
 }

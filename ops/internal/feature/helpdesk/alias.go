@@ -1,6 +1,7 @@
 package helpdesk
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -81,8 +82,6 @@ func (d *Desk) lookUpAlias(reader *site.Reader, setup mta.Setup, query aliasQuer
 		answer.isReached = false // A batch may run more than once.
 		answer.recipients, answer.isKnown = tracer.Alias(query.parameter, query.key)
 	})
-	if answer.recipients == "" {
-		answer.recipients = query.key
-	}
+	answer.recipients = cmp.Or(answer.recipients, query.key)
 	return answer
 }

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"strings"
@@ -177,9 +178,7 @@ func (d *delivery) toInclude(s state, path string) {
 	d.system.Explain("alias_maps", "The members of %s are in the file %s.", s.user, path)
 	s.source = fromInclude
 	s.expandedFrom = s.localPart
-	if s.owner == "" {
-		s.owner = s.address
-	}
+	s.owner = cmp.Or(s.owner, s.address)
 	if !d.propagatesExtension(fromInclude) {
 		s.unmatched = ""
 	}

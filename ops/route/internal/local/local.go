@@ -5,6 +5,7 @@
 package local
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -170,9 +171,7 @@ func (d *delivery) toRecipient(s state) {
 		d.add(s, Looped, "%s forwards mail back to itself", s.address)
 		return
 	}
-	if s.deliveredTo == "" {
-		s.deliveredTo = s.address
-	}
+	s.deliveredTo = cmp.Or(s.deliveredTo, s.address)
 
 	s.localPart = mailaddr.LocalPart(d.system.Fold(s.address))
 	s.user, s.extension = d.system.SplitExtension(s.localPart)

@@ -1,6 +1,7 @@
 package sourcesync
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -55,9 +56,7 @@ func (s *Syncer) askEarlierLeader(ctx context.Context, node *cluster.Node) error
 func (e *earlierNodes) setLeader(leader cluster.Server, states []api.SourceState) {
 	byTable := map[string]api.SourceState{}
 	for _, state := range states {
-		if state.Reader == "" {
-			state.Reader = leader.Name
-		}
+		state.Reader = cmp.Or(state.Reader, leader.Name)
 		byTable[state.Table] = state
 	}
 	e.mu.Lock()

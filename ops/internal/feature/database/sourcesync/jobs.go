@@ -1,6 +1,7 @@
 package sourcesync
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -195,9 +196,7 @@ func (c *Coordinator) tryOnce(ctx context.Context, job syncJob, sources []*track
 
 	var pause time.Duration
 	for i, t := range b.tables {
-		if t.err == nil {
-			t.err = t.result.Refusal
-		}
+		t.err = cmp.Or(t.err, t.result.Refusal)
 		b.reportLogin(t)
 		if t.err == nil {
 			b.rememberTrial(t)

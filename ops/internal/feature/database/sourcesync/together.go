@@ -1,6 +1,7 @@
 package sourcesync
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"slices"
@@ -57,9 +58,7 @@ func (c *Coordinator) submitTogether(ctx context.Context, request service.Import
 
 	for _, group := range groupsOf(c.collectProposals(ctx, state, request.Table)) {
 		own := importOf(request, wanted.All())
-		if own.ReadAt == nil {
-			own.ReadAt = state
-		}
+		own.ReadAt = cmp.Or(own.ReadAt, state)
 		op := &tables.ImportTables{Imports: []*tables.ImportTable{own}}
 		for _, other := range group {
 			op.Imports = append(op.Imports, other.importAt(state))

@@ -1,6 +1,7 @@
 package stalerule
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -44,18 +45,14 @@ func (p *planner) addClasses() {
 	// An obstacle keeps the rule from all remaining classes. Unknown domains are one, because they may take precedence over those of a
 	// later class.
 	unlisted, knownIn, obstacle := p.newUnlisted()
-	if obstacle == nil {
-		obstacle = localErr
-	}
+	obstacle = cmp.Or(obstacle, localErr)
 
 	// Only the name service knows all local accounts. The local class therefore has no DependsOn, which exempts its domains.
 	unlisted.Classes = []stale.RecipientClass{{Domains: patternsOf(local)}}
 
 	for _, parameter := range []string{"virtual_mailbox_maps", "relay_recipient_maps"} {
 		class, err := p.describeClass(parameter)
-		if obstacle == nil {
-			obstacle = err
-		}
+		obstacle = cmp.Or(obstacle, err)
 		ruleClass := stale.RecipientClass{Domains: patternsOf(class)}
 		if obstacle != nil {
 			class.Remedy = obstacle.Error()

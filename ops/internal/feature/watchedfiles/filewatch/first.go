@@ -2,6 +2,7 @@ package filewatch
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 
 	"postraft/dict"
@@ -98,9 +99,7 @@ func (w *Watcher) trackEdits(typ string, file tablefile.File) (editedKeys [][]by
 	if err != nil {
 		return nil, err
 	}
-	if w.firstEntries == nil {
-		w.firstEntries = entries
-	}
+	w.firstEntries = cmp.Or(w.firstEntries, entries)
 	for change := range fsm.Diff(w.firstEntries, entries) {
 		editedKeys = append(editedKeys, bytes.Clone(change.Key))
 	}
