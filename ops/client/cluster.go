@@ -87,12 +87,10 @@ func (c *Client) Tokens(ctx context.Context) ([]api.Token, error) {
 // CreateToken creates a token and returns its secret, which cannot be retrieved later.
 func (c *Client) CreateToken(ctx context.Context, token api.Token) (string, error) {
 	req := request{
-		method: http.MethodPost,
-		path:   apiPath("tokens"),
-		effect: changesTables,
-	}
-	if err := req.setJSON(token); err != nil {
-		return "", err
+		method:   http.MethodPost,
+		path:     apiPath("tokens"),
+		effect:   changesTables,
+		document: token,
 	}
 	return call[string](ctx, c, req)
 }
@@ -100,12 +98,10 @@ func (c *Client) CreateToken(ctx context.Context, token api.Token) (string, erro
 // EditToken changes the rights of a token, and returns it as it is then.
 func (c *Client) EditToken(ctx context.Context, name string, change api.TokenChange) (api.Token, error) {
 	req := request{
-		method: http.MethodPatch,
-		path:   apiPath("tokens", name),
-		effect: changesTables,
-	}
-	if err := req.setJSON(change); err != nil {
-		return api.Token{}, err
+		method:   http.MethodPatch,
+		path:     apiPath("tokens", name),
+		effect:   changesTables,
+		document: change,
 	}
 	return call[api.Token](ctx, c, req)
 }
@@ -122,19 +118,13 @@ func (c *Client) RevokeToken(ctx context.Context, name string) error {
 // CheckFileAccess asks the agent to open some files on its host. It returns the reason for each that the agent cannot open, by table. An
 // agent of version 1.7 or earlier fails with the kind api.Usage.
 func (c *Client) CheckFileAccess(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
-	req := request{method: http.MethodPost, path: apiPath("adopted", "access")}
-	if err := req.setJSON(files); err != nil {
-		return nil, err
-	}
+	req := request{method: http.MethodPost, path: apiPath("adopted", "access"), document: files}
 	return call[map[string]string](ctx, c, req)
 }
 
 // RecordAdoptedFiles makes the agent warn when one of the files changes. For each file that the agent
 // cannot see, it returns the reason under the name of the table.
 func (c *Client) RecordAdoptedFiles(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
-	req := request{method: http.MethodPost, path: apiPath("adopted")}
-	if err := req.setJSON(files); err != nil {
-		return nil, err
-	}
+	req := request{method: http.MethodPost, path: apiPath("adopted"), document: files}
 	return call[map[string]string](ctx, c, req)
 }

@@ -84,13 +84,10 @@ func (c *Client) Lookup(ctx context.Context, table string, keys [][]byte) ([]api
 	values := make([]api.Value, 0, len(keys))
 	for len(values) < len(keys) {
 		batch := firstLookupBatch(keys[len(values):])
-		req := request{method: http.MethodPost, path: apiPath("tables", table, "entries")}
+		req := request{method: http.MethodPost, path: apiPath("tables", table, "entries"), document: batch}
 		if len(values) > 0 {
 			// The first request has already waited for the newest changes.
 			req.query = url.Values{"local": {""}}
-		}
-		if err := req.setJSON(batch); err != nil {
-			return nil, err
 		}
 
 		batchValues, err := call[[]api.Value](ctx, c, req)

@@ -21,9 +21,7 @@ import (
 // the same meaning for the other methods that change entries.
 func (c *Client) Put(ctx context.Context, table string, key, value []byte, force bool) error {
 	req := entryRequest(http.MethodPut, table, key, force)
-	if err := req.setJSON(fsm.NewEntry(key, value)); err != nil {
-		return err
-	}
+	req.document = fsm.NewEntry(key, value)
 	return c.change(ctx, req)
 }
 
@@ -50,9 +48,7 @@ func (c *Client) PutWithDetails(ctx context.Context, table string, key, value []
 		EntryDetails: details,
 	}
 	req := entryRequest(http.MethodPut, table, key, force)
-	if err := req.setJSON(body); err != nil {
-		return err
-	}
+	req.document = body
 	return c.change(ctx, req)
 }
 
@@ -72,9 +68,7 @@ func (c *Client) EditMembers(ctx context.Context, table string, key []byte, edit
 		}
 	}
 	req := entryRequest(http.MethodPatch, table, key, force)
-	if err := req.setJSON(edit); err != nil {
-		return err
-	}
+	req.document = edit
 	return c.change(ctx, req)
 }
 
@@ -143,12 +137,10 @@ func (c *Client) Batch(ctx context.Context, changes []api.BatchChange) (index ui
 		}
 	}
 	req := request{
-		method: http.MethodPost,
-		path:   apiPath("batch"),
-		effect: changesTables,
-	}
-	if err := req.setJSON(api.BatchRequest{Changes: changes}); err != nil {
-		return 0, err
+		method:   http.MethodPost,
+		path:     apiPath("batch"),
+		effect:   changesTables,
+		document: api.BatchRequest{Changes: changes},
 	}
 	reply, err := call[api.BatchReply](ctx, c, req)
 	if err != nil {
@@ -167,9 +159,7 @@ func (c *Client) Replace(ctx context.Context, replacement tables.Replacement) (t
 	if !replacement.DryRun {
 		req.effect = changesTables
 	}
-	if err := req.setJSON(replacement); err != nil {
-		return tables.Replaced{}, err
-	}
+	req.document = replacement
 	return call[tables.Replaced](ctx, c, req)
 }
 
