@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"io"
-	"net/http"
 	"time"
 
 	"postraft/dict"
@@ -14,14 +12,9 @@ import (
 // not tell the time, the reading is that of this host.
 func (c *Client) Clock(ctx context.Context) dict.Clock {
 	return clockFunc(func() time.Time {
-		var header string
-		probe := request{
-			path:     apiPath("tables"),
-			onHeader: func(reply http.Header) { header = reply.Get(api.TimeHeader) },
-		}
 		// The request that needs the time reports why the agent does not answer.
-		c.download(ctx, probe, io.Discard)
-		now, err := time.Parse(time.RFC3339Nano, header)
+		header, _ := c.fetchHeader(ctx, request{path: apiPath("tables")})
+		now, err := time.Parse(time.RFC3339Nano, header.Get(api.TimeHeader))
 		if err != nil {
 			return time.Now()
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"math"
-	"net/http"
 	"net/url"
 	"strconv"
 	"sync"
@@ -40,15 +39,9 @@ type inputBound struct {
 // large. If the agent states no limit, that of this host applies.
 func (c *Client) NewInputLimit(ctx context.Context) *InputLimit {
 	return newInputLimit(func() inputBound {
-		var header string
-		probe := request{
-			path:     apiPath("tables"),
-			query:    url.Values{"local": {""}},
-			onHeader: func(reply http.Header) { header = reply.Get(api.InputLimitHeader) },
-		}
 		// The request that sends the input reports why the agent does not answer.
-		c.download(ctx, probe, io.Discard)
-		bytes, err := strconv.ParseInt(header, 10, 64)
+		header, _ := c.fetchHeader(ctx, request{path: apiPath("tables"), query: url.Values{"local": {""}}})
+		bytes, err := strconv.ParseInt(header.Get(api.InputLimitHeader), 10, 64)
 		if err != nil {
 			return hostBound()
 		}

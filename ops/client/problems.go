@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"net/http"
 	"net/url"
 	"slices"
 
@@ -35,15 +34,11 @@ func (c *Client) makeDryRun(ctx context.Context, req *request) error {
 
 // requireFeature returns an error unless the agent lists a feature in api.FeaturesHeader. purpose completes "too old for".
 func (c *Client) requireFeature(ctx context.Context, feature, purpose string) error {
-	var features []string
-	probe := request{
-		path:     apiPath("members"),
-		onHeader: func(header http.Header) { features = dict.Words(header.Get(api.FeaturesHeader)) },
-	}
-	if err := c.download(ctx, probe, io.Discard); err != nil {
+	header, err := c.fetchHeader(ctx, request{path: apiPath("members")})
+	if err != nil {
 		return err
 	}
-	if !slices.Contains(features, feature) {
+	if !slices.Contains(dict.Words(header.Get(api.FeaturesHeader)), feature) {
 		return api.Errorf(api.Config, "the agent is too old for %s", purpose).Advise("upgrade and restart it first")
 	}
 	return nil
