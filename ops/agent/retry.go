@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/dict/wait"
 	"postraft/ops/internal/task"
 )
 
@@ -39,16 +40,8 @@ func (a *agent) retryLoop(ctx context.Context, failure task.Failure, try attempt
 
 	interval := cmp.Or(a.options.WatchPoll, retryInterval)
 	a.tasks.Go(func() {
-		ticker := time.NewTicker(interval)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ticker.C:
-				tryOnce()
-			case <-ctx.Done():
-				return
-			}
-		}
+		wait.Sleep(ctx, interval)
+		task.Every(ctx, interval, tryOnce)
 	})
 }
 
