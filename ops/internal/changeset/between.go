@@ -36,7 +36,7 @@ func lineChanges(before, after *packed.Table) []fsm.Change {
 	var replaceable []int // positions in changes of the lines that were just removed, at the place where the next line would be added
 	shift := 0            // lines added so far, minus lines removed
 	place := 0            // the number in the new text that follows the latest change
-	for _, line := range pattern.DiffLines(linesOf(before), linesOf(after)) {
+	for _, line := range pattern.DiffLines(Lines(before), Lines(after)) {
 		key := pattern.LineKey(line.Number)
 		number := line.Number
 		if !line.Added {
@@ -66,7 +66,8 @@ func lineChanges(before, after *packed.Table) []fsm.Change {
 	return changes
 }
 
-func linesOf(text *packed.Table) []string {
+// Lines returns the lines of a pattern table.
+func Lines(text *packed.Table) []string {
 	lines := make([]string, 0, text.Len())
 	for _, line := range text.After(nil) {
 		lines = append(lines, string(line))

@@ -8,6 +8,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/internal/postfix/localtarget"
 )
 
@@ -19,7 +20,7 @@ type Changes struct {
 // Compare returns the changes from one version of a table to another.
 func Compare(tableType string, before, after *packed.Table) Changes {
 	if dict.IsPattern(tableType) {
-		return CompareLines(linesOf(before), linesOf(after))
+		return CompareLines(changeset.Lines(before), changeset.Lines(after))
 	}
 	var changes Changes
 	for change := range fsm.Diff(before, after) {
@@ -58,14 +59,6 @@ func (c Changes) LocalTargets(after *packed.Table) []string {
 	return slices.DeleteFunc(slices.Concat(c.Added, c.Changed), func(key string) bool {
 		return !localtarget.NeedsRights(valueOf(after, key).text)
 	})
-}
-
-func linesOf(table *packed.Table) []string {
-	var lines []string
-	for _, line := range table.All() {
-		lines = append(lines, string(line))
-	}
-	return lines
 }
 
 // differingKeys returns the keys in which a table differs from any of the others, in order.

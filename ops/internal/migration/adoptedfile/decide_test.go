@@ -9,6 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm/packed"
+	"postraft/ops/internal/changeset"
 )
 
 // pairs returns the entries of a text such as "a=1 b=2".
@@ -103,7 +104,7 @@ func TestDecide_Merge(t *testing.T) {
 		for round := range 2 {
 			decision := Decide(facts)
 			if decision.Entries.Digest() != parse(test.want).Digest() || unmergedKeys(decision) != test.unmerged {
-				t.Errorf("%s, round %d: values %q, and %q", test.name, round, linesOf(decision.Entries), unmergedKeys(decision))
+				t.Errorf("%s, round %d: values %q, and %q", test.name, round, changeset.Lines(decision.Entries), unmergedKeys(decision))
 			}
 			facts.Table = decision.Entries
 		}
@@ -115,7 +116,7 @@ func TestDecide_RecreatedRules(t *testing.T) {
 	imported := rules("a b c")
 	decision := Decide(Facts{Saved: fullyMerged(imported), Text: rules("a b new"), Table: imported, TableType: "regexp", IsRecreated: true})
 	if decision.Entries.Len() != 4 || unmergedKeys(decision) != "skipped:/c/" {
-		t.Errorf("the rules are %q, and the report is %q", linesOf(decision.Entries), unmergedKeys(decision))
+		t.Errorf("the rules are %q, and the report is %q", changeset.Lines(decision.Entries), unmergedKeys(decision))
 	}
 }
 
