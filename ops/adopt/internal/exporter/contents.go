@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -12,6 +13,7 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/tables"
 )
@@ -167,17 +169,11 @@ func (c *contents) countMissingNotes(file *load.Source) int {
 
 // countChanges counts the differences by kind, in the form of the result of an import.
 func (c *contents) countChanges(differences []fsm.Change) tables.ImportResult {
-	var counts tables.ImportResult
-	for _, change := range differences {
-		switch {
-		case change.Old == nil:
-			counts.Added++
-		case change.New == nil:
-			counts.Removed++
-		default:
-			counts.Changed++
-		}
+	counts := changeset.Count(slices.Values(differences))
+	return tables.ImportResult{
+		Added:     counts.Added,
+		Changed:   counts.Changed,
+		Removed:   counts.Removed,
+		Unchanged: c.entries.Len() - counts.Changed - counts.Removed,
 	}
-	counts.Unchanged = c.entries.Len() - counts.Changed - counts.Removed
-	return counts
 }

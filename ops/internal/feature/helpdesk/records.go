@@ -6,6 +6,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/changeset"
 )
 
 // The history has a record for each entry that a change has written. A large change, such as an import, has one record for the whole
@@ -49,16 +50,10 @@ func (d *Desk) WithoutEqualTables(records []fsm.TableRecord) []fsm.TableRecord {
 // ExpandRecord yields the changes of the caller's entries that a record for a whole table stands for,
 // in no particular order. It yields nothing if the history no longer knows them.
 func (d *Desk) ExpandRecord(record fsm.TableRecord) iter.Seq[fsm.Change] {
-	return func(yield func(fsm.Change) bool) {
-		if !d.rights.CanSeeTable(record.Table) {
-			return
-		}
-		for change := range wholeTableChanges(d.node.FSM(), record, d.node.Owner(record.Table)) {
-			if !yield(change) {
-				return
-			}
-		}
+	if !d.rights.CanSeeTable(record.Table) {
+		return changeset.None
 	}
+	return wholeTableChanges(d.node.FSM(), record, d.node.Owner(record.Table))
 }
 
 // wholeTableChanges yields the difference between a table before and after the change in a record, for the keys that isVisible accepts.

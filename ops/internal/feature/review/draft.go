@@ -101,10 +101,7 @@ func (d *draft) changesHiddenValues(table *tables.TableChange) bool {
 	if table.Structural || current == nil || current.Type != dict.TypeHash {
 		return false
 	}
-	for range table.PeekCoveredChanges() {
-		return true
-	}
-	return false
+	return changeset.HasAny(table.PeekCoveredChanges())
 }
 
 func isDropped(table *tables.TableChange) bool {

@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/ops/internal/changeset"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -80,13 +81,7 @@ func (c *Change) recoveryAdvice(name string) string {
 
 // createsEmptyTable reports whether a change creates its table, and puts no entry into it.
 func createsEmptyTable(table *tables.TableChange) bool {
-	if !table.Creates {
-		return false
-	}
-	for range table.PeekChanges() {
-		return false // There is at least one entry.
-	}
-	return true
+	return table.Creates && !changeset.HasAny(table.PeekChanges())
 }
 
 // parametersLeftEmpty returns the sorted parameters of main.cf that would list no recipient or domain at all, once the plan has created

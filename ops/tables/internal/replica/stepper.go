@@ -185,13 +185,7 @@ func (s *Stepper) changesInDomains(state *fsm.State, current *fsm.Table) iter.Se
 		changes = slices.Values(recorded)
 	}
 	owns := s.original.owner()
-	return func(yield func(fsm.Change) bool) {
-		for change := range changes {
-			if owns(change.Key) && !yield(change) {
-				return
-			}
-		}
-	}
+	return changeset.Filter(changes, func(change fsm.Change) bool { return owns(change.Key) })
 }
 
 // recordedChanges returns the single changes that the history has recorded since the last step,
