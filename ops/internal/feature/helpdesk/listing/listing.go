@@ -91,20 +91,14 @@ func (s Selection) entriesAfter(after []byte) iter.Seq2[[]byte, []byte] {
 // matchesAfter is entriesAfter without Filter.Domain.
 func (s Selection) matchesAfter(after []byte) iter.Seq2[[]byte, []byte] {
 	hasSubset := s.filter.Only == Temporary || s.filter.Only == Noted
-	if s.filter.Text != "" && !hasSubset {
+	if !hasSubset && s.filter.Text == "" {
+		return s.node.OwnEntries(s.name, s.table.After(after))
+	}
+	if !hasSubset {
 		return s.node.Matches(s.name, s.table, s.filter.Text, after)
 	}
 	return func(yield func(key, value []byte) bool) {
 		owns := s.node.Owner(s.name)
-		if !hasSubset {
-			for key, value := range s.table.After(after) {
-				if owns(key) && !yield(key, value) {
-					return
-				}
-			}
-			return
-		}
-
 		matches := tables.ItemMatcher(s.filter.Text)
 		for key, item := range s.table.SearchMetadata(after, nil) {
 			if !s.filter.Only.has(item) || !owns(key) {
