@@ -14,6 +14,7 @@ import (
 
 	"postraft/cluster/store"
 	"postraft/fsm"
+	"postraft/ops/internal/fsutil"
 )
 
 // A verifier finds damaged snapshot files. It caches its results, because the Saver asks every minute and a file can be large.
@@ -49,7 +50,7 @@ func (v *verifier) isDamaged(path string) bool {
 		return store.IsIOError(err)
 	}
 	cached, isCached := v.results[path]
-	if isCached && isUnmodified(cached.file, info) && time.Since(cached.readAt) < v.maxAge {
+	if isCached && fsutil.Unchanged(cached.file, info) && time.Since(cached.readAt) < v.maxAge {
 		return cached.isDamaged
 	}
 
@@ -76,10 +77,6 @@ func (v *verifier) forgetAllExcept(files []snapshotFile) {
 	maps.DeleteFunc(v.results, func(path string, _ verification) bool {
 		return !slices.ContainsFunc(files, func(file snapshotFile) bool { return file.path == path })
 	})
-}
-
-func isUnmodified(before, after fs.FileInfo) bool {
-	return os.SameFile(before, after) && before.Size() == after.Size() && before.ModTime().Equal(after.ModTime())
 }
 
 func verifyFile(path string) error {
