@@ -6,10 +6,9 @@ package fallbacks
 // The settings of a table are in two files: Postfix's own, such as alias.cf, and the agent's duplicate, such as alias.cf.postraft.
 
 import (
-	"os"
-
 	"postraft/dict/fallback"
 	"postraft/dict/source"
+	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // A settingsVersion has everything on which the description of a table, a fallback.Copy, depends.
@@ -17,14 +16,8 @@ type settingsVersion struct {
 	raftTable string
 	source    string
 	text      string // the settings in effect; empty if they are only in the files
-	original  fileVersion
-	duplicate fileVersion
-}
-
-// A fileVersion changes when a file is written. It is zero for a file that cannot be found.
-type fileVersion struct {
-	size     int64
-	modified int64 // in nanoseconds
+	original  adoptedfile.Stat
+	duplicate adoptedfile.Stat
 }
 
 // A descriptionCache is not safe for concurrent use. beginRefresh must be called before its first use.
@@ -60,13 +53,9 @@ func (c *descriptionCache) describe(raftTable string, from source.Source) (fallb
 
 func versionOfSettings(raftTable string, from source.Source) (settingsVersion, error) {
 	files, _ := from.Duplicate() // Every source of a fallback copy has one.
-	version := settingsVersion{
-		raftTable: raftTable,
-		source:    from.String(),
-		text:      from.Text,
-		original:  versionOfFile(files.Original.Map),
-		duplicate: versionOfFile(files.Path),
-	}
+	version := settingsVersion{raftTable: raftTable, source: from.String(), text: from.Text}
+	version.original, _ = adoptedfile.StatOf(files.Original.Map) // It is zero for a file that cannot be found.
+	version.duplicate, _ = adoptedfile.StatOf(files.Path)
 	if from.Text == "" && from.Store != nil {
 		stored, err := from.Store.SettingsOf(files)
 		if err != nil {
@@ -75,12 +64,4 @@ func versionOfSettings(raftTable string, from source.Source) (settingsVersion, e
 		version.text = string(stored)
 	}
 	return version, nil
-}
-
-func versionOfFile(path string) fileVersion {
-	info, err := os.Stat(path)
-	if err != nil {
-		return fileVersion{}
-	}
-	return fileVersion{size: info.Size(), modified: info.ModTime().UnixNano()}
 }
