@@ -36,15 +36,15 @@ func NewImportRequest(table string, opts tables.ImportOptions) ImportRequest {
 	}
 }
 
-// operation returns the import of the given entries.
-func (req ImportRequest) operation(entries iter.Seq2[[]byte, []byte]) *tables.ImportTable {
+// Operation returns the import of the given entries.
+func (req ImportRequest) Operation(entries iter.Seq2[[]byte, []byte]) *tables.ImportTable {
 	return &tables.ImportTable{Table: req.Table, Options: req.Options, Entries: entries, ReadAt: req.ReadAt}
 }
 
 // ImportEntries imports entries, and logs the outcome. See tables.ImportTable for the requirements on
 // the entries.
 func (s *Session) ImportEntries(ctx context.Context, req ImportRequest, entries iter.Seq2[[]byte, []byte]) (Result, error) {
-	op := req.operation(entries)
+	op := req.Operation(entries)
 	// A change that is not even admitted is the caller's mistake, not worth a warning in the log.
 	if err := s.admit(newSubmission(op, req.WriteOptions)); err != nil {
 		return Result{}, err
@@ -64,7 +64,7 @@ type Text struct {
 // table has, or that the request would give a new table.
 func (s *Session) ParseText(ctx context.Context, req ImportRequest, r io.Reader) (Text, error) {
 	// The text may be large, so a hopeless request is rejected before it is read.
-	if err := s.admit(newSubmission(req.operation(nil), req.WriteOptions)); err != nil {
+	if err := s.admit(newSubmission(req.Operation(nil), req.WriteOptions)); err != nil {
 		return Text{}, err
 	}
 	if !req.DryRun {
@@ -126,7 +126,7 @@ func (s *Session) ImportText(ctx context.Context, req ImportRequest, text Text) 
 func (s *Session) Import(ctx context.Context, table string, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
 	req := NewImportRequest(table, opts)
-	result, err := s.Submit(ctx, req.operation(entries), req.WriteOptions)
+	result, err := s.Submit(ctx, req.Operation(entries), req.WriteOptions)
 	if err != nil {
 		return tables.ImportResult{}, err
 	}

@@ -86,9 +86,9 @@ func (b *batch) submitJointly(ctx context.Context, joint []*tableSync) (service.
 		request := b.request(t)
 		preconditions = append(preconditions, request.If)
 		if request.Options.Force {
-			forced = append(forced, importOf(request, t.entries))
+			forced = append(forced, request.Operation(t.entries))
 		} else {
-			others = append(others, importOf(request, t.entries))
+			others = append(others, request.Operation(t.entries))
 		}
 	}
 	op := &tables.ImportTables{Imports: slices.Concat(forced, others)}

@@ -25,7 +25,7 @@ import (
 // submit imports the entries of a source or a watched file, if necessary together with others. It iterates over them repeatedly.
 func (s *Syncer) submit(ctx context.Context, svc *service.Service, request service.ImportRequest,
 	entries iter.Seq2[[]byte, []byte]) (service.Result, error) {
-	result, err := svc.Session(auth.Job()).Submit(ctx, importOf(request, entries), request.WriteOptions)
+	result, err := svc.Session(auth.Job()).Submit(ctx, request.Operation(entries), request.WriteOptions)
 	c := s.coordinator.Load()
 	if c == nil || request.DryRun || request.Options.Merge {
 		return result, err
@@ -41,10 +41,6 @@ func (s *Syncer) submit(ctx context.Context, svc *service.Service, request servi
 	return result, err
 }
 
-func importOf(request service.ImportRequest, entries iter.Seq2[[]byte, []byte]) *tables.ImportTable {
-	return &tables.ImportTable{Table: request.Table, Options: request.Options, Entries: entries, ReadAt: request.ReadAt}
-}
-
 // submitTogether takes the three steps for a refused import. It returns no error, because the refusal explains more.
 func (c *Coordinator) submitTogether(ctx context.Context, request service.ImportRequest,
 	entries iter.Seq2[[]byte, []byte]) (result service.Result, isCommitted bool) {
@@ -57,7 +53,7 @@ func (c *Coordinator) submitTogether(ctx context.Context, request service.Import
 	c.syncer.proposals.add(newProposal(request.Table, table.Permanent(), wanted))
 
 	for _, group := range groupsOf(c.collectProposals(ctx, state, request.Table)) {
-		own := importOf(request, wanted.All())
+		own := request.Operation(wanted.All())
 		own.ReadAt = cmp.Or(own.ReadAt, state)
 		op := &tables.ImportTables{Imports: []*tables.ImportTable{own}}
 		for _, other := range group {
