@@ -189,11 +189,12 @@ func (r *Ring) describe(n *cluster.Node) Member {
 		File:    r.File,
 		InFile:  []string{},
 	}
-	inFile, afterRestart, err := r.readLocked()
+	inFile, saved, err := r.readLocked()
 	if err != nil {
 		member.Warning = err.Error()
 		return member
 	}
+	afterRestart := saved.applyTo(inFile)
 	member.InFile = inFile.Fingerprints()
 	member.Lines = secretLines(r.File)
 	member.AfterRestart = afterRestart.Fingerprints()

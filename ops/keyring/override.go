@@ -111,11 +111,7 @@ func (r *Ring) Load() (trust.Secrets, error) {
 }
 
 func (r *Ring) loadLocked() (trust.Secrets, error) {
-	inFile, err := ReadFile(r.File)
-	if err != nil {
-		return nil, err
-	}
-	saved, err := r.readOverride()
+	inFile, saved, err := r.readLocked()
 	if err != nil {
 		return nil, err
 	}
@@ -131,26 +127,19 @@ func (r *Ring) loadLocked() (trust.Secrets, error) {
 	return valid.applyTo(inFile), nil
 }
 
-// readLocked returns the secrets in the file, and those that Load would return.
-func (r *Ring) readLocked() (inFile, loaded trust.Secrets, err error) {
+// readLocked returns the secrets in the file, and the saved override of them.
+func (r *Ring) readLocked() (inFile trust.Secrets, saved override, err error) {
 	inFile, err = ReadFile(r.File)
 	if err != nil {
-		return nil, nil, err
+		return nil, override{}, err
 	}
-	saved, err := r.readOverride()
-	if err != nil {
-		return nil, nil, err
-	}
-	return inFile, saved.applyTo(inFile), nil
+	saved, err = r.readOverride()
+	return inFile, saved, err
 }
 
 // recordLocked makes a request to use or remove a key permanent, as far as the secret file does not reflect it.
 func (r *Ring) recordLocked(o order) error {
-	inFile, err := ReadFile(r.File)
-	if err != nil {
-		return err
-	}
-	saved, err := r.readOverride()
+	inFile, saved, err := r.readLocked()
 	if err != nil {
 		return err
 	}
