@@ -14,6 +14,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"iter"
 	"log/slog"
 	"maps"
 	"slices"
@@ -130,6 +131,19 @@ func (b *Board) Read(subject Subject) []Entry {
 		entries[i] = Entry{Server: server, Content: r.Content, Serial: r.Serial}
 	}
 	return entries
+}
+
+// Posts yields each server with what it has posted on a subject. It skips a server that has posted nothing, as one of an earlier
+// release does.
+func Posts[T any](b *Board, subject Subject) iter.Seq2[cluster.Server, T] {
+	return func(yield func(cluster.Server, T) bool) {
+		for _, entry := range b.Read(subject) {
+			var content T
+			if json.Unmarshal(entry.Content, &content) == nil && !yield(entry.Server, content) {
+				return
+			}
+		}
+	}
 }
 
 // Changed returns a channel that is closed when any record changes.

@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -189,11 +188,7 @@ func (s *Session) tablesBesides(targets []tables.Target) []string {
 // newestMarks returns the newest mark that any node has for each table.
 func (s *Service) newestMarks() map[string]tables.Mark {
 	newest := map[string]tables.Mark{}
-	for _, entry := range s.board.Read(marksSubject) {
-		var marks map[string]tables.Mark
-		if json.Unmarshal(entry.Content, &marks) != nil {
-			continue
-		}
+	for _, marks := range board.Posts[map[string]tables.Mark](s.board, marksSubject) {
 		for table, mark := range marks {
 			if mark.Index > newest[table].Index {
 				newest[table] = mark

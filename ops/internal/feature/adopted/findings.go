@@ -3,7 +3,6 @@ package adopted
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -177,13 +176,9 @@ func (m *Monitor) postLocked(findings []finding) error {
 
 // allFindings yields the findings of all relays, with their names.
 func (m *Monitor) allFindings(yield func(relay string, f finding) bool) {
-	for _, entry := range m.config.Board.Read(subject) {
-		var findings []finding
-		if err := json.Unmarshal(entry.Content, &findings); err != nil {
-			continue // A node of an earlier release posts nothing.
-		}
+	for server, findings := range board.Posts[[]finding](m.config.Board, subject) {
 		for _, f := range findings {
-			if !yield(entry.Name, f) {
+			if !yield(server.Name, f) {
 				return
 			}
 		}

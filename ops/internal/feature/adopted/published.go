@@ -10,7 +10,6 @@ package adopted
 // Below, a file is always named as in main.cf, by type:path, and a raft table by its bare name, such as "postfix_lmtp".
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -142,19 +141,15 @@ func (m *Monitor) PublishedFile(raftTable string) (file dict.Name, isPublished b
 // publisherWarnings returns a warning for each relay that will miss the change of a raft table, because it reads the published file.
 func (m *Monitor) publisherWarnings(changed []string) []api.Warning {
 	var warnings []api.Warning
-	for _, entry := range m.config.Board.Read(publishedSubject) {
-		var published []string
-		if err := json.Unmarshal(entry.Content, &published); err != nil {
-			continue // A node of an earlier release posts nothing.
-		}
+	for server, published := range board.Posts[[]string](m.config.Board, publishedSubject) {
 		for _, raftTable := range changed {
 			if slices.Contains(published, raftTable) {
 				text := fmt.Sprintf("%s will not see this change, because its Postfix reads the watched file of table %s",
-					entry.Name, raftTable)
+					server.Name, raftTable)
 				warnings = append(warnings, api.Warning{
 					Kind:   api.WarnWatchedFile,
 					Text:   text,
-					Nodes:  []string{entry.Name},
+					Nodes:  []string{server.Name},
 					Table:  raftTable,
 					Advice: "make the change with the program that writes that file; the agent reverts other changes, except temporary ones",
 				})

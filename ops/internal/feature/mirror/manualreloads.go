@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,13 +25,9 @@ func (m ManualReloads) Publish(tables []string) {
 // Warnings warns about each of the changed tables that needs a reload of Postfix on some relay.
 func (m ManualReloads) Warnings(changed ...string) []api.Warning {
 	relays := map[string][]string{}
-	for _, entry := range m.Board.Read(manualReloads) {
-		var tables []string
-		if json.Unmarshal(entry.Content, &tables) != nil {
-			continue // An earlier release posts nothing.
-		}
+	for server, tables := range board.Posts[[]string](m.Board, manualReloads) {
 		for _, table := range tables {
-			relays[table] = append(relays[table], entry.Name)
+			relays[table] = append(relays[table], server.Name)
 		}
 	}
 
