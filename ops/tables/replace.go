@@ -2,6 +2,7 @@ package tables
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"iter"
@@ -225,9 +226,7 @@ func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name stri
 	}
 	slices.SortStableFunc(replaced.Changes[first:], func(a, b ReplacedEntry) int { return strings.Compare(a.Key, b.Key) })
 
-	if skipReason == "" {
-		skipReason = "the address is part of an access action or a transport"
-	}
+	skipReason = cmp.Or(skipReason, "the address is part of an access action or a transport")
 	if skipped > 0 {
 		replaced.Skipped = append(replaced.Skipped, Skipped{Table: name, Entries: skipped, Why: skipReason})
 	}

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -166,10 +167,7 @@ func (n Node) whoChanged(table string, key []byte, index uint64) string {
 	if last == nil || last.Index == index || history.Superseded {
 		return fmt.Sprintf("the history no longer shows by whom; it is complete only after index %d", history.Begin)
 	}
-	who := last.Node
-	if who == "" {
-		who = "an unknown node"
-	}
+	who := cmp.Or(last.Node, "an unknown node")
 	if last.Author() != "" {
 		who = last.Author() + " on " + who
 	}

@@ -13,6 +13,7 @@ package tables
 // A "part" is what the restore has done to one table; see tablePart.
 
 import (
+	"cmp"
 	"slices"
 
 	"postraft/dict"
@@ -56,10 +57,7 @@ func (p *Plan) holdsTokensOrCache(part tablePart) bool {
 // restoresPostfixCache reports whether a table of a restore is a cache of Postfix. A restore may change the settings that decide this, yet
 // its report and its undo must agree. So both judge by the version before the restore, and by any later one only if there was none.
 func (p *Plan) restoresPostfixCache(name string, before, later *fsm.Table) bool {
-	if before != nil {
-		return p.isPostfixCache(name, before)
-	}
-	return p.isPostfixCache(name, later)
+	return p.isPostfixCache(name, cmp.Or(before, later))
 }
 
 // isDropReverted reports whether a table that the restore has dropped exists again with its previous content. That happens if the operator
