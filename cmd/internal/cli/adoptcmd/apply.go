@@ -308,10 +308,6 @@ func (c *adoptCommand) describeResult(m *migration, outcome *adopt.Outcome) (res
 	}
 }
 
-func hasFallback(table *adopt.Table) bool {
-	return table.Fallback != ""
-}
-
 func staysOnServer(table *adopt.Table) bool {
 	return table.Raft == "" && source.IsServerType(table.Name.Type)
 }

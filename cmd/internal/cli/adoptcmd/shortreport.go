@@ -89,7 +89,7 @@ func (c *adoptCommand) printShortTables(m *migration) {
 // Whether a source or a fallback copy provides those makes no difference to the operator.
 func isCoveredOnServer(table *adopt.Table) bool {
 	if table.Raft == "" {
-		return hasFallback(table)
+		return table.Fallback != ""
 	}
 	hasConflict := !table.IsKept() && (table.State == adopt.Differs || table.State == adopt.OtherType)
 	return source.IsServerType(table.Name.Type) && table.Mirror == "" && table.Check.Equal() && !hasConflict
@@ -119,9 +119,7 @@ func describeShortly(table *adopt.Table) string {
 
 // printShortAdvice prints the first few of some notes, and counts the others.
 func (c *adoptCommand) printShortAdvice(notes []string) {
-	for _, note := range notes[:min(len(notes), maxShortAdvice)] {
-		c.PrintWrapped("Note: " + note)
-	}
+	c.printNotes(notes[:min(len(notes), maxShortAdvice)])
 	if len(notes) > maxShortAdvice {
 		c.PrintWrappedf("There are %d more notes; see: %s", len(notes)-maxShortAdvice, c.suggestAdopt("--verbose"))
 	}
@@ -189,9 +187,7 @@ func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 			c.PrintWrapped("  " + rehearsal)
 		}
 	}
-	for _, note := range outcome.Notes {
-		c.PrintWrapped("Note: " + note)
-	}
+	c.printNotes(outcome.Notes)
 	if canRevert {
 		c.PrintWrappedf("Next, migrate any other relays, and run: %s", c.Suggest("status"))
 		c.PrintWrapped(c.revertAdvice())
