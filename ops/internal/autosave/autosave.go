@@ -14,10 +14,8 @@ package autosave
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -189,8 +187,7 @@ func (s *Saver) awaitsRestore(tables []fsm.TableInfo, newest snapshotFile) bool 
 func removeSnapshots(files []snapshotFile) error {
 	for _, file := range files {
 		// Another node that shares the directory may have been faster.
-		err := os.Remove(file.path)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := fsutil.Remove(file.path); err != nil {
 			return fmt.Errorf("remove old snapshot: %w", err)
 		}
 	}

@@ -7,13 +7,12 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 
 	"postraft/dict/private"
+	"postraft/ops/internal/fsutil"
 )
 
 // savedFiles is the stored form of Files. The texts are bytes, because they need not be UTF-8.
@@ -49,11 +48,7 @@ func (s Store) Save(files Files) error {
 
 // Remove deletes the files of an instance, if the store has them.
 func (s Store) Remove(configDir string) error {
-	err := os.Remove(s.pathOf(configDir))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
+	return fsutil.Remove(s.pathOf(configDir))
 }
 
 // Restore returns the first reading of an instance, with the stored snapshot as its LastGood. A missing or damaged copy is no error,

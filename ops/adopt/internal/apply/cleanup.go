@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/mirror"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/stamp"
 )
@@ -43,7 +43,7 @@ func (r *Relay) deleteMirrors(ctx context.Context, mirrors []api.MirrorState) (n
 // deleteMirrorFiles deletes files such as aliases.db, which the agent no longer updates. It returns a note for each failure.
 func deleteMirrorFiles(paths []string) (notes []string) {
 	for _, path := range paths {
-		if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := fsutil.Remove(path); err != nil {
 			notes = append(notes, fmt.Sprintf("a mirror is no longer in use, but could not be deleted: %v", err))
 		}
 	}
@@ -66,7 +66,7 @@ func deleteCFCopies(revert *plan.Revert) (notes []string) {
 				notes = append(notes, fmt.Sprintf("%s had: %s = %s", file.Name.Map, name, value))
 			}
 		}
-		if err := os.Remove(file.Name.Map); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := fsutil.Remove(file.Name.Map); err != nil {
 			notes = append(notes, fmt.Sprintf("delete the copy of the server's password yourself: %v", err))
 		}
 	}

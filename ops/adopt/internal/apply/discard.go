@@ -2,10 +2,7 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"time"
 
@@ -13,6 +10,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 )
 
 // A migration creates raft tables before it changes any configuration. If it then fails, nothing keeps those tables current, and they would
@@ -38,7 +36,7 @@ func (r *Relay) Discard(ctx context.Context, p *plan.Plan) (notes []string) {
 			r.forgetSource(ctx, t.RaftTable, deadline) // The table stays, because it is older than this run.
 		}
 		if t.HasNewCFCopy {
-			if err := os.Remove(t.Source.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if err := fsutil.Remove(t.Source.File); err != nil {
 				notes = append(notes, fmt.Sprintf("delete the copy of the server's password yourself: %v", err))
 			}
 		}

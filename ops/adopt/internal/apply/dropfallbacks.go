@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"time"
 
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/migration"
 )
 
@@ -32,7 +31,7 @@ func (r *Relay) removeFallbacks(ctx context.Context, obsolete []plan.Fallback, p
 			return t.Fallback != nil && t.Name == f.Source.FallbackFor()
 		})
 		if !isFileInUse {
-			if err := os.Remove(f.Source.FallbackFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if err := fsutil.Remove(f.Source.FallbackFile()); err != nil {
 				notes = append(notes, fmt.Sprintf("delete the copy of the server's password yourself: %v", err))
 			}
 		}

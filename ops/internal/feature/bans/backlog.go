@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"postraft/dict/private"
+	"postraft/ops/internal/fsutil"
 )
 
 // A backlogFile is the path of the file that keeps the changes of a Queue across a crash.
@@ -59,9 +60,5 @@ func (f backlogFile) markOldestDone() error {
 }
 
 func (f backlogFile) remove() error {
-	err := os.Remove(string(f))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
+	return fsutil.Remove(string(f))
 }

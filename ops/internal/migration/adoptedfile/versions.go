@@ -12,8 +12,6 @@ package adoptedfile
 import (
 	"bufio"
 	"bytes"
-	"errors"
-	"io/fs"
 	"iter"
 	"os"
 	"slices"
@@ -24,6 +22,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 )
 
 // Saved returns the versions of a file that the store has.
@@ -173,7 +172,7 @@ func (s Store) DeleteObsoleteVersions(o Original) error {
 		if !isVersion || digest == o.Digest || digest == o.TextDigest {
 			continue
 		}
-		if err := os.Remove(s.path(file.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := fsutil.Remove(s.path(file.Name())); err != nil {
 			return err
 		}
 	}
