@@ -1,11 +1,8 @@
 package migration
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/postfix/frontend"
@@ -129,8 +127,7 @@ func isFileMissing(table string) bool {
 		return dbfile.FindFile(table) == ""
 	}
 	_, path, _ := strings.Cut(table, ":")
-	_, err := os.Stat(path)
-	return errors.Is(err, fs.ErrNotExist)
+	return fsutil.IsMissing(path)
 }
 
 // IsMigrated reports whether the instance should be as the record describes it. If the record does not say, any remaining part of the

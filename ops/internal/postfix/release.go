@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/parameter"
 	"postraft/proxy/postcmd"
 )
@@ -48,7 +48,7 @@ func BuiltinRelease() Release {
 // FindRelease returns the installed release, or else the built-in one. The error, which comes with the latter, wraps
 // ErrPostconf.
 func FindRelease(ctx context.Context) (Release, error) {
-	if _, err := os.Stat(postconfPath()); errors.Is(err, fs.ErrNotExist) {
+	if fsutil.IsMissing(postconfPath()) {
 		return BuiltinRelease(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)

@@ -2,10 +2,7 @@ package plan
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +11,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/internal/postfix/stamp"
 )
@@ -170,7 +168,7 @@ func (p *Plan) expectedMirrorOf(table dict.Name) string {
 	if !hasPathOfMirror || !p.Scanner().CanMirror(p.Settings, table) {
 		return ""
 	}
-	if _, err := os.Stat(table.Map); !errors.Is(err, fs.ErrNotExist) {
+	if !fsutil.IsMissing(table.Map) {
 		return ""
 	}
 	return raftTable

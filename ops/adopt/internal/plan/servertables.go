@@ -1,11 +1,8 @@
 package plan
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +11,7 @@ import (
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/migration"
 )
 
@@ -80,7 +78,7 @@ func (p *Plan) obstacleToOriginal(original dict.Name) string {
 	if list := p.proxyReadMapsInMasterCF(); list != nil && !strings.Contains(list.Raw, "proxy:"+original.String()) {
 		return fmt.Sprintf("add proxy:%s to the options %s in master.cf, and reload Postfix", original, baseline.ReadApprovals)
 	}
-	if _, err := os.Stat(original.Map); errors.Is(err, fs.ErrNotExist) {
+	if fsutil.IsMissing(original.Map) {
 		return fmt.Sprintf("restore %s, and repeat this command", original.Map)
 	}
 	if p.wasProxied(original) {

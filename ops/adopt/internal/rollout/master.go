@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"postraft/dict/wait"
+	"postraft/ops/internal/fsutil"
 	"postraft/proxy/postcmd"
 )
 
@@ -66,7 +67,7 @@ func (m Master) control(ctx context.Context, verb string) (stderr string, err er
 
 // IsRunning reports whether the instance has been started. It needs root.
 func (m Master) IsRunning(ctx context.Context) (bool, error) {
-	if _, err := os.Stat(m.pidFile()); errors.Is(err, os.ErrNotExist) {
+	if fsutil.IsMissing(m.pidFile()) {
 		return false, nil
 	}
 	_, err := m.control(ctx, "status")

@@ -1,10 +1,7 @@
 package config
 
 import (
-	"errors"
-	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -13,6 +10,7 @@ import (
 	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/feature/watchedfiles"
+	"postraft/ops/internal/fsutil"
 )
 
 // "postraft adopt" gives the agent mirrors, sources, watched files and aliases. These differ between relays, so it keeps them in a
@@ -27,7 +25,7 @@ func adoptFileFor(configFile string) string {
 // loadAdoptFile adds the settings in that file, if it exists, to those that are already loaded. Some of its errors may be nil.
 func (s *Settings) loadAdoptFile() []error {
 	path := adoptFileFor(s.fixed.ConfigFile)
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+	if fsutil.IsMissing(path) {
 		return nil
 	}
 	isConfigured := map[string]func(word string) bool{

@@ -4,9 +4,6 @@ package offline
 // ordinary table beside main.cf belongs into the repository. Passwords, and the files that other packages generate, do not.
 
 import (
-	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -14,6 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/check/internal/model"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route/conf"
 )
@@ -95,6 +93,5 @@ func isEncrypted(text []byte) bool {
 }
 
 func mayExist(path string) bool {
-	_, err := os.Stat(path)
-	return !errors.Is(err, fs.ErrNotExist)
+	return !fsutil.IsMissing(path)
 }

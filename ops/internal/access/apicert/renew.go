@@ -8,14 +8,13 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"errors"
-	"io/fs"
 	"net"
 	"os"
 	"slices"
 	"time"
 
 	"postraft/dict/private"
+	"postraft/ops/internal/fsutil"
 )
 
 const (
@@ -36,7 +35,7 @@ const (
 // A new certificate also covers the optional names. They never trigger a renewal, because some
 // addresses change daily.
 func (c Certificate) Renew(now time.Time, required, optional []string) error {
-	if _, err := os.Stat(c.Cert); errors.Is(err, fs.ErrNotExist) {
+	if fsutil.IsMissing(c.Cert) {
 		return c.create(now, slices.Concat(required, optional))
 	}
 	pair, err := c.loadNewest()

@@ -7,7 +7,6 @@ package dbfile
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -92,7 +91,7 @@ func FindFile(table string) string {
 	}
 	for _, databaseType := range []string{name.Type, "lmdb", "cdb"} {
 		path := name.Map + dict.DatabaseSuffix(databaseType)
-		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		if !fsutil.IsMissing(path) {
 			return path
 		}
 	}
