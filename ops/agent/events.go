@@ -1,5 +1,7 @@
 package agent
 
+import "maps"
+
 // eventCounts says how often each event of the node has happened, by name.
 //
 // A node counts from zero, and some events make it restart. The agent therefore carries the counts
@@ -9,9 +11,7 @@ type eventCounts map[string]uint64
 // plus returns the sum of two sets of counts. It changes neither.
 func (c eventCounts) plus(other eventCounts) eventCounts {
 	sum := eventCounts{}
-	for name, count := range c {
-		sum[name] += count
-	}
+	maps.Copy(sum, c)
 	for name, count := range other {
 		sum[name] += count
 	}

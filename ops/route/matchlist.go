@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -96,12 +97,7 @@ func (l *listMatcher) containsClient(parameter string, client smtpClient) (bool,
 
 // canMatchHostname reports whether the list in a parameter has a pattern that could match a client by its name.
 func (l *listMatcher) canMatchHostname(parameter string) bool {
-	for _, pattern := range l.index(parameter).patterns {
-		if pattern.canMatchHostname() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(l.index(parameter).patterns, listPattern.canMatchHostname)
 }
 
 // contains reports whether a pattern matches the query, and the first one that does is not negated.

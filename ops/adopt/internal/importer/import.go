@@ -3,7 +3,6 @@ package importer
 import (
 	"context"
 	"fmt"
-	"slices"
 	"unicode/utf8"
 
 	"postraft/dict"
@@ -113,8 +112,7 @@ func mayNeedUpgrade(err error) bool {
 // fitsUTF8Table reports whether all keys are ASCII, and all values are UTF-8.
 func fitsUTF8Table(s *load.Source) bool {
 	for key, value := range s.All {
-		isASCII := !slices.ContainsFunc(key, func(c byte) bool { return c >= utf8.RuneSelf })
-		if !isASCII || !utf8.Valid(value) {
+		if !dict.IsASCII(key) || !utf8.Valid(value) {
 			return false
 		}
 	}

@@ -4,6 +4,9 @@ package database
 // main.cf has raft:alias in place of mysql:/etc/postfix/alias.cf, the latter is called the original of that raft table.
 
 import (
+	"maps"
+	"slices"
+
 	"postraft/dict/fallback"
 	"postraft/dict/source"
 	"postraft/fsm"
@@ -39,12 +42,8 @@ func (r keeperRelay) IsEmptied(raftTable string) bool {
 
 // HasMirror reports whether this host also writes a raft table to a local file.
 func (r keeperRelay) HasMirror(raftTable string) bool {
-	for _, mirrored := range r.manager.settings.Load().Mirrors {
-		if mirrored == raftTable {
-			return true
-		}
-	}
-	return false
+	mirrored := slices.Collect(maps.Values(r.manager.settings.Load().Mirrors))
+	return slices.Contains(mirrored, raftTable)
 }
 
 // SaveOriginals writes to the run directory, for the front end that answers Postfix while the agent is down.
