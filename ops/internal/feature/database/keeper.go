@@ -9,7 +9,6 @@ import (
 
 	"postraft/dict/fallback"
 	"postraft/dict/source"
-	"postraft/fsm"
 	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 	"postraft/proxy"
@@ -54,14 +53,10 @@ func (r keeperRelay) SaveOriginals(originals fallback.Originals) {
 
 // keeperNode implements fallbacks.Node: it gives access to the raft tables.
 type keeperNode struct {
-	node tables.Node
-}
-
-func (n keeperNode) FSM() *fsm.FSM {
-	return n.node.FSM()
+	tables.Node
 }
 
 // State returns all raft tables, and an error if the named one must not answer now.
 func (n keeperNode) State(raftTable string) (fallback.Tables, error) {
-	return n.node.FSM().State(), n.node.CheckServingStale(raftTable)
+	return n.FSM().State(), n.CheckServingStale(raftTable)
 }

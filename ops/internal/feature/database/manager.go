@@ -126,7 +126,7 @@ func (m *Manager) Attach(to Attachment) {
 	})
 	m.keeper.Attach(fallbacks.Parts{
 		Relay:   keeperRelay{manager: m},
-		Node:    keeperNode{node: to.Node},
+		Node:    keeperNode{Node: to.Node},
 		Logins:  m.watcher,
 		Readers: m.coordinator,
 		Proxy:   to.Proxy,
