@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // An Effect says how a change alters who gets the mail for one address.
 type Effect struct {
@@ -24,6 +27,27 @@ type Effect struct {
 	// SameAs is set if the address is a twin: the same user has the same shifts in another domain, as with an alias domain. It is the
 	// Address of that other effect, which is no twin itself.
 	SameAs string `json:"same_as,omitempty"`
+}
+
+// LastingShift returns who gains and who loses mail permanently by the change.
+//
+// AfterExpiry alone does not say that. If a change ends a holiday forward from Carol to Bob early, it makes no difference once the
+// forward would have expired, so AfterExpiry lists nobody. Yet Carol keeps the mail that she gains now, and Bob never gets it again.
+func (e Effect) LastingShift() Shift {
+	if e.AfterExpiry == nil {
+		return e.Now
+	}
+	later := *e.AfterExpiry
+	getsMailLater := func(recipient string) bool { return slices.Contains(later.Recipients, recipient) }
+	lacksMailLater := func(recipient string) bool { return !getsMailLater(recipient) }
+	later.Gains = union(later.Gains, slices.DeleteFunc(slices.Clone(e.Now.Gains), lacksMailLater))
+	later.Loses = union(later.Loses, slices.DeleteFunc(slices.Clone(e.Now.Loses), getsMailLater))
+	return later
+}
+
+// union returns the sorted elements of two lists, without duplicates.
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
 // A Shift compares the final recipients of a message before and after a change. Each list is sorted.

@@ -132,7 +132,7 @@ func groupRecipients(effects []api.Effect, gainOrLoss direction, now time.Time) 
 // but no longer once a holiday forward has expired, bob is listed under the period until that expiry.
 func recipientsByPeriod(effect api.Effect, gainOrLoss direction, now time.Time) map[period][]string {
 	atOnce := gainOrLoss.recipients(effect.Now)
-	later := gainOrLoss.recipients(lastingShift(effect))
+	later := gainOrLoss.recipients(effect.LastingShift())
 	onlyAtOnce := without(atOnce, later)
 	var permanently period
 	untilExpiry, afterExpiry := periodsAround(effect.Expires, now)

@@ -55,7 +55,7 @@ func losers(shift api.Shift) []string  { return shift.Loses }
 // byPeriod returns the sorted recipients on one side of an effect.
 func byPeriod(effect api.Effect, of side) map[period][]string {
 	now := of(effect.Now)
-	later := of(lastingShift(effect))
+	later := of(effect.LastingShift())
 	found := map[period][]string{}
 	for _, recipient := range now {
 		when := untilExpiry
