@@ -75,22 +75,19 @@ func Outcome(effect api.Effect) string {
 
 // Gain says who would gain the mail for an address, now or after an expiry.
 func Gain(effect api.Effect) string {
-	gainers := slices.Clone(effect.Now.Gains)
-	if effect.AfterExpiry != nil {
-		gainers = append(gainers, effect.AfterExpiry.Gains...)
-	}
-	slices.Sort(gainers)
-	return recipients(slices.Compact(gainers)) + " would get the mail for " + Addressee(effect) + "."
+	return nowOrLater(effect, gainers) + " would get the mail for " + Addressee(effect) + "."
 }
 
 // Loss says who would lose the mail for an address, now or after an expiry.
 func Loss(effect api.Effect) string {
-	losers := slices.Clone(effect.Now.Loses)
-	if effect.AfterExpiry != nil {
-		losers = append(losers, effect.AfterExpiry.Loses...)
-	}
-	slices.Sort(losers)
-	return recipients(slices.Compact(losers)) + " would no longer get the mail for " + Addressee(effect) + "."
+	return nowOrLater(effect, losers) + " would no longer get the mail for " + Addressee(effect) + "."
+}
+
+// nowOrLater names the recipients who are on one side of an effect at any time.
+func nowOrLater(effect api.Effect, of side) string {
+	all := slices.Concat(of(effect.Now), of(effect.LastingShift()))
+	slices.Sort(all)
+	return recipients(slices.Compact(all))
 }
 
 // Reversal says whose edit of a temporary alias the expiry would revert.
