@@ -173,7 +173,7 @@ func TestForInspection_LostRecord(t *testing.T) {
 	})
 }
 
-// TestForMigration_AppendedOriginal ensures that an original beside its raft table is replaced, and so is not imported again.
+// TestForMigration_AppendedOriginal ensures that an original beside its raft table is removed, and so is not imported again.
 func TestForMigration_AppendedOriginal(t *testing.T) {
 	host := adopttest.Host(t, "virtual_alias_maps hash:/old=users\nmigrated\n", "virtual_alias_maps = proxy:raft:users hash:/old")
 	adopttest.AddAgent(t, host, "users")
@@ -181,5 +181,5 @@ func TestForMigration_AppendedOriginal(t *testing.T) {
 	b, err := ForMigration(host, Options{Apply: true})
 
 	adopttest.Must(t, err)
-	adopttest.WantEqual(t, "the parameter", b.Settings.Value("virtual_alias_maps"), "proxy:raft:users proxy:raft:users")
+	adopttest.WantEqual(t, "the parameter", b.Settings.Value("virtual_alias_maps"), "proxy:raft:users")
 }

@@ -3,7 +3,10 @@ package baseline
 import (
 	"cmp"
 	"slices"
+	"strings"
 
+	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
@@ -84,7 +87,15 @@ func (drift Drift) isOverruledBy(options Options, referrers map[string][]*observ
 func (b *Baseline) undoDrifts(drifts []Drift) {
 	renames := Renames{}
 	for _, drift := range drifts {
-		renames.Add(drift.Use.Parameter, drift.Use.Word, drift.previousTable(b.RecordedMirror(drift.RaftTable)))
+		parameter, word := drift.Use.Parameter, drift.Use.Word
+		previous := drift.previousTable(b.RecordedMirror(drift.RaftTable))
+		isPrevious := func(other *maincf.TableWord) bool { return other.Compound == nil && parameter.Raw[other.From:other.To] == previous }
+		if word.Compound == nil && slices.ContainsFunc(maincf.TableWords(parameter.Raw), isPrevious) {
+			// The original was added beside its raft table, which the parameter needs only once.
+			renames.Remove(parameter, len(strings.TrimRight(parameter.Raw[:word.From], dict.Separators)), word.To)
+			continue
+		}
+		renames.Add(parameter, word, previous)
 		// A later --leave should restore the original as the template spells it.
 		b.Record.AddReplacement(drift.Use.ReplacedBy(drift.RaftTable))
 	}

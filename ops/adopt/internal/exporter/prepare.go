@@ -63,7 +63,8 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 // the advice then has a condition.
 func describeUnmergedEdit(original adoptedfile.Original) string {
 	if original.HasOldDifference() {
-		return "its text " + adoptedfile.OldDifferenceCause + ", and stays only in a backup; if the text is right, first run --apply --repair"
+		return "its text " + adoptedfile.OldDifferenceCause + ", and stays only in a backup; if the text is right, first run " +
+			"--apply --repair, and correct any conflict that it lists with postraft put or delete"
 	}
 	return "its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair"
 }

@@ -1,9 +1,15 @@
 package importer
 
 // After a migration, people may still edit an original: a file, such as /etc/postfix/virtual, that a raft table has replaced. This file reads
-// the originals that may have changed, passes each to adoptedfile.Decide, and turns the decisions into a plan and its warnings.
+// the originals that may have changed, passes each to adoptedfile.Decide, and turns the decision into the plan:
 //
-// adopt runs as root, so it can read the files that the agent cannot, such as those with passwords.
+//	the decision has        the plan gets          the next versions are saved
+//	entries to merge        a line for the merge   after the merge
+//	keys that it skips      a warning              at once, if there is nothing to merge
+//	a text without entries  a warning              never
+//
+// A skipped key gets no line, because a playbook would then report a change at every run. adopt runs as root, so it can also read the files
+// that the agent cannot; hiddenfile.go and unknownseen.go have what is special about those.
 
 import (
 	"context"
@@ -11,7 +17,6 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/internal/migration"
@@ -38,7 +43,7 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 			suspects = append(suspects, original)
 			savedByTable[original.Table] = o.store.Saved(original)
 		default:
-			o.recordUnknownText(original)
+			o.saveUntouchedText(original)
 		}
 	}
 	for _, original := range suspects {
@@ -49,15 +54,6 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 	return nil
 }
 
-// isHiddenFromAgent reports whether a file is in a directory that the agent may not search, so that only adopt can notice an edit.
-func isHiddenFromAgent(p *plan.Plan, original adoptedfile.Original) bool {
-	if original.Stat != (adoptedfile.Stat{}) {
-		return false
-	}
-	_, err := adoptedfile.StatOf(original.Path)
-	return err == nil && p.Observed.Agent.HasTable(original.Table) && !p.IsWatchedHere(original.Table)
-}
-
 // examineFile plans the merge of one file, and warns of what that leaves out.
 func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original adoptedfile.Original, saved adoptedfile.Saved) error {
 	text, err := adoptedfile.ReadOriginal(ctx, o.postfix, original.AdoptedFile)
@@ -65,13 +61,19 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 		o.warnf("the edit of %s cannot be carried over: %v; correct the file, or rename it if it is no longer in use", original.Path, err)
 		return nil
 	}
-	original.WasRebuilt = original.DatabaseEquals(ctx, o.postfix, text) // The agent may only have guessed.
+	original.WasRebuilt = original.DatabaseEquals(ctx, o.postfix, text) // The agent can only guess that for a file that it cannot read.
 	if isUnknownButUntouched(original) {
 		original.TextDigest = text.Digest().String()
 	} else if mayBeOnlyTouched(original, text) {
 		o.warnf("%s differs from its database, and may have done so at the migration, so it is not carried over; if the text is right, "+
 			"rebuild the database from it and repeat the command; if it is no longer in use, rename it", original.Path)
 		return nil
+	}
+	if isHiddenFromAgent(p, original) {
+		saved, err = o.withPastAgreements(ctx, original, saved, text)
+		if err != nil {
+			return err
+		}
 	}
 	table, err := fetchTable(ctx, o.agent, original.Table)
 	if err != nil {
@@ -83,6 +85,7 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 		facts:           original.Facts(saved, text),
 		hasLocalAliases: original.Type == dict.TypeAliases || p.HasLocalAliasesIn(original.Table),
 		allowsCommands:  p.IsNamedByOnly(original.Table),
+		isHidden:        isHiddenFromAgent(p, original),
 	}
 	edit.facts.Table = table.Permanent()
 	edit.facts.TableType = table.Type
@@ -92,8 +95,7 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 	return nil
 }
 
-// planMerge adds the decision on one file to the plan. A key that is left out gets a warning and no line of the plan, because a playbook
-// would otherwise report a change at every run.
+// planMerge adds the decision on one file to the plan.
 func (o *OriginalEdits) planMerge(edit fileEdit) {
 	file := edit.original
 	decision := adoptedfile.Decide(edit.facts)
@@ -125,7 +127,8 @@ func (o *OriginalEdits) planMerge(edit fileEdit) {
 	}
 	hasOpenKeys := !edit.facts.IsRepair && len(decision.OldDifferences)+len(decision.Conflicts) > 0
 	if hasOpenKeys && !decision.Next.IsPartlyMerged {
-		return // Nobody has edited the text, so the agent warns because of postmap. A record would end that warning.
+		// The text is unchanged, and only a run of postmap has made its old differences matter. Saving would make the agent forget that run.
+		return
 	}
 	o.pendingRecords = append(o.pendingRecords, fileRecord{file: file, saved: decision.Next})
 }
@@ -138,13 +141,16 @@ func (o *OriginalEdits) planEmptiedFile(edit fileEdit, keptKeys []string) {
 		warning += ", so the raft table keeps " + verify.Abridge(keptKeys)
 	}
 	warning += fmt.Sprintf("; to remove an entry, use postraft delete %s KEY", file.Table)
-	if !edit.facts.IsRepair {
+	switch {
+	case edit.isHidden: // The agent could not tell when the file gets entries again.
+		o.warnf("%s; to end this warning, rename the file", warning)
+	case !edit.facts.IsRepair:
 		o.warnf("%s; to end this warning, repeat the command with --repair, or rename the file", warning)
-		return
+	default:
+		o.warnf("%s", warning)
+		file.IsEmptied = true
+		o.pendingRecords = append(o.pendingRecords, fileRecord{file: file})
 	}
-	o.warnf("%s", warning)
-	file.IsEmptied = true
-	o.pendingRecords = append(o.pendingRecords, fileRecord{file: file})
 }
 
 // oldDifferencesOnlyAdd reports whether a text has old differences, and the table lacks all of their keys.
@@ -154,41 +160,6 @@ func oldDifferencesOnlyAdd(facts adoptedfile.Facts) bool {
 		_, isInTable := facts.Table.Get([]byte(key))
 		return isInTable
 	})
-}
-
-// isSeenUnknown reports whether a text may have an old difference, of which nothing is known. Version 1.11 has left that state for a file
-// that the agent may not read.
-func isSeenUnknown(original adoptedfile.Original) bool {
-	hasDatabase := original.IndexedAs != ""
-	return hasDatabase && original.TextDigest == ""
-}
-
-// isUnknownButUntouched reports whether the seen version is unknown, but the file still has it.
-func isUnknownButUntouched(original adoptedfile.Original) bool {
-	current, err := adoptedfile.StatOf(original.Path)
-	return isSeenUnknown(original) && err == nil && current == original.Stat
-}
-
-// recordUnknownText plans to save an untouched text as the seen version, if that is unknown.
-func (o *OriginalEdits) recordUnknownText(original adoptedfile.Original) {
-	if !isUnknownButUntouched(original) {
-		return
-	}
-	text, err := adoptedfile.ReadEntries(original.AdoptedFile)
-	if err != nil {
-		return // The agent will report any change of the file, and the error then matters.
-	}
-	o.pendingRecords = append(o.pendingRecords, fileRecord{file: original.AdoptedFile, saved: adoptedfile.Saved{Seen: text}})
-}
-
-// mayBeOnlyTouched reports whether an apparent edit could be an old difference in a file that was only touched. Without the seen version,
-// nothing but another size or a run of postmap rules that out.
-func mayBeOnlyTouched(original adoptedfile.Original, text *packed.Table) bool {
-	if !isSeenUnknown(original) || original.WasRebuilt || text.Digest().String() == original.Digest {
-		return false
-	}
-	current, _ := adoptedfile.StatOf(original.Path) // The file has just been read.
-	return current.Size == original.Size || original.Stat == adoptedfile.Stat{}
 }
 
 func (o *OriginalEdits) warnf(format string, args ...any) {

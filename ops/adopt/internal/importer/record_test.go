@@ -5,11 +5,15 @@ package importer
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
@@ -137,6 +141,42 @@ func TestCommit_Conflict(t *testing.T) {
 	h.adopt(plan.Options{}, "ann=1 payroll=2")
 }
 
+// TestCommit_RepeatedByHand ensures that an edit of a hidden text is not merged if the table has got it by hand, and has been changed
+// back since. An edit that repeats an earlier state of the table is merged.
+func TestCommit_RepeatedByHand(t *testing.T) {
+	t.Parallel()
+	h := migrateHiddenFile(t, "ann 1\nbob 1\ndesk 1\nshop 1\n", "ann 1\nbob 1\ndesk 1\nshop 1\n")
+	put := func(key, value string) {
+		adopttest.Must(t, h.agent.Put(t.Context(), "t", []byte(key), []byte(value), true))
+	}
+	remove := func(key string) {
+		_, err := h.agent.Delete(t.Context(), "t", []byte(key), true)
+		adopttest.Must(t, err)
+	}
+	put("shop", "2")
+	put("shop", "1")
+
+	// The clock of the file system advances in steps.
+	changed := time.Now()
+	testkit.Eventually(t, "the text is newer than the table", func() error {
+		var stat unix.Stat_t
+		err := unix.Stat(h.postfix.Write("t", "bob 1\ndesk 2\nintern 1\nshop 2\n"), &stat)
+		if err == nil && time.Unix(stat.Ctim.Unix()).Before(changed) {
+			return errors.New("it is older")
+		}
+		return err
+	})
+	remove("ann")
+	put("ann", "1")
+	put("desk", "2")
+	put("desk", "1")
+	put("intern", "1")
+	remove("intern")
+
+	h.adopt(plan.Options{}, "ann=1 bob=1 desk=1 shop=2", "0 added, 1 changed, 0 deleted", `"shop"`)
+	h.adopt(plan.Options{Repair: true}, "ann=1 bob=1 desk=1 shop=2")
+}
+
 // TestCommit_ReplacedText ensures that a key which a stub may not change is reported with that reason, and not as a conflict.
 func TestCommit_ReplacedText(t *testing.T) {
 	t.Parallel()
@@ -175,11 +215,16 @@ func TestCommit_Review(t *testing.T) {
 	adopttest.WantEqual(t, "the number of reviews", h.reviews, 1)
 }
 
-// TestCommit_EmptiedText ensures that only a repair tells the agent to end its warning about a text without entries.
+// TestCommit_EmptiedText ensures that only a repair tells the agent to end its warning about a text without entries, and that no repair
+// is advised for a hidden file, whose warning it would not end.
 func TestCommit_EmptiedText(t *testing.T) {
 	t.Parallel()
 	h := migrateHiddenFile(t, "ann 1\n", "ann 1\n")
 	h.postfix.Write("t", "# unused\n")
+	h.adopt(plan.Options{}, "ann=1", "to end this warning, rename the file")
+
+	h.original.Stat = adoptedfile.Stat{Size: 1} // The agent can see the file now.
+	h.original.IsEdited = true
 	for _, options := range []plan.Options{{}, {Repair: true}} {
 		h.adopt(options, "ann=1", `the raft table keeps "ann"`)
 		adopttest.WantEqual(t, "the agent is told", h.original.IsEmptied, options.Repair)

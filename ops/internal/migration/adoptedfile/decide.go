@@ -14,6 +14,9 @@ package adoptedfile
 //
 // Invariant: a run without --repair may be unattended, so it merges only edits. Old differences and conflicts stay open, which means that
 // they are reported until a repair has shown them to the operator. The repair merges the old differences.
+//
+// The saved versions advance in two ways. In the example, the agent at once saves that jobs@ is ann (Decision.Settled), so a later
+// "postraft delete" of jobs@ is not undone by its line. adopt saves press@ too, but only once it has merged that line (Decision.Next).
 
 import (
 	"cmp"
@@ -53,8 +56,8 @@ type Decision struct {
 	Skipped        []string // the table keeps their values, because the text seems to be another file; see looksReplaced
 	IsEmptied      bool     // the text has lost all its entries, which is never merged
 
-	Next    Saved // is saved once the table has Entries
-	Settled Saved // may be saved without a merge, because only the settled keys have advanced
+	Next    Saved // what adopt saves once the table has Entries
+	Settled Saved // what the agent saves without a merge; only the settled keys have advanced
 }
 
 // Decide compares a text with its table. It has no side effects, so the agent and "postraft adopt" come to the same result.
@@ -85,12 +88,12 @@ func (f Facts) isTextEdited() bool {
 type verdict int
 
 const (
-	settled       verdict = iota // the text has nothing new for the table
-	edit                         // the text has changed, and the table has not
-	oldDifference                // the text disagrees with what was imported, and did so when it was last seen
-	conflict                     // the text and the table have changed differently
-	onlyImported                 // the key was imported from the database, and is now in neither the text nor the table
-	skipped                      // the text seems to be another file, so the table keeps its value
+	settled        verdict = iota // the text has nothing new for the table
+	edit                          // the text has changed, and the table has not
+	oldDifference                 // the text disagrees with what was imported, and did so when it was last seen
+	conflict                      // the text and the table have changed differently
+	goneEverywhere                // the key was imported from the database, and is now in neither the text nor the table
+	skipped                       // the text seems to be another file, so the table keeps its value
 )
 
 // A value is what one version has for a key. The zero value stands for a missing entry.
@@ -108,7 +111,7 @@ func valueOf(entries *packed.Table, key string) value {
 func judge(imported, seen, text, table value) verdict {
 	switch {
 	case !seen.exists && !text.exists && !table.exists:
-		return onlyImported
+		return goneEverywhere
 	case text == table, text == imported:
 		return settled
 	case text == seen && table == imported:
@@ -157,8 +160,10 @@ func decideKeys(f Facts) Decision {
 	return decision
 }
 
-// savedAfterMerge returns the versions for Decision.Next. Both become the text, except that an open key keeps its imported value, and so is
-// reported again. So does a key that was only imported: it was deleted from the table, and must not return when the text is corrected.
+// savedAfterMerge returns the versions for Decision.Next. Both become the text, but two kinds of key keep their imported value:
+//
+//   - an open key, so that it is reported again;
+//   - a key that is gone everywhere, so that its line is not merged when somebody corrects the outdated text.
 //
 // Once the operator has dealt with all open keys, nothing is kept, and any later line of the text counts as new.
 func savedAfterMerge(f Facts, keys map[verdict][]string) Saved {
@@ -168,26 +173,31 @@ func savedAfterMerge(f Facts, keys map[verdict][]string) Saved {
 		return fullyMerged(f.Text)
 	}
 	return Saved{
-		Imported:       withValuesFrom(f.Text, f.Imported, slices.Concat(open, keys[onlyImported])),
+		Imported:       withValuesFrom(f.Text, f.Imported, slices.Concat(open, keys[goneEverywhere])),
 		Seen:           f.Text,
 		IsPartlyMerged: len(open) > 0 && (f.IsPartlyMerged || f.isTextEdited()),
 	}
 }
 
-// savedWithSettled returns the versions in which only the settled keys have the values of the text. An edit that is settled counts
-// as merged, so any open keys stay reported.
+// savedWithSettled returns the versions for Decision.Settled.
 func savedWithSettled(f Facts, keys map[verdict][]string) Saved {
-	settledKeys := keys[settled]
-	isMissing := func(key string) bool { return !valueOf(f.Text, key).exists }
-	if slices.ContainsFunc(keys[edit], isMissing) {
-		// A script may still be writing the text. An entry that was deleted from the table must not count as new when its line follows.
-		settledKeys = slices.DeleteFunc(slices.Clone(settledKeys), isMissing)
+	isMissingInText := func(key string) bool { return !valueOf(f.Text, key).exists }
+	mayBeHalfWritten := slices.ContainsFunc(keys[edit], isMissingInText)
+	if mayBeHalfWritten {
+		// A key that is missing now may be back in a moment. If it were settled as missing, its line would then count as a new one.
+		return f.Saved.WithSettled(f.Text, slices.DeleteFunc(keys[settled], isMissingInText))
 	}
-	seen := withValuesFrom(f.Seen, f.Text, settledKeys)
+	return f.Saved.WithSettled(f.Text, keys[settled])
+}
+
+// WithSettled returns the versions in which some keys have the values of a text. Settling an edit counts as merging it, so any other keys
+// that are open stay reported.
+func (saved Saved) WithSettled(text *packed.Table, keys []string) Saved {
+	seen := withValuesFrom(saved.Seen, text, keys)
 	return Saved{
-		Imported:       withValuesFrom(f.Imported, f.Text, settledKeys),
+		Imported:       withValuesFrom(saved.Imported, text, keys),
 		Seen:           seen,
-		IsPartlyMerged: f.IsPartlyMerged || seen.Digest() != f.Seen.Digest(),
+		IsPartlyMerged: saved.IsPartlyMerged || seen.Digest() != saved.Seen.Digest(),
 	}
 }
 

@@ -12,18 +12,19 @@ import (
 	"postraft/ops/internal/threeway"
 )
 
-// decideRules is Decide for a pattern table. A conflict is reported until the next merge, and not beyond that.
+// decideRules is Decide for a pattern table. Unlike the conflict of a key, that of a rule ends with the first merge.
 func decideRules(f Facts) Decision {
 	merged, conflicts := mergeRules(f.TableType, f.Imported, f.Table, f.Text)
 	decision := Decision{Entries: merged, Conflicts: conflicts, Next: fullyMerged(f.Text), Settled: f.Saved}
 
 	imported := keysOf(f.TableType, f.Imported)
 	if f.IsRecreated || looksReplaced(imported, imported, keysOf(f.TableType, f.Text)) {
-		// A merge without a common ancestor can only add. The first merge has already left out what was deleted from the table.
-		withAdditions, changed := mergeRules(f.TableType, new(packed.Table), f.Table, merged)
+		// The text must only add rules. So the result is merged into the table once more, as if the two had no common ancestor: a rule that
+		// either side has then stays, and for a pattern that both have, the table's rule wins.
+		withAdditions, keptInTable := mergeRules(f.TableType, new(packed.Table), f.Table, merged)
 		decision.Entries = withAdditions
 		decision.Conflicts = nil
-		decision.Skipped = slices.Concat(conflicts, changed, lostKeysInTable(f))
+		decision.Skipped = slices.Concat(conflicts, keptInTable, lostKeysInTable(f))
 		slices.Sort(decision.Skipped)
 		decision.Skipped = slices.Compact(decision.Skipped)
 	}

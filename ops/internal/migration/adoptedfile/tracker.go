@@ -16,6 +16,13 @@ import (
 // do, and saves the keys that are settled. Only the agent sees every state of a table, so "postraft adopt" cannot do the latter: an entry
 // that was added to both sides, and then deleted from the table, would look like a new line of the text.
 //
+// Each check takes the first of these steps that applies to a file:
+//
+//	the file is missing or cannot be seen          it is not reported
+//	its stat is unchanged, and no key is open      it is not read
+//	the agent may not read it                      any change is reported (checkUnreadable)
+//	otherwise                                      Decide compares it with its table (compare)
+//
 // A Tracker is not safe for concurrent use.
 type Tracker struct {
 	store Store
@@ -226,7 +233,8 @@ func (f *TrackedFile) dropCache() {
 func (f *TrackedFile) checkUnreadable(table *fsm.Table) {
 	isChanged := f.readStat != f.Stat
 	if isChanged && f.Database != "" && table.Version != f.tableVersion {
-		// A site must import such a database from a job, so the next change of the table counts as that import.
+		// The agent cannot compare a database without text. A site that keeps one current has a job that imports it, so a change of the table
+		// after a change of the file ends the warning.
 		f.Digest = ""
 		f.TextDigest = ""
 		f.IsPartlyMerged = false
