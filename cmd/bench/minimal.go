@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// minimalCommand is the first argument with which this program is the minimal server. The others are the source files of its tables.
+	// minimalCommand starts the server, as in "postraft-bench minimal-server FILE...".
 	minimalCommand = "minimal-server"
 
 	// minimalType precedes the path of a source file in the name of its table, as in minimal:/var/tmp/aliases.
@@ -60,12 +60,15 @@ func runMinimalServer(sources []string) error {
 // minimalTables has the entries of each table, by its name.
 type minimalTables map[string]map[string]string
 
-// appendReply appends the reply to an open or a lookup.
+// appendReply appends the reply to an open or a lookup. With a bar for each NUL, and the status 1 for "not found", a lookup is:
+//
+//	request|lookup|table|minimal:/var/tmp/aliases|flags|16448|key|info@example.com||
+//	status|0|value|ann@example.com||
 func (t minimalTables) appendReply(reply, request []byte) []byte {
-	const fixedKeys = "flags\x0016\x00"
+	const tableFlags = "flags\x0016\x00" // The flag 16 says that the keys are no patterns.
 	key, isLookup := attribute(request, "\x00key\x00")
 	if !isLookup {
-		return append(reply, "status\x000\x00"+fixedKeys+"\x00"...)
+		return append(reply, "status\x000\x00"+tableFlags+"\x00"...)
 	}
 
 	table, _ := attribute(request, "\x00table\x00")
@@ -75,8 +78,8 @@ func (t minimalTables) appendReply(reply, request []byte) []byte {
 	} else {
 		reply = append(reply, "status\x001\x00"...)
 	}
-	if _, isSince311 := attribute(request, "\x00instance_flags\x00"); isSince311 {
-		reply = append(reply, fixedKeys...)
+	if _, isPostfix311 := attribute(request, "\x00instance_flags\x00"); isPostfix311 {
+		reply = append(reply, tableFlags...)
 	}
 	reply = append(reply, "value\x00"...)
 	reply = append(reply, value...)

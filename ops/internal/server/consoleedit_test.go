@@ -294,7 +294,7 @@ func TestConsole_HolidayForward(t *testing.T) {
 
 	r.send(422, "in the past", path, forward("bob@example.com", "until", "2020-01-01")...)
 	asked := r.send(422, deputy+" would get the mail for info@example.com", path, forward("Bob@example.com", "keep_copy", "on")...)
-	const afterwards = "The forward then ends, and mail for bob@example.com goes only to their own mailbox."
+	const afterwards = "The forward then ends, and mail for bob@example.com goes only to that address again."
 	r.send(303, afterwards, path, hidden(asked, forward("Bob@example.com", "keep_copy", "on", "shares", "on")...)...)
 	r.hasValue("aliases", "bob@example.com", "bob@example.com, "+deputy)
 	r.wants(200, end.UTC().Format(time.RFC3339), "GET", entryPath("aliases", "bob@example.com"), "")

@@ -116,6 +116,18 @@ var undoCases = map[string]struct {
 		want:        absent,
 		wantOverlap: threeway.Kept,
 	},
+	"second restore, its ban lifted, and its undo": {
+		beforeRestore: keyValues{permanent: "today"},
+		afterRestore:  keyValues{permanent: "january"},
+		history: []fsm.Record{
+			restored(keyValues{permanent: "january"}, keyValues{permanent: "february", bannedBy: "sasl"}),
+			otherCommand(keyValues{permanent: "february", bannedBy: "sasl"}, keyValues{permanent: "february"}),
+			undone(keyValues{permanent: "february"}, keyValues{permanent: "january"}),
+		},
+		current:     keyValues{permanent: "january"},
+		want:        keyValues{permanent: "today"},
+		wantOverlap: threeway.Reverted,
+	},
 	"put with an expiry": {
 		beforeRestore: keyValues{permanent: "a"},
 		afterRestore:  keyValues{permanent: "b"},

@@ -49,12 +49,17 @@ func effectiveWrites(changes []keyChange, afterRestore dict.Item) []keyChange {
 	return writes
 }
 
-// writesAfterUndo cancels the newest write that an undo has reverted, and the later writes of the same values. A later write of another
-// value stays: after "put, ban, undo of the put", the ban still counts. An undo that reverts none of the writes is a write itself.
+// writesAfterUndo cancels the newest write that an undo has reverted, and the later writes of the same values. An undo that reverts none of
+// the writes is a write itself. For example:
+//
+//	changes                            remaining writes
+//	put, undo of the put               none
+//	put, ban, undo of the put          the ban
+//	undo of a put before the restore   the undo
 func writesAfterUndo(writes []keyChange, undo keyChange) []keyChange {
 	undoneValues := undo.alteredValues()
 	for i, write := range slices.Backward(writes) {
-		if !bringsBackAll(undo, write) {
+		if !undo.endsIn(write.before) && !bringsBackAll(undo, write) {
 			continue
 		}
 		laterWrites := slices.DeleteFunc(writes[i+1:], func(later keyChange) bool { return undoneValues.containsAll(later.alteredValues()) })
@@ -63,7 +68,7 @@ func writesAfterUndo(writes []keyChange, undo keyChange) []keyChange {
 	return append(writes, undo)
 }
 
-// bringsBackAll reports whether an undo has itself returned each value that a write altered to its state before that write.
+// bringsBackAll reports whether an undo has changed back all values that a write has altered. The key's other value may differ.
 func bringsBackAll(undo, write keyChange) bool {
 	now := undo.record.Time // An undo does not bring back a value that has expired by now.
 	alteredByWrite := differingValues(write.before, write.after, now)
@@ -75,9 +80,15 @@ func bringsBackAll(undo, write keyChange) bool {
 	return alteredByUndo.containsAll(alteredByWrite) && !alteredByUndo.overlaps(stillDifferent)
 }
 
-// writesAfterRestore cancels the writes since the key had the state to which a restore has returned it. If the key had that state several
-// times, the search continues back to a change of the whole table, such as a drop, because that is what people revert with a restore. A
-// restore that returns to none of those states is a write itself.
+// writesAfterRestore is writesAfterUndo for a second restore. That cancels all writes since the key last had its restored state:
+//
+//	changes                                                     remaining writes
+//	put bob, put eve, restore to bob                            put bob
+//	put bob, restore to a value that the key has not had        put bob, the restore
+//	drop, put bob, delete, put eve, restore to before the drop  none
+//
+// The key may have had that state several times. The search then continues back to a change of the whole table, such as a drop or an import,
+// because that is what people revert with a restore.
 func writesAfterRestore(writes []keyChange, restore keyChange) []keyChange {
 	remaining := append(writes, restore)
 	for i, write := range slices.Backward(writes) {

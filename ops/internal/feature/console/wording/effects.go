@@ -50,7 +50,7 @@ func EndOfForward(effect api.Effect) string {
 	case len(recipients) == 0:
 		return mail + " reaches nobody."
 	case slices.Equal(recipients, []string{effect.Address}):
-		return mail + " goes only to their own mailbox."
+		return mail + " goes only to that address again."
 	default:
 		return mail + " goes to " + fewRecipients(recipients) + "."
 	}
