@@ -112,8 +112,8 @@ func (c keyChange) writtenValues() valueSet {
 	return allValues()
 }
 
-// onlyEndsTemporary reports whether an entry command has left the record of an unban or of "delete --temporary". The command must have
-// left no temporary value.
+// onlyEndsTemporary reports whether a change looks like an unban or like "delete --temporary". The caller has checked that it is an entry
+// command, and that the key has no temporary value afterwards.
 func (c keyChange) onlyEndsTemporary() bool {
 	if !c.before.IsTemporary() || !samePermanent(c.before, c.after) {
 		return false

@@ -29,7 +29,7 @@ const (
 	// successorPlaceholder stands for an address in a suggested command. "postraft put" refuses it.
 	successorPlaceholder = "SUCCESSOR"
 
-	// maxHandovers is for how many entries a refusal lists a command. The next refusal lists the remaining ones.
+	// maxHandovers limits the commands in one refusal. The next refusal lists the remaining ones.
 	maxHandovers = 50
 )
 

@@ -1,7 +1,7 @@
 package screen
 
-// This file prints warnings. Those of a change arise before its result is known, but a person should read the result first, then the
-// warnings, and the undo last. So a command can hold its warnings back.
+// This file prints warnings. A person should read the result of a change first, then its warnings, and its undo last. But the warnings
+// arrive before the result, so a command can hold its warnings back.
 
 import (
 	"fmt"

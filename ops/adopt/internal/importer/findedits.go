@@ -127,7 +127,7 @@ func (o *OriginalEdits) planMerge(edit fileEdit) {
 	}
 	hasOpenKeys := !edit.facts.IsRepair && len(decision.OldDifferences)+len(decision.Conflicts) > 0
 	if hasOpenKeys && !decision.Next.IsPartlyMerged {
-		// The text is unchanged, and only a run of postmap has made its old differences matter. Saving would make the agent forget that run.
+		// Somebody has run postmap on the unchanged text, and the agent warns of that. Saving the versions would end its warning.
 		return
 	}
 	o.pendingRecords = append(o.pendingRecords, fileRecord{file: file, saved: decision.Next})

@@ -25,14 +25,14 @@ import (
 // isHiddenFromAgent reports whether a file is hidden, exists, and is still the unwatched original of a table.
 func isHiddenFromAgent(p *plan.Plan, original adoptedfile.Original) bool {
 	if original.Stat != (adoptedfile.Stat{}) {
-		return false
+		return false // The agent has seen the file.
 	}
 	_, err := adoptedfile.StatOf(original.Path)
 	return err == nil && p.Observed.Agent.HasTable(original.Table) && !p.IsWatchedHere(original.Table)
 }
 
-// withPastAgreements returns the saved versions in which an edited key is settled if the table has had the text's value at any time since
-// the text was written.
+// withPastAgreements finds the edits that the table has had at some time since the text was written. It returns the saved versions as if
+// those edits had been merged.
 func (o *OriginalEdits) withPastAgreements(ctx context.Context, original adoptedfile.Original, saved adoptedfile.Saved,
 	text *packed.Table) (adoptedfile.Saved, error) {
 	if saved.Imported == nil || saved.Seen == nil || saved.Seen.Digest() == text.Digest() {

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/internal/migration/adoptedfile"
 )
 
-// isSeenUnknown reports whether a text has a database, and nothing is saved that shows whether the two were equal at the migration.
+// isSeenUnknown reports whether a text may have differed from its database at the migration, and no digest of it was saved.
 func isSeenUnknown(original adoptedfile.Original) bool {
 	hasDatabase := original.IndexedAs != ""
 	return hasDatabase && original.TextDigest == ""

@@ -190,8 +190,8 @@ func savedWithSettled(f Facts, keys map[verdict][]string) Saved {
 	return f.Saved.WithSettled(f.Text, keys[settled])
 }
 
-// WithSettled returns the versions in which some keys have the values of a text. Settling an edit counts as merging it, so any other keys
-// that are open stay reported.
+// WithSettled returns the versions in which some keys have the values of a text. If that changes the seen version, somebody is
+// editing the text, so its old differences are reported from now on.
 func (saved Saved) WithSettled(text *packed.Table, keys []string) Saved {
 	seen := withValuesFrom(saved.Seen, text, keys)
 	return Saved{

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/internal/threeway"
 )
 
-// decideRules is Decide for a pattern table. Unlike the conflict of a key, that of a rule ends with the first merge.
+// decideRules is Decide for a pattern table. A conflict is reported only once, because the merge saves the whole text.
 func decideRules(f Facts) Decision {
 	merged, conflicts := mergeRules(f.TableType, f.Imported, f.Table, f.Text)
 	decision := Decision{Entries: merged, Conflicts: conflicts, Next: fullyMerged(f.Text), Settled: f.Saved}

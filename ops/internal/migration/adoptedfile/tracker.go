@@ -233,8 +233,8 @@ func (f *TrackedFile) dropCache() {
 func (f *TrackedFile) checkUnreadable(table *fsm.Table) {
 	isChanged := f.readStat != f.Stat
 	if isChanged && f.Database != "" && table.Version != f.tableVersion {
-		// The agent cannot compare a database without text. A site that keeps one current has a job that imports it, so a change of the table
-		// after a change of the file ends the warning.
+		// The agent cannot compare a database without text. Sites import such a database from a job. The table has changed after
+		// the file did, so that job has presumably run.
 		f.Digest = ""
 		f.TextDigest = ""
 		f.IsPartlyMerged = false
