@@ -89,7 +89,9 @@ func (b *Baseline) undoDrifts(drifts []Drift) {
 	for _, drift := range drifts {
 		parameter, word := drift.Use.Parameter, drift.Use.Word
 		previous := drift.previousTable(b.RecordedMirror(drift.RaftTable))
-		isPrevious := func(other *maincf.TableWord) bool { return other.Compound == nil && parameter.Raw[other.From:other.To] == previous }
+		isPrevious := func(other *maincf.TableWord) bool {
+			return other.Compound == nil && parameter.Raw[other.From:other.To] == previous
+		}
 		if word.Compound == nil && slices.ContainsFunc(maincf.TableWords(parameter.Raw), isPrevious) {
 			// The original was added beside its raft table, which the parameter needs only once.
 			renames.Remove(parameter, len(strings.TrimRight(parameter.Raw[:word.From], dict.Separators)), word.To)
