@@ -1,5 +1,7 @@
 package regex
 
+import "strings"
+
 // A bracketToken is a token of a bracket expression such as [a-z[:digit:]], as in glibc's peek_token_bracket.
 type bracketToken struct {
 	kind byte // tokByte, tokEnd, ']', '-', or the second byte of [. [= [:
@@ -43,62 +45,30 @@ func (p *posix) bracket() (*node, error) {
 	if negated && p.flags&MultiLine != 0 {
 		s.add('\n')
 	}
-	t := p.peekBracket()
-	if t.kind == tokEnd {
-		return nil, errNoBracket
-	}
-	if t.kind == ']' { // the first ] is an ordinary character
-		t.kind = tokByte
-	}
-	for first := true; ; first = false {
-		start, err := p.element(t, first)
+	for first := true; first || p.peekBracket().kind != ']'; first = false { // the first ] is an ordinary character
+		start, err := p.element(first)
 		if err != nil {
 			return nil, err
 		}
-		t = p.peekBracket()
-		isRange := false
-		if !start.isClass {
-			if t.kind == tokEnd {
-				return nil, errNoBracket
-			}
-			if t.kind == '-' {
-				p.pos += t.n
-				t2 := p.peekBracket()
-				if t2.kind == tokEnd {
-					return nil, errNoBracket
-				}
-				if t2.kind == ']' { // the last - is an ordinary character
-					p.pos -= t.n
-					t.kind = tokByte
-				} else {
-					isRange = true
-					end, err := p.element(t2, true)
-					if err != nil {
-						return nil, err
-					}
-					if end.isClass || end.c < start.c {
-						return nil, errBadRange
-					}
-					s.addRange(start.c, end.c)
-					t = p.peekBracket()
-				}
-			}
-		}
+		rest := p.src[p.pos:]
 		switch {
-		case isRange:
 		case start.isClass:
 			s.addSet(start.set)
-		default:
+		case !strings.HasPrefix(rest, "-") || strings.HasPrefix(rest, "-]"): // the last - is an ordinary character
 			s.add(start.c)
-		}
-		if t.kind == tokEnd {
-			return nil, errNoBracket
-		}
-		if t.kind == ']' {
-			p.pos += t.n
-			break
+		default:
+			p.pos += len("-")
+			end, err := p.element(true)
+			if err != nil {
+				return nil, err
+			}
+			if end.isClass || end.c < start.c {
+				return nil, errBadRange
+			}
+			s.addRange(start.c, end.c)
 		}
 	}
+	p.pos += len("]")
 	if p.fold() {
 		upperCase := s
 		s = setOf(func(b byte) bool { return upperCase.has(upper(b)) })
@@ -109,10 +79,13 @@ func (p *posix) bracket() (*node, error) {
 	return setNode(s), nil
 }
 
-// element parses one member of a bracket expression. t is its first token.
-func (p *posix) element(t bracketToken, hyphenAllowed bool) (element, error) {
+// element parses one member of a bracket expression.
+func (p *posix) element(hyphenAllowed bool) (element, error) {
+	t := p.peekBracket()
 	p.pos += t.n
 	switch t.kind {
+	case tokEnd:
+		return element{}, errNoBracket
 	case '.', '=', ':':
 		return p.symbol(t.kind)
 	case '-':
@@ -134,9 +107,6 @@ func (p *posix) foldUpper(c byte) byte {
 func (p *posix) symbol(kind byte) (element, error) {
 	const most = 32 // glibc's BRACKET_NAME_BUF_SIZE
 	from := p.pos
-	if from >= len(p.src) {
-		return element{}, errNoBracket
-	}
 	for i := from; i+1 < len(p.src) && i-from < most; i++ {
 		if p.src[i] != kind || p.src[i+1] != ']' {
 			continue
