@@ -155,29 +155,26 @@ func (p *posix) branch(nest int) (*node, error) {
 	}
 }
 
-// expression parses one item and its repetition operators.
+// expression parses one item, whose first token is t, and its repetition operators.
 func (p *posix) expression(t token, nest int) (n *node, err error) {
+	p.advance(t)
 	switch t.kind {
 	case tokByte:
-		p.advance(t)
 		n = p.literal(t)
 	case '(':
-		if n, err = p.group(t, nest); err != nil {
+		if n, err = p.group(nest); err != nil {
 			return nil, err
 		}
 	case '[':
-		p.advance(t)
 		if n, err = p.bracket(); err != nil {
 			return nil, err
 		}
 	case tokBackref:
-		p.advance(t)
 		if p.closedGroups>>(t.c-'0')&1 == 0 {
 			return nil, errBadRef
 		}
 		n = &node{op: opBackref, n: int(t.c - '0'), fold: p.fold()}
 	case '.':
-		p.advance(t)
 		var none set
 		none.add(0)
 		if p.flags&MultiLine != 0 {
@@ -185,10 +182,8 @@ func (p *posix) expression(t token, nest int) (n *node, err error) {
 		}
 		n = setNode(none.not())
 	case '^', '$':
-		p.advance(t)
 		return p.anchor(t.kind), nil // an anchor cannot be repeated
 	case tokGlibcEscape:
-		p.advance(t)
 		var repeats bool
 		if n, repeats = glibcEscape(t.c); !repeats {
 			return n, nil
@@ -197,7 +192,6 @@ func (p *posix) expression(t token, nest int) (n *node, err error) {
 		if !p.basic() {
 			return nil, errBadRepeat
 		}
-		p.advance(t)
 		n = byteNode(t.kind, false)
 	case '{':
 		return nil, errBadRepeat
@@ -205,10 +199,8 @@ func (p *posix) expression(t token, nest int) (n *node, err error) {
 		if p.basic() {
 			return nil, errEndParen
 		}
-		p.advance(t)
 		n = byteNode(')', false)
 	case '}':
-		p.advance(t)
 		n = byteNode('}', false)
 	default:
 		return nil, errBackslash
@@ -265,8 +257,7 @@ func glibcEscape(c byte) (n *node, repeats bool) {
 	return setNode(s), true
 }
 
-func (p *posix) group(t token, nest int) (*node, error) {
-	p.advance(t)
+func (p *posix) group(nest int) (*node, error) {
 	p.atStart = true
 	if p.groups >= maxGroups {
 		return nil, errTooBig
@@ -277,7 +268,7 @@ func (p *posix) group(t token, nest int) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	t = p.peek()
+	t := p.peek()
 	if t.kind != ')' {
 		return nil, errNoParen
 	}
