@@ -58,16 +58,13 @@ func (p *pcre) escape() (piece, error) {
 		}
 		return piece{}, p.errorf("\\k is not followed by a braced, angle-bracketed, or quoted name")
 	case '1', '2', '3', '4', '5', '6', '7', '8', '9':
-		i := p.pos
-		for i < len(p.src) && isDigit(p.src[i]) {
-			i++
-		}
-		number, err := strconv.Atoi(p.src[p.pos-1 : i])
+		_, digits := leadingNumber(p.src[p.pos:])
+		number, err := strconv.Atoi(p.src[p.pos-1 : p.pos+digits])
 		if err != nil {
 			return piece{}, p.errorf("number is too big")
 		}
 		if number < 10 || c >= '8' || number <= p.groups {
-			p.pos = i
+			p.pos += digits
 			return piece{n: p.numbered(number)}, nil
 		}
 	}
@@ -91,15 +88,13 @@ func (p *pcre) escapeG() (piece, error) {
 			return piece{}, p.errorf("missing } after \\g{")
 		}
 	} else {
-		i := p.pos
-		if i < len(p.src) && (p.src[i] == '-' || p.src[i] == '+') {
-			i++
+		from := p.pos
+		if p.lookingAt("-") || p.lookingAt("+") {
+			p.pos++
 		}
-		for i < len(p.src) && isDigit(p.src[i]) {
-			i++
-		}
-		word = p.src[p.pos:i]
-		p.pos = i
+		_, digits := leadingNumber(p.src[p.pos:])
+		p.pos += digits
+		word = p.src[from:p.pos]
 	}
 	if !isNumber(word) {
 		return piece{n: p.named(word)}, p.checkName(word)

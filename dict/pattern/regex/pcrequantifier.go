@@ -1,5 +1,7 @@
 package regex
 
+import "strings"
+
 // quantifier parses * + ? or {n,m}. Any other brace is an ordinary character. max is -1 if there is no limit.
 func (p *pcre) quantifier() (min, max int, ok bool, err error) {
 	switch p.src[p.pos] {
@@ -28,33 +30,33 @@ func (p *pcre) quantifier() (min, max int, ok bool, err error) {
 	return min, max, true, nil
 }
 
-// bounds parses {n} {n,} or {n,m} at the start of s. n is its length. A number that is too large becomes some number
-// greater than maxRepeat.
+// bounds parses {n} {n,} or {n,m} at the start of s. n is its length.
 func bounds(s string) (min, max, n int, ok bool) {
-	number := func(i int) (v, next int) {
-		for next = i; next < len(s) && isDigit(s[next]); next++ {
-			if v <= maxRepeat {
-				v = v*10 + int(s[next]-'0')
-			}
-		}
-		return v, next
-	}
-	min, i := number(1)
-	if i == 1 || i >= len(s) {
+	min, digits := leadingNumber(s[1:])
+	if digits == 0 {
 		return 0, 0, 0, false
 	}
 	max = min
-	if s[i] == ',' {
-		j := 0
-		if max, j = number(i + 1); j == i+1 {
+	n = len("{") + digits
+	if strings.HasPrefix(s[n:], ",") {
+		max, digits = leadingNumber(s[n+1:])
+		n += len(",") + digits
+		if digits == 0 {
 			max = -1
 		}
-		i = j
 	}
-	if i >= len(s) || s[i] != '}' {
-		return 0, 0, 0, false
+	return min, max, n + len("}"), strings.HasPrefix(s[n:], "}")
+}
+
+// leadingNumber returns the decimal number at the start of s, and the count of its digits. A number that is too large becomes some
+// number greater than maxRepeat.
+func leadingNumber(s string) (value, digits int) {
+	for ; digits < len(s) && isDigit(s[digits]); digits++ {
+		if value <= maxRepeat {
+			value = value*10 + int(s[digits]-'0')
+		}
 	}
-	return min, max, i + 1, true
+	return value, digits
 }
 
 // repeated parses the ? or + after a quantifier, and returns n repeated.

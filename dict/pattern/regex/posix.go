@@ -320,27 +320,19 @@ func (p *posix) repeats(n *node) (*node, error) {
 // interval parses the rest of {n,m}, after the opening brace. max is -1 if there is no limit.
 func (p *posix) interval() (min, max int, err error) {
 	const most = 32767 // RE_DUP_MAX
-	number := func() (v int, digits bool) {
-		for p.pos < len(p.src) && isDigit(p.src[p.pos]) {
-			if v <= most {
-				v = v*10 + int(p.src[p.pos]-'0')
-			}
-			p.pos++
-			digits = true
-		}
-		return v, digits
-	}
-	min, digits := number()
+	min, digits := leadingNumber(p.src[p.pos:])
+	p.pos += digits
 	max = min
 	t := p.peek()
 	comma := t.kind == tokByte && t.c == ',' // it may have a backslash before it
-	if !digits && !comma {
+	if digits == 0 && !comma {
 		return 0, 0, p.braceError()
 	}
 	if comma {
 		p.advance(t)
-		var bounded bool
-		if max, bounded = number(); !bounded {
+		max, digits = leadingNumber(p.src[p.pos:])
+		p.pos += digits
+		if digits == 0 {
 			max = -1
 		}
 	}
