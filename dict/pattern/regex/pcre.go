@@ -175,17 +175,13 @@ func (p *pcre) skip() bool {
 	if p.take(`\E`) {
 		return true
 	}
-	if p.lookingAt(`\Q`) {
-		p.pos, p.quoted = p.pos+2, true
+	if p.take(`\Q`) {
+		p.quoted = true
 		return true
 	}
-	if strings.HasPrefix(p.src[p.pos:], "(?#") {
-		end := strings.IndexByte(p.src[p.pos:], ')')
-		if end < 0 {
-			return false
-		}
-		p.pos += end + 1
-		return true
+	if p.lookingAt("(?#") {
+		_, isClosed := p.until(')')
+		return isClosed
 	}
 	if !p.has(Extended) {
 		return false
@@ -197,9 +193,7 @@ func (p *pcre) skip() bool {
 	if p.src[p.pos] != '#' {
 		return false
 	}
-	if i := strings.IndexByte(p.src[p.pos:], '\n'); i >= 0 {
-		p.pos += i + 1
-	} else {
+	if _, ok := p.until('\n'); !ok {
 		p.pos = len(p.src)
 	}
 	return true

@@ -166,8 +166,7 @@ func (p *pcre) escapedByte() (byte, error) {
 		}
 		return p.braced(8)
 	case 'x':
-		if p.lookingAt("{") {
-			p.pos++
+		if p.take("{") {
 			return p.braced(16)
 		}
 		return p.digits(16, 2), nil
