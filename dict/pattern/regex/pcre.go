@@ -117,9 +117,8 @@ func (p *pcre) branches(resetGroups bool) (subs []*node, err error) {
 
 // A piece is an item of a pattern.
 type piece struct {
-	n         *node
-	noRepeat  bool // no quantifier may follow
-	notAnItem bool // an option setting, which matches nothing and has no node
+	n        *node // nil for an option setting, which matches nothing
+	noRepeat bool  // no quantifier may follow
 }
 
 func (p *pcre) sequence() (*node, error) {
@@ -159,13 +158,10 @@ func (p *pcre) sequence() (*node, error) {
 		if err != nil {
 			return nil, err
 		}
-		if item.notAnItem {
-			if item.noRepeat {
-				canRepeat = false
-			}
-			continue
+		if item.n != nil {
+			subs = append(subs, item.n)
 		}
-		subs, canRepeat = append(subs, item.n), !item.noRepeat
+		canRepeat = !item.noRepeat
 	}
 	return cat(subs...), nil
 }

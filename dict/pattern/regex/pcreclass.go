@@ -8,11 +8,8 @@ func (p *pcre) class() (*node, error) {
 		return nil, p.unsupported("[" + p.src[p.pos:p.pos+6])
 	}
 	open := p.pos
-	if strings.HasPrefix(p.src[p.pos-1:], "[:") || strings.HasPrefix(p.src[p.pos-1:], "[.") ||
-		strings.HasPrefix(p.src[p.pos-1:], "[=") {
-		if _, _, ok := posixName(p.src[p.pos-1:]); ok {
-			return nil, p.errorf("POSIX named classes are supported only within a class")
-		}
+	if _, _, ok := posixName(p.src[p.pos-1:]); ok {
+		return nil, p.errorf("POSIX named classes are supported only within a class")
 	}
 	negated := p.take("^")
 	var s, sets set // single bytes and ranges, for which IgnoreCase counts; and classes such as \d, for which it does not
@@ -22,13 +19,11 @@ func (p *pcre) class() (*node, error) {
 		case !p.more():
 			p.pos = open
 			return nil, p.errorf("missing terminating ] for character class")
-		case quoted && p.take(`\E`):
+		case p.take(`\E`):
 			quoted = false
 			continue
 		case !quoted && p.take(`\Q`):
 			quoted = true
-			continue
-		case !quoted && p.take(`\E`):
 			continue
 		case !quoted && !first && p.take("]"):
 			if p.has(IgnoreCase) {

@@ -14,14 +14,12 @@ func (p *pcre) escape() (piece, error) {
 	p.pos++
 	fold := p.has(IgnoreCase)
 	switch c {
-	case 'A':
+	case 'A', 'G': // \G is the position where the search began, which is always the start of the key
 		return piece{n: assertNode(atBegin), noRepeat: true}, nil
 	case 'Z':
 		return piece{n: assertNode(atEndNL), noRepeat: true}, nil
 	case 'z':
 		return piece{n: assertNode(atEnd), noRepeat: true}, nil
-	case 'G': // the position where the search began, which is always the start of the key
-		return piece{n: assertNode(atBegin), noRepeat: true}, nil
 	case 'b':
 		return piece{n: assertNode(atWord), noRepeat: true}, nil
 	case 'B':

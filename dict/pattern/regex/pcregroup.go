@@ -164,7 +164,7 @@ func (p *pcre) options() (piece, error) {
 			setting = false
 			continue
 		case ')':
-			return piece{notAnItem: true, noRepeat: true}, nil
+			return piece{noRepeat: true}, nil
 		case ':':
 			n, err := p.body(nil)
 			p.flags = before
