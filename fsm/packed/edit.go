@@ -91,7 +91,7 @@ func (e *Editor) put(n *node, key, value []byte) (left, right *node) {
 		child, extra := e.put(n.children[i], key, value)
 		n.children[i] = child
 		if extra != nil {
-			n.children = insert(n.children, i+1, extra)
+			n.children = slices.Insert(n.children, i+1, extra)
 			n.separators.insert(i+1, extra.separators.at(0))
 		}
 		return e.split(n)
@@ -115,12 +115,12 @@ func (e *Editor) put(n *node, key, value []byte) (left, right *node) {
 	if had {
 		e.entries[at].value = value
 	} else {
-		e.entries = insert(e.entries, at, entry{key, value})
+		e.entries = slices.Insert(e.entries, at, entry{key, value})
 	}
 	parts := makeLeaves(nil, e.entries, at == l.count() && i == n.len()-1)
 	n.leaves[i] = parts[0]
 	for j, part := range parts[1:] {
-		n.leaves = insert(n.leaves, i+1+j, part)
+		n.leaves = slices.Insert(n.leaves, i+1+j, part)
 		n.separators.insert(i+1+j, part.appendKey(nil, 0))
 	}
 	return e.split(n)
@@ -229,14 +229,14 @@ func (e *Editor) delete(n *node, keys [][]byte) (replacement *node, rest [][]byt
 			n.children[i] = child
 			e.joinChildren(n, i)
 		} else {
-			n.children = remove(n.children, i)
+			n.children = slices.Delete(n.children, i, i+1)
 			n.separators.remove(i)
 		}
 	} else {
 		e.loadEntries(n.leaves[i])
 		rest = e.removeLoaded(keys)
 		if len(e.entries) == 0 {
-			n.leaves = remove(n.leaves, i)
+			n.leaves = slices.Delete(n.leaves, i, i+1)
 			n.separators.remove(i)
 		} else {
 			n.leaves[i] = makeLeaf(e.entries)
@@ -264,7 +264,7 @@ func (e *Editor) joinLeaves(n *node, i int) {
 			continue
 		}
 		n.leaves[left] = layout.make(e.entries)
-		n.leaves = remove(n.leaves, left+1)
+		n.leaves = slices.Delete(n.leaves, left+1, left+2)
 		n.separators.remove(left + 1)
 		return
 	}
@@ -287,7 +287,7 @@ func (e *Editor) joinChildren(n *node, i int) {
 			left.separators.push(right.separators.at(j))
 		}
 		n.children[at] = left
-		n.children = remove(n.children, at+1)
+		n.children = slices.Delete(n.children, at+1, at+2)
 		n.separators.remove(at + 1)
 		return
 	}
@@ -298,13 +298,7 @@ func (e *Editor) writable(n *node) *node {
 	if n.owner == e {
 		return n
 	}
-	c := &node{owner: e, separators: n.separators.share()}
-	if n.children != nil {
-		c.children = append([]*node(nil), n.children...)
-	} else {
-		c.leaves = append([]leaf(nil), n.leaves...)
-	}
-	return c
+	return &node{owner: e, children: slices.Clone(n.children), leaves: slices.Clone(n.leaves), separators: n.separators.share()}
 }
 
 // split divides n into two nodes if it has too many children. e must own n.
@@ -328,19 +322,4 @@ func (e *Editor) split(n *node) (left, right *node) {
 		n.leaves = n.leaves[:half]
 	}
 	return n, right
-}
-
-func insert[T any](s []T, i int, v T) []T {
-	var zero T
-	s = append(s, zero)
-	copy(s[i+1:], s[i:])
-	s[i] = v
-	return s
-}
-
-func remove[T any](s []T, i int) []T {
-	var zero T
-	copy(s[i:], s[i+1:])
-	s[len(s)-1] = zero
-	return s[:len(s)-1]
 }

@@ -127,7 +127,7 @@ func (s *separators) insert(i int, key []byte) {
 		from = s.ends[i-1]
 	}
 	s.keys = append(s.keys[:from:from], append(append([]byte(nil), key...), s.keys[from:]...)...)
-	s.ends = insert(s.ends, i, from)
+	s.ends = slices.Insert(s.ends, i, from)
 	for j := i; j < len(s.ends); j++ {
 		s.ends[j] += uint32(len(key))
 	}
@@ -141,7 +141,7 @@ func (s *separators) remove(i int) {
 	}
 	n := s.ends[i] - from
 	s.keys = append(s.keys[:from], s.keys[from+n:]...)
-	s.ends = remove(s.ends, i)
+	s.ends = slices.Delete(s.ends, i, i+1)
 	for j := i; j < len(s.ends); j++ {
 		s.ends[j] -= n
 	}
