@@ -29,24 +29,17 @@ func uvarintLen(n int) int { return (bits.Len64(uint64(n)|1) + 6) / 7 }
 // readBlock appends the entries of a block to dst. They share memory with the block. The block may come from anywhere,
 // so everything in it is checked.
 func readBlock(dst []entry, b []byte) (entries []entry, err error) {
-	if len(b) < 2 || len(b) > MaxBlock {
+	if len(b) < blockCountSize || len(b) > MaxBlock {
 		return dst, fmt.Errorf("%w: size %d", ErrCorrupt, len(b))
 	}
-	count, width := int(binary.LittleEndian.Uint16(b)), 2
-	if len(b) > 0xffff {
-		width = 4
-	}
-	at := 2 + width*count
+	count := int(binary.LittleEndian.Uint16(b))
+	at := blockCountSize + count*blockOffsetSize(b)
 	if count == 0 || at > len(b) {
 		return dst, fmt.Errorf("%w: %d entries in %d bytes", ErrCorrupt, count, len(b))
 	}
 	var last []byte
 	for i := range count {
-		offset := int(binary.LittleEndian.Uint16(b[2+width*i:]))
-		if width == 4 {
-			offset = int(binary.LittleEndian.Uint32(b[2+width*i:]))
-		}
-		if offset != at {
+		if offset := entryStart(b, i); offset != at {
 			return dst, fmt.Errorf("%w: entry %d at %d, expected at %d", ErrCorrupt, i, offset, at)
 		}
 		klen, n := binary.Uvarint(b[at:])

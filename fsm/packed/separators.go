@@ -82,10 +82,7 @@ func (s *separators) indexSeparators() {
 		return
 	}
 	first, last := s.at(1), s.at(len(s.ends)-1)
-	n := 0
-	for n < min(len(first), len(last)) && first[n] == last[n] {
-		n++
-	}
+	n := sharedPrefix(first, last)
 	s.commonPrefix = first[:n]
 	s.nextBytes = make([]uint64, len(s.ends))
 	for i := 1; i < len(s.ends); i++ {
