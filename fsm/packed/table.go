@@ -247,14 +247,7 @@ func (a *Assembler) runs() [][]leaf {
 
 // Blocks returns the blocks so far. A block is valid until the next one is yielded.
 func (a *Assembler) Blocks() iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		var w blockWriter
-		for _, l := range slices.Concat(a.runs()...) {
-			if !yield(w.encodeLeaf(l)) {
-				return
-			}
-		}
-	}
+	return a.Table().Blocks()
 }
 
 // Table returns a table of all blocks so far. Its running time grows with the number of blocks, not of entries.
