@@ -82,14 +82,14 @@ type Query struct {
 func (q *Query) StartStock(session *Session, request Request) {
 	*q = Query{session: session, request: request}
 	q.prepareCall(request.Raw)
-	table, hasCopy := session.copiedTable(request.TableName)
+	standIn, hasCopy := session.site.Catalog.Copies()[request.TableName]
 	if !hasCopy || !isRepeatable(request.Op) {
 		return
 	}
-	q.table = table
-	q.copy = copyStandIn{session: session, copy: table.config}
+	q.table = session.site.newServerTable(request.TableName, standIn)
+	q.copy = copyStandIn{session: session, copy: standIn}
 	q.standIn = &q.copy
-	q.facts = facts{kind: fallbackCopy, isEmptied: table.config.IsEmptied}
+	q.facts = facts{kind: fallbackCopy, isEmptied: standIn.IsEmptied}
 }
 
 // StartRaft begins a lookup in a raft table, which may have been migrated from a server.

@@ -28,15 +28,6 @@ func (s *Site) newServerTable(name string, standIn fallback.Copy) serverTable {
 	}
 }
 
-// copiedTable returns the table with this maptype:mapname, if it has a fallback copy.
-func (s *Session) copiedTable(name string) (t serverTable, ok bool) {
-	standIn, hasCopy := s.site.Catalog.Copies()[name]
-	if !hasCopy {
-		return serverTable{}, false
-	}
-	return s.site.newServerTable(name, standIn), true
-}
-
 // originalOf returns the table from which a raft table was migrated, if there is one that this client may use.
 func (s *Session) originalOf(raftTable string) (t serverTable, ok bool) {
 	original, exists := s.site.Catalog.Originals()[raftTable]
