@@ -10,11 +10,11 @@ package main
 import (
 	"fmt"
 	"log/slog"
-	"sync"
+	"math"
 	"sync/atomic"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/throttle"
 )
 
 const (
@@ -29,8 +29,8 @@ const (
 // A queuedLog never blocks its callers. It is safe for concurrent use.
 type queuedLog struct {
 	write    func(level slog.Level, text string) // may block
-	messages lineQueue
-	requests lineQueue
+	messages throttle.Backlog[logLine]
+	requests throttle.Backlog[logLine]
 
 	addedCh   chan struct{} // wakes the writer; its capacity is 1
 	closedCh  chan struct{} // closed by close
@@ -40,11 +40,12 @@ type queuedLog struct {
 
 // newQueuedLog returns a log that passes its lines to write. The caller must close it.
 func newQueuedLog(write func(level slog.Level, text string)) *queuedLog {
+	addedCh := make(chan struct{}, 1)
 	l := &queuedLog{
 		write:    write,
-		messages: lineQueue{maxSize: maxMessageBytes},
-		requests: lineQueue{maxSize: maxRequestBytes},
-		addedCh:  make(chan struct{}, 1),
+		messages: throttle.Backlog[logLine]{MaxBytes: maxMessageBytes, ReadyCh: addedCh},
+		requests: throttle.Backlog[logLine]{MaxBytes: maxRequestBytes, ReadyCh: addedCh},
+		addedCh:  addedCh,
 		closedCh: make(chan struct{}),
 		doneCh:   make(chan struct{}),
 	}
@@ -54,19 +55,17 @@ func newQueuedLog(write func(level slog.Level, text string)) *queuedLog {
 
 // print logs a message.
 func (l *queuedLog) print(level slog.Level, text string) {
-	l.messages.add(logLine{level: level, text: text})
-	wait.Wake(l.addedCh)
+	l.messages.Add(logLine{level: level, text: text}, len(text))
 }
 
 // printRequest logs a line about a request.
 func (l *queuedLog) printRequest(text string) {
-	l.requests.add(logLine{level: slog.LevelInfo, text: text})
-	wait.Wake(l.addedCh)
+	l.requests.Add(logLine{level: slog.LevelInfo, text: text}, len(text))
 }
 
 // PrintRequests logs the lines that the agent has sent, and counts those that it has dropped. It implements master.Agent.RequestLog.
 func (l *queuedLog) PrintRequests(lines []string, dropped int) {
-	l.requests.countDropped(dropped)
+	l.requests.CountDropped(dropped)
 	for _, text := range lines {
 		l.printRequest(text)
 	}
@@ -101,7 +100,7 @@ func (l *queuedLog) run() {
 // writeWaiting writes both queues. It looks for new messages after each request line.
 func (l *queuedLog) writeWaiting() {
 	l.writeMessages()
-	lines, dropped := l.requests.takeAll()
+	lines, dropped := l.requests.Take(math.MaxInt)
 	for _, line := range lines {
 		if l.isOverdue.Load() {
 			dropped++
@@ -116,7 +115,7 @@ func (l *queuedLog) writeWaiting() {
 }
 
 func (l *queuedLog) writeMessages() {
-	lines, dropped := l.messages.takeAll()
+	lines, dropped := l.messages.Take(math.MaxInt)
 	for _, line := range lines {
 		l.write(line.level, line.text)
 	}
@@ -128,44 +127,4 @@ func (l *queuedLog) writeMessages() {
 type logLine struct {
 	level slog.Level
 	text  string
-}
-
-// A lineQueue holds lines up to a total size, and counts those that do not fit. It is safe for concurrent use.
-type lineQueue struct {
-	maxSize int // in bytes
-
-	mu      sync.Mutex // guards the fields below
-	lines   []logLine
-	size    int // of the text in lines
-	dropped int
-}
-
-func (q *lineQueue) add(line logLine) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.size >= q.maxSize {
-		q.dropped++
-		return
-	}
-	q.lines = append(q.lines, line)
-	q.size += len(line.text)
-}
-
-// countDropped counts lines that were dropped before they reached this queue.
-func (q *lineQueue) countDropped(count int) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.dropped += count
-}
-
-// takeAll empties the queue. It returns the lines, and how many were dropped since the previous call.
-func (q *lineQueue) takeAll() (lines []logLine, dropped int) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	lines = q.lines
-	dropped = q.dropped
-	q.lines = nil
-	q.size = 0
-	q.dropped = 0
-	return lines, dropped
 }

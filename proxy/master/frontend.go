@@ -47,7 +47,7 @@ type FrontEnd struct {
 
 	link      link
 	outbox    *outbox
-	requests  *requestQueue
+	requests  throttle.Backlog[string]
 	connected time.Time
 	gone      chan struct{} // closed when the link has ended
 
@@ -67,7 +67,7 @@ func newFrontEnd(conn *net.UnixConn, isAgentReady func() bool) *FrontEnd {
 	return &FrontEnd{
 		link:         link{conn: conn},
 		outbox:       newOutbox(),
-		requests:     newRequestQueue(),
+		requests:     throttle.Backlog[string]{MaxBytes: maxRequestBytes, ReadyCh: make(chan struct{}, 1)},
 		connected:    time.Now(),
 		gone:         make(chan struct{}),
 		isAgentReady: isAgentReady,
@@ -153,7 +153,7 @@ func (f *FrontEnds) handle(ctx context.Context, front *FrontEnd) {
 	go func() {
 		defer f.links.Done()
 		front.sendMessages()
-		if unsent := front.requests.unsent(); unsent > 0 {
+		if unsent := front.discardRequests(); unsent > 0 {
 			f.Logger.Info("request lines were dropped, because the front end has disconnected", "service", front.Service, "lines", unsent)
 		}
 	}()

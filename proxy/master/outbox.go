@@ -97,7 +97,7 @@ func (f *FrontEnd) sendMessages() {
 		case <-heartbeats.C:
 			f.outbox.offer(&message{FirstDeferral: f.firstDeferral()})
 		case <-f.outbox.addedCh:
-		case <-f.requests.readyCh:
+		case <-f.requests.ReadyCh:
 			f.sendOutbox()
 			f.sendRequests()
 		}

@@ -130,7 +130,7 @@ func TestLogRequest_Disconnected(t *testing.T) {
 	// Each call fails to send one message. The lines of the third message stay in the queue, and count as unsent too.
 	front.sendRequests()
 	front.sendRequests()
-	if got := front.requests.unsent(); got != lines {
+	if got := front.discardRequests(); got != lines {
 		t.Errorf("%d lines count as unsent, want %d", got, lines)
 	}
 }
