@@ -154,9 +154,9 @@ func (p *parser) call(first Token, name string) *Expr {
 // arguments reads those of most functions. Some have keywords between them, as in GROUP_CONCAT(DISTINCT a ORDER BY b SEPARATOR ' ').
 func (p *parser) arguments() []*Expr {
 	p.accept("distinct")
-	arguments := p.sortKeys()
+	arguments := commaList(p, p.sortKey)
 	for p.acceptOneOf("from", "for", "separator") || p.accept("order", "by") {
-		arguments = append(arguments, p.sortKeys()...)
+		arguments = append(arguments, commaList(p, p.sortKey)...)
 	}
 	return arguments
 }

@@ -17,11 +17,7 @@ package sqltree
 
 // expressions reads a list with commas.
 func (p *parser) expressions() []*Expr {
-	list := []*Expr{p.expression()}
-	for p.accept(",") {
-		list = append(list, p.expression())
-	}
-	return list
+	return commaList(p, p.expression)
 }
 
 func (p *parser) expression() *Expr {

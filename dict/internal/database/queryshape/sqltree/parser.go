@@ -128,10 +128,7 @@ func (p *parser) optionalNames() []string {
 	if !p.accept("(") {
 		return nil
 	}
-	names := []string{p.name().Text}
-	for p.accept(",") {
-		names = append(names, p.name().Text)
-	}
+	names := commaList(p, func() string { return p.name().Text })
 	p.expect(")")
 	return names
 }
@@ -149,4 +146,13 @@ func (p *parser) add(first Token, e Expr) *Expr {
 	e.Span = p.spanFrom(first)
 	p.tree.Exprs = append(p.tree.Exprs, &e)
 	return &e
+}
+
+// commaList reads one or more items with commas between them.
+func commaList[T any](p *parser, item func() T) []T {
+	list := []T{item()}
+	for p.accept(",") {
+		list = append(list, item())
+	}
+	return list
 }

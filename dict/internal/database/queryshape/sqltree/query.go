@@ -29,7 +29,7 @@ func (p *parser) query() *Query {
 	var with []CommonTable
 	isRecursive := p.accept("with", "recursive")
 	if isRecursive || p.accept("with") {
-		with = p.commonTables()
+		with = commaList(p, p.commonTable)
 	}
 	query := p.finishQuery(p.queryPart())
 	query.With = with
@@ -37,20 +37,14 @@ func (p *parser) query() *Query {
 	return query
 }
 
-func (p *parser) commonTables() []CommonTable {
-	var tables []CommonTable
-	for {
-		table := CommonTable{Name: p.name().Text}
-		table.Columns = p.optionalNames()
-		p.expect("as")
-		p.accept("not")
-		p.accept("materialized")
-		table.Query = p.queryInParentheses()
-		tables = append(tables, table)
-		if !p.accept(",") {
-			return tables
-		}
-	}
+func (p *parser) commonTable() CommonTable {
+	table := CommonTable{Name: p.name().Text}
+	table.Columns = p.optionalNames()
+	p.expect("as")
+	p.accept("not")
+	p.accept("materialized")
+	table.Query = p.queryInParentheses()
+	return table
 }
 
 func (p *parser) queryInParentheses() *Query {
@@ -90,7 +84,7 @@ func (p *parser) finishQuery(first *Query) *Query {
 		query.Parts = append(query.Parts, p.queryPart())
 	}
 	if p.accept("order", "by") {
-		query.OrderBy = p.sortKeys()
+		query.OrderBy = commaList(p, p.sortKey)
 	}
 	query.Limits = p.limits()
 	query.LocksRows = p.accept("for", "update") || p.accept("for", "share") || p.accept("lock", "in", "share", "mode")
@@ -101,18 +95,13 @@ func (p *parser) isAtSetOperator() bool {
 	return p.peek().Is("union", "intersect", "except")
 }
 
-func (p *parser) sortKeys() []*Expr {
-	var keys []*Expr
-	for {
-		keys = append(keys, p.expression())
-		p.acceptOneOf("asc", "desc")
-		if p.accept("nulls") {
-			p.acceptOneOf("first", "last")
-		}
-		if !p.accept(",") {
-			return keys
-		}
+func (p *parser) sortKey() *Expr {
+	key := p.expression()
+	p.acceptOneOf("asc", "desc")
+	if p.accept("nulls") {
+		p.acceptOneOf("first", "last")
 	}
+	return key
 }
 
 func (p *parser) limits() []*Expr {
@@ -135,7 +124,7 @@ func (p *parser) selectClauses() *Select {
 	p.tree.Selects = append(p.tree.Selects, clauses)
 	p.expect("select")
 	p.selectOptions(clauses)
-	clauses.Results = p.results()
+	clauses.Results = commaList(p, p.result)
 	afterResults := p.peek()
 	if p.accept("from") {
 		clauses.From = p.sources()
@@ -145,7 +134,7 @@ func (p *parser) selectClauses() *Select {
 	}
 	clauses.Rows = p.spanFrom(afterResults)
 	if p.accept("group", "by") {
-		clauses.GroupBy = p.sortKeys()
+		clauses.GroupBy = commaList(p, p.sortKey)
 	}
 	if p.accept("having") {
 		clauses.Having = p.expression()
@@ -170,16 +159,10 @@ func (p *parser) selectOptions(clauses *Select) {
 	}
 }
 
-func (p *parser) results() []Result {
-	var results []Result
-	for {
-		result := Result{Expr: p.expression()}
-		result.Alias = p.optionalAlias()
-		results = append(results, result)
-		if !p.accept(",") {
-			return results
-		}
-	}
+func (p *parser) result() Result {
+	result := Result{Expr: p.expression()}
+	result.Alias = p.optionalAlias()
+	return result
 }
 
 func (p *parser) optionalAlias() string {
