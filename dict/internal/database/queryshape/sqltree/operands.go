@@ -214,7 +214,7 @@ func (p *parser) cast(first Token, operand *Expr) *Expr {
 	return p.add(first, e)
 }
 
-// nameOrString reads the name of a collation or a character set, which MySQL also accepts as a string.
+// nameOrString reads an alias, or the name of a collation or a character set, which MySQL also accepts as a string.
 func (p *parser) nameOrString() string {
 	if p.peek().Kind == StringToken {
 		return strings.ToLower(p.take().Text)

@@ -8,8 +8,6 @@ package sqltree
 //	sources  source {[LEFT] JOIN source [ON ... or USING (...)]}, where a comma is a kind of JOIN
 //	source   a table, a function, (query) or (sources), with an optional alias
 
-import "strings"
-
 // clauseKeywords returns the words that may follow a result or a table, and so cannot be its alias.
 func clauseKeywords() []string {
 	return []string{
@@ -167,10 +165,7 @@ func (p *parser) result() Result {
 
 func (p *parser) optionalAlias() string {
 	if p.accept("as") {
-		if p.peek().Kind == StringToken {
-			return strings.ToLower(p.take().Text)
-		}
-		return p.name().Text
+		return p.nameOrString()
 	}
 	if p.peek().Kind == WordToken && !p.peek().Is(clauseKeywords()...) {
 		return p.take().Text
