@@ -164,13 +164,9 @@ func describeBlockedPort(address string) string {
 
 // isBlocked reports whether an error is one that a firewall causes, by dropping or by rejecting packets. A blackhole route causes EINVAL.
 func isBlocked(err error) bool {
-	for _, blocked := range []error{context.DeadlineExceeded, os.ErrDeadlineExceeded, syscall.ECONNREFUSED, syscall.EHOSTUNREACH,
-		syscall.ENETUNREACH, syscall.ETIMEDOUT, syscall.EPERM, syscall.EACCES, syscall.EINVAL} {
-		if errors.Is(err, blocked) {
-			return true
-		}
-	}
-	return false
+	causes := []error{context.DeadlineExceeded, os.ErrDeadlineExceeded, syscall.ECONNREFUSED, syscall.EHOSTUNREACH,
+		syscall.ENETUNREACH, syscall.ETIMEDOUT, syscall.EPERM, syscall.EACCES, syscall.EINVAL}
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 // A lasting is a set of ids that knows how long each has been in it without a break. Its methods may be called from any

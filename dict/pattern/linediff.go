@@ -1,8 +1,8 @@
 package pattern
 
 import (
-	"bytes"
 	"slices"
+	"strings"
 )
 
 // maxMatrixLines limits the memory of an exact comparison, which is quadratic in the number of lines.
@@ -146,11 +146,7 @@ func longestAscending(pairs []linePair) []linePair {
 
 // splitLines returns the lines of a text, each with its newline.
 func splitLines(text []byte) []string {
-	var lines []string
-	for line := range bytes.Lines(text) {
-		lines = append(lines, string(line))
-	}
-	return lines
+	return slices.Collect(strings.Lines(string(text)))
 }
 
 // trimCommonLines removes the lines that both texts start and end with. skipped is the number of

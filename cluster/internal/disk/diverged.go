@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"time"
 
 	"postraft/cluster/store"
@@ -62,6 +61,5 @@ func (d *Disk) DivergedFiles() []string {
 // listDiverged returns the sorted names of the saved files.
 func listDiverged(dir store.Dir) []string {
 	names, _ := fs.Glob(os.DirFS(string(dir)), divergedFilePattern) // Only a malformed pattern is an error.
-	slices.Sort(names)
 	return names
 }

@@ -67,12 +67,9 @@ func addsFileOrTable(before, after string) bool {
 	for _, pattern := range maincf.ParseMatchList(before) {
 		known = append(known, pattern.Text)
 	}
-	for _, pattern := range maincf.ParseMatchList(after) {
-		if (pattern.IsFile() || pattern.IsTable()) && !slices.Contains(known, pattern.Text) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(maincf.ParseMatchList(after), func(pattern maincf.ListPattern) bool {
+		return (pattern.IsFile() || pattern.IsTable()) && !slices.Contains(known, pattern.Text)
+	})
 }
 
 // hasOwnLogin reports whether the agent logs in otherwise than Postfix does, even after an edit.
