@@ -31,7 +31,13 @@ func (n *Node) describeWaiting() Condition {
 		return Condition{}
 	}
 	alive := n.members.Alive()
-	inCluster := memberNames(alive, func(m gossip.Member) bool { return m.Formed })
+	var inCluster []string
+	for id, member := range alive {
+		if member.Formed {
+			inCluster = append(inCluster, nameOf(id))
+		}
+	}
+	slices.Sort(inCluster)
 	founders := foundersByExpectedSize(alive)
 	twoClusters := n.report.Load().TwoClusters
 
@@ -103,16 +109,4 @@ func foundersByExpectedSize(members map[string]gossip.Member) map[int][]string {
 		}
 	}
 	return founders
-}
-
-// memberNames returns the sorted names of the members that match.
-func memberNames(members map[string]gossip.Member, matches func(gossip.Member) bool) []string {
-	var names []string
-	for id, member := range members {
-		if matches(member) {
-			names = append(names, nameOf(id))
-		}
-	}
-	slices.Sort(names)
-	return names
 }
