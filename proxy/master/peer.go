@@ -3,12 +3,12 @@ package master
 import (
 	"errors"
 	"fmt"
-	"net"
+	"io"
 	"syscall"
 )
 
-// withDescriptor calls use with the descriptor of a connection, which is valid only during the call.
-func withDescriptor(conn net.Conn, use func(fd int) error) error {
+// withDescriptor calls use with the descriptor of a connection or a file, which is valid only during the call.
+func withDescriptor(conn io.ReadWriter, use func(fd int) error) error {
 	socket, ok := conn.(syscall.Conn)
 	if !ok {
 		return fmt.Errorf("%T is not a socket", conn)

@@ -45,15 +45,11 @@ func (s *Status) Done() <-chan struct{} { return s.done }
 
 // IsDone reports whether this process must finish. It asks the socket, so unlike Done it never lags behind master(8).
 func (s *Status) IsDone() bool {
-	raw, err := s.file.SyscallConn()
-	if err != nil {
-		return true
-	}
-	var peekErr error
-	err = raw.Control(func(fd uintptr) {
-		_, _, peekErr = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+	err := withDescriptor(s.file, func(fd int) error {
+		_, _, err := syscall.Recvfrom(fd, make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+		return err
 	})
-	return err != nil || !errors.Is(peekErr, syscall.EAGAIN)
+	return !errors.Is(err, syscall.EAGAIN)
 }
 
 // ReportServed tells master(8) that the process has done its first piece of work, with TAKEN and then AVAIL. Between
