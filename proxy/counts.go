@@ -115,9 +115,6 @@ func (c *counters) connected(service string) *serviceCounters {
 func (c *counters) lookupsOf(instance string) *atomic.Uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.instances == nil {
-		c.instances = map[string]*atomic.Uint64{}
-	}
 	if c.instances[instance] == nil {
 		c.instances[instance] = &atomic.Uint64{}
 	}

@@ -118,7 +118,7 @@ func New(cfg Config) *Server {
 		clients:  clients{maxConns: cfg.MaxClients, maxMemory: cfg.MaxMemory, conns: map[*conn]struct{}{}},
 		cursors:  cursors{byKey: map[cursorKey]*list.Element{}},
 		warnings: throttle.New(maxCauses),
-		counters: counters{services: map[string]*serviceCounters{}},
+		counters: counters{services: map[string]*serviceCounters{}, instances: map[string]*atomic.Uint64{}},
 		denials:  denials{byKey: map[denialKey]Denial{}},
 		failover: failover.Site{Catalog: catalogFor(cfg), NoSharing: cfg.NoSharing},
 	}
