@@ -63,14 +63,7 @@ type NetworkRule struct {
 func NetworkRules(text []byte) iter.Seq[NetworkRule] {
 	return func(yield func(NetworkRule) bool) {
 		depth := 0
-		for line, err := range dict.LogicalLines(bytes.NewReader(text)) {
-			if err != nil {
-				return
-			}
-			if line.Comment || line.Orphan {
-				continue
-			}
-			rule := strings.TrimRight(string(line.Text), dict.Blanks)
+		for line, rule := range ruleLines(text) {
 			depth = max(0, depth+nestingChange(rule))
 			end := strings.IndexAny(rule, dict.Blanks)
 			if depth > 0 || end < 0 {
@@ -80,7 +73,7 @@ func NetworkRules(text []byte) iter.Seq[NetworkRule] {
 			if err != nil {
 				continue
 			}
-			if !yield(NetworkRule{Network: network, Result: strings.TrimLeft(rule[end:], dict.Blanks), Line: line.Line}) {
+			if !yield(NetworkRule{Network: network, Result: strings.TrimLeft(rule[end:], dict.Blanks), Line: line}) {
 				return
 			}
 		}

@@ -1,7 +1,6 @@
 package pattern
 
 import (
-	"bytes"
 	"iter"
 	"strings"
 
@@ -19,20 +18,13 @@ type RuleText struct {
 // is much faster than Compile.
 func RuleTexts(typ string, text []byte) iter.Seq[RuleText] {
 	return func(yield func(RuleText) bool) {
-		for line, err := range dict.LogicalLines(bytes.NewReader(text)) {
-			if err != nil {
-				return
-			}
-			if line.Comment || line.Orphan {
-				continue
-			}
-			rule := strings.TrimRight(string(line.Text), dict.Blanks)
+		for line, rule := range ruleLines(text) {
 			result, isRule := cutResult(typ, rule)
 			if !isRule {
 				continue
 			}
 			found := RuleText{
-				Line:    line.Line,
+				Line:    line,
 				Pattern: strings.TrimSuffix(rule, result),
 				Result:  strings.TrimLeft(result, dict.Blanks),
 			}

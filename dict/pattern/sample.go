@@ -14,11 +14,8 @@ import (
 // compares the answers. For cidr, they are addresses in and next to each network.
 // For regexp and pcre, they are a text that may match each expression, and variants of it.
 func SampleKeys(typ string, text []byte) (keys []string) {
-	for line, err := range dict.LogicalLines(strings.NewReader(string(text))) {
-		if err != nil || line.Comment || line.Orphan {
-			continue
-		}
-		keys = append(keys, ruleSamples(typ, string(line.Text))...)
+	for _, rule := range ruleLines(text) {
+		keys = append(keys, ruleSamples(typ, rule)...)
 	}
 	return keys
 }

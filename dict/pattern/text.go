@@ -2,6 +2,7 @@ package pattern
 
 import (
 	"bytes"
+	"iter"
 	"strings"
 
 	"postraft/dict"
@@ -36,6 +37,20 @@ func eachRule(text []byte, found *dict.Diagnostics, rule func(line int, text str
 		}
 	}
 	return nil
+}
+
+// ruleLines is eachRule for a text whose faults do not matter. It yields the number and the text of each logical line.
+func ruleLines(text []byte) iter.Seq2[int, string] {
+	return func(yield func(line int, rule string) bool) {
+		for line, err := range dict.LogicalLines(bytes.NewReader(text)) {
+			if err != nil || line.Comment || line.Orphan {
+				continue
+			}
+			if !yield(line.Line, strings.TrimRight(string(line.Text), dict.Blanks)) {
+				return
+			}
+		}
+	}
 }
 
 // cutKeyword removes word from the beginning of s, in upper or lower case. ok is false if s does not begin with it, or
