@@ -218,12 +218,8 @@ func (r *raftNode) isServer(id string) bool { return r.server(id).ID != "" }
 func (r *raftNode) isVoter(id string) bool { return r.server(id).Suffrage == raft.Voter }
 
 // voters returns the ids of the voters in the newest configuration, sorted.
-func (r *raftNode) voters() (ids []string) {
-	for _, s := range r.servers() {
-		if s.Suffrage == raft.Voter {
-			ids = append(ids, string(s.ID))
-		}
-	}
+func (r *raftNode) voters() []string {
+	ids := consensus.Voters(r.servers())
 	slices.Sort(ids)
 	return ids
 }

@@ -25,7 +25,7 @@ func (v *View) Plan() Change {
 	if c := v.planMove(); c.Kind != None {
 		return c
 	}
-	voters := v.voters()
+	voters := consensus.Voters(v.Servers)
 	if c := v.planDemotion(voters); c.Kind != None {
 		return c
 	}
@@ -33,17 +33,6 @@ func (v *View) Plan() Change {
 		return c
 	}
 	return v.planRemoval()
-}
-
-// voters returns the ids of the voters, in the order of the configuration.
-func (v *View) voters() []string {
-	var ids []string
-	for _, s := range v.Servers {
-		if s.Suffrage == raft.Voter {
-			ids = append(ids, string(s.ID))
-		}
-	}
-	return ids
 }
 
 // planDemotion returns the demotion that is due, if the remaining voters are a quorum.

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/cluster/internal/consensus"
 )
 
 // TestView_Zones carries out the plans for random clusters. The changes must end. With three zones or more, a majority of
@@ -30,7 +32,7 @@ func TestView_Zones(t *testing.T) {
 			}
 			v.Servers[c.ID[0]-'a'].Suffrage = map[Kind]raft.ServerSuffrage{Promote: raft.Voter, Demote: raft.Nonvoter}[c.Kind]
 		}
-		voters := v.voters()
+		voters := consensus.Voters(v.Servers)
 		decides := func(id string) bool { return 2*v.votersInZoneOf(id, voters) >= len(voters) }
 		if len(voters) != min(v.WantedVoters, len(servers)) || len(members) >= 3 && slices.ContainsFunc(voters, decides) {
 			t.Fatalf("voters %v of %v, %d wanted", voters, zones, v.WantedVoters)
