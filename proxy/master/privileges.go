@@ -23,7 +23,6 @@ func LookupAccount(name string) (Account, error) {
 	if err != nil {
 		return Account{}, fmt.Errorf("look up groups of user %s: %w", name, err)
 	}
-	var a Account
 	ids := append([]string{u.Uid, u.Gid}, groups...)
 	numbers := make([]int, len(ids))
 	for i, id := range ids {
@@ -31,8 +30,7 @@ func LookupAccount(name string) (Account, error) {
 			return Account{}, fmt.Errorf("look up user %s: bad id %q", name, id)
 		}
 	}
-	a.UID, a.GID, a.Groups = numbers[0], numbers[1], numbers[2:]
-	return a, nil
+	return Account{UID: numbers[0], GID: numbers[1], Groups: numbers[2:]}, nil
 }
 
 // DropPrivileges changes the groups, the root directory and the user of the process, in this order, as Postfix does.

@@ -78,12 +78,9 @@ func (t Table) Passwords() []string {
 
 // isLoginSetting reports whether a setting takes effect at the login. Postfix uses the same names in all its table types.
 func isLoginSetting(name string) bool {
-	for _, prefix := range []string{"tls_", "sasl_", "option_", "bind"} {
-		if strings.HasPrefix(name, prefix) {
-			return true
-		}
-	}
-	return slices.Contains([]string{"user", "password", "dbname", "charset", "encoding", "server_port", "start_tls"}, name)
+	prefixes := []string{"tls_", "sasl_", "option_", "bind"}
+	names := []string{"user", "password", "dbname", "charset", "encoding", "server_port", "start_tls"}
+	return slices.Contains(names, name) || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 // uriLogin matches the part of a URI that has an account and a password.
