@@ -58,6 +58,9 @@ func (p *pcre) class() (*node, error) {
 		if p.take(`\Q`) {
 			quoted = true
 		}
+		if !p.more() {
+			continue // The loop reports the missing bracket.
+		}
 		high, _, isSet, err := p.member(quoted)
 		switch {
 		case err != nil:

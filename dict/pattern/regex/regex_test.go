@@ -147,7 +147,7 @@ func TestMatch_POSIX(t *testing.T) {
 // TestCompile_Refusals ensures that a pattern is refused if it is invalid, or needs a part of PCRE2 that is not supported.
 func TestCompile_Refusals(t *testing.T) {
 	invalidInBoth := []string{`(a`, `[a`, `[b-a]`, `[[:nope:]]`, `a\`, `*a`, `a{2,1}`, `a{1,0}`, `a{65536}`, `(a)\2`}
-	invalidInPCRE := []string{`a)`, `(?<=a+)b`, `(?<n>a)(?<n>b)`, `\k<n>`, `\x{100}`, `\y`}
+	invalidInPCRE := []string{`a)`, `(?<=a+)b`, `(?<n>a)(?<n>b)`, `\k<n>`, `\x{100}`, `\y`, `[a-\Q`, `[a-\E`}
 	unsupported := []string{`(a(?1))`, `(a)(?(1)b)`, `(?C1)`, `(*FAIL)`, `(?J)a`, `(?n)a`, `(?xx)a`, `\pL`, `a\Kb`, `[[:<:]]`}
 
 	for _, pattern := range slices.Concat(invalidInBoth, invalidInPCRE, unsupported) {
