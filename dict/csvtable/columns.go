@@ -75,12 +75,8 @@ type selection [fieldCount]columnSet
 
 // has reports whether a column belongs to any field.
 func (s *selection) has(column int) bool {
-	for _, set := range s {
-		if slices.ContainsFunc(set, func(part span) bool { return part.first <= column && column <= part.last }) {
-			return true
-		}
-	}
-	return false
+	includes := func(part span) bool { return part.first <= column && column <= part.last }
+	return slices.ContainsFunc(s[:], func(set columnSet) bool { return slices.ContainsFunc(set, includes) })
 }
 
 // width returns the number of columns up to the last one that belongs to a field.
