@@ -46,10 +46,7 @@ func (p *parser) commonTable() CommonTable {
 }
 
 func (p *parser) queryInParentheses() *Query {
-	if !p.accept("(") {
-		p.fail()
-		return nil
-	}
+	p.expect("(")
 	query := p.query()
 	p.expect(")")
 	return query
