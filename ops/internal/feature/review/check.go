@@ -24,16 +24,6 @@ import (
 const hostsNotChecked = "the local tables and postraft.cf of the relays were not checked, because a token may not list them; " +
 	`run "postraft check" on a node, without a token`
 
-// acquire waits until a slot is free, and returns the function that frees it again.
-func acquire(ctx context.Context, slotCh chan struct{}) (release func(), err error) {
-	select {
-	case slotCh <- struct{}{}:
-		return func() { <-slotCh }, nil
-	case <-ctx.Done():
-		return nil, fmt.Errorf("wait for another check: %w", context.Cause(ctx))
-	}
-}
-
 // currentTables returns the tables that this node serves now.
 func (r *Reviewer) currentTables() (check.Tables, error) {
 	state, err := r.config.Node.State()
@@ -54,11 +44,10 @@ func (r *Reviewer) suggestedCacheEntries() int64 {
 // Check returns the problems of the named tables, or of the whole site. This node checks the raft tables once for each group of relays.
 // Each relay checks its own files, which this one does with own.
 func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own site.Auditor) (api.Review, error) {
-	release, err := acquire(ctx, r.tablesSlotCh)
-	if err != nil {
-		return api.Review{}, err
+	if err := r.tablesLock.Acquire(ctx); err != nil {
+		return api.Review{}, fmt.Errorf("wait for another check: %w", err)
 	}
-	defer release()
+	defer r.tablesLock.Release()
 	tables, err := r.currentTables()
 	if err != nil {
 		return api.Review{}, err
@@ -175,11 +164,10 @@ func (r *Reviewer) checkHost(ctx context.Context, server cluster.Server, own sit
 
 // CheckFiles returns the problems of this host's configurations, and of its tables outside postraft.
 func (r *Reviewer) CheckFiles(ctx context.Context) (api.Review, error) {
-	release, err := acquire(ctx, r.filesSlotCh)
-	if err != nil {
-		return api.Review{}, err
+	if err := r.filesLock.Acquire(ctx); err != nil {
+		return api.Review{}, fmt.Errorf("wait for another check: %w", err)
 	}
-	defer release()
+	defer r.filesLock.Release()
 	tables, err := r.currentTables()
 	if err != nil {
 		return api.Review{}, err

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"postraft/dict/wait"
 	"postraft/ops/api"
 	"postraft/ops/check"
 	"postraft/ops/internal/access/auth"
@@ -47,9 +48,9 @@ type Config struct {
 type Reviewer struct {
 	config Config
 
-	// These are full while an audit runs, which keeps a processor busy for seconds. Lookups need one too.
-	tablesSlotCh chan struct{}
-	filesSlotCh  chan struct{}
+	// These are held while an audit runs, which keeps a processor busy for seconds. Lookups need one too.
+	tablesLock wait.Lock
+	filesLock  wait.Lock
 
 	noPostfixLogged   sync.Once
 	noPostfixReported atomic.Bool
@@ -57,7 +58,7 @@ type Reviewer struct {
 
 // New returns a Reviewer.
 func New(config Config) *Reviewer {
-	return &Reviewer{config: config, tablesSlotCh: make(chan struct{}, 1), filesSlotCh: make(chan struct{}, 1)}
+	return &Reviewer{config: config, tablesLock: wait.NewLock(), filesLock: wait.NewLock()}
 }
 
 // A Viewer is the caller of a request.
