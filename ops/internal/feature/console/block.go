@@ -27,29 +27,15 @@ type blockPage struct {
 func (*blockPage) template() string { return "block" }
 func (*blockPage) title() string    { return "Block a sender" }
 
-// newBlockPage returns the form for the request's table. It fails if that table cannot block senders.
-func newBlockPage(r *request) (*blockPage, error) {
+// blockSender shows and processes the form. It fails if the request's table cannot block senders.
+func blockSender(r *request) (response, error) {
 	table := newTableContext(r)
 	if !table.Purpose.Blocks {
-		return nil, api.Errorf(api.Refused, "table %s is not a list of blocked senders", r.Table)
+		return response{}, api.Errorf(api.Refused, "table %s is not a list of blocked senders", r.Table)
 	}
-	return &blockPage{tableContext: table, Guessed: !table.roles.IsConfigured(r.Table)}, nil
-}
-
-// showBlockForm shows the empty form.
-func showBlockForm(r *request) (response, error) {
-	page, err := newBlockPage(r)
-	if err != nil {
-		return response{}, err
-	}
-	return show(page), nil
-}
-
-// blockSender processes the form.
-func blockSender(r *request) (response, error) {
-	page, err := newBlockPage(r)
-	if err != nil {
-		return response{}, err
+	page := &blockPage{tableContext: table, Guessed: !table.roles.IsConfigured(r.Table)}
+	if !r.isPost() {
+		return show(page), nil
 	}
 	return previewOrCommit(r, page)
 }

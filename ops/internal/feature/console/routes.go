@@ -90,7 +90,7 @@ func protectedRoutes() map[string]protectedRoute {
 		"GET /tables/{table}/new":      {auth.WriteTable, showNewEntry},
 		"POST /tables/{table}/entry":   {auth.WriteTable, saveEntry},
 		"POST /tables/{table}/undo":    {auth.WriteTable, undoEntry},
-		"GET /tables/{table}/block":    {auth.WriteTable, showBlockForm},
+		"GET /tables/{table}/block":    {auth.WriteTable, blockSender},
 		"POST /tables/{table}/block":   {auth.WriteTable, blockSender},
 		"GET /tables/{table}/import":   {auth.WriteTable, showImportForm},
 		"POST /tables/{table}/import":  {auth.WriteTable, importText},
@@ -104,7 +104,7 @@ func protectedRoutes() map[string]protectedRoute {
 		"POST /people":        {auth.ManageTokens, createToken},
 		"GET /people/edit":    {auth.ManageTokens, showTokenRights},
 		"POST /people/edit":   {auth.ManageTokens, saveTokenRights},
-		"GET /people/revoke":  {auth.ManageTokens, confirmRevocation},
+		"GET /people/revoke":  {auth.ManageTokens, revokeToken},
 		"POST /people/revoke": {auth.ManageTokens, revokeToken},
 	}
 }

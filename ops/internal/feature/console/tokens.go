@@ -133,30 +133,16 @@ type revokePage struct {
 func (revokePage) template() string { return "revoke" }
 func (p revokePage) title() string  { return "Revoke the token of " + p.Name + "?" }
 
-func newRevokePage(r *request) (revokePage, error) {
-	name := r.field("name")
-	if !auth.IsTokenName(name) {
-		return revokePage{}, api.Errorf(api.NotFound, "there is no such token")
-	}
-	return revokePage{Name: name}, nil
-}
-
-// confirmRevocation asks whether the token in the query should be revoked.
-func confirmRevocation(r *request) (response, error) {
-	question, err := newRevokePage(r)
-	if err != nil {
-		return response{}, err
-	}
-	return show(question), nil
-}
-
-// revokeToken revokes the token in the query.
+// revokeToken asks whether the token in the query should be revoked, and revokes it when the form is submitted.
 func revokeToken(r *request) (response, error) {
-	question, err := newRevokePage(r)
-	if err != nil {
-		return response{}, err
+	question := revokePage{Name: r.field("name")}
+	if !auth.IsTokenName(question.Name) {
+		return response{}, api.Errorf(api.NotFound, "there is no such token")
 	}
-	err = r.Session.WithQuorum(r.Context(), func(ctx context.Context) error {
+	if !r.isPost() {
+		return show(question), nil
+	}
+	err := r.Session.WithQuorum(r.Context(), func(ctx context.Context) error {
 		return r.Session.RevokeToken(ctx, question.Name)
 	})
 	if err != nil {
