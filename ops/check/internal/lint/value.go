@@ -33,7 +33,7 @@ func (c *Checker) CheckValue(e model.Entry, uses model.Uses) {
 
 // checkValueFor reports the faults in the syntax of a value. If Postfix can use it, it checks where the value sends mail.
 func (c *Checker) checkValueFor(e model.Entry, u *model.Use) {
-	validator := syntax.Validator{Parameter: u.Parameter, Service: u.Service, Daemon: c.daemonOf, IsTemplate: e.IsRule()}
+	validator := syntax.Validator{Parameter: u.Parameter, Service: u.Service, Daemon: c.DaemonOf, IsTemplate: e.IsRule()}
 	if u.Values == catalog.AccessAction {
 		validator.Classes = dict.Words(u.Service.Value("smtpd_restriction_classes"))
 	}
@@ -65,14 +65,6 @@ func (c *Checker) checkValueFor(e model.Entry, u *model.Use) {
 		}
 		c.checkService(e, value)
 	}
-}
-
-// daemonOf returns the command of a transport in master.cf, or "".
-func (c *Checker) daemonOf(transport string) string {
-	if service := c.Config.Transport(transport); service != nil {
-		return service.Command()
-	}
-	return ""
 }
 
 // checkService reports a transport:nexthop whose transport is broken, or missing from master.cf.
