@@ -44,16 +44,9 @@ func (l Leader) Lead(ctx context.Context, node *cluster.Node) {
 	defer expiry.Wait()
 	expiry.Go(func() { expireTemporary(ctx, node) })
 
-	ticker := time.NewTicker(maintenanceInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			m.expire(ctx)
-			m.abortAbandoned(ctx)
-		case <-ctx.Done():
-			return
-		}
+	for wait.Sleep(ctx, maintenanceInterval) {
+		m.expire(ctx)
+		m.abortAbandoned(ctx)
 	}
 }
 

@@ -3,9 +3,12 @@ package screen
 // This file shows that a long request is still running, where the amount of work is not known.
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"time"
+
+	"postraft/dict/wait"
 )
 
 // quietPeriod is how long an activity may take before it is shown. Most checks end sooner.
@@ -23,27 +26,17 @@ func (s *Screen) ShowElapsed(activity string) (stop func()) {
 // printElapsed rewrites the line each second, until stop erases it.
 func (s *Screen) printElapsed(activity string) (stop func()) {
 	start := time.Now()
-	stopCh := make(chan struct{})
+	ctx, cancel := context.WithCancel(context.Background())
 	var printer sync.WaitGroup
 	printer.Go(func() {
-		select {
-		case <-stopCh:
-			return
-		case <-time.After(quietPeriod):
-		}
-		defer s.status.erase(s.Stderr)
-		for {
+		for pause := quietPeriod; wait.Sleep(ctx, pause); pause = time.Second {
 			elapsed := time.Since(start).Round(time.Second)
 			s.status.draw(func() { fmt.Fprintf(s.Stderr, "%s%s: %v", eraseLine, activity, elapsed) })
-			select {
-			case <-stopCh:
-				return
-			case <-time.After(time.Second):
-			}
 		}
+		s.status.erase(s.Stderr)
 	})
 	return func() {
-		close(stopCh)
+		cancel()
 		printer.Wait()
 	}
 }
