@@ -354,9 +354,7 @@ func (c *adoptCommand) loadAndCompare(ctx context.Context, relay *adopt.Relay, p
 	if agentErr != nil && c.needsAgent() {
 		return nil, agentErr
 	}
-	for _, warning := range plan.SelectionWarnings() {
-		c.Warnf("%s", warning)
-	}
+	c.WarnOfEach(plan.SelectionWarnings())
 	m := &migration{plan: plan}
 	m.setAgent(relay.Status, agentErr)
 	return m, nil

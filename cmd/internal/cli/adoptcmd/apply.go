@@ -98,9 +98,7 @@ func (c *adoptCommand) applyMigration(ctx context.Context, relay *adopt.Relay) e
 	}
 	outcome, err := c.copyAndSwitch(ctx, relay, m, c.importAndVerify, "as a last resort keep it out of the cluster with --except")
 	if err != nil {
-		for _, note := range relay.Discard(ctx, plan) {
-			c.Warnf("%s", note)
-		}
+		c.WarnOfEach(relay.Discard(ctx, plan))
 		c.warnOfUnprintedMerges()
 		return err
 	}

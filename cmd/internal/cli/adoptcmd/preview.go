@@ -85,9 +85,7 @@ func (c *adoptCommand) printPreview(p preview) {
 			"The following steps come after that.")
 		c.printCommands(p.byHand)
 	}
-	for _, warning := range p.warningsOnlyByHand() {
-		c.Warnf("%s", warning)
-	}
+	c.WarnOfEach(p.warningsOnlyByHand())
 	c.printFinalNotes(c.previewNotes(p))
 }
 

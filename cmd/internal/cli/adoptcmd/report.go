@@ -123,10 +123,8 @@ func (c *adoptCommand) printChangeScript(m *migration) {
 	if c.leave {
 		notes = m.steps.Notes
 	}
-	for _, note := range notes {
-		c.Warnf("%s", note)
-	}
-	c.printWarnings(m.steps)
+	c.WarnOfEach(notes)
+	c.WarnOfEach(m.steps.Warnings)
 	for _, line := range m.steps.PostraftCF {
 		c.Printf("# postraft.cf: %s", line)
 	}
@@ -368,13 +366,7 @@ func (c *adoptCommand) printFinalNotes(notes []string) {
 func (c *adoptCommand) printRemarks(steps *adopt.Steps) {
 	c.printSection("These plain list files stay local. To share one, turn it into a table, with a value after each name:", steps.ListFiles)
 	c.printSection("Put these lines into the templates of your configuration management:", steps.Template)
-	c.printWarnings(steps)
-}
-
-func (c *adoptCommand) printWarnings(steps *adopt.Steps) {
-	for _, warning := range steps.Warnings {
-		c.Warnf("%s", warning)
-	}
+	c.WarnOfEach(steps.Warnings)
 }
 
 // printSection prints lines under a heading, or nothing if there are no lines. The lines are not wrapped, because most are commands.

@@ -139,7 +139,7 @@ func (c *adoptCommand) printShortChanges(m *migration, steps *adopt.Steps) {
 	}
 	c.printSection("These edits of original files are carried over:", steps.FileEdits)
 	c.printShortAdvice(slices.Concat(steps.Advice, m.plan.Settings.FrontEndNotes(steps)))
-	c.printWarnings(steps)
+	c.WarnOfEach(steps.Warnings)
 }
 
 // printShortPreview prints what --apply would do.

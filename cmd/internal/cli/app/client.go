@@ -28,9 +28,7 @@ func (a *App) Client() *client.Client {
 	agent.SudoUser = cmp.Or(a.Getenv("SUDO_USER"), a.Getenv("DOAS_USER"))
 	agent.Warn = func(text string) {
 		a.agentWarning.Do(func() {
-			for warning := range strings.SplitSeq(text, api.WarningSeparator) {
-				a.Warnf("%s", warning)
-			}
+			a.WarnOfEach(strings.Split(text, api.WarningSeparator))
 		})
 	}
 	return agent

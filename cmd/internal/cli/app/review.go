@@ -74,9 +74,7 @@ func (a *App) WarnOfProblems(review api.Review) {
 	if hidden > 0 {
 		a.Warnf("and %s, which --json lists", plural.Count(hidden, "more problem", "more problems"))
 	}
-	for _, notice := range review.Notices {
-		a.Warnf("%s", notice)
-	}
+	a.WarnOfEach(review.Notices)
 	if review.Unchecked > 0 {
 		a.Warnf("%s left unchecked; to look for problems in all, run: %s", plural.Count(review.Unchecked, "entry", "entries"), a.Suggest("check"))
 	}

@@ -77,9 +77,7 @@ func (c *checkCommand) run(ctx context.Context, tables []string) error {
 		return err
 	}
 
-	for _, notice := range review.Notices {
-		c.Warnf("%s", notice)
-	}
+	c.WarnOfEach(review.Notices)
 	if err := c.printReview(review); err != nil {
 		return err
 	}

@@ -20,6 +20,13 @@ func (s *Screen) Warnf(format string, args ...any) {
 	s.PrintWarning(Wrap(s.Stderr, "", "postraft: warning: "+fmt.Sprintf(format, args...)))
 }
 
+// WarnOfEach prints each text as a warning.
+func (s *Screen) WarnOfEach(texts []string) {
+	for _, text := range texts {
+		s.Warnf("%s", text)
+	}
+}
+
 // PrintWarning prints a text that Wrap has formatted on standard error, unless warnings are held back.
 func (s *Screen) PrintWarning(text string) {
 	s.held.mu.Lock()

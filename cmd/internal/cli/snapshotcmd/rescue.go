@@ -86,9 +86,7 @@ func refuseIncompleteOverwrite(rescued *rescuedDir, path string) error {
 
 // writeRescue prints the warnings about a rescue, and writes it as a snapshot.
 func (c *saveCommand) writeRescue(out io.Writer, rescued *rescuedDir) error {
-	for _, warning := range rescued.warnings() {
-		c.Warnf("%s", warning)
-	}
+	c.WarnOfEach(rescued.warnings())
 	header := fsm.SnapshotHeader{
 		Created: time.Now().UTC().Format(time.RFC3339),
 		Node:    cmp.Or(rescued.Node, "unknown"),

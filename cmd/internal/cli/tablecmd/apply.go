@@ -114,9 +114,7 @@ func (c *applyCommand) listTableFiles(dir string) (names []string, size int64, e
 }
 
 func (c *applyCommand) print(reply api.ApplyReply) error {
-	for _, warning := range reply.Warnings {
-		c.Warnf("%s", warning)
-	}
+	c.WarnOfEach(reply.Warnings)
 	c.warnOfDrift(reply.Drift)
 	c.warnOfHidden(reply.Applied)
 	if c.JSON {

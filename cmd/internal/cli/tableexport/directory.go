@@ -95,9 +95,7 @@ func WriteDir(a *app.App, dir string, selection Selection, options safefile.Opti
 	if err := batch.Commit(); err != nil {
 		return err
 	}
-	for _, warning := range warnings {
-		a.Warnf("%s", warning)
-	}
+	a.WarnOfEach(warnings)
 	if len(result.LeftOut) > 0 && !a.JSON {
 		a.Printf("left out, because they are caches or have a source: %s", strings.Join(result.LeftOut, ", "))
 	}
