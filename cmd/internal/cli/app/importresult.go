@@ -27,9 +27,8 @@ func (a *App) PrintImport(done Confirmation, reply api.ImportReply) error {
 	reply.Review = a.Review
 	isForPerson := result.DryRun && a.PreviewsForPerson()
 	// Scripts expect standard output to have only the counts, and standard error to be empty without a reason.
-	if a.Review.Preview != nil && a.Review.Preview.AffectsMail && !a.JSON && !isForPerson {
-		a.WritePreviewEntries(screen.ResultWriter(a.Stderr))
-		a.WritePreviewRoutes(screen.ResultWriter(a.Stderr))
+	if a.Preview().AffectsMail && !a.JSON && !isForPerson {
+		a.WritePreview(screen.ResultWriter(a.Stderr))
 	}
 	if a.Review.Preview == nil && result.Refused != "" {
 		a.Review.Preview = &api.Preview{Refused: result.Refused} // The agent is too old for a preview. RunE prints the refusal.

@@ -89,8 +89,7 @@ func (a *App) PrintDryRun(document any, lead ...string) error {
 	case a.PreviewsForPerson():
 		a.PrintPreview(lead...)
 	default:
-		a.WritePreviewEntries(a.Out)
-		a.WritePreviewRoutes(a.Out)
+		a.WritePreview(a.Out)
 		a.Printf("dry run: nothing was changed")
 	}
 	return nil
@@ -104,19 +103,20 @@ func (a *App) PreviewsForPerson() bool {
 // PrintPreview prints the whole result of a dry run for a person. It opens with the sentences in lead, which say what the command would do
 // to whole tables.
 func (a *App) PrintPreview(lead ...string) {
-	var preview api.Preview
-	if a.Review.Preview != nil {
-		preview = *a.Review.Preview
-	}
-	describe.PrintPreview(a.Screen, lead, preview)
+	describe.PrintPreview(a.Screen, lead, a.Preview())
 }
 
-// WritePreviewEntries writes the line TABLE<tab>KEY<tab>OLD -> NEW for each entry in the preview. Scripts parse it.
-func (a *App) WritePreviewEntries(out io.Writer) {
-	preview := a.Review.Preview
-	if preview == nil {
-		return
+// Preview returns the preview of the command's change, which is empty if the agent has sent none.
+func (a *App) Preview() api.Preview {
+	if a.Review.Preview == nil {
+		return api.Preview{}
 	}
+	return *a.Review.Preview
+}
+
+// WritePreview writes the line TABLE<tab>KEY<tab>OLD -> NEW for each entry in the preview, and then its routes. Scripts parse it.
+func (a *App) WritePreview(out io.Writer) {
+	preview := a.Preview()
 	for _, e := range preview.Entries {
 		key := screen.FormatField(fsm.ToBytes(e.Key, e.KeyBase64))
 		before := describe.ValueOr(e.Old, "(none)") + describe.Details(e.OldNote, e.OldExpires)
@@ -126,14 +126,12 @@ func (a *App) WritePreviewEntries(out io.Writer) {
 	if preview.MoreEntries > 0 {
 		fmt.Fprintf(out, "and %d more\n", preview.MoreEntries)
 	}
+	a.WritePreviewRoutes(out)
 }
 
 // WritePreviewRoutes writes what becomes of mail for the addresses in the preview. Scripts parse it.
 func (a *App) WritePreviewRoutes(out io.Writer) {
-	if a.Review.Preview == nil {
-		return
-	}
-	for _, route := range a.Review.Preview.Routes {
+	for _, route := range a.Preview().Routes {
 		fmt.Fprintf(out, "mail for %s\n  before: %s\n  after:  %s\n",
 			screen.OneLine(route.Address), screen.OneLine(route.Before), screen.OneLine(route.After))
 	}

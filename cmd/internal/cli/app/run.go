@@ -47,8 +47,8 @@ func (a *App) RunE(run func(ctx context.Context, args []string) error) func(*cob
 
 // reportRefusal says why the change of a dry run would be refused, if it would. err is the command's result.
 func (a *App) reportRefusal(cmd *cobra.Command, err error) {
-	preview := a.Review.Preview
-	if preview == nil || preview.Refused == "" {
+	preview := a.Preview()
+	if preview.Refused == "" {
 		return
 	}
 	refusal := api.Errorf(api.Refused, "%s", preview.Refused) // An older agent sends only the text.

@@ -100,10 +100,7 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 
 // printPreview prints a dry run for a person. It takes the entries from the result, which has all of them.
 func (c *replaceCommand) printPreview(result tables.Replaced) {
-	var preview api.Preview
-	if c.Review.Preview != nil {
-		preview = *c.Review.Preview
-	}
+	preview := c.Preview()
 	preview.Entries = nil
 	preview.MoreEntries = 0
 	preview.MoreDeletions = nil

@@ -49,10 +49,7 @@ func (c *writeCommand) reportDryRun(agent *client.Client) error {
 	if err := c.PrintDryRun(app.ChangeResult{Changed: agent.Changed(), DryRun: true, Review: c.Review}); err != nil {
 		return err
 	}
-	if c.Review.Preview == nil {
-		return nil
-	}
-	for _, entry := range c.Review.Preview.Entries {
+	for _, entry := range c.Preview().Entries {
 		if entry.Old != nil && entry.New != nil && c.mayHaveMeantMember(*entry.Old, *entry.New) {
 			c.Tell(memberAdvice, "")
 			break

@@ -294,8 +294,7 @@ func (c *restoreCommand) printChanges(report api.RestoreReport) {
 		c.Printf("%s", describeRestoredTable(table, countsForScripts(table)))
 	}
 	if report.Preview != nil && report.Preview.AffectsMail {
-		c.WritePreviewEntries(c.Out)
-		c.WritePreviewRoutes(c.Out)
+		c.WritePreview(c.Out)
 	}
 	c.Printf("dry run: nothing was changed")
 }

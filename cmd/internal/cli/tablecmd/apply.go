@@ -128,8 +128,7 @@ func (c *applyCommand) print(reply api.ApplyReply) error {
 		c.PrintPreview(describePlannedApply(reply)...)
 		return nil
 	}
-	c.WritePreviewEntries(c.Out)
-	c.WritePreviewRoutes(c.Out)
+	c.WritePreview(c.Out)
 	for _, table := range reply.Tables {
 		c.Printf("%s: %s", table.Table, describeApplied(table))
 	}

@@ -43,10 +43,7 @@ func (c *dropOrRenameCommand) runDrop(ctx context.Context, args []string) error 
 
 	// The client has stored the agent's findings about the change in c.Review, such as its effect on mail.
 	if c.dryRun {
-		var deleted api.Preview
-		if preview := c.Review.Preview; preview != nil {
-			deleted = api.Preview{Entries: preview.Entries, MoreEntries: preview.MoreEntries}
-		}
+		deleted := api.Preview{Entries: c.Preview().Entries, MoreEntries: c.Preview().MoreEntries}
 		return c.printDryRun(agent, "This would drop the table "+name+".", deleted)
 	}
 	if c.JSON {
