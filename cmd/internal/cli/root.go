@@ -114,6 +114,7 @@ First steps:
 		newVersionCommand(a),
 	)
 	addBuiltinCommands(root, "others")
+	cmderr.MarkFlagConflicts(root)
 	return root
 }
 
