@@ -43,7 +43,6 @@ type adoptCommand struct {
 	apply     bool
 	wait      time.Duration
 	verify    bool
-	verbose   bool
 	lines     string // linesChange, linesBack, linesTemplate, or empty to print the whole plan
 
 	// These are derived from the flags by prepare.
@@ -142,7 +141,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&c.leave, "leave", false, "migrate back to the original tables, with the current entries")
 	flags.BoolVar(&c.options.Force, "force", false, "with --leave, switch Postfix even to tables that fail their verification")
 	flags.BoolVar(&c.verify, "verify", false, "only compare the given tables with what proxymap answers for their raft tables")
-	flags.BoolVarP(&c.verbose, "verbose", "v", false, "list every table and note, and show a diff of main.cf and master.cf")
+	flags.BoolVarP(&c.Verbose, "verbose", "v", false, "list every table and note, and show a diff of main.cf and master.cf")
 	flags.StringVar(&c.lines, "lines", "",
 		"print only these `lines`: \"change\" (commands to migrate), \"back\" (commands to revert) or \"template\" (settings)")
 }

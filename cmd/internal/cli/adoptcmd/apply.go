@@ -26,7 +26,7 @@ func (c *adoptCommand) relayConfig() adopt.RelayConfig {
 
 // printStage announces a stage of the migration.
 func (c *adoptCommand) printStage(name string) {
-	if c.isShort() {
+	if c.WantsShortForm() {
 		c.Printf("... %s", name)
 		return
 	}
@@ -137,7 +137,7 @@ func (c *adoptCommand) printText(format string, args ...any) {
 
 // printTables prints what becomes of each table. printShort prints the short form.
 func (c *adoptCommand) printTables(m *migration, printShort func(*migration)) {
-	if c.isShort() {
+	if c.WantsShortForm() {
 		printShort(m)
 	} else if !c.JSON {
 		c.printOverview(m)
@@ -147,7 +147,7 @@ func (c *adoptCommand) printTables(m *migration, printShort func(*migration)) {
 
 // confirmSteps prints the changes of the configuration, and returns an error unless they may be made.
 func (c *adoptCommand) confirmSteps(relay *adopt.Relay, m *migration, steps *adopt.Steps, question string) error {
-	if c.isShort() {
+	if c.WantsShortForm() {
 		c.printShortChanges(m, steps)
 	} else if !c.JSON {
 		c.printChanges(m, steps)
@@ -186,7 +186,7 @@ func (c *adoptCommand) printChanges(m *migration, steps *adopt.Steps) {
 	}
 	c.printSection("This is added to the agent's settings:", steps.PostraftCF)
 	c.printSection("Postfix's configuration is changed as by these commands:", slices.Concat(steps.FrontEnd, steps.Change))
-	if c.verbose {
+	if c.Verbose {
 		for _, file := range m.plan.Diff(steps) {
 			c.printSection("This is the change of "+file.Name+":", file.Unified)
 		}
@@ -210,7 +210,7 @@ func (c *adoptCommand) copyAndSwitch(
 	if err := copyTables(ctx, m); err != nil {
 		return nil, err
 	}
-	if c.isShort() {
+	if c.WantsShortForm() {
 		c.printDifferences(m)
 	} else if !c.JSON {
 		c.printOutcomes(m)
@@ -249,7 +249,7 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 		return c.PrintJSON(result)
 	}
 
-	if c.isShort() {
+	if c.WantsShortForm() {
 		c.printShortResult(m, outcome)
 		c.printSection(gapHeading, outcome.GapCommands)
 		return nil

@@ -49,7 +49,7 @@ func (c *adoptCommand) runPreview(ctx context.Context) error {
 	if err != nil {
 		m.steps = stepsWithNote("the changes of --apply are unknown: " + api.Classify(err).Text)
 	}
-	if c.isShort() {
+	if c.WantsShortForm() {
 		c.printShortPreview(m)
 		return nil
 	}

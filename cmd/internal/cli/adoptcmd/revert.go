@@ -40,7 +40,7 @@ func (c *adoptCommand) runLeave(ctx context.Context) error {
 		return m.agentErr // Only the agent knows whether it serves this Postfix through aliases on its own sockets.
 	}
 	m.steps.Notes = append(m.steps.Notes, m.plan.Leftovers(ctx, c.postfix, c.stepsConfig, relay.Status.Mirrors)...)
-	if c.isShort() && !c.yes && c.lines == "" {
+	if c.WantsShortForm() && !c.yes && c.lines == "" {
 		c.printShortLeavePreview(m)
 	} else if err := c.printMigration(m); err != nil {
 		return err

@@ -20,11 +20,6 @@ import (
 // maxShortAdvice limits the lists that grow with the number of tables.
 const maxShortAdvice = 3
 
-// isShort reports whether to print the short form.
-func (c *adoptCommand) isShort() bool {
-	return screen.IsTerminal(c.Stdout) && !c.verbose && !c.JSON
-}
-
 // shortName returns the name of a table without the directory of main.cf, such as hash:virtual for hash:/etc/postfix/virtual.
 func (c *adoptCommand) shortName(m *migration, table *adopt.Table) string {
 	return table.Name.Type + ":" + strings.TrimPrefix(table.Name.Map, c.postfixInfo(m).ConfigDirectory+"/")
