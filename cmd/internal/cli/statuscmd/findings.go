@@ -48,9 +48,7 @@ func (c *statusCommand) quickCheck(ctx context.Context, status api.Status) findi
 	if c.TimeoutGiven {
 		timeout = c.Timeout
 	}
-	agent := c.Client().WithTimeout(timeout)
-	agent.Local = true
-	agent.Warn = func(string) {} // The status says the same.
+	agent := c.DetailsClient().WithTimeout(timeout) // The status has the agent's warnings already.
 	review, err := agent.Check(ctx, nil)
 	if err != nil {
 		return findings{isSkipped: true}
