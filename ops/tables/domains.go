@@ -125,11 +125,8 @@ func (n Node) OwnEntries(table string, entries iter.Seq2[[]byte, []byte]) iter.S
 	}
 }
 
-// countOwn returns the number of own entries in content, which may be nil.
+// countOwn returns the number of own entries in content.
 func (n Node) countOwn(table string, content *packed.Table) int {
-	if content == nil {
-		return 0
-	}
 	count := 0
 	for range n.OwnEntries(table, content.After(nil)) {
 		count++
@@ -261,7 +258,10 @@ func (n Node) countOwnByVersion(state *fsm.State, table string) map[uint64]int {
 	owns := n.Owner(table)
 
 	counts := map[uint64]int{}
-	count := n.countOwn(table, entriesOf(current))
+	count := 0
+	if current != nil {
+		count = n.countOwn(table, current.Table)
+	}
 	for _, record := range slices.Backward(records) {
 		version := record.Index - 1
 		switch {

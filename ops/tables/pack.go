@@ -40,11 +40,3 @@ func withItemsOf(table, source *fsm.Table, isWanted func(key []byte) bool, now t
 	}
 	return editor.Table()
 }
-
-// entriesOf returns the entries of a table, or nil if the table is nil.
-func entriesOf(table *fsm.Table) *packed.Table {
-	if table == nil {
-		return nil
-	}
-	return table.Table
-}
