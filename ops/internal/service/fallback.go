@@ -10,6 +10,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/tables"
 )
@@ -72,12 +73,7 @@ func keepsAnswers(plan *tables.Plan, table *tables.TableChange) bool {
 		// New settings leave the entries alone, unless they make the table a cache, whose entries can expire or be evicted.
 		return plan.OnlyConfigures() && !after.Settings.IsCache()
 	}
-	for change := range table.Changes() {
-		if !change.IsEmpty() {
-			return false
-		}
-	}
-	return true
+	return !changeset.HasAny(changeset.Filter(table.Changes(), changeset.IsEffective))
 }
 
 // EndTemporaryValues deletes the temporary values of a fallback copy. Version 1.4 let tokens write them, and an import leaves them in place.

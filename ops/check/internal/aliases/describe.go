@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict/plural"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/route"
@@ -41,10 +42,7 @@ func describe(cand *candidate, faults []fault, corrections []correction) (messag
 		return subject + " leads to " + joinAddresses(faults) + ", which Postfix takes for malformed", "correct the address"
 	}
 
-	verb := "does"
-	if len(faults) > 1 {
-		verb = "do"
-	}
+	verb := plural.Form(len(faults), "does", "do")
 	return fmt.Sprintf("%s leads to %s, which %s not exist", subject, joinAddresses(faults), verb), hintForUnknown(corrections)
 }
 

@@ -4,6 +4,7 @@ package aliases
 // sales@example.com leads to ann and bob, and bob has no mailbox, the outcome has ann as delivered and one fault for bob.
 
 import (
+	"slices"
 	"strings"
 
 	"postraft/ops/api"
@@ -44,12 +45,9 @@ type outcome struct {
 
 // addFault adds a fault, unless the outcome has the same one already.
 func (o *outcome) addFault(added fault) {
-	for _, f := range o.faults {
-		if f.isSameAs(added) {
-			return
-		}
+	if !slices.ContainsFunc(o.faults, added.isSameAs) {
+		o.faults = append(o.faults, added)
 	}
-	o.faults = append(o.faults, added)
 }
 
 // isWorseThan reports whether mail that arrived before a change fails after it. One fault that replaces another is not worse.

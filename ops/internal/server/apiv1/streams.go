@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -145,15 +146,14 @@ func syncSource(r *gate.Request) error {
 // interval. That goroutine has finished when runWithTicks returns.
 func runWithTicks[T any](work func() (T, error), interval time.Duration, tick func()) (T, error) {
 	ctx, cancel := context.WithCancel(context.Background())
-	doneCh := make(chan struct{})
-	go func() {
-		defer close(doneCh)
+	var ticker sync.WaitGroup
+	ticker.Go(func() {
 		wait.Sleep(ctx, interval)
 		task.Every(ctx, interval, tick)
-	}()
+	})
 
 	result, err := work()
 	cancel()
-	<-doneCh
+	ticker.Wait()
 	return result, err
 }
