@@ -42,8 +42,8 @@ func (r *Reviewer) suggestedCacheEntries() int64 {
 }
 
 // Check returns the problems of the named tables, or of the whole site. This node checks the raft tables once for each group of relays.
-// Each relay checks its own files, which this one does with own.
-func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own site.Auditor) (api.Review, error) {
+// Each relay checks its own files.
+func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string) (api.Review, error) {
 	if err := r.tablesLock.Acquire(ctx); err != nil {
 		return api.Review{}, fmt.Errorf("wait for another check: %w", err)
 	}
@@ -65,7 +65,7 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 	if len(names) == 0 && viewer.HasAllRights() {
 		// The first relay of a group must not stand for the others here, because their files can differ.
 		report = opened.AuditRaftTables(ctx, tables)
-		ofHosts = r.checkHosts(ctx, opened.view, own)
+		ofHosts = r.checkHosts(ctx, opened.view)
 	} else {
 		report = opened.Audit(ctx, tables, names)
 	}
@@ -129,14 +129,14 @@ func totalCoverage(total api.Coverage, ofHosts []api.Review) *api.Coverage {
 }
 
 // checkHosts returns what each node finds on its own host.
-func (r *Reviewer) checkHosts(ctx context.Context, view *site.View, own site.Auditor) []api.Review {
+func (r *Reviewer) checkHosts(ctx context.Context, view *site.View) []api.Review {
 	servers := view.Servers()
 	reviews := make([]api.Review, len(servers))
 	var asking sync.WaitGroup
 	for i, server := range servers {
 		asking.Go(func() {
 			var err error
-			reviews[i], err = r.checkHost(ctx, server, own)
+			reviews[i], err = r.checkHost(ctx, server)
 			if err != nil && view.Unknown[server.Name] == "" {
 				problem := api.Problem{
 					Kind:    api.Unchecked,
@@ -151,10 +151,10 @@ func (r *Reviewer) checkHosts(ctx context.Context, view *site.View, own site.Aud
 	return reviews
 }
 
-func (r *Reviewer) checkHost(ctx context.Context, server cluster.Server, own site.Auditor) (api.Review, error) {
+func (r *Reviewer) checkHost(ctx context.Context, server cluster.Server) (api.Review, error) {
 	switch {
 	case server.ID == r.config.Node.ID():
-		return own(ctx)
+		return r.checkOwnHost(ctx)
 	case !server.IsAlive:
 		return api.Review{}, cluster.ErrNoMember
 	default:

@@ -19,13 +19,17 @@ import (
 )
 
 // Route traces what a relay would do with a message. Unless the mail names one, that is this node if it has Postfix, and otherwise the
-// first relay that takes the message.
-func (r *Reviewer) Route(ctx context.Context, viewer Viewer, mail route.Mail) (route.Result, error) {
+// first relay that takes the message. For a caller that is restricted to some tables or domains, the trace hides all other entries.
+func (s Session) Route(ctx context.Context, mail route.Mail) (route.Result, error) {
+	if err := s.caller.Require(auth.Authenticated, ""); err != nil {
+		return route.Result{}, err
+	}
+	viewer := ViewerOf(s.caller)
 	if err := viewer.authorizeRoute(mail); err != nil {
 		return route.Result{}, err
 	}
 	viewer.searched = &sync.Map{}
-	result, err := r.routeOnAny(ctx, viewer, mail)
+	result, err := s.reviewer.routeOnAny(ctx, viewer, mail)
 	// The trace would report a refused lookup as a fault of the table.
 	if refusal := viewer.Node.Memory.Err(); refusal != nil {
 		return route.Result{}, refusal
@@ -34,7 +38,7 @@ func (r *Reviewer) Route(ctx context.Context, viewer Viewer, mail route.Mail) (r
 		return route.Result{}, err
 	}
 	viewer.addLastChanges(result.Steps)
-	r.addStaleRemarks(viewer, &result)
+	s.reviewer.addStaleRemarks(viewer, &result)
 	return result, nil
 }
 

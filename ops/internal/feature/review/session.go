@@ -8,7 +8,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/service"
-	"postraft/ops/route"
 )
 
 // An Auditor returns the problems and remarks that another feature adds to the check of the named tables, or of all.
@@ -41,7 +40,7 @@ func (s Session) Check(ctx context.Context, names []string) (api.Review, error) 
 	if err := s.caller.Rights().RequireReadable(names...); err != nil {
 		return api.Review{}, err
 	}
-	found, err := s.reviewer.Check(ctx, ViewerOf(s.caller), names, s.reviewer.checkOwnHost)
+	found, err := s.reviewer.Check(ctx, ViewerOf(s.caller), names)
 	if err != nil {
 		return api.Review{}, err
 	}
@@ -69,15 +68,6 @@ func (r *Reviewer) checkOwnHost(ctx context.Context) (api.Review, error) {
 		found.Problems = append(found.Problems, problem.OnNodes(r.config.Node.Name()))
 	}
 	return found, nil
-}
-
-// Route traces what a relay would do with a message. For a caller that is restricted to some tables or domains, the trace hides all other
-// entries.
-func (s Session) Route(ctx context.Context, mail route.Mail) (route.Result, error) {
-	if err := s.caller.Require(auth.Authenticated, ""); err != nil {
-		return route.Result{}, err
-	}
-	return s.reviewer.Route(ctx, ViewerOf(s.caller), mail)
 }
 
 // Relays groups the relays by their Postfix configuration. A caller with restrictions does not learn how they differ.
