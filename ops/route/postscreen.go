@@ -25,10 +25,6 @@ type postscreen struct {
 	*services // the recorder, config and other services of the trace
 }
 
-func newPostscreen(svc *services) *postscreen {
-	return &postscreen{services: svc}
-}
-
 // screen returns the rejection of a client on the denylist, or nil. It records the tests that another client must pass.
 func (p *postscreen) screen(client smtpClient) *rejection {
 	actionParameter := parameter.NameIn(p.config.peek("mail_version"), "postscreen_denylist_action")

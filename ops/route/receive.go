@@ -149,7 +149,8 @@ func (t *trace) connect(service *conf.Service, from peer) *rejection {
 		if refusal != nil {
 			return refusal
 		}
-		refusal = newPostscreen(t.daemon(service)).screen(from.client)
+		screener := &postscreen{services: t.daemon(service)}
+		refusal = screener.screen(from.client)
 		if refusal != nil {
 			return refusal
 		}

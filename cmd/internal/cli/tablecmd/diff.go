@@ -89,7 +89,7 @@ func (c *diffCommand) diffEntries(ctx context.Context, name string, content tabl
 		return printer.Count, printer.Finish(err)
 	}
 	err := c.BulkClient(content.Bytes()).Diff(ctx, name, content.All(), func(change fsm.Change) error {
-		return printer.Print(newEntryDifference(change))
+		return printer.Print(difference{EntryChange: api.NewEntryChange(change)})
 	})
 	return printer.Count, printer.Finish(err)
 }
@@ -123,10 +123,6 @@ func (c *diffCommand) diffRules(ctx context.Context, name string, content tablef
 type difference struct {
 	api.EntryChange
 	line int // the line number, for a rule
-}
-
-func newEntryDifference(change fsm.Change) difference {
-	return difference{EntryChange: api.NewEntryChange(change)}
 }
 
 // newRuleDifference uses the line number as the key, as a pattern table does.
