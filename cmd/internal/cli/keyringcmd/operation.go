@@ -30,14 +30,10 @@ func (c *keyringCommand) addForceFlag(cmd *cobra.Command) {
 		"change the keys even if another member is unreachable, or would be cut off from the cluster by the change")
 }
 
-func (c *keyringCommand) takesKey() bool {
-	return c.operation == keyring.Use || c.operation == keyring.Remove
-}
-
 func (c *keyringCommand) run(ctx context.Context, args []string) error {
 	agent := c.Client()
 	var fingerprint string
-	if c.takesKey() {
+	if len(args) > 0 { // Only use and remove take a key.
 		fingerprint = args[0]
 		if err := c.checkSafe(ctx, agent, fingerprint); err != nil {
 			return err
