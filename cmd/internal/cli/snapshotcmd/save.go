@@ -209,13 +209,6 @@ func (c *saveCommand) saveToStream(ctx context.Context, name string, out io.Writ
 	return c.printSaved(info)
 }
 
-func (c *saveCommand) printSaved(info snapshotInfo) error {
-	if c.stored != nil {
-		return c.printRescueInfo(info, c.stored)
-	}
-	return c.printSavedSnapshot(info)
-}
-
 // download writes the snapshot to out, from the agent or from the data directory.
 func (c *saveCommand) download(ctx context.Context, out io.Writer) error {
 	if c.stored != nil {
@@ -259,8 +252,11 @@ func statStream(out io.Writer) fs.FileInfo {
 	return info
 }
 
-// printSavedSnapshot reports a snapshot that was saved from a running agent.
-func (c *saveCommand) printSavedSnapshot(info snapshotInfo) error {
+// printSaved reports a snapshot that was saved from a data directory, or else from a running agent.
+func (c *saveCommand) printSaved(info snapshotInfo) error {
+	if c.stored != nil {
+		return c.printRescueInfo(info, c.stored)
+	}
 	c.Tell(fmt.Sprintf("Saved %s to %s, and verified the snapshot.", info.describeContent(), info.File), "")
 	if c.ConfirmationSuffices() && c.WantsShortForm() {
 		return nil
