@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"postraft/dict/safefile"
+	"postraft/ops/internal/changeset"
 )
 
 // settledAge is the age from which Postfix reads a file at once. It waits for a younger one, which may still be written.
@@ -22,11 +22,7 @@ type Files map[string][]byte
 
 // Equal reports whether both have the same files with the same content.
 func (f Files) Equal(other Files) bool {
-	return maps.EqualFunc(f, other, isSame)
-}
-
-func isSame(a, b []byte) bool {
-	return bytes.Equal(a, b) && (a == nil) == (b == nil)
+	return maps.EqualFunc(f, other, changeset.SameValue)
 }
 
 // A Disk replaces files, but never one that somebody else has changed since the Disk has read it.
@@ -99,7 +95,7 @@ func (d *Disk) checkFile(path string) error {
 	if err != nil {
 		return err
 	}
-	if !isSame(current, d.known[path]) {
+	if !changeset.SameValue(current, d.known[path]) {
 		return fmt.Errorf("somebody else has changed %s in the meantime", path)
 	}
 	return nil
@@ -107,7 +103,7 @@ func (d *Disk) checkFile(path string) error {
 
 // Write replaces each file atomically. It writes none if somebody else has changed one of them.
 func (d *Disk) Write(files Files) error {
-	paths := slices.DeleteFunc(slices.Sorted(maps.Keys(files)), func(path string) bool { return isSame(files[path], d.known[path]) })
+	paths := slices.DeleteFunc(slices.Sorted(maps.Keys(files)), func(path string) bool { return changeset.SameValue(files[path], d.known[path]) })
 	for _, path := range paths {
 		if err := d.checkFile(path); err != nil {
 			return err

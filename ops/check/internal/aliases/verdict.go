@@ -84,12 +84,7 @@ func (c *Checker) reportVerdict(cand *candidate) {
 		if kind == api.UnknownTransport && c.IsAudit() && cand.kind != newDomain {
 			continue
 		}
-		var faults []fault
-		for _, f := range cand.verdict.faults {
-			if f.kind == kind {
-				faults = append(faults, f)
-			}
-		}
+		faults := slices.DeleteFunc(slices.Clone(cand.verdict.faults), func(f fault) bool { return f.kind != kind })
 		if len(faults) > 0 {
 			c.reportFaults(cand, faults)
 		}

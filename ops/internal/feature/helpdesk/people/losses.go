@@ -18,9 +18,8 @@ import (
 // findExpectedLosers sets expectedLosers to the recipients who may lose mail for any address, because they get it only by way of an address
 // that the change is meant for. Whoever leaves sales@ also loses the mail for all@, which includes that list.
 func (r *cautionReview) findExpectedLosers(effects []api.Effect) {
-	r.expectedLosers = map[string]bool{}
 	if r.intent.OldName != "" {
-		r.expectedLosers[r.intent.OldName] = true // A new name is meant to cost nobody else any mail.
+		r.expectedLosers = map[string]bool{r.intent.OldName: true} // A new name is meant to cost nobody else any mail.
 		return
 	}
 	losers := r.finalRecipients(r.before, slices.Concat(r.intent.Leaving, r.intent.Diverted))
@@ -29,9 +28,7 @@ func (r *cautionReview) findExpectedLosers(effects []api.Effect) {
 			losers = append(losers, allLosersOf(effect)...)
 		}
 	}
-	for _, loser := range losers {
-		r.expectedLosers[loser] = true
-	}
+	r.expectedLosers = setOf(losers)
 }
 
 // finalRecipients returns who gets the mail for some addresses in a draft of the tables, now or once temporary values have expired.
