@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/cli/cmderr"
 )
 
 // These comments enclose the generated part of commands.md.
@@ -92,26 +93,21 @@ func withSubcommands(cmd *cobra.Command) []*cobra.Command {
 	return commands
 }
 
-// commandName returns the words that select a command, such as "table import".
-func commandName(cmd *cobra.Command) string {
-	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
-}
-
 // commandLink returns a Markdown link to the entry of a command.
 func commandLink(cmd *cobra.Command) string {
-	return fmt.Sprintf("[%s](#%s)", commandName(cmd), commandAnchor(cmd))
+	return fmt.Sprintf("[%s](#%s)", cmderr.CommandName(cmd), commandAnchor(cmd))
 }
 
 func commandAnchor(cmd *cobra.Command) string {
-	return strings.ReplaceAll(commandName(cmd), " ", "-")
+	return strings.ReplaceAll(cmderr.CommandName(cmd), " ", "-")
 }
 
 func writeCommand(out *strings.Builder, cmd *cobra.Command) {
-	usage := strings.TrimSuffix(cmd.UseLine(), " [flags]")
+	usage := cmderr.UsageOf(cmd)
 	if cmd.HasSubCommands() {
 		usage += " COMMAND"
 	}
-	fmt.Fprintf(out, "### %s\n\n```text\n%s\n```\n\n", commandName(cmd), usage)
+	fmt.Fprintf(out, "### %s\n\n```text\n%s\n```\n\n", cmderr.CommandName(cmd), usage)
 	writeDescription(out, cmp.Or(cmd.Long, sentence(cmd.Short)))
 
 	flags := visibleFlags(cmd)

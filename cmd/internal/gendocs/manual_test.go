@@ -14,6 +14,8 @@ import (
 
 	"github.com/russross/blackfriday/v2"
 	"github.com/spf13/cobra"
+
+	"postraft/cmd/internal/cli/cmderr"
 )
 
 var module = os.DirFS("../../..")
@@ -90,8 +92,8 @@ func TestCommands_AreDescribed(t *testing.T) {
 	page := mustReadPages(t)["commands.md"]
 	visitCommands(newRootCommand(), func(cmd *cobra.Command) {
 		needsEntry := !cmd.HasSubCommands() && cmd.Parent().Name() != "completion"
-		if needsEntry && (cmd.Short == "" || !strings.Contains(page, "\n### "+commandName(cmd)+"\n")) {
-			t.Errorf("commands.md does not describe %q", commandName(cmd))
+		if needsEntry && (cmd.Short == "" || !strings.Contains(page, "\n### "+cmderr.CommandName(cmd)+"\n")) {
+			t.Errorf("commands.md does not describe %q", cmderr.CommandName(cmd))
 		}
 		for _, flag := range visibleFlags(cmd) {
 			if flag.Usage == "" {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"postraft/cmd/internal/cli/cmderr"
 )
 
 // modelNames lists the commands to which others refer. If several have the same flag, the first one describes it.
@@ -46,7 +48,7 @@ func findModels(root *cobra.Command) []*cobra.Command {
 	var models []*cobra.Command
 	for _, name := range modelNames {
 		for _, cmd := range withSubcommands(root) {
-			if commandName(cmd) == name {
+			if cmderr.CommandName(cmd) == name {
 				models = append(models, cmd)
 			}
 		}

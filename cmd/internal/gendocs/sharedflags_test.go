@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"postraft/cmd/internal/cli/cmderr"
 )
 
 // TestSharedFlags_AreDescribed ensures that a reader finds the exact description of each flag in the entry of its command, or by
@@ -15,7 +17,7 @@ func TestSharedFlags_AreDescribed(t *testing.T) {
 	commands := withSubcommands(newRootCommand())
 	entries := map[string]string{}
 	for _, cmd := range commands {
-		entries[commandName(cmd)] = entryOf(cmd)
+		entries[cmderr.CommandName(cmd)] = entryOf(cmd)
 	}
 
 	referenced := map[string]bool{}
@@ -24,14 +26,14 @@ func TestSharedFlags_AreDescribed(t *testing.T) {
 			continue // Its flags are the settings, which have their own page.
 		}
 		for _, flag := range visibleFlags(cmd) {
-			entry := entries[commandName(cmd)]
+			entry := entries[cmderr.CommandName(cmd)]
 			reference := regexp.MustCompile(`Flags as for \[(.+?)\].*` + "`--" + flag.Name + "`").FindStringSubmatch(entry)
 			if reference != nil {
 				referenced[reference[1]] = true
 				entry = entries[reference[1]]
 			}
 			if !strings.Contains(entry, rowOf(flag)) {
-				t.Errorf("%s --%s is not described in:\n%s", commandName(cmd), flag.Name, entry)
+				t.Errorf("%s --%s is not described in:\n%s", cmderr.CommandName(cmd), flag.Name, entry)
 			}
 		}
 	}
