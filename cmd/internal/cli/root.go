@@ -114,7 +114,6 @@ First steps:
 		newVersionCommand(a),
 	)
 	addBuiltinCommands(root, "others")
-	cmderr.MarkFlagConflicts(root)
 	return root
 }
 

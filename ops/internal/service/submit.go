@@ -176,7 +176,9 @@ func (s *Session) inspect(r *inspection, advisers []Adviser) error {
 		if err != nil && (!r.options.DryRun || s.Memory().Err() != nil) {
 			return err
 		}
-		refusal = cmp.Or(refusal, err)
+		if refusal == nil {
+			refusal = err
+		}
 	}
 	return refusal
 }

@@ -144,6 +144,18 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.BoolVarP(&c.Verbose, "verbose", "v", false, "list every table and note, and show a diff of main.cf and master.cf")
 	flags.StringVar(&c.lines, "lines", "",
 		"print only these `lines`: \"change\" (commands to migrate), \"back\" (commands to revert) or \"template\" (settings)")
+
+	cmd.MarkFlagsMutuallyExclusive("keep", "replace")
+	cmd.MarkFlagsMutuallyExclusive("apply", "lines")
+	cmd.MarkFlagsMutuallyExclusive("mirror-dir", "no-mirrors")
+	for _, name := range []string{"yes", "lines", "alias", "leave", "apply"} {
+		cmd.MarkFlagsMutuallyExclusive("verify", name)
+	}
+	for _, name := range []string{
+		"only", "except", "watch", "repair", "prefix", "alias", "caches", "replace", "keep", "no-notes", "mirror-dir", "no-mirrors",
+	} {
+		cmd.MarkFlagsMutuallyExclusive("leave", name)
+	}
 }
 
 func (c *adoptCommand) checkArgs(cmd *cobra.Command, args []string) error {

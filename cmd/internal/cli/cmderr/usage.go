@@ -136,17 +136,6 @@ func ExplainFlagError(cmd *cobra.Command, err error) error {
 	}
 }
 
-// MarkFlagConflicts declares the conflicts of all commands to cobra, so that completion offers no flag that a given one excludes.
-func MarkFlagConflicts(root *cobra.Command) {
-	for _, cmd := range descendants(root) {
-		for _, conflict := range hint.Conflicts(CommandName(cmd)) {
-			for _, other := range conflict.Others {
-				cmd.MarkFlagsMutuallyExclusive(conflict.Flag, other)
-			}
-		}
-	}
-}
-
 // CheckFlagConflicts returns an error that says why two of the given flags exclude each other, if they do.
 func CheckFlagConflicts(cmd *cobra.Command) error {
 	isGiven := cmd.Flags().Changed

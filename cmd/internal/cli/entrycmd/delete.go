@@ -32,6 +32,7 @@ recipient from all aliases, use "postraft replace".`,
 	c.addFlags(cmd)
 	cmd.Flags().BoolVar(&c.onlyTemporary, "temporary", false, "end only the temporary value, so that the permanent one returns")
 	cmd.Flags().StringArrayVar(&c.members, "member", nil, "remove only this `address` from the recipients of the alias (repeatable)")
+	cmd.MarkFlagsMutuallyExclusive("member", "temporary")
 	return cmd
 }
 

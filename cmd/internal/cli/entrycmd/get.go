@@ -41,6 +41,8 @@ func NewGet(a *app.App) *cobra.Command {
 	addNoFoldFlag(cmd, &c.noFold)
 	cmd.Flags().BoolVar(&c.consistent, "consistent", false, "fail if there is no leader, instead of reading this node's tables")
 	cmd.Flags().BoolVar(&c.explain, "explain", false, "also show the folded key, the matching rule, and the age of the data")
+	cmd.MarkFlagsMutuallyExclusive("consistent", "explain")
+	cmd.MarkFlagsMutuallyExclusive("consistent", "local")
 	return cmd
 }
 

@@ -43,6 +43,8 @@ An entry keeps its note unless --note is given. Postfix never sees a note.`,
 	cmd.Flags().Func("expires", "`when` the value expires: a duration such as 1h or 7d, the end of a date such as 2030-01-31, "+
 		"or an RFC 3339 time", c.setExpires)
 	cmd.Flags().StringArrayVar(&c.members, "member", nil, "add this `address` to the recipients of the alias (repeatable)")
+	cmd.MarkFlagsMutuallyExclusive("member", "note")
+	cmd.MarkFlagsMutuallyExclusive("member", "expires")
 	return cmd
 }
 

@@ -1,6 +1,6 @@
 package hint
 
-// This file says which flags exclude each other, and why. The error of cobra only repeats their names.
+// This file says why two flags exclude each other. The commands declare those pairs to cobra, whose own error only repeats their names.
 
 // A Conflict is a flag that cannot be combined with any of some others. All names are without dashes.
 type Conflict struct {

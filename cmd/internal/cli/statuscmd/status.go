@@ -61,6 +61,9 @@ After --timeout it lists the members that lag and exits 75. Commands that change
 	c.flags.BoolVar(&c.ready, "ready", false, "health check: print nothing, and exit 75 unless this node serves lookups")
 	c.flags.BoolVar(&c.check, "check", false, "print only the verdict and the problems, and exit 1 if the agent reports one")
 	c.flags.BoolVarP(&c.verbose, "verbose", "v", false, "on a terminal, add all warnings, notes, identifiers, mirrors and tables")
+	cmd.MarkFlagsMutuallyExclusive("ready", "all", "check")
+	cmd.MarkFlagsMutuallyExclusive("check", "verbose")
+	cmd.MarkFlagsMutuallyExclusive("ready", "wait-index")
 	return cmd
 }
 

@@ -82,6 +82,7 @@ old or its new content, and it is safe to import again.`,
 	c.flags.BoolVar(&c.options.Merge, "merge", false, "add and replace entries, but delete none")
 	c.flags.BoolVar(&c.options.UTF8, "utf8", false, "revert an earlier --no-utf8")
 	c.flags.BoolVar(&c.options.Force, "force", false, "import despite "+app.ForceImportHelp)
+	cmd.MarkFlagsMutuallyExclusive("utf8", "no-utf8")
 	return cmd
 }
 

@@ -1,7 +1,6 @@
 package tablecmd
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -40,7 +39,9 @@ func retryBulk[T any](ctx context.Context, timeout time.Duration, what string,
 			wasUnknown = true
 			reported = failure.Advise("it is safe to repeat the %s", what)
 		}
-		reported = cmp.Or(reported, failure)
+		if reported == nil {
+			reported = failure
+		}
 		if !time.Now().Before(deadline) || !wait.Sleep(ctx, bulkRetryInterval) {
 			return result, wasUnknown, reported
 		}

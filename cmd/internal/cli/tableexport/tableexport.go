@@ -25,6 +25,8 @@ func (f *Flags) AddTo(cmd *cobra.Command) {
 	app.AddFormatFlag(cmd, &f.Format, "separator", "CSV: the `name` of the separator: comma, semicolon, tab or pipe (default: comma)")
 	cmd.Flags().BoolVar(&f.Format.Notes, "notes", false, "text: print each note as a comment above its entry")
 	cmd.Flags().BoolVar(&f.All, "all", false, "write all tables into the directory DIR, with their notes")
+	cmd.MarkFlagsMutuallyExclusive("all", "format")
+	cmd.MarkFlagsMutuallyExclusive("all", "separator")
 }
 
 // CheckFitsCSV returns an error if a table of this type cannot be written as CSV.

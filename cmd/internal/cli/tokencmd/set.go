@@ -40,6 +40,8 @@ func newSetCommand(a *app.App) *cobra.Command {
 	c.flags.BoolVar(&c.allTables, "all-tables", false, "lift the restriction to tables")
 	c.flags.BoolVar(&c.allDomains, "all-domains", false, "lift the restriction to domains")
 	c.flags.StringVar(&c.lifetime, "expires", "", "let the token expire after this `duration` from now, or never")
+	cmd.MarkFlagsMutuallyExclusive("table", "all-tables")
+	cmd.MarkFlagsMutuallyExclusive("domain", "all-domains")
 	return cmd
 }
 

@@ -1,7 +1,6 @@
 package sourcesync
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -196,7 +195,9 @@ func (c *Coordinator) tryOnce(ctx context.Context, job syncJob, sources []*track
 
 	var pause time.Duration
 	for i, t := range b.tables {
-		t.err = cmp.Or(t.err, t.result.Refusal)
+		if t.err == nil {
+			t.err = t.result.Refusal
+		}
 		b.reportLogin(t)
 		if t.err == nil {
 			b.rememberTrial(t)

@@ -1,7 +1,6 @@
 package stalerule
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -45,14 +44,18 @@ func (p *planner) addClasses() {
 	// An obstacle keeps the rule from all remaining classes. Unknown domains are one, because they may take precedence over those of a
 	// later class.
 	unlisted, knownIn, obstacle := p.newUnlisted()
-	obstacle = cmp.Or(obstacle, localErr)
+	if obstacle == nil {
+		obstacle = localErr
+	}
 
 	// Only the name service knows all local accounts. The local class therefore has no DependsOn, which exempts its domains.
 	unlisted.Classes = []stale.RecipientClass{{Domains: patternsOf(local)}}
 
 	for _, parameter := range []string{"virtual_mailbox_maps", "relay_recipient_maps"} {
 		class, err := p.describeClass(parameter)
-		obstacle = cmp.Or(obstacle, err)
+		if obstacle == nil {
+			obstacle = err
+		}
 		ruleClass := stale.RecipientClass{Domains: patternsOf(class)}
 		if obstacle != nil {
 			class.Remedy = obstacle.Error()
