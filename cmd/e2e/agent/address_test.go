@@ -92,7 +92,7 @@ func TestAgent_Address(t *testing.T) {
 				} else {
 					args = append(args, "--join", fmt.Sprintf(tt.address, 1))
 				}
-				clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, args...)
+				clitest.StartChild(t, nil, args...)
 				c.WaitFor("the agent is ready", func(s map[string]any) bool { return s["ready"] == true })
 				nodes = append(nodes, c)
 			}
@@ -158,15 +158,14 @@ func TestCheckConfig_Address(t *testing.T) {
 		}
 		args := append([]string{"agent", "--name", "n1", "--data-dir", dir, "--run-dir", filepath.Join(dir, "run"),
 			"--secret-file", filepath.Join(dir, "secret"), "--http", ""}, tt.flags...)
-		environ := []string{"POSTRAFT_CONFIG=" + os.DevNull}
-		c := clitest.StartChild(t, environ, append(args, "--check-config")...)
+		c := clitest.StartChild(t, nil, append(args, "--check-config")...)
 		if code := c.Exit(); code != tt.code || !strings.Contains(c.Out.String(), tt.want) {
 			t.Errorf("on %s, %v: exit %d, want %d and %q:\n%s", tt.host, args, code, tt.code, tt.want, c.Out.String())
 		}
 		if tt.code == cli.ExitOK {
 			continue
 		}
-		c = clitest.StartChild(t, environ, args...)
+		c = clitest.StartChild(t, nil, args...)
 		if tt.host == "docker0-only" {
 			if code := c.Exit(); code != cli.ExitConfig || c.Said(tt.want) != nil {
 				t.Errorf("start without an address: exit %d, %s", code, c.Out.String())
@@ -186,7 +185,7 @@ func addressAgent(t *testing.T, name, secret string, flags ...string) (clitest.C
 	dir := kit.ShortDir(t)
 	clitest.WriteFile(t, filepath.Join(dir, "secret"), []byte(secret))
 	c := clitest.NewCLI(t, filepath.Join(dir, "run"))
-	agent := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, append([]string{"agent", "--name", name,
+	agent := clitest.StartChild(t, nil, append([]string{"agent", "--name", name,
 		"--data-dir", filepath.Join(dir, "data"), "--run-dir", c.RunDir, "--secret-file", filepath.Join(dir, "secret"),
 		"--http", ""}, flags...)...)
 	c.WaitFor("the agent is ready", func(s map[string]any) bool { return s["ready"] == true })
@@ -295,7 +294,7 @@ func TestCheckConfig_StableAddress(t *testing.T) {
 			clitest.WriteFile(t, filepath.Join(dir, "secret"), []byte(trust.NewSecret()))
 			args := []string{"agent", "--check-config", "--name", "n1", "--data-dir", dir, "--run-dir", filepath.Join(dir, "run"),
 				"--secret-file", filepath.Join(dir, "secret"), "--http", ""}
-			check := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, append(args, tt.flags...)...)
+			check := clitest.StartChild(t, nil, append(args, tt.flags...)...)
 			if code := check.Exit(); code != cli.ExitOK {
 				t.Errorf("exit %d", code)
 			}

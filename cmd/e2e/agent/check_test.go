@@ -175,11 +175,13 @@ func TestCheckConfig_Unit(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root for its second half, to become the user")
 	}
+	clitest.OwnRun(t) // The host may have the default directories, with another owner.
+	kit.Must(t, unix.Mount("tmpfs", "/var/lib", "tmpfs", 0, "mode=755"))
 	unit("nobody")
 	secret, data := filepath.Join(dir, "secret"), filepath.Join(dir, "data")
 	asNobody := func(args ...string) (code int, out string) {
 		t.Helper()
-		c := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, append([]string{"agent", "--check-config", "--name", "n1",
+		c := clitest.StartChild(t, nil, append([]string{"agent", "--check-config", "--name", "n1",
 			"--secret-file", secret}, args...)...)
 		return c.Exit(), c.Out.String()
 	}
@@ -217,7 +219,6 @@ func TestCheckConfig_FreshHost(t *testing.T) {
 	check := func(args ...string) (string, error) {
 		cmd := exec.Command("runuser", append([]string{"-u", "nobody", "--", "/run/program", "agent", "--check-config",
 			"--secret-file", "/run/secret"}, args...)...)
-		cmd.Env = append(os.Environ(), "POSTRAFT_CONFIG="+os.DevNull)
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}

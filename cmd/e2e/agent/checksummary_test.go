@@ -45,7 +45,7 @@ func TestCheck_Summary(t *testing.T) {
 			Stdin:   terminal.Program,
 			Stdout:  terminal.Program,
 			Stderr:  io.Discard,
-			Environ: []string{"POSTRAFT_RUN_DIR=" + n.RunDir},
+			Environ: kit.Environ("POSTRAFT_RUN_DIR=" + n.RunDir),
 		})
 		if shown := terminal.Close(); code != 0 || strings.TrimSpace(shown) != want {
 			t.Errorf("%v on a terminal exits %d with %q", args, code, shown)

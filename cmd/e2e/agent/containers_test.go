@@ -2,7 +2,6 @@ package agent
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -41,7 +40,7 @@ func TestAgent_LeaveOnStop(t *testing.T) {
 	id := first.Object("status")["id"]
 	first.End(syscall.SIGTERM)
 	// Without --name, the host's name would be another one.
-	clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, slices.Delete(first.Cmd.Args[1:], 1, 3)...)
+	clitest.StartChild(t, nil, slices.Delete(first.Cmd.Args[1:], 1, 3)...)
 	first.WaitFor("the same server is back", func(s map[string]any) bool { return s["id"] == id && s["ready"] == true })
 	if got := first.OK("get", "t", "k"); got != "v\n" {
 		t.Errorf("value %q", got)
@@ -91,7 +90,7 @@ func TestAgent_JoinBySRV(t *testing.T) {
 	clitest.WriteFile(t, dir+"/secret", []byte(trust.NewSecret()))
 	var agents []*kit.Child
 	for i := range 4 {
-		agents = append(agents, clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, "agent", "--name", fmt.Sprint("n", i),
+		agents = append(agents, clitest.StartChild(t, nil, "agent", "--name", fmt.Sprint("n", i),
 			"--data-dir", fmt.Sprint(dir, "/data", i), "--run-dir", fmt.Sprint(dir, "/run", i), "--secret-file", dir+"/secret",
 			"--http", "", "--bind", fmt.Sprint(":", 7000+i), "--gossip", fmt.Sprint(":", 8000+i), "--bootstrap-expect", "4",
 			"--join", fmt.Sprintf("_gossip._tcp.pair%d.example.com", i/2)))

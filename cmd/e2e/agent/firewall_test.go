@@ -47,7 +47,7 @@ func TestFirewall_Gossip(t *testing.T) {
 					t.Fatal(err)
 				}
 				c := clitest.NewCLI(t, filepath.Join(dir, host+".run"))
-				agents = append(agents, clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, "agent", "--name", host, "--http", "",
+				agents = append(agents, clitest.StartChild(t, nil, "agent", "--name", host, "--http", "",
 					"--data-dir", filepath.Join(dir, host), "--run-dir", c.RunDir, "--secret-file", secretFile, "--bootstrap-expect", "3",
 					"--join", "10.77.0.1,10.77.0.2,10.77.0.3", "--heartbeat-timeout", "2s"))
 				nodes = append(nodes, c)

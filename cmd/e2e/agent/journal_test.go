@@ -36,7 +36,7 @@ func TestAgent_JournalPriorities(t *testing.T) {
 			// The obsolete setting causes a warning, and the missing secret ends the agent.
 			agent := exec.Command(os.Args[0], "agent", "--log-format", format, "--log-store", "wal", "--http", "",
 				"--data-dir", dir+"/data", "--run-dir", dir+"/run", "--secret-file", dir+"/missing")
-			agent.Env = append(os.Environ(), "POSTRAFT_CONFIG="+os.DevNull, fmt.Sprintf("JOURNAL_STREAM=%d:%d", stat.Dev, stat.Ino))
+			agent.Env = append(os.Environ(), fmt.Sprintf("JOURNAL_STREAM=%d:%d", stat.Dev, stat.Ino))
 			agent.Stderr = stream
 			if err := agent.Run(); err == nil {
 				t.Fatal("the agent runs without a secret")

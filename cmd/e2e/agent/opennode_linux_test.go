@@ -24,7 +24,7 @@ func TestAgent_StartsOnFullDisk(t *testing.T) {
 	ballast := filepath.Join(disk, "ballast")
 	testkit.FillDisk(t, ballast)
 	runDir := filepath.Join(dir, "run")
-	agent := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull},
+	agent := clitest.StartChild(t, nil,
 		"agent", "--name", "n1", "--data-dir", filepath.Join(disk, "data"), "--run-dir", runDir, "--secret-file",
 		filepath.Join(dir, "secret"),
 		"--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--bootstrap-expect", "1", "--http", "")

@@ -77,7 +77,7 @@ func TestAgent_DirectoryOfRoot(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, what := range []string{"missing", "root's"} {
-		c := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, "agent", "--name", "n1", "--data-dir", data, "--run-dir", run,
+		c := clitest.StartChild(t, nil, "agent", "--name", "n1", "--data-dir", data, "--run-dir", run,
 			"--secret-file", secret, "--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--http", "")
 		want := "permission denied; run as root: install -d " + run + " && chown -R nobody: " + run + "\n"
 		if code := c.Exit(); code != cli.ExitConfig || !strings.Contains(c.Out.String(), want) {

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -41,7 +40,7 @@ func TestAgent_RenamedHost(t *testing.T) {
 	kit.WriteSettled(t, filepath.Join(dir, "master.cf"), sidecarMasterCF)
 	clitest.WriteFile(t, filepath.Join(dir, "secret"), []byte(trust.NewSecret()))
 	postraft := clitest.NewCLI(t, filepath.Join(dir, "run"))
-	agent := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, "agent", "--bootstrap-expect", "1",
+	agent := clitest.StartChild(t, nil, "agent", "--bootstrap-expect", "1",
 		"--data-dir", filepath.Join(dir, "data"), "--run-dir", postraft.RunDir, "--secret-file", filepath.Join(dir, "secret"),
 		"--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--http", "", "--postfix-config", dir)
 	postraft.WaitFor("the agent is ready", func(status map[string]any) bool { return status["ready"] == true })

@@ -192,7 +192,7 @@ func TestImage_HealthCheck(t *testing.T) {
 	if err := os.WriteFile(dir+"/secret", []byte(trust.NewSecret()), 0o440); err != nil {
 		t.Fatal(err)
 	}
-	clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, "agent", "--name", "n2", "--data-dir", dir+"/data", "--run-dir", dir,
+	clitest.StartChild(t, nil, "agent", "--name", "n2", "--data-dir", dir+"/data", "--run-dir", dir,
 		"--secret-file", dir+"/secret", "--bind", testkit.FreePort(t), "--gossip", gossip, "--http", "", "--bootstrap-expect", "2")
 	c := clitest.NewCLI(t, dir)
 	c.WaitFor("the agent runs", func(map[string]any) bool { return true })

@@ -169,7 +169,7 @@ func (s *undoSite) paste(line string) (string, error) {
 	kit.Must(s.t, terminal.Type("yes\n"))
 	shell := exec.Command("/bin/sh", "-c", line)
 	shell.Dir = s.dir
-	shell.Env = []string{"PATH=" + filepath.Dir(s.agent.Program), "POSTRAFT_CONFIG=" + os.DevNull, "POSTRAFT_RUN_DIR=" + s.bystander.Path("run")}
+	shell.Env = kit.Environ("PATH="+filepath.Dir(s.agent.Program), "POSTRAFT_RUN_DIR="+s.bystander.Path("run"))
 	shell.Stdin = terminal.Program
 	shell.Stdout = terminal.Program
 	shell.Stderr = terminal.Program

@@ -133,7 +133,7 @@ func newRelayInSiteRoot(t *testing.T) *mailRelay {
 	postfix := kit.NewPostfixIn(t, postfixDir, kit.Program(t, "postraft-proxymap"))
 	agent := kit.NewAgent(t, kit.AgentConfig{Program: kit.Program(t, "postraft"), Name: "n1", Dir: agentDir})
 	agent.Args = append(agent.Args, "--bootstrap-expect", "1", "--config", agent.Path("postraft.cf"), "--postfix-config", postfix.Config())
-	agent.Env = append(agent.Env, "MAIL_CONFIG=/nonexistent") // Otherwise the agent also reads the Postfix of this machine.
+	agent.Env = append(agent.Env, "MAIL_CONFIG=/nonexistent") // Otherwise the agent also reads the default instance.
 	kit.Must(t, os.WriteFile(agent.Secret, []byte(trust.NewSecret()), 0o600))
 	return &mailRelay{t: t, postfix: postfix, agent: agent, smtp: "127.0.0.1:25"}
 }

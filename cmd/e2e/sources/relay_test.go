@@ -114,7 +114,7 @@ func startAgents(t *testing.T, agents []*kit.Agent, relays []*mailRelay, args ..
 			relays[i].agent = agent
 			agent.Args = append(agent.Args, "--postfix-config", relays[i].postfix.Config())
 		}
-		agent.Env = append(agent.Env, "MAIL_CONFIG=/nonexistent") // Otherwise each agent also reads the Postfix of this machine.
+		agent.Env = append(agent.Env, "MAIL_CONFIG=/nonexistent") // Otherwise each agent also reads the default instance.
 		agent.Start()
 	}
 	for _, agent := range agents {

@@ -156,7 +156,7 @@ func TestSource_LaggingRelay(t *testing.T) {
 	partner := clitest.StartAgent(t, "--source", "t=postraft:"+path)
 	partner.OK("source", "sync", "t")
 	site.End(syscall.SIGKILL)
-	clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, lagging.Cmd.Args[1:]...)
+	clitest.StartChild(t, nil, lagging.Cmd.Args[1:]...)
 	lagging.WaitFor("it serves its old table", func(map[string]any) bool { return lagging.Run("get", "t", "key").Out == "old\n" })
 	partner.Fails(cli.ExitTempFail, []string{"may lack recent changes"}, "source", "sync", "t")
 	if got := partner.OK("get", "t", "key"); got != "new\n" {

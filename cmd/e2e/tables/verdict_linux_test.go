@@ -149,7 +149,7 @@ func (s verdictSite) runInPipe(args []string) clitest.Result {
 		Stdin:   strings.NewReader(""),
 		Stdout:  &stdout,
 		Stderr:  &stderr,
-		Environ: []string{"POSTRAFT_RUN_DIR=" + s.RunDir},
+		Environ: kit.Environ("POSTRAFT_RUN_DIR=" + s.RunDir),
 	})
 	return clitest.Result{Code: code, Out: stdout.String(), Err: stderr.String()}
 }

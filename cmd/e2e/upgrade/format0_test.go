@@ -52,7 +52,7 @@ func TestFormat0_DataDirectory(t *testing.T) {
 			}
 			clitest.WriteFile(t, filepath.Join(data, name), nil)
 		}
-		agent := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull}, "agent", "--name", "n1", "--data-dir", data,
+		agent := clitest.StartChild(t, nil, "agent", "--name", "n1", "--data-dir", data,
 			"--run-dir", filepath.Join(dir, "run"), "--secret-file", filepath.Join(dir, "secret"),
 			"--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--bootstrap-expect", "1", "--http", "")
 		c, way := clitest.NewCLI(t, dir), []string{"start the old version", "snapshot save", "snapshot restore"}

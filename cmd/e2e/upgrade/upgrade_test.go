@@ -76,7 +76,7 @@ func TestUpgrade_Back(t *testing.T) {
 	dir := kit.ShortDir(t)
 	clitest.WriteFile(t, filepath.Join(dir, "secret"), []byte(trust.NewSecret()))
 	clitest.WriteFile(t, filepath.Join(dir, "version"), []byte("2.1.3 99\n"))
-	agent := clitest.StartChild(t, []string{"POSTRAFT_CONFIG=" + os.DevNull, clitest.AsVersion + "=1.0.0"}, "agent", "--name", "n1",
+	agent := clitest.StartChild(t, []string{clitest.AsVersion + "=1.0.0"}, "agent", "--name", "n1",
 		"--data-dir", dir, "--run-dir", filepath.Join(dir, "run"), "--secret-file", filepath.Join(dir, "secret"),
 		"--bind", testkit.FreePort(t), "--gossip", testkit.FreePort(t), "--bootstrap-expect", "1", "--http", "")
 	if code := agent.Exit(); code != cli.ExitConfig {

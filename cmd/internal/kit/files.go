@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"errors"
 	"os"
 	"syscall"
 	"testing"
@@ -52,10 +53,15 @@ func shortDirIn(t testing.TB, parent string) string {
 // WriteSettled writes a file that every user can read, and dates it back. Postfix waits for a file that has just been written.
 func WriteSettled(t testing.TB, path, text string) {
 	t.Helper()
-	Must(t, os.WriteFile(path, []byte(text), 0o644))
-	Must(t, os.Chmod(path, 0o644))
+	Must(t, writeSettled(path, text))
+}
+
+func writeSettled(path, text string) error {
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		return err
+	}
 	past := time.Now().Add(-time.Minute)
-	Must(t, os.Chtimes(path, past, past))
+	return errors.Join(os.Chmod(path, 0o644), os.Chtimes(path, past, past))
 }
 
 // CopyProgram copies a file, and makes the copy executable.

@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,9 +16,13 @@ const programsVariable = "TEST_PROGRAMS"
 // builtVariable names the directory in which "make test" has just built the programs, so that no package has to link them again.
 const builtVariable = "TEST_BUILT_PROGRAMS"
 
-// Main is the TestMain of a package whose tests call Program. It removes the programs when the tests have ended.
+// Main is the TestMain of a package whose tests run the programs. It hides the host's configuration from them, and removes them when the
+// tests have ended.
 func Main(m *testing.M) {
 	dir, err := os.MkdirTemp("", "pb")
+	if err == nil {
+		err = errors.Join(os.Chmod(dir, 0o755), hideHost(filepath.Join(dir, "postfix")))
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -56,7 +61,6 @@ func Program(t testing.TB, name string) string {
 // buildPrograms puts both programs into dir. It sets no compiler flags, so that it finds the packages that "go test" has compiled.
 func buildPrograms(t testing.TB, dir string) {
 	t.Helper()
-	Must(t, os.Chmod(dir, 0o755))
 	if built := os.Getenv(builtVariable); built != "" {
 		// Other users may be unable to enter the source tree.
 		for _, name := range []string{"postraft", "postraft-proxymap"} {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -40,7 +41,7 @@ func (c CLI) RunIn(stdin string, args ...string) Result {
 		Stdin:   strings.NewReader(stdin),
 		Stdout:  &out,
 		Stderr:  &err,
-		Environ: []string{"POSTRAFT_RUN_DIR=" + c.RunDir},
+		Environ: kit.Environ("POSTRAFT_RUN_DIR=" + c.RunDir),
 		Version: "unknown",
 		Commit:  "unknown",
 
@@ -125,7 +126,7 @@ func (c CLI) WaitFor(what string, wanted func(status map[string]any) bool) {
 	c.t.Helper()
 	testkit.Eventually(c.t, what, func() error {
 		var out, errOut bytes.Buffer
-		config := cli.Config{Stdout: &out, Stderr: &errOut}
+		config := cli.Config{Stdout: &out, Stderr: &errOut, Environ: kit.Environ()}
 		if code := cli.Run(context.Background(), []string{"--json", "--run-dir", c.RunDir, "status"}, config); code != 0 {
 			return fmt.Errorf("status: exit %d: %s", code, errOut.String())
 		}

@@ -24,7 +24,6 @@ type Node struct {
 }
 
 func newNode(t *testing.T, agent *kit.Agent) *Node {
-	agent.Env = []string{"POSTRAFT_CONFIG=" + os.DevNull}
 	return &Node{CLI: NewCLI(t, agent.Path("run")), Agent: agent}
 }
 

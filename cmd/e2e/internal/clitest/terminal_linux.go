@@ -87,7 +87,7 @@ func (c CLI) RunOnWindow(columns uint16, answer string, args ...string) Result {
 		Stdin:   terminal.Program,
 		Stdout:  terminal.Program,
 		Stderr:  terminal.Program,
-		Environ: []string{"POSTRAFT_RUN_DIR=" + c.RunDir, "POSTRAFT_CONFIG=" + os.DevNull},
+		Environ: kit.Environ("POSTRAFT_RUN_DIR=" + c.RunDir),
 	})
 	return Result{Code: code, Out: terminal.Close()}
 }
