@@ -51,11 +51,6 @@ func compare[T any](base, current, wanted T, equal func(a, b T) bool) Verdict {
 	}
 }
 
-// CompareValues compares three versions of one value. Nil stands for a key that is absent.
-func CompareValues(base, current, wanted []byte) Verdict {
-	return compare(base, current, wanted, bytes.Equal)
-}
-
 // Items are the three versions of one key.
 type Items struct {
 	Base, Current, Wanted dict.Item
