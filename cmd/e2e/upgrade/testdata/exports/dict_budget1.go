@@ -42,6 +42,7 @@ func _() {
 	var _ func(entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] = (*dict_budget.Reservation)(nil).Entries
 	var _ func() error = (*dict_budget.Reservation)(nil).Err
 	var _ func() dict_budget.Input = (*dict_budget.Reservation)(nil).NewInput
+	var _ func(free func()) = (*dict_budget.Reservation)(nil).OnShortage
 	var _ func(source io.Reader, copies int) io.Reader = (*dict_budget.Reservation)(nil).Reader
 	var _ func() = (*dict_budget.Reservation)(nil).Release
 	var _ func(n int64) error = (*dict_budget.Reservation)(nil).Reserve

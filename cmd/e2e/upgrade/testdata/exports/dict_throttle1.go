@@ -12,6 +12,14 @@ import (
 
 func _() {
 	var _ func(ctx context.Context, ln net.Listener, serve func(net.Conn), failed func(error)) error = dict_throttle.Accept
+	var _ dict_throttle.Backlog[string]
+	var _ *int = &new(dict_throttle.Backlog[string]).MaxBytes
+	_ = dict_throttle.Backlog[string]{MaxBytes: new(dict_throttle.Backlog[string]).MaxBytes}
+	var _ *chan struct{} = &new(dict_throttle.Backlog[string]).ReadyCh
+	_ = dict_throttle.Backlog[string]{ReadyCh: new(dict_throttle.Backlog[string]).ReadyCh}
+	var _ func(line string, size int) = (*dict_throttle.Backlog[string])(nil).Add
+	var _ func(count int) = (*dict_throttle.Backlog[string])(nil).CountDropped
+	var _ func(limit int) (lines []string, dropped int) = (*dict_throttle.Backlog[string])(nil).Take
 	var _ func(maxCauses int) *dict_throttle.Throttle = dict_throttle.New
 	var _ func(limit int, onLoss func(dropped int)) *dict_throttle.Queue = dict_throttle.NewQueue
 	var _ dict_throttle.Queue

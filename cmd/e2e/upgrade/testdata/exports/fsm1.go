@@ -151,6 +151,7 @@ func _() {
 	var _ func() bool = (*fsm.FSM)(nil).CommitUsed
 	var _ func() error = (*fsm.FSM)(nil).Corruption
 	var _ func() error = (*fsm.FSM)(nil).Err
+	var _ func(table string) = (*fsm.FSM)(nil).EvictVersions
 	var _ func(body fsm.Body, waiting int64, limit int64) bool = (*fsm.FSM)(nil).Fits
 	var _ func() *fsm.History = (*fsm.FSM)(nil).History
 	var _ func() <-chan struct{} = (*fsm.FSM)(nil).ItemsUsed
@@ -365,5 +366,4 @@ func _() {
 	_ = fsm.SnapshotHeader{Index: new(fsm.SnapshotHeader).Index}
 	var _ *string = &new(fsm.SnapshotHeader).Node
 	_ = fsm.SnapshotHeader{Node: new(fsm.SnapshotHeader).Node}
-	var _ *string = &new(fsm.SnapshotHeader).Program
 }

@@ -14,6 +14,7 @@ import (
 )
 
 func _() {
+	var _ *string = &new(fsm.SnapshotHeader).Program
 	_ = fsm.SnapshotHeader{Program: new(fsm.SnapshotHeader).Program}
 	var _ *uint64 = &new(fsm.SnapshotHeader).Term
 	_ = fsm.SnapshotHeader{Term: new(fsm.SnapshotHeader).Term}
@@ -68,6 +69,8 @@ func _() {
 	_ = fsm.State{Index: new(fsm.State).Index}
 	var _ *uint64 = &new(fsm.State).Term
 	_ = fsm.State{Term: new(fsm.State).Term}
+	var _ func() *fsm.State = (*fsm.State)(nil).AfterTail
+	var _ func() *fsm.State = (*fsm.State)(nil).BeforeTail
 	var _ func() iter.Seq2[string, *fsm.Table] = (*fsm.State)(nil).Each
 	var _ func(name string) iter.Seq2[[]byte, []byte] = (*fsm.State)(nil).Entries
 	var _ func() bool = (*fsm.State)(nil).HasUncommittedTail
@@ -80,6 +83,7 @@ func _() {
 	var _ func(name string) (*fsm.Table, bool) = (*fsm.State)(nil).Table
 	var _ func(name string) (fsm.TableInfo, bool) = (*fsm.State)(nil).TableInfo
 	var _ func() []fsm.TableInfo = (*fsm.State)(nil).Tables
+	var _ func() []string = (*fsm.State)(nil).WaitingTables
 	var _ fsm.Status
 	var _ map[fsm.Status]bool
 	const _ = fsm.StreamBufferSize

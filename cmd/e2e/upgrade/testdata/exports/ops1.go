@@ -260,6 +260,8 @@ func _() {
 	_ = ops.FileWatch{IsCommand: new(ops.FileWatch).IsCommand}
 	var _ **log_slog.Logger = &new(ops.FileWatch).Logger
 	_ = ops.FileWatch{Logger: new(ops.FileWatch).Logger}
+	var _ *func() = &new(ops.FileWatch).OnShortage
+	_ = ops.FileWatch{OnShortage: new(ops.FileWatch).OnShortage}
 	var _ *dict.SourceOptions = &new(ops.FileWatch).Options
 	_ = ops.FileWatch{Options: new(ops.FileWatch).Options}
 	var _ *string = &new(ops.FileWatch).Path
@@ -352,6 +354,7 @@ func _() {
 	var _ func(ctx context.Context, edits []ops_tables.Edit) (index uint64, err error) = (*ops.MirrorNode)(nil).Edit
 	var _ func(ctx context.Context, table string, prefix []byte, emit func(key []byte, value []byte) error) (_ error) = (*ops.MirrorNode)(nil).Entries
 	var _ func() error = (*ops.MirrorNode)(nil).Err
+	var _ func(table string) = (*ops.MirrorNode)(nil).EvictVersionsOnShortage
 	var _ func(ctx context.Context, op ops_tables.Operation, opts ops_tables.ExecuteOptions) (ops_tables.Result, error) = (*ops.MirrorNode)(nil).Execute
 	var _ func(table string, key []byte, exact bool) (ops_tables.Explanation, error) = (*ops.MirrorNode)(nil).Explain
 	var _ func(name string, key []byte, flags dict.Flags) (ops_tables.Explanation, error) = (*ops.MirrorNode)(nil).ExplainFlags
@@ -377,7 +380,4 @@ func _() {
 	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*ops.MirrorNode)(nil).MembersAt
 	var _ func() string = (*ops.MirrorNode)(nil).Name
 	var _ func(name string, signature string, from uint64) *ops_tables.Stepper = (*ops.MirrorNode)(nil).NewStepper
-	var _ func(form ops_tables.CopyForm, name string, signature string, from uint64) *ops_tables.Stepper = (*ops.MirrorNode)(nil).NewStepperFor
-	var _ func() time.Time = (*ops.MirrorNode)(nil).Now
-	var _ func() (cluster.Outage, bool) = (*ops.MirrorNode)(nil).Outage
 }

@@ -26,6 +26,9 @@ import (
 )
 
 func _() {
+	var _ func(form ops_tables.CopyForm, name string, signature string, from uint64) *ops_tables.Stepper = (*ops.MirrorNode)(nil).NewStepperFor
+	var _ func() time.Time = (*ops.MirrorNode)(nil).Now
+	var _ func() (cluster.Outage, bool) = (*ops.MirrorNode)(nil).Outage
 	var _ func() uint64 = (*ops.MirrorNode)(nil).Outages
 	var _ func(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).OwnEntries
 	var _ func(table string) func(key []byte) bool = (*ops.MirrorNode)(nil).Owner
@@ -43,6 +46,7 @@ func _() {
 	var _ func(name string, key []byte) (release func(), err error) = (*ops.MirrorNode)(nil).ReserveMatch
 	var _ func(ctx context.Context, r io.Reader, names []string) ([]string, error) = (*ops.MirrorNode)(nil).RestoreSnapshot
 	var _ func(ctx context.Context, table string, index uint64, dryRun bool) (ops_tables.ImportResult, error) = (*ops.MirrorNode)(nil).RestoreVersion
+	var _ func(record fsm.TableRecord) bool = (*ops.MirrorNode)(nil).RestoresEqualTable
 	var _ func(_ context.Context, w io.Writer) error = (*ops.MirrorNode)(nil).SaveSnapshot
 	var _ func() []cluster.Server = (*ops.MirrorNode)(nil).Servers
 	var _ func(files []cluster.WatchedFile) = (*ops.MirrorNode)(nil).SetWatchedFiles
@@ -378,8 +382,4 @@ func _() {
 	_ = ops.TableUse{Node: new(ops.TableUse).Node}
 	var _ *string = &new(ops.TableUse).Service
 	_ = ops.TableUse{Service: new(ops.TableUse).Service}
-	var _ ops.TableUses
-	var _ *[]string = &new(ops.TableUses).Silent
-	_ = ops.TableUses{Silent: new(ops.TableUses).Silent}
-	var _ *[]ops_api.TableUse = &new(ops.TableUses).Uses
 }

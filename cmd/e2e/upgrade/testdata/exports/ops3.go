@@ -11,6 +11,10 @@ import (
 )
 
 func _() {
+	var _ ops.TableUses
+	var _ *[]string = &new(ops.TableUses).Silent
+	_ = ops.TableUses{Silent: new(ops.TableUses).Silent}
+	var _ *[]ops_api.TableUse = &new(ops.TableUses).Uses
 	_ = ops.TableUses{Uses: new(ops.TableUses).Uses}
 	var _ ops.Token
 	var _ *bool = &new(ops.Token).Admin

@@ -193,6 +193,8 @@ func _() {
 	_ = ops_adopt.RelayConfig{DataDir: new(ops_adopt.RelayConfig).DataDir}
 	var _ *func(path string, result ops_tables.ImportResult) = &new(ops_adopt.RelayConfig).OnMerge
 	_ = ops_adopt.RelayConfig{OnMerge: new(ops_adopt.RelayConfig).OnMerge}
+	var _ *func(review ops_api.Review) = &new(ops_adopt.RelayConfig).OnReview
+	_ = ops_adopt.RelayConfig{OnReview: new(ops_adopt.RelayConfig).OnReview}
 	var _ *func(name string) = &new(ops_adopt.RelayConfig).OnStage
 	_ = ops_adopt.RelayConfig{OnStage: new(ops_adopt.RelayConfig).OnStage}
 	var _ *ops_adopt.StepsConfig = &new(ops_adopt.RelayConfig).Steps

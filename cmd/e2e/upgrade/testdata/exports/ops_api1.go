@@ -165,6 +165,12 @@ func _() {
 	_ = ops_api.BatchRequest{Changes: new(ops_api.BatchRequest).Changes}
 	const _ ops_api.Caution = ops_api.BlocksDomain
 	const _ = ops_api.CSVMediaType
+	var _ ops_api.Cause
+	var _ map[ops_api.Cause]bool
+	var _ *string = &new(ops_api.Cause).Hint
+	_ = ops_api.Cause{Hint: new(ops_api.Cause).Hint}
+	var _ *string = &new(ops_api.Cause).Text
+	_ = ops_api.Cause{Text: new(ops_api.Cause).Text}
 	var _ ops_api.Caution
 	var _ map[ops_api.Caution]bool
 	var _ ops_api.CertificateState
@@ -249,6 +255,7 @@ func _() {
 	_ = ops_api.Effect{SameAs: new(ops_api.Effect).SameAs}
 	var _ *bool = &new(ops_api.Effect).Unknown
 	_ = ops_api.Effect{Unknown: new(ops_api.Effect).Unknown}
+	var _ func() ops_api.Shift = (*ops_api.Effect)(nil).LastingShift
 	const _ = ops_api.EntriesMediaType
 	var _ ops_api.EntryChange
 	var _ map[ops_api.EntryChange]bool
@@ -353,11 +360,4 @@ func _() {
 	var _ func() string = (*ops_api.Impact)(nil).Describe
 	var _ func() string = (*ops_api.Impact)(nil).Risk
 	var _ func(other ops_api.Impact) ops_api.Impact = (*ops_api.Impact)(nil).Worse
-	const _ ops_api.Impact = ops_api.ImpactDeferred
-	const _ ops_api.Impact = ops_api.ImpactNewDeferred
-	const _ ops_api.Impact = ops_api.ImpactNone
-	const _ ops_api.Impact = ops_api.ImpactOutdated
-	const _ ops_api.Impact = ops_api.ImpactRejected
-	const _ ops_api.Impact = ops_api.ImpactUnknown
-	var _ ops_api.ImportReply
 }

@@ -17,6 +17,13 @@ import (
 )
 
 func _() {
+	const _ ops_api.Impact = ops_api.ImpactDeferred
+	const _ ops_api.Impact = ops_api.ImpactNewDeferred
+	const _ ops_api.Impact = ops_api.ImpactNone
+	const _ ops_api.Impact = ops_api.ImpactOutdated
+	const _ ops_api.Impact = ops_api.ImpactRejected
+	const _ ops_api.Impact = ops_api.ImpactUnknown
+	var _ ops_api.ImportReply
 	var _ *int = &new(ops_api.ImportReply).Added
 	var _ *int = &new(ops_api.ImportReply).Changed
 	var _ **ops_api.Coverage = &new(ops_api.ImportReply).Checked
@@ -281,8 +288,11 @@ func _() {
 	_ = ops_api.PreviewRoute{After: new(ops_api.PreviewRoute).After}
 	var _ *string = &new(ops_api.PreviewRoute).Before
 	_ = ops_api.PreviewRoute{Before: new(ops_api.PreviewRoute).Before}
+	var _ *bool = &new(ops_api.PreviewRoute).Blocked
+	_ = ops_api.PreviewRoute{Blocked: new(ops_api.PreviewRoute).Blocked}
 	var _ ops_api.Problem
 	var _ map[ops_api.Problem]bool
+	var _ *[]ops_api.Cause = &new(ops_api.Problem).CausedBy
 	var _ *int = &new(ops_api.Problem).Count
 	_ = ops_api.Problem{Count: new(ops_api.Problem).Count}
 	var _ *[]string = &new(ops_api.Problem).Examples
@@ -301,13 +311,17 @@ func _() {
 	var _ *string = &new(ops_api.Problem).Mistake
 	_ = ops_api.Problem{Mistake: new(ops_api.Problem).Mistake}
 	var _ *[]string = &new(ops_api.Problem).Nodes
+	var _ *bool = &new(ops_api.Problem).OnAllRelays
+	_ = ops_api.Problem{OnAllRelays: new(ops_api.Problem).OnAllRelays}
 	var _ **ops_api.Scope = &new(ops_api.Problem).Scope
 	_ = ops_api.Problem{Scope: new(ops_api.Problem).Scope}
 	var _ *string = &new(ops_api.Problem).Suggestion
 	_ = ops_api.Problem{Suggestion: new(ops_api.Problem).Suggestion}
 	var _ *string = &new(ops_api.Problem).Table
 	_ = ops_api.Problem{Table: new(ops_api.Problem).Table}
+	var _ func() []ops_api.Cause = (*ops_api.Problem)(nil).Causes
 	var _ func() string = (*ops_api.Problem)(nil).Fact
+	var _ func() string = (*ops_api.Problem)(nil).MessageWithoutNodes
 	var _ func() []string = (*ops_api.Problem)(nil).NodeNames
 	var _ func(nodes ...string) ops_api.Problem = (*ops_api.Problem)(nil).OnNodes
 	var _ func() string = (*ops_api.Problem)(nil).String
@@ -356,18 +370,4 @@ func _() {
 	const _ ops_api.Reason = ops_api.ReasonMemoryBudget
 	const _ ops_api.Reason = ops_api.ReasonModified
 	const _ ops_api.Reason = ops_api.ReasonNewestEvicted
-	const _ ops_api.Reason = ops_api.ReasonNoSuchChange
-	const _ ops_api.Reason = ops_api.ReasonNodeConflict
-	const _ ops_api.Reason = ops_api.ReasonNodeLeft
-	const _ ops_api.Reason = ops_api.ReasonNone
-	const _ ops_api.Reason = ops_api.ReasonOperatorOnly
-	const _ ops_api.Reason = ops_api.ReasonPatternTable
-	const _ ops_api.Reason = ops_api.ReasonProblems
-	const _ ops_api.Reason = ops_api.ReasonRemovalLimit
-	const _ ops_api.Reason = ops_api.ReasonResultEvicted
-	const _ ops_api.Reason = ops_api.ReasonSourceOwned
-	const _ ops_api.Reason = ops_api.ReasonTokenExists
-	const _ ops_api.Reason = ops_api.ReasonTokenTable
-	const _ ops_api.Reason = ops_api.ReasonTokensUnconfirmed
-	const _ ops_api.Reason = ops_api.ReasonTooManyRequests
 }

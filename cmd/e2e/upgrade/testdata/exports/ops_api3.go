@@ -15,6 +15,20 @@ import (
 )
 
 func _() {
+	const _ ops_api.Reason = ops_api.ReasonNoSuchChange
+	const _ ops_api.Reason = ops_api.ReasonNodeConflict
+	const _ ops_api.Reason = ops_api.ReasonNodeLeft
+	const _ ops_api.Reason = ops_api.ReasonNone
+	const _ ops_api.Reason = ops_api.ReasonOperatorOnly
+	const _ ops_api.Reason = ops_api.ReasonPatternTable
+	const _ ops_api.Reason = ops_api.ReasonProblems
+	const _ ops_api.Reason = ops_api.ReasonRemovalLimit
+	const _ ops_api.Reason = ops_api.ReasonResultEvicted
+	const _ ops_api.Reason = ops_api.ReasonSourceOwned
+	const _ ops_api.Reason = ops_api.ReasonTokenExists
+	const _ ops_api.Reason = ops_api.ReasonTokenTable
+	const _ ops_api.Reason = ops_api.ReasonTokensUnconfirmed
+	const _ ops_api.Reason = ops_api.ReasonTooManyRequests
 	const _ ops_api.Reason = ops_api.ReasonUnavailable
 	const _ ops_api.Reason = ops_api.ReasonUndoConflict
 	const _ ops_api.Reason = ops_api.ReasonUndoCreate
@@ -101,6 +115,8 @@ func _() {
 	_ = ops_api.Review{Unchecked: new(ops_api.Review).Unchecked}
 	var _ func() bool = (*ops_api.Review)(nil).IsEmpty
 	var _ ops_api.Scope
+	var _ *[]ops_api.Cause = &new(ops_api.Scope).CausedBy
+	_ = ops_api.Scope{CausedBy: new(ops_api.Scope).CausedBy}
 	var _ *[]string = &new(ops_api.Scope).Examples
 	_ = ops_api.Scope{Examples: new(ops_api.Scope).Examples}
 	var _ *[]string = &new(ops_api.Scope).Nodes
@@ -349,20 +365,4 @@ func _() {
 	_ = ops_api.Token{Admin: new(ops_api.Token).Admin}
 	var _ *string = &new(ops_api.Token).By
 	_ = ops_api.Token{By: new(ops_api.Token).By}
-	var _ *time.Time = &new(ops_api.Token).Created
-	_ = ops_api.Token{Created: new(ops_api.Token).Created}
-	var _ *[]string = &new(ops_api.Token).Domains
-	_ = ops_api.Token{Domains: new(ops_api.Token).Domains}
-	var _ *time.Time = &new(ops_api.Token).Expires
-	_ = ops_api.Token{Expires: new(ops_api.Token).Expires}
-	var _ *[]byte = &new(ops_api.Token).Hash
-	_ = ops_api.Token{Hash: new(ops_api.Token).Hash}
-	var _ *time.Time = &new(ops_api.Token).LastUsed
-	_ = ops_api.Token{LastUsed: new(ops_api.Token).LastUsed}
-	var _ *bool = &new(ops_api.Token).Manage
-	_ = ops_api.Token{Manage: new(ops_api.Token).Manage}
-	var _ *string = &new(ops_api.Token).Name
-	_ = ops_api.Token{Name: new(ops_api.Token).Name}
-	var _ *[]string = &new(ops_api.Token).Tables
-	_ = ops_api.Token{Tables: new(ops_api.Token).Tables}
 }

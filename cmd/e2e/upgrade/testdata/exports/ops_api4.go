@@ -13,6 +13,22 @@ import (
 )
 
 func _() {
+	var _ *time.Time = &new(ops_api.Token).Created
+	_ = ops_api.Token{Created: new(ops_api.Token).Created}
+	var _ *[]string = &new(ops_api.Token).Domains
+	_ = ops_api.Token{Domains: new(ops_api.Token).Domains}
+	var _ *time.Time = &new(ops_api.Token).Expires
+	_ = ops_api.Token{Expires: new(ops_api.Token).Expires}
+	var _ *[]byte = &new(ops_api.Token).Hash
+	_ = ops_api.Token{Hash: new(ops_api.Token).Hash}
+	var _ *time.Time = &new(ops_api.Token).LastUsed
+	_ = ops_api.Token{LastUsed: new(ops_api.Token).LastUsed}
+	var _ *bool = &new(ops_api.Token).Manage
+	_ = ops_api.Token{Manage: new(ops_api.Token).Manage}
+	var _ *string = &new(ops_api.Token).Name
+	_ = ops_api.Token{Name: new(ops_api.Token).Name}
+	var _ *[]string = &new(ops_api.Token).Tables
+	_ = ops_api.Token{Tables: new(ops_api.Token).Tables}
 	var _ *bool = &new(ops_api.Token).Write
 	_ = ops_api.Token{Write: new(ops_api.Token).Write}
 	var _ ops_api.TokenChange

@@ -34,6 +34,8 @@ func _() {
 	_ = ops_filewatch.Watcher{IsCommand: new(ops_filewatch.Watcher).IsCommand}
 	var _ **log_slog.Logger = &new(ops_filewatch.Watcher).Logger
 	_ = ops_filewatch.Watcher{Logger: new(ops_filewatch.Watcher).Logger}
+	var _ *func() = &new(ops_filewatch.Watcher).OnShortage
+	_ = ops_filewatch.Watcher{OnShortage: new(ops_filewatch.Watcher).OnShortage}
 	var _ *dict.SourceOptions = &new(ops_filewatch.Watcher).Options
 	_ = ops_filewatch.Watcher{Options: new(ops_filewatch.Watcher).Options}
 	var _ *string = &new(ops_filewatch.Watcher).Path

@@ -60,6 +60,8 @@ func _() {
 	var _ map[ops_route_conf.Problem]bool
 	var _ *bool = &new(ops_route_conf.Problem).Fatal
 	_ = ops_route_conf.Problem{Fatal: new(ops_route_conf.Problem).Fatal}
+	var _ *string = &new(ops_route_conf.Problem).Fault
+	_ = ops_route_conf.Problem{Fault: new(ops_route_conf.Problem).Fault}
 	var _ *string = &new(ops_route_conf.Problem).Hint
 	_ = ops_route_conf.Problem{Hint: new(ops_route_conf.Problem).Hint}
 	var _ *ops_route_conf.ProblemKind = &new(ops_route_conf.Problem).Kind

@@ -145,6 +145,7 @@ func _() {
 	var _ func(ctx context.Context, edits []ops_tables.Edit) (index uint64, err error) = (*ops_tables.Node)(nil).Edit
 	var _ func(name string, prefix []byte) (iter.Seq2[[]byte, []byte], error) = (*ops_tables.Node)(nil).Entries
 	var _ func() error = (*ops_tables.Node)(nil).Err
+	var _ func(table string) = (*ops_tables.Node)(nil).EvictVersionsOnShortage
 	var _ func(ctx context.Context, op ops_tables.Operation, opts ops_tables.ExecuteOptions) (ops_tables.Result, error) = (*ops_tables.Node)(nil).Execute
 	var _ func(table string, key []byte, exact bool) (ops_tables.Explanation, error) = (*ops_tables.Node)(nil).Explain
 	var _ func(name string, key []byte, flags dict.Flags) (ops_tables.Explanation, error) = (*ops_tables.Node)(nil).ExplainFlags
@@ -190,6 +191,7 @@ func _() {
 	var _ func(name string, key []byte) (release func(), err error) = (*ops_tables.Node)(nil).ReserveMatch
 	var _ func(ctx context.Context, r io.Reader, names []string) ([]string, error) = (*ops_tables.Node)(nil).RestoreSnapshot
 	var _ func(ctx context.Context, table string, index uint64, dryRun bool) (ops_tables.ImportResult, error) = (*ops_tables.Node)(nil).RestoreVersion
+	var _ func(record fsm.TableRecord) bool = (*ops_tables.Node)(nil).RestoresEqualTable
 	var _ func(_ context.Context, w io.Writer) error = (*ops_tables.Node)(nil).SaveSnapshot
 	var _ func() []cluster.Server = (*ops_tables.Node)(nil).Servers
 	var _ func(files []cluster.WatchedFile) = (*ops_tables.Node)(nil).SetWatchedFiles
@@ -364,6 +366,4 @@ func _() {
 	_ = ops_tables.Result{Changed: new(ops_tables.Result).Changed}
 	var _ *bool = &new(ops_tables.Result).Found
 	_ = ops_tables.Result{Found: new(ops_tables.Result).Found}
-	var _ *[]string = &new(ops_tables.Result).Full
-	_ = ops_tables.Result{Full: new(ops_tables.Result).Full}
 }

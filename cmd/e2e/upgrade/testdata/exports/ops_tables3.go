@@ -15,6 +15,8 @@ import (
 )
 
 func _() {
+	var _ *[]string = &new(ops_tables.Result).Full
+	_ = ops_tables.Result{Full: new(ops_tables.Result).Full}
 	var _ *ops_tables.ImportResult = &new(ops_tables.Result).Import
 	_ = ops_tables.Result{Import: new(ops_tables.Result).Import}
 	var _ *uint64 = &new(ops_tables.Result).Index
@@ -206,6 +208,10 @@ func _() {
 	_ = ops_tables.Undone{PartlyKeptKeys: new(ops_tables.Undone).PartlyKeptKeys}
 	var _ *bool = &new(ops_tables.Undone).RestoredLimits
 	_ = ops_tables.Undone{RestoredLimits: new(ops_tables.Undone).RestoredLimits}
+	var _ *int = &new(ops_tables.Undone).RevertedModified
+	_ = ops_tables.Undone{RevertedModified: new(ops_tables.Undone).RevertedModified}
+	var _ *map[string][]string = &new(ops_tables.Undone).RevertedModifiedKeys
+	_ = ops_tables.Undone{RevertedModifiedKeys: new(ops_tables.Undone).RevertedModifiedKeys}
 	var _ *[]ops_tables.UndoneEntry = &new(ops_tables.Undone).Sample
 	_ = ops_tables.Undone{Sample: new(ops_tables.Undone).Sample}
 	var _ *[]ops_tables.SettingsDifference = &new(ops_tables.Undone).SettingsToRevert

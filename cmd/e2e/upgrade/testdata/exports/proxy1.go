@@ -163,6 +163,8 @@ func _() {
 	_ = proxy.Denial{Reason: new(proxy.Denial).Reason}
 	var _ *string = &new(proxy.Denial).Service
 	_ = proxy.Denial{Service: new(proxy.Denial).Service}
+	var _ *string = &new(proxy.Denial).Table
+	_ = proxy.Denial{Table: new(proxy.Denial).Table}
 	var _ proxy.FailingTable
 	var _ map[proxy.FailingTable]bool
 	var _ *time.Time = &new(proxy.FailingTable).First
@@ -396,6 +398,4 @@ func _() {
 	_ = proxy.TableCounts{Name: new(proxy.TableCounts).Name}
 	var _ *proxy.Results = &new(proxy.TableCounts).Sequences
 	_ = proxy.TableCounts{Sequences: new(proxy.TableCounts).Sequences}
-	var _ *proxy.Results = &new(proxy.TableCounts).Updates
-	_ = proxy.TableCounts{Updates: new(proxy.TableCounts).Updates}
 }

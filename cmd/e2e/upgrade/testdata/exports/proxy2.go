@@ -7,6 +7,8 @@ import (
 )
 
 func _() {
+	var _ *proxy.Results = &new(proxy.TableCounts).Updates
+	_ = proxy.TableCounts{Updates: new(proxy.TableCounts).Updates}
 	var _ proxy.Tables
 	var _ proxy.Tables = (interface{ Table(name string) proxy.Table })(nil)
 	var _ func(name string) proxy.Table = (proxy.Tables)(nil).Table
