@@ -110,7 +110,11 @@ func TestEveryday_Confirmations(t *testing.T) {
 	d.sees("put virtual info@example.com ann@example.com", cli.ExitOK, "Nothing was changed, because info@example.com already has that value.")
 	d.sees("put virtual info@example.com --member ann@example.com", cli.ExitOK, "... already has those members.")
 	d.sees("put virtual info@example.com ann@example.com --note hi", cli.ExitOK, `Changed ... to ann@example.com [note "hi"]. ...`)
-	undo := clitest.UndoArguments(d.sees("apply DIR", cli.ExitOK, "... Applied the directory. postraft: warning: no relay ... To undo: ..."))
+	warning := ""
+	if kit.HasPostfix() {
+		warning = "postraft: warning: no relay uses the new table more; ..."
+	}
+	undo := clitest.UndoArguments(d.sees("apply DIR", cli.ExitOK, "... Applied the directory. "+warning+" To undo: ..."))
 	d.sees(undo, cli.ExitOK, `more: deleted user0@example.com ... more: deleted user4@example.com and 2 more
 		Undid change ... in 7 entries of more, and dropped more. To undo: ...`)
 }
@@ -124,8 +128,12 @@ func TestEveryday_Snapshots(t *testing.T) {
 	d.OK("table", "create", "partners")
 	d.sees("snapshot restore DIR/backup", cli.ExitUsage,
 		`... Restore virtual on all nodes, and drop the table partners? Type yes: This was not confirmed with "yes", so nothing was changed.`)
+	warning := ""
+	if !kit.HasPostfix() {
+		warning = "postraft: warning: could not check for problems, ... Postfix configuration"
+	}
 	d.sees("snapshot restore DIR/backup --yes", cli.ExitOK,
-		"... Restored virtual, and dropped the table partners. To undo: postraft undo --index ...")
+		"... Restored virtual, and dropped the table partners. "+warning+" To undo: postraft undo --index ...")
 }
 
 // TestEveryday_History ensures that the history of a table lists its changes newest first, and counts a large one completely.

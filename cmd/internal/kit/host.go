@@ -28,11 +28,11 @@ error    unix - - n - - error
 // Postfix instance becomes a new one in dir, which uses no raft table.
 func hideHost(dir string) error {
 	os.Setenv(agentConfigVariable, os.DevNull)
-	os.Setenv(postfixConfigVariable, dir)
 	if !HasPostfix() {
 		return nil
 	}
 
+	os.Setenv(postfixConfigVariable, dir)
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
