@@ -27,7 +27,7 @@ func (p *Pool) Run(ctx context.Context) {
 	p.hosts.Run(ctx)
 }
 
-// LastRefusal returns when a server has last refused the login, or the zero time if the Pool remembers no refusal.
+// LastRefusal returns when a server has last refused the login of the latest reading, or the zero time if the Pool remembers none.
 func (p *Pool) LastRefusal() time.Time {
 	return p.hosts.LastRefusal()
 }

@@ -40,6 +40,9 @@ type Pool struct {
 	isRunning bool
 	readTime  time.Duration // of the last reading that has completed or hung
 
+	// refusals outlast a change of the login, because the next reading may be for a table whose file has not been edited yet.
+	refusals map[loginAtHost]refusal
+
 	// These describe the login of the latest reading.
 	table      Table
 	sessionKey string
@@ -52,9 +55,18 @@ type hostState struct {
 	idle   *Connection // or nil
 	isDown bool
 	hungAt time.Time
+}
 
-	refusal   error // of the last login that was refused, or nil
-	refusedAt time.Time
+// A loginAtHost is what a server can refuse.
+type loginAtHost struct {
+	login string // see Table.Login
+	host  string
+}
+
+// A refusal is the error of a refused login, and its time.
+type refusal struct {
+	err error
+	at  time.Time
 }
 
 // Run maintains the connections until ctx ends, and then closes them. The Pool still remembers its hosts, and may be run again.
@@ -70,20 +82,18 @@ func (p *Pool) Run(ctx context.Context) {
 func (p *Pool) ForgetRefusals() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, host := range p.hosts {
-		host.refusal = nil
-	}
+	clear(p.refusals)
 }
 
-// LastRefusal returns when a host has last refused the login. The readings since then have only repeated that error. The result is the
-// zero time if the Pool remembers no refusal.
+// LastRefusal returns when a host has last refused the login of the latest reading. The readings since then have only repeated that
+// error. The result is the zero time if the Pool remembers no such refusal.
 func (p *Pool) LastRefusal() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var latest time.Time
-	for _, host := range p.hosts {
-		if host.refusal != nil && host.refusedAt.After(latest) {
-			latest = host.refusedAt
+	for key, refused := range p.refusals {
+		if key.login == p.table.Login() && refused.at.After(latest) {
+			latest = refused.at
 		}
 	}
 	return latest
@@ -122,7 +132,7 @@ func (p *Pool) hostLocked(name string) *hostState {
 }
 
 // beginReading returns the hosts of a table in the order in which to try them. After a change of the login or of the encoding, the Pool
-// starts afresh.
+// forgets its connections, and which hosts are down.
 func (p *Pool) beginReading(table Table) []string {
 	key := table.sessionKey()
 	p.mu.Lock()
@@ -181,35 +191,34 @@ func (p *Pool) preferredHosts() (Table, []string) {
 
 // connectUnlessRefused logs in to a host, unless that has recently refused the same login.
 func (p *Pool) connectUnlessRefused(ctx context.Context, table Table, name string) (*Connection, error) {
-	if refusal := p.recentRefusal(name); refusal != nil {
-		return nil, refusal
+	key := loginAtHost{login: table.Login(), host: name}
+	if err := p.recentRefusal(key); err != nil {
+		return nil, err
 	}
 	connection, err := connect(ctx, table, name)
 	if errors.Is(err, database.ErrLoginRefused) {
-		p.recordRefusal(table, name, err)
+		p.recordRefusal(key, err)
 	}
 	return connection, err
 }
 
-func (p *Pool) recentRefusal(name string) error {
+func (p *Pool) recentRefusal(key loginAtHost) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	host := p.hostLocked(name)
-	if time.Since(host.refusedAt) >= refusalPause {
+	refused := p.refusals[key]
+	if time.Since(refused.at) >= refusalPause {
 		return nil
 	}
-	return host.refusal
+	return refused.err
 }
 
-func (p *Pool) recordRefusal(table Table, name string, refusal error) {
+func (p *Pool) recordRefusal(key loginAtHost, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if table.sessionKey() != p.sessionKey {
-		return // The file has been edited during the login.
+	if p.refusals == nil {
+		p.refusals = map[loginAtHost]refusal{}
 	}
-	host := p.hostLocked(name)
-	host.refusal = refusal
-	host.refusedAt = time.Now()
+	p.refusals[key] = refusal{err: err, at: time.Now()}
 }
 
 // take removes the idle connection to a host from the Pool. It returns nil if there is none.

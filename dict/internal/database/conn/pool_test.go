@@ -19,12 +19,14 @@ import (
 type adjustedDriver struct {
 	*memory.Database
 	sharesFailedLogins bool
+	defaultEncoding    string
 	beforeLogin        func(host string) // may be nil
 }
 
 func (d *adjustedDriver) Traits() conn.Traits {
 	traits := d.Database.Traits()
 	traits.SharesFailedLogins = d.sharesFailedLogins
+	traits.DefaultEncoding = d.defaultEncoding
 	return traits
 }
 
@@ -286,6 +288,41 @@ func TestPool_RefusedLogin(t *testing.T) {
 			p.wantHost("db1", nil)
 		})
 	}
+}
+
+// TestPool_RefusalOutlastsAnotherLogin ensures that a wrong password is not repeated after a reading with the right one. That order occurs
+// if the files of a database are edited one after the other.
+func TestPool_RefusalOutlastsAnotherLogin(t *testing.T) {
+	simulatePool(t, func(p *poolTest) {
+		p.use("password = outdated", nil)
+		refusedAt := time.Now()
+		time.Sleep(time.Second)
+		p.wantHost("db1", nil)
+		p.wantUsage(p.first, 2, 1)
+		if got := p.pool.LastRefusal(); !got.IsZero() {
+			p.Errorf("the right password is said to have been refused at %v", got)
+		}
+
+		if _, err := p.use("password = outdated", nil); !errors.Is(err, database.ErrLoginRefused) {
+			p.Errorf("the error is %v", err)
+		}
+		p.wantUsage(p.first, 0, 0)
+		if got := p.pool.LastRefusal(); !got.Equal(refusedAt) {
+			p.Errorf("the last refusal was at %v, want %v", got, refusedAt)
+		}
+	})
+}
+
+// TestPool_RefusalInAnyEncoding ensures that a refused login is not repeated for a reading with another default encoding.
+func TestPool_RefusalInAnyEncoding(t *testing.T) {
+	simulatePool(t, func(p *poolTest) {
+		p.use("password = outdated", nil)
+		p.driver.defaultEncoding = "UTF8"
+		if _, err := p.use("password = outdated", nil); !errors.Is(err, database.ErrLoginRefused) {
+			p.Errorf("the error is %v", err)
+		}
+		p.wantUsage(p.first, 1, 0)
+	})
 }
 
 // TestPool_RefusalInBackground ensures that the Pool's own attempts to return to a host do not lock the account either.
