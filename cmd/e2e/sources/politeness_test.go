@@ -42,7 +42,7 @@ func startWatchedDatabase(t *testing.T, kind, interval string) *watchedDatabase 
 	d.server.store(d.data.hosting)
 	d.server.addAccount(d.account, 50)
 	d.cutter = startCutter(t, d.server.hostAndPort())
-	d.writeFiles("")
+	d.writeFiles()
 
 	args := []string{"--source-interval", interval, "--source", "aliases=" + kind + ":" + filepath.Join(d.dir, "aliases")}
 	for _, name := range []string{"domains", "boxes", "twin_boxes"} {
@@ -55,15 +55,32 @@ func startWatchedDatabase(t *testing.T, kind, interval string) *watchedDatabase 
 	return d
 }
 
-// writeFiles writes the files of the tables, with some more settings.
-func (d *watchedDatabase) writeFiles(settings string) {
-	for name, query := range judgedQueries(d.kind) {
-		text := strings.Replace(d.server.fileFor(d.account, query), d.server.hostAndPort(), d.cutter.address, 1) + settings
-		if name == "aliases" && d.kind != "ldap" {
-			text += "dump_query = SELECT address, target FROM forward\n"
-		}
-		writeSettled(d.t, filepath.Join(d.dir, name), text, 0o600)
+// writeFiles writes the files of all tables, with the account's present password.
+func (d *watchedDatabase) writeFiles() {
+	for table := range judgedQueries(d.kind) {
+		d.writeFile(table, "")
 	}
+}
+
+// writeFile writes the file of one table, with some more settings.
+func (d *watchedDatabase) writeFile(table, settings string) {
+	text := d.server.fileFor(d.account, judgedQueries(d.kind)[table])
+	text = strings.Replace(text, d.server.hostAndPort(), d.cutter.address, 1) + settings
+	if table == "aliases" && d.kind != "ldap" {
+		text += "dump_query = SELECT address, target FROM forward\n"
+	}
+	writeSettled(d.t, filepath.Join(d.dir, table), text, 0o600)
+}
+
+// awaitOneConnection waits until one agent reads all tables.
+func (d *watchedDatabase) awaitOneConnection() {
+	d.t.Helper()
+	testkit.Eventually(d.t, "the cluster has one connection", func() error {
+		if open := d.cutter.openConnections(); open != 1 {
+			return fmt.Errorf("it has %d", open)
+		}
+		return nil
+	})
 }
 
 // wantNewAlias adds an alias, and waits until it has reached the agents.
@@ -95,23 +112,24 @@ func (d *watchedDatabase) wantFewAttempts() {
 	}
 }
 
-// wantFewFailedHandshakes adds settings with which the handshake fails, and ensures that the agents do not repeat it. The server does the
-// counting, because the copies keep their previous settings and may log in with them meanwhile.
-func (d *watchedDatabase) wantFewFailedHandshakes(settings string) {
+// countFailedHandshakes makes some tables require TLS, which the server lacks. It returns how many handshakes have failed by the end of the
+// retryWindow, which begins once there are as many as agents. The server does the counting, because other tables may log in meanwhile.
+func (d *watchedDatabase) countFailedHandshakes(tables []string) int {
 	d.t.Helper()
 	admin := d.server.(hostingMariaDB).admin
 	before := abortedConnects(d.t, admin)
-	d.writeFiles(settings)
-	testkit.Eventually(d.t, "a handshake fails", func() error {
-		if abortedConnects(d.t, admin) == before {
-			return errors.New("no agent has tried")
+	settings := "tls_verify_cert = yes\ntls_CAfile = " + testkit.NewCA(d.t).Issue("server", nil).CA + "\n"
+	for _, table := range tables {
+		d.writeFile(table, settings)
+	}
+	testkit.Eventually(d.t, "the new settings are tried", func() error {
+		if failed := abortedConnects(d.t, admin) - before; failed < len(d.agents) {
+			return fmt.Errorf("%d handshakes have failed", failed)
 		}
 		return nil
 	})
 	time.Sleep(retryWindow)
-	if failed := abortedConnects(d.t, admin) - before; failed >= maxFailedLogins {
-		d.t.Errorf("%d handshakes have failed", failed)
-	}
+	return abortedConnects(d.t, admin) - before
 }
 
 // abortedConnects returns the number of logins that a MariaDB server has refused, or whose handshake has failed.
@@ -134,8 +152,8 @@ func (c *cutter) openConnections() int {
 	return count
 }
 
-// TestDatabase_Connections ensures that a cluster keeps one connection to a database, and that it repeats a refused login or a failed
-// handshake only when the settings have changed.
+// TestDatabase_Connections ensures that a cluster keeps one connection to a database, and that it repeats a refused login only when the
+// settings have changed.
 func TestDatabase_Connections(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -143,12 +161,7 @@ func TestDatabase_Connections(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			d := startWatchedDatabase(t, kind, "1s")
-			testkit.Eventually(t, "the cluster has one connection", func() error {
-				if open := d.cutter.openConnections(); open != 1 {
-					return fmt.Errorf("it has %d", open)
-				}
-				return nil
-			})
+			d.awaitOneConnection()
 			before := d.cutter.accepted.Load()
 			d.wantNewAlias()
 			for _, agent := range d.agents {
@@ -161,15 +174,37 @@ func TestDatabase_Connections(t *testing.T) {
 			d.account.password = "second"
 			d.server.setPassword(d.account)
 			d.wantFewAttempts()
-			d.writeFiles("")
+			d.writeFiles()
 			d.wantNewAlias()
+		})
+	}
+}
 
-			// Only MySQL and MariaDB block a host for failed handshakes. This server has no TLS.
-			if kind == "mysql" {
-				d.wantFewFailedHandshakes("tls_verify_cert = yes\ntls_CAfile = " + testkit.NewCA(t).Issue("server", nil).CA + "\n")
-				d.writeFiles("")
-				d.wantNewAlias()
+// TestDatabase_FailedHandshakes ensures that a failed handshake is repeated only when the settings have changed. Only MySQL and MariaDB
+// block a host for those. The test changes no password, because the server would also count the logins with the old one.
+func TestDatabase_FailedHandshakes(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	for name, test := range map[string]struct {
+		tables      []string
+		maxPerAgent int
+	}{
+		// An agent tests an edit once for all its copies.
+		"copies": {tables: []string{"domains", "boxes", "twin_boxes"}, maxPerAgent: 1},
+
+		// Each agent tries the source. A change of its role can interrupt that login, and it then has to begin again.
+		"source": {tables: []string{"aliases"}, maxPerAgent: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := startWatchedDatabase(t, "mysql", "1s")
+			d.awaitOneConnection()
+			limit := test.maxPerAgent * len(d.agents)
+			if failed := d.countFailedHandshakes(test.tables); failed > limit {
+				t.Errorf("%d handshakes have failed, want at most %d", failed, limit)
 			}
+			d.writeFiles()
+			d.wantNewAlias()
 		})
 	}
 }
