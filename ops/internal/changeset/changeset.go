@@ -83,9 +83,9 @@ func Filter(changes iter.Seq[fsm.Change], keep func(fsm.Change) bool) iter.Seq[f
 	}
 }
 
-// HasAny reports whether there is at least one change.
-func HasAny(changes iter.Seq[fsm.Change]) bool {
-	for range changes {
+// HasAny reports whether a sequence, such as one of changes or of their keys, has at least one element.
+func HasAny[T any](sequence iter.Seq[T]) bool {
+	for range sequence {
 		return true
 	}
 	return false

@@ -21,6 +21,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
@@ -70,18 +71,11 @@ func (a *deletionAdviser) Inspect(ctx context.Context, plan *tables.Plan) error 
 	}
 	a.requests = nil
 	for _, change := range plan.Tables {
-		if deletesKeys(change) && a.caches.mayBeBuffered(ctx, change.Name) {
+		if changeset.HasAny(change.RequestedDeletions()) && a.caches.mayBeBuffered(ctx, change.Name) {
 			a.addRequest(change)
 		}
 	}
 	return nil
-}
-
-func deletesKeys(change *tables.TableChange) bool {
-	for range change.RequestedDeletions() {
-		return true
-	}
-	return false
 }
 
 // addRequest prepares the request for the deletions in one table, and carries it out on this relay.

@@ -31,8 +31,7 @@ func (p *planner) remedy(s search, obstacle error) string {
 	}
 
 	var steps []string
-	var conflict useConflict
-	if errors.As(obstacle, &conflict) {
+	if conflict, ok := errors.AsType[useConflict](obstacle); ok {
 		// A reference would give the new table the same conflict. The values are already expanded, so they do not show whether there is one.
 		steps = append(steps, fmt.Sprintf("replace any $%s in %s with its tables", s.parameter, conflict.parameter))
 	}
