@@ -186,22 +186,21 @@ func TestDatabase_FailedHandshakes(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
-		tables      []string
-		maxPerAgent int
+		tables []string
+		limit  int
 	}{
-		// An agent tests an edit once for all its copies.
-		"copies": {tables: []string{"domains", "boxes", "twin_boxes"}, maxPerAgent: 1},
+		// Each of the two agents tests an edit once for all its copies.
+		"copies": {tables: []string{"domains", "boxes", "twin_boxes"}, limit: 2},
 
-		// Each agent tries the source. A change of its role can interrupt that login, and it then has to begin again.
-		"source": {tables: []string{"aliases"}, maxPerAgent: 2},
+		// Each agent tries the source once. A change of the reader can interrupt one login, which then has to begin again.
+		"source": {tables: []string{"aliases"}, limit: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := startWatchedDatabase(t, "mysql", "1s")
 			d.awaitOneConnection()
-			limit := test.maxPerAgent * len(d.agents)
-			if failed := d.countFailedHandshakes(test.tables); failed > limit {
-				t.Errorf("%d handshakes have failed, want at most %d", failed, limit)
+			if failed := d.countFailedHandshakes(test.tables); failed > test.limit {
+				t.Errorf("%d handshakes have failed, want at most %d", failed, test.limit)
 			}
 			d.writeFiles()
 			d.wantNewAlias()
