@@ -62,6 +62,15 @@ func (s *passwordSite) awaitRefusal() {
 	})
 }
 
+// awaitNewPassword waits until the new password in each file has passed the agent's test, because the copy of a table does not answer
+// before that. The agent may notice the edits in different checks, so one file does not stand for the others.
+func (s *passwordSite) awaitNewPassword() {
+	for name := range s.queries {
+		passed := "file=" + s.file(name) + " settings=[password]"
+		testkit.Eventually(s.t, "the agent has the new password for "+name, func() error { return s.relay.agent.Said(passed) })
+	}
+}
+
 // failedLoginsOf restarts a relay, so that it has no connection and avoids no host. It then sends two messages, which must be deferred, and
 // returns the number of logins that have failed for them.
 func (s *passwordSite) failedLoginsOf(relay *mailRelay) int {
@@ -121,7 +130,7 @@ func TestPassword_ServerFirst(t *testing.T) {
 	s.wantDeferrals()
 
 	s.writeFiles(t, s.server, s.queries)
-	testkit.Eventually(t, "the agent has the new password", func() error { return s.relay.agent.Said("new settings have passed their test") })
+	s.awaitNewPassword()
 	s.wantRecovery()
 }
 
