@@ -22,7 +22,7 @@ TESTRUN = TEST_BUILT_PROGRAMS='$(abspath $(BIN))' $(GO) run ./cmd/internal/testr
 # The packages without end-to-end tests.
 UNIT_PKGS = $(shell $(GO) list $(PKGS) | grep -Ev '/cmd/(e2e|chaos)')
 
-.PHONY: build run quick test test-all test-race postfix servers lint vet cross staticcheck docs exports clean help
+.PHONY: build run quick test test-all test-race postfix servers lint vet cross staticcheck docs clean help
 
 ##@ To begin with
 
@@ -73,9 +73,6 @@ staticcheck:
 
 docs: ## regenerate the reference of commands and settings, and the man pages
 	$(GO) run ./cmd/internal/gendocs
-
-exports: ## update the list of exported Go names that the next release will promise
-	UPDATE_EXPORTS=1 $(GO) test -count=1 -run '^TestUpgrade_Exports$$' ./cmd/e2e/upgrade
 
 clean: ## remove bin, including the packages and the test systems
 	rm -rf bin

@@ -82,7 +82,7 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),static) ## install into DEST
 ##@ Releasing (most need root on Debian)
 
 testdata: servers build ## record the data and the interfaces of VERSION for the upgrade tests; needs root
-	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface|_Exports)?$$' ./cmd/e2e/upgrade
+	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface|_GoAPI)?$$' ./cmd/e2e/upgrade
 	TESTDATA=$(VERSION) $(TESTRUN) -forbid-skips -- -count=1 -run '^TestRecordedSite$$' ./cmd/e2e/sources
 
 release-check: ## run the checks below and several above, before a release (over an hour)

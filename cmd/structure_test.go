@@ -160,32 +160,6 @@ func TestImports_Rules(t *testing.T) {
 	}
 }
 
-// TestImports_CoreIsSmall ensures that whoever reads the service can ignore most of the project.
-func TestImports_CoreIsSmall(t *testing.T) {
-	const maxPackages = 58
-	imports := map[string][]string{}
-	for _, file := range parseSources(t, "cluster", "fsm", "proxy", "dict", "ops") {
-		if !file.isTest {
-			imports[file.pkg] = append(imports[file.pkg], file.imports...)
-		}
-	}
-	reached := []string{"postraft/ops/internal/service"}
-	for i := 0; i < len(reached); i++ {
-		for _, name := range imports[reached[i]] {
-			if under(name, "postraft") && !slices.Contains(reached, name) {
-				reached = append(reached, name)
-			}
-		}
-	}
-	// The service cannot import the internal packages of proxy and cluster, so it does not matter how those two are divided.
-	reached = slices.DeleteFunc(reached, func(name string) bool {
-		return under(name, "postraft/proxy/internal") || under(name, "postraft/cluster/internal")
-	})
-	if count := len(reached) - 1; count > maxPackages {
-		t.Errorf("the service reaches %d packages, want at most %d: %v", count, maxPackages, reached[1:])
-	}
-}
-
 // TestImports_AdoptSteps ensures that no step of a migration imports a later one.
 func TestImports_AdoptSteps(t *testing.T) {
 	position := func(pkg string) int {

@@ -1,4 +1,4 @@
-// Package upgrade tests compatibility with earlier releases: their data, commands, requests and exported Go names.
+// Package upgrade tests compatibility with the data of all releases, and with the commands, requests and Go names of the last one.
 package upgrade
 
 import (

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,12 +15,11 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict"
-	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
 )
 
-// An exchange is a request of an earlier release's command, with the reply of the agent of that release.
+// An exchange is a request of the last release's command, with the reply of the agent of that release.
 type exchange struct {
 	Command string  `json:"command"` // the command line that has sent the request
 	Method  string  `json:"method"`
@@ -41,28 +41,14 @@ func (m message) body() []byte {
 }
 
 // varyingInExchanges are the fields whose values differ from run to run or from host to host, and the sentences for people.
-var varyingInExchanges = slices.Concat(varying,
-	strings.Fields("earliest from until created age_ms uses accepts in_file file detail refused summary"),
-	strings.Fields("postfix max_table_bytes tables_memory_bytes"))
+var varyingInExchanges = strings.Fields(`
+	id address gossip time term version was at begin index applied_index commit_index last_log_index tables_index error next
+	earliest from until created age_ms uses accepts in_file file detail refused summary postfix max_table_bytes tables_memory_bytes`)
 
-// TestUpgrade_OldCommand ensures that the commands of earlier releases work with this agent.
+// TestUpgrade_OldCommand ensures that the command of the last release works with this agent.
 func TestUpgrade_OldCommand(t *testing.T) {
 	t.Parallel()
-	recordings, _ := filepath.Glob("testdata/*/requests.jsonl")
-	if len(recordings) == 0 {
-		t.Fatal("there is no recording of an earlier release")
-	}
-	sortNewestFirst(recordings)
-	for i, recording := range recordings {
-		t.Run(filepath.Base(filepath.Dir(recording)), func(t *testing.T) {
-			// The sample of "make test" begins with the last two releases, because the first of them may be this version.
-			if i > 1 && i%4 != 0 {
-				testkit.Long(t)
-			}
-			t.Parallel()
-			replay(t, clitest.StartAgent(t), recording, varyingInExchanges)
-		})
-	}
+	replay(t, clitest.StartAgent(t), filepath.Join(interfacesDir, "requests.jsonl"), varyingInExchanges)
 }
 
 // replay sends the requests of a recording in order, and compares the replies with the recorded ones. The JSON fields in varying
@@ -75,7 +61,6 @@ func replay(t *testing.T, node *clitest.Node, recording string, varying []string
 		if err := json.Unmarshal(line, &e); err != nil {
 			t.Fatal(err)
 		}
-		e = withCorrectedStatus(e)
 		request, err := http.NewRequest(e.Method, "http://agent"+translateIndex(e.Target, indexes), bytes.NewReader(e.Request.body()))
 		if err != nil {
 			t.Fatal(err)
@@ -91,7 +76,7 @@ func replay(t *testing.T, node *clitest.Node, recording string, varying []string
 		}
 		for name, want := range e.Reply.Header {
 			got := reply.Header.Values(name)
-			if len(got) != 1 || !sameHeader(name, got[0], want) {
+			if len(got) != 1 || got[0] != want && name != api.IndexHeader {
 				t.Errorf("%s: %s %s: header %s is %q, want %q", e.Command, e.Method, e.Target, name, got, want)
 			}
 		}
@@ -104,18 +89,6 @@ func replay(t *testing.T, node *clitest.Node, recording string, varying []string
 	}
 }
 
-// withCorrectedStatus gives an error of the kind "config" the status 409. Releases up to 1.7 sent 500 for such a mistake of the
-// client. Their commands go by the kind, so they are not affected.
-func withCorrectedStatus(e exchange) exchange {
-	const recorded = `"title":"Internal Server Error","status":500,"kind":"config"`
-	const corrected = `"title":"Conflict","status":409,"kind":"config"`
-	if strings.Contains(e.Reply.Text, recorded) {
-		e.Status = http.StatusConflict
-		e.Reply.Text = strings.Replace(e.Reply.Text, recorded, corrected, 1)
-	}
-	return e
-}
-
 // indexOfReply returns the raft index that a reply names. The body takes precedence, because the header may also cover later log entries.
 func indexOfReply(header string, body []byte) string {
 	var change struct {
@@ -125,19 +98,6 @@ func indexOfReply(header string, body []byte) string {
 		return header
 	}
 	return strconv.FormatUint(change.Index, 10)
-}
-
-// sameHeader reports whether a header of a reply would serve an old client as well as the recorded one did.
-func sameHeader(name, got, want string) bool {
-	switch name {
-	case api.IndexHeader:
-		return true
-	case "Etag":
-		// The description of a table used to share its ETag with the source text. It now extends that ETag.
-		return got == want || strings.HasPrefix(got, strings.TrimSuffix(want, `"`)+"-")
-	default:
-		return got == want
-	}
 }
 
 // translateIndex replaces a recorded raft index in the query of a request.
@@ -171,6 +131,27 @@ func sameBody(e exchange, body []byte, varying []string) bool {
 	default:
 		return bytes.Equal(body, e.Reply.body())
 	}
+}
+
+// includesJSON reports whether got has all that want has. It may have more fields, and those in varying need only have the same type.
+func includesJSON(got, want any, varying []string) bool {
+	switch want := want.(type) {
+	case map[string]any:
+		got, ok := got.(map[string]any)
+		if want["type"] == "cidr" && want["metadata_digest"] != nil {
+			// The rank of a single network is a raft index, and the digests cover it.
+			varying = append([]string{"digest", "metadata_digest"}, varying...)
+		}
+		for name, field := range want {
+			sameType := reflect.TypeOf(got[name]) == reflect.TypeOf(field)
+			ok = ok && (includesJSON(got[name], field, varying) || sameType && slices.Contains(varying, name))
+		}
+		return ok
+	case []any:
+		got, ok := got.([]any)
+		return ok && slices.EqualFunc(got, want, func(got, want any) bool { return includesJSON(got, want, varying) })
+	}
+	return got == want
 }
 
 // withoutTokenContent removes what depends on the content of the token table from a list of tables, because tokens are random.

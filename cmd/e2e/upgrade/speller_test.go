@@ -61,6 +61,14 @@ func (s speller) addAlias(alias *types.TypeName) {
 	}
 }
 
+// publicName returns the alias of a type if it has one, and otherwise the name itself.
+func (s speller) publicName(name qualifiedName) qualifiedName {
+	if alias, hasAlias := s.aliases[name]; hasAlias {
+		return alias
+	}
+	return name
+}
+
 var (
 	// markedName matches a name whose import path spell has put into brackets, such as <postraft/fsm>.Table.
 	markedName = regexp.MustCompile(`<([^<> ]+)>\.(\w+)`)
@@ -75,10 +83,7 @@ func (s speller) spell(typ types.Type) (text string, names []qualifiedName) {
 	text = types.TypeString(typ, func(pkg *types.Package) string { return "<" + pkg.Path() + ">" })
 	text = markedName.ReplaceAllStringFunc(text, func(marked string) string {
 		match := markedName.FindStringSubmatch(marked)
-		name := qualifiedName{path: match[1], name: match[2]}
-		if alias, hasAlias := s.aliases[name]; hasAlias {
-			name = alias
-		}
+		name := s.publicName(qualifiedName{path: match[1], name: match[2]})
 		names = append(names, name)
 		return name.String()
 	})

@@ -24,42 +24,31 @@ type surface map[string]bool
 
 func (s surface) add(format string, args ...any) { s[fmt.Sprintf(format, args...)] = true }
 
-// TestUpgrade_Surface ensures that this version has all that the file "surface" of each released version lists. The file
-// "missing" next to it names the exceptions. "make testdata" writes the list, without the lines of former versions.
+// TestUpgrade_Surface ensures that this version has all that the file "surface" of the last release lists. The file "missing" next to
+// it names the exceptions. "make testdata" writes the list.
 func TestUpgrade_Surface(t *testing.T) {
 	t.Parallel()
 	now := surface{}
 	now.addCommand(cli.NewRootCommand(cli.Config{}))
 	now.addRuns(t)
 	now.addSource(t)
-	to, unlisted := os.Getenv("TESTDATA"), maps.Clone(now)
-	own := filepath.Join("testdata", to, "surface")
-	lists, _ := filepath.Glob("testdata/*/surface")
-	if len(lists) == 0 && to == "" {
-		t.Fatal("no list of a former version")
+	list := filepath.Join(interfacesDir, "surface")
+	exceptions := filepath.Join(interfacesDir, "missing")
+	if os.Getenv("TESTDATA") != "" {
+		clitest.WriteFile(t, list, []byte(strings.Join(slices.Sorted(maps.Keys(now)), "\n")+"\n"))
+		clitest.WriteFile(t, exceptions, []byte("# What the file \"surface\" lists, and the manual of that release did not promise.\n"))
 	}
-	for _, list := range slices.DeleteFunc(lists, func(list string) bool { return list == own }) {
-		missing := listedIn(t, filepath.Join(filepath.Dir(list), "missing"))
-		for _, line := range listedIn(t, list) {
-			delete(unlisted, line)
-			if !now[line] && !slices.Contains(missing, line) {
-				t.Errorf("%s: this version lacks: %s", list, line)
-			}
-		}
-	}
-	if to != "" {
-		if err := os.WriteFile(own, []byte(strings.Join(slices.Sorted(maps.Keys(unlisted)), "\n")+"\n"), 0o644); err != nil {
-			t.Fatal(err)
+	missing := listedIn(t, exceptions)
+	for _, line := range listedIn(t, list) {
+		if !now[line] && !slices.Contains(missing, line) {
+			t.Errorf("this version lacks: %s", line)
 		}
 	}
 }
 
-// listedIn returns the lines of a file, without comments. The file need not exist.
+// listedIn returns the lines of a file, without comments.
 func listedIn(t *testing.T, path string) []string {
-	text, err := os.ReadFile(path)
-	if err != nil && !os.IsNotExist(err) {
-		t.Fatal(err)
-	}
+	text := clitest.ReadFile(t, path)
 	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
 }
 

@@ -16,6 +16,9 @@ import (
 	"postraft/fsm"
 )
 
+// interfacesDir has the recorded interfaces of the last release. Those of earlier releases are not promised, unlike their data.
+const interfacesDir = "testdata/interfaces"
+
 // proposeRequest is the kind of the request with which a node sends a command to the leader.
 const proposeRequest = 1
 
@@ -130,8 +133,14 @@ func writeTestdata(t *testing.T, to string) {
 		t.Fatal(err)
 	}
 	n.OK("snapshot", "save", filepath.Join(to, "snapshot"))
+	earlierReads, _ := filepath.Glob("testdata/*/reads.jsonl")
+	for _, path := range earlierReads {
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
 	clitest.WriteFile(t, filepath.Join(to, "reads.jsonl"), record(t, n, "testdata/reads"))
-	clitest.WriteFile(t, filepath.Join(to, "requests.jsonl"), record(t, clitest.StartAgent(t), "testdata/commands"))
+	clitest.WriteFile(t, filepath.Join(interfacesDir, "requests.jsonl"), record(t, clitest.StartAgent(t), "testdata/commands"))
 	clitest.WriteFile(t, filepath.Join(to, "tables"), []byte(n.Everything()))
 	n.Child.End(syscall.SIGTERM)
 	if err := os.CopyFS(filepath.Join(to, "data"), os.DirFS(filepath.Join(n.Dir, "data"))); err != nil {

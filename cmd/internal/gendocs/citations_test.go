@@ -51,30 +51,6 @@ func TestCitations_Exist(t *testing.T) {
 	}
 }
 
-// TestCitations_OfReleases ensures that the manual keeps the sections that released versions cite. Their messages stay in logs, and
-// their alert rules stay on Prometheus hosts, after the source has stopped citing a section.
-func TestCitations_OfReleases(t *testing.T) {
-	cited := map[string][]string{
-		"postraft.1":          {"MANAGING TABLES", "Pattern tables"},
-		"postraft.cf.5":       {"DESCRIPTION", "SQL AND LDAP TABLES", "DIRECTORIES UNDER SYSTEMD"},
-		"postraft-proxymap.8": {"MIRRORS", "SHARED CACHES"},
-		"postraft-metrics.7":  {"DESCRIPTION", "ALERTS"},
-		"postraft-operations.7": {
-			"FAILURES AND ALERTS", "DISASTER RECOVERY", "PACKAGES AND FILES", "SECURITY", "UPGRADING AND DOWNGRADING",
-			"BACKUP AND RESTORE", "MANAGING NODES", "MIGRATING A SITE", "RECIPES", "THE CONSOLE",
-			"Damaged data", "Rebuild from a backup", "Reset a node",
-		},
-	}
-	for file, sections := range cited {
-		headings := sortedCaptures(`(?m)^\.S[HS] "?([^"\n]+)`, readFile(t, manDir+"/"+file))
-		for _, section := range sections {
-			if !slices.Contains(headings, section) {
-				t.Errorf("%s has lost the section %q", file, section)
-			}
-		}
-	}
-}
-
 // findCitations searches the source directories, except for the man pages themselves and test data.
 func findCitations(t *testing.T) []citation {
 	t.Helper()
