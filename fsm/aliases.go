@@ -7,7 +7,6 @@ import (
 	"postraft/dict"
 	"postraft/fsm/internal/diff"
 	"postraft/fsm/internal/entryjson"
-	"postraft/fsm/internal/format0"
 	"postraft/fsm/internal/history"
 	"postraft/fsm/internal/snapshot"
 	"postraft/fsm/internal/state"
@@ -138,11 +137,6 @@ var ErrCorruptMemory = snapshot.ErrCorruptMemory
 
 // A SnapshotHeader says who wrote a snapshot, and when.
 type SnapshotHeader = snapshot.Header
-
-// WriteFormat0 is WriteSnapshot for a program that reads only format 0. Such a program ignores the newer settings.
-func WriteFormat0(out io.Writer, s *State, header SnapshotHeader) error {
-	return format0.Write(out, s, header)
-}
 
 type (
 	// A History holds the recent changes of each table. Its methods may be called from any goroutine.

@@ -16,8 +16,7 @@ import (
 func TestFSM_Corruption(t *testing.T) {
 	dataDir := t.TempDir()
 	for name, save := range map[string]func(*fsm.FSM) error{
-		"backup":   func(f *fsm.FSM) error { return fsm.WriteSnapshot(io.Discard, f.State(), fsm.SnapshotHeader{}) },
-		"format 0": func(f *fsm.FSM) error { return fsm.WriteFormat0(io.Discard, f.State(), fsm.SnapshotHeader{}) },
+		"backup": func(f *fsm.FSM) error { return fsm.WriteSnapshot(io.Discard, f.State(), fsm.SnapshotHeader{}) },
 		"raft": func(f *fsm.FSM) error {
 			snapshot, err := f.Snapshot()
 			if err != nil {

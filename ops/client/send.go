@@ -101,8 +101,7 @@ func (c *Client) newHTTPRequest(ctx context.Context, req request, body io.ReadCl
 	if c.Local {
 		query.Set("local", "")
 	}
-	// The "?" is sent even with an empty query. That is how the agent tells this client from the
-	// command of the versions before 1.0.
+	// The "?" is sent even with an empty query, because an agent of the last release takes a request without one for an obsolete API.
 	httpReq, err := http.NewRequestWithContext(ctx, req.method, c.baseURL+req.path+"?"+query.Encode(), nil)
 	if err != nil {
 		return nil, err

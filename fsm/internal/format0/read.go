@@ -1,4 +1,4 @@
-// Package format0 reads and writes the snapshots of versions before 1.0. They have the magic, the version byte and the blocks of
+// Package format0 reads snapshots in format 0. They have the magic, the version byte and the blocks of
 // format 1, which package snapshot describes. But each frame has a kind, and no head lists the content:
 //
 //	length uint32 (of the payload)  kind byte  payload  CRC-32C uint32 (of length, kind and payload)

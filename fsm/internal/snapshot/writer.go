@@ -59,11 +59,6 @@ func NewWriter(out io.Writer) *Writer {
 // Flush ends the snapshot.
 func (w *Writer) Flush() error { return w.out.Flush() }
 
-// FrameWithKind writes a frame of format 0, which has one more byte after its length.
-func (w *Writer) FrameWithKind(kind byte, payload []byte) {
-	w.frame(append(encodeLength(len(payload)), kind), payload)
-}
-
 func encodeLength(length int) []byte {
 	return binary.LittleEndian.AppendUint32(nil, uint32(length))
 }

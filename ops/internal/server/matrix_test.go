@@ -18,7 +18,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/console"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/server/apiv0"
 	"postraft/ops/tables"
 )
 
@@ -294,8 +293,7 @@ func TestDryRun_ChangesNothing(t *testing.T) {
 
 	for _, request := range []string{
 		"POST /v1/join?address=127.0.0.1:1", "POST /v1/leave", "DELETE /v1/members/n2", "POST /v1/leader", "POST /v1/keyring?do=reload",
-		"POST /v1/adopted", "POST /v1/remove", "POST /v1/transfer-leader", "POST /v1/keyring/use", "DELETE /v1/table?name=m",
-		"POST /v1/table/put?name=m", "POST /v1/table/delete?name=m", "POST /v1/table/settings?name=m", "POST /v1/snapshot",
+		"POST /v1/adopted",
 	} {
 		method, target, _ := strings.Cut(request, " ")
 		m.local.raw(t).wants(400, "does not support dry_run", method, withDryRun(target), "{}")
@@ -307,24 +305,6 @@ func withDryRun(target string) string {
 		return target + "&dry_run=true"
 	}
 	return target + "?dry_run=true"
-}
-
-// TestPermissions_OldAPI ensures that no token reaches an endpoint that only the old API has.
-func TestPermissions_OldAPI(t *testing.T) {
-	t.Parallel()
-	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
-	r.token = token(t, local, api.Token{Name: "all", Write: true, Admin: true})
-	for _, pattern := range apiv0.Patterns() {
-		if slices.Contains(apiPatterns(), pattern) {
-			continue
-		}
-		method, path, _ := strings.Cut(pattern, " ")
-		want := 400
-		if path == "/v1/snapshot" || path == "/v1/keyring" { // the current API has these paths with other methods
-			want = 405
-		}
-		r.wants(want, `"kind":"usage"`, method, path+"?name=t", "{}")
-	}
 }
 
 // TestPermissions_InvalidTokens ensures that a wrong or revoked token counts as none. Each such request takes a second, so

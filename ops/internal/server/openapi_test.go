@@ -107,7 +107,7 @@ func (d *description) validate(request *http.Request, reply *recordedReply) erro
 	mediaType, _, _ := mime.ParseMediaType(reply.Header().Get("Content-Type"))
 	switch {
 	case reply.Header().Get(api.FeaturesHeader) == "":
-		return nil // The console or the API of the releases before 1.0 has replied.
+		return nil // The console has replied.
 	case reply.status == http.StatusNotModified || request.Method == http.MethodHead:
 		return nil
 	case reply.status != http.StatusOK:

@@ -1,6 +1,6 @@
 // Package server runs the agent's two HTTP listeners and mounts the front ends on them.
 //
-//	admin socket   apiv1 and apiv0, for root and the agent's own user
+//	admin socket   apiv1, for root and the agent's own user
 //	HTTPS          apiv1 and the console, for the holders of tokens
 //
 // The socket has mode 0600, and the user id of each client is verified with the kernel as well. The
@@ -24,7 +24,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/apicert"
 	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/server/apiv0"
 	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
@@ -100,7 +99,7 @@ func Listen(config Config) (*Server, error) {
 	})
 	v1 := apiv1.NewHandler(g, apiv1.WithCore(config.Endpoints...))
 
-	local := newHTTPServer(apiv0.NewHandler(g, v1), config.Logger)
+	local := newHTTPServer(v1, config.Logger)
 	local.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
 		uid, pid, _ := master.Peer(conn) // -1 on error, which the gate rejects
 		return gate.WithLocalUser(ctx, gate.LocalUser{UID: uid, PID: pid})

@@ -33,7 +33,6 @@ func standardGuards() []guard {
 		guardLocalTargets,
 		guardSourceOwnership,
 		guardDrift,
-		guardChangeLimit,
 		guardLimits,
 	}
 }
@@ -77,23 +76,6 @@ func guardDrift(r *inspection) error {
 	}
 	refusal.Drift = drift
 	return refusal
-}
-
-// guardChangeLimit enforces WriteOptions.MaxChangePercent.
-func guardChangeLimit(r *inspection) error {
-	if r.options.MaxChangePercent == 0 {
-		return nil
-	}
-	return r.eachTable(func(table *tables.TableChange) error {
-		if table.Creates {
-			return nil
-		}
-		effect := table.Inspect()
-		if effect.Before == nil {
-			return nil // The commit reports that.
-		}
-		return api.CheckChangeLimit(r.options.MaxChangePercent, effect.Before.Permanent().Len(), effect.Changed, effect.Removed)
-	})
 }
 
 // guardLimits enforces the limits that are properties of the tables, such as max-removal.

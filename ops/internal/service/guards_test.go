@@ -65,9 +65,9 @@ func permanentChanges(ctx context.Context, s *Service) map[string]func() error {
 			return err
 		}
 	}
-	replace := func(session *Session, table string, maxChange float64, entries ...string) func() error {
+	replace := func(session *Session, table string, entries ...string) func() error {
 		return func() error {
-			request := ImportRequest{Table: table, WriteOptions: WriteOptions{DryRun: true, MaxChangePercent: maxChange}}
+			request := ImportRequest{Table: table, WriteOptions: WriteOptions{DryRun: true}}
 			_, err := session.ImportEntries(ctx, request, opstest.Pairs(entries...))
 			return err
 		}
@@ -83,15 +83,14 @@ func permanentChanges(ctx context.Context, s *Service) map[string]func() error {
 		"a tenant adds its domain":            put(tenant, "domains", "own.test", "OK"),
 		"a tenant adds a bare alias":          put(tenant, "aliases", "own.test", "OK"),
 		"a tenant overwrites a bare alias":    put(tenant, "mixed", "own.test", "OK"),
-		"a job adds the first command":        replace(job, "local", 0, "a", "|/bin/true"),
+		"a job adds the first command":        replace(job, "local", "a", "|/bin/true"),
 		"an edit of a synchronized table":     put(operator, "synced", "a", "2"),
-		"an import into a synchronized table": replace(operator, "synced", 0, "a", "2"),
+		"an import into a synchronized table": replace(operator, "synced", "a", "2"),
 		"an apply keeps an edit":              apply("a 2\nb 3\n"),
 		"an apply reverts an edit":            apply("a 3\nb 1\n"),
-		"an import changes a third":           replace(operator, "aliases", 50, "a@other.test", "y", "b@other.test", x, "c@other.test", x),
-		"an import changes two thirds":        replace(operator, "aliases", 50, "a@other.test", "y", "b@other.test", "y", "c@other.test", x),
-		"an import deletes all":               replace(operator, "aliases", 0),
-		"an import adds an empty value":       replace(operator, "domains", 0, "other.test", ""),
+		"an import changes a third":           replace(operator, "aliases", "a@other.test", "y", "b@other.test", x, "c@other.test", x),
+		"an import deletes all":               replace(operator, "aliases"),
+		"an import adds an empty value":       replace(operator, "domains", "other.test", ""),
 	}
 }
 

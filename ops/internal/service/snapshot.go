@@ -139,19 +139,3 @@ func (s *Session) SaveSnapshot(ctx context.Context, w io.Writer) error {
 	}
 	return s.service.SaveSnapshot(ctx, w)
 }
-
-// SaveFormat0Snapshot writes a snapshot in the format of the versions before 1.0. It includes every
-// write that was acknowledged before the call.
-func (s *Session) SaveFormat0Snapshot(ctx context.Context, w io.Writer) error {
-	if err := s.Require(auth.OperatorOnly, ""); err != nil {
-		return err
-	}
-	if err := s.node.Barrier(ctx); err != nil {
-		return fmt.Errorf("save snapshot: %w", err)
-	}
-	state, err := s.node.State()
-	if err != nil {
-		return err
-	}
-	return fsm.WriteFormat0(w, state, s.node.SnapshotHeader())
-}

@@ -28,10 +28,6 @@ type WriteOptions struct {
 	// AcceptProblems makes the change even if it would break mail and the policy of a table is to refuse that.
 	AcceptProblems bool
 
-	// MaxChangePercent limits the share of a table's entries that may be changed or removed. Zero
-	// means no limit.
-	MaxChangePercent float64
-
 	// SkipEffects leaves the effects on mail out of the preview of a dry run. It is for a caller that traces them itself.
 	SkipEffects bool
 }

@@ -20,6 +20,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/changeset"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
@@ -162,7 +163,8 @@ func TestSubmit_LimitHoldsAcrossNodes(t *testing.T) {
 	errFull := errors.New("the table is full")
 	limitEntries := func(r *inspection) error {
 		return r.eachTable(func(table *tables.TableChange) error {
-			if effect := table.Inspect(); effect.EntriesBefore()+effect.Added > limit {
+			added := changeset.Count(table.Changes()).Added
+			if r.plan.Read(table.Name).Len()+added > limit {
 				return errFull
 			}
 			return nil
@@ -249,11 +251,6 @@ func TestSubmit_OlderNodes(t *testing.T) {
 		if err := everyChange(t, node)[name](session); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-	}
-	reset()
-	limited := ImportRequest{Table: "t", Options: tables.ImportOptions{Merge: true}, WriteOptions: WriteOptions{MaxChangePercent: 50}}
-	if _, err := session.ImportEntries(t.Context(), limited, opstest.Pairs("a", "new")); err != nil {
-		t.Errorf("import with a change limit: %v", err)
 	}
 }
 
