@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/client"
 )
 
@@ -21,8 +21,8 @@ func ExampleClient_Put() {
 	agent := client.New(socket, time.Minute)
 	ctx := context.Background()
 
-	// Postfix looks up sales@example.com, however the sender has spelled it. Put stores a key as it is given, so fold it first.
-	key := dict.Fold([]byte("Sales@Example.com"))
+	// Postfix looks up sales@example.com, however the sender has spelled it. Put folds the key in the same way.
+	key := []byte("Sales@Example.com")
 	const force = false
 	if err := agent.Put(ctx, "virtual", key, []byte("alice@example.com"), force); err != nil {
 		log.Fatal(err)
@@ -36,6 +36,29 @@ func ExampleClient_Put() {
 	}
 	fmt.Println(entry.Found, entry.Asked, entry.Value)
 	// Output: true sales@example.com alice@example.com
+}
+
+// This example writes a key with a capital letter. Delete takes a key as it is too, so it can remove such an entry.
+func ExampleClient_PutExact() {
+	socket, stop := startAgentWithTable("logins")
+	defer stop()
+	agent := client.New(socket, time.Minute)
+	ctx := context.Background()
+
+	const force = false
+	if err := agent.PutExact(ctx, "logins", []byte("Ann"), []byte("OK"), api.EntryDetails{}, force); err != nil {
+		log.Fatal(err)
+	}
+	for _, key := range []string{"ann", "Ann"} {
+		found, err := agent.Delete(ctx, "logins", []byte(key), force)
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println(key, found)
+	}
+	// Output:
+	// ann false
+	// Ann true
 }
 
 // This example saves a snapshot file, which "postraft snapshot restore" accepts, and lists the tables in it.

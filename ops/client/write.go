@@ -13,32 +13,34 @@ import (
 	"postraft/ops/tables"
 )
 
-// Put writes one entry. It does not fold the key, and Postfix never finds a key with capital letters,
-// so pass the result of [dict.Fold].
+// Put writes one entry. The agent folds the key to lower case, as Postfix does before it looks the key up.
 //
-// force allows a change to a table that is synchronized from a source, although the next sync will
-// overwrite it. It also overrides the policy of a table that refuses changes with problems. It has
-// the same meaning for the other methods that change entries.
+// force allows a change to a table that is filled from a source or a watched file, although the next
+// import will overwrite it. It also overrides the policy of a table that refuses changes with problems.
+// It has the same meaning for the other methods that change entries.
 func (c *Client) Put(ctx context.Context, table string, key, value []byte, force bool) error {
-	req := entryRequest(http.MethodPut, table, key, force)
-	req.document = fsm.NewEntry(key, value)
-	return c.change(ctx, req)
+	return c.PutWithDetails(ctx, table, key, value, api.EntryDetails{}, force)
 }
 
-// PutWithDetails writes one entry with a note or an expiry. It does not fold the key, and Postfix never finds a key with capital
-// letters, so pass the result of [dict.Fold].
+// PutWithDetails is [Client.Put] for an entry with a note or an expiry.
 func (c *Client) PutWithDetails(ctx context.Context, table string, key, value []byte, details api.EntryDetails, force bool) error {
-	if details == (api.EntryDetails{}) {
-		return c.Put(ctx, table, key, value, force)
-	}
+	req := entryRequest(http.MethodPut, table, key, force)
+	req.query.Del("exact") // Only the agent knows whether the table folds its keys as UTF-8.
+	return c.put(ctx, req, value, details)
+}
+
+// PutExact is like [Client.PutWithDetails], but writes the key as it is. Postfix usually cannot find a key with capital letters.
+func (c *Client) PutExact(ctx context.Context, table string, key, value []byte, details api.EntryDetails, force bool) error {
+	return c.put(ctx, entryRequest(http.MethodPut, table, key, force), value, details)
+}
+
+// put sends a request for one entry, with the value and the details as its body.
+func (c *Client) put(ctx context.Context, req request, value []byte, details api.EntryDetails) error {
 	// JSON would silently turn invalid bytes into replacement characters.
 	if details.Note != nil && !utf8.ValidString(*details.Note) {
 		return api.Errorf(api.BadData, "the note is not valid UTF-8")
 	}
-	if err := c.requireNotes(ctx); err != nil {
-		return err
-	}
-	body := struct {
+	req.document = struct {
 		Value       string `json:"value"`
 		ValueBase64 string `json:"value_base64,omitempty"`
 		api.EntryDetails
@@ -47,8 +49,6 @@ func (c *Client) PutWithDetails(ctx context.Context, table string, key, value []
 		ValueBase64:  fsm.Base64IfBinary(value),
 		EntryDetails: details,
 	}
-	req := entryRequest(http.MethodPut, table, key, force)
-	req.document = body
 	return c.change(ctx, req)
 }
 
@@ -127,8 +127,7 @@ func entryRequest(method, table string, key []byte, force bool) request {
 	}
 }
 
-// Batch makes several changes atomically, and returns the raft index of the batch. Unlike
-// [Client.Put], it lets the agent fold the keys.
+// Batch makes several changes atomically, and returns the raft index of the batch. The agent folds the keys.
 func (c *Client) Batch(ctx context.Context, changes []api.BatchChange) (index uint64, err error) {
 	hasDetails := func(change api.BatchChange) bool { return change.Note != nil || change.Expires != "" }
 	if slices.ContainsFunc(changes, hasDetails) {

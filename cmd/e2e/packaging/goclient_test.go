@@ -21,13 +21,12 @@ import (
 	"os"
 	"time"
 
-	"postraft/dict"
 	"postraft/ops/client"
 )
 
 func main() {
 	agent := client.New(os.Args[1], time.Minute)
-	err := agent.Put(context.Background(), "virtual", dict.Fold([]byte("Sales@example.com")), []byte("alice@example.com"), false)
+	err := agent.Put(context.Background(), "virtual", []byte("Sales@example.com"), []byte("alice@example.com"), false)
 	if err != nil {
 		log.Fatal(err)
 	}

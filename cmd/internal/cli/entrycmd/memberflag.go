@@ -76,7 +76,7 @@ func (c *writeCommand) losersOfNewAlias(ctx context.Context, table string, key [
 	agent.DryRun = true
 	agent.Warn = nil // The user has not asked for this change.
 	agent.OnReview = func(received api.Review) { review = received }
-	if err := agent.Put(ctx, table, key, []byte(strings.Join(c.members, ", ")), c.force); err != nil {
+	if err := agent.PutExact(ctx, table, key, []byte(strings.Join(c.members, ", ")), api.EntryDetails{}, c.force); err != nil {
 		return nil, err
 	}
 	if review.Preview == nil {

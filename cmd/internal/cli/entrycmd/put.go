@@ -77,7 +77,7 @@ func (c *writeCommand) runPut(ctx context.Context, args []string) error {
 		return c.addMembers(ctx, table, key)
 	}
 	agent := c.ChangeClient(c.dryRun)
-	if err := agent.PutWithDetails(ctx, table, key, []byte(args[2]), c.details, c.force); err != nil {
+	if err := agent.PutExact(ctx, table, key, []byte(args[2]), c.details, c.force); err != nil {
 		return err
 	}
 	c.warnOfAliasColon(string(key))
