@@ -111,6 +111,7 @@ func subjectOf(err error) Subject {
 		Type:    refusal.Type,
 		Index:   refusal.Index,
 		Percent: refusal.Percent,
+		Removed: refusal.Removed,
 		IsEmpty: refusal.IsEmpty,
 	}
 }

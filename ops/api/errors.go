@@ -103,6 +103,7 @@ type Subject struct {
 	Index uint64 // a raft index
 
 	Percent int               // the max-removal that an import needs; 0 if it is unknown
+	Removed int               // the entries or rules that the import would delete; 0 if it is unknown
 	IsEmpty bool              // the import has no entries at all
 	Format  *dict.FormatError // has the options that would make a file readable
 }

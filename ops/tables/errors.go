@@ -78,6 +78,7 @@ type Refusal struct {
 	// is set for ErrRemovalLimit.
 	Percent int
 
+	Removed int  // for ErrRemovalLimit: the entries or rules that the import would delete; 0 if that is unknown
 	IsEmpty bool // for ErrRemovalLimit: the import has no entries at all
 }
 

@@ -173,6 +173,7 @@ func removalLimitError(table, excess string, limits *importLimits) error {
 	}
 	if limits != nil {
 		refusal.Type = limits.typ
+		refusal.Removed = limits.removed
 		refusal.IsEmpty = limits.bringsNothing
 		refusal.Percent = (100*limits.removed + limits.entries - 1) / max(limits.entries, 1)
 	}

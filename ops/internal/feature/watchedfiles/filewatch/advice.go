@@ -48,9 +48,13 @@ func (w *Watcher) explainImportError(err error) error {
 	if refusal.Reason != api.ReasonRemovalLimit {
 		return err
 	}
-	return refusal.Advise("nothing was changed; to see what the file lacks, run: %s; put that back into the file; "+
+	repair := "put that back into the file"
+	if w.isDatabase() {
+		repair += ", or run postmap again if it has failed"
+	}
+	return refusal.Advise("nothing was changed; to see what the file lacks, run: %s; %s; "+
 		"only if the file is correct, run: %s --force; or raise the limit: %s",
-		w.tableCommand("diff"), w.tableCommand("import"), api.RaiseRemovalLimit(refusal.Subject))
+		w.tableCommand("diff"), repair, w.tableCommand("import"), api.RaiseRemovalLimit(refusal.Subject))
 }
 
 // tableCommand returns a subcommand of "postraft table" that reads the file as the Watcher does.

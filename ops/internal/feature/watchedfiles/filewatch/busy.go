@@ -62,7 +62,7 @@ func (w *Watcher) importSample(ctx context.Context) error {
 	}
 
 	busy := &w.busy
-	if busy.held != nil && hasReturnedKey(w.importedKeys, busy.held, sample) {
+	if busy.held != nil && !w.isDatabase() && hasReturnedKey(w.importedKeys, busy.held, sample) {
 		busy.suspectRewrite()
 	} else {
 		busy.compare(lost)

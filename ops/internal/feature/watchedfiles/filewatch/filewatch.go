@@ -102,7 +102,7 @@ type Watcher struct {
 	redirects *dbfile.Redirects // nil until followType needs it
 	opened    dict.Name         // the database that Postfix opens for Path; zero for a text, and before the first poll
 
-	importedKeys keyHashes  // of the last text that was imported; see returned.go
+	importedKeys keyHashes  // of the last version that was imported; nil if none has been since the start
 	comparison   comparison // see shared.go
 	isHeld       bool       // a large deletion is waiting; see errHeld
 

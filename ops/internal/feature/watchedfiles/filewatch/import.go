@@ -36,9 +36,7 @@ func (w *Watcher) importVersion(ctx context.Context, v *version) error {
 		return err
 	}
 	w.readAt = v.readAt
-	if !w.isDatabase() {
-		w.importedKeys = hashKeys(v)
-	}
+	w.importedKeys = hashKeys(v)
 	return nil
 }
 
@@ -66,6 +64,9 @@ func (w *Watcher) importIfChanged(ctx context.Context, v *version) error {
 		// If the same entries were imported before, it is the table that has grown, and not the file that has shrunk.
 		if !v.isTrusted && v.digest != w.ImportedDigest {
 			return errHeld
+		}
+		if w.needsConfirmation(v, api.Classify(err).Subject.Removed) {
+			return w.explainImportError(err)
 		}
 		opts.Force = true
 		result, err = w.importContent(ctx, opts, v.file)

@@ -2,6 +2,7 @@ package filewatch
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"os"
 	"strings"
@@ -12,9 +13,11 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/filestate"
 	"postraft/ops/internal/opstest"
+	"postraft/ops/tables"
 )
 
-// TestWatcher_Deletions ensures that the table of a published file follows every deletion, unless it is emptied or has a limit of its own.
+// TestWatcher_Deletions ensures that the table of a published file follows every deletion, unless it loses very many recipients or has a
+// limit of its own.
 func TestWatcher_Deletions(t *testing.T) {
 	newSite := newSites(t)
 	blockList := filestate.Poll{IsPublished: true}
@@ -26,6 +29,11 @@ func TestWatcher_Deletions(t *testing.T) {
 		wantHeldBack  bool
 	}{
 		"most-recipients":   {poll: recipients, before: 30, after: 1},
+		"99-recipients":     {poll: recipients, before: 100, after: 1},
+		"100-recipients":    {poll: recipients, before: 101, after: 1, wantHeldBack: true},
+		"half-of-many":      {poll: recipients, before: 240, after: 120},
+		"most-of-many":      {poll: recipients, before: 240, after: 119, wantHeldBack: true},
+		"large-blocklist":   {poll: blockList, before: 240, after: 1},
 		"all-of-few":        {poll: recipients, before: 19},
 		"emptied":           {poll: recipients, before: 20, wantHeldBack: true},
 		"cleared-blocklist": {poll: blockList, before: 30},
@@ -39,10 +47,50 @@ func TestWatcher_Deletions(t *testing.T) {
 			s.settle(bans(1, test.before))
 			s.settle(bans(1, test.after))
 			s.wait(pollsUntilTrusted)
-			if s.has("192.0.2.2=") != test.wantHeldBack || (s.warning() != "") != test.wantHeldBack {
+			if s.has(fmt.Sprintf("192.0.2.%d=", test.after+1)) != test.wantHeldBack || (s.warning() != "") != test.wantHeldBack {
 				t.Errorf("table: %s; warning: %s", s.content(), s.warning())
 			}
 		})
+	}
+}
+
+// TestWatcher_LostRecipients ensures that a large loss waits silently for a slow script, then warns, and ends with a confirmation.
+func TestWatcher_LostRecipients(t *testing.T) {
+	s := newSites(t)(t, "table")
+	s.prepare(filestate.Poll{IsPublished: true, ListsRecipients: true})
+	s.settle(bans(1, 200))
+	s.settle(bans(1, 1))
+	if s.warning() != "" {
+		t.Errorf("a script may still be writing, but there is a warning: %s", s.warning())
+	}
+	s.wait(3 * pollsUntilTrusted)
+	if !s.has("192.0.2.200=") || !strings.Contains(s.warning(), "--force") {
+		t.Fatalf("table: %s; warning: %s", s.content(), s.warning())
+	}
+
+	confirmation := &tables.ImportTable{Table: s.Table, Options: tables.ImportOptions{Force: true}, Entries: opstest.Pairs("192.0.2.1", "REJECT")}
+	opstest.Execute(t, s.node, confirmation)
+	s.wait(pollsPerTableCheck)
+	if s.has("192.0.2.200=") || s.warning() != "" {
+		t.Errorf("table: %s; warning: %s", s.content(), s.warning())
+	}
+}
+
+// TestWatcher_GrownTable ensures that a published file needs no confirmation to delete the many recipients that somebody else has imported.
+func TestWatcher_GrownTable(t *testing.T) {
+	s := newSites(t)(t, "table")
+	s.prepare(filestate.Poll{IsPublished: true, ListsRecipients: true})
+	s.settle(bans(1, 10))
+	var others []string
+	for i := range 2 * minConfirmedLoss {
+		others = append(others, fmt.Sprintf("other%03d", i), "OK")
+	}
+	opstest.Execute(t, s.node, &tables.ImportTable{Table: s.Table, Options: tables.ImportOptions{Merge: true}, Entries: opstest.Pairs(others...)})
+
+	s.settle(bans(1, 11))
+	s.wait(pollsUntilTrusted)
+	if !s.has("192.0.2.11=") || s.has("other000=") || s.warning() != "" {
+		t.Errorf("table: %s; warning: %s", s.content(), s.warning())
 	}
 }
 
