@@ -171,6 +171,15 @@ func (p *Plan) CheckConflicts() error {
 	return p.currentMigration().CheckConflicts()
 }
 
+// GeneratedFiles returns the files of other programs that Postfix would stop reading. The operator should put each into Options.Watch or
+// Options.Except, or set Options.Force. Call it after Compare.
+func (p *Plan) GeneratedFiles() []GeneratedFile {
+	if p.revert != nil {
+		return nil
+	}
+	return p.currentMigration().GeneratedFiles()
+}
+
 // SelectionWarnings returns a warning for each word of Options.Only that selects no table to migrate. Call it after Load.
 func (p *Plan) SelectionWarnings() []string {
 	if p.revert != nil {

@@ -18,6 +18,9 @@ type (
 
 	// A Conflict is the difference between a Postfix table and the raft table of its name.
 	Conflict = plan.Conflict
+
+	// A GeneratedFile is a file that a plan takes out of main.cf although a program seems to write it.
+	GeneratedFile = plan.GeneratedFile
 )
 
 // The values of State.

@@ -117,9 +117,9 @@ func (r *relay) killAdopt(stages int, flags ...string) {
 	cmd.Wait()         // The next run must cope with any outcome.
 }
 
-// migrate migrates all tables. --only is needed for the private ones.
+// migrate migrates all tables. --only is needed for the private ones, and --force for a database without a text.
 func (r *relay) migrate(flags ...string) {
-	flags = append(flags, "--only", "header_checks")
+	flags = append(flags, "--force", "--only", "header_checks")
 	for _, rt := range r.tables {
 		flags = append(flags, "--only", rt.name())
 	}

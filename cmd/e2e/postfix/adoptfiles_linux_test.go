@@ -73,7 +73,7 @@ func TestAdopt_PrivateMirror(t *testing.T) {
 	}
 }
 
-// TestAdopt_OffersToWatch ensures that only a person is asked about a generated file, and that --yes warns instead.
+// TestAdopt_OffersToWatch ensures that a person is asked about a generated file without a default, and that an unattended run stops.
 func TestAdopt_OffersToWatch(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -81,7 +81,16 @@ func TestAdopt_OffersToWatch(t *testing.T) {
 	terminal := clitest.NewCLI(t, s.agent.Path("run"))
 	args := []string{"adopt", "--apply", "--config-dir", s.Config(), "--only", "addresses"}
 	wantAll(t, terminal.RunOnTerminal("no\nno", args...).Out, "Watch these files", "--watch addresses", "not confirmed")
-	s.apply("", "--only addresses", 64, "seems to be generated")
+	before := s.files()
+	wantAll(t, terminal.RunOnTerminal("\nyes", args...).Out, "put is refused in a watched table", "Type yes or no:")
+	s.apply("", "--yes --only addresses", 64, "seems to be generated", "--watch "+s.listTable(), "--except "+s.listTable(), "--force")
+	if out, code := s.agent.Command("", "adopt", "--yes", "--lines", "change", "--config-dir", s.Config()); code != 64 {
+		t.Errorf("a migration by hand exits %d: %s", code, out)
+	}
+	s.wantFiles(before)
+	if tables := s.agent.Must("", "table", "list"); strings.Contains(tables, "addresses") {
+		t.Errorf("a refused migration has created a table:\n%s", tables)
+	}
 
 	wantAll(t, terminal.RunOnTerminal("y\nyes", args...).Out, "Watch these files", "Postfix reads the watched files itself")
 	wantAll(t, s.files(), "addresses="+s.listTable(), "relay_recipient_maps = "+s.listTable())
@@ -102,7 +111,7 @@ func TestAdoptRepair_DatabaseWithoutText(t *testing.T) {
 	layout := pipeLayout()
 	layout.listFormat = "database"
 	s := newFileSite(t, layout)
-	s.apply("", "--yes --only addresses", 0, "it has no source text")
+	s.apply("", "--yes --only addresses --force", 0, "it has no source text")
 	s.generateLists("two")
 	s.apply("", "--yes --repair --keep", 0, "--keep does not carry them over")
 	s.agent.Must("", "put", "addresses", "own@relay.test", "deliver:")

@@ -147,7 +147,7 @@ func TestAdoptWatch_PutsFilesBack(t *testing.T) {
 	r := newListRelays(t, 1, "a@one.test")[0]
 	before := r.files()
 	r.shell("chmod -R o+rX " + r.Path("lists"))
-	r.apply("", "--yes", 0)
+	r.apply("", "--yes --force", 0)
 	r.write(r.adoptFile(), r.read(r.adoptFile())+fmt.Sprintf("watch_file = addresses=%s domains=hash:%s\n",
 		r.Path("lists/addresses"), r.Path("lists/domains")))
 	kit.Must(t, r.agent.Admin(testkit.LongPatience).Reload(t.Context()))
@@ -189,7 +189,7 @@ func TestAdoptWatch_FileOwnsTable(t *testing.T) {
 	relays := newListRelays(t, 2, "a@one.test")
 	for _, r := range relays {
 		r.shell("chmod -R o+rX " + r.Path("lists"))
-		r.apply("", "--yes", 0)
+		r.apply("", "--yes --force", 0)
 	}
 	r := relays[0]
 	r.agent.Must("", "put", "addresses", "put@one.test", "discard:")

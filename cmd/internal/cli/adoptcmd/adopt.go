@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
@@ -44,6 +45,8 @@ type adoptCommand struct {
 	wait      time.Duration
 	verify    bool
 	lines     string // linesChange, linesBack, linesTemplate, or empty to print the whole plan
+
+	givenFlags []*pflag.Flag // those on the command line, except --config-dir and the flags that all commands have
 
 	// These are derived from the flags by prepare.
 	postfix     postcmd.Postfix
@@ -95,17 +98,18 @@ configurations of Postfix and the agent. If a step fails, it restores both confi
 only connects Postfix to the agent.
 
 If another program generates a table, such as a mailing list manager or a hosting control panel, specify it with --watch. Postfix
-then keeps reading the file on this host, and the agent publishes each change for the other relays. On a terminal, --apply offers to
-watch the files that seem to be generated.
+then keeps reading the file on this host, and the agent publishes each change for the other relays. If a file seems to be generated,
+--apply asks on a terminal, and otherwise stops until you give --watch, --except or --force. --watch also hands a migrated table back to
+a file that people edit: it first writes the table's changes into that file.
 
 Repeating --apply repairs the relay: it restores the settings that a configuration management tool has overwritten in main.cf,
 master.cf or postraft.cf. If an original table file was edited, it applies only that edit to the raft table. --lines template prints
 the settings that the tool's templates need.
 
 --leave reverts the migration. It writes the current entries and their notes into the original files, and keeps their previous content
-under another name. Temporary entries are left out. Without a quorum or an agent, it uses the last copy on this host, and reports the
-age of that copy. Every original table, including those on SQL and LDAP servers, must answer correctly before Postfix is switched to
-it, unless --force is given.
+under another name. Temporary entries are left out, unless Postfix would reject an address without them. Without a quorum or an agent,
+it uses the last copy on this host, and reports the age of that copy. Every original table, including those on SQL and LDAP servers,
+must answer correctly before Postfix is switched to it, unless --force is given.
 
 To migrate by hand, omit --apply. The command then edits no configuration, and prints shell commands for you to run. With --yes, it
 imports the tables (or, with --leave, writes the files), and exits 1 if a lookup gives a different result. After you have reconfigured
@@ -139,7 +143,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.DurationVar(&c.wait, "wait", time.Minute, "with --apply, how long to wait for sessions that use the previous tables")
 	flags.BoolVar(&c.yes, "yes", false, "with --apply, do not ask; otherwise only import the tables, or with --leave write the files")
 	flags.BoolVar(&c.leave, "leave", false, "migrate back to the original tables, with the current entries")
-	flags.BoolVar(&c.options.Force, "force", false, "with --leave, switch Postfix even to tables that fail their verification")
+	flags.BoolVar(&c.options.Force, "force", false, "also migrate files that seem generated; with --leave, use tables that fail verification")
 	flags.BoolVar(&c.verify, "verify", false, "only compare the given tables with what proxymap answers for their raft tables")
 	flags.BoolVarP(&c.Verbose, "verbose", "v", false, "list every table and note, and show a diff of main.cf and master.cf")
 	flags.StringVar(&c.lines, "lines", "",
@@ -148,7 +152,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("keep", "replace")
 	cmd.MarkFlagsMutuallyExclusive("apply", "lines")
 	cmd.MarkFlagsMutuallyExclusive("mirror-dir", "no-mirrors")
-	for _, name := range []string{"yes", "lines", "alias", "leave", "apply"} {
+	for _, name := range []string{"yes", "lines", "alias", "leave", "apply", "force"} {
 		cmd.MarkFlagsMutuallyExclusive("verify", name)
 	}
 	for _, name := range []string{
@@ -165,9 +169,11 @@ func (c *adoptCommand) checkArgs(cmd *cobra.Command, args []string) error {
 			return fmt.Errorf("--%s needs --apply", name)
 		}
 	}
-	if c.options.Force && !c.leave {
-		return errors.New("--force needs --leave")
-	}
+	cmd.LocalNonPersistentFlags().VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed && flag.Name != "config-dir" {
+			c.givenFlags = append(c.givenFlags, flag)
+		}
+	})
 	if c.verify {
 		return app.RangeArgs(1, app.MaxCheckArgs)(cmd, args)
 	}
@@ -330,6 +336,11 @@ func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
 	m, err := c.loadAndCompare(ctx, relay, plan)
 	if err != nil {
 		return nil, err
+	}
+	if c.needsAgent() {
+		if err := c.decideOnGeneratedFiles(plan); err != nil {
+			return nil, err
+		}
 	}
 	if c.lines == linesChange && !c.yes {
 		if err := checkAlreadyImported(plan); err != nil {

@@ -33,6 +33,7 @@ var (
 	// These end a command at a question.
 	ErrQuestionInterrupted error = api.Errorf(api.Refused, "interrupted; nothing was changed")
 	ErrDeclined                  = NotConfirmedError()
+	ErrNoAnswer            error = api.Errorf(api.Refused, "the answer was neither yes nor no; nothing was changed")
 )
 
 // IsInteractive reports whether a person is there to answer a question.
@@ -60,6 +61,23 @@ func (s *Screen) Offer(question string) (bool, error) {
 		return false, err
 	}
 	return strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes"), nil
+}
+
+// AskYesOrNo prints a question that has no default, and reports whether the answer is yes. If the answer is neither yes nor no, it returns
+// ErrNoAnswer.
+func (s *Screen) AskYesOrNo(question string) (bool, error) {
+	answer, err := s.readAnswer(question, "Type yes or no:")
+	if err != nil {
+		return false, err
+	}
+	switch strings.ToLower(answer) {
+	case "y", "yes":
+		return true, nil
+	case "n", "no":
+		return false, nil
+	default:
+		return false, ErrNoAnswer
+	}
 }
 
 // readAnswer prints a question with its possible answers, and reads one line. It fails only after a signal. Input that has ended or

@@ -49,9 +49,6 @@ type Steps struct {
 	FileEdits []string `json:"file_edits,omitempty"` // describes the edits of original files that are carried over
 	Pending   bool     `json:"pending"`              // the configuration is not completely migrated; set only for a preview
 
-	// Generated names the tables that a program seems to write. The operator can add them to Options.Watch.
-	Generated []string `json:"-"`
-
 	// Package apply works from these instead of the commands.
 	edits         *Change                 // nil if there is no table to migrate by hand
 	originalEdits *importer.OriginalEdits // nil unless the steps are from ForApply
@@ -126,7 +123,6 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 		return nil, err
 	}
 	steps.ListFiles = listFiles(p.Settings)
-	steps.Generated = wanted.Generated
 	steps.addAccessWarnings(ctx, p.Observed)
 	steps.addOtherReaders(ctx, p, wanted)
 

@@ -35,7 +35,7 @@ type Options struct {
 	Replace bool              // replace raft tables that have other entries
 	Keep    bool              // use raft tables that have other entries as they are, whatever their history
 	NoNotes bool              // do not take the comment directly above an entry as its note
-	Force   bool              // in a revert, switch Postfix to the original tables even if their verification fails
+	Force   bool              // migrate generated files too; in a revert, switch Postfix to the original tables even if they fail verification
 
 	Mirrors []api.MirrorState // those that the agent has; ForApply and ForRevert take them from the host
 

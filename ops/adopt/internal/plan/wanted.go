@@ -25,8 +25,7 @@ type Wanted struct {
 	NewSettings      []observe.AgentSetting // the agent needs these, and lacks them
 	ObsoleteSettings []observe.AgentSetting // the agent may have these, and should not
 
-	Watches   []api.AdoptedFile // the published files that this run names, or whose setting it adds
-	Generated []string          // the type:name of the tables that a program seems to write, and that the agent could watch
+	Watches []api.AdoptedFile // the published files that this run names, or whose setting it adds
 
 	Record       *migration.Record
 	Replacements []migration.Replacement // those that Record gains
