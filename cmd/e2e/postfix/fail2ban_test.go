@@ -246,3 +246,43 @@ func TestFail2ban(t *testing.T) {
 		t.Errorf("unban without any ban exits %d: %s", status, out)
 	}
 }
+
+// TestFail2ban_KeepsFailing ensures that the cluster's ban follows when fail2ban extends its own, and that a ban that somebody has lifted
+// returns only with new failures of that client.
+func TestFail2ban_KeepsFailing(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	const guesser, customer = "192.0.2.7", "2001:db8::7"
+	node := newCluster(t)[0]
+	node.Must("", "table", "create", "banned", "--type", "cidr")
+	server := startFail2ban(t, node)
+	server.awaitReading()
+
+	// extendBan lets a client fail until its ban has a new end.
+	extendBan := func(client string) {
+		t.Helper()
+		before, _ := node.Command("", "get", "banned", client, "--json")
+		testkit.Within(t, testkit.LongPatience, "the ban of "+client+" has a new end", func() error {
+			server.failLogin(client)
+			if after, status := node.Command("", "get", "banned", client, "--json"); status != 0 || after == before {
+				return fmt.Errorf("the table has: %s", after)
+			}
+			return nil
+		})
+	}
+	for range 2 {
+		extendBan(customer)
+		extendBan(guesser)
+	}
+
+	// The last failures of the customer must be known to fail2ban before the ban is lifted.
+	server.failLogin("192.0.2.99")
+	server.awaitLog("Found 192.0.2.99")
+	node.Must("", "delete", "banned", customer, "--temporary")
+	extendBan(guesser)
+	extendBan(guesser)
+	awaitBans(t, node, guesser+":sasl@n1")
+
+	extendBan(customer)
+	awaitBans(t, node, guesser+":sasl@n1", customer+":sasl@n1")
+}
