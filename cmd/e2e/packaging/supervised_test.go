@@ -57,6 +57,23 @@ func TestUnit_HostName(t *testing.T) {
 	}
 }
 
+// TestUnit_Reload ensures that a reload sends its signal without any program besides the shell, on which alone the package can rely.
+func TestUnit_Reload(t *testing.T) {
+	agent := exec.Command("sleep", "3600")
+	kit.Must(t, agent.Start())
+	defer agent.Process.Kill()
+
+	reload := exec.Command("/bin/sh", "-c", strings.Join(unitSetting(t, "ExecReload"), " "))
+	reload.Env = []string{"PATH=/nonexistent", fmt.Sprint("MAINPID=", agent.Process.Pid)}
+	if output, err := reload.CombinedOutput(); err != nil || unitSetting(t, "ExecReload")[0] != "/bin/sh" {
+		t.Fatalf("%s: %v: %s", reload, err, output)
+	}
+	agent.Wait()
+	if signal := agent.ProcessState.Sys().(syscall.WaitStatus).Signal(); signal != syscall.SIGHUP {
+		t.Errorf("the agent got the signal %v", signal)
+	}
+}
+
 // TestSupervised_Left ensures that a node that has left is not started again and again, and that its unit does not fail.
 func TestSupervised_Left(t *testing.T) {
 	t.Parallel()

@@ -51,8 +51,7 @@ func ListenUnixInPlace(path string, mode os.FileMode, gid int) (net.Listener, er
 	if err != nil {
 		return nil, err
 	}
-	// Lchown does not follow a symbolic link, which another user may have placed there.
-	if err := os.Lchown(temporary, -1, gid); err != nil {
+	if err := setGroup(temporary, gid); err != nil {
 		listener.Close()
 		return nil, err
 	}
@@ -61,6 +60,16 @@ func ListenUnixInPlace(path string, mode os.FileMode, gid int) (net.Listener, er
 		return nil, err
 	}
 	return listener, nil
+}
+
+// setGroup gives a file the group gid. For -1 it makes no system call, because postraft.service forbids even a chown(2) that changes
+// nothing.
+func setGroup(path string, gid int) error {
+	if gid == -1 {
+		return nil
+	}
+	// Lchown does not follow a symbolic link, which another user may have placed there.
+	return os.Lchown(path, -1, gid)
 }
 
 func checkNoListener(path string) error {
