@@ -55,7 +55,7 @@ func (l *leader) noteDifferences(found map[string][]fsm.Checkpoint) {
 func describeDifference(id, leader string, index uint64) string {
 	return fmt.Sprintf(`the tables of %s and %s differ at index %d, and there is no majority to decide which are correct; `+
 		`start any voter that is down, or else compare the output of "postraft table export --all DIR" on both, `+
-		`run "postraft leave" on the node that is wrong, and let it rejoin`, nameOf(id), nameOf(leader), index)
+		`run "postraft leave --yes" on the node that is wrong, and let it rejoin`, nameOf(id), nameOf(leader), index)
 }
 
 // findWrongTables returns the servers whose checkpoint differs from that of the majority of the voters, with the highest index

@@ -88,7 +88,7 @@ func (n *Node) nameWarnings() []Condition {
 		if len(ids) > 1 {
 			warnings = append(warnings, Condition{
 				Text: fmt.Sprintf("%d members have the same name %s (%s)", len(ids), name, strings.Join(ids, ", ")),
-				Advice: `address them by ID, as in "postraft remove ID"; to rename one, run "postraft leave" on it, ` +
+				Advice: `address them by ID, as in "postraft remove ID"; to rename one, run "postraft leave --yes" on it, ` +
 					"and then on a member: postraft invite | ssh HOST postraft init --join - --switch-cluster --name NAME",
 			})
 		}

@@ -9,7 +9,7 @@ import (
 	"postraft/cmd/internal/kit"
 )
 
-// TestLeave_UsedByPostfix ensures that a node is not removed from under Postfix unnoticed: a person is asked, and a script is warned.
+// TestLeave_UsedByPostfix ensures that a node is not removed from under Postfix unnoticed: a person is asked, and a script needs --yes.
 func TestLeave_UsedByPostfix(t *testing.T) {
 	t.Parallel()
 	first := clitest.StartAgent(t)
@@ -24,7 +24,10 @@ func TestLeave_UsedByPostfix(t *testing.T) {
 	}
 	clitest.Has(t, person.Out, "nothing was changed")
 
-	script := relay.Run("leave")
+	relay.Fails(cli.ExitUsage, []string{"Postfix still uses this node", "nothing was changed", "adopt --leave --apply", "leave --yes"}, "leave")
+	clitest.DialProxymap(t, socket).Lookup("raft:virtual", "info@example.com")
+
+	script := relay.Run("leave", "--yes")
 	if script.Code != cli.ExitOK {
 		t.Errorf("leave in a script: %+v", script)
 	}

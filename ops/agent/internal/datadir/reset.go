@@ -75,7 +75,7 @@ func describeResetRisk(name string, voters []string) string {
 			"another cluster, it stays without tables. To keep them, start the agent and run: postraft snapshot save FILE", name)
 	default:
 		return fmt.Sprintf("%s is one of two voters, so after the reset %s has no quorum, accepts no writes, and cannot admit it "+
-			"again. If %[1]s can still run, avoid that: start it, run \"postraft leave\" on it, and then reset it. Otherwise run on "+
+			"again. If %[1]s can still run, avoid that: start it, run \"postraft leave --yes\" on it, and then reset it. Otherwise run on "+
 			"%[2]s, before or after the reset, unless it has a leader without %[1]s: "+
 			"systemctl stop postraft && postraft recover --yes && systemctl start postraft", name, voters[1-self])
 	}
