@@ -73,6 +73,14 @@ func Check(ctx context.Context, settings *Settings, loadErr error) *Report {
 	return preflight.Check(ctx, settings.internal(), loadErr)
 }
 
+// StandardSnapshotDir is the directory that postraft.service provides for automatic snapshots.
+const StandardSnapshotDir = preflight.StandardSnapshotDir
+
+// CanWrite reports whether an agent with the settings will be able to create files in an existing directory.
+func CanWrite(ctx context.Context, settings *Settings, dir string) bool {
+	return preflight.CanWrite(ctx, settings.internal().Fixed(), dir)
+}
+
 // CheckRestart returns an error if this program could not take the place of the running agent with
 // the given process ID. It uses that agent's command line, environment and user, and the files as
 // they are now. Unlike Check, it ignores problems with which an agent starts anyway, such as a

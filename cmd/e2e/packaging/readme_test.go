@@ -91,7 +91,6 @@ var relaySections = map[section]string{
 	{page: installation, heading: "Check the result"}:           "check_result",
 	{page: installation, heading: "Defer mail for new domains"}: "relay_restrictions",
 	{page: installation, heading: "Test an outage"}:             "outage",
-	{page: installation, heading: "Set up backups"}:             "backups",
 	{page: backup, heading: "Practise a restore"}:               "restore",
 	{page: monitoring, heading: "Set up Prometheus"}:            "monitoring",
 	{page: disasters, heading: "Rebuild from a backup"}:         "discard_data",

@@ -31,6 +31,7 @@ const (
 	bootstrapExpect = "bootstrap_expect"
 	join            = "join"
 	secretFile      = "secret_file"
+	snapshotDir     = "snapshot_dir"
 )
 
 // Settings are the values of settings, by their names in postraft.cf.

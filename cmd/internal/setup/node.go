@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/pflag"
-
 	"postraft/cluster"
 	"postraft/cluster/store"
 	"postraft/dict"
@@ -29,7 +27,7 @@ type node struct {
 	dataDir    store.Dir
 	runDir     string
 	secretFile string
-	flags      *pflag.FlagSet // has the values of all settings
+	settings   *agent.Settings
 }
 
 // loadNode returns the node that a configuration file describes.
@@ -53,9 +51,9 @@ func newNode(path string, overrides Settings) (node, error) {
 		return node{}, api.Errorf(api.Config, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	n := node{
-		Config:  loaded.Node,
-		dataDir: store.Dir(loaded.Node.DataDir),
-		flags:   loaded.Flags,
+		Config:   loaded.Node,
+		dataDir:  store.Dir(loaded.Node.DataDir),
+		settings: loaded,
 	}
 	n.runDir = n.value("run_dir")
 	n.secretFile = n.value(secretFile)
@@ -101,7 +99,7 @@ func flagName(setting string) string {
 }
 
 func (n node) value(setting string) string {
-	return n.flags.Lookup(flagName(setting)).Value.String()
+	return n.settings.Flags.Lookup(flagName(setting)).Value.String()
 }
 
 // differences returns the names of the settings for which the node has another value.

@@ -19,6 +19,7 @@ import (
 
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
+	"postraft/ops/agent"
 	"postraft/ops/api"
 	"postraft/ops/keyring"
 )
@@ -111,7 +112,7 @@ func (p *Plan) planConfig(ctx context.Context) error {
 			Advise("start the agent with that configuration, or move the file away and repeat the command")
 	}
 	if p.file.state == unused {
-		return p.planNewConfig(Settings{})
+		return p.planFirstConfig(ctx)
 	}
 
 	current, err := loadNode(path)
@@ -139,7 +140,7 @@ func (p *Plan) planConfig(ctx context.Context) error {
 		return nil
 	case current.isMember() && !p.startsAfresh(current) && slices.Contains(current.differences(required), "name"):
 		return api.Errorf(api.Config, "this node is already set up under the name %s; nothing was changed", current.Name).
-			Advise(`to rename it, run "postraft leave" unless it has left, and repeat this command with --join and --switch-cluster`)
+			Advise(`to rename it, run "postraft leave --yes" unless it has left, and repeat this command with --join and --switch-cluster`)
 	case current.isMember() && !p.startsAfresh(current):
 		return api.Errorf(api.Config, "this node is already set up, and %s has another value for %s; nothing was changed", path, differing).
 			Advise("edit the file, and run: systemctl restart postraft")
@@ -162,6 +163,18 @@ func (p *Plan) requiredSettings() Settings {
 		required[bootstrapExpect] = "1"
 	}
 	return required
+}
+
+// planFirstConfig plans the configuration of a host that has none. It turns on automatic snapshots, unless the operator has decided.
+func (p *Plan) planFirstConfig(ctx context.Context) error {
+	if err := p.planNewConfig(Settings{}); err != nil {
+		return err
+	}
+	_, isGiven := p.wanted[snapshotDir]
+	if isGiven || !p.canSaveSnapshots(ctx) {
+		return nil
+	}
+	return p.planNewConfig(Settings{snapshotDir: agent.StandardSnapshotDir})
 }
 
 // planNewConfig plans a configuration that has the required settings in addition to those of an earlier attempt.

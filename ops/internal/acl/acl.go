@@ -28,9 +28,10 @@ const (
 // Rights are the bits r, w and x.
 type Rights uint16
 
-// The rights that can be granted.
+// The rights of a user or a group.
 const (
 	Read   Rights = 4
+	write  Rights = 2
 	Search Rights = 1
 )
 
@@ -170,11 +171,20 @@ func BaseMode(path string, mode fs.FileMode) fs.FileMode {
 // FindObstacle returns the file, or the directory on the way to it, that keeps an account from reading that file. It returns "" if there
 // is none, or if the caller cannot tell.
 func FindObstacle(path string, account *user.User) string {
+	return findObstacle(path, account, Read)
+}
+
+// MayCreateFiles reports whether an account can list a directory and create files in it, as far as the caller can tell.
+func MayCreateFiles(dir string, account *user.User) bool {
+	return findObstacle(dir, account, Read|write|Search) == ""
+}
+
+// findObstacle is FindObstacle for any rights to the file.
+func findObstacle(path string, account *user.User, needed Rights) string {
 	groups, _ := account.GroupIds() // Without them, only the primary group counts.
 	groups = append(groups, account.Gid)
-	needed := Read
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
-		if rights, err := rightsFor(path, account.Uid, groups); err == nil && rights&needed == 0 {
+		if rights, err := rightsFor(path, account.Uid, groups); err == nil && rights&needed != needed {
 			return path
 		}
 		needed = Search

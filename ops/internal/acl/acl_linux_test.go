@@ -59,6 +59,25 @@ func TestGrant(t *testing.T) {
 	want(successor, stranger, successor)
 }
 
+// TestMayCreateFiles ensures that a user needs all three rights to a directory, and a way to it.
+func TestMayCreateFiles(t *testing.T) {
+	stranger := &user.User{Uid: "54324", Gid: "54324"}
+	dir := t.TempDir()
+	must(t, os.Chmod(filepath.Dir(dir), 0o755))
+	for mode, want := range map[os.FileMode]bool{0o707: true, 0o705: false, 0o703: false, 0o706: false, 0o770: false} {
+		must(t, os.Chmod(dir, mode))
+		if got := MayCreateFiles(dir, stranger); got != want {
+			t.Errorf("with the mode %o: got %v, want %v", mode, got, want)
+		}
+	}
+
+	must(t, os.Chmod(dir, 0o707))
+	must(t, os.Chmod(filepath.Dir(dir), 0o700))
+	if MayCreateFiles(dir, stranger) {
+		t.Error("a closed parent directory is no obstacle")
+	}
+}
+
 // TestBaseMode ensures that a grant to one user, which stat(2) shows in the bits for the group, does not count as a right of the group.
 func TestBaseMode(t *testing.T) {
 	for _, mode := range []os.FileMode{0o600, 0o640} {

@@ -46,7 +46,8 @@ func NewInit(a *app.App) *cobra.Command {
 progress for --timeout (default: 1m). The node forms a new cluster, or with --join enters the one that "postraft invite" describes.
 
 SETTINGS are the flags of "postraft agent", and are written to the configuration. Repeating the command resumes an interrupted
-set-up. It never replaces a configuration that somebody else has written or edited.
+set-up. It never replaces a configuration that somebody else has written or edited. A new node saves automatic snapshots in
+` + agent.StandardSnapshotDir + `, if it can write there; --snapshot-dir '' turns them off.
 
 A node that belongs to another cluster, or has left one, joins only with --switch-cluster. Before a member switches, its tables are
 saved in the configuration directory. A node with entries never switches to an empty cluster. A node that has left, or the clone of a

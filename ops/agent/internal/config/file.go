@@ -52,7 +52,7 @@ func (s *Settings) readFile(path string) (map[string]fileSetting, []error) {
 			errs = append(errs, err)
 			continue
 		}
-		if earlier, repeated := settings[setting.flag]; repeated {
+		if earlier, repeated := settings[setting.flag]; repeated && earlier.text != setting.text {
 			s.warnOfMistake("%s: %s overrides line %d, which has no effect; merge the two lines, or remove one",
 				where, settingName(setting.flag), earlier.line)
 		}

@@ -113,9 +113,10 @@ func TestSettings_Refused(t *testing.T) {
 	}
 }
 
-// TestSettings_Warnings ensures that what is odd and harmless is told and does not end the start.
+// TestSettings_Warnings ensures that what is odd and harmless is told and does not end the start. A line that only repeats another is
+// not worth a warning.
 func TestSettings_Warnings(t *testing.T) {
-	s, path, err := loaded(t, "voters = 3\nvoters = 4\n", []string{"POSTRAFT_SERVICE_HOST=10.0.0.1"})
+	s, path, err := loaded(t, "voters = 3\nvoters = 4\nzone = a\nzone = a\n", []string{"POSTRAFT_SERVICE_HOST=10.0.0.1"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ const systemctlTimeout = 5 * time.Second
 
 // postraft.service creates these directories before each start, and lets the agent write to them.
 const (
-	standardSnapshotDir = "/var/backups/postraft"
+	StandardSnapshotDir = "/var/backups/postraft"
 	standardMirrorDir   = "/var/lib/postraft-mirrors"
 )
 
@@ -79,7 +79,7 @@ func readSystemdUnit(ctx context.Context, fixed *config.Fixed) systemdUnit {
 }
 
 func isStandardDir(dir string) bool {
-	return dir == standardSnapshotDir || dir == standardMirrorDir
+	return dir == StandardSnapshotDir || dir == standardMirrorDir
 }
 
 // checkRequiredPaths checks the paths without which systemd does not start the service.
