@@ -5,7 +5,7 @@ GO          ?= go
 BIN         ?= bin
 VERSION     ?= $(shell sh .ci/version)
 COMMIT      ?= $(shell git describe --always --exclude '*' --abbrev=12 --dirty 2>/dev/null || echo unknown)
-LAST_RELEASE = d8b16cba
+LAST_RELEASE = 72fe08ed
 STATICCHECK  = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 PROGRAMS   = ./cmd/postraft ./cmd/postraft-proxymap
