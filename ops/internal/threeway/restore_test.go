@@ -611,6 +611,16 @@ var undoCases = map[string]struct {
 		current: absent,
 		want:    keyValues{permanent: "a"},
 	},
+	"gap after an eviction": {
+		beforeRestore: keyValues{permanent: "a"},
+		afterRestore:  keyValues{permanent: "b"},
+		history: []fsm.Record{
+			evicted(keyValues{permanent: "b"}, absent),
+		},
+		current:     keyValues{permanent: "c"},
+		want:        keyValues{permanent: "c"},
+		wantOverlap: threeway.Kept,
+	},
 	"eviction of an unchanged value": {
 		beforeRestore: keyValues{permanent: "b", temporary: "x"},
 		afterRestore:  keyValues{permanent: "b"},
