@@ -62,6 +62,9 @@ type Skipped struct {
 	Table   string `json:"table"`
 	Entries int    `json:"entries"`
 	Why     string `json:"why"`
+
+	// OnlyForSenders is true if the table was skipped because it only decides who sends as whom. Replacement.Tables can name it.
+	OnlyForSenders bool `json:"only_for_senders,omitempty"`
 }
 
 // ReplaceRecipient is the Operation that carries out a Replacement atomically. An entry changes
@@ -76,6 +79,9 @@ type ReplaceRecipient struct {
 
 	// SkipReason returns why a table must be left unchanged, or "" if it may be changed.
 	SkipReason func(table string) string
+
+	// ServesOnlySenders reports whether a table only decides who sends as whom. Nil means that none does.
+	ServesOnlySenders func(table string) bool
 
 	// Spellings has the other texts by which entries name Request.Old. They are reported as Skipped, unless ReplacesSpellings is set.
 	Spellings         Spellings
@@ -189,6 +195,10 @@ func (op *ReplaceRecipient) findChanges(state *fsm.State) (Replaced, error) {
 func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name string, table *fsm.Table) error {
 	old := op.Request.Old
 	skipReason := op.skipReason(name, table)
+	sparesSenders := skipReason == "" && op.sparesSenders(name)
+	if sparesSenders {
+		skipReason = "the table only decides who sends as whom"
+	}
 	mayContainOld := textsearch.AddressFilter(old)
 	skipped := 0
 	var left leftSpellings
@@ -228,7 +238,7 @@ func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name stri
 
 	skipReason = cmp.Or(skipReason, "the address is part of an access action or a transport")
 	if skipped > 0 {
-		replaced.Skipped = append(replaced.Skipped, Skipped{Table: name, Entries: skipped, Why: skipReason})
+		replaced.Skipped = append(replaced.Skipped, Skipped{Table: name, Entries: skipped, Why: skipReason, OnlyForSenders: sparesSenders})
 	}
 	if left.count > 0 {
 		replaced.Skipped = append(replaced.Skipped, Skipped{Table: name, Entries: left.count, Why: left.describe()})
@@ -262,6 +272,15 @@ func (op *ReplaceRecipient) skipReason(name string, table *fsm.Table) string {
 		return "the table is a cache"
 	}
 	return op.SkipReason(name)
+}
+
+// sparesSenders reports whether a table is left unchanged so that the new recipient cannot send as the old one. A removal grants no such
+// right, and a request that names its tables asks for it.
+func (op *ReplaceRecipient) sparesSenders(table string) bool {
+	if op.Request.Remove || len(op.Request.Tables) > 0 || op.ServesOnlySenders == nil {
+		return false
+	}
+	return op.ServesOnlySenders(table)
 }
 
 // describeEmptyAliases names the first aliases that would have no recipient left. It returns "" if

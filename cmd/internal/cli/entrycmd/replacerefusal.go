@@ -22,6 +22,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/route/conf"
 	"postraft/ops/tables"
 )
 
@@ -77,7 +78,7 @@ func (c *replaceCommand) previewRemoval(ctx context.Context, address string) []t
 
 // inheritedWith says what a successor gets together with an entry, such as the mail of a list that contains the entry's address.
 func (c *replaceCommand) inheritedWith(ctx context.Context, entry tables.ReplacedEntry, purpose api.TablePurpose) []string {
-	if isOnlyForSenders(purpose) {
+	if conf.ServesOnlySenders(purpose.UsedBy) {
 		return nil // The entry is deleted.
 	}
 	var clauses []string
@@ -98,7 +99,7 @@ func (c *replaceCommand) handOver(entry tables.ReplacedEntry, purpose api.TableP
 	hasAliases := slices.Contains(purpose.UsedBy, "virtual_alias_maps") || slices.Contains(purpose.UsedBy, "alias_maps")
 	var command app.Suggestion
 	switch {
-	case isOnlyForSenders(purpose):
+	case conf.ServesOnlySenders(purpose.UsedBy):
 		command = c.Suggest("delete", entry.Table, string(key))
 	case !entry.Expires.IsZero():
 		command = c.Suggest("put", entry.Table, string(key), successorPlaceholder).With("--expires", entry.Expires.Format(time.RFC3339))
@@ -112,14 +113,4 @@ func (c *replaceCommand) handOver(entry tables.ReplacedEntry, purpose api.TableP
 		return command.With("--no-fold")
 	}
 	return command
-}
-
-// isOnlyForSenders reports whether a table only decides who sends as whom, so that no incoming mail depends on it.
-func isOnlyForSenders(purpose api.TablePurpose) bool {
-	for _, parameter := range purpose.UsedBy {
-		if !slices.Contains([]string{"smtpd_sender_login_maps", "sender_canonical_maps", "smtp_generic_maps"}, parameter) {
-			return false
-		}
-	}
-	return len(purpose.UsedBy) > 0
 }

@@ -12,6 +12,7 @@ import (
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/relays/site"
 	"postraft/ops/internal/service"
+	"postraft/ops/route/conf"
 	"postraft/ops/tables"
 )
 
@@ -34,14 +35,16 @@ type ReplaceResult struct {
 }
 
 // Replace replaces or removes a recipient in all values that the caller may change, and reports that in Result.Replaced. Tables that come
-// from a source or a watched file are skipped, unless the replacement names them. Each changed table that main.cf uses for something
-// other than aliases gets a warning.
+// from a source or a watched file are skipped, unless the replacement names them. So are those that only decide who sends as whom, except
+// in a removal. Each changed table that main.cf uses for something other than aliases gets a warning.
 func (d *Desk) Replace(ctx context.Context, replacement tables.Replacement, opts service.WriteOptions) (service.Result, error) {
 	mentions, err := d.findMentions(ctx, replacement)
 	if err != nil {
 		return service.Result{}, err
 	}
 	op := d.newReplaceOperation(replacement, nil)
+	relays := d.relays.View(ctx)
+	op.ServesOnlySenders = func(table string) bool { return conf.ServesOnlySenders(catalog.Users(relays.Uses(table))) }
 	for _, mention := range mentions.Entries {
 		op.Spellings.Add(mention.Table, mention.Key, mention.Spellings...)
 	}

@@ -18,3 +18,13 @@ type Usage interface {
 func HasRole(uses []Use, role Role) bool {
 	return slices.ContainsFunc(uses, func(use Use) bool { return Of(use).Role == role })
 }
+
+// Users returns the sorted parameters and restrictions of some uses.
+func Users(uses []Use) []string {
+	var users []string
+	for _, use := range uses {
+		users = append(users, use.name())
+	}
+	slices.Sort(users)
+	return slices.Compact(users)
+}
