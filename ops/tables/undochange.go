@@ -315,7 +315,8 @@ func (op *UndoChange) checkPart(p *Plan, part tablePart) (Undone, error) {
 		if undone.Overlap == threeway.Kept && !op.mayKeep(part) {
 			return Undone{}, op.modifiedAgainError(p, part.name, change.Key)
 		}
-		outcome.recordOverlap(part.name, change.Key, current, undone)
+		versions := threeway.KeyVersions{BeforeRestore: change.OldItem(), AfterRestore: change.NewItem(), Current: current}
+		outcome.recordOverlap(part.name, change.Key, versions.WithoutExpired(p.now), undone)
 		// If only one value of the key is kept, the other is still reverted. A value that has expired does not return.
 		if !undone.Item.Equal(current) {
 			outcome.Entries++

@@ -38,6 +38,9 @@ type Undone struct {
 	// PartlyKeptKeys has those of KeptKeys in which only the permanent or the temporary value is kept, and the other is reverted.
 	PartlyKeptKeys map[string][]string `json:"partly_kept_keys,omitempty"`
 
+	// Lost has the values of KeptKeys that the undone change has overwritten or deleted, and that do not return.
+	Lost []LostValue `json:"lost,omitempty"`
+
 	// RevertedModified is the number of entries that the undo of a restore has reverted, although a later change had touched them. The
 	// history shows no conflict, but cannot prove that there is none. RevertedModifiedKeys names some of them, by table.
 	RevertedModified     int                 `json:"reverted_modified,omitempty"`
@@ -64,6 +67,12 @@ type Undone struct {
 	SettingsToRevert []SettingsDifference `json:"settings_to_revert,omitempty"`
 
 	kept, revertedModified []namedEntry // from which listNamed fills in the exported fields
+}
+
+// A LostValue is a value that a kept entry had before the undone change. A temporary one has Expires.
+type LostValue struct {
+	Table string `json:"table"`
+	fsm.Entry
 }
 
 // A SettingsDifference compares the settings of a table after the undo of a snapshot restore with those before the restore.
@@ -98,20 +107,23 @@ type namedEntry struct {
 	Target
 	isChangedByUndo  bool
 	hasOnlyLaterBans bool
+	lost             dict.Item // see lostValues
 }
 
-// recordOverlap counts and names an entry, if a later change has touched it too. current is the entry before the undo.
-func (u *Undone) recordOverlap(table string, key []byte, current dict.Item, outcome threeway.Outcome) {
+// recordOverlap counts and names an entry, if a later change has touched it too. The versions must lack expired values.
+func (u *Undone) recordOverlap(table string, key []byte, versions threeway.KeyVersions, outcome threeway.Outcome) {
 	if outcome.Overlap == threeway.NoOverlap {
 		return
 	}
 	// A network that only gets another place among the rules keeps its values.
+	current := versions.Current
 	current.Permanent.Rank = outcome.Item.Permanent.Rank
 	current.Temporary.Rank = outcome.Item.Temporary.Rank
 	entry := namedEntry{
 		Target:           Target{Table: table, Key: bytes.Clone(key)},
 		isChangedByUndo:  !outcome.Item.Equal(current),
 		hasOnlyLaterBans: outcome.HasOnlyLaterBans,
+		lost:             lostValues(versions, outcome.Item),
 	}
 	if outcome.Overlap == threeway.Kept {
 		u.Kept++
@@ -120,6 +132,36 @@ func (u *Undone) recordOverlap(table string, key []byte, current dict.Item, outc
 		u.RevertedModified++
 		u.revertedModified = appendNamed(u.revertedModified, entry)
 	}
+}
+
+// lostValues returns the values that the undone change has overwritten or deleted, and that the result of the undo still lacks.
+func lostValues(versions threeway.KeyVersions, result dict.Item) dict.Item {
+	before := versions.BeforeRestore
+	after := versions.AfterRestore
+	var lost dict.Item
+	if !bytes.Equal(before.Permanent.Value, after.Permanent.Value) && !bytes.Equal(before.Permanent.Value, result.Permanent.Value) {
+		lost.Permanent.Value = bytes.Clone(before.Permanent.Value)
+	}
+	if !bytes.Equal(before.Temporary.Value, after.Temporary.Value) && !bytes.Equal(before.Temporary.Value, result.Temporary.Value) {
+		lost.Temporary.Value = bytes.Clone(before.Temporary.Value)
+		lost.Expires = before.Expires
+	}
+	return lost
+}
+
+// listLost describes the lost values of the entry. It omits those of a token, which contain the hash of its secret.
+func (e namedEntry) listLost() []LostValue {
+	if dict.IsReserved(e.Table) {
+		return nil
+	}
+	var values []LostValue
+	if e.lost.Permanent.Value != nil {
+		values = append(values, LostValue{Table: e.Table, Entry: fsm.NewItemEntry(e.Key, e.lost.WithoutTemporary())})
+	}
+	if e.lost.IsTemporary() {
+		values = append(values, LostValue{Table: e.Table, Entry: fsm.NewItemEntry(e.Key, e.lost.WithPermanent(nil))})
+	}
+	return values
 }
 
 // add adds the reverted and the named entries of another result, which is about other tables.
@@ -157,6 +199,7 @@ func (u *Undone) listNamed() {
 	var partlyKept []namedEntry
 	for _, entry := range u.kept {
 		u.KeptSample = append(u.KeptSample, entry.Target)
+		u.Lost = append(u.Lost, entry.listLost()...)
 		if entry.isChangedByUndo {
 			partlyKept = append(partlyKept, entry)
 		}

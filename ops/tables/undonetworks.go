@@ -46,7 +46,7 @@ func (p *Plan) mergeNetworkRules(part tablePart, reader *threeway.Reader) (netwo
 		key := []byte(network)
 		keyVersions := versions.of(key)
 		outcome := part.later.Undo(key, keyVersions, p.now)
-		named.recordOverlap(part.name, key, keyVersions.Current.At(p.now), outcome)
+		named.recordOverlap(part.name, key, keyVersions.WithoutExpired(p.now), outcome)
 		items.Set(key, withoutText(outcome.Item)) // The result of a line is left to mergeText.
 		if outcome.HasLaterPermanent {
 			rewritten[network] = true

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"net/netip"
+	"strings"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -41,7 +42,12 @@ func (op *UndoChange) revertedTable(p *Plan, part tablePart, outcome *Undone) (*
 			if !op.mayKeep(part) {
 				return nil, op.modifiedAgainError(p, part.name, key)
 			}
-			outcome.recordOverlap(part.name, key, dict.Item{}, threeway.Outcome{Overlap: threeway.Kept})
+			versions := threeway.KeyVersions{
+				BeforeRestore: resultOfRule(change.Wanted),
+				AfterRestore:  resultOfRule(change.Base),
+				Current:       resultOfRule(change.Current),
+			}
+			outcome.recordOverlap(part.name, key, versions, threeway.Outcome{Item: versions.Current, Overlap: threeway.Kept})
 			outcome.Entries = max(0, outcome.Entries-1)
 		}
 		item := editor.Item(key)
@@ -88,4 +94,13 @@ func (part tablePart) revertedText(p *Plan) (*packed.Table, error) {
 		return nil, changedError(part.name)
 	}
 	return changeset.Pack(p.node.Memory, pattern.Entries(merged))
+}
+
+// resultOfRule returns the result in a line of a cidr table, such as REJECT in "192.0.2.0/24 REJECT". An empty line gives no value.
+func resultOfRule(line string) dict.Item {
+	words := strings.Fields(line)
+	if len(words) < 2 {
+		return dict.Item{}
+	}
+	return dict.PlainItem([]byte(strings.Join(words[1:], " ")))
 }

@@ -18,6 +18,7 @@ import (
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
 	"postraft/dict/plural"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -98,6 +99,9 @@ func (c *undoCommand) warnOfModifiedEntries(undone tables.Undone) {
 		c.warnOfKeys("kept one value as modified since, and reverted the other (permanent or temporary)", table, partly)
 		unnamed -= len(undone.KeptKeys[table])
 	}
+	for _, lost := range undone.Lost {
+		c.warnOfLostValue(lost)
+	}
 	for _, table := range slices.Sorted(maps.Keys(undone.RevertedModifiedKeys)) {
 		c.warnOfKeys("reverted although modified since, so check the result", table, undone.RevertedModifiedKeys[table])
 		unnamed -= len(undone.RevertedModifiedKeys[table])
@@ -106,6 +110,18 @@ func (c *undoCommand) warnOfModifiedEntries(undone tables.Undone) {
 		c.Warnf("of the entries that were modified since, %d are kept and %d reverted in all; see: %s",
 			undone.Kept, undone.RevertedModified, c.Suggest("history"))
 	}
+}
+
+// warnOfLostValue shows what a kept entry had before the undone change, so that the operator can merge the two values.
+func (c *undoCommand) warnOfLostValue(lost tables.LostValue) {
+	key := screen.FormatField(fsm.ToBytes(lost.Key, lost.KeyBase64))
+	value := screen.FormatLastField(fsm.ToBytes(lost.Value, lost.ValueBase64))
+	if lost.Expires.IsZero() {
+		c.Warnf("%s in %s does not get back its value from before change %d: %s", key, lost.Table, c.index, value)
+		return
+	}
+	c.Warnf("%s in %s does not get back its temporary value from before change %d, which was to last until %s: %s",
+		key, lost.Table, c.index, screen.TimeOrDash(lost.Expires), value)
 }
 
 // warnOfKeys prints a warning such as "kept as modified since: 2 entries of virtual: info, sales", unless there are no keys.

@@ -22,6 +22,8 @@ type undoPage struct {
 	Kept      int          // entries that stay as they are, because they have been modified since
 	KeptFirst []tables.Hit // the first of those; one that has been deleted has no value
 
+	Lost []tables.LostValue // what those entries had before the change
+
 	key   []byte // nil if the whole change is undone
 	index uint64
 }
@@ -66,6 +68,7 @@ func (p *undoPage) preview(r *request) (*review, error) {
 	}
 	refusal := p.showResult(r, result, people.Plan{Intent: intent})
 	p.Kept = result.Undone.Kept
+	p.Lost = result.Undone.Lost
 	for _, kept := range result.Undone.KeptSample {
 		entry := fsm.NewItemEntry(kept.Key, r.Session.Item(kept.Table, kept.Key))
 		p.KeptFirst = append(p.KeptFirst, tables.Hit{Table: kept.Table, Entry: entry})
