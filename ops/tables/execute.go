@@ -125,7 +125,8 @@ type Result struct {
 	Undone   Undone       // UndoChange
 	Applied  Applied      // ApplyDirectory
 
-	Restored []RestoredTable // LoadSnapshot
+	Restored      []RestoredTable // LoadSnapshot
+	SkippedTokens bool            // LoadSnapshot: the cluster keeps its tokens, although the snapshot has different ones
 }
 
 // setIndex records the index of the commit, which the result of each kind of operation repeats.

@@ -4,6 +4,7 @@ package tables_test
 // nothing for an unchanged table, one record for each key if at most 20 keys differ, and only counts for more keys or for regexp rules.
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"testing"
@@ -66,21 +67,25 @@ func TestChanges_ExpandRestores(t *testing.T) {
 		thirtyEntries := generation(30, "new")
 		execute(t, s.Node, &tables.ImportTable{Table: "large", Entries: thirtyEntries, Options: tables.ImportOptions{Merge: true}})
 		s.changeTableT("import regexp /first/ B,/a/ A")
+		onlyTokens := &tables.LoadSnapshot{Snapshot: bytes.NewReader(s.backup.Bytes()), Tables: []string{dict.TokenTable}}
+		tokensIndex := execute(t, s.Node, onlyTokens).Index
 		index := s.restore().Index
 		put("aliases", "a", "later") // A later change must not alter the records of the restore.
 
 		want := []string{
 			"aliases delete b: new>", // Two keys differ, so each is listed.
 			"aliases put a: new>old",
-			"large replace +0 ~1 -30",  // 31 keys differ, so they are only counted.
-			"new drop +0 ~0 -0",        // A drop is not expanded.
-			"postraft.tokens put a: >", // The values of tokens are hidden.
-			"t replace +0 ~0 -1",       // Rules are only counted.
+			"large replace +0 ~1 -30", // 31 keys differ, so they are only counted.
+			"new drop +0 ~0 -0",       // A drop is not expanded.
+			"t replace +0 ~0 -1",      // Rules are only counted.
 		}
 		if got := s.changesAt(index, tables.Filter{ExpandRestores: true}); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		const tableCount = 6 // The five tables above, and "unchanged".
+		if got := s.changesAt(tokensIndex, tables.Filter{ExpandRestores: true}); !slices.Equal(got, []string{"postraft.tokens put a: >"}) {
+			t.Errorf("got %q, want the token without its values", got)
+		}
+		const tableCount = 6 // The four tables above, the tokens, and "unchanged".
 		if got := s.changesAt(index, tables.Filter{}); len(got) != tableCount || !slices.Contains(got, "unchanged replace +0 ~0 -0") {
 			t.Errorf("without the option, got %q, want one record for each table", got)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -44,7 +45,7 @@ type LoadSnapshot struct {
 	Snapshot io.Reader
 
 	// Tables names the tables to restore. If it is empty, all are restored, and tables that are
-	// not in the snapshot are dropped. Existing fallback copies then keep their entries.
+	// not in the snapshot are dropped. The cluster then keeps its tokens and its fallback copies.
 	Tables []string
 
 	// Memory limits the verification of pattern tables, which precedes the plan. Nil means no limit.
@@ -87,12 +88,11 @@ func (op *LoadSnapshot) validate() error {
 		}
 	}
 	slices.Sort(names)
-	op.restored = slices.Compact(names)
 
 	op.sources = map[string]string{}
 	op.content = map[string]*fsm.Table{}
 	op.writeOrders = map[string][][]byte{}
-	for _, name := range op.restored {
+	for _, name := range slices.Compact(names) {
 		table, ok := snapshot.State.Table(name)
 		if !ok {
 			return invalidf("the snapshot has no table %s", name)
@@ -113,6 +113,12 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 	p.Forced = true
 	p.way = fsm.WaySnapshot
 	p.dropsOthers = len(op.Tables) == 0
+	op.restored = slices.Sorted(maps.Keys(op.content))
+	keepsTokens := p.dropsOthers && p.Peek(dict.TokenTable) != nil
+	if keepsTokens {
+		op.keepTokens(p)
+	}
+
 	fallbacks, err := p.fallbacksToKeep()
 	if err != nil {
 		return err
@@ -122,7 +128,7 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 		p.addRestoredTable(name, withoutExpired(content, p.now))
 	}
 	for _, info := range p.state.Tables() {
-		if p.dropsOthers && !slices.Contains(op.restored, info.Name) {
+		if p.dropsOthers && !slices.Contains(op.restored, info.Name) && !dict.IsReserved(info.Name) {
 			p.addRestoredTable(info.Name, fallbacks[info.Name])
 		}
 	}
@@ -138,6 +144,20 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 		return nil
 	}
 	return nil
+}
+
+// keepTokens takes the tokens out of a restore of all tables, so that it neither revives a revoked token nor ends a newer one. A cluster
+// whose last token was revoked has an empty table of tokens, and keeps that. A rebuilt cluster has none, and gets that of the snapshot.
+//
+// The commit drops every table that it does not write, so it writes the present tokens again. It depends on them, because it must not
+// revert a revocation that is made while the tables are being sent.
+func (op *LoadSnapshot) keepTokens(p *Plan) {
+	present := p.Read(dict.TokenTable)
+	p.addReplacement(dict.TokenTable, fsm.ActionRestore, present)
+
+	saved := op.content[dict.TokenTable]
+	p.result.SkippedTokens = saved != nil && !hasSameContent(saved, present)
+	op.restored = slices.DeleteFunc(op.restored, dict.IsReserved)
 }
 
 // withoutExpired returns a table without the temporary values that have expired. A restore does not bring those back, so neither

@@ -80,6 +80,7 @@ func TestUndoRestore_Skips(t *testing.T) {
 		for _, table := range append(common, "recent", "rescued") {
 			s.write(fsm.WayCommand, table, "k", "new")
 		}
+		s.alter(&fsm.Drop{Table: dict.TokenTable}) // Only a cluster without tokens gets those of the snapshot.
 		restored := s.restore()
 		for _, table := range restored.Restored {
 			hasOtherSettings := table.Settings != table.PreviousSettings

@@ -20,7 +20,7 @@ func TestSnapshotRestore_TokensAndSettings(t *testing.T) {
 	backup := d.Path("backup")
 	d.OK("token", "create", "departed", "--admin")
 	d.OK("snapshot", "save", backup)
-	restore := []string{"snapshot", "restore", backup}
+	restore := []string{"snapshot", "restore", backup, "--table", "postraft.tokens", "--table", "virtual"}
 
 	for change, warning := range map[string]string{
 		"token revoke departed":                 "revives token departed",
@@ -49,6 +49,32 @@ func TestSnapshotRestore_TokensAndSettings(t *testing.T) {
 	}
 }
 
+// TestSnapshotRestore_KeepsTokens ensures that a restore of all tables leaves the tokens alone, and says how to restore them.
+func TestSnapshotRestore_KeepsTokens(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	restore := []string{"snapshot", "restore", d.Path("backup")}
+	d.OK("token", "create", "departed")
+	saved := d.OK("token", "list")
+	d.OK("snapshot", "save", d.Path("backup"))
+	d.OK("token", "revoke", "departed")
+	d.OK("token", "create", "recent")
+	present := d.OK("token", "list")
+
+	const notice = "keeps the present tokens"
+	clitest.Has(t, d.Run(append(restore, "--dry-run")...).Err, notice)
+	restored := d.Run(restore...)
+	if restored.Out != "virtual: restored\n" || strings.Count(restored.Err, notice) != 1 || d.OK("token", "list") != present {
+		t.Errorf("the restore says %+v, and leaves\n%s", restored, d.OK("token", "list"))
+	}
+
+	clitest.Has(t, restored.Err, "--table postraft.tokens")
+	d.Run(append(restore, "--table", "postraft.tokens")...)
+	if got := d.OK("token", "list"); got != saved {
+		t.Errorf("got\n%swant\n%s", got, saved)
+	}
+}
+
 // TestSnapshotRestore_UndoBesideSource ensures that the sync which follows a restore does not prevent its undo, and that the undo says what
 // it has skipped.
 func TestSnapshotRestore_UndoBesideSource(t *testing.T) {
@@ -73,7 +99,7 @@ func TestSnapshotRestore_UndoBesideSource(t *testing.T) {
 			warnings += d.Run(strings.Fields(command)...).Err
 		}
 	}
-	clitest.Has(t, warnings, "does not revert the tokens", "postraft table restore synced --at-version")
+	clitest.Has(t, warnings, "postraft table restore synced --at-version")
 	if after := d.Everything(); after != before {
 		t.Errorf("the undo says %q, and leaves\n%swant\n%s", warnings, after, before)
 	}
@@ -136,6 +162,7 @@ func TestSnapshotRestore_UndoNamesWhatItReverts(t *testing.T) {
 	clitest.Has(t, d.Run(append(undo, "--dry-run", "--json")...).Out, `"reverted_modified": 1`, `"kept": 1`)
 	clitest.Has(t, d.Run(undo...).Err,
 		"kept as modified since: 1 entry of virtual: press@example.com",
+		"press@example.com in virtual does not get back its value from before change "+undo[2]+": bob@example.com",
 		"reverted although modified since, so check the result: 1 entry of virtual: jobs@example.com")
 }
 

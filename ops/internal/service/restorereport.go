@@ -21,7 +21,7 @@ func (s *Service) markSynchronized(restored []tables.RestoredTable) {
 	}
 }
 
-// A tokenReporter is the Adviser that sets Result.Tokens. It reads the plan before the commit, which consumes the entries.
+// A tokenReporter is the Adviser that says what becomes of the tokens. It reads the plan before the commit, which consumes the entries.
 type tokenReporter struct {
 	tokens []api.RestoredToken // for the latest plan
 }
@@ -40,6 +40,10 @@ func (r *tokenReporter) Inspect(_ context.Context, plan *tables.Plan) error {
 // Report implements Adviser.
 func (r *tokenReporter) Report(_ context.Context, result *Result) {
 	result.Tokens = r.tokens
+	if result.SkippedTokens {
+		const notice = "the restore keeps the present tokens, although the file has different ones; --table " + dict.TokenTable + " restores those"
+		result.Review.Notices = append(result.Review.Notices, notice)
+	}
 }
 
 // describeTokenChanges decodes changes of the table of tokens. The result has no hashes.

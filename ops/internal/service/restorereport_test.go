@@ -51,7 +51,7 @@ func TestRestoreSnapshot_Tokens(t *testing.T) {
 	want := []string{"demoted/false demoted/true", "none departed/true", "leaked/true none", "none leaked/true", "recent/true none"}
 	var restored service.Result
 	for _, opts := range []service.WriteOptions{{DryRun: true}, {}} {
-		restored = s.must(s.RestoreSnapshot(ctx, bytes.NewReader(backup.Bytes()), nil, opts))
+		restored = s.must(s.RestoreSnapshot(ctx, bytes.NewReader(backup.Bytes()), []string{dict.TokenTable, "recipients"}, opts))
 		var got []string
 		for _, token := range restored.Tokens {
 			got = append(got, describe(token.Before)+" "+describe(token.After))

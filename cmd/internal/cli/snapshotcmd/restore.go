@@ -44,9 +44,9 @@ tables whose entries change. Otherwise, standard output lists the restored table
 It warns of what the restore breaks, and names each token and setting that changes. On a terminal it first asks for confirmation,
 unless the restore only adds entries and breaks nothing. Afterwards it prints the commands that undo the restore; run them in that order.
 
-Without --table, the tokens are restored too, and tables that are not in the snapshot are dropped. With --table, restoring a table that is synchronized
-from a source requires --force. Sources and watched files bring their tables up to date right after a restore. Until then,
-those tables are stale.`,
+Without --table, tables that are not in the snapshot are dropped. The cluster keeps its tokens, unless it has never had any;
+--table postraft.tokens restores them. With --table, restoring a table that is synchronized from a source requires --force.
+Sources and watched files bring their tables up to date right after a restore. Until then, those tables are stale.`,
 		Example: `  postraft snapshot restore before-upgrade.snapshot --dry-run
   postraft snapshot restore before-upgrade.snapshot --table virtual_alias`,
 		Args: app.ExactArgs(1),
