@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -19,7 +20,7 @@ import (
 )
 
 // This file describes what an exported file must contain, and compares a file on disk with that. A file cannot hold all that a raft table
-// has. Entries that expire are left out, because they would stay for ever. The note of an entry becomes a comment above it:
+// has. Most entries that expire are left out; see temporary.go. The note of an entry becomes a comment above it:
 //
 //	# requested in ticket 4711
 //	sales@example.com alice@example.com
@@ -30,8 +31,10 @@ import (
 type contents struct {
 	name    string            // of the raft table
 	table   *fsm.Table        // the raft table
-	entries *packed.Table     // the permanent ones, because nothing expires in a file
+	entries *packed.Table     // the permanent ones, and those in kept
 	notes   map[string]string // by key; they become comments
+
+	kept []temporaryEntry // the temporary entries that become permanent
 }
 
 // newContents returns the contents for some entries of a raft table, with their notes.
@@ -103,17 +106,39 @@ func (c *contents) lookup(keys []string, utf8Only bool) ([]load.Answer, error) {
 	return source.Lookup(keys, utf8Only)
 }
 
-// describeOmittedEntries returns a message for the operator about the expiring entries, which the file does not get, or "" if there are none.
-func (c *contents) describeOmittedEntries() string {
-	var keys []string
+// keep adds temporary entries, each below a comment with its end.
+func (c *contents) keep(kept []temporaryEntry) {
+	editor := c.entries.Edit()
+	for _, entry := range kept {
+		editor.Put([]byte(entry.key), entry.item.Temporary.Value)
+		c.notes[entry.key] = entry.comment()
+	}
+	c.entries = editor.Table()
+	c.kept = kept
+}
+
+// describeTemporaryEntries returns notes for the operator about the temporary entries that the file gets, and about those that it lacks.
+func (c *contents) describeTemporaryEntries() []string {
+	var notes, kept, dropped []string
+	isKept := map[string]bool{}
+	for _, entry := range c.kept {
+		isKept[entry.key] = true
+		kept = append(kept, fmt.Sprintf("%q (until %s)", entry.key, entry.end()))
+	}
 	for key := range c.table.TemporaryItems() {
-		keys = append(keys, string(key))
+		if !isKept[string(key)] {
+			dropped = append(dropped, string(key))
+		}
 	}
-	if len(keys) == 0 {
-		return ""
+	if len(kept) > 0 {
+		notes = append(notes, "mail may be rejected without these temporary entries, so the file gets them, and they no longer expire "+
+			"on this relay: "+strings.Join(kept, ", "))
 	}
-	entriesEnd := plural.Count(len(keys), "temporary entry ends", "temporary entries end")
-	return fmt.Sprintf("%s now on this relay, because entries in a file cannot expire: %s", entriesEnd, verify.Abridge(keys))
+	if len(dropped) > 0 {
+		entriesEnd := plural.Count(len(dropped), "temporary entry ends", "temporary entries end")
+		notes = append(notes, fmt.Sprintf("%s now on this relay, because entries in a file cannot expire: %s", entriesEnd, verify.Abridge(dropped)))
+	}
+	return notes
 }
 
 // differences returns the changes that an import of a file would make to the contents. So Old is the value of the contents, and New that

@@ -53,7 +53,8 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 		t.AddNote(describeUnmergedEdit(original))
 	}
 	e.contents[t] = newContents(t.RaftTable, raftTable, entries)
-	if note := e.contents[t].describeOmittedEntries(); note != "" {
+	e.contents[t].keep(e.findNeededEntries(ctx, t.RaftTable, raftTable))
+	for _, note := range e.contents[t].describeTemporaryEntries() {
 		t.AddNote(note)
 	}
 	return nil

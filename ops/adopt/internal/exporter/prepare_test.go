@@ -13,12 +13,12 @@ import (
 	"postraft/ops/internal/migration/adoptedfile"
 )
 
-// TestExport_FilesInUse ensures that a file which Postfix reads at present loses no entry, and that no temporary entry becomes permanent.
+// TestExport_FilesInUse ensures that a file which Postfix reads at present loses no entry, and that no holiday forward becomes permanent.
 func TestExport_FilesInUse(t *testing.T) {
 	t.Parallel()
 	agent := adopttest.Agent(t)
 	importTable(t, agent, map[string]string{"ann": "shared"})
-	adopttest.Must(t, agent.PutWithDetails(t.Context(), "t", []byte("bob"), []byte("away"), api.EntryDetails{Expires: "1d"}, true))
+	adopttest.Must(t, agent.PutWithDetails(t.Context(), "t", []byte("bob"), []byte("bob, ann"), api.EntryDetails{Expires: "1d"}, true))
 	for name, test := range map[string]struct {
 		param    string // names the file
 		wantFile string
