@@ -30,7 +30,7 @@ var layers = []string{
 	"feature",
 	"agent",
 	"adopt",
-	"sourcesync", "filewatch", "watch",
+	"sourcesync", "filewatch",
 }
 
 // features lists the folders in ops/internal/feature. Each may import only those before it.

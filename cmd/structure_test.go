@@ -64,9 +64,6 @@ var importRules = []importRule{
 // adoptSteps are the packages below ops/adopt/internal, each of which may import only those before it.
 var adoptSteps = []string{"rollout", "observe", "load", "verify", "usage", "baseline", "plan", "importer", "exporter", "diff", "apply"}
 
-// deprecatedPackages exist only for programs that were written against earlier releases.
-var deprecatedPackages = []string{"postraft/ops", "postraft/ops/watch"}
-
 // A sourceFile is a parsed Go file of the module.
 type sourceFile struct {
 	*ast.File
@@ -144,7 +141,7 @@ var parseModule = sync.OnceValues(func() ([]sourceFile, error) {
 // TestImports_Rules ensures that the packages below ops follow importRules.
 func TestImports_Rules(t *testing.T) {
 	for _, file := range parseSources(t, "ops") {
-		if file.isTest || slices.Contains(deprecatedPackages, file.pkg) {
+		if file.isTest {
 			continue
 		}
 		for _, rule := range importRules {
@@ -196,17 +193,6 @@ func TestImports_Commands(t *testing.T) {
 			}
 			if file.pkg == cli+"/screen" && under(name, "github.com/spf13", "postraft/ops/client", cli) {
 				t.Errorf("%s imports %s, but the screen knows nothing of commands", file.path, name)
-			}
-		}
-	}
-}
-
-// TestImports_Deprecated ensures that the project does not use the deprecated packages itself.
-func TestImports_Deprecated(t *testing.T) {
-	for _, file := range parseSources(t, "cmd", "ops") {
-		for _, name := range file.imports {
-			if slices.Contains(deprecatedPackages, name) && !slices.Contains(deprecatedPackages, file.pkg) {
-				t.Errorf("%s imports the deprecated package %s", file.path, name)
 			}
 		}
 	}
@@ -274,7 +260,7 @@ func TestFileWriters_OnlyOne(t *testing.T) {
 		}
 		ast.Inspect(file.File, func(node ast.Node) bool {
 			call, isCall := node.(*ast.CallExpr)
-			if isCall && slices.Contains([]string{"os.Rename", "unix.Renameat", "private.ReplaceFile"}, types.ExprString(call.Fun)) {
+			if isCall && slices.Contains([]string{"os.Rename", "unix.Renameat"}, types.ExprString(call.Fun)) {
 				t.Errorf("%s calls %s, instead of package safefile", file.path, types.ExprString(call.Fun))
 			}
 			return true

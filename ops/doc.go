@@ -20,9 +20,7 @@
 //	feature                           what is built on the core
 //	agent                             the process that starts and connects all parts
 //	adopt                             migrates a Postfix instance to raft tables, and back
-//	sourcesync, filewatch, watch      the previous names of internal packages
+//	sourcesync, filewatch             what commands need of two features
 //
 // The directory docs contains the manual, and dist the files that the packages install.
-//
-// Deprecated: This package itself only keeps the names of version 1.1. Use the packages below it instead.
 package ops

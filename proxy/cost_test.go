@@ -19,8 +19,9 @@ import (
 	"postraft/proxy"
 )
 
-// A quietSite implements proxy.Tables, proxy.Fallbacks, proxy.Confirmer and proxy.MissChecker. Its database finds no key.
+// A quietSite implements proxy.Tables, failover.Catalog and proxy.MissChecker. Its database finds no key.
 type quietSite struct {
+	plainCatalog
 	copies    fallback.Copies
 	originals fallback.Originals
 	rule      stale.Rule
@@ -76,7 +77,7 @@ func dialQuietSite(t testing.TB) *client {
 			conn.Write(reply)
 		}
 	})
-	return serve(t, proxy.Config{Tables: site, Fallbacks: site, Misses: site}, func(svc *proxy.Service) {
+	return serve(t, proxy.Config{Tables: site, Catalog: site, Misses: site}, func(svc *proxy.Service) {
 		svc.Write = false
 		svc.Passthrough = stock
 		svc.Approve(proxy.ParseApproval("proxy:raft:local proxy:raft:migrated proxy:raft:shareable",

@@ -16,11 +16,23 @@ import (
 	"postraft/dict/stale"
 	"postraft/dict/testkit"
 	"postraft/proxy"
+	"postraft/proxy/internal/failover"
 )
 
-// twoCopies implements proxy.Fallbacks for the tables mysql:aliases and mysql:boxes, which are on one server. Both copies know only
+// plainCatalog has those methods of a failover.Catalog that most tests do not need. It knows no original and no reason to defer a key.
+type plainCatalog struct{}
+
+func (plainCatalog) Originals() fallback.Originals                              { return nil }
+func (plainCatalog) IsOverridden(string, []byte) bool                           { return false }
+func (plainCatalog) IsDeletedDomain(string, []byte) bool                        { return false }
+func (plainCatalog) IsContradicted(fallback.Copy, []byte, fallback.Answer) bool { return false }
+func (plainCatalog) IsLoginRefused(string) bool                                 { return false }
+
+func (plainCatalog) CompareAnswers(fallback.Copy, []byte, fallback.Answer, fallback.Answer, error) {}
+
+// twoCopies implements failover.Catalog for the tables mysql:aliases and mysql:boxes, which are on one server. Both copies know only
 // ann@a.test, and the second table decides about recipients.
-type twoCopies struct{}
+type twoCopies struct{ plainCatalog }
 
 func (twoCopies) Copies() fallback.Copies {
 	return fallback.Copies{
@@ -122,7 +134,7 @@ func withCopies(t *testing.T, test func(db *stockDatabase, want func(table, key,
 }
 
 // withFallbacks is withCopies for a variant of twoCopies.
-func withFallbacks(t *testing.T, copies proxy.Fallbacks, test func(db *stockDatabase, want func(table, key, reply string) time.Duration)) {
+func withFallbacks(t *testing.T, copies failover.Catalog, test func(db *stockDatabase, want func(table, key, reply string) time.Duration)) {
 	testkit.InBubble(t, func(t *testing.T) {
 		db := &stockDatabase{}
 		svc := &proxy.Service{Passthrough: db}
@@ -132,7 +144,7 @@ func withFallbacks(t *testing.T, copies proxy.Fallbacks, test func(db *stockData
 
 		ctx, stop := context.WithCancel(t.Context())
 		var serving sync.WaitGroup
-		serving.Go(func() { proxy.New(proxy.Config{Fallbacks: copies, NoEventLoop: true}).Serve(ctx, listener, svc) })
+		serving.Go(func() { proxy.New(proxy.Config{Catalog: copies, NoEventLoop: true}).Serve(ctx, listener, svc) })
 		defer time.Sleep(time.Minute) // The server's timers expire.
 		defer serving.Wait()
 		defer stop()

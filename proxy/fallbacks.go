@@ -19,14 +19,10 @@ func catalogFor(config Config) failover.Catalog {
 	if config.Catalog != nil {
 		return config.Catalog
 	}
-	if config.Fallbacks != nil {
-		// Fallbacks is the predecessor of Catalog. It has fewer methods, so the adapter supplies the rest.
-		return adaptFallbacks(config.Fallbacks)
-	}
-	return adaptFallbacks(noFallbacks{})
+	return noFallbacks{}
 }
 
-// noFallbacks implements Fallbacks for a Server without any fallback copy. While a database is down, the lookups in it fail, and Postfix
+// noFallbacks is the catalog of a Server without any fallback copy. While a database is down, the lookups in it fail, and Postfix
 // defers the mail.
 type noFallbacks struct{}
 
@@ -43,6 +39,31 @@ func (noFallbacks) State(string) (fallback.Tables, error) {
 // Rule would say when "not found" from a copy makes Postfix reject a recipient. Nil means that this is not known.
 func (noFallbacks) Rule(string) *stale.Rule {
 	return nil
+}
+
+// Originals returns no tables, so every raft table answers by itself.
+func (noFallbacks) Originals() fallback.Originals {
+	return nil
+}
+
+// The other methods are about one fallback copy or one original, and there is none.
+
+func (noFallbacks) IsOverridden(string, []byte) bool {
+	return false
+}
+
+func (noFallbacks) IsDeletedDomain(string, []byte) bool {
+	return false
+}
+
+func (noFallbacks) CompareAnswers(fallback.Copy, []byte, fallback.Answer, fallback.Answer, error) {}
+
+func (noFallbacks) IsContradicted(fallback.Copy, []byte, fallback.Answer) bool {
+	return false
+}
+
+func (noFallbacks) IsLoginRefused(string) bool {
+	return false
 }
 
 // A CopyUse has the statistics of one fallback copy: since when its database has been failing, how many lookups the copy has answered in

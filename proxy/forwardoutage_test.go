@@ -19,21 +19,20 @@ const (
 	catchAllKey = "@a.test"    // the last key that Postfix tries before it rejects a recipient
 )
 
-// auditedCopies adds proxy.FallbackAuditor to twoCopies, and counts the answers that are compared with them.
+// auditedCopies is twoCopies, and counts the answers that are compared with them.
 type auditedCopies struct {
 	twoCopies
 	compared atomic.Int32
 }
 
-func (a *auditedCopies) Compare(fallback.Copy, []byte, fallback.Answer)       { a.compared.Add(1) }
-func (*auditedCopies) IsDisputed(fallback.Copy, []byte, fallback.Answer) bool { return false }
-
-func (*auditedCopies) IsServerSuspect(fallback.Copy) bool { return true }
+func (a *auditedCopies) CompareAnswers(_ fallback.Copy, _ []byte, _, _ fallback.Answer, _ error) {
+	a.compared.Add(1)
+}
 
 // TestForward_ComparesWithCopy ensures that each answer of a healthy database is compared with the copy, which reveals an outdated one.
 func TestForward_ComparesWithCopy(t *testing.T) {
 	copies := &auditedCopies{}
-	c := serveWithStock(t, proxy.Config{Fallbacks: copies}, echo).dial()
+	c := serveWithStock(t, proxy.Config{Catalog: copies}, echo).dial()
 	c.warmUp("boxes")
 	c.warmUp("aliases")
 	if got := copies.compared.Load(); got != 2*warmUpLookups {
@@ -41,9 +40,9 @@ func TestForward_ComparesWithCopy(t *testing.T) {
 	}
 }
 
-// disputedCopies is auditedCopies whose auditor implements CompareAnswers, and knows by itself that all answers are outdated.
+// disputedCopies is twoCopies with an auditor that knows by itself that all answers are outdated.
 type disputedCopies struct {
-	auditedCopies
+	twoCopies
 	lastCopied atomic.Value
 }
 
@@ -51,18 +50,18 @@ func (d *disputedCopies) CompareAnswers(_ fallback.Copy, _ []byte, _, copied fal
 	d.lastCopied.Store(copied)
 }
 
-func (*disputedCopies) IsDisputed(fallback.Copy, []byte, fallback.Answer) bool { return true }
+func (*disputedCopies) IsContradicted(fallback.Copy, []byte, fallback.Answer) bool { return true }
 
 // TestForward_Auditor ensures that an auditor need not repeat the lookup in the copy, and that it can defer a key which Postfix has never
 // looked up before.
 func TestForward_Auditor(t *testing.T) {
 	copies := &disputedCopies{}
 	replyByKey := map[string]string{copiedKey: fromServer, newKey: retry}
-	c := serveWithStock(t, proxy.Config{Fallbacks: copies}, func(conn net.Conn, key string) { writeReply(conn, replyByKey[key]) }).dial()
+	c := serveWithStock(t, proxy.Config{Catalog: copies}, func(conn net.Conn, key string) { writeReply(conn, replyByKey[key]) }).dial()
 	c.send(lookupIn("aliases", copiedKey))
 	c.want(fromServer)
-	if got := copies.lastCopied.Load(); got != (fallback.Answer{Found: true, Value: "copied"}) || copies.compared.Load() > 0 {
-		t.Errorf("the auditor has got %+v, and %d calls of Compare", got, copies.compared.Load())
+	if got := copies.lastCopied.Load(); got != (fallback.Answer{Found: true, Value: "copied"}) {
+		t.Errorf("the auditor has got %+v", got)
 	}
 	c.send(lookupIn("aliases", newKey))
 	c.want(retry)
@@ -72,7 +71,7 @@ func TestForward_Auditor(t *testing.T) {
 func TestForward_ServerFails(t *testing.T) {
 	replyByKey := map[string]string{newKey: retry, catchAllKey: noKey}
 	stock := func(conn net.Conn, key string) { writeReply(conn, replyByKey[key]) }
-	c := serveWithStock(t, proxy.Config{Fallbacks: &auditedCopies{}}, stock).dial()
+	c := serveWithStock(t, proxy.Config{Catalog: &auditedCopies{}}, stock).dial()
 	c.warmUp("boxes")
 	c.warmUp("aliases")
 
@@ -90,7 +89,7 @@ func TestForward_ServerFails(t *testing.T) {
 func TestForward_ServerHangs(t *testing.T) {
 	t.Parallel()
 	stock := func(conn net.Conn, _ string) { hang(conn) }
-	c := serveWithStock(t, proxy.Config{Fallbacks: &auditedCopies{}}, stock).dial()
+	c := serveWithStock(t, proxy.Config{Catalog: &auditedCopies{}}, stock).dial()
 	c.warmUp("boxes")
 	c.send(lookupIn("boxes", copiedKey))
 	c.want(fromCopy)
@@ -114,7 +113,7 @@ func TestForward_BehindHungQuery(t *testing.T) {
 			hang(conn)
 		}
 	}
-	h := serveWithStock(t, proxy.Config{Fallbacks: &auditedCopies{}}, stock)
+	h := serveWithStock(t, proxy.Config{Catalog: &auditedCopies{}}, stock)
 	bystander := h.dial()
 	bystander.warmUp("elsewhere")
 	bystander.send(lookupIn("elsewhere", unrelatedKey))

@@ -21,7 +21,7 @@ func migratedNames() []string {
 	return []string{"aliases", "boxes", "domains", "logins", "routes"}
 }
 
-// A migratedSite implements proxy.Confirmer, proxy.Overrider and proxy.MissChecker. Its raft tables have at most ann@a.test and
+// A migratedSite implements failover.Catalog and proxy.MissChecker. Its raft tables have at most ann@a.test and
 // all@a.test, of which the second is overridden. They are stale, as on a node without a leader.
 type migratedSite struct {
 	twoCopies
@@ -74,7 +74,7 @@ func (s *migratedSite) config() proxy.Config {
 		raftTables.set(name, table{entries: map[string]string{"ann@a.test": "stored", "all@a.test": longList()}})
 	}
 	raftTables.set("routes", table{entries: map[string]string{}})
-	return proxy.Config{Tables: raftTables, Fallbacks: s, Misses: s}
+	return proxy.Config{Tables: raftTables, Catalog: s, Misses: s}
 }
 
 // migratedApproval approves all raft tables, and all originals but that of "logins".

@@ -43,8 +43,9 @@ const (
 	emptied   condition = "is emptied"
 )
 
-// A recordedSite implements proxy.Fallbacks, proxy.Confirmer and proxy.Overrider, and plays the stock proxymap(8).
+// A recordedSite implements failover.Catalog, and plays the stock proxymap(8).
 type recordedSite struct {
+	plainCatalog
 	isShareable bool
 
 	mu        sync.Mutex // guards the fields below
@@ -119,7 +120,7 @@ func (s *recordedSite) config() proxy.Config {
 	for _, name := range []string{"aliases", "boxes", "local"} {
 		raftTables.set(name, table{entries: syncedEntries()})
 	}
-	return proxy.Config{Tables: raftTables, Fallbacks: s}
+	return proxy.Config{Tables: raftTables, Catalog: s}
 }
 
 func (*recordedSite) approval() *proxy.Approval {

@@ -53,15 +53,13 @@ type MissChecker interface {
 type Config struct {
 	Tables       Tables        // may be nil if all services have RetryAll
 	Misses       MissChecker   // nil: every miss is answered with NOKEY
-	Fallbacks    Fallbacks     // used only if Catalog is nil; if both are, no table has a fallback copy
 	PatternsFile string        // see patterns; a Server with RetryAll only reads it
 	Logger       *slog.Logger  // should not block; default: no log
 	WriteTimeout time.Duration // maximum time for a write, see also Table.WriteWithin; default 4.5 s
 	MaxClients   int           // maximum number of connections; default: half of the descriptors of the process, at most 8192
 	MaxMemory    int           // maximum size of all large buffers for requests and replies, in bytes; default 64 MiB
 
-	// Catalog describes the raft tables that answer while an SQL or LDAP server is down. Unlike Fallbacks, it has no optional methods, so
-	// the compiler notices a missing safeguard. It is for postraft's own programs: its type is internal, and may gain methods.
+	// Catalog describes the raft tables that answer while an SQL or LDAP server is down. If it is nil, no table has a fallback copy.
 	Catalog failover.Catalog
 
 	// Caches answers verify(8) and postscreen(8); see cachetable.go. If it is nil, they wait for each commit like other clients.

@@ -36,11 +36,11 @@ func TestShare_Search(t *testing.T) {
 		foundIn     string // the table that finds the address after the misses
 		wantQueries int32
 	}{
-		"event loop":      {config: proxy.Config{Fallbacks: plainCopies{}}, foundIn: "boxes", wantQueries: 3},
-		"goroutines":      {config: proxy.Config{Fallbacks: plainCopies{}, NoEventLoop: true}, foundIn: "boxes", wantQueries: 3},
-		"not a recipient": {config: proxy.Config{Fallbacks: plainCopies{}}, foundIn: "elsewhere", wantQueries: 6},
-		"turned off":      {config: proxy.Config{Fallbacks: plainCopies{}, NoSharing: true}, foundIn: "boxes", wantQueries: 6},
-		"not plain":       {config: proxy.Config{Fallbacks: twoCopies{}}, foundIn: "boxes", wantQueries: 6},
+		"event loop":      {config: proxy.Config{Catalog: plainCopies{}}, foundIn: "boxes", wantQueries: 3},
+		"goroutines":      {config: proxy.Config{Catalog: plainCopies{}, NoEventLoop: true}, foundIn: "boxes", wantQueries: 3},
+		"not a recipient": {config: proxy.Config{Catalog: plainCopies{}}, foundIn: "elsewhere", wantQueries: 6},
+		"turned off":      {config: proxy.Config{Catalog: plainCopies{}, NoSharing: true}, foundIn: "boxes", wantQueries: 6},
+		"not plain":       {config: proxy.Config{Catalog: twoCopies{}}, foundIn: "boxes", wantQueries: 6},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var queries atomic.Int32
@@ -84,7 +84,7 @@ func TestShare_Search(t *testing.T) {
 // TestShare_Failure ensures that the lookup after a failure reaches the server.
 func TestShare_Failure(t *testing.T) {
 	var queries atomic.Int32
-	c := serveWithStock(t, proxy.Config{Fallbacks: plainCopies{}}, func(conn net.Conn, key string) {
+	c := serveWithStock(t, proxy.Config{Catalog: plainCopies{}}, func(conn net.Conn, key string) {
 		if queries.Add(1) == 1 {
 			writeReply(conn, "status|5|value|||")
 			return
@@ -101,7 +101,7 @@ func TestShare_Failure(t *testing.T) {
 func TestShare_Refusal(t *testing.T) {
 	for _, refusal := range []string{"REJECT unknown user", "defer_if_permit", "550 no such user", "error:no such user", "retry:later"} {
 		var queries atomic.Int32
-		c := serveWithStock(t, proxy.Config{Fallbacks: plainCopies{}}, func(conn net.Conn, _ string) {
+		c := serveWithStock(t, proxy.Config{Catalog: plainCopies{}}, func(conn net.Conn, _ string) {
 			if queries.Add(1) == 1 {
 				writeReply(conn, found(refusal))
 				return

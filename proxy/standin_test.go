@@ -5,20 +5,16 @@ import (
 
 	"postraft/dict/fallback"
 	"postraft/proxy"
+	"postraft/proxy/internal/failover"
 )
 
 // forEachStandIn runs a test for a migrated table and for a table with a fallback copy. Its function want checks the reply to a lookup.
-func forEachStandIn(t *testing.T, wrap func(*recordedSite) proxy.Fallbacks, test func(site *recordedSite, want func(key, reply string))) {
-	forEachConfiguredStandIn(t, func(site *recordedSite, config *proxy.Config) { config.Fallbacks = wrap(site) }, test)
-}
-
-// forEachConfiguredStandIn is forEachStandIn with any change of the server's configuration.
-func forEachConfiguredStandIn(t *testing.T, configure func(*recordedSite, *proxy.Config), test func(*recordedSite, func(key, reply string))) {
+func forEachStandIn(t *testing.T, wrap func(*recordedSite) failover.Catalog, test func(site *recordedSite, want func(key, reply string))) {
 	for _, table := range []string{"raft:boxes", "mysql:users"} {
 		t.Run(table, func(t *testing.T) {
 			site := &recordedSite{}
 			config := site.config()
-			configure(site, &config)
+			config.Catalog = wrap(site)
 			stock := listenAsStock(t, site.serveStock)
 			c := serve(t, config, func(svc *proxy.Service) {
 				svc.Write = false
@@ -35,7 +31,7 @@ func forEachConfiguredStandIn(t *testing.T, configure func(*recordedSite, *proxy
 	}
 }
 
-func unwrapped(site *recordedSite) proxy.Fallbacks {
+func unwrapped(site *recordedSite) failover.Catalog {
 	return site
 }
 
@@ -78,7 +74,7 @@ func (siteWithDeletions) IsDeletedDomain(raftTable string, key []byte) bool {
 
 // TestStandIn_DeletedDomain ensures that a deletion takes effect while the server answers, and that its key is deferred in an outage.
 func TestStandIn_DeletedDomain(t *testing.T) {
-	wrap := func(site *recordedSite) proxy.Fallbacks { return siteWithDeletions{recordedSite: site} }
+	wrap := func(site *recordedSite) failover.Catalog { return siteWithDeletions{recordedSite: site} }
 	forEachStandIn(t, wrap, func(site *recordedSite, want func(key, reply string)) {
 		want("deleted@a.test", noKey)
 
@@ -89,40 +85,20 @@ func TestStandIn_DeletedDomain(t *testing.T) {
 	})
 }
 
-// A completeCatalog implements proxy.Config.Catalog.
-type completeCatalog struct{ siteWithDeletions }
+// A siteWithAuditor knows by itself that the server has another answer for moved@a.test.
+type siteWithAuditor struct{ *recordedSite }
 
-func (completeCatalog) CompareAnswers(_ fallback.Copy, _ []byte, _, _ fallback.Answer, _ error) {}
-
-func (completeCatalog) IsContradicted(_ fallback.Copy, key []byte, _ fallback.Answer) bool {
+func (siteWithAuditor) IsContradicted(_ fallback.Copy, key []byte, _ fallback.Answer) bool {
 	return string(key) == "moved@a.test"
 }
 
-func (completeCatalog) IsLoginRefused(string) bool {
-	return false
-}
-
-// TestStandIn_Catalog ensures that the safeguards of Config.Catalog apply, even if Config.Fallbacks is set too.
-func TestStandIn_Catalog(t *testing.T) {
-	configure := func(site *recordedSite, config *proxy.Config) {
-		config.Catalog = completeCatalog{siteWithDeletions: siteWithDeletions{recordedSite: site}}
-	}
-	forEachConfiguredStandIn(t, configure, func(site *recordedSite, want func(key, reply string)) {
+// TestStandIn_ContradictedByCatalog ensures that an outage defers an outdated answer which Postfix has never looked up before.
+func TestStandIn_ContradictedByCatalog(t *testing.T) {
+	wrap := func(site *recordedSite) failover.Catalog { return siteWithAuditor{recordedSite: site} }
+	forEachStandIn(t, wrap, func(site *recordedSite, want func(key, reply string)) {
 		site.set(failing)
 		want("ann@a.test", found("same"))
 		want("nobody@a.test", noKey)
-		want("deleted@a.test", retry)
 		want("Moved@a.test", retry)
-	})
-}
-
-// TestStandIn_OnlyCatalog ensures that lookups go to the server with the configuration of the agent, which leaves Config.Fallbacks nil.
-func TestStandIn_OnlyCatalog(t *testing.T) {
-	configure := func(site *recordedSite, config *proxy.Config) {
-		config.Catalog = completeCatalog{siteWithDeletions: siteWithDeletions{recordedSite: site}}
-		config.Fallbacks = nil
-	}
-	forEachConfiguredStandIn(t, configure, func(_ *recordedSite, want func(key, reply string)) {
-		want(probeKey, found("new"))
 	})
 }

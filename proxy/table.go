@@ -108,7 +108,7 @@ func (o *openTables) newRaftTable(name, raftName string) *table {
 		backend:  local,
 		local:    local,
 	}
-	if cfg.Catalog != nil || cfg.Fallbacks != nil {
+	if cfg.Catalog != nil {
 		t.backend = migratedTable{raftTable: local} // Each lookup finds out whether the table really has an original.
 	}
 	if cfg.Caches != nil && o.session.service.Write {

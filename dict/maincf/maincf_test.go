@@ -7,30 +7,8 @@ import (
 	"testing"
 )
 
-// TestExpand ensures that the deprecated function accepts only plain references.
-func TestExpand(t *testing.T) {
-	values := map[string]string{"dir": "/etc", "sub": "$dir/sub", "empty": "", "ring": "$ring"}
-	for text, want := range map[string]string{
-		"hash:$dir/a":         "hash:/etc/a",
-		"hash:${dir}/a":       "hash:/etc/a",
-		"hash:$(sub)/a":       "hash:/etc/sub/a",
-		"$$x":                 "$x",
-		"a$unknown-b":         "a-b",
-		"${dir?yes}${dir:no}": "NO",
-		"a $":                 "NO",
-		"${dir":               "NO",
-		"${dir?{a}:{b}}":      "NO",
-		"${{a} == {b} ? {c}}": "NO",
-		"$ring":               "NO",
-	} {
-		got, ok := Expand(text, func(name string) string { return values[name] })
-		if !ok {
-			got = "NO"
-		}
-		if got != want {
-			t.Errorf("%s: %q, want %q", text, got, want)
-		}
-	}
+// TestReferences ensures that the names of parameters are found in all forms of expressions.
+func TestReferences(t *testing.T) {
 	if got := fmt.Sprint(References("$a ${b?$c}${d:{$(e)}} $$no ${f?{$g}:{$h}}")); got != "[a b c d e f g h]" {
 		t.Errorf("references: %s", got)
 	}
@@ -92,6 +70,6 @@ func FuzzTableWords(f *testing.F) {
 			}
 		}
 		References(value)
-		Expand(value, func(name string) string { return "$" + name })
+		ExpandValue(value, func(name string) (string, bool) { return "$" + name, true })
 	})
 }

@@ -2,7 +2,6 @@ package pattern
 
 import (
 	"fmt"
-	"time"
 
 	"postraft/dict"
 	"postraft/dict/pattern/regex"
@@ -15,11 +14,6 @@ const InlineBudget = 5_000
 // maxSteps limits the work of all rules together for one key to about ten seconds. Runaway backtracking ends much earlier, at
 // the limit that package regex sets for one pattern.
 const maxSteps = 2_000_000_000
-
-// MaxTime was the time limit for matching one key.
-//
-// Deprecated: Lookups are limited by counted steps, and MaxTime has no effect.
-const MaxTime = 25 * time.Millisecond
 
 // ErrOverBudget says that a lookup needs more steps than the caller of MatchWithin has allowed. It is not a failure of the
 // table. It is a dict.ErrRetry only so that it defers mail if it ever reaches Postfix.

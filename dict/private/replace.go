@@ -17,14 +17,6 @@ func WriteFile(path string, content []byte) error {
 	return safefile.Write(path, content, safefile.Options{IfExists: safefile.Overwrite, TempName: filepath.Base(path) + ".tmp"})
 }
 
-// ReplaceFile replaces a file atomically with what write writes. temp is the path of a temporary file in the same directory.
-// Only its owner has access to the new file, unless write changes the mode.
-//
-// Deprecated: Use [safefile.WriteFunc].
-func ReplaceFile(path, temp string, write func(f *os.File) error) error {
-	return safefile.WriteFunc(path, safefile.Options{IfExists: safefile.Overwrite, TempName: filepath.Base(temp)}, write)
-}
-
 // SyncDir syncs a directory, so that new and renamed files in it survive a crash.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)

@@ -14,7 +14,6 @@
 package standby
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"time"
@@ -76,18 +75,6 @@ func Select(all *state.State, isLookupTable func(name string) bool) *state.State
 		}
 	}
 	return state.Subset(all, selected)
-}
-
-// Fingerprint returns a text that differs between two copies of one cluster if their settings or tables do. It reads no entries.
-//
-// Deprecated: A Writer detects changes itself.
-func (c *Copy) Fingerprint() string {
-	h, _ := c.encode()
-	// The position in the log also advances with tables that are not in the copy.
-	h.Index = 0
-	h.Term = 0
-	text, _ := json.Marshal(h) // It cannot fail for this type.
-	return string(text)
 }
 
 func (c *Copy) encode() (head, *snapshot.Body) {

@@ -9,8 +9,6 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/client"
-	"postraft/proxy/postcmd"
 )
 
 // A Relay is one Postfix instance together with the agent on its host. Its methods are called in this order:
@@ -125,35 +123,6 @@ func (r *Relay) afterPreflight(steps *Steps, obstacle error) (*Steps, error) {
 	steps.Notes = append(steps.Notes, note)
 	steps.Advice = append(steps.Advice, note)
 	return steps, nil
-}
-
-// PlanByHand returns a loaded plan from NewPlanByHand, with the options of p. Unless agent is nil, its tables are compared and verified.
-// The result is nil if the options suit only Apply, as when they select a table that needs a mirror.
-//
-// Deprecated: Call p.Steps, which returns the commands for a migration by hand without reading the tables again.
-func (r *Relay) PlanByHand(ctx context.Context, p *Plan, agent *client.Client) (*Plan, error) {
-	byHand, err := r.NewPlanByHand(p.Options)
-	if api.HasKind(err, api.Usage) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	byHand.ExcludeAliased(r.Status.Aliases)
-	postfix := postcmd.Commands(r.config.Steps.ConfigDir)
-	if err := byHand.Load(ctx, postfix); err != nil {
-		return nil, err
-	}
-	if agent == nil {
-		return byHand, nil
-	}
-	if err := byHand.Compare(ctx, agent); err != nil {
-		return nil, err
-	}
-	if err := byHand.Verify(ctx, postfix, agent); err != nil {
-		return nil, err
-	}
-	return byHand, nil
 }
 
 // Apply changes and reloads the configurations, for a plan whose tables have been imported or exported, and verified. Mail keeps

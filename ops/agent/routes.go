@@ -127,7 +127,7 @@ func (r requestFeatures) consolePages(g *gate.Gate, serviceConfig service.Config
 }
 
 // NewServerConfig gives a node that runs outside an agent the same advisers and routes. A nil postfix means the default instance.
-// It exists for the deprecated package ops, and other modules cannot name its types.
+// Tests of other packages use it.
 func NewServerConfig(serviceConfig service.Config, postfix *mta.Host) server.Config {
 	postfix = cmp.Or(postfix, &mta.Host{})
 	serviceConfig.Logger = cmp.Or(serviceConfig.Logger, slog.New(slog.DiscardHandler))

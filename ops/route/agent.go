@@ -292,7 +292,7 @@ func (a *agent) prepareSMTP(protocol string, batch []delivery) (sender string, m
 func (a *agent) handOver(d delivery, reason string) Destination {
 	dest := delivered(d, reason)
 	parameter := d.class.recipientsParameter
-	if d.class == localClass || d.hasOwnTransport || a.config.peek(parameter) == "" {
+	if d.class == localClass || d.hasOwnTransport || a.config.value(parameter) == "" {
 		return dest
 	}
 

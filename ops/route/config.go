@@ -14,34 +14,15 @@ import (
 )
 
 // A config gives typed access to the parameters of one daemon, which postconf(5) describes.
-//
-// Reading a parameter that is listed in Postfix.Overridden makes the trace inconclusive. Callers should therefore read a
-// parameter only at the point where it affects the message.
 type config struct {
-	recorder   *recorder
-	service    *conf.Service
-	files      *fileReader
-	split      map[string][]string // caches the results of words
-	overridden map[string]string   // see Postfix.Overridden
+	recorder *recorder
+	service  *conf.Service
+	files    *fileReader
+	split    map[string][]string // caches the results of words
 }
 
 // value returns the value of a parameter, or "" if there is no such parameter.
 func (c *config) value(name string) string {
-	service := c.overridden[name]
-	if service != "" {
-		c.recorder.markInconclusive()
-		c.recorder.skip(condition{
-			parameter: name,
-			check:     "an option -o of the service " + service,
-			reason:    "master.cf changes " + name + " for this service only",
-		})
-	}
-	return c.service.Value(name)
-}
-
-// peek returns the value of a parameter without regard to Postfix.Overridden. It is for decisions that cannot affect
-// the outcome.
-func (c *config) peek(name string) string {
 	return c.service.Value(name)
 }
 

@@ -98,9 +98,9 @@ func (m *addressMapper) canonicalize(address string, role addressRole) (string, 
 
 // senderDecidesRoute reports whether the sender can change the recipients or the transport of a message.
 func (m *addressMapper) senderDecidesRoute() bool {
-	return m.config.peek("sender_bcc_maps") != "" ||
-		m.resolver.config.peek("sender_dependent_relayhost_maps") != "" ||
-		m.resolver.config.peek("sender_dependent_default_transport_maps") != ""
+	return m.config.value("sender_bcc_maps") != "" ||
+		m.resolver.config.value("sender_dependent_relayhost_maps") != "" ||
+		m.resolver.config.value("sender_dependent_default_transport_maps") != ""
 }
 
 // mapGeneric applies the generic(5) tables of smtp(8) or lmtp(8), whichever is the protocol. They are not applied to their

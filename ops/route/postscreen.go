@@ -27,7 +27,7 @@ type postscreen struct {
 
 // screen returns the rejection of a client on the denylist, or nil. It records the tests that another client must pass.
 func (p *postscreen) screen(client smtpClient) *rejection {
-	actionParameter := parameter.NameIn(p.config.peek("mail_version"), "postscreen_denylist_action")
+	actionParameter := parameter.NameIn(p.config.value("mail_version"), "postscreen_denylist_action")
 
 	result := notListed
 	if client.specified() {

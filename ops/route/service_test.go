@@ -224,23 +224,6 @@ func TestTrace_BrokenConfiguration(t *testing.T) {
 	})
 }
 
-// TestTrace_Deprecated ensures that the function Trace still works with parameters alone.
-func TestTrace_Deprecated(t *testing.T) {
-	p := route.Postfix{
-		Service:    "the test service",
-		Parameters: baseParams(),
-		Transports: []string{"smtp"},
-		Overridden: map[string]string{"virtual_alias_maps": "smtp/inet"},
-		Lookup:     baseTables().lookup,
-	}
-	got, err := route.Trace(p, route.Mail{To: "ann@alias.test"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	accepted(annsMailbox).dependingOn("an option -o of the service smtp/inet").
-		ending(annsMailbox+" deferred unknown-transport").mentioning("comes to the test service from").check(t, got)
-}
-
 // filteredSite has a content filter, restrictions and nested aliases, like an ordinary relay.
 var filteredSite = site{
 	params: params{

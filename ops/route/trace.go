@@ -47,7 +47,6 @@ type Tracer struct {
 	Brief bool
 
 	lists        map[listID]*listIndex // see WithListCache; if it is nil, each trace has its own
-	overridden   map[string]string     // see Postfix.Overridden
 	ignoreFaults bool                  // the trace assumes that every daemon starts and can open its tables
 }
 
@@ -233,11 +232,10 @@ func (t *trace) daemon(service *conf.Service) *services {
 		privacy:  t.privacy,
 	}
 	s.config = &config{
-		recorder:   t.recorder,
-		service:    service,
-		files:      t.files,
-		split:      make(map[string][]string),
-		overridden: t.tracer.overridden,
+		recorder: t.recorder,
+		service:  service,
+		files:    t.files,
+		split:    make(map[string][]string),
 	}
 	s.searcher = &searcher{
 		recorder:      t.recorder,
@@ -284,51 +282,4 @@ func (t *trace) daemon(service *conf.Service) *services {
 		s.resolver = rewrite.resolver
 	}
 	return s
-}
-
-// Postfix describes a Postfix instance by its main.cf alone. Trace does not modify it.
-//
-// Deprecated: Use [Tracer], which also knows the services of master.cf.
-type Postfix struct {
-	// Service names the SMTP service in Result.Assumes.
-	Service string
-
-	// Parameters holds every main.cf parameter, including defaults, with $name references expanded.
-	Parameters map[string]string
-
-	// Overridden maps each parameter whose value differs between the daemons to a master.cf service that overrides it
-	// with -o. If the trace depends on such a parameter, its outcome is Unknown.
-	Overridden map[string]string
-
-	// Transports lists the master.cf services of type unix. If it is nil, every transport is assumed to exist.
-	Transports []string
-
-	// Screened is true if postscreen(8) receives connections before the SMTP server does.
-	Screened bool
-
-	// These functions are those of a Tracer.
-	Lookup   func(Query) (Answer, error)
-	ReadFile func(path string) ([]byte, error)
-	Hidden   func(table, key string) bool
-	Foreign  func(address string) bool
-}
-
-// Trace predicts what p would do with m.
-//
-// Deprecated: Use [Tracer.Trace].
-func Trace(p Postfix, m Mail) (Result, error) {
-	tracer := Tracer{
-		Config:     conf.Assume(p.Parameters, p.Transports, p.Screened),
-		Lookup:     p.Lookup,
-		ReadFile:   p.ReadFile,
-		Hidden:     p.Hidden,
-		Foreign:    p.Foreign,
-		overridden: p.Overridden,
-	}
-	result, err := tracer.Trace(m)
-	if err != nil {
-		return Result{}, err
-	}
-	result.Assumes = strings.Replace(result.Assumes, anyService, p.Service, 1)
-	return result, nil
 }

@@ -4,10 +4,8 @@ package sourcesync
 
 import (
 	"context"
-	"time"
 
 	"postraft/dict/source"
-	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/sourcesync"
 	"postraft/proxy/postcmd"
 )
@@ -28,41 +26,4 @@ func StoredSources(dataDir string) (map[string]string, error) {
 // PostmapFinder returns a source.Finder that runs "postmap -q".
 func PostmapFinder(postfix postcmd.Postfix) source.Finder {
 	return sourcesync.PostmapFinder(postfix)
-}
-
-// The types of the feature.
-//
-// Deprecated: The feature is internal to the agent. Run it with package agent.
-type (
-	Config      = sourcesync.Config
-	Coordinator = sourcesync.Coordinator
-	Stall       = api.StaleTable
-	Syncer      = sourcesync.Syncer
-	Table       = sourcesync.Table
-)
-
-// DefaultInterval is the interval of a source without source_interval.
-//
-// Deprecated: The feature is internal to the agent.
-const DefaultInterval = sourcesync.DefaultInterval
-
-// New returns a Syncer.
-//
-// Deprecated: The feature is internal to the agent. Run it with package agent.
-func New(config Config) *Syncer {
-	return sourcesync.New(config)
-}
-
-// ClassifyError gives the error of a source its kind.
-//
-// Deprecated: The feature is internal to the agent.
-func ClassifyError(err error) error {
-	return sourcesync.ClassifyError(err)
-}
-
-// IntervalFor returns the interval of an SQL or LDAP source whose read takes the given time.
-//
-// Deprecated: The feature is internal to the agent.
-func IntervalFor(readTime time.Duration) time.Duration {
-	return sourcesync.IntervalFor(readTime)
 }

@@ -1,7 +1,6 @@
 package tables_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -135,42 +134,6 @@ func TestExecute_InsertedRuleIsOneChange(t *testing.T) {
 		result, err := node.Execute(t.Context(), importOp(t, "", "/new/ REJECT\n"+rules, regexp), tables.ExecuteOptions{DryRun: true})
 		if got := result.Import; err != nil || got.Added != 1 || got.Modified() != 1 || got.Unchanged != 3 {
 			t.Errorf("got %+v, %v; want one added line", got, err)
-		}
-	})
-}
-
-// TestDeprecatedMethods ensures that the methods which predate Execute still do their work, within the limits of the tables.
-func TestDeprecatedMethods(t *testing.T) {
-	testkit.Simulate(t, func(t *testing.T) {
-		node := on(newCluster(t, 1).Leader())
-		ctx := t.Context()
-		expect := func(step string, err error, value string) {
-			t.Helper()
-			if got := node.Item("t", []byte("a")).Permanent.Value; err != nil || string(got) != value {
-				t.Fatalf("after %s: %q, %v; want %q", step, got, err, value)
-			}
-		}
-		expect("ChangeTable", node.ChangeTable(ctx, &fsm.Create{Table: "t", Type: dict.TypeHash}), "")
-		first, err := node.Import(ctx, "t", tables.ImportOptions{}, importOp(t, "", "a ann@x\n", tables.ImportOptions{}).Entries)
-		expect("Import", err, "ann@x")
-		var snapshot bytes.Buffer
-		expect("SaveSnapshot", node.SaveSnapshot(ctx, &snapshot), "ann@x")
-		replaced, err := node.Replace(ctx, tables.Replacement{Old: "ann@x", New: "bob@x"}, nil, skipNone)
-		expect("Replace", err, "bob@x")
-		_, err = node.UndoStep(ctx, replaced.Index, allowAll())
-		expect("UndoStep", err, "ann@x")
-		_, err = node.Edit(ctx, []tables.Edit{{Table: "t", Key: []byte("a")}})
-		expect("Edit", err, "")
-		_, err = node.RestoreVersion(ctx, "t", first.Version, false)
-		expect("RestoreVersion", err, "ann@x")
-		_, err = node.Undo(ctx, "t", []byte("a"), 0)
-		expect("Undo", err, "")
-		_, err = node.RestoreSnapshot(ctx, &snapshot, nil)
-		expect("RestoreSnapshot", err, "ann@x")
-
-		nothing := func(func(key, value []byte) bool) {}
-		if _, err := node.Import(ctx, "t", tables.ImportOptions{}, nothing); !errors.Is(err, tables.ErrRemovalLimit) {
-			t.Errorf("an import that empties the table: %v", err)
 		}
 	})
 }

@@ -3,7 +3,6 @@ package regex
 import (
 	"errors"
 	"runtime"
-	"time"
 )
 
 // ErrLimit says that a search exceeded a limit or the budget of its Matcher, so it is not known whether the key matches.
@@ -60,13 +59,6 @@ func (m *Matcher) Reset(key []byte, budget int) {
 	m.steps = 0
 	m.budget = budget
 	m.yieldedAt = 0
-}
-
-// Begin is Reset with a budget of about this much processor time.
-//
-// Deprecated: Use Reset.
-func (m *Matcher) Begin(key []byte, limit time.Duration) {
-	m.Reset(key, int(limit/(4*time.Nanosecond)))
 }
 
 // Release drops the references to the key and the last pattern, and the buffers that an expensive search has left.

@@ -193,10 +193,3 @@ func (w *Warnings) Texts() []string {
 	}
 	return texts
 }
-
-// Set is Report for a failure that belongs to no setting.
-//
-// Deprecated: Use Report.
-func (w *Warnings) Set(failure string, err error) {
-	w.Report(Failure{Effect: failure}, err)
-}

@@ -24,11 +24,6 @@ type Use struct {
 
 	// LastLoginDeferral is when a lookup was last deferred because the server refused Postfix's login.
 	LastLoginDeferral time.Time
-
-	// IsLoginPaused is always false.
-	//
-	// Deprecated: Lookups are no longer kept from a server that refuses the login. See LastLoginDeferral.
-	IsLoginPaused bool
 }
 
 // UseOf returns how a stand-in has been used since the Site was created.

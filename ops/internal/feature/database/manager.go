@@ -120,7 +120,7 @@ func (m *Manager) Attach(to Attachment) {
 		Test:             m.testSources,
 		IsFailing:        m.coordinator.IsReaderFailing,
 		RefusedNodes:     m.coordinator.RefusedNodes,
-		LastRefusal:      func(table string) time.Time { return sourcesync.LastRefusal(m.coordinator, table) },
+		LastRefusal:      func(table string) time.Time { return m.coordinator.LastRefusal(table) },
 		UseOf:            m.keeper.UseOf,
 		NoteWorkingLogin: m.coordinator.NoteWorkingLogin,
 	})

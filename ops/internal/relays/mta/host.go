@@ -34,9 +34,6 @@ type Settings struct {
 	// MailVersion is the version of Postfix if that is not installed beside the agent. It may be empty.
 	MailVersion string
 
-	// Deprecated: Stock has no effect. That service also answers Postfix, so a failed lookup in it could defer mail.
-	Stock string
-
 	Aliases proxy.Aliases
 
 	// Copies are the fallback copies of the host. It may be nil.

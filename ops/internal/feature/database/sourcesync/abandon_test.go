@@ -43,7 +43,7 @@ func TestSources_StuckReading(t *testing.T) {
 		ctx, depose := context.WithCancel(t.Context())
 		ended := make(chan struct{})
 		go func() {
-			s.Lead(ctx, svc)
+			runAlone(ctx, s, svc)
 			close(ended)
 		}()
 		testkit.Eventually(t, "the leader reads", func() (err error) {

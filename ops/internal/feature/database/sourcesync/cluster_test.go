@@ -2,7 +2,6 @@ package sourcesync_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -62,7 +61,7 @@ type agent struct {
 	*sourcesync.Syncer
 	service     *service.Service
 	warnings    *task.Warnings
-	board       *board.Board            // nil for an earlier release
+	board       *board.Board
 	coordinator *sourcesync.Coordinator // likewise
 	stop        func()
 }
@@ -179,18 +178,6 @@ func (s *site) startWith(node *clustertest.Node, sources []sourcesync.Table, wat
 	s.run(node, a, a.board.Run, a.coordinator.Run)
 }
 
-// startEarlier starts an agent that behaves like an earlier release, in the role that its node has now.
-func (s *site) startEarlier(node *clustertest.Node, file string) {
-	a := s.newAgent(node, s.definition(node, file))
-	s.run(node, a, func(ctx context.Context) {
-		if node.Status().State == "leader" {
-			a.Lead(ctx, a.service)
-		} else {
-			a.Run(ctx, node.Node)
-		}
-	})
-}
-
 func (s *site) agent(node *clustertest.Node) *agent {
 	a, _ := s.agents.Load(node.Name())
 	return a.(*agent)
@@ -275,16 +262,6 @@ func (s *site) sync(node *clustertest.Node, opts tables.ImportOptions) (tables.I
 	a := s.agent(node)
 	result, err := a.Sync(s.Context(), a.service, "t", opts, new(atomic.Int64))
 	return result.ImportReport(), err
-}
-
-func (s *site) isOwnedOn(node *clustertest.Node) {
-	s.Helper()
-	s.Eventually(node.Name()+" knows the source", func() error {
-		if _, isOwned := s.agent(node).SourceOf("t"); !isOwned {
-			return errors.New("the table has no source")
-		}
-		return nil
-	})
 }
 
 // TestSite_Failover ensures that a source is read by one node that can read it, and that this node is replaced only while it fails.
@@ -424,59 +401,6 @@ func TestSite_SyncAnywhere(t *testing.T) {
 			t.Error(err)
 		}
 		plain.Want("t", "new", "v")
-	})
-}
-
-// TestSite_EarlierLeader ensures that a leader of an earlier release is the only reader of its sources, and that the other nodes agree on
-// a reader for those that it cannot read.
-func TestSite_EarlierLeader(t *testing.T) {
-	testkit.Simulate(t, func(t *testing.T) {
-		s := newSite(t, 3)
-		earlier, first, second := s.Leader(), s.Followers()[0], s.Followers()[1]
-		s.startEarlier(earlier, "a")
-		s.start(first, "")
-		s.start(second, "a")
-		s.awaitSoleReader(earlier)
-		s.isOwnedOn(first)
-
-		s.agent(earlier).stop()
-		s.block(earlier)
-		s.startEarlier(earlier, "a")
-		s.awaitSoleReader(second)
-
-		s.agent(earlier).stop()
-		s.startEarlier(earlier, "")
-		s.agent(first).Configure(s.definition(first, "a"), "")
-		s.awaitSoleReader(second)
-		s.block(second)
-		s.awaitSoleReader(first)
-	})
-}
-
-// TestSite_EarlierFollower ensures that a follower of an earlier release learns the sources of all nodes, and that its own are reported
-// if nobody reads them.
-func TestSite_EarlierFollower(t *testing.T) {
-	testkit.Simulate(t, func(t *testing.T) {
-		s := newSite(t, 3)
-		leader, earlier, owner := s.Leader(), s.Followers()[0], s.Followers()[1]
-		s.start(leader, "")
-		s.start(owner, "")
-		s.startEarlier(earlier, "a")
-		s.Eventually("the source is reported", func() error {
-			if problems := fmt.Sprint(s.agent(owner).Problems()); !strings.Contains(problems, "postraft.cf of "+earlier.Name()) {
-				return errors.New(problems)
-			}
-			return nil
-		})
-
-		s.agent(owner).Configure(s.definition(owner, "a"), "")
-		s.awaitSoleReader(owner)
-		s.allReport("")
-		var states []api.SourceState
-		answer, err := earlier.AskLeader(t.Context(), []byte("[]"))
-		if err := errors.Join(err, json.Unmarshal(answer, &states)); err != nil || len(states) != 1 || time.Since(states[0].Read) > 2*interval {
-			t.Errorf("the leader answers %s, %v", answer, err)
-		}
 	})
 }
 

@@ -163,7 +163,7 @@ func (s *site) awaitStale(names ...string) {
 			stale = append(stale, table.Table)
 		}
 		for name := range s.tables {
-			if !leader.IsSynchronized(name) {
+			if leader.Registered()[name] == "" {
 				return fmt.Errorf("%s has no source yet", name)
 			}
 		}

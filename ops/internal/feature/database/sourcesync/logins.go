@@ -60,16 +60,7 @@ func (c *Coordinator) RefusedNodes(table, login string) []string {
 
 // LastRefusal returns when the reader of a table has last tried a login that its server refuses. The result is the zero time if there is no
 // refusal, or if the reader runs an earlier release. It does not block.
-//
-// LastRefusal is not a method, because the deprecated public alias of Coordinator would export it.
-func LastRefusal(c *Coordinator, table string) time.Time {
+func (c *Coordinator) LastRefusal(table string) time.Time {
 	reader, _ := c.site.Load().sources[table].reader()
 	return reader.RefusedAt
-}
-
-// HasRefused reports whether RefusedNodes returns any node.
-//
-// Deprecated: Use [Coordinator.RefusedNodes].
-func (c *Coordinator) HasRefused(table, login string) bool {
-	return len(c.RefusedNodes(table, login)) > 0
 }

@@ -256,11 +256,11 @@ func TestScheduler_WorkingLogin(t *testing.T) {
 
 		relay := s.agent(s.Nodes[1]).coordinator
 		time.Sleep(time.Second)
-		if !relay.HasRefused("aliases", s.tables["aliases"].Source.Login()) {
+		if !isRefused(relay, "aliases", s.tables["aliases"].Source.Login()) {
 			s.Errorf("the relay does not know that the reader's login is refused")
 		}
 		// One in 4096 other logins has the same hint by chance.
-		if relay.HasRefused("aliases", "second") && relay.HasRefused("aliases", "third") {
+		if isRefused(relay, "aliases", "second") && isRefused(relay, "aliases", "third") {
 			s.Errorf("other logins count as refused")
 		}
 		relay.NoteWorkingLogin(s.Context(), "aliases", "another login", time.Now())
@@ -315,7 +315,7 @@ func TestScheduler_ServerStopsAfterRefusal(t *testing.T) {
 		relay := s.agent(s.Nodes[1])
 		wantLastTried := func(ago time.Duration) {
 			s.Helper()
-			lastTried := sourcesync.LastRefusal(relay.coordinator, "aliases")
+			lastTried := relay.coordinator.LastRefusal("aliases")
 			if age := time.Since(lastTried); age < ago || age > ago+5*time.Second {
 				s.Errorf("the login was last tried %v ago, want %v", age, ago)
 			}
@@ -344,7 +344,7 @@ func TestScheduler_ServerStopsAfterRefusal(t *testing.T) {
 
 		s.server.Stop()
 		syncInVain()
-		if relay.coordinator.HasRefused("aliases", s.tables["aliases"].Source.Login()) {
+		if isRefused(relay.coordinator, "aliases", s.tables["aliases"].Source.Login()) {
 			s.Errorf("the stopped server still counts as refusing the login")
 		}
 	})
@@ -366,7 +366,7 @@ func TestScheduler_RefusalOutlastsReader(t *testing.T) {
 		time.Sleep(time.Minute)
 		login := s.tables["aliases"].Source.Login()
 		for _, node := range s.Nodes {
-			if node != reader && !s.agent(node).coordinator.HasRefused("aliases", login) {
+			if node != reader && !isRefused(s.agent(node).coordinator, "aliases", login) {
 				s.Errorf("%s has forgotten the refusal", node.Name())
 			}
 		}
@@ -388,4 +388,9 @@ func TestScheduler_HourlyLimit(t *testing.T) {
 			s.Errorf("there were %d syncs", syncs)
 		}
 	})
+}
+
+// isRefused reports whether the server of a table refuses a login on any node.
+func isRefused(c *sourcesync.Coordinator, table, login string) bool {
+	return len(c.RefusedNodes(table, login)) > 0
 }

@@ -58,19 +58,6 @@ func withTransient(stale []api.StaleTable, table, reason string) []api.StaleTabl
 	return slices.Insert(slices.Clone(stale), i, api.StaleTable{Table: table, Reason: reason, Since: time.Now().UTC(), Transient: true})
 }
 
-// IsSynchronized reports whether some node has a source or a watched file for a table. It does not block.
-//
-// Deprecated: Use [Syncer.Registered].
-func (s *Syncer) IsSynchronized(table string) bool {
-	c := s.coordinator.Load()
-	if c == nil {
-		return false
-	}
-	known := c.site.Load()
-	_, hasSource := known.sources[table]
-	return hasSource || len(known.watchers[table]) > 0
-}
-
 // updateStaleLocked advances the state of each table, and publishes the staleList.
 func (c *Coordinator) updateStaleLocked(known *site) {
 	last := c.published.Load()

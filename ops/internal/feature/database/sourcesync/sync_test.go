@@ -20,6 +20,7 @@ import (
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/board"
 	"postraft/ops/internal/feature/watchedfiles/filewatch"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
@@ -32,6 +33,16 @@ func newSyncer(n tables.Node, list ...Table) (*Syncer, *service.Service) {
 	logger := slog.New(slog.DiscardHandler)
 	syncer := New(Config{Tables: list, Logger: logger, Warnings: &task.Warnings{Logger: logger}})
 	return syncer, service.New(service.Config{Node: n.Node, Sources: syncer, Logger: logger})
+}
+
+// runAlone synchronizes the tables of the only node of a cluster, until ctx ends.
+func runAlone(ctx context.Context, syncer *Syncer, svc *service.Service) {
+	b := board.Open(svc.Node().Node, "", slog.New(slog.DiscardHandler))
+	coordinator := syncer.Join(svc, b)
+	var running sync.WaitGroup
+	running.Go(func() { b.Run(ctx) })
+	coordinator.Run(ctx)
+	running.Wait()
 }
 
 // TestSources_TableMadeMeanwhile ensures that the source is read again if somebody else creates its table while the entries of the
@@ -107,7 +118,7 @@ func TestExpiry_Followed(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	running.Go(func() { sources.Lead(ctx, svc) })
+	running.Go(func() { runAlone(ctx, sources, svc) })
 	running.Go(func() { file.Run(ctx) })
 	for range 4 {
 		if err := cmp.Or(os.WriteFile(path+".new", []byte("a 1\n"), 0o644), os.Rename(path+".new", path)); err != nil {

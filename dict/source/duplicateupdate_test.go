@@ -3,13 +3,14 @@ package source
 import (
 	"os"
 	"path/filepath"
+	"postraft/dict"
 	"strings"
 	"testing"
 	"time"
 )
 
-// TestCopy_Update ensures that an edit of an original is noticed and taken over, and that what was written into the copy survives.
-func TestCopy_Update(t *testing.T) {
+// TestDuplicate_UpdateFromFile ensures that an edit of an original is noticed and taken over, and that what was written into the copy survives.
+func TestDuplicate_UpdateFromFile(t *testing.T) {
 	const (
 		original = "hosts = db\npassword = old\nquery = SELECT goto FROM alias WHERE address = '%s'\n"
 		derived  = "dump_query = SELECT address, goto FROM alias\n"
@@ -44,8 +45,9 @@ func TestCopy_Update(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			c := Copy{Kind: "mysql", Original: filepath.Join(t.TempDir(), "alias.cf")}
-			write(c.Original, original)
+			path := filepath.Join(t.TempDir(), "alias.cf")
+			c := Duplicate{Original: dict.Name{Type: "mysql", Map: path}, Path: path + CopySuffix}
+			write(path, original)
 			created, _, err := c.Update()
 			if err != nil {
 				t.Fatal(err)
@@ -53,13 +55,13 @@ func TestCopy_Update(t *testing.T) {
 			if test.isUnstamped {
 				_, created.Text, _ = strings.Cut(created.Text, "\n")
 			}
-			write(c.duplicate().Path, created.Text+test.inCopy)
-			if c.IsOutdated() {
+			write(c.Path, created.Text+test.inCopy)
+			if c.isOutdated() {
 				t.Error("a new copy is outdated")
 			}
 
-			write(c.Original, original+test.inOriginal)
-			if c.IsOutdated() == test.isQuiet {
+			write(path, original+test.inOriginal)
+			if c.isOutdated() == test.isQuiet {
 				t.Errorf("outdated: %t", test.isQuiet)
 			}
 			updated, _, err := c.Update()
@@ -79,8 +81,8 @@ func TestCopy_Update(t *testing.T) {
 					t.Errorf("%s is %q, want %q", name, got.File.Get(name), want)
 				}
 			}
-			write(c.duplicate().Path, updated.Text)
-			if again, _, err := c.Update(); err != nil || again.Text != "" || c.IsOutdated() {
+			write(c.Path, updated.Text)
+			if again, _, err := c.Update(); err != nil || again.Text != "" || c.isOutdated() {
 				t.Errorf("the update has not ended the difference: %v", err)
 			}
 		})
