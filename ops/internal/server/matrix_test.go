@@ -132,6 +132,7 @@ var permissionMatrix = map[string]matrixRow{
 	"POST /v1/adopted":            {"/v1/adopted", "[]", apiOperator},
 	"POST /v1/adopted/access":     {"/v1/adopted/access", "[]", apiOperator},
 	"GET /v1/configuration":       {"/v1/configuration", "", apiOperator},
+	"POST /v1/imports":            {"/v1/imports", "", apiOperator},
 	"POST /v1/reload":             {"/v1/reload", "", apiOperator},
 	"GET /v1/snapshot":            {"/v1/snapshot", "", apiOperator},
 	"POST /v1/snapshot/diff":      {"/v1/snapshot/diff", "", apiOperator},

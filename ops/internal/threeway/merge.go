@@ -22,7 +22,8 @@ type Merge struct {
 	Text      []byte
 	Conflicts []string // the patterns for which Text lacks our change
 
-	isRefused bool // Text is the current version, because the changes cannot be combined
+	leftOut   []*rule // our changes that Text lacks
+	isRefused bool    // Text is the current version, because the changes cannot be combined
 }
 
 // Merge returns a text with the changes of both sides. If nobody can tell under which IF a rule belongs, the result is the current version,
@@ -56,16 +57,12 @@ func (r *Rules) mergeInOrder(first, second *text) Merge {
 	}
 
 	conflicts := slices.DeleteFunc(pending, func(ours *rule) bool { return !r.haveTheyChanged(ours.ruleID) })
-	return Merge{Text: merged, Conflicts: patternsOf(conflicts)}
+	return Merge{Text: merged, Conflicts: patternsOf(conflicts), leftOut: conflicts}
 }
 
 // refuse returns the Merge that keeps the current version, and reports our pending changes as conflicts.
 func (r *Rules) refuse(pending []*rule) Merge {
-	var current []byte
-	for _, line := range r.current.rules {
-		current = append(current, line.source...)
-	}
-	return Merge{Text: current, Conflicts: patternsOf(pending), isRefused: true}
+	return Merge{Text: r.current.source(), Conflicts: patternsOf(pending), leftOut: pending, isRefused: true}
 }
 
 // winningRule returns their version of a rule if they have changed it, and otherwise ours. It returns nil if that side lacks the rule.

@@ -145,7 +145,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&c.leave, "leave", false, "migrate back to the original tables, with the current entries")
 	flags.BoolVar(&c.options.Force, "force", false, "also migrate files that seem generated; with --leave, use tables that fail verification")
 	flags.BoolVar(&c.verify, "verify", false, "only compare the given tables with what proxymap answers for their raft tables")
-	flags.BoolVarP(&c.Verbose, "verbose", "v", false, "list every table and note, and show a diff of main.cf and master.cf")
+	flags.BoolVarP(&c.Verbose, "verbose", "v", false, "list every table, note and merged key, and show a diff of main.cf and master.cf")
 	flags.StringVar(&c.lines, "lines", "",
 		"print only these `lines`: \"change\" (commands to migrate), \"back\" (commands to revert) or \"template\" (settings)")
 
@@ -239,6 +239,7 @@ func (c *adoptCommand) prepare() error {
 		c.options.MirrorDir = dir
 	}
 
+	c.options.Verbose = c.Verbose
 	c.options.Names = map[string]string{}
 	for _, pair := range c.names {
 		alias, err := agent.ParseAlias(pair)

@@ -95,7 +95,7 @@ func (c *adoptCommand) applyMigration(ctx context.Context, relay *adopt.Relay) e
 	if err != nil {
 		return err
 	}
-	if err := c.confirmSteps(relay, m, steps, "Migrate this relay now?"); err != nil {
+	if err := c.confirmSteps(relay, m, steps, migrationQuestion(m, steps)); err != nil {
 		return err
 	}
 	outcome, err := c.copyAndSwitch(ctx, relay, m, c.importAndVerify, "as a last resort keep it out of the cluster with --except")
@@ -147,8 +147,9 @@ func (c *adoptCommand) printTables(m *migration, printShort func(*migration)) {
 	}
 }
 
-// confirmSteps prints the changes of the configuration, and returns an error unless they may be made.
+// confirmSteps makes steps those of a migration, prints them, and returns an error unless they may be made.
 func (c *adoptCommand) confirmSteps(relay *adopt.Relay, m *migration, steps *adopt.Steps, question string) error {
+	m.steps = steps
 	if c.WantsShortForm() {
 		c.printShortChanges(m, steps)
 	} else if !c.JSON {
@@ -219,6 +220,7 @@ func (c *adoptCommand) copyAndSwitch(
 	if err != nil {
 		return nil, err
 	}
+	steps.LimitDiscardsTo(m.steps) // Somebody may have changed a table while the question was open.
 	m.steps = steps
 	outcome, err := relay.Apply(ctx, m.plan, steps)
 	if err != nil {

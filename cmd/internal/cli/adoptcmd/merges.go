@@ -1,38 +1,65 @@
 package adoptcmd
 
 // A merge carries the edit of an original file over to its raft table, and so changes all relays. It may happen in an unattended run, so its
-// undo is printed in every form of output, and also if the run fails afterwards.
+// keys and its undo are printed in every form of output, and also if the run fails afterwards.
 
 import (
 	"fmt"
+	"strings"
 
-	"postraft/ops/tables"
+	"postraft/ops/adopt"
 )
 
 // A merge is one change that a run has made to a raft table.
 type merge struct {
 	File  string `json:"file"`
 	Table string `json:"table"`
-	Index uint64 `json:"index"` // of the change in the Raft log
+	Index uint64 `json:"index"` // of the change in the Raft log; merges that were committed together share it
 	Undo  string `json:"undo"`  // the command that reverts the change
+
+	// These are complete lists of keys, or of the patterns of rules.
+	Added   []string `json:"added,omitempty"`
+	Changed []string `json:"changed,omitempty"`
+	Deleted []string `json:"deleted,omitempty"`
+
+	keyLines []string // the same for people
 }
 
-func (m merge) String() string {
+func (m merge) headline() string {
 	return fmt.Sprintf("Merged %s into %s. To undo: %s", m.File, m.Table, m.Undo)
 }
 
+// migrationQuestion returns the question that asks for consent to some steps. A migration affects one relay, but a merge affects all.
+func migrationQuestion(m *migration, steps *adopt.Steps) string {
+	if len(steps.FileEdits) == 0 {
+		return "Migrate this relay now?"
+	}
+	question := "Merge these edits for all relays"
+	if steps.DiscardsEdits() {
+		question += ", except those in conflict, which are discarded"
+	}
+	if steps.ChangesConfiguration() || len(m.plan.Shared()) > 0 {
+		question += ", and change the configuration of this relay"
+	}
+	return question + "?"
+}
+
 // reportMerge prints a merge at once, unless the output is JSON, which lists the merges at the end.
-func (c *adoptCommand) reportMerge(path string, result tables.ImportResult) {
-	index := result.Version // The version of a table is the index of its last change.
+func (c *adoptCommand) reportMerge(merged adopt.Merge) {
 	done := merge{
-		File:  path,
-		Table: result.Table,
-		Index: index,
-		Undo:  c.UndoByIndex(index).String(),
+		File:     merged.Path,
+		Table:    merged.Table,
+		Index:    merged.Index,
+		Undo:     c.UndoByIndex(merged.Index).String(),
+		Added:    merged.Added,
+		Changed:  merged.Changed,
+		Deleted:  merged.Deleted,
+		keyLines: merged.KeyLines,
 	}
 	c.merges = append(c.merges, done)
 	if !c.JSON {
-		c.Printf("%s", done)
+		c.Printf("%s", done.headline())
+		c.printLines(done.keyLines)
 	}
 }
 
@@ -42,6 +69,9 @@ func (c *adoptCommand) warnOfUnprintedMerges() {
 		return
 	}
 	for _, done := range c.merges {
-		c.Warnf("%s", done)
+		c.Warnf("%s", done.headline())
+		for _, line := range done.keyLines {
+			c.Warnf("%s: %s", done.Table, strings.TrimSpace(line))
+		}
 	}
 }

@@ -147,6 +147,10 @@ func (c *adoptCommand) printShortPreview(m *migration) {
 		return
 	}
 	c.PrintBlankLine()
+	if len(m.steps.FileEdits) > 0 && !m.steps.ChangesConfiguration() {
+		c.PrintWrapped("Nothing was changed. To merge, add --apply. To list all keys, add --verbose.")
+		return
+	}
 	c.PrintWrapped("Nothing was changed. To migrate, add --apply. For a diff and all notes, add --verbose.")
 }
 

@@ -18,11 +18,11 @@ import (
 	"time"
 
 	"postraft/ops/adopt/internal/diff"
+	"postraft/ops/adopt/internal/importer"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/tables"
 	"postraft/proxy/postcmd"
 )
 
@@ -35,7 +35,7 @@ type Config struct {
 	DataDir string            // the data directory that the settings of the agent name, in case it is down
 
 	// OnMerge is called after the edit of an original file has changed its raft table, even if the run fails later. It may be nil.
-	OnMerge func(path string, result tables.ImportResult)
+	OnMerge func(merge importer.Merge)
 
 	// OnReview is called before that, with the problems and warnings of the change. It may be nil.
 	OnReview func(review api.Review)

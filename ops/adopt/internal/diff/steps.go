@@ -78,10 +78,27 @@ func CarryOverOf(s *Steps) *importer.OriginalEdits {
 
 // IsEmpty reports whether the steps change neither the configuration nor a table that is already migrated.
 func (s *Steps) IsEmpty() bool {
+	return !s.ChangesConfiguration() && len(s.FileEdits) == 0
+}
+
+// ChangesConfiguration reports whether the steps change the configuration of Postfix or of the agent.
+func (s *Steps) ChangesConfiguration() bool {
 	if s.edits != nil && len(s.edits.AddedSettings)+len(s.edits.RemovedSettings) > 0 {
-		return false
+		return true
 	}
-	return len(s.FrontEnd)+len(s.Change)+len(s.FileEdits) == 0
+	return len(s.FrontEnd)+len(s.Change) > 0
+}
+
+// DiscardsEdits reports whether the steps end a conflict between an original file and its raft table, by discarding the file's value.
+func (s *Steps) DiscardsEdits() bool {
+	return s.originalEdits != nil && s.originalEdits.DiscardsValues()
+}
+
+// LimitDiscardsTo keeps each conflict open that the steps which the operator has confirmed have not shown.
+func (s *Steps) LimitDiscardsTo(confirmed *Steps) {
+	if s.originalEdits != nil && confirmed.originalEdits != nil {
+		s.originalEdits.LimitDiscardsTo(confirmed.originalEdits)
+	}
 }
 
 // ByHand returns the steps with which an operator migrates the given tables of a plan.

@@ -6,7 +6,11 @@ package importer
 //	the decision has        the plan gets          the next versions are saved
 //	entries to merge        a line for the merge   after the merge
 //	keys that it skips      a warning              at once, if there is nothing to merge
+//	conflicts, in a repair  a line and warnings    once the operator has agreed
 //	a text without entries  a warning              never
+//
+// A table that "postraft apply" deploys belongs to its directory, and the next apply would refuse to revert a merge. So without --repair,
+// its edits get only a warning. --watch is an exception, because it makes the file the owner of the table.
 //
 // A skipped key gets no line, because a playbook would then report a change at every run. adopt runs as root, so it can also read the files
 // that the agent cannot; hiddenfile.go and unknownseen.go have what is special about those.
@@ -15,10 +19,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/internal/migration"
 	"postraft/ops/internal/migration/adoptedfile"
 )
@@ -86,17 +90,18 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 		hasLocalAliases: original.Type == dict.TypeAliases || p.HasLocalAliasesIn(original.Table),
 		allowsCommands:  p.IsNamedByOnly(original.Table),
 		isHidden:        isHiddenFromAgent(p, original),
+		isDeployed:      table.Base() != nil && !isNewlyWatchedTables(p, original.Table),
 	}
 	edit.facts.Table = table.Permanent()
 	edit.facts.TableType = table.Type
 	// With --watch, the operator asks to publish the text. No mail can be lost by an old difference that only adds entries.
 	edit.facts.IsRepair = p.Options.Repair || (isNewlyWatchedTables(p, original.Table) && oldDifferencesOnlyAdd(edit.facts))
-	o.planMerge(edit)
+	o.planMerge(ctx, p, edit)
 	return nil
 }
 
 // planMerge adds the decision on one file to the plan.
-func (o *OriginalEdits) planMerge(edit fileEdit) {
+func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, edit fileEdit) {
 	file := edit.original
 	decision := adoptedfile.Decide(edit.facts)
 	if decision.IsEmptied {
@@ -106,22 +111,24 @@ func (o *OriginalEdits) planMerge(edit fileEdit) {
 
 	if len(decision.Skipped) > 0 {
 		o.warnf("%s seems to have been replaced or to be outdated, so it can only add entries, and these are NOT deleted or changed: %s; "+
-			"to do that, use postraft delete or put", file.Path, verify.Abridge(decision.Skipped))
+			"to do that, use postraft delete or put", file.Path, o.listKeys(decision.Skipped))
 	}
 	if len(decision.Conflicts) > 0 {
-		advice := "if the text is right, use postraft put or delete"
-		if decision.Next.IsPartlyMerged {
-			advice += "; if the raft table is right, correct the text, or repeat the command with --repair"
-		}
-		o.warnf("%s is in conflict with the raft table %s, which has a change of its own, so these keys are NOT carried over: %s; %s",
-			file.Path, file.Table, verify.Abridge(decision.Conflicts), advice)
+		o.warnOfConflicts(ctx, p, edit, decision)
+		edit.shownConflicts = decision.Conflicts
 	}
 	if len(decision.OldDifferences) > 0 && !edit.facts.IsRepair {
 		o.warnf("%s %s, which is not carried over: %s; if the text is right, repeat the command with --repair; if the raft table is right, "+
-			"correct or rename the text", file.Path, adoptedfile.OldDifferenceCause, verify.Abridge(decision.OldDifferences))
+			"correct or rename the text", file.Path, adoptedfile.OldDifferenceCause, o.listKeys(decision.OldDifferences))
 	}
 
-	if decision.Entries.Digest() != edit.facts.Table.Digest() {
+	if edit.isDeployed && !edit.changes().IsEmpty() {
+		o.planDeployedEdit(edit)
+		return
+	}
+	needsImport := edit.changesTable() && !edit.isDeployed // A deployed table keeps the comments of its directory.
+	discardsValues := edit.facts.IsRepair && len(decision.Conflicts) > 0
+	if needsImport || discardsValues {
 		o.addEdit(edit)
 		return
 	}
@@ -133,12 +140,29 @@ func (o *OriginalEdits) planMerge(edit fileEdit) {
 	o.pendingRecords = append(o.pendingRecords, fileRecord{file: file, saved: decision.Next})
 }
 
+// planDeployedEdit asks the operator to copy an edit into the directory from which its table is deployed. Only a repair merges the edit.
+func (o *OriginalEdits) planDeployedEdit(edit fileEdit) {
+	file := edit.original
+	if edit.facts.IsRepair {
+		o.addEdit(edit)
+		o.warnf("postraft apply deploys the raft table %s, and refuses to revert a merge; copy the edited lines of %s into the deployed "+
+			"directory too", file.Table, file.Path)
+		return
+	}
+	var keys []string
+	for _, line := range o.keyLines(edit.changes()) {
+		keys = append(keys, strings.TrimSpace(line))
+	}
+	o.warnf("the edit of %s is NOT merged, because postraft apply deploys the raft table %s (%s); copy the edited lines into the deployed "+
+		"directory, and apply that; to discard the edit, rename the file", file.Path, file.Table, strings.Join(keys, "; "))
+}
+
 // planEmptiedFile warns of a file that has lost all its entries. A repair tells the agent that the operator has seen the warning.
 func (o *OriginalEdits) planEmptiedFile(edit fileEdit, keptKeys []string) {
 	file := edit.original
 	warning := file.Path + " has no entries, which is not carried over"
 	if len(keptKeys) > 0 {
-		warning += ", so the raft table keeps " + verify.Abridge(keptKeys)
+		warning += ", so the raft table keeps " + o.listKeys(keptKeys)
 	}
 	warning += fmt.Sprintf("; to remove an entry, use postraft delete %s KEY", file.Table)
 	switch {

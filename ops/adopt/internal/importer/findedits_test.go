@@ -24,7 +24,6 @@ import (
 	"postraft/ops/internal/migration"
 	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/tables"
 )
 
 // usesTable is the migration record of a Postfix instance in which the raft table "t" has replaced hash:/v.
@@ -45,7 +44,9 @@ func TestFindOriginalEdits(t *testing.T) {
 		"emptied":             {record: usesTable, want: []string{"has no entries"}},
 		"--keep":              {record: usesTable, text: "bob 2\n", options: plan.Options{Keep: true}, want: []string{"--keep does not carry"}},
 		"of another instance": {text: "bob 2\n"},
-		"--repair":            {text: "ann 2\n", options: plan.Options{Repair: true}, want: []string{`NOT carried over: "ann"`}},
+		"--repair": {text: "ann 2\n", options: plan.Options{Repair: true}, want: []string{
+			"0 added, 0 changed, 0 deleted", `is discarded: "ann"`, "is unknown", `NOT carried over: "ann"`, `"ann" is (hidden)`,
+		}},
 	} {
 		file := api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "v"), Type: dict.TypeHash}
 		opstest.WriteOldFile(t, file.Path, test.text, 0o644)
@@ -192,7 +193,7 @@ func TestCommit_OldDifference(t *testing.T) {
 			wasReported := false
 			adopttest.Must(t, edits.Commit(t.Context(), Progress{
 				OnStep:  func(string) {},
-				OnMerge: func(string, tables.ImportResult) { wasReported = true },
+				OnMerge: func(Merge) { wasReported = true },
 			}))
 
 			adopttest.WantEqual(t, "the table", entriesOf(t, agent, "t"), test.wantTable)

@@ -10,7 +10,6 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/internal/migration"
 	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/tables"
 	"postraft/proxy/postcmd"
 )
 
@@ -33,6 +32,8 @@ type OriginalEdits struct {
 	store   adoptedfile.Store
 	runDir  string // of the agent
 
+	isVerbose bool // the lists of keys are complete
+
 	cfCopyUpdates []cfCopyUpdate // for SQL and LDAP tables
 	fileEdits     []fileEdit     // for table files
 	lostTables    []lostTable    // for watched files; see losttables.go
@@ -42,9 +43,30 @@ type OriginalEdits struct {
 
 // Progress has the functions with which Commit reports what it does.
 type Progress struct {
-	OnStep   func(name string)                             // is called before each step
-	OnMerge  func(path string, result tables.ImportResult) // is called after an edit has changed its table; may be nil
-	OnReview func(review api.Review)                       // is called before that, with the warnings that a put would get; may be nil
+	OnStep   func(name string)       // is called before each step
+	OnMerge  func(merge Merge)       // is called after an edit has changed its table; may be nil
+	OnReview func(review api.Review) // is called before that, with the warnings that a put would get; may be nil
+}
+
+// merge calls OnMerge, if there is one.
+func (p Progress) merge(merge Merge) {
+	if p.OnMerge != nil {
+		p.OnMerge(merge)
+	}
+}
+
+// warn passes warnings to OnReview, if there is one.
+func (p Progress) warn(warnings []string) {
+	if len(warnings) > 0 {
+		p.review(api.Review{Notices: warnings})
+	}
+}
+
+// review calls OnReview, if there is one.
+func (p Progress) review(review api.Review) {
+	if p.OnReview != nil {
+		p.OnReview(review)
+	}
 }
 
 // FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.
@@ -54,6 +76,8 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *migration.Reco
 		agent:   agent.WithTimeout(load.TransferTimeout),
 		store:   adoptedfile.Store(p.Observed.Agent.DataDir),
 		runDir:  p.Observed.Agent.RunDir,
+
+		isVerbose: p.Options.Verbose,
 	}
 	edits.findFallbackUpdates(p)
 	if p.Options.Keep {

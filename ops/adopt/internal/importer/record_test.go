@@ -41,28 +41,46 @@ type hiddenFile struct {
 	original adoptedfile.Original
 	records  int // how many the agent has got
 	reviews  int // how many the runs have passed on
-
-	adopted.Tracker // is nil, because only Record is called
 }
 
-// Record implements adopted.Tracker.
+// Record implements recorder.
 func (h *hiddenFile) Record(_ context.Context, files []api.AdoptedFile) (map[string]string, error) {
 	h.original.AdoptedFile = files[0]
 	h.records++
 	return map[string]string{}, nil
 }
 
-// startAgent returns a client of a new agent that sends its records to h.
-func (h *hiddenFile) startAgent() *client.Client {
-	node := clustertest.New(h.t, 1).Nodes[0].Node
-	config := agent.NewServerConfig(service.Config{Node: node, Sources: sourcesync.New(sourcesync.Config{})}, nil)
-	config.SocketPath = filepath.Join(opstest.ShortDir(h.t), "s")
-	config.Endpoints = []apiv1.Endpoints{adopted.Reporter{Tracker: h}.Endpoints()}
+// A recorder takes the records that adopt sends to the agent.
+type recorder interface {
+	Record(ctx context.Context, files []api.AdoptedFile) (map[string]string, error)
+}
+
+// A recordingTracker is an adopted.Tracker of which only Record may be called.
+type recordingTracker struct {
+	adopted.Tracker
+	recorder recorder
+}
+
+func (r recordingTracker) Record(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
+	return r.recorder.Record(ctx, files)
+}
+
+// startAgent returns a client of a new agent that passes its records on. Any advisers replace those of the features.
+func startAgent(t *testing.T, records recorder, advisers ...service.NewAdviser) *client.Client {
+	node := clustertest.New(t, 1).Nodes[0].Node
+	serviceConfig := service.Config{Node: node, Sources: sourcesync.New(sourcesync.Config{})}
+	config := agent.NewServerConfig(serviceConfig, nil)
+	if len(advisers) > 0 {
+		serviceConfig.Advisers = advisers
+		config.Service = service.New(serviceConfig)
+	}
+	config.SocketPath = filepath.Join(opstest.ShortDir(t), "s")
+	config.Endpoints = []apiv1.Endpoints{adopted.Reporter{Tracker: recordingTracker{recorder: records}}.Endpoints()}
 	listening, err := server.Listen(config)
-	adopttest.Must(h.t, err)
+	adopttest.Must(t, err)
 	var serving sync.WaitGroup
 	serving.Go(func() { listening.Serve() })
-	h.t.Cleanup(func() {
+	t.Cleanup(func() {
 		listening.Shutdown(context.Background())
 		serving.Wait()
 	})
@@ -72,7 +90,7 @@ func (h *hiddenFile) startAgent() *client.Client {
 // migrateHiddenFile migrates a table whose database and text have the given lines.
 func migrateHiddenFile(t *testing.T, database, text string) *hiddenFile {
 	h := &hiddenFile{t: t, postfix: adopttest.NewPostfix(t)}
-	h.agent = h.startAgent()
+	h.agent = startAgent(t, h)
 	name := "hash:" + h.postfix.Write("t", database)
 	h.postfix.Postmap(name)
 	h.postfix.Write("t", text)
@@ -134,10 +152,16 @@ func TestCommit_Conflict(t *testing.T) {
 	h := migrateHiddenFile(t, "ann 1\npayroll 1\n", "ann 1\npayroll 1\n")
 	fill(t, h.agent, "t", "ann", "1", "payroll", "2")
 	h.postfix.Write("t", "ann 1\n")
-	for _, options := range []plan.Options{{}, {}, {Repair: true}} {
-		h.adopt(options, "ann=1 payroll=2", `NOT carried over: "payroll"`)
-		adopttest.WantEqual(t, "the agent is to keep warning", h.original.IsPartlyMerged, !options.Repair)
+	const (
+		keys   = `NOT carried over: "payroll"`
+		values = `but "2" in the raft table t, changed on n1 at `
+	)
+	for range 2 {
+		h.adopt(plan.Options{}, "ann=1 payroll=2", keys, values)
+		adopttest.WantEqual(t, "the agent is to keep warning", h.original.IsPartlyMerged, true)
 	}
+	h.adopt(plan.Options{Repair: true}, "ann=1 payroll=2", "0 added, 0 changed, 0 deleted", `is discarded: "payroll"`, keys, values)
+	adopttest.WantEqual(t, "the agent is to keep warning", h.original.IsPartlyMerged, false)
 	h.adopt(plan.Options{}, "ann=1 payroll=2")
 }
 

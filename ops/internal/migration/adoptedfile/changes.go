@@ -8,11 +8,11 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
 	"postraft/ops/internal/postfix/localtarget"
+	"postraft/ops/internal/threeway"
 )
 
-// Changes lists the keys in which two versions of a table differ. For a pattern table, it lists the added and the deleted lines.
+// Changes lists the keys in which two versions of a table differ. For a pattern table, Compare lists the patterns of the rules.
 type Changes struct {
 	Added, Changed, Deleted []string
 }
@@ -20,7 +20,8 @@ type Changes struct {
 // Compare returns the changes from one version of a table to another.
 func Compare(tableType string, before, after *packed.Table) Changes {
 	if dict.IsPattern(tableType) {
-		return CompareLines(changeset.Lines(before), changeset.Lines(after))
+		diff := threeway.DiffRules(tableType, pattern.Text(before.All()), pattern.Text(after.All()))
+		return Changes{Added: diff.Added, Changed: diff.Changed, Deleted: diff.Deleted}
 	}
 	var changes Changes
 	for change := range fsm.Diff(before, after) {
@@ -36,7 +37,7 @@ func Compare(tableType string, before, after *packed.Table) Changes {
 	return changes
 }
 
-// CompareLines returns the changes from one version of a pattern table to another.
+// CompareLines returns the lines that one version of a pattern table adds to another, and those that it deletes.
 func CompareLines(before, after []string) Changes {
 	var changes Changes
 	for _, line := range pattern.DiffLines(before, after) {
@@ -47,6 +48,11 @@ func CompareLines(before, after []string) Changes {
 		}
 	}
 	return changes
+}
+
+// IsEmpty reports whether no key differs. The comments of a pattern table may differ nevertheless.
+func (c Changes) IsEmpty() bool {
+	return len(c.Added)+len(c.Changed)+len(c.Deleted) == 0
 }
 
 // Counts summarizes the changes without any key.

@@ -64,7 +64,9 @@ type Decision struct {
 func Decide(f Facts) Decision {
 	f.Seen = cmp.Or(f.Seen, new(packed.Table))
 	f.Imported = cmp.Or(f.Imported, new(packed.Table))
-	f.Imported = withAgreedEntries(f.Imported, f.Seen, f.Table) // A line that was seen earlier may have been added with "put" since.
+	if !dict.IsPattern(f.TableType) {
+		f.Imported = withAgreedEntries(f.Imported, f.Seen, f.Table) // A line that was seen earlier may have been added with "put" since.
+	}
 
 	// A text that nobody maintains may be years old. Not even a repair applies it, because every upgrade of postraft runs one.
 	isMaintained := f.isTextEdited() || f.IsPartlyMerged || f.IsRebuilt

@@ -108,6 +108,7 @@ func endpoints() Endpoints {
 		"POST /v1/sources/{table}":   {operatorFresh.WithDryRun(), syncSource},
 		"DELETE /v1/sources/{table}": {operator, withoutResult(forgetSource)},
 		"GET /v1/configuration":      {operator, withResult(getConfiguration)},
+		"POST /v1/imports":           {operatorUpload, withResult(importTogether)},
 		"POST /v1/reload":            {operator, withoutResult(reloadAgent)},
 		"GET /v1/snapshot":           {operatorFresh, saveSnapshot},
 		"PUT /v1/snapshot":           {operatorUpload.WithDryRun(), restoreSnapshot},
