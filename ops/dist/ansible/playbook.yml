@@ -119,10 +119,12 @@
       register: adopted
       check_mode: false
       changed_when: adopted.rc == 0 and (adopted.stdout | from_json)['pending' if ansible_check_mode else 'changed']
-    - name: Show its warnings, and its merges of edited files with their undo
+    # adopt merges no edit into a table that step 5 deploys. It warns instead, until the edited lines are in the directory "tables" too.
+    - name: Show its warnings, and its merges of edited files with their keys and their undo
       vars:
         result: "{{ adopted.stdout | from_json }}"
-        messages: "{{ result.warnings | default([]) + adopted.stderr_lines + result.merges | default([]) }}"
+        merges: "{{ result['file_edits' if ansible_check_mode else 'merges'] | default([]) }}"
+        messages: "{{ result.warnings | default([]) + adopted.stderr_lines + merges }}"
       debug: {msg: "{{ messages }}"}
       when: has_agent and messages != []
 
