@@ -193,8 +193,48 @@ func (l Layer) append(dst []byte) []byte {
 
 // DecodeItem decodes an item. Its values share memory with encoded. Any error is an ErrBadSource.
 func DecodeItem(encoded []byte) (Item, error) {
+	view, err := ViewItem(encoded)
+	if err != nil {
+		return Item{}, err
+	}
+	return Item{Permanent: view.Permanent.layer(), Temporary: view.Temporary.layer(), Expires: view.Expires}, nil
+}
+
+// An ItemView is an Item whose notes also share memory with its encoding. Lookups use it, because they must not allocate.
+type ItemView struct {
+	Permanent LayerView
+	Temporary LayerView
+	Expires   time.Time
+}
+
+// A LayerView is one Layer of an ItemView.
+type LayerView struct {
+	Value []byte
+	Note  []byte
+	Rank  uint64
+}
+
+func (v LayerView) layer() Layer {
+	return Layer{Value: v.Value, Note: string(v.Note), Rank: v.Rank}
+}
+
+// IsTemporary reports whether the item has a temporary value.
+func (v ItemView) IsTemporary() bool {
+	return v.Temporary.Value != nil
+}
+
+// Value returns the temporary value, or else the permanent one. It is nil if the item has neither.
+func (v ItemView) Value() []byte {
+	if v.IsTemporary() {
+		return v.Temporary.Value
+	}
+	return v.Permanent.Value
+}
+
+// ViewItem is like DecodeItem, but allocates no memory.
+func ViewItem(encoded []byte) (ItemView, error) {
 	d := itemDecoder{rest: encoded}
-	var item Item
+	var item ItemView
 	flags := d.number()
 	if flags&hasPermanent != 0 {
 		item.Permanent = d.layer()
@@ -202,13 +242,13 @@ func DecodeItem(encoded []byte) (Item, error) {
 	if flags&hasTemporary != 0 {
 		seconds := d.number()
 		if seconds > latestExpiry {
-			return Item{}, errItemEncoding
+			return ItemView{}, errItemEncoding
 		}
 		item.Expires = time.Unix(int64(seconds), 0).UTC()
 		item.Temporary = d.layer()
 	}
 	if d.failed || len(d.rest) > 0 || flags > hasPermanent|hasTemporary {
-		return Item{}, errItemEncoding
+		return ItemView{}, errItemEncoding
 	}
 	return item, nil
 }
@@ -219,10 +259,10 @@ type itemDecoder struct {
 	failed bool
 }
 
-func (d *itemDecoder) layer() Layer {
-	var layer Layer
+func (d *itemDecoder) layer() LayerView {
+	var layer LayerView
 	layer.Rank = d.number()
-	layer.Note = string(d.text(MaxNoteLen))
+	layer.Note = d.text(MaxNoteLen)
 	layer.Value = d.text(MaxValueLen)
 	return layer
 }

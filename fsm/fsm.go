@@ -34,6 +34,8 @@ type FSM struct {
 	state atomic.Pointer[State]
 	alarm state.Alarm
 
+	tailHistory atomic.Pointer[History] // has the changes of the uncommitted tail; nil without one
+
 	mu       sync.Mutex // guards the fields below
 	sessions map[ID]session
 	stages   map[ID]*stage
@@ -191,6 +193,9 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 func (f *FSM) publish(s *State) {
 	f.history.FitBeside(s.Size())
 	f.state.Store(state.WithAlarm(s, &f.alarm))
+	if !s.HasUncommittedTail() {
+		f.tailHistory.Store(nil)
+	}
 	close(f.changed)
 	f.changed = make(chan struct{})
 }

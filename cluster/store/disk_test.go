@@ -132,3 +132,20 @@ func TestWatermark_SlowSync(t *testing.T) {
 		}
 	})
 }
+
+// TestWatermark_AfterQuietSync ensures that changes still reach the disk after a sync during which nothing has changed.
+func TestWatermark_AfterQuietSync(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		w := openSmall(t, t.TempDir(), nil).Watermark
+		file := observeSyncs(w, time.Millisecond)
+		for index := uint64(1); index <= 3; index++ {
+			if err := w.Raise(index); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute) // The clock is simulated.
+			if got := file.onDisk.Load(); got != index {
+				t.Fatalf("the disk has the watermark %d, want %d", got, index)
+			}
+		}
+	})
+}

@@ -175,8 +175,8 @@ func (c *standbyTables) IsOverridden(raftTable string, key []byte) bool {
 	if c.unavailable != nil {
 		return false
 	}
-	table, exists := c.copy.State.Table(raftTable)
-	return exists && table.Item(key).Temporary.Value != nil
+	table, _ := c.copy.State.Table(raftTable)
+	return table.HasTemporaryValue(key, hostClock{})
 }
 
 // IsDeletedDomain reports whether a key is a domain that was deleted from a raft table shortly before the agent stopped. The proxymap
@@ -263,7 +263,7 @@ func (t *standbyTable) lookupWithin(key []byte, flags dict.Flags, budget int) (v
 	if err := t.check(); err != nil {
 		return nil, false, err
 	}
-	return t.copy.State.LookupWithin(t.name, key, flags, budget)
+	return t.copy.State.LookupQuery(t.name, dict.Query{Key: key, Flags: flags, Budget: budget, Clock: hostClock{}})
 }
 
 // Next implements dict.Reader.
@@ -289,6 +289,11 @@ func (t *standbyTable) Kind() dict.Flags {
 func (t *standbyTable) AppendFold(dst, key []byte) []byte {
 	return dict.AppendFoldAs(dst, key, t.noUTF8)
 }
+
+// hostClock decides when a ban is overdue. Only the agent knows the time on which the voters agree.
+type hostClock struct{}
+
+func (hostClock) Now() time.Time { return time.Now() }
 
 // refuseWrites implements the writing methods of proxy.Table.
 type refuseWrites struct{}

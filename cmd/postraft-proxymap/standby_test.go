@@ -66,6 +66,7 @@ func TestCopyTable_Unavailable(t *testing.T) {
 }
 
 // TestStandbyTables_IsOverridden ensures that only a temporary value keeps a lookup from the server, which has newer data than the copy.
+// An overdue ban does neither that, nor does it answer.
 func TestStandbyTables_IsOverridden(t *testing.T) {
 	synced := dict.PlainItem([]byte("old@example.com"))
 	expires := time.Unix(4_000_000_000, 0)
@@ -73,6 +74,7 @@ func TestStandbyTables_IsOverridden(t *testing.T) {
 		"permanent": synced,
 		"noted":     synced.WithNote("a note"),
 		"temporary": dict.Item{}.PutTemporary([]byte("new@example.com"), expires),
+		"overdue":   synced.PutTemporary([]byte("REJECT"), time.Unix(100, 0)),
 		"covered":   synced.PutTemporary([]byte("new@example.com"), expires),
 	}
 	encoded, err := packed.Build(func(yield func(key, value []byte) bool) {
@@ -101,6 +103,10 @@ func TestStandbyTables_IsOverridden(t *testing.T) {
 		if got := tables.IsOverridden("aliases", []byte(key)); got != want {
 			t.Errorf("%s: got %v, want %v", key, got, want)
 		}
+	}
+	value, _, err := tables.Table("aliases").Lookup([]byte("overdue"))
+	if string(value) != "old@example.com" || err != nil || tables.IsOverridden("aliases", []byte("overdue")) {
+		t.Errorf("an overdue ban is in effect; the lookup gets %q, %v", value, err)
 	}
 	key := []byte("temporary")
 	if tables.IsOverridden("missing", key) || unavailableTables(errNotInStandby).IsOverridden("aliases", key) {

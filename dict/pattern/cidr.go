@@ -21,7 +21,7 @@ type cidrTable struct {
 
 // match implements table. A key that is not an address has no match. A binary search fits into any budget.
 func (t *cidrTable) match(key []byte, _ dict.Flags, _ int) (int32, []byte, error) {
-	parsed, ok := parseAddress(string(key))
+	parsed, ok := ParseAddress(key)
 	if !ok {
 		return noEntry, nil, nil
 	}

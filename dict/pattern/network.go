@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"unsafe"
 
 	"postraft/dict"
 )
@@ -23,9 +24,15 @@ func ParseNetwork(text string) (netip.Prefix, error) {
 	return network, nil
 }
 
-// ParseAddress parses the key of a lookup in a cidr table. ok is false if no rule can match it.
+// ParseAddress parses the key of a lookup in a cidr table. ok is false if no rule can match it. It allocates no memory for an
+// address or a host name.
 func ParseAddress(key []byte) (address netip.Addr, ok bool) {
-	return parseAddress(string(key))
+	// Postfix also looks up host names, for which package netip would allocate an error.
+	if len(key) == 0 || len(bytes.TrimLeft(key, "0123456789abcdefABCDEF:.")) > 0 {
+		return netip.Addr{}, false
+	}
+	// A conversion would copy the key to the heap. Sharing its memory is safe, because an address without a zone keeps no text.
+	return parseAddress(unsafe.String(&key[0], len(key)))
 }
 
 // AppendNetwork appends the canonical spelling of a network. A single address has no prefix length.

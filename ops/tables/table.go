@@ -82,7 +82,8 @@ func (t *Table) lookupWithin(key []byte, flags dict.Flags, budget int) (value []
 	if err := t.checkServing(); err != nil {
 		return nil, false, err
 	}
-	value, found, err = t.node.FSM().State().LookupWithin(t.name, key, flags, budget)
+	query := dict.Query{Key: key, Flags: flags, Budget: budget, Clock: t.node.BanClock()}
+	value, found, err = t.node.FSM().State().LookupQuery(t.name, query)
 	if err == nil && !found && !t.isForPostfix() {
 		err = t.node.CheckComplete()
 	}

@@ -32,6 +32,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"time"
 
 	"postraft/cluster"
@@ -291,7 +292,8 @@ func (n Node) Probe(name string, key []byte, flags dict.Flags) (Explanation, err
 	}
 
 	// Unlike Match, Lookup fails if an uncommitted log entry would change the answer.
-	if _, _, err := state.LookupFlags(name, folded, flags&dict.NoRegSub); err != nil {
+	query := dict.Query{Key: folded, Flags: flags & dict.NoRegSub, Budget: math.MaxInt, Clock: n.BanClock()}
+	if _, _, err := state.LookupQuery(name, query); err != nil {
 		return Explanation{}, err
 	}
 	release, err := n.ReserveMatch(name, folded)
@@ -299,12 +301,15 @@ func (n Node) Probe(name string, key []byte, flags dict.Flags) (Explanation, err
 		return Explanation{}, err
 	}
 	defer release()
-	match, err := table.Match(folded, flags&dict.NoRegSub)
+	match, err := table.MatchQuery(query)
 	if err == nil && !match.Found {
 		err = n.CheckComplete()
 	}
 
 	item := matchedItem(table, folded, match)
+	if !bytes.Equal(item.Current().Value, match.Value) {
+		item = item.WithoutTemporary() // The lookup has ignored an overdue ban.
+	}
 	entry := fsm.NewItemEntry(nil, item)
 	return Explanation{
 		Table:       name,

@@ -113,6 +113,26 @@ func (r *relay) reload() {
 	awaitExit(r.t, previous...)
 }
 
+// TestStandby_OverdueBan ensures that a ban ends while the agent is down, and that a forward which has ended before it still gets mail.
+func TestStandby_OverdueBan(t *testing.T) {
+	testkit.Long(t)
+	r := newStandbyRelay(t, "n")
+	r.agent.Must("", "table", "drop", "senders", "--yes", "--force")
+	r.agent.Must("", "table", "create", "senders")
+	r.reload()
+	r.agent.Must("", "put", "virtual", "left@alias.test", "box@relay.test", "--expires", "20s")
+	r.agent.Must("", "ban", "senders", "spam@sender.test", "REJECT", "--for", "20s", "--jail", "spam", "--host", "mx1")
+	r.agent.End(syscall.SIGTERM)
+	r.AwaitLog("warning: this relay is on standby since")
+	testkit.Within(t, testkit.LongPatience, "the end of the ban", func() error {
+		if reply, err := r.rcpt("spam@sender.test", "box@relay.test"); !strings.HasPrefix(reply, "250") {
+			return fmt.Errorf("the banned sender gets %q, %v", reply, err)
+		}
+		return nil
+	})
+	r.wantRcpt("a@sender.test", "left@alias.test", "250")
+}
+
 // TestStandby_Stopped ensures that mail flows after a clean stop, with the last change, and also after a reload of Postfix.
 func TestStandby_Stopped(t *testing.T) {
 	r := newStandbyRelay(t, "y")

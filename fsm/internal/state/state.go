@@ -19,7 +19,7 @@ type State struct {
 	Term   uint64 // of that entry
 	tables map[string]*table.Table
 	size   int64  // see Size
-	tail   *Tail  // nil if all entries of the log are known to be committed
+	tail   *Tail  // nil if all entries of the log that change a table are known to be committed
 	alarm  *Alarm // nil unless a state machine has published the State
 }
 
@@ -60,7 +60,7 @@ func (s *State) TableInfo(name string) (table.Info, bool) {
 }
 
 // Lookup returns the value of key in a table. The error is dict.ErrNoTable if the table does not exist. It is a
-// dict.ErrRetry if the uncommitted tail would change the answer. In a table of fixed keys Lookup allocates no memory
+// dict.ErrRetry if a prefix of the uncommitted tail would change the answer. In a table of fixed keys Lookup allocates no memory
 // unless it fails.
 func (s *State) Lookup(name string, key []byte) (value []byte, found bool, err error) {
 	return s.LookupFlags(name, key, 0)
@@ -74,15 +74,19 @@ func (s *State) LookupFlags(name string, key []byte, flags dict.Flags) (value []
 
 // LookupWithin is LookupFlags with the budget of Table.MatchWithin, where math.MaxInt means no limit.
 func (s *State) LookupWithin(name string, key []byte, flags dict.Flags, budget int) (value []byte, found bool, err error) {
+	return s.LookupQuery(name, dict.Query{Key: key, Flags: flags, Budget: budget})
+}
+
+// LookupQuery is LookupWithin for a query, which may have a clock to ignore overdue bans.
+func (s *State) LookupQuery(name string, query dict.Query) (value []byte, found bool, err error) {
 	if s.tailChanges(name) {
-		return s.lookupInBoth(name, key, flags, budget)
+		return s.lookupInAllPrefixes(name, query)
 	}
 	t, ok := s.tables[name]
 	if !ok {
 		return nil, false, dict.ErrNoTable
 	}
-	m, err := t.MatchWithin(key, flags, budget)
-	return m.Value, m.Found, err
+	return t.Lookup(query)
 }
 
 // Next returns the entry with the smallest key greater than after, or the first entry if after is nil. It fails as

@@ -75,42 +75,65 @@ func (t *Table) networkRules() int {
 	return t.meta.networks.rules
 }
 
-// matchNetwork looks up an address in the networks that precede the text. The Line of the match is 0.
-func (t *Table) matchNetwork(key []byte) pattern.Match {
-	address, ok := pattern.ParseAddress(key)
-	if !ok {
-		return pattern.Match{}
+// maxNetworkLen is enough bytes for the spelling of any network.
+const maxNetworkLen = 64
+
+// A networkMatch is a rule that precedes the text, and matches an address.
+type networkMatch struct {
+	network netip.Prefix
+	rank    uint64
+	value   []byte
+}
+
+func (m networkMatch) line() string {
+	return string(pattern.NetworkLine(pattern.AppendNetwork(nil, m.network), m.value))
+}
+
+// precedes is compareRules for matches. Every match precedes the zero value.
+func (m networkMatch) precedes(other networkMatch) bool {
+	if m.rank != other.rank {
+		return m.rank > other.rank
 	}
-	var best rankedRule
-	var buffer [64]byte
+	var own, others [maxNetworkLen]byte
+	return bytes.Compare(pattern.AppendNetwork(own[:0], m.network), pattern.AppendNetwork(others[:0], other.network)) < 0
+}
+
+// findNetwork looks up an address in the networks that precede the text.
+func (t *Table) findNetwork(query dict.Query) (best networkMatch, found bool) {
+	if t.networkRules() == 0 {
+		return networkMatch{}, false
+	}
+	address, isAddress := pattern.ParseAddress(query.Key)
+	if !isAddress {
+		return networkMatch{}, false
+	}
+	var buffer [maxNetworkLen]byte
 	for length, count := range t.meta.networks.lengths(address) {
 		if count == 0 {
 			continue
 		}
-		network := pattern.AppendNetwork(buffer[:0], netip.PrefixFrom(address, length).Masked())
-		encoded, found := t.meta.items.Get(network)
-		if !found {
+		network := netip.PrefixFrom(address, length).Masked()
+		key := pattern.AppendNetwork(buffer[:0], network)
+		encoded, exists := t.meta.items.Get(key)
+		if !exists {
 			continue
 		}
-		item := decodeStored(encoded)
-		for _, layer := range []dict.Layer{item.Permanent, item.Temporary} {
-			rule := rankedRule{network: network, layer: layer}
-			if layer.Rank > 0 && compareRules(rule, best) < 0 {
-				best = rankedRule{network: bytes.Clone(network), layer: layer}
+		item := viewStored(encoded).WithoutOverdueBan(key, query.Clock)
+		for _, layer := range []dict.LayerView{item.Permanent, item.Temporary} {
+			match := networkMatch{network: network, rank: layer.Rank, value: layer.Value}
+			if layer.Rank > 0 && match.precedes(best) {
+				best = match
 			}
 		}
 	}
-	if best.network == nil {
-		return pattern.Match{}
-	}
-	return pattern.Match{Found: true, Value: best.layer.Value, Rule: string(best.line())}
+	return best, best.rank > 0
 }
 
 // A rankedRule is one layer of a network that precedes the text.
 type rankedRule struct {
 	network []byte
 	layer   dict.Layer
-	item    dict.Item // this layer alone; only set by rankedRules
+	item    dict.Item // this layer alone
 }
 
 func (r rankedRule) line() []byte {

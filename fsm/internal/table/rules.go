@@ -46,34 +46,61 @@ func (t *Table) Match(key []byte, flags dict.Flags) (pattern.Match, error) {
 // budget steps, or if the rules are not compiled yet. The caller then repeats the lookup with Match. The budget math.MaxInt means no
 // limit, so that lookup also compiles the rules.
 func (t *Table) MatchWithin(key []byte, flags dict.Flags, budget int) (pattern.Match, error) {
-	if t.compiled == nil {
-		value, found := t.Get(key)
-		return pattern.Match{Found: found, Value: value}, nil
-	}
-	if budget < math.MaxInt && !t.compiled.ready.Load() {
-		return pattern.Match{}, pattern.ErrOverBudget
-	}
-	return t.matchRules(key, flags, budget)
+	return t.MatchQuery(dict.Query{Key: key, Flags: flags, Budget: budget})
 }
 
-// matchRules looks up a key in a pattern table, and records a rule that exceeds the work limit.
-func (t *Table) matchRules(key []byte, flags dict.Flags, budget int) (pattern.Match, error) {
-	networks := t.networkRules()
-	if networks > 0 {
-		if m := t.matchNetwork(key); m.Found {
-			return m, nil
-		}
+// MatchQuery is MatchWithin for a query, which may have a clock to ignore overdue bans.
+func (t *Table) MatchQuery(query dict.Query) (pattern.Match, error) {
+	if t.compiled == nil {
+		value, found := t.lookupKey(query)
+		return pattern.Match{Found: found, Value: value}, nil
+	}
+	rule, found := t.findNetwork(query)
+	if found {
+		return pattern.Match{Found: true, Value: rule.value, Rule: rule.line()}, nil
+	}
+	return t.matchText(query)
+}
+
+// Lookup is like MatchQuery, but saves the memory for the text of the rule that has matched.
+func (t *Table) Lookup(query dict.Query) (value []byte, found bool, err error) {
+	if t.compiled == nil {
+		value, found = t.lookupKey(query)
+		return value, found, nil
+	}
+	rule, found := t.findNetwork(query)
+	if found {
+		return rule.value, true, nil
+	}
+	match, err := t.matchText(query)
+	return match.Value, match.Found, err
+}
+
+// lookupKey looks up a key in a hash table.
+func (t *Table) lookupKey(query dict.Query) (value []byte, found bool) {
+	value, found = t.Get(query.Key)
+	if !found || query.Clock == nil || t.TemporaryLen() == 0 {
+		return value, found
+	}
+	value = t.viewWithValue(query.Key, value).WithoutOverdueBan(query.Key, query.Clock).Value()
+	return value, value != nil
+}
+
+// matchText looks up a key in the text of a pattern table, and records a rule that exceeds the work limit.
+func (t *Table) matchText(query dict.Query) (pattern.Match, error) {
+	if query.Budget < math.MaxInt && !t.compiled.ready.Load() {
+		return pattern.Match{}, pattern.ErrOverBudget
 	}
 	rules, err := t.Rules()
 	if err != nil {
 		return pattern.Match{}, err
 	}
-	m, err := rules.MatchWithin(key, flags, budget)
+	m, err := rules.MatchWithin(query.Key, query.Flags, query.Budget)
 	if limit, ok := errors.AsType[*pattern.LimitError](err); ok {
 		t.compiled.limited.record(limit.Line)
 	}
 	if m.Found {
-		m.Line += networks // The single networks come first in the Listing.
+		m.Line += t.networkRules() // The single networks come first in the Listing.
 	}
 	return m, err
 }

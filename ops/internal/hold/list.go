@@ -18,7 +18,7 @@ import (
 // "others" is a hold without a jail. A hold whose value differs from that of the first also has: with "VALUE".
 
 const (
-	listPrefix = "fail2ban: "
+	listPrefix = dict.BanNotePrefix
 
 	quotedSyntax = `("(?:[^"\\]|\\.)*")`
 

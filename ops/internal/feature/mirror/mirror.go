@@ -8,6 +8,7 @@ package mirror
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -46,12 +47,37 @@ type NodeSource struct {
 // Run finds this by type assertion. Without it, a mirror would lag behind its table until the next poll.
 var _ changeNotifier = NodeSource{}
 
-// Entries implements Source.
-func (n NodeSource) Entries(ctx context.Context, table string, prefix []byte, emit func(key, value []byte) error) error {
-	entries, err := n.Node.Entries(table, prefix)
+// Tables implements Source. The digest of a table also changes whenever one of its bans becomes overdue.
+func (n NodeSource) Tables(context.Context) ([]fsm.TableInfo, error) {
+	state, err := n.State()
+	if err != nil {
+		return nil, err
+	}
+	infos := state.Tables()
+	for i, info := range infos {
+		table, _ := state.Table(info.Name)
+		overdue := 0
+		for range table.OverdueBans(n.BanClock()) {
+			overdue++
+		}
+		if overdue > 0 {
+			infos[i].Digest = fmt.Sprintf("%s-%d", info.Digest, overdue)
+		}
+	}
+	return infos, nil
+}
+
+// Entries implements Source. Like a lookup, it ignores overdue bans.
+func (n NodeSource) Entries(ctx context.Context, name string, prefix []byte, emit func(key, value []byte) error) error {
+	state, err := n.State()
 	if err != nil {
 		return err
 	}
+	table, exists := state.Table(name)
+	if !exists {
+		return fmt.Errorf("table %s: %w", name, dict.ErrNoTable)
+	}
+	entries := table.WithoutOverdueBans(n.BanClock()).Listing().Prefix(prefix)
 	for key, value := range entries {
 		if err := ctx.Err(); err != nil {
 			return err

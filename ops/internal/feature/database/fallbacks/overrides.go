@@ -10,6 +10,7 @@ package fallbacks
 
 import (
 	"bytes"
+	"maps"
 	"sync"
 
 	"postraft/fsm"
@@ -31,55 +32,85 @@ func ForcedKeys(history *fsm.History, state *fsm.State, name string) map[string]
 	}
 	forced := map[string]bool{}
 	for _, record := range records {
-		value := record.NewItem().Permanent.Value
 		switch {
 		case record.Whole:
 			clear(forced)
-		case bytes.Equal(value, record.OldItem().Permanent.Value):
-			// Only a note or a temporary value has changed.
-		case value != nil && (record.Way == fsm.WayCommand || record.Way == fsm.WayUndo):
+		case forcesValue(record):
 			forced[string(record.Key)] = true
-		default:
+		case changesPermanentValue(record):
 			delete(forced, string(record.Key))
 		}
 	}
 	return forced
 }
 
-// A forcedKeyCache has the ForcedKeys of one version of each table. It is safe for concurrent use.
+// forcesValue reports whether an operator has given a key another permanent value with this change.
+func forcesValue(record fsm.Record) bool {
+	isByOperator := record.Way == fsm.WayCommand || record.Way == fsm.WayUndo
+	return isByOperator && record.NewItem().Permanent.Value != nil && changesPermanentValue(record)
+}
+
+func changesPermanentValue(record fsm.Record) bool {
+	return !bytes.Equal(record.NewItem().Permanent.Value, record.OldItem().Permanent.Value)
+}
+
+// uncommittedOverrides returns the keys of a table that are overridden after some entry of the uncommitted tail. Their lookups wait for
+// a leader, instead of getting the answer of the server.
+func uncommittedOverrides(machine *fsm.FSM, state *fsm.State, name string) map[string]bool {
+	keys := map[string]bool{}
+	if !state.HasUncommittedTail() {
+		return keys
+	}
+	// The record of a whole table does not list the keys that it adds. These show in a later record, or else in the last version.
+	committed, _ := state.Table(name)
+	addTemporaryKeys := func(version *fsm.Table) {
+		for key, item := range version.AnnotatedItems() {
+			if item.IsTemporary() && !item.Equal(committed.Item(key)) {
+				keys[string(key)] = true
+			}
+		}
+	}
+	for _, record := range machine.UncommittedRecords(name) {
+		if record.Whole {
+			addTemporaryKeys(record.Before)
+		} else if forcesValue(record) || record.OldItem().IsTemporary() || record.NewItem().IsTemporary() {
+			keys[string(record.Key)] = true
+		}
+	}
+	last, _ := state.AfterTail().Table(name)
+	addTemporaryKeys(last)
+	return keys
+}
+
+// A forcedKeyCache has the ForcedKeys and the uncommittedOverrides of one version of each table. It is safe for concurrent use.
 type forcedKeyCache struct {
 	mu      sync.Mutex // guards byTable
 	byTable map[string]cachedKeys
 }
 
 type cachedKeys struct {
-	of   *fsm.Table // the version of the table
-	keys map[string]bool
+	of      *fsm.Table // the version of the table; nil if it does not exist
+	hasTail bool       // the log had an uncommitted tail
+	keys    map[string]bool
 }
 
 // IsOverridden implements proxy.Config.Catalog.
 func (k *Keeper) IsOverridden(raftTable string, key []byte) bool {
 	machine := k.parts.Node.FSM()
 	state := machine.State()
-	table, exists := state.Table(raftTable)
-	if !exists {
-		return false
-	}
-	// An uncommitted override counts too. The lookup then waits for a leader, instead of getting the answer of the server.
-	laterTable, _ := state.AfterTail().Table(raftTable)
-	if hasTemporaryValue(table, key) || hasTemporaryValue(laterTable, key) {
+	table, _ := state.Table(raftTable)
+	if table.HasTemporaryValue(key, k.parts.Node.BanClock()) {
 		return true
 	}
 
 	cache := &k.forced
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
-	if cache.byTable[raftTable].of != table {
-		cache.byTable[raftTable] = cachedKeys{of: table, keys: ForcedKeys(machine.History(), state, raftTable)}
+	cached := cache.byTable[raftTable]
+	if cached.of != table || cached.hasTail != state.HasUncommittedTail() {
+		cached = cachedKeys{of: table, hasTail: state.HasUncommittedTail(), keys: uncommittedOverrides(machine, state, raftTable)}
+		maps.Copy(cached.keys, ForcedKeys(machine.History(), state, raftTable))
+		cache.byTable[raftTable] = cached
 	}
-	return cache.byTable[raftTable].keys[string(key)]
-}
-
-func hasTemporaryValue(table *fsm.Table, key []byte) bool {
-	return table != nil && table.TemporaryLen() > 0 && table.Item(key).Temporary.Value != nil
+	return cached.keys[string(key)]
 }

@@ -8,6 +8,7 @@ import (
 	"context"
 	"time"
 
+	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/source"
 	"postraft/dict/stale"
@@ -50,6 +51,9 @@ type Relay interface {
 // A Node has the raft tables.
 type Node interface {
 	FSM() *fsm.FSM
+
+	// BanClock returns the clock by which lookups ignore an overdue ban.
+	BanClock() dict.Clock
 
 	// State returns one version of the raft tables, or an error if the named one must not answer now.
 	State(raftTable string) (fallback.Tables, error)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/source"
 	"postraft/dict/stale"
@@ -110,6 +111,14 @@ func (p *fakeParts) IsEmptied(raftTable string) bool {
 
 func (p *fakeParts) FSM() *fsm.FSM {
 	return p.fsm()
+}
+
+func (p *fakeParts) BanClock() dict.Clock {
+	return p
+}
+
+func (p *fakeParts) Now() time.Time {
+	return time.Now()
 }
 
 func (p *fakeParts) State(raftTable string) (fallback.Tables, error) {
