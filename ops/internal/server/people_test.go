@@ -90,7 +90,8 @@ func TestAPI_LoginNameOfDelegate(t *testing.T) {
 // TestAPI_ReplaceWarnsOfOtherTables ensures a warning for each changed table that is not one of aliases.
 func TestAPI_ReplaceWarnsOfOtherTables(t *testing.T) {
 	t.Parallel()
-	_, r := newSiteDeskWith(t, "smtpd_sender_login_maps = proxy:raft:logins\nrelocated_maps = proxy:raft:moved", "logins", "moved")
+	_, r := newSiteDeskWith(t, "smtpd_sender_login_maps = proxy:raft:logins\nrelocated_maps = proxy:raft:moved\n"+
+		"recipient_bcc_maps = proxy:raft:logins", "logins", "moved")
 	r.put("logins", "ceo@example.com", "bob@example.com")
 	r.put("moved", "old@example.com", "bob@example.com")
 	for _, path := range []string{"/v1/replace?dry_run", "/v1/replace"} {
