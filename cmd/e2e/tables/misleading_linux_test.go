@@ -4,7 +4,6 @@ package tables
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
@@ -54,7 +53,7 @@ func TestMisleading_UndoOfSettings(t *testing.T) {
 	}
 }
 
-// TestMisleading_Warnings ensures that a mistyped table, a key with a colon and an exported password get one warning each.
+// TestMisleading_Warnings ensures that a mistyped table and a key with a colon get one warning each.
 func TestMisleading_Warnings(t *testing.T) {
 	kit.NeedPostfixCommands(t)
 	t.Parallel()
@@ -62,28 +61,21 @@ func TestMisleading_Warnings(t *testing.T) {
 	clitest.WriteFile(t, filepath.Join(dir, "master.cf"),
 		[]byte("cleanup unix n - n - 0 cleanup\nsmtp unix - - n - - smtp\n"))
 	clitest.WriteFile(t, filepath.Join(dir, "main.cf"),
-		[]byte("virtual_alias_maps = proxy:raft:virtual\nsmtp_sasl_auth_enable = yes\nsmtp_sasl_password_maps = proxy:raft:logins\n"))
+		[]byte("virtual_alias_maps = proxy:raft:virtual\n"))
 	d := newDesk(t, "--postfix-config", dir)
-	d.Must("[relay.example.net] mx:invented\n", "table", "import", "logins", "-")
 	d.OK("table", "create", "aliases")
-	awaitText(t, d.Node, "smtp_sasl_password_maps", "table", "list")
+	awaitText(t, d.Node, "virtual_alias_maps", "table", "list")
 
 	for line, want := range map[string]string{
 		"table import virtaul - --merge":     `no relay uses the new table virtaul; you may mean "virtual"`,
 		"table import vritual - --dry-run":   `no relay uses the new table vritual; you may mean "virtual"`,
 		"put aliases abuse: ann@example.com": "never matches",
 		"put virtual abuse: ann@example.com": "never matches",
-		"table export --all " + d.dir:        "logins is for a table of passwords",
 	} {
 		r := d.RunIn(manyEntries(1), strings.Fields(line)...)
 		if r.Code != cli.ExitOK || strings.Count(r.Err, want) != 1 {
 			t.Errorf("%s: %+v", line, r)
 		}
-	}
-	info, err := os.Stat(filepath.Join(d.dir, "logins"))
-	kit.Must(t, err)
-	if info.Mode() != 0o600 {
-		t.Errorf("the passwords have the mode %v", info.Mode())
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 	"postraft/dict/csvtable"
 	"postraft/dict/safefile"
 	"postraft/dict/tablefile"
-	"postraft/ops/api"
+	"postraft/ops/route/conf"
 )
 
 // exportCommand implements "postraft table export".
@@ -40,8 +40,8 @@ With --format csv, it prints CSV that also imports to the same table, with notes
 would take for a formula, such as @example.com, starts with an apostrophe.
 
 With --all, it writes a file for each table into DIR, in the form that "postraft apply" reads, and replaces files of the same names.
-Caches and tables that are synchronized from a source are left out. A new file for a table of passwords, such as that of
-smtp_sasl_password_maps, gets the mode 0600 and a warning. An existing file keeps its mode.`,
+Only its owner can read a new file, and an existing one keeps its mode. Caches, tables that are synchronized from a source, and
+tables of passwords, such as that of smtp_sasl_password_maps, are left out, but you can export them by name.`,
 		Example: `  postraft table export virtual_alias --format csv >aliases.csv
   postraft table export --all tables`,
 		Args:              app.ExactArgs(1),
@@ -74,23 +74,37 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string, write tableex
 	for _, state := range states {
 		sources[state.Table] = state.Source
 	}
-	selection, err := tableexport.Select(infos, sources)
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return err
-	}
 
 	// Listing the tables has waited for every acknowledged write, so the requests for their content need not ask the leader again.
 	c.Local = true
-	purposes, err := c.Client().Purposes(ctx)
-	if err != nil && !api.HasKind(err, api.Usage) { // That is the reply of an older agent.
+	passwords, err := c.passwordTables(ctx)
+	if err != nil {
 		return err
 	}
-	selection.MarkPasswords(purposes)
-	options := safefile.Options{Mode: 0o666, UseUmask: true, MayTakeOver: true}
-	return tableexport.WriteDir(c.App, dir, selection, options, write)
+	selection, err := tableexport.Select(infos, tableexport.Exclusions{Sources: sources, Passwords: passwords})
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return tableexport.WriteDir(c.App, dir, selection, safefile.Options{Mode: 0o600, MayTakeOver: true}, write)
+}
+
+// passwordTables returns the tables that hold passwords. The directory of an export usually goes into a repository, where others would
+// read them.
+func (c *exportCommand) passwordTables(ctx context.Context) ([]string, error) {
+	purposes, err := c.Client().Purposes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, purpose := range purposes {
+		if conf.HoldsPasswords(purpose.Table, purpose.UsedBy) {
+			names = append(names, purpose.Table)
+		}
+	}
+	return names, nil
 }
 
 func (c *exportCommand) exportTable(ctx context.Context, out io.Writer, name string, format tablefile.Options) error {

@@ -6,6 +6,7 @@ package tableexport
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"postraft/cmd/internal/cli/app"
@@ -20,43 +21,55 @@ import (
 // A dirResult is the JSON result of an export with --all.
 type dirResult struct {
 	Files   []string `json:"files"`
-	LeftOut []string `json:"left_out"` // caches, and tables with a source
+	LeftOut []string `json:"left_out"` // caches, tables with a source, and tables of passwords
 }
 
 // A Selection says which tables get a file.
 type Selection struct {
-	files   []tablefile.DirFile
-	leftOut []string // the names of the other tables
-
-	hasPasswords map[string]bool // by table; see MarkPasswords
+	files     []tablefile.DirFile
+	automatic []string // the caches and the tables with a source, which get none
+	passwords []string // the tables of passwords that get none
 }
 
-// Select selects the tables that people maintain. sources has an element for each table that is synchronized from a source.
-func Select(infos []fsm.TableInfo, sources map[string]string) (Selection, error) {
-	selection := Selection{leftOut: []string{}}
+// Exclusions name the tables that get no file, besides the caches.
+type Exclusions struct {
+	Sources   map[string]string // has an element for each table that is synchronized from a source
+	Passwords []string
+}
+
+// Select selects the tables that people maintain.
+func Select(infos []fsm.TableInfo, excluded Exclusions) (Selection, error) {
+	var selection Selection
 	for _, info := range infos {
-		if dict.IsReserved(info.Name) {
-			continue
+		_, hasSource := excluded.Sources[info.Name]
+		switch {
+		case dict.IsReserved(info.Name):
+		case hasSource || info.Settings.IsCache():
+			selection.automatic = append(selection.automatic, info.Name)
+		case slices.Contains(excluded.Passwords, info.Name):
+			selection.passwords = append(selection.passwords, info.Name)
+		default:
+			file, err := tablefile.FileFor(info.Name, info.Type)
+			if err != nil {
+				return Selection{}, err
+			}
+			selection.files = append(selection.files, file)
 		}
-		if _, hasSource := sources[info.Name]; hasSource || info.Settings.IsCache() {
-			selection.leftOut = append(selection.leftOut, info.Name)
-			continue
-		}
-		file, err := tablefile.FileFor(info.Name, info.Type)
-		if err != nil {
-			return Selection{}, err
-		}
-		selection.files = append(selection.files, file)
 	}
 	if len(selection.files) > 0 {
 		return selection, nil
 	}
 
 	err := api.Errorf(api.NotFound, "there is no table to export").Because(api.ReasonUnknownTable)
-	if len(selection.leftOut) > 0 {
-		err = err.Advise("caches and tables with a source must be exported by name: %s", strings.Join(selection.leftOut, ", "))
+	if leftOut := selection.leftOut(); len(leftOut) > 0 {
+		err = err.Advise("caches, tables of passwords and tables with a source must be exported by name: %s", strings.Join(leftOut, ", "))
 	}
 	return Selection{}, err
+}
+
+// leftOut returns the names of the tables that get no file. It is never nil, because the JSON result needs an array.
+func (s Selection) leftOut() []string {
+	return append([]string{}, slices.Concat(s.automatic, s.passwords)...)
 }
 
 // WriteDir writes the selected files into an existing directory, and prints the result.
@@ -65,8 +78,7 @@ func WriteDir(a *app.App, dir string, selection Selection, options safefile.Opti
 		return err
 	}
 
-	result := dirResult{LeftOut: selection.leftOut}
-	var warnings []string
+	result := dirResult{LeftOut: selection.leftOut()}
 	// No file is replaced until all are written, because tables depend on each other.
 	var batch safefile.Batch
 	defer batch.Close()
@@ -76,15 +88,8 @@ func WriteDir(a *app.App, dir string, selection Selection, options safefile.Opti
 			format.Format = tablefile.CSV
 		}
 		path := filepath.Join(dir, file.Name)
-		fileOptions := options
-		if selection.hasPasswords[file.Table] {
-			fileOptions.Mode = 0o600
-			if warning := passwordWarning(path); warning != "" {
-				warnings = append(warnings, warning)
-			}
-		}
 		// An apply ignores the hidden temporary file, also if it is left behind.
-		_, err := batch.Add(path, fileOptions, func(out *os.File) error {
+		_, err := batch.Add(path, options, func(out *os.File) error {
 			return WriteTable(a, out, file.Table, format, write)
 		})
 		if err != nil {
@@ -95,9 +100,11 @@ func WriteDir(a *app.App, dir string, selection Selection, options safefile.Opti
 	if err := batch.Commit(); err != nil {
 		return err
 	}
-	a.WarnOfEach(warnings)
-	if len(result.LeftOut) > 0 && !a.JSON {
-		a.Printf("left out, because they are caches or have a source: %s", strings.Join(result.LeftOut, ", "))
+	if len(selection.automatic) > 0 && !a.JSON {
+		a.Printf("left out, because they are caches or have a source: %s", strings.Join(selection.automatic, ", "))
+	}
+	if len(selection.passwords) > 0 && !a.JSON {
+		a.Printf("left out, because they hold passwords: %s", strings.Join(selection.passwords, ", "))
 	}
 	done := app.Confirmationf("Exported %s to the directory %s.", plural.Count(len(result.Files), "table", "tables"), dir)
 	return a.PrintChange(done, result, "%s: wrote %s", dir, strings.Join(result.Files, ", "))
