@@ -22,7 +22,8 @@ type tokensPage struct {
 	Tokens  []api.Token
 	Tables  map[string]bool // the tables to choose from, and whether each is ticked
 	Revoked string          // name of the token that has just been revoked; may be empty
-	Edited  string          // likewise, for the one whose rights were saved
+	Created []api.Token     // the tokens that the revoked one has created, which remain valid
+	Edited  string          // name of the token whose rights have just been saved; may be empty
 	Now     time.Time       // to tell which tokens have expired
 }
 
@@ -155,5 +156,6 @@ func revokeToken(r *request) (response, error) {
 	resetTokenForm(r)
 	page, err := newTokensPage(r)
 	page.Revoked = question.Name
+	page.Created = api.TokensCreatedBy(question.Name, page.Tokens)
 	return show(page), err
 }
