@@ -99,6 +99,7 @@ func (f *features) extendProxy(proxyConfig *proxy.Config) {
 func (f *features) newService(serviceConfig service.Config) server.Config {
 	core := f.core
 	serviceConfig.Sources = f.databases.Syncer()
+	serviceConfig.WatchedFiles = f.databases.Syncer().WatchedFiles
 	serviceConfig.StaleTable = f.staleness.Of
 	serviceConfig.Configuration = configuration{current: core.current, reloadCh: core.reloadCh, unusableSources: f.databases.UnusableSources}
 	serverConfig, relayHandler := newServiceWithRoutes(serviceConfig, requestParts{

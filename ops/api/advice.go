@@ -75,6 +75,7 @@ var fixedAdvice = map[Reason]string{
 	ReasonUndoRename:      "see: postraft table rename",
 	ReasonPatternTable:    "edit its rules and import them: postraft table import NAME FILE",
 	ReasonSourceOwned:     "change the source instead, or use --force",
+	ReasonFileOwned:       "change the file instead; if its host is down, repeat the command with --force",
 	ReasonInvalidText:     "correct the text",
 	ReasonEmptyEntries:    "correct them, or import with --force",
 	ReasonChangeLimit:     "if the text is correct, import it with --force",

@@ -70,6 +70,7 @@ const (
 
 	ReasonPatternTable   // single entries of a pattern table cannot be changed
 	ReasonSourceOwned    // Subject.Table is synchronized from a source
+	ReasonFileOwned      // Subject.Table is imported from a watched file
 	ReasonInvalidText    // a source text has errors
 	ReasonFileFormat     // a file cannot be read without one of the options in Subject.Format
 	ReasonBadSnapshot    // a snapshot file is damaged

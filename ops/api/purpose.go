@@ -23,3 +23,6 @@ type TablePurpose struct {
 	RenamedTo        string `json:"renamed_to,omitempty"`
 	VersionToRestore uint64 `json:"version_to_restore,omitzero"`
 }
+
+// FileSource is the TablePurpose.Source of a table that is imported from a watched file.
+const FileSource = "file"

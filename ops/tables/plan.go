@@ -116,6 +116,13 @@ func (p *Plan) OnlyConfigures() bool {
 	})
 }
 
+// IsImportOrRestore reports whether the plan takes its entries from a file, a source, a snapshot or an earlier version. An apply does not
+// count, because its directory is meant to own the tables.
+func (p *Plan) IsImportOrRestore() bool {
+	ways := []fsm.Way{fsm.WayImport, fsm.WayMerge, fsm.WayWatchFile, fsm.WayServer, fsm.WayRestore, fsm.WaySnapshot}
+	return slices.Contains(ways, p.way)
+}
+
 // Imported returns the number of entries in an import, including those that do not change. It is 0 for other operations.
 func (p *Plan) Imported() int {
 	return p.result.Import.Imported()

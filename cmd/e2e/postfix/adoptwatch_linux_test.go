@@ -201,7 +201,7 @@ func TestAdoptWatch_FileOwnsTable(t *testing.T) {
 	r.awaitPublished("c@one.test")
 
 	r.agent.Must("", "put", "addresses", "x@one.test", "discard:", "--expires", "1h")
-	r.agent.Must("", "delete", "addresses", "c@one.test")
+	r.agent.Must("", "delete", "addresses", "c@one.test", "--force")
 	r.awaitPublished("c@one.test")
 	r.awaitPublished("x@one.test")
 

@@ -130,7 +130,7 @@ func TestAgent_WatchFileRestart(t *testing.T) {
 	has("a\t1\nb\t1\n")
 	// An agent that is stopped before it has learned the outcome of an import repeats that import.
 	testkit.Eventually(t, "the agent knows of its import", func() error { return n.Child.Said(`msg="table imported" file=`) })
-	n.Run("put", "t", "c", "3") // it warns of the file
+	n.Run("put", "t", "c", "3", "--force") // it warns of the file
 	again()
 	leaves(n, "file has not changed since it was imported", "a\t1\nb\t1\nc\t3\n")
 	n.End(syscall.SIGTERM)
@@ -173,7 +173,7 @@ func TestAgent_WatchFileHeldBack(t *testing.T) {
 	n.WarnsOfFile(heldBack)
 	n.OK("table", "import", "t", path)
 	n.WarnsOfFile("")
-	n.Run("put", "t", "c", "3") // it warns of the file
+	n.Run("put", "t", "c", "3", "--force") // it warns of the file
 	again()
 	testkit.Eventually(t, "the file is read", func() error { return n.Child.Said("file has not changed since it was imported") })
 	if out := n.OK("list", "t"); out != "a\t1\nb\t2\nc\t3\n" {
@@ -188,7 +188,7 @@ func TestAgent_WatchFileEditedWhileOutdated(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "source")
 	n := startAgentHeldBack(t, path)
-	n.Run("put", "t", "newer", "1") // It warns of the file.
+	n.Run("put", "t", "newer", "1", "--force") // It warns of the file.
 	for _, edit := range []struct{ text, warning string }{
 		{text: "a 1\nlonely\n", warning: "line 2"},
 		{text: "a 1\nb 2\nhabit 1\n", warning: "would delete 1, overwrite 1"},

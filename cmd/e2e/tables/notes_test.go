@@ -157,8 +157,7 @@ func TestWatchedCSV_Unchanged(t *testing.T) {
 	n := clitest.StartAgent(t, "--watch-file", "t="+path, "--log-level", "debug")
 	n.Finds("t", "b", "2")
 	put := func(value string) {
-		// A warning about the file follows as soon as the agent has announced it.
-		if result := n.Run("put", "t", "a", value); result.Code != 0 {
+		if result := n.Run("put", "t", "a", value, "--force"); result.Code != 0 {
 			t.Fatalf("%+v", result)
 		}
 	}

@@ -56,8 +56,8 @@ func TestRestore_Source(t *testing.T) {
 	awaitSyncAfter(3)
 }
 
-// TestPut_WatchFile ensures that a change of a table which a relay fills from a file is made, and that every relay says where the
-// file is that will undo it.
+// TestPut_WatchFile ensures that a change of a table which a relay fills from a file needs --force, and that every relay says
+// where the file is that will undo it.
 func TestPut_WatchFile(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -71,11 +71,22 @@ func TestPut_WatchFile(t *testing.T) {
 	first.Finds("t", "a", "1")
 	version := fmt.Sprint(first.Object("table", "info", "t")["version"])
 	for _, n := range []*clitest.Node{first, second} {
+		testkit.Eventually(t, "the relay knows the file", func() error {
+			if r := n.Run("put", "t", "k", "v", "--dry-run"); !strings.Contains(r.Err, "would be refused") {
+				return fmt.Errorf("%+v", r)
+			}
+			return nil
+		})
+		refusal := []string{path + " on n2", "--force"}
+		n.Fails(cli.ExitUsage, refusal, "put", "t", "k", "v")
+		n.Fails(cli.ExitUsage, refusal, "put", "t", "a", "--member", "2")
+		n.Fails(cli.ExitUsage, refusal, "delete", "t", "a")
+
 		restore := []string{"table", "restore", "t", "--at-version", version}
-		for _, args := range [][]string{{"put", "t", "k", "v"}, {"delete", "t", "k"}, restore} {
+		for _, args := range [][]string{{"put", "t", "k", "v", "--force"}, {"delete", "t", "k", "--force"}, restore} {
 			testkit.Eventually(t, strings.Join(args, " ")+" warns", func() error {
 				if args[0] == "delete" {
-					n.Run("put", "t", "k", "v")
+					n.Run("put", "t", "k", "v", "--force")
 				}
 				r := n.Run(args...)
 				if r.Code != 0 {

@@ -225,22 +225,23 @@ func TestAPI_ImportFollowed(t *testing.T) {
 	r.wants(200, `"changed":1`, "POST", restore+"&force", "")
 }
 
-// TestAPI_WatchedFile ensures that a change of a table that a node fills from a file is made, and that the reply and the console
-// name the file.
+// TestAPI_WatchedFile ensures that a change of a table that a node fills from a file needs force, and that the replies and the
+// console name the file.
 func TestAPI_WatchedFile(t *testing.T) {
 	t.Parallel()
 	local, r := serveRemote(t, opstest.NewNode(t, func(cfg *cluster.Config) {
 		cfg.WatchedFiles = []cluster.WatchedFile{{Node: "mx2", Table: "t", Path: "/etc/postfix/t"}, {Node: "mx2", Table: "u", Path: "/u"}}
 	}), nil)
 	r.token = token(t, local, api.Token{Name: "writer", Write: true})
-	const want = "table t is imported from the file mx2:/etc/postfix/t, "
+	const want = "table t is imported from the file /etc/postfix/t on mx2, "
 	testkit.Eventually(t, "the reply names the file", func() error {
-		header := r.wants(200, `"changed":`, "PUT", "/v1/tables/t/entries/a", `{"value": "2"}`)
+		header := r.wants(200, `"changed":`, "PUT", "/v1/tables/t/entries/a?force", `{"value": "2"}`)
 		if got := header.Get("Postraft-Warning"); !strings.HasPrefix(got, want) || strings.Contains(got, "/u") {
 			return errors.New(got)
 		}
 		return nil
 	})
+	r.wants(409, want, "PUT", "/v1/tables/t/entries/a", `{"value": "3"}`)
 	r.wants(200, want, "GET", "/tables/t/entry?key=a", "")
 }
 

@@ -205,7 +205,8 @@ func TestAPI_ReplacePreview(t *testing.T) {
 	r.hasText("t", "k=eve;more=ann;")
 	r.wants(409, "would undo", "POST", "/v1/replace?table=sql", `{"old":"bob","new":"eve"}`)
 	r.wants(409, "would undo", "POST", "/v1/batch", batchOf(`"table":"sql","key":"k","delete":true`))
-	if r.wants(200, `"value":"eve"`, "POST", "/v1/replace?table=file", `{"old":"bob","new":"eve"}`).Get(api.WarningHeader) == "" {
+	r.wants(409, "/f on n1", "POST", "/v1/replace?table=file", `{"old":"bob","new":"eve"}`)
+	if r.wants(200, `"value":"eve"`, "POST", "/v1/replace?table=file", `{"old":"bob","new":"eve","force":true}`).Get(api.WarningHeader) == "" {
 		t.Error("no warning names the file")
 	}
 }

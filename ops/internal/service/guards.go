@@ -32,6 +32,7 @@ func standardGuards() []guard {
 		guardTenant,
 		guardLocalTargets,
 		guardSourceOwnership,
+		guardFileOwnership,
 		guardDrift,
 		guardLimits,
 	}
@@ -106,41 +107,19 @@ func (s *Service) sourceWarning(table string) (warning api.Warning, ok bool) {
 	}, true
 }
 
-// watchedFileWarning returns the warning for a change of a table that some node imports from a watched
-// file. ok is false if no node does.
-func (s *Service) watchedFileWarning(table string) (warning api.Warning, ok bool) {
-	files := s.watchedFilesOf(table)
-	if files == "" {
-		return api.Warning{}, false
-	}
-	return api.Warning{
-		Kind:  api.WarnWatchedFile,
-		Table: table,
-		Text:  fmt.Sprintf("table %s is imported from the file %s, so the next import will undo this change", table, files),
-	}, true
-}
-
-// watchedFilesOf names the files from which nodes import a table. It returns "" if there are none.
-func (s *Service) watchedFilesOf(table string) string {
-	var files []string
-	for _, file := range s.node.WatchedFiles() {
-		if file.Table == table {
-			files = append(files, file.Node+":"+file.Path)
-		}
-	}
-	return strings.Join(files, " and ")
-}
-
 // CheckWritable returns an error unless the caller could change entries of a table without overriding
-// its source. Front ends use it to decide whether to offer a change.
+// its source or its watched file. Front ends use it to decide whether to offer a change.
 func (s *Session) CheckWritable(table string) error {
 	if err := s.CheckTemporaryWritable(table); err != nil {
 		return err
 	}
-	return s.service.checkNotSourceOwned(table)
+	if err := s.service.checkNotSourceOwned(table); err != nil {
+		return err
+	}
+	return s.service.checkNotWatched(table)
 }
 
-// CheckTemporaryWritable is CheckWritable for temporary values and notes, which a source leaves in place.
+// CheckTemporaryWritable is CheckWritable for temporary values and notes, which a source and a watched file leave in place.
 func (s *Session) CheckTemporaryWritable(table string) error {
 	return s.authorizeTable(submission{Request: tables.Request{SparesTokens: true}}, table)
 }

@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"io"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +37,7 @@ func guardedTables() map[string]string {
 		"domains": "other.test OK\n",
 		"mixed":   "other.test OK\nown.test x@other.test\n",
 		"synced":  "a 1\n",
+		"watched": "a 1\n",
 		"local":   "a x\n",
 		"edited":  "a 1\nb 1\n", // The entry a is changed after the apply.
 	}
@@ -86,6 +86,8 @@ func permanentChanges(ctx context.Context, s *Service) map[string]func() error {
 		"a job adds the first command":        replace(job, "local", "a", "|/bin/true"),
 		"an edit of a synchronized table":     put(operator, "synced", "a", "2"),
 		"an import into a synchronized table": replace(operator, "synced", "a", "2"),
+		"an edit of a watched table":          put(operator, "watched", "a", "2"),
+		"an import into a watched table":      replace(operator, "watched", "a", "2"),
 		"an apply keeps an edit":              apply("a 2\nb 3\n"),
 		"an apply reverts an edit":            apply("a 3\nb 1\n"),
 		"an import changes a third":           replace(operator, "aliases", "a@other.test", "y", "b@other.test", x, "c@other.test", x),
@@ -142,7 +144,7 @@ func guardVerdicts(t *testing.T, keysOf func(text string) []string, value string
 	verdicts := map[guardDecision]bool{}
 	testkit.Simulate(t, func(t *testing.T) {
 		node := opstest.NewNode(t, nil)
-		s := New(Config{Node: node.Node, Sources: guardedSite{}, Relays: guardedSite{}, Logger: slog.New(slog.DiscardHandler)})
+		s := New(Config{Node: node.Node, Sources: guardedSite{}, Relays: guardedSite{}, WatchedFiles: oneWatchedFile})
 		if _, _, err := s.Session(auth.Operator()).Apply(t.Context(), texts(guardedTables()), ApplyRequest{Force: true}); err != nil {
 			t.Fatal(err)
 		}

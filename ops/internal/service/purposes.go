@@ -116,7 +116,7 @@ func (s *Service) sourceType(table string) string {
 		return sourceType
 	}
 	if _, isWatched := s.watchedFileWarning(table); isWatched {
-		return "file"
+		return api.FileSource
 	}
 	return ""
 }

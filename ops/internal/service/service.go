@@ -92,6 +92,9 @@ type Config struct {
 
 	// StaleTable reports whether a table may lack recent changes. With nil, none counts as stale.
 	StaleTable func(table string) (state api.StaleTable, isStale bool)
+
+	// WatchedFiles returns the files that any node imports into tables. With nil, those in the leader's last report count.
+	WatchedFiles func() []cluster.WatchedFile
 }
 
 // A Service provides the operations of one node. It is safe for concurrent use.
@@ -108,6 +111,7 @@ type Service struct {
 	requests      *auth.RequestCounter
 	board         *board.Board
 	staleTable    func(table string) (api.StaleTable, bool)
+	watchedFiles  func() []cluster.WatchedFile
 	started       time.Time
 	tokenUses     tokenUses
 }
@@ -127,10 +131,14 @@ func New(config Config) *Service {
 		requests:      auth.NewRequestCounter(config.RequestLimits),
 		board:         config.Board,
 		staleTable:    config.StaleTable,
+		watchedFiles:  config.WatchedFiles,
 		started:       time.Now(),
 	}
 	if s.status == nil {
 		s.status = func() api.Status { return api.NewStatus(s.node) }
+	}
+	if s.watchedFiles == nil {
+		s.watchedFiles = config.Node.WatchedFiles
 	}
 	if s.relays == nil {
 		s.relays = noRelays{}

@@ -21,9 +21,12 @@ type WriteOptions struct {
 	// If is what the caller expects of the tables. If it does not hold, the error has the kind api.Changed.
 	If tables.Precondition
 
-	// OverrideSource allows changing a table that is synchronized from a source, although the next
-	// sync will overwrite the change.
+	// OverrideSource allows changing a table that is filled from a source or a watched file, although the next
+	// import will overwrite the change.
 	OverrideSource bool
+
+	// IsEdit says that an import only saves a person's edit of the table's own text. A watched table refuses it as it does a put.
+	IsEdit bool
 
 	// AcceptProblems makes the change even if it would break mail and the policy of a table is to refuse that.
 	AcceptProblems bool

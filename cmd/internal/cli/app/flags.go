@@ -38,7 +38,7 @@ func (a *App) AddVerboseFlag(cmd *cobra.Command, details string) {
 // AddOverrideSourceFlag adds --force to a command that changes a table without limits of its own.
 func AddOverrideSourceFlag(cmd *cobra.Command, force *bool) {
 	cmd.Flags().BoolVar(force, "force", false,
-		ForceProblemsHelp+", or if the table is synchronized from a source, whose next sync reverts it")
+		ForceProblemsHelp+", or if the table has a source or a watched file, whose next import reverts it")
 }
 
 // AddDryRunFlag adds --dry-run to a command that changes tables.

@@ -9,6 +9,7 @@ package app
 // Without that flag, the undo would change the cluster of this host's own agent.
 
 import (
+	"context"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -42,6 +43,20 @@ func (a *App) Suggest(command string, args ...string) Suggestion {
 // UndoByIndex returns the command that reverts the change at a raft index.
 func (a *App) UndoByIndex(index uint64) Suggestion {
 	return a.Suggest("undo").With("--index", fmt.Sprint(index))
+}
+
+// UndoFlags returns the flags that the undo of a change of some tables needs: --force if one of them is imported from a watched file.
+func (a *App) UndoFlags(ctx context.Context, tables ...string) []string {
+	purposes, err := a.DetailsClient().Purposes(ctx)
+	if err != nil {
+		return nil // If the undo is refused, its error names the flag.
+	}
+	for _, purpose := range purposes {
+		if purpose.Source == api.FileSource && slices.Contains(tables, purpose.Table) {
+			return []string{"--force"}
+		}
+	}
+	return nil
 }
 
 // RestoreByVersion returns the command that returns a table to its state at a raft index.

@@ -38,8 +38,8 @@ nothing to change.
 Access actions, transports, pattern tables and caches are skipped. So is a table that is imported from a watched file or
 synchronized from a source, unless --table names it.
 
-Without --force, the command is refused if an alias would have no recipient left, or if it would change a table that is
-synchronized from a source.`,
+Without --force, the command is refused if an alias would have no recipient left, or if it would change a table that has a
+source or a watched file.`,
 		Example: `  postraft replace alice@example.com bob@example.com --dry-run
   postraft replace alice@example.com --remove`,
 		Args: c.checkArgs,
@@ -51,7 +51,7 @@ synchronized from a source.`,
 	cmd.Flags().StringArrayVar(&c.request.Tables, "table", nil, "change only the table with this `name` (repeatable)")
 	cmd.Flags().BoolVar(&c.request.Force, "force", false,
 		"delete aliases that would have no recipient left, override --on-problem refuse, "+
-			"and change a --table that is synchronized from a source")
+			"and change a --table that has a source or a watched file")
 	return cmd
 }
 
@@ -83,7 +83,7 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 	case result.DryRun && len(result.Changes) > 0 && c.PreviewsForPerson():
 		c.printPreview(result)
 	default:
-		c.printText(result)
+		c.printText(ctx, result)
 		c.WritePreviewRoutes(screen.ResultWriter(c.Stderr))
 	}
 
@@ -124,7 +124,7 @@ func (c *replaceCommand) printPreview(result tables.Replaced) {
 }
 
 // printText prints each change, the tables that were skipped, and a summary.
-func (c *replaceCommand) printText(result tables.Replaced) {
+func (c *replaceCommand) printText(ctx context.Context, result tables.Replaced) {
 	for _, change := range result.Changes {
 		after := screen.FormatLastField([]byte(change.Value))
 		if after == "" {
@@ -144,8 +144,12 @@ func (c *replaceCommand) printText(result tables.Replaced) {
 		c.Printf("%s would change", count)
 		return
 	}
-	c.PrintConfirmation(app.Confirmationf("Changed %s.", count).WithUndo(c.UndoByIndex(result.Index)))
+	undo := c.UndoByIndex(result.Index)
+	if c.request.Force {
+		undo = undo.With(c.UndoFlags(ctx, c.request.Tables...)...)
+	}
+	c.PrintConfirmation(app.Confirmationf("Changed %s.", count).WithUndo(undo))
 	if !c.ConfirmationSuffices() {
-		c.Printf("%s changed; take it back with: %s", count, c.UndoByIndex(result.Index))
+		c.Printf("%s changed; take it back with: %s", count, undo)
 	}
 }

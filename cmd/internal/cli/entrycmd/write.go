@@ -78,17 +78,21 @@ func (c *writeCommand) reportWrite(ctx context.Context, agent *client.Client, ta
 
 // confirmChange confirms the change of a key at a raft index, with its old and new value if the table's history has them.
 func (c *writeCommand) confirmChange(ctx context.Context, table string, key []byte, index uint64) {
+	var undoFlags []string
+	if c.force {
+		undoFlags = c.UndoFlags(ctx, table)
+	}
 	event, isKnown := findEvent(ctx, c.App, table, key, index)
 	if !isKnown {
 		done := app.Confirmationf("Saved the change of %s in %s.", screen.FormatField(key), table)
-		c.PrintConfirmation(done.WithUndo(entryUndoCommand(c.App, table, key)))
+		c.PrintConfirmation(done.WithUndo(entryUndoCommand(c.App, table, key).With(undoFlags...)))
 		return
 	}
 	done := describeWrite(table, event, time.Now())
 	if event.New != nil && c.mayHaveMeantMember(string(event.Old), string(event.New)) {
 		done = done.WithAdvice(memberAdvice)
 	}
-	c.PrintConfirmation(done.WithUndo(undoCommandForEvent(ctx, c.App, table, event)))
+	c.PrintConfirmation(done.WithUndo(undoCommandForEvent(ctx, c.App, table, event).With(undoFlags...)))
 }
 
 const memberAdvice = "To add a recipient and keep the others, use --member."

@@ -46,7 +46,7 @@ func NewApply(a *app.App) *cobra.Command {
 when the row is deleted. Other temporary entries and tables without a file stay.
 
 If it would revert what others have changed since the last apply, it lists those entries with their authors, changes nothing
-and exits 1. The limits of "postraft table import" apply too.`,
+and exits 1. The limits of "postraft table import" apply too, and a table with a watched file is not changed.`,
 		Example: `  postraft apply tables --dry-run
   postraft apply tables`,
 		Args: app.ExactArgs(1),
@@ -55,7 +55,7 @@ and exits 1. The limits of "postraft table import" apply too.`,
 	a.AddWaitAllFlag(cmd)
 	app.AddDryRunFlag(cmd, &c.dryRun)
 	cmd.Flags().BoolVar(&c.force, "force", false,
-		`revert what others have changed since the last apply, and override the checks of "table import"`)
+		`revert what others have changed since the last apply, change a watched table, and override the checks of "table import"`)
 	return cmd
 }
 
@@ -85,7 +85,7 @@ func (c *applyCommand) run(ctx context.Context, args []string) error {
 	if wasUnknown && !reply.Changed {
 		c.Warnf("an interrupted attempt may have made the change; see: %s", c.Suggest("history --limit 10"))
 	}
-	if err := c.print(reply); err != nil || c.dryRun {
+	if err := c.print(ctx, reply); err != nil || c.dryRun {
 		return err
 	}
 	// Even if nothing has changed, some node may still lack an earlier run.
@@ -113,7 +113,7 @@ func (c *applyCommand) listTableFiles(dir string) (names []string, size int64, e
 	return names, size, nil
 }
 
-func (c *applyCommand) print(reply api.ApplyReply) error {
+func (c *applyCommand) print(ctx context.Context, reply api.ApplyReply) error {
 	c.WarnOfEach(reply.Warnings)
 	c.warnOfDrift(reply.Drift)
 	c.warnOfHidden(reply.Applied)
@@ -141,10 +141,25 @@ func (c *applyCommand) print(reply api.ApplyReply) error {
 	case c.dryRun:
 		c.Printf("dry run: nothing was changed")
 	default:
-		done := app.Confirmationf("Applied the directory.").WithUndo(c.UndoByIndex(reply.Index))
-		return c.PrintChange(done, reply, "applied; to revert it: %s", c.UndoByIndex(reply.Index))
+		undo := c.undoCommand(ctx, reply)
+		return c.PrintChange(app.Confirmationf("Applied the directory.").WithUndo(undo), reply, "applied; to revert it: %s", undo)
 	}
 	return nil
+}
+
+// undoCommand returns the command that reverts an apply.
+func (c *applyCommand) undoCommand(ctx context.Context, reply api.ApplyReply) app.Suggestion {
+	undo := c.UndoByIndex(reply.Index)
+	if !c.force {
+		return undo // Only a forced apply can have changed a watched table.
+	}
+	var modified []string
+	for _, table := range reply.Tables {
+		if table.Modified {
+			modified = append(modified, table.Table)
+		}
+	}
+	return undo.With(c.UndoFlags(ctx, modified...)...)
 }
 
 // describePlannedApply returns a sentence for each table that the files would change, and one about the tables that have no file.

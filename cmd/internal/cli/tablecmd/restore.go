@@ -82,7 +82,10 @@ func (c *restoreCommand) undoFlags(ctx context.Context, table string) []string {
 		// The earlier state may have had problems, and it is still the state to return to.
 		return []string{"--keep-modified", "--force"}
 	}
-	return []string{"--keep-modified"}
+	if !c.ShowsConfirmations() {
+		return nil
+	}
+	return append([]string{"--keep-modified"}, c.UndoFlags(ctx, table)...)
 }
 
 // refusesProblems reports whether a table is known to have the setting "--on-problem refuse". It asks the agent only for a terminal.

@@ -147,6 +147,7 @@ func (p *importPage) submit(r *request, opts tables.ImportOptions, seen string) 
 		request.Format.CSV = p.Columns.options
 	}
 	if p.Rules {
+		request.IsEdit = true
 		request.Format.CSV.Value = p.Value
 	}
 

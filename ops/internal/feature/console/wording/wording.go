@@ -50,6 +50,7 @@ var adviceByReason = map[api.Reason]string{
 	api.ReasonUndoRestore:   "Only your mail administrator can restore them.",
 	api.ReasonPatternTable:  "Use “Edit rules” on the table's page.",
 	api.ReasonSourceOwned:   "Change the source instead.",
+	api.ReasonFileOwned:     "Change the file instead.",
 	api.ReasonInvalidText:   "Correct the text.",
 	api.ReasonFileFormat: "Enter one entry per line: the key, a space and the value. " +
 		"If the text is correct, add the line " + dict.TextDirective,
@@ -117,7 +118,7 @@ func Warning(warning api.Warning) string {
 	case api.WarnFewVoters:
 		return "Fewer relays confirm changes than are configured."
 	case api.WarnWatchedFile:
-		return Sentence("the "+warning.Text) + " Update the file as well."
+		return Sentence("the "+warning.Text) + " Make changes in the file."
 	case api.WarnSourceOwned:
 		return Sentence("the "+warning.Text) + " Change the source instead."
 	case api.WarnStaleRejects:

@@ -1,8 +1,10 @@
 package sourcesync
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -54,6 +56,40 @@ func (s *Syncer) SetWatchedFiles(files []cluster.WatchedFile) {
 	}
 	s.files.byTable = byTable
 	wait.Wake(s.configuredCh)
+}
+
+// WatchedFiles returns the watched files of all nodes, sorted by node. Unlike the leader's report, the board still has those of a node that
+// has been down since before the last election.
+func (s *Syncer) WatchedFiles() []cluster.WatchedFile {
+	c := s.coordinator.Load()
+	if c == nil {
+		return nil
+	}
+	known := c.site.Load()
+	if known.lacksOthers {
+		return c.node.WatchedFiles()
+	}
+	files := s.files.list(c.node.Name()) // This node's own record follows a reload only after a moment.
+	for table, watchers := range known.watchers {
+		for _, w := range watchers {
+			if w.ID != c.node.ID() {
+				files = append(files, cluster.WatchedFile{Node: w.Name, Table: table, Path: w.Path})
+			}
+		}
+	}
+	slices.SortFunc(files, func(a, b cluster.WatchedFile) int { return cmp.Compare(a.Node, b.Node) })
+	return files
+}
+
+// list returns the files as those of a node.
+func (f *ownFiles) list(node string) []cluster.WatchedFile {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var files []cluster.WatchedFile
+	for table, file := range f.byTable {
+		files = append(files, cluster.WatchedFile{Node: node, Table: table, Path: file.path})
+	}
+	return files
 }
 
 // resume continues from what a node has posted before its restart, so that its watchers learn of a restore while it was down.

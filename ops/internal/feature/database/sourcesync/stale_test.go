@@ -289,6 +289,29 @@ func TestStaleTables_WatchedFiles(t *testing.T) {
 	})
 }
 
+// TestSyncer_WatchedFiles ensures that every node learns of a watched file, and of its end.
+func TestSyncer_WatchedFiles(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 3)
+		for _, node := range s.Nodes {
+			s.start(node, "")
+		}
+		owner := s.Followers()[0]
+		for _, want := range [][]cluster.WatchedFile{{{Node: owner.Name(), Table: "t", Path: "/file"}}, nil} {
+			s.agent(owner).SetWatchedFiles(want)
+			testkit.Eventually(t, "all nodes know the files", func() error {
+				for _, node := range s.Nodes {
+					got := s.agent(node).WatchedFiles()
+					if !slices.Equal(got, want) {
+						return fmt.Errorf("%s knows %v, want %v", node.Name(), got, want)
+					}
+				}
+				return nil
+			})
+		}
+	})
+}
+
 // TestStaleTables_HeldFile ensures that a table is stale while its watcher holds back a large deletion, and that this causes a warning only
 // if it lasts much longer than the watcher's wait.
 func TestStaleTables_HeldFile(t *testing.T) {
