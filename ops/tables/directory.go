@@ -200,5 +200,5 @@ func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {
 	table.limits = newImportLimits(file.Options, before, file.loaded, changed)
 	// The dated rows that end are among the removed entries, so max-removal must count them among the previous ones too.
 	table.limits.entries += base.countDatedRows(before) - base.countDatedRows(wanted.after)
-	return p.findDrift(table, base)
+	return p.findDrift(table, base, &p.result.Applied.Drift)
 }

@@ -20,7 +20,7 @@ import (
 // maxListed limits Drift.Reverts and Applied.Hidden.
 const maxListed = 200
 
-// Drift lists the changes of others that an apply reverts.
+// Drift lists the changes of others that an apply or an import reverts.
 type Drift struct {
 	Reverts     []Reversal `json:"reverts,omitempty"`
 	MoreReverts int        `json:"more_reverts,omitempty"` // that are not listed
@@ -34,7 +34,7 @@ func (d Drift) Len() int {
 	return len(d.Reverts) + d.MoreReverts
 }
 
-// A Reversal is an entry, or a rule of a pattern table, that somebody else has changed since the last apply.
+// A Reversal is an entry, or a rule of a pattern table, that somebody else has changed since the last apply or import.
 type Reversal struct {
 	Table string  `json:"table"`
 	Key   string  `json:"key"`     // empty for a rule
@@ -50,8 +50,8 @@ type Reversal struct {
 	User  string    `json:"user,omitempty"`
 }
 
-// findDrift adds what the change of a table reverts to Result.Applied.
-func (p *Plan) findDrift(table *TableChange, base applyBase) error {
+// findDrift adds what the change of a table reverts to drift.
+func (p *Plan) findDrift(table *TableChange, base applyBase, drift *Drift) error {
 	if table.Creates {
 		return nil
 	}
@@ -64,7 +64,6 @@ func (p *Plan) findDrift(table *TableChange, base applyBase) error {
 		}
 	}
 
-	drift := &p.result.Applied.Drift
 	inOtherTables := drift.Len()
 	var queries []authorQuery
 	for reversal, query := range reverts {
@@ -79,7 +78,7 @@ func (p *Plan) findDrift(table *TableChange, base applyBase) error {
 	if base.table == nil && drift.Len() > inOtherTables {
 		drift.UnknownBase = append(drift.UnknownBase, table.Name)
 	}
-	p.nameAuthors(table.Name, queries)
+	p.nameAuthors(table.Name, queries, drift.Reverts)
 	return nil
 }
 

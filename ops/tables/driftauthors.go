@@ -34,7 +34,7 @@ func (q authorQuery) differsBetween(a, b dict.Item) bool {
 }
 
 // nameAuthors completes the reversals of one table, as far as the history still has their changes.
-func (p *Plan) nameAuthors(name string, queries []authorQuery) {
+func (p *Plan) nameAuthors(name string, queries []authorQuery, reverts []Reversal) {
 	isSought := map[string]bool{}
 	for _, q := range queries {
 		isSought[q.key] = true
@@ -51,13 +51,13 @@ func (p *Plan) nameAuthors(name string, queries []authorQuery) {
 			isRelevant = record.Before != nil && record.Index >= completeAfter
 		}
 		if isRelevant {
-			queries = p.attributeTo(record, p.Peek(name), queries)
+			queries = attributeTo(record, p.Peek(name), queries, reverts)
 		}
 	}
 }
 
 // attributeTo names the author of a record in the reversals whose values it has changed. It returns the other queries.
-func (p *Plan) attributeTo(record *fsm.Record, current *fsm.Table, queries []authorQuery) (remaining []authorQuery) {
+func attributeTo(record *fsm.Record, current *fsm.Table, queries []authorQuery, reverts []Reversal) (remaining []authorQuery) {
 	var hadLine map[string]bool
 	if record.Whole && dict.IsPattern(current.Type) {
 		hadLine = findSoughtLines(record.Before, queries)
@@ -73,7 +73,7 @@ func (p *Plan) attributeTo(record *fsm.Record, current *fsm.Table, queries []aut
 			isAuthor = q.differsBetween(record.Before.Item([]byte(q.key)), current.Item([]byte(q.key)))
 		}
 		if isAuthor {
-			p.result.Applied.Reverts[q.position].setAuthor(record)
+			reverts[q.position].setAuthor(record)
 		} else {
 			remaining = append(remaining, q)
 		}

@@ -80,6 +80,9 @@ type ImportResult struct {
 
 	// Uncovered is how many of the removed entries are temporary values of keys whose permanent value applies again.
 	Uncovered int `json:"uncovered,omitempty"`
+
+	// Drift lists the changes since the last import that this one deletes or reverts. It is nil if none are known.
+	Drift *Drift `json:"drift,omitempty"`
 }
 
 // Modified returns the number of entries that were added, changed or removed.

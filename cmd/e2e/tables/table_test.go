@@ -160,10 +160,11 @@ func testImport(t *testing.T, n clitest.CLI) {
 	if r := n.RunIn("a 9\n", "table", "import", "--merge", "t", "-"); r.Out != "t: 0 added, 1 changed, 0 removed, 0 unchanged\n" {
 		t.Errorf("import --merge: %+v", r)
 	}
-	if out := n.OK("table", "import", "--dry-run", "t",
-		source); out != "t: 1 added, 2 changed, 1 removed, 0 unchanged (dry run: nothing was changed)\n" {
-		t.Errorf("dry run: %q", out)
+	dryRun := n.Run("table", "import", "--dry-run", "t", source)
+	if dryRun.Code != cli.ExitOK || dryRun.Out != "t: 1 added, 2 changed, 1 removed, 0 unchanged (dry run: nothing was changed)\n" {
+		t.Errorf("dry run: %+v", dryRun)
 	}
+	clitest.Has(t, dryRun.Err, "the import overwrites a,") // The merge has changed that entry.
 	bad := sourceFile(t, "good 1\nlonely\ndup 1\ndup 2\n")
 	n.Fails(cli.ExitData, []string{"table import t: " + bad + ": ", "line 2: ", "nothing was changed", "--lenient"}, "table",
 		"import", "t", bad)

@@ -147,7 +147,10 @@ func TestTable_BytesAndAliases(t *testing.T) {
 			finds(table, key, want)
 		}
 	}
-	n.OK("table", "import", "t", saveText(t, dir, "access", "äb small\n"), "--utf8", "--force")
+	converted := n.Run("table", "import", "t", saveText(t, dir, "access", "äb small\n"), "--utf8", "--force")
+	if converted.Code != cli.ExitOK || !strings.Contains(converted.Err, "the import deletes Öl") {
+		t.Fatalf("import with --utf8: %+v", converted)
+	}
 	finds("proxy:raft:t", "ÄB", "small")
 
 	n.Fails(cli.ExitData, []string{"--type aliases"}, "table", "import", "a", aliases)

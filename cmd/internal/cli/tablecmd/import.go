@@ -51,6 +51,9 @@ An import changes permanent values. Temporary entries stay in place, and the key
 note and expires set notes and add temporary entries. With --notes, the comment directly above an entry of source text
 becomes its note.
 
+If the import deletes or reverts what others have changed since the last one, it lists those entries. On a terminal, it asks
+first, unless it has --force.
+
 Without --force, an import is refused if it would:
 
   - delete all entries, or more than the table's --max-removal (by default
@@ -81,7 +84,7 @@ old or its new content, and it is safe to import again.`,
 	c.flags.StringVar(&c.options.Type, "type", dict.TypeHash, "`type` of the table, if it is new: "+tableTypesHelp+aliasesTypeHelp)
 	c.flags.BoolVar(&c.options.Merge, "merge", false, "add and replace entries, but delete none")
 	c.flags.BoolVar(&c.options.UTF8, "utf8", false, "revert an earlier --no-utf8")
-	c.flags.BoolVar(&c.options.Force, "force", false, "import despite "+app.ForceImportHelp)
+	c.flags.BoolVar(&c.options.Force, "force", false, "import without a question, and despite "+app.ForceImportHelp)
 	cmd.MarkFlagsMutuallyExclusive("utf8", "no-utf8")
 	return cmd
 }
@@ -110,8 +113,12 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 		c.options.Digest = packed.DigestOf(content.All()).String()
 	}
 
+	confirmed, err := c.confirmDrift(ctx, name, content)
+	if err != nil {
+		return err
+	}
 	result, wasUnknown, err := retryBulk(ctx, c.BulkTimeout(content.Bytes()), "import", func(timeout time.Duration) (tables.ImportResult, error) {
-		return c.importOnce(ctx, name, content, timeout)
+		return c.importOnce(ctx, c.Reviewed(c.Client()).WithTimeout(timeout), name, c.options, content)
 	})
 	if err != nil {
 		return err
@@ -119,7 +126,14 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 	if result.Was == 0 {
 		c.warnIfMistyped(ctx, name)
 	}
-	done := c.DescribeImport(fmt.Sprintf("Imported %s into %s", app.DescribeInput(file), name), result)
+	if !isConfirmed(result.Drift, confirmed) {
+		c.warnOfDrift(result)
+	}
+	var undoFlags []string
+	if c.ShowsConfirmations() {
+		undoFlags = c.UndoFlags(ctx, name)
+	}
+	done := c.DescribeImport(fmt.Sprintf("Imported %s into %s", app.DescribeInput(file), name), result, undoFlags...)
 	if wasUnknown && !result.Differs {
 		done = app.Confirmationf("Table %s now has the content of %s.", name, app.DescribeInput(file))
 	}
@@ -148,15 +162,15 @@ func (c *importCommand) adaptOptions(current fsm.TableInfo) {
 	c.textOptions.NoUTF8 = c.options.TakesBytes(current.Settings.Settings)
 }
 
-func (c *importCommand) importOnce(ctx context.Context, name string, content dict.Content,
-	timeout time.Duration) (tables.ImportResult, error) {
+func (c *importCommand) importOnce(ctx context.Context, agent *client.Client, name string, options tables.ImportOptions,
+	content dict.Content) (tables.ImportResult, error) {
 	bar := c.StartProgress("sending", int64(content.Len()), screen.CountItems)
 	defer bar.Finish()
 	importer := client.ChangeLimit{
-		Importer: c.Reviewed(c.Client()).WithTimeout(timeout),
+		Importer: agent,
 		Percent:  c.maxChange,
 	}
-	return importer.Import(ctx, name, c.options, withProgress(content.All(), bar))
+	return importer.Import(ctx, name, options, withProgress(content.All(), bar))
 }
 
 // withProgress advances a progress bar while entries are read.

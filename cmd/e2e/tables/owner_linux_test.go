@@ -1,0 +1,79 @@
+package tables
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
+)
+
+// TestWatchedTable_UndoHints ensures that the undo which each allowed change of a watched table prints is not refused.
+func TestWatchedTable_UndoHints(t *testing.T) {
+	t.Parallel()
+	watched := filepath.Join(t.TempDir(), "watched")
+	clitest.WriteFile(t, watched, []byte("a@example.com ann@example.net\n"))
+	dir := t.TempDir()
+	other := filepath.Join(dir, "t")
+	clitest.WriteFile(t, other, []byte("a@example.com bob@example.net\n"))
+	n := clitest.StartAgent(t, "--watch-file", "t="+watched)
+	n.Finds("t", "a@example.com", "ann@example.net")
+
+	n.Fails(cli.ExitUsage, []string{watched}, "apply", dir)
+	for _, command := range []string{
+		"put t a@example.com bob@example.net --force",
+		"put t a@example.com bob@example.net --expires 1h",
+		"replace ann@example.net bob@example.net --table t --force",
+		"apply " + dir + " --force",
+		"table import t " + other,
+	} {
+		changed := n.RunOnTerminal("yes", strings.Fields(command)...)
+		n.Finds("t", "a@example.com", "bob@example.net")
+		undone := n.Run(strings.Fields(clitest.UndoArguments(changed.Out))...)
+		if changed.Code != cli.ExitOK || undone.Code != cli.ExitOK {
+			t.Fatalf("%s: %+v; its undo: %+v", command, changed, undone)
+		}
+		n.Finds("t", "a@example.com", "ann@example.net")
+	}
+}
+
+// TestImport_ChangesOfOthers ensures that an import asks a person before it deletes a colleague's entry, and otherwise names the entry.
+func TestImport_ChangesOfOthers(t *testing.T) {
+	t.Parallel()
+	n := clitest.StartAgent(t)
+	file := filepath.Join(t.TempDir(), "t")
+	clitest.WriteFile(t, file, []byte("a 1\n"))
+	importing := []string{"table", "import", "t", file}
+	n.OK(importing...)
+	n.OK("put", "t", "jobs", "secret")
+
+	declined := n.RunOnTerminal("no", importing...)
+	if declined.Code != cli.ExitUsage {
+		t.Errorf("declined: %+v", declined)
+	}
+	clitest.Has(t, declined.Out, "jobs was changed by n1", "--force")
+	n.Finds("t", "jobs", "secret")
+
+	// An entry that is added while the question waits causes another question.
+	child, terminal := startAtQuestion(t, "Type yes:", append(importing, "--run-dir", n.RunDir)...)
+	n.OK("put", "t", "press", "2")
+	kit.Must(t, terminal.Type("yes\nno\n"))
+	if code := child.Exit(); code != cli.ExitUsage {
+		t.Errorf("exit %d after a later change:\n%s", code, terminal.Shown())
+	}
+	n.Finds("t", "press", "2")
+
+	if confirmed := n.RunOnTerminal("yes", importing...); confirmed.Code != cli.ExitOK || strings.Contains(confirmed.Out, "arning") {
+		t.Errorf("confirmed: %+v", confirmed)
+	}
+	n.Finds("t", "jobs", "")
+
+	n.OK("put", "t", "jobs", "secret")
+	nightly := n.Run(importing...)
+	if nightly.Code != cli.ExitOK || !strings.Contains(nightly.Err, "deletes jobs") || strings.Contains(nightly.Err, "secret") {
+		t.Errorf("unattended: %+v", nightly)
+	}
+	n.Finds("t", "jobs", "")
+}
