@@ -146,7 +146,7 @@ func (r *Relay) migrate(ctx context.Context, p *Plan, steps *Steps) (*Outcome, e
 	if err != nil {
 		return nil, err
 	}
-	r.locked.AddStaleLimits(ctx, p.currentMigration(), outcome)
+	r.locked.AddStaleLimits(ctx, outcome)
 	return outcome, nil
 }
 

@@ -41,6 +41,7 @@ func (f *features) jobs() []func(context.Context) {
 		f.caches.Run,
 		f.commitBans,
 		f.checkMigrations,
+		f.createLastTables,
 		f.watchedFiles.Run,
 		f.standby.Run,
 		f.connections.Run,
@@ -57,6 +58,12 @@ func (f *features) commitBans(ctx context.Context) {
 // checkMigrations keeps comparing this relay with what "postraft adopt" has set up, until ctx ends.
 func (f *features) checkMigrations(ctx context.Context) {
 	task.Every(ctx, cmp.Or(f.core.options.WatchPoll, migrationCheckInterval), func() { f.migrations.Check(ctx) })
+}
+
+// createLastTables keeps creating the empty tables that "postraft adopt" has put into main.cf, if they are missing, until ctx ends. It is a
+// job of its own, because a write can wait for a leader.
+func (f *features) createLastTables(ctx context.Context) {
+	task.Every(ctx, cmp.Or(f.core.options.WatchPoll, migrationCheckInterval), func() { f.migrations.CreateLastTables(ctx, f.core.service) })
 }
 
 // prepareOwnSockets waits briefly until the agent knows which lookups on its own sockets can reject a recipient.

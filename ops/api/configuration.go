@@ -16,6 +16,9 @@ type AgentConfiguration struct {
 	// HasFallbacks says that the agent supports fallback copies, as it does after version 1.3.
 	HasFallbacks bool `json:"has_fallbacks,omitempty"`
 
+	// StaleRecipients is the value of the setting stale_recipients: "defer" or "reject". It is empty if the agent does not report it.
+	StaleRecipients string `json:"stale_recipients,omitempty"`
+
 	// UnusableSources says why this agent cannot use its settings for an SQL or LDAP source or a fallback copy, by raft table.
 	UnusableSources map[string]string `json:"unusable_sources,omitempty"`
 

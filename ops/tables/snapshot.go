@@ -13,6 +13,7 @@ import (
 	"postraft/dict/budget"
 	"postraft/dict/fallback"
 	"postraft/dict/pattern"
+	"postraft/dict/stale"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/internal/changeset"
@@ -45,7 +46,8 @@ type LoadSnapshot struct {
 	Snapshot io.Reader
 
 	// Tables names the tables to restore. If it is empty, all are restored, and tables that are
-	// not in the snapshot are dropped. The cluster then keeps its tokens and its fallback copies.
+	// not in the snapshot are dropped. The cluster then keeps its tokens, its fallback copies, and its empty
+	// last tables (see package stale).
 	Tables []string
 
 	// Memory limits the verification of pattern tables, which precedes the plan. Nil means no limit.
@@ -128,9 +130,14 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 		p.addRestoredTable(name, withoutExpired(content, p.now))
 	}
 	for _, info := range p.state.Tables() {
-		if p.dropsOthers && !slices.Contains(op.restored, info.Name) && !dict.IsReserved(info.Name) {
-			p.addRestoredTable(info.Name, fallbacks[info.Name])
+		if !p.dropsOthers || slices.Contains(op.restored, info.Name) || dict.IsReserved(info.Name) {
+			continue
 		}
+		content := fallbacks[info.Name]
+		if stale.IsLastTable(info.Name) {
+			content = fsm.DraftTable(&packed.Table{}, info.Type, info.Settings.Settings) // Postfix would defer mail without the table.
+		}
+		p.addRestoredTable(info.Name, content)
 	}
 
 	p.hooks.releaseEntries = func() { op.content = nil }

@@ -108,7 +108,7 @@ func TestFallback_Site(t *testing.T) {
 		}
 	}
 	if !strings.Contains(out, "defer_unauth_destination in smtpd_relay_restrictions") {
-		t.Errorf("adopt does not say that a new domain is rejected during an outage:\n%s", out)
+		t.Errorf("adopt does not say that it defers the mail for a new domain:\n%s", out)
 	}
 	if again := r.adopt(); !strings.Contains(again, "nothing to change") {
 		t.Errorf("a second run says:\n%s", again)

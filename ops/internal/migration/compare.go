@@ -48,6 +48,7 @@ func Compare(record *Record, live Live) []Difference {
 		compareStandby(record, live),
 		compareReplacements(record, live),
 		compareAssignments(record, live),
+		compareDeferrals(record, live),
 		compareOverrides(record, live),
 		compareAgent(record, live))
 }

@@ -27,6 +27,7 @@ type Record struct {
 	State        State
 	Replacements []Replacement // in the order in which they were made
 	Assignments  []Assignment
+	Deferrals    []Deferral
 
 	// Agent is the zero value if the instance was migrated by hand, or by version 1.2.
 	Agent AgentPaths
@@ -219,6 +220,7 @@ func (r *Record) MarkUndone(parameter, raftTable string) {
 func (r *Record) MarkReverted() {
 	r.State = Reverted
 	r.Assignments = nil
+	r.Deferrals = nil
 	clear(r.Aliases)
 	clear(r.Fallbacks)
 	r.Prefixes = nil

@@ -173,6 +173,10 @@ func (c *adoptCommand) printChanges(m *migration, steps *adopt.Steps) {
 	}
 	c.printSection("This is added to the agent's settings:", steps.PostraftCF)
 	c.printSection("Postfix's configuration is changed as by these commands:", slices.Concat(steps.FrontEnd, steps.Change))
+	if len(steps.Reasons) > 0 {
+		c.PrintBlankLine()
+		c.printNotes(steps.Reasons)
+	}
 	if c.Verbose {
 		for _, file := range m.plan.Diff(steps) {
 			c.printSection("This is the change of "+file.Name+":", file.Unified)
@@ -240,7 +244,6 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 
 	if c.WantsShortForm() {
 		c.printShortResult(m, outcome)
-		c.printSection(gapHeading, outcome.GapCommands)
 		return nil
 	}
 
@@ -263,11 +266,8 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 		}
 	}
 	c.printSection("What keeps working on this relay:", outages)
-	c.printSection(gapHeading, outcome.GapCommands)
 	return nil
 }
-
-const gapHeading = "During an outage, this relay would reject recipients that were added on other relays. To defer them instead, run:"
 
 func (c *adoptCommand) revertAdvice() string {
 	return "To revert, run: " + c.suggestAdopt("--leave", "--apply").String()

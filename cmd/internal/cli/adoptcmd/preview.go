@@ -123,8 +123,9 @@ func (c *adoptCommand) previewResult(p preview) adoptResult {
 	steps.Warnings = slices.Concat(automatic.Warnings, p.warningsOnlyByHand())
 	steps.Pending = steps.Pending || p.isPending()
 
-	// These describe the result of --apply: the lines for a template of main.cf, and the edits of original files that it imports.
+	// These describe the result of --apply: the lines for a template, the reasons for its changes, and the edits of files that it imports.
 	steps.Template = automatic.Template
+	steps.Reasons = automatic.Reasons
 	steps.FileEdits = automatic.FileEdits
 
 	result := c.jsonResult(p.migration)

@@ -132,6 +132,7 @@ func (c *adoptCommand) printShortChanges(m *migration, steps *adopt.Steps) {
 	if len(changed) > 0 {
 		c.PrintWrapped("Changes: " + strings.Join(changed, ", ") + ".")
 	}
+	c.printNotes(steps.Reasons)
 	c.printSection("These edits of original files are carried over:", steps.FileEdits)
 	c.printShortAdvice(slices.Concat(steps.Advice, m.plan.Settings.FrontEndNotes(steps)))
 	c.WarnOfEach(steps.Warnings)

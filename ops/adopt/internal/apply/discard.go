@@ -60,9 +60,9 @@ func (r *Relay) isRestored() bool {
 	return r.disk.Has(originals)
 }
 
-// createdTables returns the raft tables that did not exist before this run, and that it has imported or given to the agent as fallback copies.
+// createdTables returns the raft tables that did not exist before this run, and that it has created or given to the agent as fallback copies.
 func (r *Relay) createdTables(p *plan.Plan) []string {
-	var tables []string
+	tables := p.MissingLastTables()
 	for _, t := range p.Tables {
 		if t.IsCreated {
 			tables = append(tables, t.RaftTable)
@@ -81,7 +81,8 @@ func (r *Relay) dropUnlessUsed(ctx context.Context, p *plan.Plan, table string, 
 	if err != nil {
 		return err
 	}
-	isUsedHere := slices.ContainsFunc(p.Tables, func(t *plan.Table) bool { return t.MigratedTo == table })
+	isInPlan := slices.ContainsFunc(p.Tables, func(t *plan.Table) bool { return t.MigratedTo == table })
+	isUsedHere := isInPlan && !p.HasAppended(table)
 	if isUsedHere || r.isUsedElsewhere(relays.Groups, table) {
 		return nil
 	}

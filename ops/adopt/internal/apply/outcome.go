@@ -27,10 +27,6 @@ type Outcome struct {
 
 	// Remarks require no action. They describe minor limits that most sites have.
 	Remarks []string `json:"-"`
-
-	// GapCommands are shell commands that the operator may run after a migration with --watch. They close this gap: during an outage, the
-	// relay would reject a recipient that was added on another relay. After the commands, it defers the recipient instead.
-	GapCommands []string `json:"gap_commands,omitempty"`
 }
 
 // newOutcome returns the outcome after all stages have succeeded. The stages can verify lookups only if Postfix is running.

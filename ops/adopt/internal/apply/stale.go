@@ -8,7 +8,6 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/fallback"
-	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/client"
 	"postraft/ops/internal/feature/stale/forecast"
 	"postraft/ops/internal/feature/stale/stalerule"
@@ -18,8 +17,7 @@ import (
 // status, but only some time after Postfix has reloaded.
 
 // AddStaleLimits adds a sentence to an outcome for each case in which the configuration, as it is now, does not defer a new recipient.
-// After --watch, which usually causes such a case, it also adds the commands that correct it.
-func (r *Relay) AddStaleLimits(ctx context.Context, p *plan.Plan, outcome *Outcome) {
+func (r *Relay) AddStaleLimits(ctx context.Context, outcome *Outcome) {
 	made, err := r.forecast(ctx)
 	if err != nil {
 		outcome.Notes = append(outcome.Notes, "cannot tell what happens to new recipients while a table is stale ("+err.Error()+"); see postraft status")
@@ -31,13 +29,6 @@ func (r *Relay) AddStaleLimits(ctx context.Context, p *plan.Plan, outcome *Outco
 		} else {
 			outcome.Notes = append(outcome.Notes, limit.Text)
 		}
-	}
-	if len(p.Options.Watch) == 0 {
-		return
-	}
-	outcome.GapCommands, err = r.lastTableCommands(ctx, made.NeedLastTable)
-	if err != nil {
-		outcome.Notes = append(outcome.Notes, "cannot work out the change of main.cf that defers unknown recipients: "+err.Error())
 	}
 }
 

@@ -132,11 +132,12 @@ func asObserved(host *observe.Host, options Options) *Baseline {
 	}
 }
 
-// undoDerivedValues removes the values that a migration has assigned, such as "-o alias_maps=..." in master.cf, and each "proxy:" that it
-// has put before a table. An assigned value is recognized by its exact text, so undoAssignments must precede undoProxyPrefixes and undoDrifts,
-// which edit that text.
+// undoDerivedValues removes the values that a migration has assigned, such as "-o alias_maps=..." in master.cf, each "proxy:" that it has
+// put before a table, and its defer_unauth_destination. An assigned value is recognized by its exact text, so undoAssignments must precede
+// the other steps and undoDrifts, which edit that text.
 func (b *Baseline) undoDerivedValues() {
 	b.undoAssignments()
+	b.undoDeferrals()
 	b.undoProxyPrefixes()
 }
 

@@ -3,9 +3,7 @@ package baseline
 import (
 	"cmp"
 	"slices"
-	"strings"
 
-	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
@@ -94,7 +92,7 @@ func (b *Baseline) undoDrifts(drifts []Drift) {
 		}
 		if word.Compound == nil && slices.ContainsFunc(maincf.TableWords(parameter.Raw), isPrevious) {
 			// The original was added beside its raft table, which the parameter needs only once.
-			renames.Remove(parameter, len(strings.TrimRight(parameter.Raw[:word.From], dict.Separators)), word.To)
+			renames.RemoveWord(parameter, word)
 			continue
 		}
 		renames.Add(parameter, word, previous)

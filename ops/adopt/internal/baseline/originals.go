@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/stale"
 	"postraft/ops/internal/migration"
 	"postraft/ops/internal/migration/adoptedfile"
 )
@@ -26,6 +27,13 @@ func (b *Baseline) OriginalAsWritten(parameter, raftTable string) string {
 	}
 	// The record prefers the given parameter, but searches the others too: the operator may have added the raft table to this one later.
 	return b.Record.OriginalInAnyParameter(parameter, raftTable)
+}
+
+// IsLastTable reports whether a raft table is the empty table that ends a parameter such as relay_recipient_maps; see package stale. A table
+// with such a name is an ordinary one if it has an original.
+func (b *Baseline) IsLastTable(raftTable string) bool {
+	const anyParameter = ""
+	return stale.IsLastTable(raftTable) && b.OriginalAsWritten(anyParameter, raftTable) == ""
 }
 
 // ExpandOriginal returns the type:name of the original in an entry of the record, without "proxy:".

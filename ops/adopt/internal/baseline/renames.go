@@ -25,6 +25,11 @@ func (r Renames) Remove(parameter *observe.Parameter, from, to int) {
 	r[parameter] = append(r[parameter], maincf.Replacement{From: from, To: to})
 }
 
+// RemoveWord removes the word that names a table, together with the separators before it.
+func (r Renames) RemoveWord(parameter *observe.Parameter, word *maincf.TableWord) {
+	r.Remove(parameter, len(strings.TrimRight(parameter.Raw[:word.From], dict.Separators)), word.To)
+}
+
 // RemoveReloadStamp removes a stamp, together with any pipemap that shields it, and with the separator before its mirror.
 func (r Renames) RemoveReloadStamp(parameter *observe.Parameter, word *maincf.TableWord) {
 	if word.Compound != nil && word.Compound.Text == stamp.Shielded(word.Text) {

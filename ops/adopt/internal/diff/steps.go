@@ -43,6 +43,7 @@ type Steps struct {
 	Notes      []string `json:"notes"`
 	Advice     []string `json:"-"` // those of the Notes on which the operator should act
 
+	Reasons   []string `json:"reasons,omitempty"`    // explain the changes of main.cf that replace no table
 	Warnings  []string `json:"warnings,omitempty"`   // what the operator should know before the change
 	Template  []string `json:"template,omitempty"`   // the new lines for the templates of a tool that manages the files
 	ListFiles []string `json:"list_files,omitempty"` // describes the plain list files, which stay local
@@ -105,7 +106,7 @@ func (s *Steps) LimitDiscardsTo(confirmed *Steps) {
 func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config StepsConfig) (*Steps, error) {
 	steps := newSteps()
 	wanted := p.WantedForManualEdits(tables)
-	if len(wanted.Replacements) > 0 || len(wanted.NewSettings) > 0 {
+	if len(wanted.Replacements) > 0 || len(wanted.NewSettings) > 0 || len(wanted.NewDeferrals) > 0 {
 		var err error
 		steps, err = migrationSteps(ctx, p, wanted, config)
 		if err != nil {
@@ -126,6 +127,9 @@ func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config Step
 // no table to migrate, and they repair what has been undone of an earlier migration.
 func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config StepsConfig) (*Steps, error) {
 	if err := p.KeepWatchedInUse(); err != nil {
+		return nil, err
+	}
+	if err := p.AddLastTables(p.Applicable()); err != nil {
 		return nil, err
 	}
 	wanted := p.Wanted(p.Applicable())
@@ -190,21 +194,25 @@ func migrationSteps(ctx context.Context, p *plan.Plan, wanted *plan.Wanted, conf
 	steps := stepsOf(&p.Baseline, wanted, c, config)
 	steps.Back = config.commands(c.undo)
 	steps.Verify = config.verifyCommand(wanted.Pairs)
-	if len(wanted.Replacements) > 0 {
-		steps.addRecordCommands(p, wanted.Replacements)
+	if len(wanted.Replacements) > 0 || len(wanted.NewDeferrals) > 0 {
+		steps.addRecordCommands(p, wanted)
 	}
 	return steps, nil
 }
 
 // addRecordCommands adds the commands that append to the record, from which a later --leave learns the original tables. The record is
 // written before the first table is replaced, and after the last one is restored.
-func (s *Steps) addRecordCommands(p *plan.Plan, replacements []migration.Replacement) {
+func (s *Steps) addRecordCommands(p *plan.Plan, wanted *plan.Wanted) {
 	var done, undone []string
-	for _, replacement := range replacements {
+	for _, replacement := range wanted.Replacements {
 		done = append(done, replacement.Line())
 		undone = append(undone, replacement.UndoLine())
 	}
-	isFirstMigration := len(p.Observed.Record.ActiveReplacements()) == 0
+	for _, deferral := range wanted.NewDeferrals {
+		done = append(done, deferral.Line())
+		undone = append(undone, deferral.UndoLine())
+	}
+	isFirstMigration := len(wanted.Replacements) > 0 && len(p.Observed.Record.ActiveReplacements()) == 0
 	if isFirstMigration {
 		undone = []string{notMigratedLine}
 	}
@@ -235,6 +243,7 @@ func stepsOf(base *baseline.Baseline, wanted *plan.Wanted, c *Change, config Ste
 	steps.Change = config.commands(slices.Concat(c.Tables, c.Disconnect))
 	steps.PostraftCF = settingLines(c.AddedSettings, config.Aliases)
 	steps.Notes = append(steps.Notes, wanted.Notes...)
+	steps.Reasons = wanted.Reasons
 	steps.Advice = wanted.Advice
 	steps.Warnings = wanted.Warnings
 	if warnings := managedWarnings(base.Observed.Settings, c); len(warnings) > 0 {

@@ -57,7 +57,7 @@ func Prepare(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, 
 			e.files = append(e.files, t)
 		}
 	}
-	if len(e.files)+len(onServers) == 0 {
+	if len(e.files)+len(onServers)+len(revert.LastTables) == 0 {
 		return e, nil
 	}
 
@@ -68,6 +68,9 @@ func Prepare(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, 
 			return nil, err
 		}
 		revert.StaleWarning = e.cluster.warning
+	}
+	if err := e.checkLastTables(); err != nil {
+		return nil, err
 	}
 	for _, t := range e.files {
 		if err := e.chooseContents(ctx, t); err != nil {
@@ -85,6 +88,23 @@ func Prepare(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, 
 		return nil, ctx.Err()
 	}
 	return e, nil
+}
+
+// checkLastTables returns an error if a last table, which the revert removes from main.cf, is known to have entries.
+func (e *Export) checkLastTables() error {
+	if e.cluster.State == nil {
+		return nil
+	}
+	for _, name := range e.revert.LastTables {
+		table, exists := e.cluster.Table(name)
+		if !exists {
+			continue
+		}
+		if err := e.revert.CheckLastTableEmpty(name, table.Len()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Write writes the entries of the raft tables to the files of the original tables. It keeps the old files under other names.

@@ -50,6 +50,9 @@ type Agent struct {
 	// SharedCaches has the parameters, such as address_verify_map, with which some relay keeps a cache in a raft table.
 	SharedCaches []string
 
+	// StaleRecipients is the value of its setting stale_recipients, or empty if it has not told that; see Host.RejectsStaleRecipients.
+	StaleRecipients string
+
 	overridden []string // the names of the settings that its command line or environment gives, so that files have no effect
 }
 
@@ -86,6 +89,8 @@ func findAgent(ctx context.Context, config HostConfig, record *migration.Record)
 		Sources:      sources,
 		SharedCaches: sharedCaches,
 		overridden:   described.Fixed,
+
+		StaleRecipients: described.StaleRecipients,
 	}
 }
 

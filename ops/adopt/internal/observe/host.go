@@ -128,6 +128,13 @@ func (h *Host) FileHas(path string, setting AgentSetting) bool {
 	return slices.Contains(members, setting.Value)
 }
 
+// RejectsStaleRecipients reports whether the operator has set stale_recipients = reject, and so prefers a rejection to a deferral while a
+// table may lack changes. If the agent has not told its setting, postraft.cf decides.
+func (h *Host) RejectsStaleRecipients() bool {
+	inFile, _ := cfedit.ParseMain(h.Files[h.Agent.ConfigFile]).Value("stale_recipients")
+	return cmp.Or(h.Agent.StaleRecipients, inFile) == "reject"
+}
+
 // AgentDataDir returns the data directory of the agent, or "" if neither the agent, the record nor master.cf tells it.
 func (h *Host) AgentDataDir() string {
 	front := h.frontEnd()

@@ -30,7 +30,7 @@ func checkDestinations(base *baseline.Baseline) error {
 		if !isRaft {
 			raftTable = base.Record.Mirrors[name]
 		}
-		if raftTable == "" || hasDestination(base, raftTable) {
+		if raftTable == "" || hasDestination(base, raftTable) || base.IsLastTable(raftTable) {
 			continue
 		}
 		isBlocked = isBlocked || isRaft

@@ -220,13 +220,20 @@ func (b *builder) addFallbacks() {
 			"to see why a table is not a source instead, run: postraft source check TYPE:FILE")
 		b.wanted.addAdvice(p.verificationNotes()...)
 	}
-	if hasNewFallback || slices.ContainsFunc(p.Tables, (*Table).NeedsSource) {
-		b.wanted.addUrgentAdvice(p.newDomainNotes()...)
-	}
 	for _, obsolete := range p.ObsoleteFallbacks() {
 		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, obsolete.setting())
 	}
 	b.addProxyPrefixes()
+}
+
+// verificationNotes returns a note if the next server, and no table, rejects the recipients that a copy lacks.
+func (p *Plan) verificationNotes() []string {
+	verifies := slices.Contains(dict.Words(p.Settings.Value("smtpd_recipient_restrictions")), "reject_unverified_recipient")
+	if !verifies || !strings.HasPrefix(p.Settings.Value("unverified_recipient_reject_code"), "5") {
+		return nil
+	}
+	return []string{"while a fallback copy answers, address verification can reject an alias that was added since its last sync; " +
+		"to defer its mail, set unverified_recipient_reject_code = 450"}
 }
 
 // ObsoleteFallbacks returns the recorded copies that neither the plan nor another instance of this host needs.

@@ -22,6 +22,7 @@ import (
 //	proxy:raft:virtual                         a raft table: its original replaces it
 //	cidr:/var/lib/postraft-mirrors/nets        a mirror: likewise, unless the operator has set it up by hand
 //	hash:/var/lib/postraft-mirrors/nets.stamp  the stamp of such a mirror: it is removed
+//	proxy:raft:last_relay_recipient            an empty last table, or its mirror: it is removed
 //	proxy:hash:/etc/postfix/virtual            a name that an alias in the agent maps to a raft table: it stays
 //
 // Any other table stays as it is. The originals come from the record of the migration, unless the operator names others with --name.
@@ -95,6 +96,14 @@ func (r *Revert) revert(o occurrence, aliases []api.Alias) error {
 		r.renames.RemoveReloadStamp(o.parameter, o.word)
 		return nil
 	}
+	if isRaft && r.IsLastTable(raftTable) {
+		r.removeLastTable(o, raftTable)
+		return nil
+	}
+	if mirrored := r.Record.Mirrors[o.table]; r.IsLastTable(mirrored) {
+		r.removeLastTable(o, mirrored)
+		return nil
+	}
 	if isRaft {
 		return r.revertRaftTable(o, raftTable)
 	}
@@ -125,6 +134,22 @@ func (r *Revert) isUnusedLagQuery(table string) bool {
 func (r *Revert) removeApproval(o occurrence) {
 	blankBefore := max(o.word.From-1, 0)
 	r.renames.Remove(o.parameter, blankBefore, o.word.To)
+}
+
+// removeLastTable removes a last table, or its mirror, from a parameter.
+func (r *Revert) removeLastTable(o occurrence, raftTable string) {
+	r.renames.RemoveWord(o.parameter, o.word)
+	r.LastTables = append(r.LastTables, raftTable)
+}
+
+// CheckLastTableEmpty returns an error if somebody has put entries into a last table, because Postfix would lose those recipients.
+func (r *Revert) CheckLastTableEmpty(raftTable string, entries int) error {
+	if entries == 0 {
+		return nil
+	}
+	return api.Errorf(api.Usage, "the raft table %s should be empty, but has entries that Postfix would lose", raftTable).
+		Advise("nothing was changed; to keep them in a file, add this to the command: --name %s=%s",
+			proposeDestination(&r.Baseline, raftTable), raftTable)
 }
 
 // revertRaftTable replaces a raft table by its original, which must be known.

@@ -7,6 +7,7 @@
 //  3. Those get names (names.go), and the operator's choice applies (selection.go).
 //  4. Load reads their content, which decides about privacy and mirrors (content.go, mirrorchoice.go).
 //  5. The tables that stay on an SQL or LDAP server get fallback copies (fallback.go).
+//  6. A parameter that ends with a watched file may get an empty table (lasttables.go).
 //
 // Wanted then returns the configuration with the raft tables, and WantedForManualEdits what shell commands can do (byhand.go).
 //
@@ -71,6 +72,7 @@ type Plan struct {
 	Tables []*Table
 
 	recoveredSources []string // the raft tables whose sources this relay gets from the cluster; see templatesources.go
+	appendedTables   []*Table // those of Tables that AddLastTables has added
 }
 
 // Shared returns the tables that become raft tables.
@@ -173,7 +175,7 @@ func (p *Plan) chooseTables() error {
 // CheckTablesExist returns an error if main.cf already names a raft table that the cluster lacks, and that the plan does not create.
 func (p *Plan) CheckTablesExist() error {
 	for _, t := range p.Tables {
-		if t.MigratedTo == "" || t.Uses[0].IsCache || p.Observed.Agent.HasTable(t.MigratedTo) {
+		if t.MigratedTo == "" || t.Uses[0].IsCache || p.IsLastTable(t.MigratedTo) || p.Observed.Agent.HasTable(t.MigratedTo) {
 			continue
 		}
 		if !slices.ContainsFunc(p.Shared(), func(created *Table) bool { return created.RaftTable == t.MigratedTo }) {

@@ -52,6 +52,7 @@ func (b *builder) addReplacements(tables []*Table) {
 
 // replace switches one use to its raft table, and records that, so that it can be reverted.
 func (b *builder) replace(t *Table, u *Use) {
+	b.replaced = append(b.replaced, u)
 	name := b.plan.NameIn(t, u)
 	if !t.SkipsEntries {
 		b.addVerification(t, name)

@@ -36,6 +36,9 @@ type Revert struct {
 	// Tables are the originals. The RaftTable of each is the raft table that Postfix uses in its place.
 	Tables []*Table
 
+	// LastTables are the empty raft tables that are removed from the configuration, and that have no original; see lasttables.go.
+	LastTables []string
+
 	// StaleWarning is set by package exporter if the original tables get entries that may be outdated.
 	StaleWarning string
 

@@ -87,9 +87,8 @@ func planWithSources(t *testing.T, mainCF ...string) *Plan {
 
 // TestPlan_AdviceOnSources ensures that the limits of sources are advice, which the short form of adopt prints, and that it has each once.
 func TestPlan_AdviceOnSources(t *testing.T) {
-	p := planWithSources(t, "virtual_alias_maps = proxy:"+sqlTable(t), "relay_domains = proxy:"+sqlTable(t),
-		"smtpd_relay_restrictions = reject_unauth_destination")
-	adopttest.WantLines(t, "the advice", p.Wanted(p.Shared()).Advice, "defer_unauth_destination", "ignores accents")
+	p := planWithSources(t, "virtual_alias_maps = proxy:"+sqlTable(t), "relay_domains = proxy:"+sqlTable(t))
+	adopttest.WantLines(t, "the advice", p.Wanted(p.Shared()).Advice, "ignores accents")
 	adopttest.WantLines(t, "the advice by hand", p.WantedForManualEdits(p.Shared()).Advice, "ignores accents")
 }
 

@@ -29,8 +29,10 @@ type Wanted struct {
 
 	Record       *migration.Record
 	Replacements []migration.Replacement // those that Record gains
+	NewDeferrals []migration.Deferral    // those of Record whose parameters still have reject_unauth_destination on disk
 	Pairs        []string                // the arguments with which "adopt --verify" checks the result
 
+	Reasons  []string // explain the changes of main.cf that replace no table
 	Notes    []string
 	Advice   []string // those of the Notes on which the operator should act
 	Warnings []string
@@ -40,12 +42,6 @@ type Wanted struct {
 func (w *Wanted) addAdvice(notes ...string) {
 	w.Notes = append(w.Notes, notes...)
 	w.Advice = append(w.Advice, notes...)
-}
-
-// addUrgentAdvice is addAdvice for notes that must precede the others, because the short form of adopt prints only the first few.
-func (w *Wanted) addUrgentAdvice(notes ...string) {
-	w.Notes = append(w.Notes, notes...)
-	w.Advice = slices.Concat(notes, w.Advice)
 }
 
 // FrontEnd describes the program that connects Postfix's proxymap services to the agent.
@@ -58,11 +54,12 @@ type FrontEnd struct {
 }
 
 // A builder collects the Wanted of a migration to raft tables. Its steps add to wanted and to renames, and do not read each other's
-// results, except for addOverrides.
+// results, except for addDeferrals and addOverrides.
 type builder struct {
-	plan    *Plan
-	wanted  *Wanted
-	renames baseline.Renames
+	plan     *Plan
+	wanted   *Wanted
+	renames  baseline.Renames
+	replaced []*Use // the uses that get a raft table in this run
 }
 
 // newBuilder returns a builder that wants only the front end so far. It works on a clone of the record.
@@ -85,6 +82,7 @@ func (p *Plan) newBuilder(record *migration.Record) *builder {
 func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b := p.newBuilder(p.Record)
 	b.wanted.Record.State = migration.Migrated
+	b.wanted.Reasons = p.lastTableReasons()
 	b.recordUnchangedTables()
 
 	b.addReplacements(tables)
@@ -95,8 +93,9 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b.retireSettingsOfRestored()
 	b.addFallbacks()
 
-	// The overrides are derived from the values with the new names, so they come last.
+	// These steps work on the values with the new names, so they come last.
 	values := b.renames.EditedValues()
+	b.addDeferrals(p.Settings, values)
 	b.addOverrides(values)
 	b.wanted.Values = allValuesAfterEdits(p.Settings, values)
 	for _, replacement := range b.wanted.Replacements {

@@ -83,6 +83,8 @@ func (c *Current) Describe() (api.AgentConfiguration, error) {
 		AdoptFile: adoptFileFor(file),
 		DataDir:   dataDir,
 		Fixed:     overridden, // This field of the API is unrelated to the type Fixed.
+
+		StaleRecipients: c.Reloadable().StaleRecipients,
 	}, nil
 }
 

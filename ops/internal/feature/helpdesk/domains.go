@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/mailaddr"
+	"postraft/dict/stale"
 	"postraft/fsm"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/helpdesk/domains"
@@ -114,7 +115,7 @@ func groupWithDomains(relays *site.View) *site.Group {
 	count := func(group *site.Group) int {
 		tables := 0
 		for _, parameter := range domains.Parameters() {
-			tables += len(group.Members[0].RaftTablesOf(parameter))
+			tables += len(tablesWithEntries(group.Members[0], parameter))
 		}
 		return tables
 	}
@@ -124,10 +125,15 @@ func groupWithDomains(relays *site.View) *site.Group {
 	return slices.MaxFunc(relays.Groups, func(a, b *site.Group) int { return cmp.Compare(count(a), count(b)) })
 }
 
+// tablesWithEntries returns the raft tables of a parameter, without its last table. That must stay empty, because other relays do not use it.
+func tablesWithEntries(instance *site.Member, parameter string) []string {
+	return slices.DeleteFunc(instance.RaftTablesOf(parameter), stale.IsLastTable)
+}
+
 // readDomainTables sets the fields of a site that come from main.cf.
 func (d *Desk) readDomainTables(found *domains.Site, state *fsm.State, instance *site.Member) {
 	for _, parameter := range domains.Parameters() {
-		for _, name := range instance.RaftTablesOf(parameter) {
+		for _, name := range tablesWithEntries(instance, parameter) {
 			table, exists := state.Table(name)
 			if exists && table.Type == dict.TypeHash && d.rights.CanSeeTable(name) {
 				found.Tables[parameter] = append(found.Tables[parameter], name)

@@ -36,9 +36,6 @@ type Tables interface {
 type Forecast struct {
 	Deferring []string // the raft tables whose staleness was seen to defer an unknown recipient
 	Gaps      []Gap
-
-	// NeedLastTable lists the parameters whose gap is closed by appending an empty raft table to them in main.cf.
-	NeedLastTable []string
 }
 
 // A Gap is a case in which a stale table can still lose the mail for a new recipient.
@@ -89,9 +86,6 @@ func Make(setup mta.Setup, plan *stalerule.Plan, tables Tables) Forecast {
 	for _, gap := range plan.Gaps {
 		text := fmt.Sprintf("while a table is stale, %s of %s still rejects unknown recipients: %s", gap.Parameter, dir, gap.Reason)
 		forecast.Gaps = append(forecast.Gaps, Gap{DependsOn: gap.DependsOn, Text: text})
-		if gap.NeedsLastTable {
-			forecast.NeedLastTable = withName(forecast.NeedLastTable, gap.Parameter)
-		}
 	}
 	for _, lost := range f.losses {
 		forecast.Gaps = append(forecast.Gaps, lost.gap(dir))

@@ -174,20 +174,21 @@ func TestDerive_Remedy(t *testing.T) {
 
 		appendTable = "append an empty raft table"
 		repair      = "postraft adopt --apply --repair"
+		mirror      = "it needs a mirror of that table"
 		unshare     = "replace any $relay_recipient_maps in recipient_bcc_maps"
 	)
 	for settings, want := range map[string][]string{
-		"relay_recipient_maps = hash:/a":        {appendTable},
+		"relay_recipient_maps = hash:/a":        {appendTable, repair},
 		"recipient_bcc_maps = proxy:raft:users": {unshare, appendTable},
-		mailboxes + "hash:/a":                   {appendTable, repair},
+		mailboxes + "hash:/a":                   {appendTable, repair, mirror},
 		mailboxes + "hash:/mirror":              {repair},
-		mailboxes + "hash:/mirror hash:/a":      {appendTable, repair},
+		mailboxes + "hash:/mirror hash:/a":      {appendTable, repair, mirror},
 	} {
 		gaps := derive(t, withoutUnlisted+settings).Gaps
 		if len(gaps) != 1 {
 			t.Fatalf("%s: got the gaps %v, want one", settings, gaps)
 		}
-		for _, step := range []string{appendTable, repair, unshare} {
+		for _, step := range []string{appendTable, repair, mirror, unshare} {
 			if strings.Contains(gaps[0].Reason, step) != slices.Contains(want, step) {
 				t.Errorf("%s: got %q, want the steps %q", settings, gaps[0].Reason, want)
 			}

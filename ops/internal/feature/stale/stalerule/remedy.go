@@ -40,7 +40,11 @@ func (p *planner) remedy(s search, obstacle error) string {
 		// virtual(8) cannot open the new table, and would defer all mail for address extensions and catch-alls.
 		steps = append(steps, repair+" at once if virtual(8) delivers your mail, because it needs a mirror of that table")
 	}
-	return strings.Join(steps, ", then ")
+	byHand := strings.Join(steps, ", then ")
+	if p.needsLastTable(s) {
+		return repair + " if the last table is a watched file, and otherwise " + byHand
+	}
+	return byHand
 }
 
 // needsLastTable reports whether a search lacks a decider only because its parameter in main.cf ends with a table outside postraft.
