@@ -89,7 +89,6 @@ var relaySections = map[section]string{
 	{page: installation, heading: "Set up the nodes"}:           "set_up",
 	{page: installation, heading: "Migrate the relays"}:         "migrate",
 	{page: installation, heading: "Check the result"}:           "check_result",
-	{page: installation, heading: "Defer mail for new domains"}: "relay_restrictions",
 	{page: installation, heading: "Test an outage"}:             "outage",
 	{page: backup, heading: "Practise a restore"}:               "restore",
 	{page: monitoring, heading: "Set up Prometheus"}:            "monitoring",

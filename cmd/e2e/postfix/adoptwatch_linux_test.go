@@ -218,8 +218,8 @@ func TestAdoptWatch_FileOwnsTable(t *testing.T) {
 	r.awaitPublished("f@one.test")
 }
 
-// TestAdoptWatch_LastInRecipientMaps has a watched file at the end of relay_recipient_maps. It ensures that the status tells what happens to
-// an unknown recipient while the agent is down, and that the commands which --watch prints make Postfix defer it.
+// TestAdoptWatch_LastInRecipientMaps has a watched file at the end of relay_recipient_maps. It ensures that adopt lets Postfix defer an
+// unknown recipient while the agent is down, also after the loss of the empty table that this needs, and that the way back leaves no trace.
 func TestAdoptWatch_LastInRecipientMaps(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -227,31 +227,33 @@ func TestAdoptWatch_LastInRecipientMaps(t *testing.T) {
 	r.write(r.path("people"), "ann@one.test OK\n")
 	r.settings["relay_recipient_maps"] = "texthash:" + r.path("people") + " " + r.settings["relay_recipient_maps"]
 	r.configure()
-	out := r.agent.Must("", "adopt", "--apply", "--yes", "--watch", "addresses", "--watch", "domains", "--config-dir", r.Config())
-	_, commands, _ := strings.Cut(out, "run:\n\n")
-	wantAll(t, commands, "lists/addresses, proxy:raft:last_relay_recipient")
+	before := r.files()
+	r.apply("", "--yes --watch addresses --watch domains", 0, "lists/addresses, proxy:raft:last_relay_recipient")
+	r.apply("", "--yes", 0, "There was nothing to change")
 
-	wantDuringOutage := func(reply, status string) {
-		t.Helper()
-		kit.AwaitCaughtUp(t, r.agent)
-		r.agent.End(syscall.SIGTERM)
-		r.wantRcpt("a@sender.test", "a@one.test", "250")
-		r.wantRcpt("a@sender.test", "new@one.test", reply)
-		verdict, _ := r.agent.Command("", "status", "--check")
-		wantAll(t, verdict, status)
-		r.agent.Start()
-		r.agent.AwaitReady(1)
-	}
-	wantDuringOutage("550", "may be rejected, because of relay_recipient_maps")
+	r.agent.Must("", "table", "drop", "last_relay_recipient", "--force", "--yes")
+	testkit.Eventually(t, "the agent to create the table again", func() error {
+		if out := r.agent.Must("", "table", "list"); !strings.Contains(out, "last_relay_recipient") {
+			return fmt.Errorf("the tables are %s", out)
+		}
+		return nil
+	})
 
-	previous := r.postfix.Daemons("smtpd")
-	r.shell("set -e\n" + strings.ReplaceAll("\n"+commands, "\npostraft ", "\n"+kit.Program(t, "postraft")+" "))
-	awaitExit(t, previous...)
-	wantDuringOutage("451", "unknown recipients are deferred")
+	kit.AwaitCaughtUp(t, r.agent)
+	r.agent.End(syscall.SIGTERM)
+	r.wantRcpt("a@sender.test", "a@one.test", "250")
+	r.wantRcpt("a@sender.test", "new@one.test", "451")
+	verdict, _ := r.agent.Command("", "status", "--check")
+	wantAll(t, verdict, "unknown recipients are deferred")
+	r.agent.Start()
+	r.agent.AwaitReady(1)
 
 	// The agent may read only the databases, and not their texts.
 	kit.AwaitCaughtUp(t, r.agent)
 	if problems := r.agent.Must("", "check"); strings.Contains(problems, "permission denied") {
 		t.Errorf("check complains about a watched table:\n%s", problems)
 	}
+
+	r.apply("", "--leave --yes", 0)
+	r.wantFiles(before)
 }
