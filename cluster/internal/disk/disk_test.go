@@ -12,6 +12,7 @@ import (
 	"postraft/cluster/internal/event"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
+	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/fsm"
 )
@@ -42,7 +43,7 @@ func storeCreations(t *testing.T, d *disk.Disk, tables ...string) {
 	must(t, d.Stable.SetUint64([]byte("CurrentTerm"), 2))
 	for i, table := range tables {
 		index := uint64(i + 1)
-		command := &fsm.Command{ID: fsm.WriteID{Seq: index}, Body: &fsm.Create{Table: table}}
+		command := &fsm.Command{ID: fsm.WriteID{Seq: index}, Body: &fsm.Create{Table: table, Type: dict.TypeHash}}
 		if err := d.Log.StoreLog(&raft.Log{Index: index, Term: 2, Data: fsm.EncodeCommand(command)}); err != nil {
 			t.Fatal(err)
 		}
