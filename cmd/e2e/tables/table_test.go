@@ -175,7 +175,7 @@ func testImport(t *testing.T, n clitest.CLI) {
 	}
 	lenient := n.Run("table", "import", "--lenient", "--force", "t", bad)
 	if lenient.Code != 0 || lenient.Out != "t: 2 added, 0 changed, 3 removed, 0 unchanged\n" ||
-		strings.Count(lenient.Err, "postraft: warning: ") != 2 {
+		strings.Count(lenient.Err, "postraft: warning: "+bad) != 2 {
 		t.Errorf("import --lenient: %+v", lenient)
 	}
 	n.Fails(cli.ExitData, []string{"/nonexistent"}, "table", "import", "t", "/nonexistent")

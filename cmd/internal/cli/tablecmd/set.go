@@ -29,8 +29,9 @@ func newSetCommand(a *app.App) *cobra.Command {
 --max-removal, set it to 100%. When --expire-after is set, existing entries count as written at that moment.
 "postraft table info" shows the current settings.
 
-Without --max-removal, an import may delete half of the entries. That default does not limit a file that "adopt --watch"
-publishes, or a source that Postfix uses only in an outage. A --max-removal that you set limits those too, and cannot be unset.
+Without --max-removal, an import may delete half of the entries. A file that "adopt --watch" publishes may delete more, unless
+it loses 100 recipients or domains. A source that Postfix uses only in an outage has no default limit. A --max-removal that you
+set limits those too, and cannot be unset.
 
 --max-entries and --expire-after delete entries. Unless the table is a cache, its --max-removal and --on-problem apply to that,
 and "postraft undo --index" restores the entries and the previous limit.`,
