@@ -126,7 +126,7 @@ func (r *relay) checkLagDefers() {
 	r.agent.Must("", "put", "domains", "new.test", "OK")
 	r.agent.Must("", "put", "aliases", "sales", "sales@relay.test")
 	r.agent.Must("", "put", "aliases", "dev-team", "dev@relay.test")
-	out, status := r.agent.Command("", "put", "boxes", "bob@box.test", "bob/", "--wait-all", "--timeout", "2s")
+	out, status := r.agent.Command("", "put", "boxes", "bob@box.test", "bob/", "--force", "--wait-all", "--timeout", "2s")
 	if status != 75 || !strings.Contains(out, "mirror not written") {
 		r.t.Errorf("--wait-all exits %d: %s", status, out)
 	}
