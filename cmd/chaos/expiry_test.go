@@ -87,7 +87,8 @@ func (l *load) useTemporaryEntries(ctx context.Context, worker int) {
 	})
 }
 
-// putTemporary writes an entry with a random lifetime. It returns nil unless the write is acknowledged.
+// putTemporary writes an entry with a random lifetime. It returns nil unless the write is acknowledged. The entry is no ban,
+// because lookups would ignore an overdue ban even if the leader had failed to remove it.
 func (c *session) putTemporary(ctx context.Context, key string) *temporaryEntry {
 	lifetime := (shortestLifetime + rand.N(longestLifetime-shortestLifetime)).Round(time.Second)
 	details := api.EntryDetails{Expires: lifetime.String()}
@@ -95,7 +96,7 @@ func (c *session) putTemporary(ctx context.Context, key string) *temporaryEntry 
 	var out outcome
 	limit := 2 * updateLimit // The client first asks whether the agent knows temporary entries.
 	c.timed(limit, operation{what: "put for", table: temporaryTable, key: key, value: details.Expires}, func() string {
-		err := c.api.PutWithDetails(ctx, temporaryTable, []byte(key), []byte("REJECT"), details, false)
+		err := c.api.PutWithDetails(ctx, temporaryTable, []byte(key), []byte("OK"), details, false)
 		out = outcomeOfAPI(err)
 		return answer(out, err)
 	})

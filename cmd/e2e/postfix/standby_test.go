@@ -123,7 +123,6 @@ func TestStandby_OverdueBan(t *testing.T) {
 	r.agent.Must("", "put", "virtual", "left@alias.test", "box@relay.test", "--expires", "20s")
 	r.agent.Must("", "ban", "senders", "spam@sender.test", "REJECT", "--for", "20s", "--jail", "spam", "--host", "mx1")
 	r.agent.End(syscall.SIGTERM)
-	r.AwaitLog("warning: this relay is on standby since")
 	testkit.Within(t, testkit.LongPatience, "the end of the ban", func() error {
 		if reply, err := r.rcpt("spam@sender.test", "box@relay.test"); !strings.HasPrefix(reply, "250") {
 			return fmt.Errorf("the banned sender gets %q, %v", reply, err)
@@ -131,6 +130,7 @@ func TestStandby_OverdueBan(t *testing.T) {
 		return nil
 	})
 	r.wantRcpt("a@sender.test", "left@alias.test", "250")
+	r.AwaitLog("warning: this relay is on standby since")
 }
 
 // TestStandby_Stopped ensures that mail flows after a clean stop, with the last change, and also after a reload of Postfix.
