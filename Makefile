@@ -7,6 +7,7 @@ VERSION     ?= $(shell sh .ci/version)
 COMMIT      ?= $(shell git describe --always --exclude '*' --abbrev=12 --dirty 2>/dev/null || echo unknown)
 LAST_RELEASE = 72fe08ed
 STATICCHECK  = honnef.co/go/tools/cmd/staticcheck@v0.8.2
+DEADCODE     = golang.org/x/tools/cmd/deadcode@v0.54.0
 
 PROGRAMS   = ./cmd/postraft ./cmd/postraft-proxymap
 BUILDFLAGS = -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
@@ -22,7 +23,7 @@ TESTRUN = TEST_BUILT_PROGRAMS='$(abspath $(BIN))' $(GO) run ./cmd/internal/testr
 # The packages without end-to-end tests.
 UNIT_PKGS = $(shell $(GO) list $(PKGS) | grep -Ev '/cmd/(e2e|chaos)')
 
-.PHONY: build run quick test test-all test-race postfix servers lint vet cross staticcheck docs clean help
+.PHONY: build run quick test test-all test-race postfix servers lint vet cross staticcheck deadcode docs clean help
 
 ##@ To begin with
 
@@ -57,7 +58,7 @@ quick: ## run the unit tests, except the slow ones
 test-race: postfix ## run the unit tests with the race detector
 	@CGO_ENABLED=1 $(TESTRUN) -- -race $(TESTFLAGS) -p 3 $(UNIT_PKGS)
 
-lint: vet cross staticcheck ## run gofmt, go vet and staticcheck, and check that the programs compile for other systems
+lint: vet cross staticcheck deadcode ## run gofmt, go vet, staticcheck and deadcode, and check that the programs compile for other systems
 
 vet:
 	@! gofmt -l .ci cluster cmd dict fsm ops proxy | sed 's/$$/ needs gofmt/' | grep .
@@ -70,6 +71,9 @@ cross:
 
 staticcheck:
 	$(GO) run $(STATICCHECK) $(PKGS)
+
+deadcode:
+	@sh .ci/deadcode '$(GO)' $(DEADCODE)
 
 docs: ## regenerate the reference of commands and settings, and the man pages
 	$(GO) run ./cmd/internal/gendocs

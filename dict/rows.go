@@ -7,18 +7,13 @@ import (
 	"postraft/dict/budget"
 )
 
-// LoadRows returns the entries of an SQL or LDAP server. read passes each row to add. Keys are folded, and rows with an empty
+// LoadRowsWithin returns the entries of an SQL or LDAP server. read passes each row to add. Keys are folded, and rows with an empty
 // key or value are left out, as in Postfix.
 //
 // The values of one key are joined with commas in the order of their rows, as in mysql_table(5). That order is significant: a
 // canonical map uses the first address, and a transport map tries the first relay first.
 //
-// Errors contain no keys, because the agent logs them.
-func LoadRows(read func(add func(key, value []byte) error) error) (*Source, error) {
-	return LoadRowsWithin(nil, read)
-}
-
-// LoadRowsWithin is LoadRows, subject to a memory budget.
+// memory limits the size of the result, unless it is nil. Errors contain no keys, because the agent logs them.
 func LoadRowsWithin(memory *budget.Reservation, read func(add func(key, value []byte) error) error) (*Source, error) {
 	builder := NewSourceBuilder(memory)
 	var folded []byte

@@ -11,7 +11,7 @@ import (
 // TestLoadRows ensures that rows make the entries that Postfix would find, with the values of a key in the order of the rows.
 func TestLoadRows(t *testing.T) {
 	rows := []string{"b=2", "A=z", "a=y", "empty=", "=x", "c=", "a=y", "A=b"}
-	source, err := dict.LoadRows(func(add func(key, value []byte) error) error {
+	source, err := dict.LoadRowsWithin(nil, func(add func(key, value []byte) error) error {
 		for _, row := range rows {
 			key, value, _ := strings.Cut(row, "=")
 			if err := add([]byte(key), []byte(value)); err != nil {
@@ -36,7 +36,7 @@ func TestLoadRows(t *testing.T) {
 		long[i] = 'v'
 	}
 	for _, count := range []int{1, 2} {
-		_, err := dict.LoadRows(func(add func(key, value []byte) error) error {
+		_, err := dict.LoadRowsWithin(nil, func(add func(key, value []byte) error) error {
 			return errors.Join(add([]byte("k"), long), add([]byte("k"), long[:count-1]))
 		})
 		if (err == nil) != (count == 1) || err != nil && !errors.Is(err, dict.ErrBadSource) {
@@ -50,7 +50,7 @@ func TestLoadRows_ErrorHasNoKey(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("v", dict.MaxValueLen)
 	for want, value := range map[string]string{"row 2: the value has": long + "v", "row 2: entry with a NUL": "\x00", "2 rows": long} {
-		_, err := dict.LoadRows(func(add func(key, value []byte) error) error {
+		_, err := dict.LoadRowsWithin(nil, func(add func(key, value []byte) error) error {
 			return errors.Join(add([]byte("alice@example.com"), []byte("v")), add([]byte("alice@example.com"), []byte(value)))
 		})
 		if !errors.Is(err, dict.ErrBadSource) || strings.Contains(err.Error(), "alice") || !strings.Contains(err.Error(), want) {

@@ -52,12 +52,8 @@ func Count(entries iter.Seq2[[]byte, []byte]) int {
 	return n
 }
 
-// CheckText returns an ErrBadSource that lists the bad lines, unless a raft table of this type can hold the text. If
+// checkText returns an ErrBadSource that lists the bad lines, unless a raft table of this type can hold the text. If
 // lenient, the rules that Postfix skips are only warnings.
-func CheckText(typ string, text []byte, lenient bool) (warnings []dict.Problem, err error) {
-	return checkText(nil, typ, text, lenient)
-}
-
 func checkText(memory *budget.Reservation, typ string, text []byte, lenient bool) (warnings []dict.Problem, err error) {
 	_, warnings, err = parse(memory, typ, text, lenient)
 	if !lenient {
@@ -169,7 +165,7 @@ func withoutTemporaryComments(text []byte) []byte {
 // A valid regular expression gets no warning either, as it may look for any character.
 func doubts(typ string, text []byte, lenient bool) ([]dict.Problem, error) {
 	found := &dict.Diagnostics{Lenient: lenient}
-	for line := range dict.LogicalLines(bytes.NewReader(text)) { // CheckText reports the error
+	for line := range dict.LogicalLines(bytes.NewReader(text)) { // checkText reports the error
 		why := dict.Doubt(line.Text)
 		if why == "" {
 			continue

@@ -14,7 +14,7 @@ type RuleText struct {
 	Result  string // in a regexp or pcre table, $number is not expanded
 }
 
-// RuleTexts yields the rules of a text that CheckText has accepted, without IF and ENDIF. It compiles no pattern, so it
+// RuleTexts yields the rules of a text that checkText has accepted, without IF and ENDIF. It compiles no pattern, so it
 // is much faster than Compile.
 func RuleTexts(typ string, text []byte) iter.Seq[RuleText] {
 	return func(yield func(RuleText) bool) {

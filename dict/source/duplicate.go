@@ -12,7 +12,6 @@ package source
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"strings"
 
 	"postraft/dict"
@@ -62,26 +61,6 @@ func (s Source) Duplicate() (d Duplicate, ok bool) {
 		return Duplicate{}, false
 	}
 	return Duplicate{Original: dict.Name{Type: s.kind, Map: original}, Path: s.what}, true
-}
-
-// FromQuery returns a source for all entries of a Postfix table, whose file is at path. It derives the query for all entries
-// from the file's query for one key. The source refers to a duplicate of the file that has both queries; the caller must write Text to
-// duplicatePath.
-func FromQuery(kind, path, duplicatePath string) (Source, error) {
-	d := Duplicate{Original: dict.Name{Type: kind, Map: path}, Path: duplicatePath}
-	pair, err := d.pair()
-	if err != nil {
-		return Source{}, err
-	}
-	original, err := os.ReadFile(path)
-	if err != nil {
-		return Source{}, err
-	}
-	text, err := pair.WithDump(original)
-	if err != nil {
-		return Source{}, err
-	}
-	return d.Source(text), nil
 }
 
 func (d Duplicate) pair() (duplicate.Pair, error) {

@@ -62,7 +62,7 @@ type Source struct {
 	kind string // the part before the colon
 	what string // the part after the colon
 
-	// Text is used instead of the content of FILE. FromQuery sets it for a file that does not exist yet.
+	// Text is used instead of the content of FILE. Duplicate.Source sets it for a file that does not exist yet.
 	Text string
 
 	// Store supplies the settings of a source that has a Duplicate. With nil, they are read from that file.

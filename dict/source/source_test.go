@@ -13,9 +13,9 @@ import (
 	"postraft/dict"
 )
 
-// TestFromQuery ensures that a query for one key becomes one for all entries, and that a query which then could miss some is
+// TestDuplicate_DeriveDump ensures that a query for one key becomes one for all entries, and that a query which then could miss some is
 // refused.
-func TestFromQuery(t *testing.T) {
+func TestDuplicate_DeriveDump(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "x.cf")
 	for _, c := range []struct{ kind, settings, want string }{
 		{"mysql", "query = SELECT goto FROM alias WHERE address = '%s' AND active = '1'",
@@ -60,12 +60,15 @@ func TestFromQuery(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text+"\n\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		s, err := FromQuery(c.kind, path, path+".copy")
+		d := Duplicate{Original: dict.Name{Type: c.kind, Map: path}, Path: path + ".copy"}
+		derived, err := d.Derive()
+		s := d.Source(derived)
+		_, withoutStamp, _ := strings.Cut(s.Text, "\n")
 		if why, bad := strings.CutPrefix(c.want, "ERROR "); bad {
 			if err == nil || !strings.Contains(err.Error(), why) || !strings.Contains(err.Error(), path+".copy") {
 				t.Errorf("%s: %v, %s", c.settings, err, s.Text)
 			}
-		} else if err != nil || s.Text != text+"\n"+c.want+"\n" || s.Check() != nil || s.String() != c.kind+":"+path+".copy" {
+		} else if err != nil || withoutStamp != text+"\n"+c.want+"\n" || s.Check() != nil || s.String() != c.kind+":"+path+".copy" {
 			t.Errorf("%s: %v, %s", c.settings, err, s.Text)
 		}
 	}

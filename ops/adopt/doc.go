@@ -28,8 +28,7 @@
 //	drift           an original that a template has put back in place of its raft table
 //	revert          the migration back to the originals, by "adopt --leave"; the record then says "left"
 //
-// A caller gets a Plan from a Relay, copies the tables with the methods of the Plan, and passes the Steps to Relay.Apply. Without a
-// Relay, NewPlan and NewLeave give plans for a migration by hand.
+// A caller gets a Plan from a Relay, copies the tables with the methods of the Plan, and passes the Steps to Relay.Apply.
 //
 // A table stays as it is, with a reason, wherever the package is not sure. Examples are a value that it cannot expand as postconf(1)
 // does, a database that it cannot open, and a pattern table in which Postfix and postraft reject different lines.

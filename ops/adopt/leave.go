@@ -6,7 +6,6 @@ import (
 	"postraft/ops/adopt/internal/apply"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/exporter"
-	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
@@ -17,21 +16,6 @@ import (
 
 // notARevert tells a caller that it has passed the plan of a migration.
 const notARevert = "the plan is for a migration; plan a revert with NewLeave"
-
-// NewLeave plans a revert by hand. The tables of the plan are the original ones, and Table.Raft is the raft table that Postfix
-// uses in their place, by its name or by an alias of the agent. With names, the operator chooses originals, as in Options.Names.
-func NewLeave(s *Settings, names map[string]string, aliases []api.Alias) (*Plan, error) {
-	return NewLeaveWithOptions(s, Options{Names: names}, aliases)
-}
-
-// NewLeaveWithOptions is like NewLeave. It also restores the tables that were replaced by one of Options.Mirrors.
-func NewLeaveWithOptions(s *Settings, o Options, aliases []api.Alias) (*Plan, error) {
-	host, err := observe.HostOf(&s.observed)
-	if err != nil {
-		return nil, err
-	}
-	return publishRevert(plan.ForRevertAsRecorded(host, o, aliases))
-}
 
 // publishRevert is publishMigration for a revert.
 func publishRevert(revert *plan.Revert, err error) (*Plan, error) {

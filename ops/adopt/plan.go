@@ -9,7 +9,6 @@ import (
 	"postraft/ops/adopt/internal/exporter"
 	"postraft/ops/adopt/internal/importer"
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
@@ -35,15 +34,6 @@ type Plan struct {
 
 // notAMigration tells a caller that it has passed the plan of a revert.
 const notAMigration = "the plan is for a revert; plan a migration with NewPlan"
-
-// NewPlan plans a migration by hand. It finds the tables, and decides from the configuration which can become raft tables.
-func NewPlan(s *Settings, o Options) (*Plan, error) {
-	host, err := observe.HostOf(&s.observed)
-	if err != nil {
-		return nil, err
-	}
-	return publishMigration(plan.New(host, o))
-}
 
 // publishMigration returns the public form of a new plan, or else the error with which it was returned.
 func publishMigration(migration *plan.Plan, err error) (*Plan, error) {

@@ -11,6 +11,7 @@ import (
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/tables"
 )
 
@@ -31,11 +32,7 @@ func TestPlan_WholeWay(t *testing.T) {
 	agent := adopttest.Agent(t)
 	fresh := func(o Options) *Plan {
 		t.Helper()
-		s, err := Read(t.Context(), g.Run)
-		if err != nil {
-			t.Fatal(err)
-		}
-		p, err := NewPlan(s, o)
+		p, err := publishMigration(plan.New(g.Host(), o))
 		if err == nil {
 			err = p.Load(t.Context(), g.Run)
 		}

@@ -5,21 +5,11 @@ import (
 
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/proxy/postcmd"
 )
 
 // Settings are the parameters and services of a Postfix instance.
 type Settings struct {
 	observed observe.Settings
-}
-
-// Read reads the settings with postconf(1). It trusts the parameter config_directory; see ReadInstance.
-func Read(ctx context.Context, postfix postcmd.Postfix) (*Settings, error) {
-	observed, err := observe.Read(ctx, postfix)
-	if err != nil {
-		return nil, err
-	}
-	return &Settings{observed: *observed}, nil
 }
 
 // ReadInstance reads the settings of the instance in a directory, or of the default instance if configDir is empty. Like Postfix, it

@@ -1,7 +1,6 @@
 package adopt
 
 import (
-	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/apply"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/load"
@@ -56,8 +55,3 @@ type (
 	// An Outcome is the result of Relay.Apply.
 	Outcome = apply.Outcome
 )
-
-// Quote quotes a string as one word for the shell.
-func Quote(s string) string {
-	return tablefile.ShellQuote(s)
-}

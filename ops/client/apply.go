@@ -16,9 +16,6 @@ import (
 
 // Apply atomically makes the tables equal to the named files of a directory. force also reverts the changes of others.
 func (c *Client) Apply(ctx context.Context, dir fs.FS, names []string, force bool) (api.ApplyReply, error) {
-	if err := c.requireFeature(ctx, api.FeatureApply, "applying a directory"); err != nil {
-		return api.ApplyReply{}, err
-	}
 	reader, writer := io.Pipe()
 	parts := multipart.NewWriter(writer)
 	var sender sync.WaitGroup

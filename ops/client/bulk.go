@@ -23,17 +23,6 @@ import (
 // apply [dict.Fold] to each key before you sort them.
 func (c *Client) Import(ctx context.Context, table string, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
-	if opts.NoUTF8 && !opts.DryRun {
-		if err := c.checkNoUTF8Support(ctx, table, opts.Type); err != nil {
-			return tables.ImportResult{}, err
-		}
-	}
-	if len(opts.Annotations) > 0 {
-		if err := c.requireNotes(ctx); err != nil {
-			return tables.ImportResult{}, err
-		}
-	}
-
 	upload, stop := encodeEntries(opts.Annotations, entries)
 	defer stop()
 	req := request{
@@ -49,29 +38,6 @@ func (c *Client) Import(ctx context.Context, table string, opts tables.ImportOpt
 		req.effect = changesTables
 	}
 	return call[tables.ImportResult](ctx, c, req)
-}
-
-// checkNoUTF8Support probes the agent with an empty dry run. An agent of version 1.0 ignores the
-// option NoUTF8, and would then store keys that it can never find.
-func (c *Client) checkNoUTF8Support(ctx context.Context, table, typ string) error {
-	probe := tables.ImportOptions{
-		Type:       typ,
-		NoUTF8:     true,
-		DryRun:     true,
-		MayBeEmpty: true,
-	}
-	noEntries := func(func(key, value []byte) bool) {}
-	silent := c.WithTimeout(c.timeout) // What the agent says about an empty import is not for the caller.
-	silent.Warn = nil
-	silent.OnReview = nil
-	result, err := silent.Import(ctx, table, probe, noEntries)
-	if err != nil {
-		return err
-	}
-	if !result.NoUTF8 {
-		return api.Errorf(api.Config, "the agent is too old for a table without UTF-8").Advise("upgrade and restart it first")
-	}
-	return nil
 }
 
 // Diff calls emit for each change that an import of the entries would make, in key order. Like
@@ -94,9 +60,6 @@ func (c *Client) Diff(ctx context.Context, table string, entries iter.Seq2[[]byt
 // Like [Client.Import], it does not fold the keys.
 func (c *Client) DiffAnnotated(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte],
 	annotations []dict.Annotation) ([]api.EntryChange, error) {
-	if err := c.requireNotes(ctx); err != nil {
-		return nil, err
-	}
 	upload, stop := encodeEntries(annotations, entries)
 	defer stop()
 	reply, err := call[api.DiffReply](ctx, c, request{

@@ -11,8 +11,7 @@ import (
 	"postraft/ops/tables"
 )
 
-// A ChangeLimit is an api.Importer that implements the flags --max-change and --force of the
-// versions before 1.0 on top of another Importer.
+// A ChangeLimit is an api.Importer that implements the flags --max-change and --force on top of another Importer.
 type ChangeLimit struct {
 	api.Importer
 

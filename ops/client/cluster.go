@@ -115,8 +115,7 @@ func (c *Client) RevokeToken(ctx context.Context, name string) error {
 	})
 }
 
-// CheckFileAccess asks the agent to open some files on its host. It returns the reason for each that the agent cannot open, by table. An
-// agent of version 1.7 or earlier fails with the kind api.Usage.
+// CheckFileAccess asks the agent to open some files on its host. It returns the reason for each that the agent cannot open, by table.
 func (c *Client) CheckFileAccess(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
 	req := request{method: http.MethodPost, path: apiPath("adopted", "access"), document: files}
 	return call[map[string]string](ctx, c, req)

@@ -7,7 +7,7 @@ import (
 	"postraft/ops/api"
 )
 
-// Configuration says where the agent's settings are. An agent of an earlier version fails with the kind api.Usage.
+// Configuration says where the agent's settings are.
 func (c *Client) Configuration(ctx context.Context) (api.AgentConfiguration, error) {
 	return call[api.AgentConfiguration](ctx, c, request{path: apiPath("configuration")})
 }

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -26,18 +25,18 @@ func (c *Client) Tables(ctx context.Context) ([]fsm.TableInfo, error) {
 	return call[[]fsm.TableInfo](ctx, c, request{path: apiPath("tables")})
 }
 
-// Purposes says what each table is for. An agent up to version 1.8 fails with the kind api.Usage.
+// Purposes says what each table is for.
 func (c *Client) Purposes(ctx context.Context) ([]api.TablePurpose, error) {
 	return call[[]api.TablePurpose](ctx, c, request{path: apiPath("purposes")})
 }
 
-// Purpose says what one table is for, even if it does not exist. An agent up to version 1.11 knows nothing about such a table.
+// Purpose says what one table is for, even if it does not exist.
 func (c *Client) Purpose(ctx context.Context, table string) (api.TablePurpose, error) {
 	purposes, err := call[[]api.TablePurpose](ctx, c, request{path: apiPath("purposes"), query: url.Values{"table": {table}}})
 	if err != nil {
 		return api.TablePurpose{}, err
 	}
-	for _, purpose := range purposes { // An older agent lists all tables.
+	for _, purpose := range purposes {
 		if purpose.Table == table {
 			return purpose, nil
 		}
@@ -213,42 +212,12 @@ func (c *Client) Route(ctx context.Context, mail route.Mail) (route.Result, erro
 		"config_dir": mail.ConfigDir,
 		"on":         mail.Node,
 	}
-	hasOptions := false
 	for name, value := range options {
 		if value != "" {
 			query.Set(name, value)
-			hasOptions = true
 		}
 	}
-
-	result, err := call[route.Result](ctx, c, request{
-		path:  apiPath("route"),
-		query: query,
-	})
-	if err == nil && mail.Node != "" && result.Node == "" {
-		return route.Result{}, api.Errorf(api.Refused, "this agent is too old to trace on another relay").
-			Advise("upgrade the agent, or run the command on that relay")
-	}
-	if err != nil || result.Result != "" {
-		return result, err
-	}
-
-	// An older agent ignores the options, and reports only the outcome.
-	if hasOptions {
-		return route.Result{}, api.Errorf(api.Refused, "this agent is too old to trace with a HELO name, login, service or instance").
-			Advise("upgrade the agent, or use another relay")
-	}
-	result.Result = cmp.Or(result.Otherwise, result.Outcome)
-	result.Verdict = result.Summary
-	for _, recipient := range result.Recipients {
-		result.Destinations = append(result.Destinations, route.Destination{
-			Address:   recipient.Address,
-			Transport: recipient.Transport,
-			Status:    route.StatusUnknown,
-			Reason:    "the agent is too old to follow the message further",
-		})
-	}
-	return result, nil
+	return call[route.Result](ctx, c, request{path: apiPath("route"), query: query})
 }
 
 // Relays groups the relays by their Postfix configuration.

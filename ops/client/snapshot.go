@@ -1,9 +1,7 @@
 package client
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"io"
 	"net/http"
 	"net/url"
@@ -27,25 +25,13 @@ func (c *Client) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names 
 // RestoreSnapshotReport restores the named tables from a snapshot, or all tables if names is empty.
 // Naming a table that is synchronized from a source requires force.
 func (c *Client) RestoreSnapshotReport(ctx context.Context, snapshot io.Reader, names []string, force bool) (api.RestoreReport, error) {
-	reply, err := call[json.RawMessage](ctx, c, request{
+	return call[api.RestoreReport](ctx, c, request{
 		method: http.MethodPut,
 		path:   apiPath("snapshot"),
 		query:  url.Values{"table": names, "force": {strconv.FormatBool(force)}, "report": {"true"}},
 		upload: snapshot,
 		effect: changesTables,
 	})
-	if err != nil {
-		return api.RestoreReport{}, err
-	}
-
-	// An older agent answers with the list of names.
-	report := api.RestoreReport{Index: c.Index()}
-	if bytes.HasPrefix(reply, []byte("{")) {
-		err = json.Unmarshal(reply, &report)
-	} else {
-		err = json.Unmarshal(reply, &report.Tables)
-	}
-	return report, err
 }
 
 // DiffSnapshot is PreviewRestore without force.

@@ -143,8 +143,7 @@ func (c *Client) Steps(ctx context.Context, table, signature string, from uint64
 
 // StepsFor calls apply with each step that keeps a replica of a table up to date, until apply returns
 // false or the connection ends. See tables.Node.NewStepperFor for signature and from. The first step
-// includes every change that any node had applied before the call. An agent of an earlier release
-// always sends the steps for a tables.FlatCopy.
+// includes every change that any node had applied before the call.
 func (c *Client) StepsFor(ctx context.Context, form tables.CopyForm, table, signature string, from uint64,
 	apply func(tables.Step) bool) error {
 	req := request{

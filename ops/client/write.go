@@ -81,9 +81,6 @@ func (c *Client) Delete(ctx context.Context, table string, key []byte, force boo
 // DeleteTemporary ends the temporary value of an entry early, and reports whether there was one. A permanent value returns.
 // It does not fold the key, so pass the result of [dict.Fold] to reach the entry that Postfix uses.
 func (c *Client) DeleteTemporary(ctx context.Context, table string, key []byte, force bool) (found bool, err error) {
-	if err := c.requireNotes(ctx); err != nil {
-		return false, err
-	}
 	req := entryRequest(http.MethodDelete, table, key, force)
 	req.query.Set("temporary", "true")
 	return c.delete(ctx, req)
@@ -105,9 +102,8 @@ func (c *Client) delete(ctx context.Context, req request) (found bool, err error
 
 // change sends a request whose reply is an api.ChangeReply.
 func (c *Client) change(ctx context.Context, req request) error {
-	reply, err := call[struct{ Changed *bool }](ctx, c, req)
-	// An older agent does not tell, and commits every change.
-	c.lastChanged.Store(err == nil && (reply.Changed == nil || *reply.Changed))
+	reply, err := call[struct{ Changed bool }](ctx, c, req)
+	c.lastChanged.Store(err == nil && reply.Changed)
 	return err
 }
 
@@ -129,12 +125,6 @@ func entryRequest(method, table string, key []byte, force bool) request {
 
 // Batch makes several changes atomically, and returns the raft index of the batch. The agent folds the keys.
 func (c *Client) Batch(ctx context.Context, changes []api.BatchChange) (index uint64, err error) {
-	hasDetails := func(change api.BatchChange) bool { return change.Note != nil || change.Expires != "" }
-	if slices.ContainsFunc(changes, hasDetails) {
-		if err := c.requireNotes(ctx); err != nil {
-			return 0, err
-		}
-	}
 	req := request{
 		method:   http.MethodPost,
 		path:     apiPath("batch"),

@@ -134,15 +134,7 @@ func (n Node) countOwn(table string, content *packed.Table) int {
 	return count
 }
 
-// Part returns a version of a table with only the own entries. It returns nil if table is nil.
-func (n Node) Part(name string, table *fsm.Table) *fsm.Table {
-	// Without a budget this cannot fail, because the entries come from a valid table.
-	n.Memory = nil
-	part, _ := n.partWithin(name, table)
-	return part
-}
-
-// partWithin is Part, subject to the memory budget.
+// partWithin returns a version of a table with only the own entries, subject to the memory budget. It returns nil if table is nil.
 func (n Node) partWithin(name string, table *fsm.Table) (*fsm.Table, error) {
 	if !n.hasDomains() || table == nil {
 		return table, nil
@@ -160,12 +152,12 @@ func (n Node) partWithin(name string, table *fsm.Table) (*fsm.Table, error) {
 	return withItemsOf(part, table, n.Owner(name), n.Now()), nil
 }
 
-// PartEntries yields the own entries of a version of a table. Unlike Part, it does not copy them.
+// PartEntries yields the own entries of a version of a table. It does not copy them.
 func (n Node) PartEntries(name string, table *fsm.Table) iter.Seq2[[]byte, []byte] {
 	return n.OwnEntries(name, table.Listing().All())
 }
 
-// PartDigest returns the digest of the own entries of a version of a table. Unlike Part, it does not copy them.
+// PartDigest returns the digest of the own entries of a version of a table. It does not copy them.
 func (n Node) PartDigest(name string, table *fsm.Table) packed.Digest {
 	if !n.hasDomains() {
 		return table.ContentDigest()
@@ -173,7 +165,7 @@ func (n Node) PartDigest(name string, table *fsm.Table) packed.Digest {
 	return packed.DigestOf(n.OwnEntries(name, table.After(nil)))
 }
 
-// PartInfo returns the description of a table as it applies to the own entries. Unlike Part, it
+// PartInfo returns the description of a table as it applies to the own entries. It
 // does not copy them.
 func (n Node) PartInfo(state *fsm.State, info fsm.TableInfo) fsm.TableInfo {
 	if !n.hasDomains() {

@@ -30,7 +30,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
 	"math"
 	"time"
@@ -40,7 +39,6 @@ import (
 	"postraft/dict/budget"
 	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/fsm/export"
 	"postraft/ops/internal/changeset"
 )
 
@@ -110,11 +108,6 @@ func (n Node) Items(name string, prefix []byte) (iter.Seq2[[]byte, dict.Item], e
 		return nil, err
 	}
 	return table.WithItems(n.OwnEntries(name, table.Prefix(prefix))), nil
-}
-
-// WriteText writes a table as source text that imports to the same table.
-func WriteText(w io.Writer, t *fsm.Table) error {
-	return export.Text{Table: t}.Write(w)
 }
 
 // Page returns up to limit entries whose keys start with prefix and are greater than after,

@@ -75,7 +75,9 @@ func (f sqlFile) compare(t *testing.T, cases ...sqlCase) {
 		text := "hosts = " + f.address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = " + f.dbname +
 			"\nquery = SELECT goto FROM alias WHERE address = '%s' ORDER BY goto\n" + c.lines + "\n"
 		path := f.write("table.cf", text)
-		s, err := source.FromQuery(f.kind, path, path)
+		duplicate := source.Duplicate{Original: dict.Name{Type: f.kind, Map: path}, Path: path}
+		derived, err := duplicate.Derive()
+		s := duplicate.Source(derived)
 		if err != nil || strings.Contains(text, "dump_query") {
 			s, _ = source.Parse(f.kind + ":" + f.write("table.cf", "dump_query = SELECT address, goto FROM alias\n"+text))
 		}

@@ -82,7 +82,6 @@ func TestFormat0_Flags(t *testing.T) {
 	if got := n.OK("get", "w", "a"); got != "1\n" {
 		t.Errorf("after the refusals: %q", got)
 	}
-	says(clitest.StartChild(t, nil, append(watch, "--force")...), "table imported")
 
 	limited := []string{"table", "import", "t", "-", "--max-change", "25%"}
 	n.Failed(n.RunIn(four, limited...), cli.ExitOK, nil)

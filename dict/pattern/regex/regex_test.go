@@ -22,7 +22,7 @@ type matchCase struct {
 	want    []string // the whole match, and then each group; nil if the key does not match
 }
 
-// A compiler is regex.CompilePCRE or regex.CompilePOSIX.
+// A compiler is compilePCRE or compilePOSIX.
 type compiler func(pattern string, flags regex.Flags) (*regex.Regex, error)
 
 // checkMatches runs each search with groups and without. All searches share one Matcher, as the rules of a table do.
@@ -66,7 +66,7 @@ func groupTexts(key string, bounds []int) []string {
 
 // TestMatch_PCRE ensures that each construct and flag of PCRE2 finds the match that pcre2pattern(3) describes.
 func TestMatch_PCRE(t *testing.T) {
-	checkMatches(t, regex.CompilePCRE, []matchCase{
+	checkMatches(t, compilePCRE, []matchCase{
 		// Alternatives and groups.
 		{pattern: `a|ab`, key: "ab", want: []string{"a"}},
 		{pattern: `(a)|(b)`, key: "b", want: []string{"b", unset, "b"}},
@@ -121,7 +121,7 @@ func TestMatch_PCRE(t *testing.T) {
 
 // TestMatch_POSIX ensures that a match is the longest at the leftmost position, with the syntax of glibc.
 func TestMatch_POSIX(t *testing.T) {
-	checkMatches(t, regex.CompilePOSIX, []matchCase{
+	checkMatches(t, compilePOSIX, []matchCase{
 		{pattern: `a|ab|bcd`, key: "abcd", want: []string{"ab"}},
 		{pattern: `(a|ab)(c|bcd)?`, key: "abcd", want: []string{"abcd", "a", "bcd"}},
 		{pattern: `(.*)@(.*)`, key: "a@b@c", want: []string{"a@b@c", "a@b", "c"}},
@@ -151,13 +151,13 @@ func TestCompile_Refusals(t *testing.T) {
 	unsupported := []string{`(a(?1))`, `(a)(?(1)b)`, `(?C1)`, `(*FAIL)`, `(?J)a`, `(?n)a`, `(?xx)a`, `\pL`, `a\Kb`, `[[:<:]]`}
 
 	for _, pattern := range slices.Concat(invalidInBoth, invalidInPCRE, unsupported) {
-		if _, err := regex.CompilePCRE(pattern, 0); err == nil {
-			t.Errorf("CompilePCRE accepts /%s/", pattern)
+		if _, err := compilePCRE(pattern, 0); err == nil {
+			t.Errorf("compilePCRE accepts /%s/", pattern)
 		}
 	}
 	for _, pattern := range append(invalidInBoth, `a{1`, `[[.ab.]]`, `[a-c-e]`) {
-		if _, err := regex.CompilePOSIX(pattern, 0); err == nil {
-			t.Errorf("CompilePOSIX accepts /%s/", pattern)
+		if _, err := compilePOSIX(pattern, 0); err == nil {
+			t.Errorf("compilePOSIX accepts /%s/", pattern)
 		}
 	}
 }
@@ -171,7 +171,7 @@ func TestMatcher_Budget(t *testing.T) {
 		`^(a*)*$`:     nil,
 		`^(a|aa)+\1$`: regex.ErrLimit, // A back reference rules out memoization.
 	} {
-		re, err := regex.CompilePCRE(pattern, 0)
+		re, err := compilePCRE(pattern, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -202,4 +202,22 @@ func TestSyntax_Literals(t *testing.T) {
 			t.Errorf("/%s/: got %q, want %q", pattern, got, want)
 		}
 	}
+}
+
+// compilePCRE parses and compiles a pattern of PCRE2.
+func compilePCRE(pattern string, flags regex.Flags) (*regex.Regex, error) {
+	syntax, err := regex.ParsePCRE(pattern, flags)
+	if err != nil {
+		return nil, err
+	}
+	return syntax.Compile()
+}
+
+// compilePOSIX parses and compiles a POSIX pattern.
+func compilePOSIX(pattern string, flags regex.Flags) (*regex.Regex, error) {
+	syntax, err := regex.ParsePOSIX(pattern, flags)
+	if err != nil {
+		return nil, err
+	}
+	return syntax.Compile()
 }

@@ -7,21 +7,3 @@ type Syntax struct {
 	posix    bool
 	anchored bool // matches only at the start of the key
 }
-
-// CompilePCRE parses and compiles a pattern of PCRE2.
-func CompilePCRE(pattern string, flags Flags) (*Regex, error) {
-	syntax, err := ParsePCRE(pattern, flags)
-	if err != nil {
-		return nil, err
-	}
-	return syntax.Compile()
-}
-
-// CompilePOSIX parses and compiles a POSIX pattern.
-func CompilePOSIX(pattern string, flags Flags) (*Regex, error) {
-	syntax, err := ParsePOSIX(pattern, flags)
-	if err != nil {
-		return nil, err
-	}
-	return syntax.Compile()
-}

@@ -143,7 +143,7 @@ func recipientsByPeriod(effect api.Effect, gainOrLoss direction, now time.Time) 
 	}
 }
 
-// periodsAround returns the periods before and after an expiry. An older agent does not send its time.
+// periodsAround returns the periods before and after an expiry. expires is zero if its time is not known.
 func periodsAround(expires, now time.Time) (until, after period) {
 	until = period{words: ", until a temporary entry expires"}
 	after = period{words: ", once a temporary entry has expired", beginsLater: true}

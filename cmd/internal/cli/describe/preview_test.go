@@ -51,7 +51,7 @@ func TestEffects(t *testing.T) {
 				"cy@x would get the mail for a@x, from 11 Jan 12:00.",
 			},
 		},
-		"temporary, from an older agent": {
+		"temporary, without a time": {
 			effects: []api.Effect{{Address: "a@x", Now: redirect("ann@x", "bob@x"), AfterExpiry: new(redirect("ann@x", "cy@x"))}},
 			want: []string{
 				"bob@x would get the mail for a@x, until a temporary entry expires.",

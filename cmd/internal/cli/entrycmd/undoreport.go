@@ -56,7 +56,7 @@ func (c *undoCommand) warnOfKeptTable(table tables.KeptTable) {
 	}
 }
 
-// warnOfKeptSettings says how each table gets its settings from before a restore. An older agent reports only the names of the tables.
+// warnOfKeptSettings says how each table gets its settings from before a restore.
 func (c *undoCommand) warnOfKeptSettings(undone tables.Undone) {
 	flags := map[string][]string{}
 	for _, difference := range undone.SettingsToRevert {
@@ -89,7 +89,7 @@ func (c *undoCommand) undoOfUndo(index uint64) app.Suggestion {
 	return c.withForce(command)
 }
 
-// warnOfModifiedEntries names the entries that a later change has touched. The agent names only some, and an older agent names none.
+// warnOfModifiedEntries names the entries that a later change has touched. The agent names only some.
 func (c *undoCommand) warnOfModifiedEntries(undone tables.Undone) {
 	unnamed := undone.Kept + undone.RevertedModified
 	for _, table := range slices.Sorted(maps.Keys(undone.KeptKeys)) {
@@ -151,7 +151,7 @@ func (c *undoCommand) revertCommands(table tables.KeptTable) string {
 
 // printUndone reports an undo that is no dry run.
 func (c *undoCommand) printUndone(ctx context.Context, result undoChangeResult) error {
-	// An undo that has committed nothing has no index. An older agent may still name tables then.
+	// An undo that has committed nothing has no index.
 	if len(result.Tables) == 0 || result.Index == 0 {
 		done := app.Confirmationf("Nothing was changed, because nothing is left to undo of change %d.", c.index)
 		return c.PrintChange(done, result, "nothing is left to undo of change %d", c.index)
@@ -174,7 +174,7 @@ func (c *undoCommand) printUndone(ctx context.Context, result undoChangeResult) 
 // showSample names the first reverted entries on a terminal.
 func (c *undoCommand) showSample(undone tables.Undone) {
 	if len(undone.Sample) == 0 {
-		return // The agent may be too old to name them.
+		return
 	}
 	for _, entry := range undone.Sample {
 		c.Tell(fmt.Sprintf("%s: %s %s", entry.Table, entry.Effect, screen.FormatLastField([]byte(entry.Entry))), "")

@@ -165,11 +165,13 @@ func (c *restoreCommand) announce(ctx context.Context, snapshot *io.SectionReade
 	agent.Warn = func(text string) { agentWarning = text }
 
 	report, err := c.preview(ctx, agent, snapshot)
-	if obstacle := obstacleToPreview(err); obstacle != "" {
+	if api.HasKind(err, api.Full) {
+		// Unlike its preview, a restore may evict previous versions of its tables, so it may still work.
 		if !mayAsk {
 			return api.Review{}, nil
 		}
-		return api.Review{}, c.Confirm(obstacle + " Restore anyway?")
+		return api.Review{}, c.Confirm("This agent lacks the memory for a preview. " +
+			"The restore may evict earlier versions of the tables to get it. Restore anyway?")
 	}
 	if err != nil {
 		return api.Review{}, err
@@ -189,19 +191,6 @@ func (c *restoreCommand) announce(ctx context.Context, snapshot *io.SectionReade
 	}
 	c.warnOfSideEffects(report)
 	return report.Review, c.Confirm(fmt.Sprintf("Restore %s on all nodes%s?", nameTables(report.Tables), droppedClause(", and drop", report)))
-}
-
-// obstacleToPreview says why the preview has failed if the restore itself may still work, and otherwise returns "".
-func obstacleToPreview(err error) string {
-	switch {
-	case api.HasKind(err, api.Usage):
-		return "This agent is too old to preview a restore."
-	case api.HasKind(err, api.Full):
-		// Unlike its preview, a restore may evict previous versions of its tables.
-		return "This agent lacks the memory for a preview. The restore may evict earlier versions of the tables to get it."
-	default:
-		return ""
-	}
 }
 
 // showNewCounts prints the counts of each table whose entries change, unless the same counts have been shown.

@@ -3,7 +3,6 @@ package snapshotcmd
 import (
 	"testing"
 
-	"postraft/ops/api"
 	"postraft/ops/tables"
 )
 
@@ -20,15 +19,6 @@ func TestLosesData(t *testing.T) {
 	} {
 		if got := losesData(table); got != want {
 			t.Errorf("%+v: got %t, want %t", table, got, want)
-		}
-	}
-}
-
-// TestObstacleToPreview ensures that a restore is still tried if its preview lacks memory, but not if the preview finds a fault.
-func TestObstacleToPreview(t *testing.T) {
-	for kind, isTried := range map[api.Kind]bool{api.Full: true, api.Usage: true, api.BadData: false, api.Refused: false} {
-		if obstacle := obstacleToPreview(api.Errorf(kind, "failed")); (obstacle != "") != isTried {
-			t.Errorf("%s: got %q", kind, obstacle)
 		}
 	}
 }

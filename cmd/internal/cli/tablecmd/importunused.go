@@ -18,7 +18,7 @@ func (c *importCommand) warnIfMistyped(ctx context.Context, table string) {
 	agent := c.DetailsClient()
 	purposes, err := agent.Purposes(ctx)
 	if err != nil {
-		return // An older agent does not know the request, and the import itself has succeeded.
+		return // The import itself has succeeded.
 	}
 	// After a dry run, the table does not exist, so the list lacks it.
 	ownPurpose, err := agent.Purpose(ctx, table)

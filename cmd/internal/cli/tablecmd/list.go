@@ -60,9 +60,7 @@ func (c *listCommand) run(ctx context.Context, _ []string) error {
 	purposes, err := c.Client().Purposes(ctx)
 	if err != nil {
 		describe.PrintTables(c.Screen, tables)
-		if !api.HasKind(err, api.Usage) { // That is the reply of an older agent.
-			c.Warnf("what uses these tables is not known: %v", err)
-		}
+		c.Warnf("what uses these tables is not known: %v", err)
 		return nil
 	}
 	c.PrintFittedGrid(purposesGrid(tables, purposes))

@@ -43,10 +43,6 @@ func (c *dropOrRenameCommand) printDryRun(agent *client.Client, sentence string,
 // confirmUnused asks for confirmation if Postfix has recently used a table. Scripts only get a warning.
 func (c *dropOrRenameCommand) confirmUnused(ctx context.Context, agent *client.Client, table string) error {
 	uses, err := agent.TableUses(ctx, table)
-	if api.HasKind(err, api.Usage) {
-		// The agent is too old to know this request.
-		return nil
-	}
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,6 @@ type watchFileCommand struct {
 	format      tablefile.Options
 	tableType   string
 	maxChange   float64
-	force       bool
 }
 
 func newWatchFileCommand(a *app.App) *cobra.Command {
@@ -44,11 +43,7 @@ to standard error. The command runs in the foreground. To make the agent do this
 	addTextFlags(cmd, &c.textOptions)
 	addFormatFlags(cmd, &c.format)
 	cmd.Flags().StringVar(&c.tableType, "type", "", "`type` of the table, if it is new: "+tableTypesHelp+aliasesTypeHelp)
-
-	// These flags are from releases before 1.0.
 	addMaxChangeFlag(cmd, &c.maxChange)
-	cmd.Flags().BoolVar(&c.force, "force", false, "")
-	cmd.Flags().MarkHidden("force")
 	return cmd
 }
 
@@ -80,7 +75,6 @@ func (c *watchFileCommand) run(ctx context.Context, args []string) error {
 		To: client.ChangeLimit{
 			Importer: agent,
 			Percent:  c.maxChange,
-			Force:    c.force,
 		},
 		Logger: slog.New(slog.NewTextHandler(c.Stderr, nil)),
 		Poll:   c.Config.WatchPoll,

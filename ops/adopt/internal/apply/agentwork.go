@@ -130,7 +130,7 @@ func (r *Relay) verifyStamps(ctx context.Context, p *plan.Plan) error {
 			continue
 		}
 		if _, err := load.Postfix(ctx, r.postfix, name, []string{"key"}); err != nil {
-			return fmt.Errorf("the agent has not built %s; restart it if it runs an earlier version: %w", name, err)
+			return fmt.Errorf("the agent has not built %s: %w", name, err)
 		}
 	}
 	return nil

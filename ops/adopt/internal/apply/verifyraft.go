@@ -58,7 +58,7 @@ func (r *Relay) verifyFrontEndConnected(ctx context.Context) error {
 	if !status.Ready {
 		return nil // The front end does not use an agent that is not ready.
 	}
-	for _, instance := range status.Postfix { // An agent of version 1.8 or earlier lists no instances.
+	for _, instance := range status.Postfix {
 		if !instance.Attached && fsutil.IsSameFile(instance.ConfigDir, r.Host.Settings.Dir()) {
 			return errors.New("the front end in master.cf cannot connect to the agent; see the mail log")
 		}

@@ -61,9 +61,6 @@ func (r *Relay) grantAccessToWatchedFiles(ctx context.Context, files []api.Adopt
 // may hide the file from that process.
 func (r *Relay) checkAgentAccess(ctx context.Context, file api.AdoptedFile) error {
 	failures, err := r.config.Agent.CheckFileAccess(ctx, []api.AdoptedFile{file})
-	if api.HasKind(err, api.Usage) {
-		return nil // An agent of an earlier version cannot be asked. Its status reports an unreadable file.
-	}
 	if err != nil {
 		return err
 	}

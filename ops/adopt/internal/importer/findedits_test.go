@@ -243,9 +243,8 @@ func TestFindOriginalEdits_Watch(t *testing.T) {
 	}
 }
 
-// TestCommit_EarlierAgent covers an agent of version 1.11 that may not read the text. The run must save the entries of the text for it. The
-// agent refuses the field text_digest, so the run must also repeat its request without the field.
-func TestCommit_EarlierAgent(t *testing.T) {
+// TestCommit_UnreadableText covers an agent that may not read the text. The run must save the entries of the text for it.
+func TestCommit_UnreadableText(t *testing.T) {
 	const text = "relay secret\n"
 	path := filepath.Join(t.TempDir(), "passwords")
 	opstest.WriteOldFile(t, path, text, 0o600)
@@ -263,9 +262,6 @@ func TestCommit_EarlierAgent(t *testing.T) {
 
 	var recorded []api.AdoptedFile
 	agent := adopttest.ScriptedAgentWithBodies(t, func(_ string, body []byte) any {
-		if strings.Contains(string(body), "text_digest") {
-			return adopttest.Refusal{Kind: api.Usage}
-		}
 		adopttest.Must(t, json.Unmarshal(body, &recorded))
 		return map[string]string{}
 	})
@@ -273,10 +269,10 @@ func TestCommit_EarlierAgent(t *testing.T) {
 	adopttest.Must(t, err)
 	adopttest.Must(t, edits.Commit(t.Context(), Progress{}))
 
+	original.TextDigest = parseEntries(t, text).Digest().String()
 	if !slices.Equal(recorded, []api.AdoptedFile{original.AdoptedFile}) {
 		t.Errorf("the agent has recorded %+v", recorded)
 	}
-	original.TextDigest = parseEntries(t, text).Digest().String()
 	if adoptedfile.Store(p.Observed.Agent.DataDir).Saved(original).Seen == nil {
 		t.Error("the seen version was not saved")
 	}

@@ -3,7 +3,6 @@ package importer
 import (
 	"context"
 	"fmt"
-	"unicode/utf8"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -63,31 +62,13 @@ func createCache(ctx context.Context, agent *client.Client, name string) error {
 	})
 }
 
-// importEntries fills the raft table of t. During an upgrade, the cluster may refuse two features. The import is then repeated without
-// them, and the table gets a note for the operator.
+// importEntries fills the raft table of t.
 func importEntries(ctx context.Context, p *plan.Plan, agent *client.Client, t *plan.Table) (err error) {
-	opts := importOptions(p, t)
-	t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
-
-	// Earlier versions cannot store the comments of the file with the entries.
-	if mayNeedUpgrade(err) && len(opts.Annotations) > 0 {
-		opts.Annotations = nil
-		t.Notes = append(t.Notes, "its comments did not become notes, because a node runs an earlier version; after the upgrade, "+
-			"add them with: postraft table import --merge --notes")
-		t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
-	}
-
-	// Version 1.0 has only UTF-8 tables. One will do if it gives the same answers.
-	if mayNeedUpgrade(err) && opts.NoUTF8 && fitsUTF8Table(t.Source) {
-		opts.NoUTF8 = false
-		t.Notes = append(t.Notes, "the raft table accepts only UTF-8, because a node runs version 1.0; after the upgrade, change that with: "+
-			"postraft table import --no-utf8")
-		t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
-	}
+	t.Counts, err = agent.Import(ctx, t.RaftTable, importOptions(p, t), t.Source.All)
 	return err
 }
 
-// importOptions returns the options for the import of a table into a cluster that has all features.
+// importOptions returns the options for the import of a table.
 func importOptions(p *plan.Plan, t *plan.Table) tables.ImportOptions {
 	opts := tables.ImportOptions{Type: t.Source.Type, Force: true}
 
@@ -102,21 +83,6 @@ func importOptions(p *plan.Plan, t *plan.Table) tables.ImportOptions {
 		opts.Annotations = t.Source.Comments
 	}
 	return opts
-}
-
-// mayNeedUpgrade reports whether an error is of the kind with which an older agent or cluster refuses a feature. err may be nil.
-func mayNeedUpgrade(err error) bool {
-	return api.HasKind(err, api.Refused) || api.HasKind(err, api.Config)
-}
-
-// fitsUTF8Table reports whether all keys are ASCII, and all values are UTF-8.
-func fitsUTF8Table(s *load.Source) bool {
-	for key, value := range s.All {
-		if !dict.IsASCII(key) || !utf8.Valid(value) {
-			return false
-		}
-	}
-	return true
 }
 
 // Verify sets the Check of each shared table whose raft table has its entries by now, by looking up the same keys in both.

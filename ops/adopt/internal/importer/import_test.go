@@ -11,37 +11,6 @@ import (
 	"postraft/ops/api"
 )
 
-// TestImport_OldNode ensures that a site without UTF-8 can adopt its ASCII tables while a node of version 1.0 is in the
-// cluster, and that a table which needs the setting is still refused.
-func TestImport_OldNode(t *testing.T) {
-	t.Parallel()
-	agent := adopttest.Agent(t, func(c *cluster.Config) { c.CommandLevel = 1 })
-	g := adopttest.NewPostfix(t, "smtputf8_enable = no")
-	for name, text := range map[string]string{"ascii": "Info@x a@x\n", "upper": "Äb@x a@x\n", "latin": "a@x \xe4@x\n"} {
-		p := mustPlan(t, plan.Options{}, "config_directory = "+g.Dir, "smtputf8_enable = no",
-			"virtual_alias_maps = texthash:"+g.Write(name, text))
-		if err := p.Load(t.Context(), g.Run); err != nil {
-			t.Fatal(err)
-		}
-		if err := Compare(t.Context(), p, agent); err != nil {
-			t.Fatal(err)
-		}
-		err := Import(t.Context(), p, agent)
-		if name != "ascii" {
-			if err == nil || !strings.Contains(err.Error(), "upgrade first") {
-				t.Errorf("%s: %v", name, err)
-			}
-			continue
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := Verify(t.Context(), p, g.Run, agent); err != nil || len(p.Verified()) != 1 {
-			t.Errorf("%+v, %v", p.Shared()[0].Check, err)
-		}
-	}
-}
-
 // TestImport_CacheOfOtherRelay ensures that relays which are migrated at the same time can all share a cache that none of them has found.
 func TestImport_CacheOfOtherRelay(t *testing.T) {
 	t.Parallel()

@@ -24,7 +24,7 @@ type orderedServer struct {
 
 func (s *orderedServer) read() (dict.Content, error) {
 	s.readings++
-	return dict.LoadRows(func(add func(key, value []byte) error) error {
+	return dict.LoadRowsWithin(nil, func(add func(key, value []byte) error) error {
 		for i := range 50 {
 			first := 0
 			if s.random != nil {
