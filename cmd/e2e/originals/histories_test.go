@@ -11,6 +11,8 @@ package originals
 //  3. The first relay gets a second Postfix instance, and the last merge runs for that.
 //  4. Each table takes its last steps, and the relays are reverted.
 //
+// Some sites end after step 2 by handing their tables back to the files; see handback_test.go.
+//
 // The agent examines the files after each step, so its periodic check changes nothing, and a seed always has the same result.
 
 import (
@@ -34,11 +36,12 @@ const stepsPerPhase = 3
 
 // A scenario says how large and how rough a site is.
 type scenario struct {
-	scripts      []script // fixed histories, which need one relay and two rounds
+	scripts      []script // fixed histories, which need one relay, and two rounds unless they end with a hand-back
 	randomTables int      // the number of tables with a random history
 	relayCount   int
 	rounds       int
 	hasKills     bool // agents and runs of adopt are killed
+	handsBack    bool // after the rounds, the first relay watches its files, and the histories end
 }
 
 // TestHistories ensures that generated histories obey the rules in rules_test.go. HISTORY_SEED selects other ones.
@@ -55,6 +58,9 @@ func TestHistories(t *testing.T) {
 	for range 4 {
 		scenarios = append(scenarios, scenario{randomTables: 24, relayCount: 2, rounds: 8, hasKills: true})
 	}
+	scenarios = append(scenarios,
+		scenario{scripts: handBackScripts(), randomTables: 7, relayCount: 1, handsBack: true},
+		scenario{randomTables: 28, relayCount: 2, rounds: 3, hasKills: true, handsBack: true})
 	for i, config := range scenarios {
 		seed := firstSeed + uint64(i)
 		t.Run(fmt.Sprintf("seed %d on %d relays", seed, config.relayCount), func(t *testing.T) {
@@ -164,6 +170,11 @@ func (s *site) run() {
 	}
 
 	first := s.relays[0]
+	if s.handsBack {
+		s.takeSteps(first)
+		s.handBack(first)
+		return
+	}
 	copiedInstance := first.copyInstance()
 	s.takeSteps(first)
 	s.merge(first, "--config-dir", copiedInstance)

@@ -53,6 +53,7 @@ type Steps struct {
 	// Package apply works from these instead of the commands.
 	edits         *Change                 // nil if there is no table to migrate by hand
 	originalEdits *importer.OriginalEdits // nil unless the steps are from ForApply
+	handBacks     []*importer.HandBack
 }
 
 // newSteps returns steps without commands. Their lists are not nil, so that JSON shows them as [].
@@ -75,6 +76,11 @@ func ChangeOf(s *Steps) *Change {
 // CarryOverOf returns the edits of original files that belong to some steps, or nil.
 func CarryOverOf(s *Steps) *importer.OriginalEdits {
 	return s.originalEdits
+}
+
+// HandBacksOf returns the writes to watched files that belong to some steps.
+func HandBacksOf(s *Steps) []*importer.HandBack {
+	return s.handBacks
 }
 
 // IsEmpty reports whether the steps change neither the configuration nor a table that is already migrated.
@@ -151,9 +157,14 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if err != nil {
 		return nil, err
 	}
-	if err := originalEdits.AddWatchedFiles(ctx, p, wanted.Watches); err != nil {
+	handBacks, otherWatches, err := originalEdits.FindHandBacks(ctx, p, wanted.Watches)
+	if err != nil {
 		return nil, err
 	}
+	if err := originalEdits.AddWatchedFiles(ctx, p, otherWatches); err != nil {
+		return nil, err
+	}
+	steps.handBacks = handBacks
 	steps.originalEdits = originalEdits
 	steps.FileEdits = originalEdits.Descriptions
 	steps.Warnings = append(steps.Warnings, originalEdits.Warnings...)

@@ -65,13 +65,10 @@ func (p *Plan) writerOf(t *Table) guess {
 	return found
 }
 
-// WhyNotEditedByPeople returns the sign that a program or a deployment tool writes a file, or "" if there is no clear one.
-func (p *Plan) WhyNotEditedByPeople(file api.AdoptedFile) string {
+// IsEditedByPeople reports whether a file has no clear sign that a program or a deployment tool writes it.
+func (p *Plan) IsEditedByPeople(file api.AdoptedFile) bool {
 	found := guessWriter(file, p.Settings.Dir(), p.Settings.Value("mail_owner"))
-	if found.writer == program || found.writer == deploymentTool {
-		return found.sign
-	}
-	return ""
+	return found.writer == people || found.writer == perhapsProgram
 }
 
 // hasHadWatcher reports whether any node watches or has watched a file for a raft table, even one that is no longer a member.

@@ -1,0 +1,64 @@
+package postfix
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"postraft/dict/testkit"
+)
+
+// TestAdoptWatch_HandsTableBack ensures that a late --watch loses neither a put nor an edit, that the file keeps its comments, and that the
+// agent then publishes it.
+func TestAdoptWatch_HandsTableBack(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newFileSite(t, pipeLayout())
+	r.writeTable("postmap", "virtual", "# Maintained by the help desk\n\nzoe@alias.test   ann@box.test\n# leaves in May\nbob@alias.test   ann@box.test\n")
+	r.Start()
+	r.apply("", "--yes --only virtual --only aliases", 0)
+	r.agent.Must("", "put", "virtual", "put@alias.test", "ann@box.test")
+	r.agent.Must("", "delete", "virtual", "bob@alias.test")
+	r.agent.Must("", "put", "aliases", "desk", "help,"+localUser) // postalias(1) puts a blank after the comma.
+	r.write(r.path("virtual"), r.read(r.path("virtual"))+"edit@alias.test  ann@box.test\n")
+
+	const watch = "--yes --only virtual --only aliases --watch virtual --watch aliases"
+	r.apply("", watch+" --keep", 65, "nothing was changed")
+	stop := r.flow("put@alias.test")
+	r.apply("", watch, 0, `added: "edit@alias.test"`, `added: "put@alias.test"`, `deleted: "bob@alias.test"`)
+	stop()
+	want := "# Maintained by the help desk\n\nzoe@alias.test   ann@box.test\n# leaves in May\nedit@alias.test  ann@box.test\n" +
+		"put@alias.test\tann@box.test\n"
+	if got := r.read(r.path("virtual")); got != want {
+		t.Errorf("the file is %q, want %q", got, want)
+	}
+	for recipient, reply := range map[string]string{"edit@alias.test": "250", "desk@local.test": "250", "bob@alias.test": "550"} {
+		r.wantRcpt("a@sender.test", recipient, reply)
+	}
+	r.apply("", watch, 0, "nothing to change")
+
+	r.writeTable("postalias", "aliases", r.read(r.path("aliases"))+"later: help\n")
+	testkit.Eventually(t, "the import of the edit", func() error {
+		if out, code := r.agent.Command("", "get", "aliases", "later"); code != 0 {
+			return fmt.Errorf("get exits %d: %s", code, out)
+		}
+		return nil
+	})
+}
+
+// TestAdoptLeave_KeepsForwardOfDepartedUser ensures that the way back keeps the forward of a user who has left, but no holiday forward.
+func TestAdoptLeave_KeepsForwardOfDepartedUser(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newFileSite(t, pipeLayout())
+	r.Start()
+	r.apply("", "--yes --only virtual --only boxes", 0)
+	r.agent.Must("", "put", "virtual", "gone@box.test", "ann@box.test", "--expires", "90d")
+	r.agent.Must("", "put", "virtual", "ann@box.test", "far@away.test", "--expires", "14d")
+
+	r.apply("", "--leave --yes", 0, "no longer expire", `"gone@box.test" (until `, "1 temporary entry ends")
+	r.wantDeliveries(r.postfix, "after the way back", map[string]string{"gone@box.test": "ann@box.test as " + pipeUser})
+	if text := r.read(r.path("virtual")); !strings.Contains(text, "# temporary until ") {
+		t.Errorf("the file does not say when the forward should end:\n%s", text)
+	}
+}
