@@ -140,6 +140,30 @@ func TestConsole_UndoTheRest(t *testing.T) {
 	r.hasValue("virtual", "b@example.com", "later@x.org")
 }
 
+// TestConsole_UndoShowsLostValue ensures that the preview of an undo has the value that a kept entry does not get back.
+func TestConsole_UndoShowsLostValue(t *testing.T) {
+	t.Parallel()
+	_, r := newDesk(t, "")
+	r.put("virtual", "b@example.com", "earlier@x.org")
+	const path = "/tables/virtual/import"
+	preview := r.send(200, "add 1, change 1", path, "text", "a@example.com a@x.org\nb@example.com b@x.org\n")
+	undo := undoLink(t, r.send(303, "Saved.", path, hidden(preview)...))
+	r.put("virtual", "b@example.com", "later@x.org")
+
+	_, lost, _ := strings.Cut(r.send(200, "Undo the rest", undo), "Not to return")
+	if !strings.Contains(lost, "earlier@x.org") {
+		t.Errorf("the page lacks the lost value: %s", lost)
+	}
+}
+
+// TestConsole_RevokeListsCreatedTokens ensures that the page after a revocation names the tokens that stay valid.
+func TestConsole_RevokeListsCreatedTokens(t *testing.T) {
+	t.Parallel()
+	local, r := newDesk(t, "")
+	r.as(local, api.Token{Name: "maria", Admin: true}).wants(200, "", "POST", "/v1/tokens", `{"name":"script"}`)
+	r.send(200, ">Revoke script</a>", "/people/revoke?name=maria", "name", "maria")
+}
+
 // TestConsole_ProblemBeforeSaving ensures that a typo is caught before it is saved, and that both the form and the problem list
 // offer the correction.
 func TestConsole_ProblemBeforeSaving(t *testing.T) {

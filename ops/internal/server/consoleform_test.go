@@ -95,7 +95,7 @@ func TestConsole_GuessedSenders(t *testing.T) {
 	}
 }
 
-// TestConsole_OnlyAliases ensures that a departing user stays in tables with another use, which the command still changes.
+// TestConsole_OnlyAliases ensures that a departing user stays in tables with another use. The command changes those that get mail.
 func TestConsole_OnlyAliases(t *testing.T) {
 	t.Parallel()
 	local, r := newDesk(t, "smtpd_sender_login_maps = proxy:raft:logins proxy:raft:virtual\nsender_bcc_maps = proxy:raft:bcc\n"+
@@ -107,8 +107,8 @@ func TestConsole_OnlyAliases(t *testing.T) {
 	r.shows(true, "entries of logins: Postfix does not use", path)
 	r.send(303, "Saved.", "/replace", hidden(r.shows(true, "change 2 entries", path))...)
 	rest, err := local.Replace(t.Context(), tables.Replacement{Old: "ann@example.org", New: "eve@example.org"})
-	if err != nil || len(rest.Changes) != 3 {
-		t.Errorf("the command changes %v, %v; want bcc, canonical and logins", rest.Changes, err)
+	if err != nil || len(rest.Changes) != 2 {
+		t.Errorf("the command changes %v, %v; want bcc and canonical", rest.Changes, err)
 	}
 }
 

@@ -35,14 +35,9 @@ func (s *Session) Purpose(ctx context.Context, table string) (api.TablePurpose, 
 
 func (s *Session) purposeOf(table string, usage catalog.Usage) api.TablePurpose {
 	uses := usage.Uses(table)
-	var users []string
-	for _, use := range uses {
-		users = append(users, cmp.Or(use.Restriction, use.Parameter))
-	}
-	slices.Sort(users)
 	purpose := api.TablePurpose{
 		Table:               table,
-		UsedBy:              slices.Compact(users),
+		UsedBy:              catalog.Users(uses),
 		Source:              s.service.sourceType(table),
 		ValidatesRecipients: len(uses) > 0 && catalog.ValidatesRecipients(uses...),
 		IsList:              isList(uses),

@@ -36,7 +36,8 @@ func NewReplace(a *app.App) *cobra.Command {
 nothing to change.
 
 Access actions, transports, pattern tables and caches are skipped. So is a table that is imported from a watched file or
-synchronized from a source, unless --table names it.
+synchronized from a source, unless --table names it. Without --table or --remove, tables that serve only sender logins or the
+rewriting of senders are skipped too, so that NEW does not gain the right to send as OLD.
 
 Without --force, the command is refused if an alias would have no recipient left, or if it would change a table that has a
 source or a watched file.`,
@@ -121,6 +122,25 @@ func (c *replaceCommand) printPreview(result tables.Replaced) {
 	for _, skipped := range result.Skipped {
 		c.PrintWrappedf("This would skip %s of %s: %s.", plural.Count(skipped.Entries, "entry", "entries"), skipped.Table, skipped.Why)
 	}
+	c.adviseOnSenderTables(result.Skipped)
+}
+
+// adviseOnSenderTables prints the command for the tables that were skipped because they only decide who sends as whom.
+func (c *replaceCommand) adviseOnSenderTables(skipped []tables.Skipped) {
+	var flags []string
+	for _, table := range skipped {
+		if table.OnlyForSenders {
+			flags = append(flags, "--table", table.Table)
+		}
+	}
+	if len(flags) == 0 {
+		return
+	}
+	if c.request.DryRun {
+		flags = append(flags, "--dry-run")
+	}
+	command := c.Suggest("replace", c.request.Old, c.request.New).With(flags...)
+	c.PrintSteps("", "if the new address is to take the place of the old one as a sender too, run: "+command.String())
 }
 
 // printText prints each change, the tables that were skipped, and a summary.
@@ -135,6 +155,7 @@ func (c *replaceCommand) printText(ctx context.Context, result tables.Replaced) 
 	for _, skipped := range result.Skipped {
 		c.Printf("skipped %s of table %s: %s", plural.Count(skipped.Entries, "entry", "entries"), skipped.Table, skipped.Why)
 	}
+	c.adviseOnSenderTables(result.Skipped)
 
 	if result.Refused != "" || len(result.Changes) == 0 {
 		return
