@@ -64,15 +64,6 @@ func (w *Writer) Write(next *Copy) error {
 	return w.append(frame, next)
 }
 
-// Compact merges the journal into the base, so that version 1.3 can read the file. It does nothing unless the file is the result of
-// the last Write.
-func (w *Writer) Compact() error {
-	if !w.knowsFile() || w.journalSize() == 0 {
-		return nil
-	}
-	return w.replace(w.saved)
-}
-
 // knowsFile reports whether the file is as this Writer has left it.
 func (w *Writer) knowsFile() bool {
 	if w.saved == nil {

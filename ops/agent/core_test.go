@@ -40,8 +40,6 @@ func (noFeatures) canEndStandby() bool                               { return tr
 func (noFeatures) featureWarnings() []api.Warning                    { return nil }
 func (noFeatures) addStatus(*api.Status)                             {}
 func (noFeatures) tableUses(string, string) []api.TableUse           { return nil }
-func (noFeatures) finish()                                           {}
-
 func (noFeatures) newService(config service.Config) server.Config {
 	config.Sources = noSources{}
 	return server.Config{Service: service.New(config), Logger: config.Logger}

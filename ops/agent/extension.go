@@ -19,9 +19,6 @@ type extension interface {
 	startHooks
 	servingHooks
 	statusHooks
-
-	// finish is called once, after the jobs have ended and the node has been closed.
-	finish()
 }
 
 // startHooks are called in this order while the agent starts. Each may use what the core has built from the previous ones.

@@ -74,7 +74,7 @@ func (f *features) prepareOwnSockets(ctx context.Context) {
 // prepareFrontEnd tells the features of a front end that has just connected, before its lookups are answered.
 func (f *features) prepareFrontEnd(ctx context.Context, frontEnd *master.FrontEnd) {
 	f.connections.AddFrontEnd(ctx, frontEnd)
-	f.standby.NoteFrontEnd(frontEnd.Hello)
+	f.standby.NoteFrontEnd()
 	f.databases.ReceiveFiles(frontEnd.TableFiles)
 	// The write service is for Postfix's caches, so it need not wait for the rule about unknown recipients.
 	if !frontEnd.Write {
@@ -103,9 +103,4 @@ func (f *features) addStatus(status *api.Status) {
 // tableUses reports if a raft table is answering in place of a database, so that nobody drops it.
 func (f *features) tableUses(node, table string) []api.TableUse {
 	return f.databases.Fallbacks().TableUses(node, table)
-}
-
-// finish is called after the node has been closed.
-func (f *features) finish() {
-	f.standby.Finish()
 }

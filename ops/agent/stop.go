@@ -85,7 +85,6 @@ func (a *agent) shutDown(stopServing func(), leave bool, leftCh chan<- error) {
 	a.tasks.Wait()
 	forceClose.Stop()
 	a.close()
-	a.features.finish()
 }
 
 // close releases whatever open has acquired.

@@ -33,9 +33,8 @@ type Agent struct {
 		PrintRequests(lines []string, dropped int)
 	}
 
-	link           link
-	maxSilence     time.Duration // see the constant; tests shorten it
-	ignoresVerbose bool          // the agent is too old to send the lines that the Hello has asked for
+	link       link
+	maxSilence time.Duration // see the constant; tests shorten it
 }
 
 // A Dialer connects to a proxymap(8).
@@ -123,7 +122,6 @@ func (a *Agent) offer(hello *Hello, sockets []int) error {
 	case reply.Refused != "":
 		return fmt.Errorf("%w: %s", ErrRefused, reply.Refused)
 	}
-	a.ignoresVerbose = hello.Verbose && !reply.SendsRequests
 	return nil
 }
 
@@ -138,9 +136,6 @@ func (a *Agent) ServeWithDeferrals(ctx context.Context, dial func() (net.Conn, e
 	clients := heldClients{}
 	defer clients.releaseAll()
 	defer a.Close()
-	if a.ignoresVerbose && warn != nil {
-		warn("the option -v logs no requests, because the running agent is older than this program: upgrade and restart the agent")
-	}
 
 	// A working agent answers the end of its input by ending the link. Waiting for that finds out whether it hangs.
 	stop := context.AfterFunc(ctx, func() { a.link.conn.CloseWrite() })

@@ -22,10 +22,6 @@ import (
 // The caller must call release when it has closed the connection. The client sees the end only once the duplicate is closed too,
 // unless the caller uses shutdown(2).
 func (f *FrontEnd) ShareClient(conn net.Conn) (release func()) {
-	if !f.holdsClients {
-		return func() {}
-	}
-
 	// A client is usually served even if the front end has exited. But an agent that resumes after a hang would defer the mail of a
 	// client that was waiting for the standby. Closing the connection sends the client there.
 	if f.Standby && !f.isAgentReady() && f.link.hasEnded() {

@@ -39,7 +39,6 @@ type sharedClient struct {
 // startSender returns the agent's end of a link, whose messages are sent until the test ends.
 func startSender(t *testing.T, conn *net.UnixConn) *FrontEnd {
 	front := newFrontEnd(conn, func() bool { return true })
-	front.holdsClients = true
 	var sending sync.WaitGroup
 	sending.Go(front.sendMessages)
 	t.Cleanup(func() {
@@ -123,7 +122,6 @@ func TestClients_AgentResumes(t *testing.T) {
 		front := newFrontEnd(atAgent, func() bool { return ready })
 		defer front.outbox.close()
 		front.Standby = true
-		front.holdsClients = true
 		_, accepted := socketPair(t)
 		front.ShareClient(accepted)
 		if _, err := accepted.Write([]byte("reply")); (err == nil) != ready {

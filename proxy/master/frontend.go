@@ -53,10 +53,8 @@ type FrontEnd struct {
 
 	deferred atomic.Pointer[time.Time] // see NoteDeferral
 
-	isAgentReady  func() bool
-	holdsClients  bool          // false for the front end of an earlier release; see ShareClient
-	offersPrivate bool          // false for the front end of version 1.4 or earlier; see DialPrivate
-	lastClient    atomic.Uint64 // number of the last connection that was shared
+	isAgentReady func() bool
+	lastClient   atomic.Uint64 // number of the last connection that was shared
 
 	dialing    wait.Lock // is held during DialStock, so that there is one request at a time
 	lastDial   int       // number of the last request for a connection; guarded by dialing
@@ -207,8 +205,6 @@ func (f *FrontEnd) readHello() error {
 		return err
 	}
 	f.Hello = *m.Hello
-	f.holdsClients = m.HoldsClients
-	f.offersPrivate = m.OffersPrivate
 	return nil
 }
 
@@ -258,9 +254,6 @@ func (f *FrontEnd) DialStock(ctx context.Context) (net.Conn, error) {
 // DialPrivate is like DialStock, but the connection leads to a process that serves nobody else, and that ends when the connection is
 // closed. It is for the agent's own lookups, whose failures must not affect mail.
 func (f *FrontEnd) DialPrivate(ctx context.Context) (net.Conn, error) {
-	if !f.offersPrivate {
-		return nil, errNoPrivate
-	}
 	return f.dial(ctx, &message{Private: true})
 }
 

@@ -38,7 +38,7 @@ type Hello struct {
 	// Standby says that the front end has a standby copy. It then keeps its sockets until the agent is ready.
 	Standby bool `json:",omitempty"`
 
-	// ReadsJournal says that the front end can read a standby copy that has a journal. That of version 1.3 cannot.
+	// ReadsJournal is always set. Without it, an agent of the previous release rewrites the whole standby copy for each change.
 	ReadsJournal bool `json:",omitempty"`
 
 	// Verbose says that the service has the option -v, so the front end wants a line for each request; see requestlog.go.
@@ -72,11 +72,13 @@ type message struct {
 	// NotReady accompanies Refused while the agent would defer lookups.
 	NotReady bool `json:",omitempty"`
 
-	// HoldsClients accompanies the Hello of a front end that understands Accepted and Closed. Those have the number of a
-	// client's connection, which is attached to Accepted; see clients.go.
-	HoldsClients bool   `json:",omitempty"`
-	Accepted     uint64 `json:",omitempty"`
-	Closed       uint64 `json:",omitempty"`
+	// An agent of the previous release reads these two with the Hello, so a front end always sets them.
+	HoldsClients  bool `json:",omitempty"`
+	OffersPrivate bool `json:",omitempty"`
+
+	// Accepted and Closed have the number of a client's connection, which is attached to Accepted; see clients.go.
+	Accepted uint64 `json:",omitempty"`
+	Closed   uint64 `json:",omitempty"`
 
 	// FirstDeferral in a heartbeat is like the field of Hello, but includes the lookups that the agent has deferred.
 	FirstDeferral time.Time `json:",omitzero"`
@@ -86,12 +88,10 @@ type message struct {
 	Dial  int    `json:",omitempty"`
 	Error string `json:",omitempty"`
 
-	// OffersPrivate accompanies the Hello of a front end that understands Private. That field turns Dial into a request for a
-	// connection to a proxymap(8) that serves nobody else.
-	OffersPrivate bool `json:",omitempty"`
-	Private       bool `json:",omitempty"`
+	// Private turns Dial into a request for a connection to a proxymap(8) that serves nobody else.
+	Private bool `json:",omitempty"`
 
-	// SendsRequests accompanies the acceptance of the sockets, if the agent will obey Hello.Verbose. That of version 1.10 does not.
+	// SendsRequests accompanies the acceptance of the sockets if Hello.Verbose is set. A front end of the previous release warns without it.
 	SendsRequests bool `json:",omitempty"`
 
 	// Requests are lines from the agent for the log of Postfix. DroppedRequests counts those that the agent had no room for.

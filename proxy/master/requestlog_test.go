@@ -142,44 +142,26 @@ func (r *recordedRequests) PrintRequests(lines []string, dropped int) {
 	*r = append(*r, fmt.Sprint(lines, dropped))
 }
 
-// TestAgent_Verbose ensures that the front end passes on the agent's lines, and warns if it has -v and the agent does not know that option.
+// TestAgent_Verbose ensures that the front end passes on the agent's lines.
 func TestAgent_Verbose(t *testing.T) {
-	for name, test := range map[string]struct {
-		hello        Hello
-		messages     []message // from the agent
-		wantRequests string
-		wantWarnings int
-	}{
-		"current agent": {
-			hello:        Hello{Verbose: true},
-			messages:     []message{{SendsRequests: true}, {Requests: []string{"a", "b"}, DroppedRequests: 3}},
-			wantRequests: "[a b] 3",
-		},
-		"earlier agent":            {hello: Hello{Verbose: true}, messages: []message{{}}, wantWarnings: 1},
-		"earlier agent without -v": {messages: []message{{}}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			atAgent, atFrontEnd := socketPair(t)
-			toFrontEnd := link{conn: atAgent}
-			for _, m := range test.messages {
-				if err := toFrontEnd.send(&m); err != nil {
-					t.Fatal(err)
-				}
-			}
-			atAgent.CloseWrite()
+	atAgent, atFrontEnd := socketPair(t)
+	toFrontEnd := link{conn: atAgent}
+	for _, m := range []message{{SendsRequests: true}, {Requests: []string{"a", "b"}, DroppedRequests: 3}} {
+		if err := toFrontEnd.send(&m); err != nil {
+			t.Fatal(err)
+		}
+	}
+	atAgent.CloseWrite()
 
-			var requests recordedRequests
-			var warnings []string
-			agent := &Agent{RequestLog: &requests, link: link{conn: atFrontEnd}, maxSilence: testkit.Patience}
-			// The handshake sends the Hello, and reads the first message of the agent. Serve reads the rest.
-			if err := agent.offer(&test.hello, nil); err != nil {
-				t.Fatal(err)
-			}
-			dial := func() (net.Conn, error) { return nil, net.ErrClosed }
-			agent.Serve(t.Context(), dial, func(text string) { warnings = append(warnings, text) })
-			if strings.Join(requests, "") != test.wantRequests || len(warnings) != test.wantWarnings {
-				t.Errorf("the requests are %q, and the warnings %q", requests, warnings)
-			}
-		})
+	var requests recordedRequests
+	agent := &Agent{RequestLog: &requests, link: link{conn: atFrontEnd}, maxSilence: testkit.Patience}
+	// The handshake sends the Hello, and reads the first message of the agent. Serve reads the rest.
+	if err := agent.offer(&Hello{Verbose: true}, nil); err != nil {
+		t.Fatal(err)
+	}
+	dial := func() (net.Conn, error) { return nil, net.ErrClosed }
+	agent.Serve(t.Context(), dial, func(text string) { t.Errorf("the front end warns: %s", text) })
+	if strings.Join(requests, "") != "[a b] 3" {
+		t.Errorf("the requests are %q", requests)
 	}
 }

@@ -41,9 +41,6 @@ type Agent interface {
 
 	// IsLookedUp reports whether a Postfix instance is known to use a table for more than a cache.
 	IsLookedUp(table string) bool
-
-	// CanUseJournal reports whether the installed front end can read a copy that has a journal.
-	CanUseJournal() bool
 }
 
 // A Keeper maintains the copy in one data directory.
@@ -87,11 +84,6 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// Compact leaves a copy that the front end of version 1.3 can read after a downgrade. It must be called after Run has returned.
-func (k *Keeper) Compact() error {
-	return k.writer.Compact()
-}
-
 // update writes current, unless the previous copy is better. It sets or clears the warning about a failure.
 func (k *Keeper) update(previous *previousCopy, current standby.Copy) error {
 	next := previous.successor(current, k.agent.IsLookedUp)
@@ -99,9 +91,6 @@ func (k *Keeper) update(previous *previousCopy, current standby.Copy) error {
 		return nil
 	}
 	err := k.writer.Write(next)
-	if err == nil && !k.agent.CanUseJournal() {
-		err = k.writer.Compact()
-	}
 	k.warnings.Report(task.Failure{Setting: "data_dir", Effect: "the standby copy is out of date"}, err)
 	return err
 }

@@ -31,16 +31,13 @@ type fixture struct {
 	warnings *task.Warnings
 	stop     func()
 
-	current        atomic.Pointer[standby.Copy]
-	usesBlockList  atomic.Bool
-	hasOldFrontEnd atomic.Bool
+	current       atomic.Pointer[standby.Copy]
+	usesBlockList atomic.Bool
 }
 
 func (f *fixture) Current() *standby.Copy                    { return f.current.Load() }
 func (f *fixture) AwaitChange(ctx context.Context, _ uint64) { <-ctx.Done() }
 func (f *fixture) IsLookedUp(string) bool                    { return f.usesBlockList.Load() }
-func (f *fixture) CanUseJournal() bool                       { return !f.hasOldFrontEnd.Load() }
-
 func startKeeper(t *testing.T, dir string) *fixture {
 	f := &fixture{t: t, dir: dir, warnings: &task.Warnings{Logger: slog.New(slog.DiscardHandler)}}
 	f.keeper = standbycopy.NewKeeper(f, dir, f.warnings)
@@ -103,18 +100,6 @@ func (f *fixture) wantTables(want ...string) {
 	if !slices.Equal(got, want) {
 		f.t.Errorf("the copy has the tables %q, want %q", got, want)
 	}
-}
-
-// hasJournal reports whether the file is longer than a new base with the same content.
-func (f *fixture) hasJournal() bool {
-	f.t.Helper()
-	otherDir := f.t.TempDir()
-	f.must(f.load().Save(otherDir))
-	file, err := os.Stat(standby.Path(f.dir))
-	f.must(err)
-	base, err := os.Stat(standby.Path(otherDir))
-	f.must(err)
-	return file.Size() != base.Size()
 }
 
 func (f *fixture) must(err error) {
@@ -214,32 +199,5 @@ func TestKeeper_KeepsNewerTables(t *testing.T) {
 		f.wantTables("a", "b")
 		f.offer(standby.Copy{State: f.stateWith("c"), Confirmed: time.Now()})
 		f.wantTables("c")
-	})
-}
-
-// TestKeeper_OldFrontEnd ensures that the copy has no journal beside a front end of version 1.3, nor after a clean stop.
-func TestKeeper_OldFrontEnd(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
-		f := startKeeper(t, t.TempDir())
-		f.offer(standby.Copy{State: f.stateWith("a")})
-		current := standby.Copy{State: f.stateWith("a", "b")}
-		f.offer(current)
-		if !f.hasJournal() {
-			t.Fatal("a small change was not appended")
-		}
-		f.hasOldFrontEnd.Store(true)
-		f.offer(current)
-		if f.hasJournal() {
-			t.Error("the copy has a journal beside an old front end")
-		}
-
-		f.hasOldFrontEnd.Store(false)
-		f.offer(standby.Copy{State: f.stateWith("a", "b", "c")})
-		f.stop()
-		f.must(f.keeper.Compact())
-		f.wantTables("a", "b", "c")
-		if f.hasJournal() {
-			t.Error("the copy has a journal after a clean stop")
-		}
 	})
 }

@@ -4,7 +4,6 @@ package standbycopy
 
 import (
 	"context"
-	"sync/atomic"
 
 	"postraft/fsm/standby"
 )
@@ -12,9 +11,6 @@ import (
 // agentSource implements Agent with the parts of a running agent.
 type agentSource struct {
 	config Config
-
-	// hasOldFrontEnd says that the last front end with a standby could not read the journal of the standby copy.
-	hasOldFrontEnd atomic.Bool
 }
 
 // Current returns nil while the node would defer lookups.
@@ -46,8 +42,4 @@ func (s *agentSource) AwaitChange(ctx context.Context, index uint64) {
 
 func (s *agentSource) IsLookedUp(table string) bool {
 	return s.config.Staleness.IsLookedUp(table)
-}
-
-func (s *agentSource) CanUseJournal() bool {
-	return !s.hasOldFrontEnd.Load()
 }
