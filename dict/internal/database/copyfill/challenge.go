@@ -105,8 +105,7 @@ func (u *update) hadWitnesses() bool {
 	return u.entries.previous.Witnesses != ""
 }
 
-// lacksReport reports whether the stored copy has no Report.Sample, although the sample has addresses or domains for one. Copies that were
-// written by release 1.5 have none.
+// lacksReport reports whether the stored copy has no Report.Sample, although the sample has addresses or domains for one.
 func (u *update) lacksReport() bool {
 	return copytable.NewFromStrings(u.entries.getStored).Report().Sample == "" && namesForRehearsal(u.job.Sample) != ""
 }

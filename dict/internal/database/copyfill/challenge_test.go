@@ -134,8 +134,8 @@ func TestUpdate_Report(t *testing.T) {
 	}
 }
 
-// asRelease16 makes the stored copy look as if release 1.6.0 had written it, with some more names in its sample.
-func (s *site) asRelease16(sampled string) {
+// withUnfilteredSample makes the stored copy look as if it had sampled all columns, with some more names in its sample.
+func (s *site) withUnfilteredSample(sampled string) {
 	s.stored["{rule}"] = regexp.MustCompile(`,?"column_types":"\d+"`).ReplaceAllString(s.stored["{rule}"], "")
 	s.stored["{sample}"] += " " + sampled
 	s.challenge = Challenge{}
@@ -159,9 +159,9 @@ func (s *site) wantNowhere(text string) Result {
 	return result
 }
 
-// TestUpdate_PrivateAnswersOfRelease16 ensures that the first update removes the keys that were made of a private sample, and keeps all
+// TestUpdate_PrivateAnswersOfUnfilteredSample ensures that the first update removes the keys that were made of a private sample, and keeps all
 // other answers without asking again.
-func TestUpdate_PrivateAnswersOfRelease16(t *testing.T) {
+func TestUpdate_PrivateAnswersOfUnfilteredSample(t *testing.T) {
 	anyAddress := table{
 		query: "SELECT target FROM alias WHERE source > '%s'",
 		find:  func(database, string, string, string) []string { return []string{"ann@far.test"} },
@@ -172,7 +172,7 @@ func TestUpdate_PrivateAnswersOfRelease16(t *testing.T) {
 	s.round(unlimited, s.withSample, func(job *Job) {
 		job.Reported = []string{"guest@d7.berlin", "ann.private@d0.berlin", "sales@private.example", "private.example"}
 	})
-	s.asRelease16("ann.private@private.example bob.private@d7.berlin")
+	s.withUnfilteredSample("ann.private@private.example bob.private@d7.berlin")
 
 	if result := s.wantNowhere("private"); result.Lost > 0 || s.lookups > 0 {
 		t.Errorf("the update has lost %d answers, and made %d lookups", result.Lost, s.lookups)
@@ -180,16 +180,16 @@ func TestUpdate_PrivateAnswersOfRelease16(t *testing.T) {
 	s.wantAnswers("guest@d7.berlin", "sales@d0.berlin")
 }
 
-// TestUpdate_PrivateWitnessOfRelease16 ensures that a witness which may be private is removed, but that its doubt stays until the query
+// TestUpdate_PrivateWitnessOfUnfilteredSample ensures that a witness which may be private is removed, but that its doubt stays until the query
 // changes.
-func TestUpdate_PrivateWitnessOfRelease16(t *testing.T) {
+func TestUpdate_PrivateWitnessOfUnfilteredSample(t *testing.T) {
 	honest := tables()["whole key"]
 	s := newSite(t, mixedDatabase(), honest)
 	s.table.find = func(db database, key, user, domain string) []string {
 		return honest.find(db, strings.Replace(key, "private", "sales", 1), user, domain)
 	}
 	s.round(unlimited, s.withSample, func(job *Job) { job.Reported = []string{"private@d0.berlin"} })
-	s.asRelease16("")
+	s.withUnfilteredSample("")
 	for range 2 {
 		if result := s.wantNowhere("private"); !result.HasDoubt {
 			t.Error("the doubt has ended")

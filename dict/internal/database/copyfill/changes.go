@@ -36,7 +36,7 @@ func (u *update) describeChanges(result *Result, unasked []copytable.Probe) {
 	}
 }
 
-// isRemovedAsPrivate reports whether an entry was deleted without a lookup, because its key may be private (release16.go).
+// isRemovedAsPrivate reports whether an entry was deleted without a lookup, because its key may be private (privatesample.go).
 func (u *update) isRemovedAsPrivate(key string) bool {
 	return u.private.occurIn(key) && !u.isListed(copytable.Probe{Key: key})
 }

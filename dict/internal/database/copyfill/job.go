@@ -105,7 +105,7 @@ type Result struct {
 	// StartsAfresh says that the edits apply to an empty table, because the stored one is missing or of another kind.
 	StartsAfresh bool
 
-	// ReplacesFinishedCopy says that such a stored copy has been filled, for a previous query or by release 1.4. It may keep answering
+	// ReplacesFinishedCopy says that such a stored copy has been filled, for a previous query or without a rule. It may keep answering
 	// until its successor is finished too, unless that HasSecretValues.
 	ReplacesFinishedCopy bool
 	HasSecretValues      bool

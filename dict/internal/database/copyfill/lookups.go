@@ -140,7 +140,6 @@ func (u *update) lookUp(probe copytable.Probe) error {
 	encoded := answer.Encode()
 	u.proofs[probe.Position()] = probe.Proof(encoded)
 	if answer.Status == copytable.NotFound {
-		u.notFound = append(u.notFound, probe.Key)
 		encoded = "" // A proof without an entry means "not found".
 	}
 	u.entries.set(probe.Key, encoded)

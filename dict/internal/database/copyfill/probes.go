@@ -33,10 +33,10 @@ func (u *update) listProbes(choose keyChooser) error {
 }
 
 // haveTypesChanged reports whether a column has another type or collation than when the stored answers were given. None of them is valid
-// then, because the server may compare the same rows differently. Release 1.6.0 has not recorded the types, so its answers count as valid.
+// then, because the server may compare the same rows differently. The answers of a copy without stored types count as valid.
 func (u *update) haveTypesChanged() bool {
 	previous := u.entries.previous.Rule
-	return previous != nil && !u.entries.isFromRelease16() && previous.ColumnTypes != u.rule.ColumnTypes
+	return previous != nil && !u.entries.hasUnfilteredSample() && previous.ColumnTypes != u.rule.ColumnTypes
 }
 
 // hasEncodingChanged reports whether the stored answers may have been given in another encoding, as after an upgrade of Postfix.
@@ -86,9 +86,6 @@ func (u *update) addProbeFor(key string, memory *budget.Reservation) {
 		return
 	}
 	u.proofs[probe.Position()] = proof
-	if !copytable.IsPositive(answer) {
-		u.notFound = append(u.notFound, probe.Key)
-	}
 	if u.renewalOffset(probe) < u.job.RenewSpan {
 		u.renewals = append(u.renewals, probe)
 	}

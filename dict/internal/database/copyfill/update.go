@@ -38,7 +38,7 @@ type update struct {
 	job     Job
 	entries *entries        // the stored copy, with the edits so far
 	rule    *copytable.Rule // maps a key to its probe; steps 2 and 5 may add a doubt to it
-	private privateNames    // what must be removed from a copy of release 1.6.0; usually empty
+	private privateNames    // what must be removed from a copy with an unfiltered sample; usually empty
 
 	// words describes the rows of the job. laterRows is nil unless a lookup has seen other rows; see laterrows.go.
 	words     copytable.Set
@@ -53,7 +53,6 @@ type update struct {
 	proofs    map[uint64]uint64 // the proof of each probe, or noProof, by Probe.Position
 	pending   []copytable.Probe // the probes without a matching proof
 	renewals  []copytable.Probe // the probes that have one, but are due to be asked again
-	notFound  []string          // the probes whose answer is "not found"
 	learned   int               // the number of probes that come from Postfix's lookups instead of the rows
 	postponed int               // the number of answers that were dropped, because their rows had changed
 }
@@ -123,7 +122,6 @@ func updateWith(job Job, choose keyChooser) (Result, error) {
 	result.IsFinished = result.ContinuesFinishedCopy || result.Pending == 0
 
 	// Step 6: complete the edits.
-	u.storeNotFound()
 	u.storeHeader(result)
 	u.storeSets()
 	result.Edits = u.entries.edits
@@ -150,17 +148,6 @@ func (u *update) summarize(unasked []copytable.Probe, renewedSpan uint64) Result
 	}
 	u.describeChanges(&result, unasked)
 	return result
-}
-
-// storeNotFound writes "not found" for the probes that need it. Usually a proof without an entry implies that answer. But a node of
-// release 1.4 knows no proofs. Without an entry for ann@example.com, it would take the answer of the template {user}@example.com.
-func (u *update) storeNotFound() {
-	for _, probe := range u.notFound {
-		hasEntry := u.entries.get(probe) != ""
-		if !hasEntry && copytable.NeedsEntry(probe, u.rule.Delimiters, u.entries.get) {
-			u.entries.set(probe, copytable.Answer{Status: copytable.NotFound}.Encode())
-		}
-	}
 }
 
 // storeHeader writes the entries that tell a lookup how to read the copy.

@@ -358,18 +358,6 @@ func TestUpdate_SecretsLeave(t *testing.T) {
 	s.wantAnswers("zoe@d0.berlin")
 }
 
-// TestUpdate_ServesPreviousRelease ensures that release 1.4, which ignores words and proofs, gets the right answers from a new copy.
-func TestUpdate_ServesPreviousRelease(t *testing.T) {
-	db := largeDatabase(1)
-	db["alias"] = []row{{"source": "@d0.berlin", "target": "rest@far.test"}}
-	for _, name := range []string{"catch-all unless a mailbox", "alias domain", "behind a join"} {
-		s := newSite(t, db, tables()[name])
-		s.round(unlimited)
-		delete(s.stored, "{rule}")
-		s.wantAnswers("first.last0@d0.berlin", "first.last0@old-d0.berlin", "zoe@d0.berlin", "zoe@far.test", "far.test", "@far.test")
-	}
-}
-
 // TestUpdate_WitnessWithChangingRows ensures that a doubt stays if its witnesses cannot be tested, because their rows are changing.
 func TestUpdate_WitnessWithChangingRows(t *testing.T) {
 	honest := tables()["whole key"]

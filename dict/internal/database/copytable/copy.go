@@ -55,7 +55,7 @@ func (c *Copy) text(key string) string {
 	return string(c.value(key))
 }
 
-// readRule returns the stored rule, or nil for a copy that release 1.4 has written.
+// readRule returns the stored rule, or nil if the copy has none; see withoutrule.go.
 func (c *Copy) readRule() (*Rule, error) {
 	stored := c.value(ruleKey)
 	if len(stored) == 0 {
@@ -90,7 +90,7 @@ func (c *Copy) Header() Header {
 	return header
 }
 
-// Report reads the report of the copy. One that release 1.5 has written has none.
+// Report reads the report of the copy. It is zero if none is stored.
 func (c *Copy) Report() Report {
 	maxAge, _ := time.ParseDuration(c.text(maxAgeKey)) // A missing entry means zero.
 	return Report{Sample: c.text(sampleKey), MaxAge: maxAge}
@@ -106,7 +106,7 @@ func (c *Copy) Lookup(key string) Answer {
 		return Answer{Status: Unknown} // A later release may have written the rule.
 	}
 	if rule == nil {
-		return c.lookUpAsRelease14(key)
+		return c.lookUpWithoutRule(key)
 	}
 
 	probe := rule.ProbeFor(key, &c.words)

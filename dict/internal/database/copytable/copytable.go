@@ -16,7 +16,7 @@
 //	ann@example.com             OK ann@example.org
 //	{user}@example.com          OK {user}@example.net
 //
-// A probe that has a proof but no entry was not found. Release 1.4 knows neither words nor proofs; see release14.go.
+// A probe that has a proof but no entry was not found. withoutrule.go reads the stored format that has neither words nor proofs.
 package copytable
 
 import (
@@ -97,7 +97,7 @@ func (a Answer) Agrees(other Answer) bool {
 // A Header says how to read the entries of a copy.
 type Header struct {
 	Definition string // the digest of the query; empty in a table that is not a copy
-	Rule       *Rule  // nil in a copy that release 1.4 has written
+	Rule       *Rule  // nil if none is stored; see withoutrule.go
 	Incomplete string // Unfinished, or else Rule.Doubt
 	ControlKey string // a key for which Postfix has to contact the server
 	Witnesses  string // keys that have proved the templates wrong, separated by spaces
@@ -126,8 +126,6 @@ func (h Header) Entries() map[string]string {
 		incompleteKey:   h.Incomplete,
 		controlEntryKey: h.ControlKey,
 		witnessesKey:    h.Witnesses,
-		delimitersKey:   h.Rule.Delimiters,
-		wildcardsKey:    h.Rule.Wildcards,
 	}
 }
 

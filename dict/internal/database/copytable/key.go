@@ -81,15 +81,6 @@ func (k Key) forms(yield func(Key) bool) {
 	}
 }
 
-// Forms returns the text of the key itself, and then those of the templates that cover it.
-func (k Key) Forms() []string {
-	var texts []string
-	for form := range k.forms {
-		texts = append(texts, form.String())
-	}
-	return texts
-}
-
 // appendTo appends the result of String.
 func (k Key) appendTo(dst []byte) []byte {
 	for _, part := range [...]string{k.User, k.Delimiter, k.Extension, k.At, k.Domain} {

@@ -50,16 +50,15 @@ type Rule struct {
 	// CommonRows is a digest of the rows that can affect any key.
 	CommonRows uint64 `json:"common_rows,omitempty,string"`
 
-	// ColumnTypes is a digest of the types and collations that the columns had when the answers were given. It is zero in a copy that
-	// release 1.6.0 or an earlier one has written.
+	// ColumnTypes is a digest of the types and collations that the columns had when the answers were given. A stored copy may
+	// lack it.
 	ColumnTypes uint64 `json:"column_types,omitempty,string"`
 
-	// Encoding is the default encoding of the Postfix whose lookups were imitated. It is empty if that Postfix has none, and in a copy that
-	// release 1.10.0 or an earlier one has written.
+	// Encoding is the default encoding of the Postfix whose lookups were imitated. It is empty if that Postfix has none, or if the
+	// stored copy does not say.
 	Encoding string `json:"encoding,omitempty"`
 
-	// IsRefilling says that some probes have yet to be asked again since Encoding or ColumnTypes changed. Only the status uses it. It is
-	// here, and not in an entry of its own, so that a reader of release 1.11.0 removes it with its next update.
+	// IsRefilling says that some probes have yet to be asked again since Encoding or ColumnTypes changed. Only the status uses it.
 	IsRefilling bool `json:"refilling,omitempty"`
 }
 

@@ -63,8 +63,8 @@ func TestRule_SharpS(t *testing.T) {
 	}
 }
 
-// TestCopy_SharpSInRelease14 ensures that a copy without words, which cannot rule out a row for a key with ß, gives no answer for it.
-func TestCopy_SharpSInRelease14(t *testing.T) {
+// TestCopy_SharpSWithoutRule ensures that a copy without words, which cannot rule out a row for a key with ß, gives no answer for it.
+func TestCopy_SharpSWithoutRule(t *testing.T) {
 	entries := map[string]string{"{spellings}": "yes", "{user}@{domain}": "NOKEY", "strasse@example.com": "OK box"}
 	opened := copytable.NewFromStrings(func(key string) string { return entries[key] })
 	for key, want := range map[string]copytable.Status{"zoë@example.com": copytable.NotFound, "straße@example.com": copytable.Unknown} {

@@ -4,8 +4,8 @@ package copyfill
 // rows. To test that inference, an update makes challenge keys from sample rows, such as "ann" from the cell "ann@example.com", and looks
 // them up on the server. A key for which the server contradicts the copy is a witness. A copy with a witness infers nothing.
 //
-// Release 1.6.0 sampled all columns of a database, including private ones that no query names. Their values can be in three places of a
-// copy. The first update of such a copy removes them, without sending them to the server again:
+// A stored copy without column types has an unfiltered sample: one of all columns, including private ones that no query names. Their
+// values can be in three places of that copy. Its first update removes them, without sending them to the server again:
 //
 //	place                                                      what the update does
 //	Report.Sample, the names with which relays test the copy   It replaces them, as every update does.
@@ -25,16 +25,16 @@ import (
 // the server may still contradict them. The placeholder cannot be tested, so it stays until an update discards the stored copy.
 const withheldWitness = "{withheld}"
 
-// isFromRelease16 reports whether the stored copy was last written by release 1.6.0 or an earlier one. Those releases did not
-// store Rule.ColumnTypes, and all later ones store a hash there, even if they know no types.
-func (e *entries) isFromRelease16() bool {
+// hasUnfilteredSample reports whether the stored copy may have sampled private columns. A copy with a filtered sample has a hash in
+// Rule.ColumnTypes, even if no types are known.
+func (e *entries) hasUnfilteredSample() bool {
 	return e.previous.Rule != nil && e.previous.Rule.ColumnTypes == 0
 }
 
 // publicWitnesses returns the witnesses of the stored copy, with withheldWitness for each that may be private.
 func publicWitnesses(stored *entries, sample []SampleTable) []string {
 	witnesses := strings.Fields(stored.previous.Witnesses)
-	if stored.isFromRelease16() && len(witnesses) > 0 {
+	if stored.hasUnfilteredSample() && len(witnesses) > 0 {
 		public := challengeKeys(sample)
 		for i, witness := range witnesses {
 			if !slices.Contains(public, witness) {
@@ -51,10 +51,10 @@ func publicWitnesses(stored *entries, sample []SampleTable) []string {
 // privateNames is a set of addresses, users and domains that may come from a column which no query names.
 type privateNames map[string]bool
 
-// findPrivateNames returns the names that may be private in a copy from release 1.6.0. It starts with all names in the stored sample and
+// findPrivateNames returns the names that may be private in an unfiltered sample. It starts with all names in the stored sample and
 // witnesses, and removes those that are known to be public, because the new sample or the rows of a query have them too.
 func findPrivateNames(stored *entries, job Job) privateNames {
-	if !stored.isFromRelease16() {
+	if !stored.hasUnfilteredSample() {
 		return nil
 	}
 	private := privateNames{}

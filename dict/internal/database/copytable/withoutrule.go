@@ -1,17 +1,11 @@
 package copytable
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
-// Release 1.4 answers a key from its own entry, or else from the most specific template, whether or not the database has words of that key.
-// This file keeps both directions of a rolling upgrade working:
-//
-//   - A copy that such a release has written keeps answering in that way, until a reader has filled its successor.
-//   - Such a release can use a new copy, because that has the entries which it needs. See NeedsEntry.
+// A stored copy without a Rule has neither words nor proofs. It answers a key from its own entry, or else from the most specific template,
+// until a reader has filled its successor.
 
-// Only the lookup of release 1.4 reads these entries.
+// Only a copy without a Rule has these entries.
 const (
 	delimitersKey   = "{delimiters}"
 	wildcardsKey    = "{wildcards}"
@@ -20,20 +14,8 @@ const (
 	similarPrefix   = "{similar}"
 )
 
-// NeedsEntry reports whether a probe that was not found must be stored as NOKEY. get returns the other entries.
-//
-// This release reads "not found" from a proof without an entry. Release 1.4 would turn to a template instead. So it needs an entry if there
-// is no more general template, or if one of those has been found, as a catch-all has.
-func NeedsEntry(probe, delimiters string, get func(key string) string) bool {
-	forms := Split(probe, delimiters).Forms()
-	if len(forms) == 1 {
-		return true
-	}
-	return slices.ContainsFunc(forms[1:], func(form string) bool { return IsPositive(get(form)) })
-}
-
-// lookUpAsRelease14 is Lookup for a copy that has no Rule.
-func (c *Copy) lookUpAsRelease14(text string) Answer {
+// lookUpWithoutRule is Lookup for a copy that has no Rule.
+func (c *Copy) lookUpWithoutRule(text string) Answer {
 	if stored := c.text(text); stored != "" {
 		return Decode(stored)
 	}
@@ -43,7 +25,7 @@ func (c *Copy) lookUpAsRelease14(text string) Answer {
 		return Answer{}
 	}
 	if strings.Contains(text, "ß") {
-		return Answer{} // Release 1.4 has asked only for keys with ss in its place, so the server may have a row for this one.
+		return Answer{} // Such a copy has only the keys with ss in its place, so the server may have a row for this one.
 	}
 	answer := c.mostSpecific(key)
 	answer.Value = key.Fill(answer.Value)
