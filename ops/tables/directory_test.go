@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/dict/tablefile"
@@ -89,23 +88,6 @@ func TestApplyDirectory_EvictedHistory(t *testing.T) {
 	})
 }
 
-// TestApplyDirectory_OlderNode ensures that an apply works during an upgrade, and that an undo which cannot work says so.
-func TestApplyDirectory_OlderNode(t *testing.T) {
-	testkit.Simulate(t, func(t *testing.T) {
-		n := on(newWith(t, 2, func(config *cluster.Config) { config.CommandLevel = 6 }).Leader())
-		execute(t, n, directoryOp(t, n, "t", "a 1\n"))
-		index := execute(t, n, directoryOp(t, n, "t", "# note\na 2\n", "new.cidr", "192.0.2.0/24 OK\n")).Index
-		if item := n.Item("t", []byte("a")); string(item.Permanent.Value) != "2" || item.Permanent.Note != "note" {
-			t.Errorf("the item is %+v", item)
-		}
-		guard := tables.Guard{Table: func(string) error { return nil }, Key: func(string, []byte) error { return nil }}
-		_, err := attempt(t.Context(), n, &tables.UndoChange{Index: index, Guard: guard})
-		if _, exists := n.FSM().State().Table("new"); !errors.Is(err, tables.ErrUpgradeNeeded) || !exists {
-			t.Errorf("the undo returns %v; the table exists: %v", err, exists)
-		}
-	})
-}
-
 // TestApplyDirectory_Overlapping ensures that of two applies that change different tables, the later one leaves its whole directory. Bans
 // in a table that needs no change must not starve it.
 func TestApplyDirectory_Overlapping(t *testing.T) {
@@ -136,10 +118,10 @@ func TestApplyDirectory_Overlapping(t *testing.T) {
 	}
 }
 
-// TestApplyDirectory_WithoutStoredBase ensures that the first apply, and any beside older nodes, is as cautious as the history allows.
+// TestApplyDirectory_WithoutStoredBase ensures that the first apply is as cautious as the history allows.
 func TestApplyDirectory_WithoutStoredBase(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
-		n := on(newWith(t, 2, func(config *cluster.Config) { config.CommandLevel = 7 }).Leader())
+		n := on(newCluster(t, 1).Leader())
 		execute(t, n, importOp(t, "", "a 1\n", tables.ImportOptions{}))
 		execute(t, n, writeOp("put", "1", tables.Details{}))
 		execute(t, n, importOp(t, "", "merged 1\n", tables.ImportOptions{Merge: true}))
@@ -152,10 +134,12 @@ func TestApplyDirectory_WithoutStoredBase(t *testing.T) {
 		}
 
 		// The file has adopted this change in an apply of which only a mark is left.
+		n = on(newCluster(t, 1).Leader())
+		execute(t, n, importOp(t, "", "a 1\n", tables.ImportOptions{}))
 		index := execute(t, n, writeOp("a", "4", tables.Details{})).Index
 		op := directoryOp(t, n, "t", "a 5\n")
 		op.Marks = map[string]tables.Mark{"t": {Index: index}}
-		if drift := execute(t, n, op).Applied.Drift; drift.Len() != 0 || currentTable(n).Base() != nil {
+		if drift := execute(t, n, op).Applied.Drift; drift.Len() != 0 {
 			t.Errorf("with a mark: %+v", drift)
 		}
 

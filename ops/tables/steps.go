@@ -20,7 +20,7 @@ type (
 
 // The forms of a replica.
 const (
-	FlatCopy    = replica.FlatCopy    // as permanent ones; releases before 1.2.0 know no other form
+	FlatCopy    = replica.FlatCopy    // as permanent ones
 	LayeredCopy = replica.LayeredCopy // as temporary ones
 )
 

@@ -3,7 +3,7 @@
 //
 // The caller describes the Change once, and knows nothing about commands or releases. Change.Send then takes three steps:
 //
-//  1. It chooses the oldest form of command that has the same effect (form.go), so that older nodes can apply it too.
+//  1. It chooses the simplest form of command that has the same effect (form.go).
 //  2. It encodes the tables for that form (parts.go and stagecommit.go).
 //  3. It sends them in chunks, which the state machine keeps aside until one final command applies them (stage.go).
 package commit
@@ -29,7 +29,7 @@ type Change struct {
 
 	Tables       []*Table
 	Dependencies Dependencies
-	Bases        map[string]*fsm.Base // to store, by table name; they are left out while some node is too old for them
+	Bases        map[string]*fsm.Base // to store, by table name
 
 	// Command, unless nil, is sent instead of Tables. It is for changes that are not about entries, such as a rename.
 	Command fsm.Body

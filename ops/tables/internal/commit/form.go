@@ -16,20 +16,20 @@ import (
 //   - A wide one requires the version of a table, so any write to that table causes a conflict.
 //   - A narrow one requires only a part, such as the permanent values. An import then succeeds although fail2ban keeps adding bans.
 //
-// Only an fsm.Commit can express narrow conditions. But once one is in the log, earlier releases cannot read that log, and a cluster that
-// still has such a node refuses it. So a change takes an older form, unless it needs an fsm.Commit or would keep conflicting without one.
+// Only an fsm.Commit can express narrow conditions. The simpler forms cost less, so a change takes one of them, unless it needs an
+// fsm.Commit or would keep conflicting without one.
 //
 // Invariant: a condition is widened, but never dropped. That is always correct, at the price of needless conflicts.
 
 // A form is a way to send a change to the state machine.
 //
-//	form            conditions                                  applied by
-//	formCommand     versions of tables                          the release that has introduced the command
-//	formWrite       versions of tables                          every release
-//	formWhole       versions of tables                          every release
-//	formDifference  the version of its table                    every release
-//	formEdit        versions of tables, and items of keys       1.1.0 and later
-//	formCommit      those, permanent values, and rules          1.2.0 and later
+//	form            conditions
+//	formCommand     versions of tables
+//	formWrite       versions of tables
+//	formWhole       versions of tables
+//	formDifference  the version of its table
+//	formEdit        versions of tables, and items of keys
+//	formCommit      those, permanent values, and rules
 type form int
 
 const (
@@ -53,7 +53,7 @@ func (c *Change) chooseForm() form {
 			c.Dependencies.On(table.Name).WholeTable = true
 		}
 	}
-	return c.olderForm()
+	return c.simpleForm()
 }
 
 // arrangeReadTables deals with the tables that the change only reads. A narrow condition is possible only on a table that is staged. So a
@@ -96,7 +96,7 @@ func (c *Change) isBusy(t *Table) bool {
 func (c *Change) prefersFormCommit() bool {
 	switch {
 	case c.Command != nil, c.isBlindWrite(), c.DropsOthers:
-		return false // Each of these has a form of its own; see olderForm.
+		return false // Each of these has a form of its own; see simpleForm.
 	case c.mixesActions(), c.dropsTable():
 		return true
 	default:
@@ -104,8 +104,8 @@ func (c *Change) prefersFormCommit() bool {
 	}
 }
 
-// olderForm returns the form for a change that has no narrow conditions and drops no single table.
-func (c *Change) olderForm() form {
+// simpleForm returns the form for a change that has no narrow conditions and drops no single table.
+func (c *Change) simpleForm() form {
 	if c.Command != nil {
 		return formCommand
 	}
@@ -120,17 +120,6 @@ func (c *Change) olderForm() form {
 		return formDifference
 	}
 	return formEdit
-}
-
-// fallBackToOldestForm returns the staged form that most releases can apply, and makes the change depend on the whole of its tables.
-func (c *Change) fallBackToOldestForm() form {
-	for _, table := range c.Tables {
-		c.Dependencies.On(table.Name).WholeTable = true
-	}
-	if c.isDifference() && changeset.Count(c.Tables[0].Writes).Total() == 1 {
-		return formDifference
-	}
-	return c.olderForm()
 }
 
 // isBlindWrite reports whether the change writes one value, whatever the key has.

@@ -12,10 +12,9 @@ import (
 
 // This file sends a change to the state machine, in the form that form.go chooses.
 //
-// Invariant: of all the log entries that a commit sends, only the last one changes a table. So a change that a cluster with older nodes
-// has refused can be sent again in an older form.
+// Invariant: of all the log entries that a commit sends, only the last one changes a table.
 
-// An UpgradeError means that some node is too old for every form of a change.
+// An UpgradeError means that some node does not support the command level of a change.
 type UpgradeError struct {
 	Cause   error  // names the nodes
 	Purpose string // what they cannot do, such as "change several entries atomically"
@@ -64,35 +63,9 @@ func (c *Change) sendStaged(ctx context.Context, chosen form) (fsm.Result, error
 	if err != nil {
 		return fsm.Result{}, err
 	}
-	switch {
-	case stage.isUnconditional():
-		// This stage cannot conflict and has no older form, so nothing will need the entries again.
-		c.releaseEntries()
-		return c.sendOrAskForUpgrade(ctx, stage)
-	case c.dropsTable():
-		// No older form drops a table together with other changes.
-		return c.sendOrAskForUpgrade(ctx, stage)
-	default:
-		return c.sendOrFallBack(ctx, stage)
+	if stage.isUnconditional() {
+		c.releaseEntries() // This stage cannot conflict, so nothing will need the entries again.
 	}
-}
-
-// sendOrFallBack sends a stage. If some node is too old for it, the change is sent again in its oldest form.
-func (c *Change) sendOrFallBack(ctx context.Context, stage *stage) (fsm.Result, error) {
-	result, err := c.Log.sendStage(ctx, c.Way, stage)
-	if !errors.Is(err, cluster.ErrRefused) {
-		return result, err
-	}
-	// The oldest form may be the one that was just refused. That happens only during an upgrade, and costs one needless attempt.
-	oldest, err := c.buildStage(c.fallBackToOldestForm())
-	if err != nil {
-		return fsm.Result{}, err
-	}
-	return c.sendOrAskForUpgrade(ctx, oldest)
-}
-
-// sendOrAskForUpgrade sends a stage for which there is no older form.
-func (c *Change) sendOrAskForUpgrade(ctx context.Context, stage *stage) (fsm.Result, error) {
 	purpose := stage.purpose()
 	result, err := c.Log.sendStage(ctx, c.Way, stage)
 	if errors.Is(err, cluster.ErrRefused) {

@@ -37,26 +37,13 @@ func mustSend(t *testing.T, c *Change) {
 	}
 }
 
-// TestSend_OlderNodes ensures that a change takes an older form where there is one, and otherwise asks for an upgrade.
+// TestSend_OlderNodes ensures that a change above the command level of the nodes asks for an upgrade, and leaves no stage behind.
 func TestSend_OlderNodes(t *testing.T) {
-	const notesLevel, baseLevel = 6, 8
-	for level := 1; level <= fsm.Level; level++ {
+	const notesLevel = 6
+	for _, level := range []int{notesLevel - 1, notesLevel} {
 		testkit.Simulate(t, func(t *testing.T) {
 			log := newLog(t, level)
-			value := dict.PlainItem([]byte("1"))
-			base, err := fsm.NewBase(1, func(func([]byte, dict.Item) bool) {})
-			if err != nil {
-				t.Fatal(err)
-			}
-			change := put(log, "a", value)
-			change.Bases = map[string]*fsm.Base{"t": base}
-			mustSend(t, change)
-			table, _ := log.Node.FSM().State().Table("t")
-			if table.Len() != 1 || table.Base().IsKnown() != (level >= baseLevel) || log.Node.FSM().BaseUsed() != (level >= baseLevel) {
-				t.Errorf("level %d: %d entries, base %v", level, table.Len(), table.Base())
-			}
-
-			_, err = put(log, "a", value.WithNote("note")).Send(t.Context())
+			_, err := put(log, "a", dict.PlainItem([]byte("1")).WithNote("note")).Send(t.Context())
 			if _, needsUpgrade := errors.AsType[*UpgradeError](err); needsUpgrade != (level < notesLevel) || len(log.Node.FSM().Stages()) > 0 {
 				t.Errorf("level %d: a note gives %v", level, err)
 			}

@@ -62,7 +62,7 @@ func (c *Change) newStage() *stage {
 	return s
 }
 
-// isUnconditional reports whether the stage is one that cannot conflict, and that no other command could replace.
+// isUnconditional reports whether the stage is one that cannot conflict.
 func (s *stage) isUnconditional() bool {
 	commit, isWhole := s.final.(*fsm.StageCommit)
 	return isWhole && commit.IfVersion == 0 && !commit.MustNotExist && len(s.versions) == 0
@@ -137,22 +137,11 @@ type chunkWriter struct {
 	size  int             // of chunk, in bytes
 }
 
-// sendBases sends bases as the first chunks of a stage. If some node is too old for them, the stage begins again without them. The next
-// apply then takes its base from the history.
+// sendBases sends bases as the first chunks of a stage.
 func (w *chunkWriter) sendBases(ctx context.Context, bases map[string]*fsm.Base) error {
 	if len(bases) == 0 {
 		return nil
 	}
-	err := w.addBases(ctx, bases)
-	if errors.Is(err, cluster.ErrRefused) && w.chunk.Number == 1 {
-		w.chunk.Parts = nil
-		w.size = 0
-		return nil
-	}
-	return err
-}
-
-func (w *chunkWriter) addBases(ctx context.Context, bases map[string]*fsm.Base) error {
 	for _, name := range slices.Sorted(maps.Keys(bases)) {
 		if err := w.add(ctx, fsm.StagePart{Table: name, Type: fsm.TypeBase}, bases[name].Records().Blocks()); err != nil {
 			return err

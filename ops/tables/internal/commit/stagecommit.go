@@ -8,7 +8,7 @@ import (
 	"postraft/fsm/packed"
 )
 
-// This file expresses a change as an fsm.StageCommit, which every release can apply. Its only condition is the version of a table.
+// This file expresses a change as an fsm.StageCommit. Its only condition is the version of a table.
 
 // differenceStage returns the commands for formDifference.
 func (c *Change) differenceStage() (*stage, error) {
@@ -42,7 +42,7 @@ func (c *Change) wholeStage() *stage {
 			stage.parts = []part{table.importedPart()}
 			return stage
 		}
-		// The command's own condition spares it an fsm.IfUnchanged, which older nodes lack.
+		// The command's own condition spares it an fsm.IfUnchanged.
 		commit.IfVersion = version
 		commit.MustNotExist = isRead && version == 0
 		delete(stage.versions, table.Name)

@@ -74,7 +74,6 @@ type CopyForm int
 
 const (
 	// FlatCopy holds the values that lookups see, all as permanent ones. To such a replica, an expiry looks like a deletion.
-	// Releases before 1.2.0 know no other form.
 	FlatCopy CopyForm = iota
 
 	// LayeredCopy holds permanent values as permanent ones and temporary values as temporary ones; see Step.Temporary.
