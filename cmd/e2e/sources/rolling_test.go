@@ -277,15 +277,20 @@ func awaitNoEntry(t *testing.T, agent *kit.Agent, table, key string) {
 	})
 }
 
-// TestRollingUpgrade follows the manual from the last release to this version, with an outage of the database at each step. No write may be
-// lost, and known mail must flow throughout. Without the programs of the last release, it tests a rolling restart of this version.
+// TestRollingUpgrade follows the manual from the last release to this version, with an outage of the database at each step, and then
+// returns one node. No write may be lost, and known mail must flow throughout. Without the programs of the last release, it tests a rolling
+// restart of this version.
 func TestRollingUpgrade(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	thisVersion := filepath.Dir(kit.Program(t, "postraft"))
-	s := startRollingSite(t, cmp.Or(os.Getenv(lastReleaseVariable), thisVersion))
-	for node := range s.agents {
+	lastRelease := cmp.Or(os.Getenv(lastReleaseVariable), thisVersion)
+	s := startRollingSite(t, lastRelease)
+	finishLoad := s.startLoad()
+	for node, agent := range s.agents {
+		s.wantCommandsToWork(thisVersion, agent)
 		s.upgradeInOutage(node)
+		s.wantCommandsToWork(lastRelease, agent)
 		s.wantChangesToArrive()
 		s.wantSharedCache()
 		s.wantLocalRejections()
@@ -305,6 +310,8 @@ func TestRollingUpgrade(t *testing.T) {
 	s.awaitList(list)
 	s.wantKnownMail()
 
+	s.downgrade(lastRelease)
+	finishLoad()
 	for _, agent := range s.agents {
 		for _, key := range s.written {
 			awaitEntry(t, agent, "notes", key)
