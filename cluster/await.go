@@ -13,9 +13,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"maps"
 
 	"postraft/cluster/internal/consensus"
 )
@@ -48,17 +46,7 @@ func (n *Node) MembersAt(ctx context.Context, index uint64) ([]Member, error) {
 		return nil, err
 	}
 	return n.listMembers(func(ids []string) map[string]answer[memberProgress] {
-		answers := askAll[memberProgress](ctx, n.peers, ids, askAwait, request)
-
-		// Version 1.2 and earlier refuse askAwait, but tell their applied index in their status.
-		var older []string
-		for id, reply := range answers {
-			if errors.Is(reply.err, ErrRefused) {
-				older = append(older, id)
-			}
-		}
-		maps.Copy(answers, askAll[memberProgress](ctx, n.peers, older, askStatus, nil))
-		return answers
+		return askAll[memberProgress](ctx, n.peers, ids, askAwait, request)
 	}), nil
 }
 

@@ -72,7 +72,7 @@ type Config struct {
 	// leadership, and Lead must return then. Nil means there is no such work.
 	Lead func(ctx context.Context, n *Node)
 
-	Answerers map[Topic]Answerer // for the questions of AskLeader and AskMembers
+	Answerers map[Topic]Answerer // for the questions of AskMembers
 	Handlers  map[Topic]Handler  // for the questions of Ask
 
 	// AwaitMirrors waits until the mirrors of this node have the changes up to index, which applied includes, or until ctx ends.

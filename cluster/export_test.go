@@ -34,7 +34,7 @@ func (n *Node) ReceiveProof(run uint64) {
 	})
 }
 
-// Forget has this node make no statements any more, as version 1.0 does, so that no leader proves anything to it.
+// Forget has this node make no statements any more, so that no leader proves anything to it.
 func (n *Node) Forget() {
 	n.lookups.mu.Lock()
 	defer n.lookups.mu.Unlock()

@@ -126,7 +126,7 @@ func (l *leader) faultOf(id string, unheard bool) string {
 		return fmt.Sprintf("%s is not receiving log entries: %s", name, l.peers.describeLink(l.peers.address(id), peer.ErrStalled))
 	case s.status.LeaderFault != "":
 		return s.status.LeaderFault
-	case s.status.LeaderSilent: // Earlier versions send no LeaderFault.
+	case s.status.LeaderSilent:
 		return describeLeaderFault(id, l.id, describeBlockedPort(l.peers.port.Address()))
 	case unheard && m.Gossip != "":
 		return fmt.Sprintf("%s is not receiving gossip: %s", name, describeBlockedPort(m.Gossip))

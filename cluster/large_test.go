@@ -85,15 +85,6 @@ func TestNode_LargeCluster(t *testing.T) {
 			t.Errorf("a node that was suspended got its proof after %v", took)
 		}
 
-		// Among voters of version 1.0, a leader makes no proofs.
-		old := c.Followers()[0]
-		old.Kill()
-		old.Config.CommandLevel = 1
-		old.Start()
-		nonvoter.Forget()
-		nonvoter.Suspend(time.Hour)
-		c.Eventually("a nonvoter asks for a proof", func() error { return nonvoter.CheckServing("t") })
-
 		nonvoter.Kill()
 		c.Leader().Kill()
 		c.Nodes[8].Put("t", "k", "v")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"time"
 
 	"postraft/cluster/gossip"
@@ -58,17 +57,9 @@ func (n *Node) sendAddress() {
 
 // askAddress sends this node's address to these servers, and merges their answers.
 func (p *peers) askAddress(ctx context.Context, ids []string) (merged addressAnswer) {
-	var old []string // servers of version 1.0, which do not know the request
-	for id, a := range askAll[addressAnswer](ctx, p, ids, askAddress, []byte(p.port.Address())) {
-		merged = addressAnswer{cmp.Or(merged.Other, a.value.Other), merged.Led || a.value.Led}
-		if errors.Is(a.err, ErrRefused) {
-			old = append(old, id)
-		}
-	}
-	if !merged.Led {
-		for _, a := range askAll[peerStatus](ctx, p, old, askStatus, nil) {
-			merged.Led = merged.Led || a.value.Led && a.value.Disk == ""
-		}
+	for _, a := range askAll[addressAnswer](ctx, p, ids, askAddress, []byte(p.port.Address())) {
+		merged.Other = cmp.Or(merged.Other, a.value.Other)
+		merged.Led = merged.Led || a.value.Led
 	}
 	return merged
 }

@@ -7,7 +7,7 @@ import (
 	"postraft/cluster/trust"
 )
 
-// A server id is NAME/RANDOM. Operators use the names, which are unique unless an earlier version has bootstrapped the cluster
+// A server id is NAME/RANDOM. Operators use the names, which are unique unless the stored configuration repeats one
 // from nodes with the same name. Commands therefore accept a server id wherever they accept a name.
 
 // nameOf returns the node name in a server id.

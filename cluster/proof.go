@@ -17,13 +17,13 @@ import (
 // This file carries the proofs of package freshness from the leader to the other nodes. There are two ways:
 //
 //   - The leader asks each server for its status, repeatedly, and sends a proof with each request (askServers).
-//   - A node asks the leader for a proof (askForProofs). It does so after a start, which is quicker than to wait. It keeps doing so
-//     if the leader, or at least half of the voters, have version 1.0, because the leader then sends no proofs unasked.
+//   - A node asks the leader for a proof (askForProofs). It does so after a start, which is quicker than to wait, and whenever
+//     the leader's proofs do not arrive.
 
 // A notice is what the leader sends with each request for a server's status.
 type notice struct {
 	Cluster string    `json:"cluster,omitempty"` // see disk.Disk.ClusterID
-	Now     time.Time // the agreed time, or zero if there is none yet; from earlier releases, the leader's wall clock
+	Now     time.Time // the agreed time, or zero if there is none yet
 	Run     uint64    // of the statement for which Proof is; 0 if there is no proof
 	Proof   freshness.Proof
 
@@ -157,17 +157,12 @@ func (n *Node) askForProofs() {
 	for n.raft.backOff(n.ctx) == nil && n.raft.waitForLeader(n.ctx) == nil {
 		if at := n.lookups.view.Load().ProvedAt(); at > 0 && n.uptime() < at+askForProofAfter {
 			wait.Sleep(n.ctx, at+askForProofAfter-n.uptime())
-		} else if n.peers.count() >= largeCluster && !n.peers.hasOldVoter() { // a question costs two entries in every log
+		} else if n.peers.count() >= largeCluster { // a question costs two entries in every log
 			wait.Sleep(n.ctx, statusPause)
 		} else if err := n.askForProof(); err != nil {
 			n.logger.Debug("no proof from the leader", "err", err)
 		}
 	}
-}
-
-// hasOldVoter reports whether a voter may have version 1.0.
-func (p *peers) hasOldVoter() bool {
-	return slices.ContainsFunc(p.raft.voters(), func(id string) bool { m, _ := p.members.Member(id); return m.Level <= 1 })
 }
 
 // askForProof reads the clock, has the leader compare the tables with its log, and makes an empty write. Then the tables have
@@ -178,17 +173,14 @@ func (n *Node) askForProof() error {
 	defer cancel()
 	said := n.lookups.statement()
 	payload, _ := json.Marshal(said.Applied) // cannot fail
-	wrong, err := n.peers.askLeader(ctx, askApplied, payload)
-	if err != nil {
+	if _, err := n.peers.askLeader(ctx, askApplied, payload); err != nil {
 		return err
 	}
-	if len(wrong) > 0 { // only from a leader of version 1.0; later ones send askDiscard
-		return n.lookups.discardDiverged(string(wrong))
+	if err := n.Barrier(ctx); err != nil {
+		return err
 	}
-	if err = n.Barrier(ctx); err == nil {
-		n.lookups.addProof(leader, said.Run, freshness.Proof{Clock: said.Clock, Commit: n.fsm.State().Index})
-	}
-	return err
+	n.lookups.addProof(leader, said.Run, freshness.Proof{Clock: said.Clock, Commit: n.fsm.State().Index})
+	return nil
 }
 
 // serveApplied answers askApplied. It returns nil only if the tables of the asking node fit this leader's log.

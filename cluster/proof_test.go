@@ -107,7 +107,7 @@ func TestNode_OtherRun(t *testing.T) {
 	})
 }
 
-// TestNode_Untold ensures that a node to which the leader proves nothing, as one of version 1.0 does, asks it and keeps answering.
+// TestNode_Untold ensures that a node to which the leader proves nothing asks it and keeps answering.
 func TestNode_Untold(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 3)

@@ -3,8 +3,6 @@ package cluster
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 )
@@ -12,10 +10,9 @@ import (
 // A Topic is a kind of question that other packages send from node to node. This package does not look into the questions.
 type Topic byte
 
-// The topics, with their numbers in requests.
+// The topics, with their numbers in requests. The number 17 is retired, and must not be used again.
 const (
 	TopicKeyring Topic = 16
-	TopicLeader  Topic = 17 // only a leader answers
 	TopicUses    Topic = 18
 	TopicBoard   Topic = 19
 	TopicRelay   Topic = 20
@@ -80,15 +77,6 @@ func (n *Node) ID() string {
 // ClusterID returns a random text that all nodes of the cluster share, or "" until a leader has told it.
 func (n *Node) ClusterID() string {
 	return n.disk.ClusterID()
-}
-
-// AskLeader returns what the leader, which may be this node, answers to a question of TopicLeader.
-func (n *Node) AskLeader(ctx context.Context, question []byte) ([]byte, error) {
-	answer, err := n.peers.askLeader(ctx, byte(TopicLeader), question)
-	if err != nil && !errors.Is(err, ErrRefused) {
-		err = fmt.Errorf("%w: %w", ErrNoLeader, err)
-	}
-	return answer, err
 }
 
 // A Reply is what a member has answered, or why it has not.

@@ -84,7 +84,6 @@ func truncateEntries(m *raft.AppendEntriesRequest) (keptBytes int) {
 // would wait that long for new entries.
 func (t *transport) sendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
-	limitCommit(args)                      // for followers of version 1.0
 	if t.raft.CurrentTerm() != args.Term { // a new leader may have changed the log while raft made the message
 		return raft.ErrLeadershipLost
 	}

@@ -16,7 +16,7 @@ import (
 // Kinds of requests between nodes, each with its payload and its answer. Each Topic is one more kind.
 const (
 	askPropose     = 1  // encoded command; answer: JSON position
-	askApplied     = 2  // JSON position of the newest applied entry; answer: empty, or (version 1.0) why the tables are wrong
+	askApplied     = 2  // JSON position of the newest applied entry; answer: empty
 	askStatus      = 3  // from a leader a JSON notice, else empty; answer: JSON peerStatus
 	askPledge      = 4  // empty; answer: empty
 	askRemove      = 5  // server id; answer: empty
@@ -33,7 +33,7 @@ const (
 // peer.Handler.
 func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload []byte) ([]byte, error) {
 	leader := n.leader.Load()
-	needsLeader := kind == askRemove || kind == askTransfer || kind == askRepair || Topic(kind) == TopicLeader
+	needsLeader := kind == askRemove || kind == askTransfer || kind == askRepair
 	if needsLeader && (leader == nil || !n.raft.leads()) {
 		return nil, errNotLeader
 	}
@@ -70,9 +70,6 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 	}
 	if answer := n.cfg.Answerers[Topic(kind)]; answer != nil {
 		return answer(n, nameOf(from), payload), nil
-	}
-	if Topic(kind) == TopicLeader { // a node without an Answerer for the topic counts as no leader
-		return nil, errNotLeader
 	}
 	return nil, fmt.Errorf("%w: unknown request type %d; the sender may run a newer version", ErrRefused, kind)
 }
@@ -139,7 +136,7 @@ type peerStatus struct {
 	Disk         string   `json:"disk,omitempty"`          // why the node cannot write or save snapshots; empty if it can
 	Excludes     bool     `json:"excludes,omitempty"`      // the node is a server of its cluster, and the asking node is not
 	Led          bool     `json:"led,omitempty"`           // the node knows a leader, or is the leader
-	Leader       string   `json:"leader,omitempty"`        // id of that leader; version 1.0 does not tell
+	Leader       string   `json:"leader,omitempty"`        // id of that leader
 	Releases     bool     `json:"releases,omitempty"`      // the node relies on none of the pledges that it has got
 	LeaderSilent bool     `json:"leader_silent,omitempty"` // the leader's port does not answer the node
 	Unheard      []string `json:"unheard,omitempty"`       // ids of the servers that gossip does not hear, or did not shortly before
@@ -151,7 +148,6 @@ type peerStatus struct {
 	Statement freshness.Statement `json:"statement,omitzero"`
 	report                        // only from a leader
 
-	// Version 1.1 and earlier send none of the following.
 	Started     time.Time          `json:"started,omitzero"`       // by the node's wall clock
 	Gossip      string             `json:"gossip,omitempty"`       // address
 	LastIndex   uint64             `json:"last_index,omitempty"`   // of the log
@@ -161,7 +157,7 @@ type peerStatus struct {
 	Now         time.Time          `json:"now,omitzero"`    // the node's wall clock
 	Agreed      time.Time          `json:"agreed,omitzero"` // the agreed time; zero if no leader has told the node
 
-	// Inventory is sent only with Excludes, and not by older versions.
+	// Inventory is sent only with Excludes.
 	Inventory *Inventory `json:"inventory,omitempty"`
 }
 

@@ -20,9 +20,6 @@ import (
 	"postraft/cluster/internal/clock"
 )
 
-// agreedTimeLevel is the lowest command level (see fsm.Level) at which a leader sends epochs.
-const agreedTimeLevel = 7
-
 // A runEpoch is the message in which the leader gives a node its epoch. It is part of each status request.
 type runEpoch struct {
 	Run   uint64      // identifies the run of the receiver; see freshness.Statement
@@ -54,14 +51,9 @@ func (n *Node) agreedNow() time.Time {
 	return epoch.At(n.uptime())
 }
 
-// WaitForTime returns once Now is the agreed time, which takes a moment after a start. Under a leader of an earlier release, Now remains
-// the wall clock, so there is nothing to wait for.
+// WaitForTime returns once Now is the agreed time, which takes a moment after a start.
 func (n *Node) WaitForTime(ctx context.Context) error {
 	for n.epoch.Load() == 0 {
-		leader, isAlive := n.members.Member(n.raft.leaderID())
-		if isAlive && leader.Level < agreedTimeLevel {
-			return nil
-		}
 		err := n.raft.backOff(ctx)
 		if errors.Is(err, ErrClosed) {
 			return err

@@ -43,11 +43,8 @@ func (l *leader) readClocks(reply answer[peerStatus], askedAt time.Duration) clo
 		run:         status.Statement.Run,
 		uptimeAhead: status.Statement.Clock - answeredAt,
 	}
-	switch {
-	case !status.Now.IsZero():
+	if !status.Now.IsZero() {
 		reading.wall = clock.EpochOf(status.Now, answeredAt)
-	case !status.Started.IsZero(): // Earlier releases report only when they started.
-		reading.wall = clock.EpochOf(status.Started.Add(status.Uptime), answeredAt)
 	}
 	if !status.Agreed.IsZero() {
 		reading.agreed = clock.EpochOf(status.Agreed, answeredAt)
@@ -101,11 +98,8 @@ func voteOnTime(voters []serverHealth, previous clock.Epoch) clock.Epoch {
 // So the request to each voter must have succeeded or failed, and a majority must have answered.
 func canHoldFirstVote(voters []serverHealth) bool {
 	isPending := func(s serverHealth) bool { return !s.answered && s.err == nil }
-	hasTakenPart := func(s serverHealth) bool {
-		abstains := s.answered && s.status.Started.IsZero() // Versions up to 1.1 report no clock.
-		return s.clocks.wall != 0 || abstains
-	}
-	return !slices.ContainsFunc(voters, isPending) && consensus.IsMajority(voters, hasTakenPart)
+	hasVoted := func(s serverHealth) bool { return s.clocks.wall != 0 }
+	return !slices.ContainsFunc(voters, isPending) && consensus.IsMajority(voters, hasVoted)
 }
 
 // setTime puts the agreed time, if it is known, into the status request for a server.

@@ -38,6 +38,7 @@ func (n *Node) conditions() []Condition {
 		n.ruleWarnings(),
 		n.survey.warnings(),
 		n.nameWarnings(),
+		n.versionWarnings(),
 		n.rejoinWarnings(),
 		n.joinWarnings(),
 		n.certificateWarnings(),

@@ -40,7 +40,7 @@ type Meta struct {
 	Nonvoter bool   `json:"n,omitempty"` // the member must not vote
 	MaxBytes int64  `json:"m,omitempty"` // limit of its table memory
 	Zone     string `json:"z,omitempty"`
-	Level    int    `json:"l,omitempty"` // highest level of commands that it supports; 0 for version 1.0
+	Level    int    `json:"l,omitempty"` // highest level of commands that it supports
 }
 
 // TooSmallFor reports whether tables of this size are beyond the member's limit.

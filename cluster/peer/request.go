@@ -135,7 +135,6 @@ func (p *Port) tryAsk(ctx context.Context, address string, idle chan *client, ki
 	c.release(p.idleTo(address))
 	if failure := outcomes[a.outcome]; failure != nil {
 		cause := strings.TrimPrefix(string(a.body), failure.Error()+": ")
-		cause = strings.ReplaceAll(cause, "request not executed: ", "") // This is the text of ErrNotDone up to version 1.2.
 		return nil, fmt.Errorf("%w: %s", failure, cause)
 	}
 	return a.body, nil

@@ -63,7 +63,6 @@ func newFeatures(core *agent) extension {
 
 // extendNode lets the features answer other nodes. Their questions wait in onceOpen until attachService has returned.
 func (f *features) extendNode(nodeConfig *cluster.Config) {
-	nodeConfig.Answerers[cluster.TopicLeader] = f.databases.Syncer().Answer
 	nodeConfig.Handlers[cluster.TopicRelay] = f.core.onceOpen(func() cluster.Handler { return f.relayHandler })
 	nodeConfig.Handlers[cluster.TopicSources] = f.core.onceOpen(func() cluster.Handler { return f.databases.Coordinator().Answer })
 	nodeConfig.Handlers[cluster.TopicCaches] = f.core.onceOpen(func() cluster.Handler { return f.caches.Answer })

@@ -171,13 +171,6 @@ func (s *featureSite) checkQuestionsOfNodes(t *testing.T) {
 			t.Errorf("the answer about topic %v is %q: %v", topic, answer, err)
 		}
 	}
-	testkit.Eventually(t, "the leader lists the sources for a node of an earlier release", func() error {
-		answer, err := relay.AskLeader(t.Context(), nil)
-		if err != nil || !strings.Contains(string(answer), "alias_copy") {
-			return fmt.Errorf("its answer is %q: %v", answer, err)
-		}
-		return nil
-	})
 }
 
 func (s *featureSite) checkMigratedFile(t *testing.T) {

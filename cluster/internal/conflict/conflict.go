@@ -38,7 +38,7 @@ type Claim struct {
 	ID        string    // server id
 	Cluster   string    // id of its cluster; empty if it knows none
 	Address   string    // only for messages
-	Started   time.Time // by the agent's wall clock; zero for version 1.1 and earlier
+	Started   time.Time // by the agent's wall clock
 	Uptime    time.Duration
 	IsServer  bool     // the agent has a raft configuration, so it is not a newcomer
 	HasLeader bool     // the agent follows a leader, or is the leader
@@ -111,10 +111,7 @@ func (own OwnClaim) losesNameTo(other Claim) bool {
 // isYoungerThan orders two agents so that both come to the same result. Uptimes cannot do that if the agents started together,
 // because the other agent's uptime is out of date when it arrives.
 func (c Claim) isYoungerThan(other Claim) bool {
-	switch {
-	case other.Started.IsZero():
-		return c.Uptime <= other.Uptime
-	case c.Started.Equal(other.Started):
+	if c.Started.Equal(other.Started) {
 		return c.ID > other.ID
 	}
 	return c.Started.After(other.Started)

@@ -3,13 +3,14 @@ package conflict
 import (
 	"errors"
 	"testing"
+	"time"
 )
 
 // TestOwnClaim_Check ensures that the right one of two agents stops.
 func TestOwnClaim_Check(t *testing.T) {
 	server := Claim{ID: "a/1", Uptime: 2, IsServer: true, Servers: []string{"a/1", "b/1"}}
 	replaced := Claim{ID: "a/1", Uptime: 2, IsServer: true, Servers: []string{"a/2", "b/1"}}
-	newcomer := Claim{ID: "a/1", Uptime: 2}
+	newcomer := Claim{ID: "a/1", Uptime: 2, Started: time.Unix(2, 0)}
 	follower := server
 	follower.HasLeader = true
 	leader := func(servers ...string) Claim {
@@ -35,8 +36,8 @@ func TestOwnClaim_Check(t *testing.T) {
 		"a server of its name":           {OwnClaim{Claim: newcomer}, Claim{ID: "a/2", IsServer: true}, ErrSameName},
 		"a foreign server of its name":   {OwnClaim{Claim: server}, Claim{ID: "a/2", IsServer: true}, nil},
 		"the server that replaced it":    {OwnClaim{Claim: replaced}, Claim{ID: "a/2", IsServer: true}, ErrSameName},
-		"the older of two newcomers":     {OwnClaim{Claim: newcomer}, Claim{ID: "a/2", Uptime: 1}, nil},
-		"the younger of two newcomers":   {OwnClaim{Claim: newcomer}, Claim{ID: "a/2", Uptime: 3}, ErrSameName},
+		"the older of two newcomers":     {OwnClaim{Claim: newcomer}, Claim{ID: "a/2", Started: time.Unix(3, 0)}, nil},
+		"the younger of two newcomers":   {OwnClaim{Claim: newcomer}, Claim{ID: "a/2", Started: time.Unix(1, 0)}, ErrSameName},
 	} {
 		if err := c.own.Check(c.other); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)

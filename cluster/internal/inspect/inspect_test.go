@@ -220,7 +220,7 @@ func TestInspect_HalfDeletedSnapshot(t *testing.T) {
 	}
 }
 
-// TestAcquire ensures that a directory is refused while an agent of this version or of an earlier one uses it.
+// TestAcquire ensures that a directory is refused while an agent uses it.
 func TestAcquire(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		d := newDirectory(t)
@@ -230,12 +230,6 @@ func TestAcquire(t *testing.T) {
 			t.Errorf("beside a lock: %v", err)
 		}
 		lock.Release()
-
-		votes := d.openVotes()
-		if _, err := inspect.Acquire(d.Dir); !errors.Is(err, store.ErrInUse) {
-			t.Errorf("beside an open vote file: %v", err)
-		}
-		d.must(votes.Close())
 
 		lock, err = inspect.Acquire(d.Dir)
 		d.must(err)

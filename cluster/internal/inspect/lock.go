@@ -3,7 +3,6 @@ package inspect
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"syscall"
 	"time"
@@ -26,31 +25,13 @@ type Lock struct {
 
 // Acquire locks a data directory. The error wraps store.ErrInUse if an agent is running there. The caller must call Release.
 func Acquire(dir store.Dir) (*Lock, error) {
-	lock, err := lockPath(string(dir), syscall.LOCK_EX)
-	if err != nil {
-		return nil, err
-	}
-
-	// Agents up to version 1.7 lock only the vote file. That lock is just tested here, because package store takes it later.
-	voteLock, err := lockPath(dir.Path(store.VoteFile), syscall.LOCK_SH)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, diskread.ErrUnreadable) {
-		return lock, nil // The inspection reports what is wrong with the file.
-	}
-	if err != nil {
-		lock.Release()
-		return nil, err
-	}
-	voteLock.Release()
-	return lock, nil
-}
-
-func lockPath(path string, mode int) (*Lock, error) {
+	path := string(dir)
 	file, err := diskread.Retry(os.Open, path)
 	if err != nil {
 		return nil, err
 	}
 	for range lockTimeout / lockPollInterval {
-		err := syscall.Flock(int(file.Fd()), mode|syscall.LOCK_NB)
+		err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if err == nil {
 			return &Lock{file: file}, nil
 		}

@@ -3,8 +3,8 @@
 // A node posts one record for each subject, and is its only author. Every node has the newest record of every server, also while that
 // server is down, and after a restart. The records of a server are forgotten when it is removed.
 //
-// The records are not in the raft log. They describe hosts, so they do not belong in a snapshot file or in the history, and nodes of
-// earlier releases can share a cluster without knowing of them. The price is that a new record takes a moment to arrive.
+// The records are not in the raft log. They describe hosts, so they do not belong in a snapshot file or in the history. The price is
+// that a new record takes a moment to arrive.
 //
 // Two nodes make their boards equal in an exchange (exchange.go), and all exchanges go through the leader (rounds.go).
 package board
@@ -57,7 +57,7 @@ type Board struct {
 	currentCh   chan struct{} // see WaitCurrent
 	markCurrent func()        // closes currentCh; it may be called repeatedly
 
-	lastRound atomic.Pointer[round] // see ActingLeader; nil while there is no leader
+	lastRound atomic.Pointer[round] // see Leader; nil while there is no leader
 
 	mu        sync.Mutex // guards the fields below
 	records   map[key]record
@@ -113,7 +113,7 @@ func Post[T any](b *Board, subject Subject, content T) error {
 type Entry struct {
 	cluster.Server
 
-	// Content is JSON, or nil if the server has posted nothing, as with an earlier release. It must not be modified.
+	// Content is JSON, or nil if the server has posted nothing. It must not be modified.
 	Content json.RawMessage
 
 	// Serial is different for each Content of this server.
@@ -133,8 +133,7 @@ func (b *Board) Read(subject Subject) []Entry {
 	return entries
 }
 
-// Posts yields each server with what it has posted on a subject. It skips a server that has posted nothing, as one of an earlier
-// release does.
+// Posts yields each server with what it has posted on a subject. It skips a server that has posted nothing.
 func Posts[T any](b *Board, subject Subject) iter.Seq2[cluster.Server, T] {
 	return func(yield func(cluster.Server, T) bool) {
 		for _, entry := range b.Read(subject) {

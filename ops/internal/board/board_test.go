@@ -138,7 +138,7 @@ func TestBoard_AuthorLosesItsFile(t *testing.T) {
 	})
 }
 
-// TestBoard_FollowsTheLeader ensures that the acting leader moves with the leadership although nobody posts anything.
+// TestBoard_FollowsTheLeader ensures that the boards notice a new leader although nobody posts anything.
 func TestBoard_FollowsTheLeader(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 3)
@@ -153,8 +153,8 @@ func TestBoard_FollowsTheLeader(t *testing.T) {
 			if node == previous {
 				continue
 			}
-			if actingLeader, ok := s.board(node).ActingLeader(); !ok || actingLeader.ID != leader.ID() {
-				t.Errorf("the acting leader of %s is %q (known: %t), want %s", node.Name(), actingLeader.Name, ok, leader.Name())
+			if id, ok := s.board(node).Leader(); !ok || id != leader.ID() {
+				t.Errorf("the leader of %s is %q (known: %t), want %s", node.Name(), id, ok, leader.Name())
 			}
 		}
 	})

@@ -18,15 +18,12 @@ import (
 //   - as the leader, also when a node has come or gone, and every repairInterval.
 //
 // A new record thus reaches all nodes in two rounds: its author's, which changes the leader's board, and the leader's.
-//
-// During an upgrade, the Raft leader may run a release without a board. The first node by name that has one then acts in its place. The
-// "acting leader" is that node, or normally the Raft leader itself.
 
 const (
 	// repairInterval is the longest time between the leader's rounds. They repair the boards of nodes that were cut off.
 	repairInterval = 10 * time.Second
 
-	// memberPollInterval is how often the acting leader looks whether a node has come or gone.
+	// memberPollInterval is how often the leader looks whether a node has come or gone.
 	memberPollInterval = time.Second
 
 	// roundPause is the shortest time between two rounds. It lets the changes of many nodes share one.
@@ -35,8 +32,7 @@ const (
 
 // A round describes the cluster at the time of a successful round.
 type round struct {
-	leaderID     string // of the Raft leader
-	actingLeader cluster.Server
+	leaderID     string
 	aliveServers int
 	at           time.Time
 }
@@ -63,7 +59,7 @@ func (b *Board) Run(ctx context.Context) {
 		}
 
 		var pollCh <-chan time.Time
-		if !b.followsRaftLeader(b.lastRound.Load()) {
+		if !b.isFollower(b.lastRound.Load()) {
 			pollCh = time.After(memberPollInterval)
 		}
 		select {
@@ -75,10 +71,10 @@ func (b *Board) Run(ctx context.Context) {
 	}
 }
 
-// followsRaftLeader reports whether this node has made a round as an ordinary follower. It then needs no timer, because the leader brings
-// it all changes, and an election announces a new leader. A substitute can be replaced without an election, so its followers keep polling.
-func (b *Board) followsRaftLeader(last *round) bool {
-	return last.actingLeader.IsLeader && !b.isSelf(last.actingLeader)
+// isFollower reports whether this node has made a round as a follower. It then needs no timer, because the leader brings it all changes,
+// and an election announces a new leader.
+func (b *Board) isFollower(last *round) bool {
+	return last.leaderID != b.node.ID()
 }
 
 // isOutdated reports whether another round is needed although this board has not changed.
@@ -86,7 +82,7 @@ func (b *Board) isOutdated(last *round) bool {
 	if last.leaderID != b.node.LeaderID() {
 		return true
 	}
-	if b.followsRaftLeader(last) {
+	if b.isFollower(last) {
 		return false
 	}
 	return last.aliveServers != len(b.aliveServers()) || time.Since(last.at) >= repairInterval
@@ -106,34 +102,18 @@ func (b *Board) makeRound(ctx context.Context) error {
 		return errors.New("this node has no leader, or has not joined yet")
 	}
 
-	leaderFirst := slices.Concat(servers[leader:leader+1], servers[:leader], servers[leader+1:])
-	actingLeader, err := b.exchangeWithFirst(ctx, leaderFirst)
-	if err != nil {
-		return err
-	}
-	if b.isSelf(actingLeader) {
+	if b.isSelf(servers[leader]) {
 		b.exchangeWithAll(ctx, servers)
+	} else if err := b.exchange(ctx, servers[leader].ID); err != nil {
+		return err
 	}
 	b.lastRound.Store(&round{
 		leaderID:     servers[leader].ID,
-		actingLeader: actingLeader,
 		aliveServers: len(servers),
 		at:           time.Now(),
 	})
 	b.markCurrent()
 	return nil
-}
-
-// exchangeWithFirst returns the first of the servers that has a board, and exchanges with it unless it is this node. The servers must
-// include this node. One without a board refuses the exchange.
-func (b *Board) exchangeWithFirst(ctx context.Context, servers []cluster.Server) (cluster.Server, error) {
-	self := slices.IndexFunc(servers, b.isSelf)
-	for _, server := range servers[:self] {
-		if err := b.exchange(ctx, server.ID); !errors.Is(err, cluster.ErrRefused) {
-			return server, err
-		}
-	}
-	return servers[self], nil
 }
 
 // exchangeWithAll exchanges with all other servers at once. It ignores failures, because a later round repairs them.
@@ -147,14 +127,14 @@ func (b *Board) exchangeWithAll(ctx context.Context, servers []cluster.Server) {
 	exchanges.Wait()
 }
 
-// ActingLeader returns the server through which all records pass. ok is false until this node has made a round under the present Raft
-// leader, because its board may lack records until then.
-func (b *Board) ActingLeader() (server cluster.Server, ok bool) {
+// Leader returns the server id of the leader, through which all records pass. ok is false until this node has made a round under the
+// present leader, because its board may lack records until then.
+func (b *Board) Leader() (id string, ok bool) {
 	last := b.lastRound.Load()
 	if last == nil {
-		return cluster.Server{}, false
+		return "", false
 	}
-	return last.actingLeader, last.leaderID == b.node.LeaderID()
+	return last.leaderID, last.leaderID == b.node.LeaderID()
 }
 
 // WaitCurrent returns once this node has made its first round, or when ctx ends.

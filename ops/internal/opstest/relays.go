@@ -21,7 +21,7 @@ type handlerKey struct {
 }
 
 // NewRelayCluster starts nodes that can ask each other about the board and about Postfix. Until Handle is called for a node, it
-// refuses these questions, as a node of an earlier release does.
+// refuses these questions.
 func NewRelayCluster(t testing.TB, size int) *RelayCluster {
 	c := &RelayCluster{}
 	c.Cluster = clustertest.New(t, size, func(cfg *cluster.Config) {

@@ -183,7 +183,7 @@ func (s *Session) SourceStates(ctx context.Context) ([]api.SourceState, error) {
 	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return nil, err
 	}
-	return s.service.sources.LeaderStates(ctx, s.node.Node)
+	return s.service.sources.AskStates(ctx), nil
 }
 
 // ForgetSource ends a source that no node defines any more.

@@ -56,8 +56,8 @@ type Sources interface {
 	// WouldRemember is the dry run of Remember.
 	WouldRemember(table, source string) bool
 
-	// LeaderStates returns the state of all sources in the cluster.
-	LeaderStates(ctx context.Context, node *cluster.Node) ([]api.SourceState, error)
+	// AskStates returns the state of all sources in the cluster.
+	AskStates(ctx context.Context) []api.SourceState
 
 	// Problems returns the current faults of all sources in the cluster, without blocking. A message may quote entries of its table.
 	Problems() api.Problems

@@ -7,7 +7,6 @@ package caches
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -130,9 +129,6 @@ func (p *peers) ask(id string, request forgetRequest) (forgetReply, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), forgetTimeout)
 	defer cancel()
 	answer, err := p.node.Ask(ctx, id, cluster.TopicCaches, question)
-	if errors.Is(err, cluster.ErrRefused) {
-		return forgetReply{}, nil // Up to version 1.9, a node does not know the request, and keeps its rejections in the raft table.
-	}
 	if err != nil {
 		return forgetReply{}, err
 	}

@@ -36,7 +36,7 @@ type relay struct {
 	stop    func() // ends the feature, and waits for it
 	crashes int
 
-	answering atomic.Pointer[caches.Caches] // answers the other nodes; if it is nil, they are refused as by version 1.9
+	answering atomic.Pointer[caches.Caches] // answers the other nodes
 }
 
 // newRelays starts a cluster of three on the simulated network. The first relay is the leader. edit may be nil.

@@ -113,15 +113,14 @@ func TestCaches_DeleteDryRun(t *testing.T) {
 	})
 }
 
-// TestCaches_DeleteUnanswered ensures that a deletion in a cache names an unreachable relay, but not one of an earlier version. A deletion
-// in another table does not depend on the relays, even if its entries expire.
+// TestCaches_DeleteUnanswered ensures that a deletion in a cache names an unreachable relay. A deletion in another table does not depend
+// on the relays, even if its entries expire.
 func TestCaches_DeleteUnanswered(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		relays := newRelays(t, nil)
 		for _, name := range []string{table, "aliases"} {
 			relays[0].mustOperate(createTable(name, dict.Settings{ExpireAfter: time.Hour}))
 		}
-		relays[1].answering.Store(nil)
 		relays[2].network.disconnect()
 
 		warnings := relays[0].mustOperate(deleteKey(table, "address")).Warnings

@@ -130,7 +130,7 @@ func (s sharedSource) assignAfresh() assignment {
 	return assignment{Reader: best.ID, Digest: digest}
 }
 
-// suitability ranks the candidates. The leader is preferred because earlier releases read on the leader, so an upgrade changes nothing.
+// suitability ranks the candidates. The leader is preferred, because its commits need not be forwarded.
 func (d definer) suitability() int {
 	switch {
 	case d.Unusable != nil:

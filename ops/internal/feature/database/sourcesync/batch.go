@@ -202,8 +202,8 @@ func (b *batch) prepare(ctx context.Context) {
 	}
 }
 
-// clearTemporaryValues ends the values with an expiry in the fallback copies. A copy must have only the database's answers, but release 1.4
-// allowed such writes, and its data may still have them.
+// clearTemporaryValues ends the values with an expiry in the fallback copies. A copy must have only the database's answers, but stored
+// data may still have such values.
 func (b *batch) clearTemporaryValues(ctx context.Context) error {
 	for _, t := range b.tables {
 		if !t.isFallback() || t.options.DryRun {

@@ -42,20 +42,10 @@ func (c *Coordinator) importStatuses(known *site) map[string]importStatus {
 	}
 	for table, shared := range known.sources {
 		reader, _ := shared.reader()
-		byTable[table] = importStatus{cause: shared.cause(), receipts: []receipt{receiptOrAssumed(reader.Receipt)}}
+		byTable[table] = importStatus{cause: shared.cause(), receipts: []receipt{reader.Receipt}}
 	}
 	for table := range c.vanishedSources(known) {
 		byTable[table] = importStatus{cause: cause{reason: "no node defines its source any more", warningDelay: takeoverWarningDelay}}
-	}
-
-	// In a cluster with nodes of an earlier release, the leader may read the sources itself.
-	for table := range c.syncer.earlier.leaderSources() {
-		if c.syncer.earlier.leaderReads(table) {
-			delete(byTable, table) // That leader posts no record.
-		}
-	}
-	for _, failed := range c.syncer.earlier.leaderFaults(known) {
-		byTable[failed.Table] = importStatus{cause: cause{reason: "its source fails on the leader"}}
 	}
 	return byTable
 }

@@ -75,7 +75,7 @@ func newSite(t *testing.T, size int) *site {
 	s.Cluster = clustertest.New(t, size, clustertest.Growing, func(cfg *cluster.Config) {
 		name := cfg.Name
 		cfg.Handlers = map[cluster.Topic]cluster.Handler{}
-		for _, topic := range []cluster.Topic{cluster.TopicBoard, cluster.TopicSources, cluster.TopicLeader} {
+		for _, topic := range []cluster.Topic{cluster.TopicBoard, cluster.TopicSources} {
 			cfg.Handlers[topic] = func(ctx context.Context, from string, question []byte) ([]byte, error) {
 				return s.answer(ctx, name, topic, from, question)
 			}
@@ -93,17 +93,10 @@ func (s *site) answer(ctx context.Context, name string, topic cluster.Topic, fro
 	if strings.Contains(string(question), "secret-of") {
 		s.Errorf("%s has sent a password: %s", from, question)
 	}
-	switch {
-	case topic == cluster.TopicLeader:
-		sender, _, _ := strings.Cut(from, "/")
-		return a.Answer(nil, sender, question), nil
-	case a.board == nil:
-		return nil, cluster.ErrRefused
-	case topic == cluster.TopicBoard:
+	if topic == cluster.TopicBoard {
 		return a.board.Answer(ctx, from, question)
-	default:
-		return a.coordinator.Answer(ctx, from, question)
 	}
+	return a.coordinator.Answer(ctx, from, question)
 }
 
 func (s *site) write(name, text string) {
@@ -208,9 +201,9 @@ func (s *site) elect(node *clustertest.Node) {
 func (s *site) awaitSoleReader(reader *clustertest.Node) {
 	s.Helper()
 	s.Eventually(reader.Name()+" is the reader", func() error {
-		states, err := s.agent(reader).LeaderStates(s.Context(), reader.Node)
-		if err != nil || len(states) != 1 || states[0].Reader != reader.Name() || states[0].Error != "" || states[0].Read.IsZero() {
-			return fmt.Errorf("%+v, %v", states, err)
+		states := s.agent(reader).AskStates(s.Context())
+		if len(states) != 1 || states[0].Reader != reader.Name() || states[0].Error != "" || states[0].Read.IsZero() {
+			return fmt.Errorf("%+v", states)
 		}
 		return nil
 	})

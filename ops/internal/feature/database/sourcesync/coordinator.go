@@ -3,6 +3,7 @@ package sourcesync
 import (
 	"cmp"
 	"context"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,11 +29,10 @@ const (
 
 // A Coordinator agrees with the other nodes on who reads each source, and runs this node's share.
 type Coordinator struct {
-	syncer       *Syncer
-	service      *service.Service
-	node         *cluster.Node
-	board        *board.Board
-	actingLeader func() (cluster.Server, bool) // see board.Board.ActingLeader
+	syncer  *Syncer
+	service *service.Service
+	node    *cluster.Node
+	board   *board.Board
 
 	site      atomic.Pointer[site]         // never nil
 	published atomic.Pointer[staleList]    // never nil
@@ -50,17 +50,12 @@ type Coordinator struct {
 
 // Join returns the Coordinator of the Syncer. From now on, the Syncer knows the sources of all nodes. The caller must call Run.
 func (s *Syncer) Join(svc *service.Service, b *board.Board) *Coordinator {
-	return s.join(svc, b, b.ActingLeader)
-}
-
-func (s *Syncer) join(svc *service.Service, b *board.Board, actingLeader func() (cluster.Server, bool)) *Coordinator {
 	c := &Coordinator{
-		syncer:       s,
-		service:      svc,
-		node:         svc.Node().Node,
-		board:        b,
-		actingLeader: actingLeader,
-		records:      siteReader{board: b},
+		syncer:  s,
+		service: svc,
+		node:    svc.Node().Node,
+		board:   b,
+		records: siteReader{board: b},
 	}
 	known := c.records.read()
 	c.site.Store(known)
@@ -105,11 +100,11 @@ func (c *Coordinator) Run(ctx context.Context) {
 
 // pause returns how long Run waits for an event. Most nodes neither read nor assign a source, and learn all they need from the board.
 func (c *Coordinator) pause() time.Duration {
-	actingLeader, isKnown := c.actingLeader()
-	isFollower := isKnown && actingLeader.IsLeader && actingLeader.ID != c.node.ID()
+	leaderID, isKnown := c.board.Leader()
+	isFollower := isKnown && leaderID != c.node.ID()
 	isImporter := len(c.syncer.trackedSources()) > 0 || !c.syncer.files.isEmpty()
 	known := c.site.Load()
-	hasNothingToAssign := isKnown && len(known.sources)+len(known.watchers)+len(known.registrations)+len(known.earlier) == 0
+	hasNothingToAssign := isKnown && len(known.sources)+len(known.watchers)+len(known.registrations)+len(known.unposted) == 0
 	if (isFollower || hasNothingToAssign) && !isImporter && len(c.syncer.StaleTables()) == 0 {
 		return observerInterval
 	}
@@ -122,16 +117,11 @@ func (s *Syncer) compareInterval() time.Duration {
 
 // askOthers fetches what is not on the board. After a failure, the previous answers remain.
 func (c *Coordinator) askOthers(ctx context.Context) {
-	actingLeader, isKnown := c.actingLeader()
-	switch {
-	case !isKnown:
+	leaderID, isKnown := c.board.Leader()
+	if !isKnown {
 		return
-	case actingLeader.IsLeader:
-		c.syncer.earlier.forgetLeader()
-	default:
-		c.syncer.askEarlierLeader(ctx, c.node)
 	}
-	if actingLeader.ID == c.node.ID() {
+	if leaderID == c.node.ID() {
 		c.askReaders(ctx)
 	} else {
 		// A follower does not ask regularly, and must not judge by old answers when it becomes the leader.
@@ -153,10 +143,10 @@ func (c *Coordinator) postLocked(known *site) error {
 	own := record{
 		Sources:       map[string]sourceReport{},
 		Assignments:   c.assignmentsLocked(known),
-		Faults:        append(c.syncer.losses.faults(c.node.Name()), c.earlierVoterFaults(known)...),
+		Faults:        c.syncer.losses.faults(c.node.Name()),
 		Files:         c.syncer.files.reports(func(table string) uint64 { return c.requestedIndex(known, table) }),
 		Registrations: c.revisedRegistrations(known),
-		Provenances:   known.provenancesWithEarlierReaders(),
+		Provenances:   maps.Clone(known.provenances),
 		StaleTables:   c.staleStates.toPost(),
 		Requests:      c.staleStates.requests(),
 	}
@@ -194,13 +184,13 @@ func (c *Coordinator) postLocked(known *site) error {
 
 // assignmentsLocked returns the assignments to post: the known ones, as revised by this node if it is the leader.
 func (c *Coordinator) assignmentsLocked(known *site) map[string]assignment {
-	actingLeader, isSettled := c.settledLeader()
-	isLeader := isSettled && actingLeader.ID == c.node.ID()
+	leaderID, isKnown := c.board.Leader()
+	isLeader := isKnown && leaderID == c.node.ID()
 	assignments := map[string]assignment{}
 	troubleSince := map[string]time.Time{}
 	for table, shared := range known.sources {
 		assignments[table] = shared.assignment
-		if !isLeader || c.syncer.earlier.leaderReads(table) {
+		if !isLeader {
 			continue
 		}
 
@@ -234,28 +224,4 @@ func (c *Coordinator) troubleOf(shared sharedSource) trouble {
 	default:
 		return noTrouble
 	}
-}
-
-// settledLeader returns the leader, if this node knows all that it needs to act: the current assignments, and what a leader of an earlier
-// release reads itself.
-func (c *Coordinator) settledLeader() (actingLeader cluster.Server, isSettled bool) {
-	actingLeader, isKnown := c.actingLeader()
-	if !isKnown {
-		return cluster.Server{}, false
-	}
-	if actingLeader.IsLeader {
-		c.syncer.earlier.forgetLeader()
-		return actingLeader, true
-	}
-	return actingLeader, c.syncer.earlier.hasAsked(c.node.LeaderID())
-}
-
-// leaderOf returns the leader that a node knows, or the zero value.
-func leaderOf(node *cluster.Node) cluster.Server {
-	for _, server := range node.Servers() {
-		if server.IsLeader {
-			return server
-		}
-	}
-	return cluster.Server{}
 }

@@ -31,11 +31,9 @@ type fault struct {
 // faults returns the current faults of the cluster.
 func (c *Coordinator) faults() []fault {
 	known, replaced := c.edits.observe(&c.site)
-	faults := c.syncer.earlier.leaderFaults(known)
+	var faults []fault
 	for _, table := range slices.Sorted(maps.Keys(known.sources)) {
-		if !c.syncer.earlier.leaderReads(table) {
-			faults = append(faults, known.sources[table].readerFaults()...)
-		}
+		faults = append(faults, known.sources[table].readerFaults()...)
 		faults = append(faults, known.sources[table].standbyFaults()...)
 		faults = append(faults, known.sources[table].definitionFaults(replaced[table])...)
 	}

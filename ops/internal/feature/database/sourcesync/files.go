@@ -22,7 +22,7 @@ type fileReport struct {
 	State     filestate.State `json:"state"`
 	IsOverdue bool            `json:"overdue,omitempty"` // the watcher hangs, in the file system or in a commit
 	IsHeld    bool            `json:"held,omitempty"`    // see filestate.Report
-	Receipt   *receipt        `json:"receipt,omitempty"` // nil only from an earlier release
+	Receipt   receipt         `json:"receipt"`
 }
 
 // ownFiles holds the files that this node watches. The zero value has none, and it is safe for concurrent use.
@@ -96,9 +96,9 @@ func (f *ownFiles) list(node string) []cluster.WatchedFile {
 func (f *ownFiles) resume(known *site, id string) {
 	for table, watchers := range known.watchers {
 		for _, w := range watchers {
-			if w.ID == id && w.Receipt != nil {
+			if w.ID == id {
 				f.update(table, func(file *ownFile) {
-					file.receipts = receipts{latest: *w.Receipt, posted: *w.Receipt}
+					file.receipts = receipts{latest: w.Receipt, posted: w.Receipt}
 					file.checked = w.Receipt.Began
 				})
 			}
@@ -178,7 +178,7 @@ func (f *ownFiles) reports(requested func(table string) uint64) map[string]fileR
 			State:     file.state,
 			IsOverdue: file.isOverdue(),
 			IsHeld:    file.isHeld,
-			Receipt:   new(file.receipts.posted),
+			Receipt:   file.receipts.posted,
 		}
 	}
 	return reports
@@ -198,7 +198,7 @@ func statusOfWatchers(watchers []watcher) importStatus {
 	var found importStatus
 	for _, w := range watchers {
 		if w.cause() == (cause{}) {
-			found.receipts = append(found.receipts, receiptOrAssumed(w.Receipt))
+			found.receipts = append(found.receipts, w.Receipt)
 		}
 	}
 	hasWorkingWatcher := len(found.receipts) > 0

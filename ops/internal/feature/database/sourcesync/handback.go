@@ -88,7 +88,7 @@ func (r trialRead) awaitsRemovals() bool {
 }
 
 // postponeHandBacks edits the record that this node is about to publish. The leader hands a table back only if that record says
-// CanTakeOver, so clearing the field postpones the return, even under a leader of an earlier release.
+// CanTakeOver, so clearing the field postpones the return.
 //
 // All tables of a database have the same reader, so they all wait if one awaits a removal. They do not wait for a reader in trouble,
 // because it would remove nothing.

@@ -36,10 +36,9 @@ func (s *site) awaitReader(isWanted func(name string) bool) *clustertest.Node {
 	s.Helper()
 	var reader *clustertest.Node
 	testkit.Within(s.T, time.Minute, "the tables have their reader", func() error {
-		leader := s.Leader()
-		states, err := s.agent(leader).LeaderStates(s.Context(), leader.Node)
-		if err != nil || len(states) != len(s.tables) {
-			return fmt.Errorf("%+v, %v", states, err)
+		states := s.agent(s.Leader()).AskStates(s.Context())
+		if len(states) != len(s.tables) {
+			return fmt.Errorf("%+v", states)
 		}
 		for _, state := range states {
 			if state.Reader != states[0].Reader || !isWanted(state.Reader) || state.Read.IsZero() {

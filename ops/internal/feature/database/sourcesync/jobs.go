@@ -37,15 +37,15 @@ const (
 // rolesBySource returns the sources for which this node has a role. Without a leader that is none, because no sync could commit.
 func (c *Coordinator) rolesBySource() map[*trackedSource]role {
 	roles := map[*trackedSource]role{}
-	if _, isSettled := c.settledLeader(); !isSettled {
-		return roles
+	if _, isKnown := c.board.Leader(); !isKnown {
+		return roles // The board may still lack the current assignments.
 	}
 	known := c.site.Load()
 	for table, src := range c.syncer.trackedSources() {
 		shared := known.sources[table]
 		isWanted := shared.assignment.Trouble != noTrouble || shared.assignment.Original == c.node.ID()
 		switch {
-		case c.syncer.earlier.leaderReads(table), src.isPending():
+		case src.isPending():
 		case shared.assignment.Reader == c.node.ID():
 			roles[src] = reading
 		case isWanted && slices.ContainsFunc(shared.standbys(), c.isSelf) && !c.isRefusedElsewhere(shared, src):

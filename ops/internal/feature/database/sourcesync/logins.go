@@ -59,7 +59,7 @@ func (c *Coordinator) RefusedNodes(table, login string) []string {
 }
 
 // LastRefusal returns when the reader of a table has last tried a login that its server refuses. The result is the zero time if there is no
-// refusal, or if the reader runs an earlier release. It does not block.
+// refusal. It does not block.
 func (c *Coordinator) LastRefusal(table string) time.Time {
 	reader, _ := c.site.Load().sources[table].reader()
 	return reader.RefusedAt

@@ -16,7 +16,7 @@ import (
 func (s *Syncer) Sync(ctx context.Context, svc *service.Service, name string, opts tables.ImportOptions,
 	rows *atomic.Int64) (service.Result, error) {
 	c := s.coordinator.Load()
-	if c == nil || s.earlier.leaderReads(name) {
+	if c == nil {
 		return s.syncOnRequest(ctx, svc, name, opts, rows)
 	}
 	shared := c.site.Load().sources[name]
@@ -144,16 +144,10 @@ func (s *Syncer) syncRemoteTable(ctx context.Context, svc *service.Service, src 
 }
 
 func (s *Syncer) notDefinedError(table string) error {
-	state, isDefined := s.SourceOf(table)
-	switch {
-	case !isDefined:
+	if _, isDefined := s.SourceOf(table); !isDefined {
 		return noSourceError(table)
-	case s.earlier.leaderReads(table):
-		return api.Errorf(api.NotFound, "this node has no source of table %s, and %s runs an earlier release", table, state.Reader).
-			Advise("run the command there")
-	default:
-		return api.Errorf(api.Retry, "the source of table %s has no reader yet", table).Advise("see: postraft status")
 	}
+	return api.Errorf(api.Retry, "the source of table %s has no reader yet", table).Advise("see: postraft status")
 }
 
 func noSourceError(table string) error {

@@ -228,7 +228,7 @@ func (s *lineageStore) store(table string, l lineage) {
 // heldEntries returns the number of entries that the present reader holds.
 func (s sharedSource) heldEntries() int {
 	if s.provenance.Current.Reader != s.assignment.Reader {
-		return 0 // A reader of an earlier release holds nothing, and leaves the provenance as it is.
+		return 0 // The provenance is still that of the previous reader.
 	}
 	return s.provenance.Held
 }

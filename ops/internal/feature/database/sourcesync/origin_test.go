@@ -84,21 +84,3 @@ func TestLineage_NeverLosesToLag(t *testing.T) {
 		}
 	}
 }
-
-// TestLineage_EarlierReader ensures that the entries of a reader without provenances are protected from a standby, but not from that
-// reader after its upgrade.
-func TestLineage_EarlierReader(t *testing.T) {
-	reader := definer{sourceReport: sourceReport{Digest: "digest", HasRead: true}}
-	reader.ID = "A"
-	known := site{
-		sources:     map[string]sharedSource{"t": {definers: []definer{reader}, assignment: assignment{Reader: "A"}}},
-		provenances: map[string]provenance{},
-	}
-	supplied := lineage{provenance: known.provenancesWithEarlierReaders()["t"]}
-	for id, mayRemove := range map[string]bool{"A": true, "B": false} {
-		from := origin{Reader: id, Host: "localhost"}
-		if l := supplied.withHostOf(from); !l.covers("digest") || l.hasDelivered(from, []byte("k")) != mayRemove {
-			t.Errorf("reader %s: %+v", id, l)
-		}
-	}
-}

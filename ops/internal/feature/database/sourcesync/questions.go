@@ -83,8 +83,7 @@ func (c *Coordinator) ask(ctx context.Context, id string, asked question) (*answ
 	return &answered, nil
 }
 
-// askEach asks some servers at once, and returns their answers by id. Any error makes an answer nil, including the refusal of a node that
-// has been downgraded.
+// askEach asks some servers at once, and returns their answers by id. Any error makes an answer nil.
 func (c *Coordinator) askEach(ctx context.Context, ids []string, asked question) map[string]*answer {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()

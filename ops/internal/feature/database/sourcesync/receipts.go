@@ -2,7 +2,6 @@ package sourcesync
 
 import (
 	"context"
-	"math"
 	"slices"
 
 	"postraft/fsm"
@@ -33,15 +32,6 @@ func (r receipt) satisfies(requested, applied uint64) bool {
 	beganInTime := r.Began >= requested
 	hasResult := applied >= r.Version
 	return beganInTime && hasResult
-}
-
-// receiptOrAssumed returns a posted receipt. An importer of version 1.3 or earlier posts none, so the others must rely on its report
-// that all is well.
-func receiptOrAssumed(posted *receipt) receipt {
-	if posted == nil {
-		return receipt{Began: math.MaxUint64}
-	}
-	return *posted
 }
 
 // receipts holds an importer's receipts for one table.

@@ -54,11 +54,11 @@ type sourceReport struct {
 	HasHostDown   bool   `json:"host_down,omitempty"`      // the last batch has found one of the database's hosts unreachable
 	AccountAdvice string `json:"account_advice,omitempty"` // see source.RoundResult
 
-	// RefusedAt is when the node has last tried the RefusedLogin. Release 1.11.0 does not report it.
+	// RefusedAt is when the node has last tried the RefusedLogin.
 	RefusedAt time.Time `json:"refused_at,omitzero"`
 
-	Receipt       *receipt `json:"receipt,omitempty"`            // nil only from an earlier release
-	IsRemoteStale bool     `json:"copies_stale_table,omitempty"` // the source is a table of another cluster, and is stale there
+	Receipt       receipt `json:"receipt"`
+	IsRemoteStale bool    `json:"copies_stale_table,omitempty"` // the source is a table of another cluster, and is stale there
 }
 
 // isPending reports whether the node has yet to look at its definition.
@@ -78,10 +78,10 @@ func (r sourceReport) describe(table string) api.SourceState {
 
 // A site is what the records of all nodes say together. It is not modified once it is in use.
 type site struct {
-	sources map[string]sharedSource // by table
-	faults  []fault                 // from record.Faults
-	servers []string                // the ids of all
-	earlier []string                // names of the servers without a record
+	sources  map[string]sharedSource // by table
+	faults   []fault                 // from record.Faults
+	servers  []string                // the ids of all
+	unposted []string                // names of the servers without a record, such as those that have just joined
 
 	watchers      map[string][]watcher                 // by table, sorted by name
 	registrations map[string]registration              // by table
@@ -195,7 +195,7 @@ func (r *siteReader) read() *site {
 	for _, entry := range r.board.Read(subject) {
 		s.servers = append(s.servers, entry.ID)
 		if entry.Content == nil {
-			s.earlier = append(s.earlier, entry.Name)
+			s.unposted = append(s.unposted, entry.Name)
 			continue
 		}
 		decoded[entry.ID] = r.decode(entry)
@@ -217,7 +217,7 @@ func (r *siteReader) read() *site {
 		s.faults = append(s.faults, posted.Faults...)
 	}
 	r.decoded = decoded
-	s.lacksOthers = len(s.earlier) > 0 && len(decoded) <= 1
+	s.lacksOthers = len(s.unposted) > 0 && len(decoded) <= 1
 
 	for table, shared := range s.sources {
 		shared.assignment = assignments[table]
@@ -254,6 +254,6 @@ func compareAssignments(a, b assignment) int {
 		cmp.Compare(a.Digest, b.Digest),
 		cmp.Compare(a.Reader, b.Reader),
 		cmp.Compare(a.Trouble, b.Trouble),
-		cmp.Compare(a.Original, b.Original), // An earlier release repeats an assignment without it.
+		cmp.Compare(a.Original, b.Original),
 	)
 }

@@ -91,7 +91,7 @@ func (c *Coordinator) updateStaleLocked(known *site) {
 			next.current = append(next.current, table)
 		}
 	}
-	if _, hasExchanged := c.actingLeader(); !hasExchanged && known.lacksOthers {
+	if _, hasExchanged := c.board.Leader(); !hasExchanged && known.lacksOthers {
 		for table := range state.Each() {
 			if !dict.IsReserved(table) {
 				next.stale = withTransient(next.stale, table, "this node has yet to learn which tables have a source")

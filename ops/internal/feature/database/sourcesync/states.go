@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"postraft/cluster"
 	"postraft/ops/api"
 )
 
@@ -81,13 +80,9 @@ func (r *readerStates) addProgress(state *api.SourceState) {
 // states returns the state of each source in the cluster, sorted by table. It asks nobody, and never returns nil.
 func (c *Coordinator) states(readers *readerStates) []api.SourceState {
 	byTable := map[string]api.SourceState{}
-	maps.Copy(byTable, c.syncer.earlier.leaderSources()) // A leader of an earlier release reads its sources itself.
 	key := c.digestKey()
 	known := c.site.Load()
 	for table, shared := range known.sources {
-		if c.syncer.earlier.leaderReads(table) {
-			continue
-		}
 		state := shared.describe()
 		reader, _ := shared.reader()
 		state.Definition = definitionID(key, cmp.Or(shared.assignment.Digest, reader.Digest))
@@ -124,16 +119,13 @@ func (s *Syncer) States() []api.SourceState {
 	return c.states(c.readers.Load())
 }
 
-// LeaderStates implements service.Sources. After Join, it asks the readers directly, and so works without a leader.
-func (s *Syncer) LeaderStates(ctx context.Context, node *cluster.Node) ([]api.SourceState, error) {
+// AskStates implements service.Sources. It asks the readers directly, and so works without a leader. Before Join it knows no source.
+func (s *Syncer) AskStates(ctx context.Context) []api.SourceState {
 	c := s.coordinator.Load()
 	if c == nil {
-		if err := s.askEarlierLeader(ctx, node); err != nil {
-			return nil, err
-		}
-		return sortedStates(s.earlier.leaderSources()), nil
+		return []api.SourceState{}
 	}
 	c.update()
 	readers := c.askReaders(ctx)
-	return c.states(readers), nil
+	return c.states(readers)
 }

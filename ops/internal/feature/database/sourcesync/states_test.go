@@ -8,9 +8,9 @@ import (
 	"postraft/dict/testkit"
 )
 
-// TestLeaderStates_OnFollower ensures that a follower lists the answers that it has just fetched. It forgets the answers of the readers
+// TestAskStates_OnFollower ensures that a follower lists the answers that it has just fetched. It forgets the answers of the readers
 // once a second, so the test lists the sources at those very moments.
-func TestLeaderStates_OnFollower(t *testing.T) {
+func TestAskStates_OnFollower(t *testing.T) {
 	testkit.Long(t)
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 2)
@@ -21,9 +21,9 @@ func TestLeaderStates_OnFollower(t *testing.T) {
 		s.awaitSoleReader(follower)
 
 		list := func() {
-			states, err := s.agent(follower).LeaderStates(t.Context(), follower.Node)
-			if err != nil || len(states) != 1 || states[0].Entries != 1 || states[0].Read.IsZero() {
-				t.Errorf("the sources are %+v, %v; want one that has read its entry", states, err)
+			states := s.agent(follower).AskStates(t.Context())
+			if len(states) != 1 || states[0].Entries != 1 || states[0].Read.IsZero() {
+				t.Errorf("the sources are %+v; want one that has read its entry", states)
 			}
 		}
 

@@ -121,7 +121,7 @@ type originCheck struct {
 func (b *batch) checkOrigin(t *tableSync, table *fsm.Table) originCheck {
 	from := b.origin(t)
 	definition := t.src.report().Digest // It is empty in the first moment after a start.
-	before := b.syncer.lineageOf(t.name()).withHostOf(from)
+	before := b.syncer.lineageOf(t.name())
 	check := originCheck{
 		mayLag:    table != nil && !b.isForced(t) && before.covers(definition) && !before.isSettledAt(from),
 		before:    before,

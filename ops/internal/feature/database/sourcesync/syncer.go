@@ -11,7 +11,7 @@
 //
 //  1. Each node posts a record on the board (site.go): a digest of each definition, and how reading goes. A sync that goes as the
 //     previous one did changes no record.
-//  2. The leader (see board.Board.ActingLeader) assigns a reader (assign.go). Every node repeats the assignments in its own record, so
+//  2. The leader (see board.Board.Leader) assigns a reader (assign.go). Every node repeats the assignments in its own record, so
 //     they outlast an election.
 //  3. If the reader fails or is down, the nodes with the same definition try a dry run (jobs.go). The first to succeed becomes the reader,
 //     until the original one can read again. Meanwhile, a database host that lags removes no entries (origin.go).
@@ -29,7 +29,7 @@
 //   - A receipt reports a successful sync, such as "began at index 101, wrote version 102". After a restart, an outage or a restore, a
 //     table stays stale without any cause until there is a new receipt (receipts.go).
 //
-// A Syncer does the work of one node, and its Coordinator talks to the others. For nodes of earlier releases, see earlier.go.
+// A Syncer does the work of one node, and its Coordinator talks to the others.
 package sourcesync
 
 import (
@@ -95,7 +95,6 @@ type Syncer struct {
 	lineages    lineageStore
 	proposals   proposalStore
 	files       ownFiles
-	earlier     earlierNodes
 	coordinator atomic.Pointer[Coordinator] // nil without one
 
 	postfixVersion postfixVersion
@@ -150,8 +149,7 @@ func (s *Syncer) SourceOf(table string) (api.SourceState, bool) {
 	if src := s.trackedSources()[table]; src != nil {
 		return src.report().describe(table), true
 	}
-	state, isDefined := s.earlier.leaderSources()[table]
-	return state, isDefined
+	return api.SourceState{}, false
 }
 
 // FallbackSources returns the sources of this node that fill fallback copies, by table.

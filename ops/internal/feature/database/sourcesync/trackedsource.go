@@ -54,7 +54,7 @@ func (o *trackedSource) report() sourceReport {
 	report := o.state
 	report.Source = o.table.Source.String()
 	report.Every = dict.FormatDuration(o.table.longestInterval())
-	report.Receipt = new(o.receipts.posted)
+	report.Receipt = o.receipts.posted
 	if report.Failure == nil && o.isOverdueLocked() {
 		report.IsOverdue = true
 		report.IsNodeFault = !o.table.Source.IsRemote() && !o.isBeingRead // For example, the sync waits for the node's full disk.

@@ -27,7 +27,7 @@ type registration struct {
 	Generation uint64 `json:"generation"` // grows with each change
 	Source     string `json:"source,omitempty"`
 
-	// Version 1.4 drops these fields, and so takes the registration of a watched file for one that has ended.
+	// These describe a watched file.
 	File    string `json:"file,omitempty"`    // its path
 	Watcher string `json:"watcher,omitempty"` // a server id
 }
@@ -86,7 +86,7 @@ func (c *Coordinator) vanishedSources(known *site) map[string]string {
 	vanished := map[string]string{}
 	for table, registered := range known.registrations {
 		_, isDefined := known.sources[table]
-		if isDefined || len(known.watchers[table]) > 0 || c.syncer.earlier.leaderReads(table) {
+		if isDefined || len(known.watchers[table]) > 0 {
 			continue
 		}
 		if registered.Source != "" {

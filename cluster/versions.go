@@ -1,0 +1,45 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Nodes can share a cluster with those of this release and later ones. They no longer have the code for the messages of earlier releases.
+const (
+	oldestMajor = 1
+	oldestMinor = 13
+)
+
+// isTooOld reports whether a version precedes the oldest one that can be a member. It compares numbers, so 1.9.0 is too old, and
+// 1.13.0+git20270105 is not. A version of another form, such as "dev", counts as recent.
+func isTooOld(version string) bool {
+	var major, minor int
+	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
+		return false
+	}
+	if major != oldestMajor {
+		return major < oldestMajor
+	}
+	return minor < oldestMinor
+}
+
+// versionWarnings reports the running servers that are too old.
+func (n *Node) versionWarnings() []Condition {
+	var outdated []string
+	for _, id := range n.raft.serverIDs() {
+		member, isAlive := n.members.Member(id)
+		if isAlive && id != n.id && isTooOld(member.Version) {
+			outdated = append(outdated, fmt.Sprintf("%s runs version %s", nameOf(id), member.Version))
+		}
+	}
+	if len(outdated) == 0 {
+		return nil
+	}
+	return []Condition{{
+		Text: strings.Join(outdated, ", ") + ", which is too old to share a cluster with this node",
+		Advice: fmt.Sprintf("install %d.%d.0 on all such nodes first, or stop all agents and upgrade them together",
+			oldestMajor, oldestMinor),
+		MayAffectMail: true,
+	}}
+}
