@@ -272,7 +272,7 @@ type outcome string
 const (
 	delivered outcome = "delivered"
 	deferred  outcome = "deferred" // by a reply, or in the queue
-	rejected  outcome = "rejected" // by a reply, or by a bounce
+	rejected  outcome = "rejected" // by a reply, or by a bounce; also as mail for a foreign domain
 )
 
 // A fate is what has become of a message.
@@ -296,10 +296,12 @@ func (r *mailRelay) deliver(recipients ...string) (map[string]fate, error) {
 		if err != nil {
 			return nil, fmt.Errorf("send to %s: %w", recipient, err)
 		}
-		switch reply[0] {
-		case '2':
+		// adopt turns the code of this reply from 554 into 454. Either way, all lookups have worked, and have found no such domain.
+		isForeignDomain := strings.Contains(reply, "Relay access denied")
+		switch {
+		case reply[0] == '2':
 			_, queueIDs[recipient], _ = strings.Cut(reply, "queued as ")
-		case '4':
+		case reply[0] == '4' && !isForeignDomain:
 			fates[recipient] = fate{outcome: deferred}
 		default:
 			fates[recipient] = fate{outcome: rejected}
