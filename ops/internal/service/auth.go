@@ -2,9 +2,11 @@ package service
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/postfix/catalog"
 )
 
 // verifier returns what identifies the callers of this node.
@@ -16,6 +18,14 @@ func (s *Service) verifier() auth.Verifier {
 			return isStale
 		},
 	}
+}
+
+// rightsOf returns the rights of a caller. They read the configurations of Postfix at most once, and only if a decision needs them.
+func (s *Service) rightsOf(caller auth.Caller) auth.Rights {
+	usage := sync.OnceValue(func() catalog.Usage {
+		return s.relays.Usage(context.Background()) // Usage has a time limit of its own.
+	})
+	return auth.RightsOf(caller, s.node, func(table string) []catalog.Use { return usage().Uses(table) })
 }
 
 // Authenticate returns the caller that holds a token; see auth.Verifier.
@@ -43,6 +53,15 @@ func (s *Session) reauthenticate() error {
 	// A token that keeps a stream open for weeks is in use.
 	_, err := s.service.recordUse(s.rights.Caller, s.service.verifier().Reauthenticate(s.rights.Caller))
 	return err
+}
+
+// reauthorizeRead returns an error unless the caller may still read a table. A stream outlasts the configuration with which its session
+// began, and Postfix may have begun to use the table for passwords.
+func (s *Session) reauthorizeRead(table string) error {
+	if err := s.reauthenticate(); err != nil {
+		return err
+	}
+	return s.service.rightsOf(s.rights.Caller).Require(auth.ReadTable, table)
 }
 
 // Require returns an error unless the caller has a right; see auth.Rights.

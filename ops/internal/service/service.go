@@ -170,7 +170,7 @@ type Session struct {
 func (s *Service) Session(caller auth.Caller) *Session {
 	return &Session{
 		service: s,
-		rights:  auth.RightsOf(caller, s.node),
+		rights:  s.rightsOf(caller),
 		node: tables.Node{
 			Node:    s.node.Node,
 			Token:   caller.Name(),

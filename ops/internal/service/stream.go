@@ -43,7 +43,7 @@ func (s *Session) Watch(ctx context.Context, req WatchRequest) error {
 		return req.OnEvent(event)
 	}
 	onProgress := func(index uint64) error {
-		if err := s.reauthenticate(); err != nil {
+		if err := s.reauthorizeRead(req.Table); err != nil {
 			return err
 		}
 		return req.OnProgress(index)
@@ -118,10 +118,7 @@ func (f *Feed) check() error {
 	if warning, stale := f.session.Staleness(); stale {
 		return api.Errorf(api.Retry, "%s", warning.Text)
 	}
-	if err := f.session.reauthenticate(); err != nil {
-		return err
-	}
-	if err := f.session.Require(auth.ReadTable, f.table); err != nil {
+	if err := f.session.reauthorizeRead(f.table); err != nil {
 		return err
 	}
 	return f.session.node.CheckServing(f.table)

@@ -16,7 +16,8 @@ import (
 )
 
 func addRightsFlags(flags *pflag.FlagSet, rights *api.Token) {
-	flags.StringArrayVar(&rights.Tables, "table", nil, "restrict the token to the table with this `name` (repeatable)")
+	flags.StringArrayVar(&rights.Tables, "table", nil,
+		"restrict the token to the table with this `name` (repeatable); a table of passwords must be named")
 	flags.StringArrayVar(&rights.Domains, "domain", nil, "restrict the token to keys of this `domain`, excluding subdomains (repeatable)")
 	flags.BoolVar(&rights.Write, "write", false, "allow changing tables")
 	flags.BoolVar(&rights.Manage, "manage", false, "with --write: allow creating, configuring, renaming and dropping tables")

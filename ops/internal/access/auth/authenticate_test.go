@@ -33,10 +33,10 @@ func withStore(t *testing.T, test func(*testing.T, tokenStore)) {
 	testkit.Simulate(t, func(t *testing.T) { test(t, storeOn(t, clustertest.New(t, 1).Leader())) })
 }
 
-func (s tokenStore) operator() auth.Rights { return auth.RightsOf(auth.Operator(), s.Node) }
+func (s tokenStore) operator() auth.Rights { return auth.RightsOf(auth.Operator(), s.Node, noUses) }
 
 func (s tokenStore) holder(token api.Token) auth.Rights {
-	return auth.RightsOf(auth.Holder(token), s.Node)
+	return auth.RightsOf(auth.Holder(token), s.Node, noUses)
 }
 
 // issue stores a new token, and returns its secret and the stored value.

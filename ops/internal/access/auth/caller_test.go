@@ -57,13 +57,13 @@ func TestRights_Callers(t *testing.T) {
 			{caller: delegate, want: "cache-key list own-key restricted write write-t"},
 			{caller: manager, want: "list manage other-key own-key restricted write write-t"},
 		} {
-			if got := abilitiesOf(auth.RightsOf(test.caller, s.Node)); got != test.want {
+			if got := abilitiesOf(auth.RightsOf(test.caller, s.Node, noUses)); got != test.want {
 				t.Errorf("%+v:\n got %s\nwant %s", test.caller, got, test.want)
 			}
 		}
 
 		// The kind of the error tells a client whether logging in would help.
-		anonymous := auth.RightsOf(auth.Caller{}, s.Node)
+		anonymous := auth.RightsOf(auth.Caller{}, s.Node, noUses)
 		wantKind(t, "an anonymous writer", anonymous.RequireWriter(), api.NoToken)
 		wantKind(t, "an anonymous reader", anonymous.RequireKey("t", []byte("k")), api.NoToken)
 		wantKind(t, "an operator who writes", s.operator().RequireWriter(), allowed)

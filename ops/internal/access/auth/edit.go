@@ -37,6 +37,9 @@ func (r Rights) EditToken(value []byte, change api.TokenChange) ([]byte, error) 
 	if err := r.RequireCovered(stored.public()); err != nil {
 		return nil, err
 	}
+	if err := r.requireGrantable(stored.public()); err != nil {
+		return nil, err
+	}
 	// Otherwise the caller could pass its rights on to a token that outlives them.
 	if own := r.token; !own.Expires.IsZero() && (stored.Expires.IsZero() || stored.Expires.After(own.Expires)) {
 		return nil, Denied("the token %s expires at %s; a token that it edits may not expire later", own.Name, formatTime(own.Expires))

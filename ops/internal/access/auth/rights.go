@@ -29,15 +29,16 @@ const (
 	ManageTables                // create, configure, rename and drop one table, or any if none is named
 )
 
-// Rights are those of one caller on one node. They depend on the types and settings of its tables.
+// Rights are those of one caller on one node. They depend on the types and settings of its tables, and on what Postfix uses them for.
 type Rights struct {
 	Caller
-	node tables.Node
+	node   tables.Node
+	usesOf UsesFunc
 }
 
 // RightsOf returns the rights of a caller.
-func RightsOf(caller Caller, node tables.Node) Rights {
-	return Rights{Caller: caller, node: node}
+func RightsOf(caller Caller, node tables.Node, usesOf UsesFunc) Rights {
+	return Rights{Caller: caller, node: node, usesOf: usesOf}
 }
 
 // Require returns an error unless the caller has a right. table is only used for ReadTable,
@@ -76,6 +77,10 @@ func (r Rights) Require(right Right, table string) error {
 }
 
 func (r Rights) requireRead(table string) error {
+	if r.HidesPasswordsOf(table) {
+		return Denied("the token %s has no access to table %s, which holds passwords", r.token.Name, table).
+			Advise("use a token whose --table names it")
+	}
 	if !r.CanSeeTable(table) {
 		return Denied("the token %s has no access to table %s", r.token.Name, table)
 	}
@@ -160,7 +165,10 @@ func (r Rights) CanSeeTable(table string) bool {
 	if r.HasDomains() && dict.IsPattern(r.node.TypeOf(table, "")) {
 		return false
 	}
-	return len(token.Tables) == 0 || slices.Contains(token.Tables, table)
+	if len(token.Tables) == 0 {
+		return !r.HidesPasswordsOf(table)
+	}
+	return slices.Contains(token.Tables, table)
 }
 
 // CanSeeKey reports whether the caller may read a key of a table. The key need not be folded.

@@ -33,13 +33,13 @@ func TestRights_Require(t *testing.T) {
 		{caller: writer, right: auth.ManageTables, table: "a"},
 		{caller: delegate, right: auth.ManageTables, table: "a"},
 	} {
-		if err := auth.RightsOf(c.caller, node).Require(c.right, c.table); (err == nil) != c.isAllowed {
+		if err := auth.RightsOf(c.caller, node, noUses).Require(c.right, c.table); (err == nil) != c.isAllowed {
 			t.Errorf("%s needs right %d for table %q: %v", c.caller.Name(), c.right, c.table, err)
 		}
 	}
 
 	for key, want := range map[string]bool{"Ann@Example.COM": true, "ann@sub.example.com": false, "ann@example.com.evil": false} {
-		if got := auth.RightsOf(delegate, node).CanSeeKey("a", []byte(key)); got != want {
+		if got := auth.RightsOf(delegate, node, noUses).CanSeeKey("a", []byte(key)); got != want {
 			t.Errorf("a delegate of example.com sees %s: %t", key, got)
 		}
 	}
@@ -48,7 +48,7 @@ func TestRights_Require(t *testing.T) {
 // TestRights_RequireCovered ensures that no token can hand out more than it has.
 func TestRights_RequireCovered(t *testing.T) {
 	domains := []string{"a.test", "b.test"}
-	rights := auth.RightsOf(auth.Holder(api.Token{Name: "own", Admin: true, Domains: domains}), opstest.NewNode(t, nil))
+	rights := auth.RightsOf(auth.Holder(api.Token{Name: "own", Admin: true, Domains: domains}), opstest.NewNode(t, nil), noUses)
 	if err := rights.RequireCovered(api.Token{Domains: domains[:1], Tables: []string{"t"}}); err != nil {
 		t.Errorf("a narrower token: %v", err)
 	}

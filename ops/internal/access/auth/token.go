@@ -81,6 +81,9 @@ func (r Rights) IssueToken(token api.Token) (secret string, value []byte, err er
 	if err := r.RequireCovered(token); err != nil {
 		return "", nil, err
 	}
+	if err := r.requireGrantable(token); err != nil {
+		return "", nil, err
+	}
 	// Behind a proxy, the name of a token is the login of whoever has that name. A bare name such as "ceo" belongs to no domain, so the
 	// administrator of one can give it to a script, but cannot make it a login.
 	isForeignName := r.IsForeignAddress(token.Name)

@@ -115,7 +115,7 @@ func TestToken_StoredForm(t *testing.T) {
 
 // TestToken_Damaged ensures that a damaged token has no identity and cannot be edited.
 func TestToken_Damaged(t *testing.T) {
-	operator := auth.RightsOf(auth.Operator(), tables.Node{})
+	operator := auth.RightsOf(auth.Operator(), tables.Node{}, noUses)
 	hash := base64.StdEncoding.EncodeToString(make([]byte, sha256.Size))
 	for _, value := range []string{"{", `{"name":"n","hash":"AAAA"}`, `{"name":"n","domains":1,"hash":"` + hash + `"}`} {
 		_, err := operator.EditToken([]byte(value), api.TokenChange{})
@@ -128,8 +128,8 @@ func TestToken_Damaged(t *testing.T) {
 
 // TestRights_MayRevoke ensures that a token revokes only what it could have issued, and an operator everything that exists.
 func TestRights_MayRevoke(t *testing.T) {
-	operator := auth.RightsOf(auth.Operator(), tables.Node{})
-	reader := auth.RightsOf(auth.Holder(api.Token{Admin: true}), tables.Node{})
+	operator := auth.RightsOf(auth.Operator(), tables.Node{}, noUses)
+	reader := auth.RightsOf(auth.Holder(api.Token{Admin: true}), tables.Node{}, noUses)
 	for value, want := range map[string]bool{`{"write":false}`: true, `{"write":true}`: false, "{": false} {
 		if !operator.MayRevoke([]byte(value)) || reader.MayRevoke([]byte(value)) != want {
 			t.Errorf("%s: want true for an operator, and %t for a read-only token", value, want)

@@ -101,7 +101,11 @@ func (p Reporter) Warnings(session *service.Session) []api.Warning {
 	rights := session.Rights()
 	var visible []api.Warning
 	for _, warning := range p.Tracker.Warnings() {
-		if !rights.IsRestricted() || warning.Table != "" && rights.CanSeeTable(warning.Table) {
+		isVisible := rights.CanSeeTable(warning.Table)
+		if warning.Table == "" {
+			isVisible = !rights.IsRestricted()
+		}
+		if isVisible {
 			visible = append(visible, warning)
 		}
 	}

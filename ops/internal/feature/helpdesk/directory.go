@@ -16,6 +16,7 @@ import (
 	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/relays/site"
 	"postraft/ops/route"
+	"postraft/ops/route/conf"
 )
 
 // peopleTimeout limits all lookups of one people.Directory.
@@ -74,7 +75,9 @@ func (d *Desk) newDirectory(ctx context.Context, found domains.Site) *people.Dir
 		},
 	}
 	for _, table := range state.Tables() {
-		if !d.rights.CanSeeTable(table.Name) && len(relays.Uses(table.Name)) > 0 && table.Type == dict.TypeHash {
+		// A table that only holds passwords has no aliases that the caller could miss.
+		hasOtherUse := slices.ContainsFunc(catalog.Users(relays.Uses(table.Name)), func(user string) bool { return !conf.ReadsPasswords(user) })
+		if !d.rights.CanSeeTable(table.Name) && hasOtherUse && table.Type == dict.TypeHash {
 			directory.HasHiddenTables = true
 		}
 	}

@@ -50,7 +50,29 @@ func (s Session) Check(ctx context.Context, names []string) (api.Review, error) 
 		found.Problems = append(found.Problems, more.Problems...)
 		found.Remarks = append(found.Remarks, more.Remarks...)
 	}
+	s.hidePasswordsIn(found.Problems)
+	s.hidePasswordsIn(found.Remarks)
 	return found, nil
+}
+
+// hidePasswordsIn replaces each problem of a hidden table of passwords with one that quotes no entry. The check still fails, so that a
+// monitor notices the fault.
+func (s Session) hidePasswordsIn(problems api.Problems) {
+	state := s.caller.Node().FSM().State()
+	for i, problem := range problems {
+		_, exists := state.Table(problem.Table)
+		if !exists || !s.caller.Rights().HidesPasswordsOf(problem.Table) {
+			continue
+		}
+		redacted := api.Problem{
+			Kind:        problem.Kind,
+			Table:       problem.Table,
+			Message:     "the details are hidden from this token, because the table holds passwords",
+			Hint:        `run "postraft check" on a relay`,
+			OnAllRelays: problem.OnAllRelays,
+		}
+		problems[i] = redacted.OnNodes(problem.NodeNames()...)
+	}
 }
 
 // checkOwnHost returns the problems that only this node can find: those of its settings and its files.
