@@ -63,8 +63,8 @@ type Config struct {
 	// applies to the whole cluster. 0 means no limit.
 	MaxTableBytes int64
 
-	// CommandLevel is the highest level of commands that this node reports to support; 0 is fsm.Level. LevelOf returns the
-	// level of a command; nil is fsm.CommandLevel. Tests set both to simulate older nodes and newer commands.
+	// CommandLevel is the highest level of commands that this node reports to support; 0 is fsm.Level. LevelOf returns the level of a
+	// command; nil is fsm.CommandLevel. Tests set both to simulate nodes and commands of other levels.
 	CommandLevel int
 	LevelOf      func(command []byte) int
 

@@ -63,7 +63,7 @@ const (
 )
 
 // compareClusters says what this node's cluster and another one with the same secret contain, and how to end up with one cluster.
-// other is nil if its agents are too old to tell.
+// other is nil if its agents have not told.
 func compareClusters(own Inventory, other *Inventory) (contents, advice string) {
 	if other == nil {
 		return fmt.Sprintf("this cluster has %v, and that one has tables of its own", own), chooseAdvice
@@ -86,7 +86,7 @@ func compareClusters(own Inventory, other *Inventory) (contents, advice string) 
 // A namedCluster is a cluster as a node outside it knows it: by the name of a member.
 type namedCluster struct {
 	member    string
-	inventory *Inventory // nil if its agents are too old to tell
+	inventory *Inventory // nil if its agents have not told
 }
 
 // String returns a clause such as "that of mx1 has 2 tables with 40 entries".

@@ -94,7 +94,7 @@ func (n *Node) Join(ctx context.Context, addresses []string) error {
 	return nil
 }
 
-// otherClusterError explains why this node cannot join the cluster of a member. theirs is nil if that member is too old to tell.
+// otherClusterError explains why this node cannot join the cluster of a member. theirs is nil if that member has not told.
 func (n *Node) otherClusterError(member string, theirs *Inventory) error {
 	own := n.inventory()
 	if own.IsEmpty() && len(n.raft.serverIDs()) == 1 {

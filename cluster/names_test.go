@@ -13,8 +13,8 @@ import (
 	"postraft/dict/testkit"
 )
 
-// TestNode_SharedName ensures that a cluster in which an earlier version has given two servers the same name reports that, and
-// that one of them can be removed by its id.
+// TestNode_SharedName ensures that a cluster in whose stored data two servers have the same name reports that, and that one of them can be
+// removed by its id.
 func TestNode_SharedName(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 1)

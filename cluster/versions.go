@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Nodes can share a cluster with those of this release and later ones. They no longer have the code for the messages of earlier releases.
+// A member must run at least this release, because nodes understand only the messages that it and later ones send.
 const (
 	oldestMajor = 1
 	oldestMinor = 13

@@ -9,8 +9,7 @@ import (
 	"postraft/dict/testkit"
 )
 
-// TestStatus_OldMember ensures that a node reports a member that is older than 1.13.0 until that is upgraded, and compares versions as
-// numbers.
+// TestStatus_OldMember ensures that a node reports a member that is too old until that is upgraded, and compares versions as numbers.
 func TestStatus_OldMember(t *testing.T) {
 	steps := []struct {
 		version  string

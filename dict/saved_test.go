@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestSource_OddEntries ensures that an export of version 1.0 is read, and written again as lines that postmap(1) takes.
+// TestSource_OddEntries ensures that an export with odd entries is read, and written again as lines that postmap(1) takes.
 func TestSource_OddEntries(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"2001:db8::\tOK\n", "a\tb\nsmtp:\tc\nx:\td\n", "a\tb\nc\t: d\n", "a@example.com:\tb\n",

@@ -75,9 +75,9 @@ func (s Settings) IsPostfixCache() bool {
 	return s.IsCache() && s.WriteDeadline == CacheWriteDeadline
 }
 
-// MayBePostfixCache reports whether the settings have either sign of IsPostfixCache. It is also true for a block list whose entries
-// expire, and for a table of aliases that postmap(1) has created in version 1.11 or earlier. So it is no reason to leave a table out
-// of a backup or an edit.
+// MayBePostfixCache reports whether the settings have either sign of IsPostfixCache. It is also true for a block list whose entries expire,
+// and for a table of aliases that postmap(1) has created and that was stored with such a sign. So it is no reason to leave a table out of a
+// backup or an edit.
 func (s Settings) MayBePostfixCache() bool {
 	return s.IsCache() || s.WriteDeadline == CacheWriteDeadline
 }

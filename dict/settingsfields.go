@@ -18,8 +18,8 @@ func (s Settings) With(c SettingsChange) Settings {
 	return s
 }
 
-// Change returns a change that turns any settings into s, except for NoUTF8. It includes OnProblem only if s has a
-// policy, because older nodes do not know that setting.
+// Change returns a change that turns any settings into s, except for NoUTF8. It includes OnProblem only if s has a policy, because that
+// setting raises the level of the command.
 func (s Settings) Change() SettingsChange {
 	var c SettingsChange
 	for field := range reflect.TypeFor[SettingsChange]().Fields() {

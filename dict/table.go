@@ -26,9 +26,9 @@ func CheckEntry(key, value []byte) error {
 	return nil
 }
 
-// CheckUseful returns an ErrBadSource if the key or the value is empty: Postfix defers mail when a lookup returns an empty
-// value, and never asks for an empty key. A raft table can hold such an entry all the same. Postfix may write one into a
-// cache, and earlier versions of this program took them from everybody.
+// CheckUseful returns an ErrBadSource if the key or the value is empty: Postfix defers mail when a lookup returns an empty value, and never
+// asks for an empty key. A raft table can hold such an entry all the same. Postfix may write one into a cache, and stored data may have one
+// in any table.
 func CheckUseful(key, value []byte) error {
 	switch {
 	case len(key) == 0:

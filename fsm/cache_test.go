@@ -347,8 +347,8 @@ func TestFSM_CachesEqual(t *testing.T) {
 	}
 }
 
-// TestSnapshot_Settings ensures that a snapshot file for the operator carries settings, with which entries count as
-// written when it is put in place, and that one without caches is what an older version reads.
+// TestSnapshot_Settings ensures that a snapshot file for the operator carries settings, with which entries count as written when it is put
+// in place, and that one without caches has no such fields.
 func TestSnapshot_Settings(t *testing.T) {
 	m := newMachine(t)
 	m.cached("c", dict.Settings{ExpireAfter: time.Minute, MaxEntries: 10, WriteDeadline: time.Second,

@@ -43,8 +43,8 @@ type Body interface {
 
 // bodies lists all types of Body. The position of a type is its number in the log, so a new type comes last.
 //
-// Nodes of an older version stop at a type or a field that they do not know. So a type that was released gets no new
-// field, unless CommandLevel returns a new level for commands that use the field.
+// A node stops at a type or a field that it does not know. So a type that was released gets no new field, unless CommandLevel returns a new
+// level for commands that use the field.
 var bodies = [...]Body{(*Write)(nil), (*Create)(nil), (*Drop)(nil), (*Rename)(nil), (*Set)(nil), (*Expire)(nil),
 	(*StageChunk)(nil), (*StageCommit)(nil), (*StageAbort)(nil), (*StageEdit)(nil), (*IfUnchanged)(nil), (*ExpireItems)(nil),
 	(*Commit)(nil)}
@@ -89,7 +89,7 @@ func CommandLevel(command []byte) int {
 // A grownBody is a Body whose level depends on its fields.
 type grownBody interface{ level() int }
 
-// CommandLevel finds these by type assertion. Without that, a node of an earlier release could get a command that it cannot apply.
+// CommandLevel finds these by type assertion. Without that, a node of a lower level could get a command that it cannot apply.
 var (
 	_ grownBody = (*Create)(nil)
 	_ grownBody = (*Set)(nil)

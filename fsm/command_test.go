@@ -19,8 +19,7 @@ type example struct {
 
 // examples has each type of Body, with each of its fields set at least once. They can be applied in this order.
 //
-// Nodes of an older version stop at an encoding that they do not know. So no encoding may change that was in a released
-// version; see bodies.
+// A node stops at an encoding that it does not know. So no encoding may change that was in a released version; see bodies.
 func examples(t *testing.T) []example {
 	const (
 		inJSON = `{"max_entries":3,"expire_after":60000000000,"write_deadline":1000000000,"max_staleness":2000000000,"max_removal":70}`
@@ -79,9 +78,9 @@ func examples(t *testing.T) []example {
 	}
 }
 
-// TestCommands ensures of each command what the program takes for granted: that it is encoded as older versions expect,
-// that a node with the command in its uncommitted tail does not answer what the command may change, that the history can
-// undo it, and that it is refused if it takes too much memory.
+// TestCommands ensures of each command what the program takes for granted: that it is encoded as in stored logs, that a node with the
+// command in its uncommitted tail does not answer what the command may change, that the history can undo it, and that it is refused if it
+// takes too much memory.
 func TestCommands(t *testing.T) {
 	m := newMachine(t)
 	m.create("other")

@@ -78,7 +78,7 @@ type TableCommit struct {
 	CheckedVersion *uint64 `json:",omitempty"`
 }
 
-// A StageEdit is a Commit that only edits. Earlier releases can apply it too.
+// A StageEdit is a Commit that only edits. It has a lower command level.
 type StageEdit struct{ ID ID }
 
 func (c *StageEdit) apply(b *batch) Result {
@@ -95,7 +95,7 @@ type tableUpdate struct {
 }
 
 func (c *Commit) apply(b *batch) Result {
-	// From now on the data directory must keep earlier releases out, as they cannot read this entry. They can read a StageEdit.
+	// From now on the data directory needs the format of this level. A StageEdit does not raise the format.
 	b.f.noteLevel(commitLevel)
 	return c.applyStage(b)
 }

@@ -53,7 +53,7 @@ func TagOf(item dict.Item) string {
 // tagConditionPrefix distinguishes the result of IfTag from that of IfValue.
 const tagConditionPrefix = "tag:"
 
-// IfTag returns the condition that TagOf gives this text. It is not for a stage, because earlier releases do not know it.
+// IfTag returns the condition that TagOf gives this text. It is not for a stage, whose conditions are part of the log's format.
 func IfTag(tag string) Condition {
 	return tagConditionPrefix + Condition(tag)
 }

@@ -17,7 +17,7 @@
 // need of it. Each package imports only later ones of this list:
 //
 //	history     records of recent changes, their eviction and their encoding
-//	format0     snapshots of versions before 1.0
+//	format0     the reader of snapshots in format 0
 //	snapshot    the frames and the tables of a snapshot
 //	state       all tables as of one log entry, and lookups
 //	table       one version of a table, with its metadata, rules and editors
@@ -58,11 +58,11 @@
 //
 //  1. Add the constant in command.go, and raise Level.
 //  2. Make CommandLevel return it only for commands that use the feature. Omit a new field from the encoding while it is unused, also in
-//     snapshots, so that a cluster which never uses it can still be downgraded.
+//     snapshots, so that a cluster which never uses it can still be downgraded to the previous release.
 //  3. Add the command to the tests in command_test.go. The encodings of released examples must not change.
 //  4. Call noteLevel where the feature is applied or restored, and add a format of the data directory in ops/agent/internal/datadir.
-//     An older agent then refuses the directory with a clear message.
-//  5. Decide in ops/tables/internal/commit what happens beside older nodes: an older form with the same effect, or an UpgradeError. Test
-//     that with cluster.Config.CommandLevel.
-//  6. Name the feature in a section "Downgrading to" of the changelog, and link to that section from ops/docs/upgrading.md.
+//     An agent of the previous release then refuses the directory with a clear message.
+//  5. Decide in ops/tables/internal/commit what happens beside nodes of the previous release, which is normally an UpgradeError. Test that
+//     with cluster.Config.CommandLevel. Write no code for any other release, because a rolling upgrade starts from the previous one.
+//  6. Say in the changelog what a downgrade to the previous release needs once the feature has been used.
 package fsm

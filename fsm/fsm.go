@@ -77,17 +77,17 @@ func (f *FSM) State() *State { return f.state.Load() }
 // History returns the recent changes of all tables.
 func (f *FSM) History() *History { return f.history.History }
 
-// ItemsUsed returns a channel that is closed once the log or a snapshot has had a note, a temporary value or a single network.
-// Earlier releases cannot read such data.
+// ItemsUsed returns a channel that is closed once the log or a snapshot has had a note, a temporary value or a single network. Such data
+// needs a higher format of the data directory.
 func (f *FSM) ItemsUsed() <-chan struct{} { return f.itemsUsedCh }
 
-// CommitUsed reports whether the log has had a Commit or something newer, which earlier releases cannot read.
+// CommitUsed reports whether the log has had a Commit or a command of a higher level.
 func (f *FSM) CommitUsed() bool { return f.usedLevel.Load() >= commitLevel }
 
-// BaseUsed reports whether the log or a snapshot has had a Base, or anything else that releases up to 1.2 cannot read.
+// BaseUsed reports whether the log or a snapshot has had a Base, or anything else of that level or a higher one.
 func (f *FSM) BaseUsed() bool { return f.usedLevel.Load() >= baseLevel }
 
-// noteLevel records that the data directory has something of a level, so that it can keep older releases out. The caller holds f.mu.
+// noteLevel records that the data directory has something of a level, which decides the directory's format. The caller holds f.mu.
 func (f *FSM) noteLevel(level int64) { f.usedLevel.Store(max(level, f.usedLevel.Load())) }
 
 // Err returns why this node cannot apply any more entries, nil if it can.

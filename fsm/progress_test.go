@@ -29,7 +29,7 @@ func restored(t *testing.T, f *FSM) *FSM {
 	return other
 }
 
-// newerFeatures names what an FSM has used that keeps earlier releases out of its data directory.
+// newerFeatures names what an FSM has used that raises the format of its data directory.
 func newerFeatures(f *FSM) string {
 	var used []string
 	select {

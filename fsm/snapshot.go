@@ -86,8 +86,8 @@ func WriteSnapshot(out io.Writer, s *State, header SnapshotHeader) error {
 	return WriteSnapshotWithSources(out, s, header, nil)
 }
 
-// A fileAppendix follows the head of a snapshot file, where raft's own snapshots have the history. Releases up to 1.2 skip it, whereas
-// they would refuse a new field in the head.
+// A fileAppendix follows the head of a snapshot file, where raft's own snapshots have the history. It is separate because a reader refuses
+// an unknown field in the head.
 type fileAppendix struct {
 	Sources map[string]string
 }

@@ -13,11 +13,10 @@ import (
 // so all nodes must use the same number.
 const maxDifference = 1 << 16
 
-// A StageCommit is the command with which earlier releases end an import, and which every node can apply. It
-// puts all tables of a stage (stage.go) in place at once, or none.
-// An existing table must have the same type, and keeps its settings. Its entries are replaced; with Merge they are kept,
-// and those of the stage are added. Staged entries are permanent values, so the table keeps its temporary ones and its notes; see
-// Table.Reimported.
+// A StageCommit ends an import in the form of the lowest command level, which a stored log may have. It puts all tables of a stage
+// (stage.go) in place at once, or none. An existing table must have the same type, and keeps its settings. Its entries are replaced; with
+// Merge they are kept, and those of the stage are added. Staged entries are permanent values, so the table keeps its temporary ones and its
+// notes; see Table.Reimported.
 //
 // With Restore each table gets exactly the content, the type and the settings of the stage. DropOthers also drops every table that is not in
 // the stage.

@@ -15,7 +15,7 @@ func VerifySnapshot(r io.Reader) error {
 		return err
 	}
 	if format0.Detect(in) {
-		// Only releases before 1.0 wrote this format, and its reader cannot skip entries.
+		// The reader of this format cannot skip entries.
 		_, _, err := format0.Read(in)
 		return err
 	}

@@ -4,9 +4,8 @@ package proxy
 // therefore looks the address up in a lag query: the table proxy:static:postraft-lag-NAME, where NAME is the raft table behind the
 // mirror. "Found" defers the mail, and "not found" lets it bounce.
 //
-// Invariant: a lag query answers "found" whenever it is in doubt, and never RETRY, because Postfix ignores the errors of such a filter.
-// The table has the type static for the same reason: an older agent passes it on to the stock proxymap(8), where a static table finds
-// every key.
+// Invariant: a lag query answers "found" whenever it is in doubt, and never RETRY, because Postfix ignores the errors of such a filter. The
+// table has the type static for the same reason: if the query reaches the stock proxymap(8), a static table finds every key there.
 //
 // local(8) makes the same query with a name that has no domain. While its mail for one member of an alias is deferred, it forwards to none
 // of the others. So on standby, where nothing is certain, such a name is not found.

@@ -11,8 +11,7 @@ import (
 	"postraft/dict/safefile"
 )
 
-// originalsFile has the originals of the raft tables. They are not in the standby copy, because the front end of version 1.5 would refuse
-// such a copy.
+// originalsFile has the originals of the raft tables.
 const originalsFile = "originals.json"
 
 // SaveOriginals writes the originals to a run directory, for LoadOriginals.

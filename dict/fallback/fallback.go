@@ -56,7 +56,7 @@ type Copy struct {
 	IsShareable bool `json:"-"`
 
 	// IsEmptied says that the last sync has found the server's table without entries, as after a restore that has gone wrong. The server
-	// then counts as failing. It is not stored, because the front ends of earlier releases refuse a field that they do not know.
+	// then counts as failing. It is not stored.
 	IsEmptied bool `json:"-"`
 
 	idleCh chan *decoder // the decoders that are ready for another lookup; nil unless the Copy comes from WithCache

@@ -28,7 +28,7 @@ func (s storedEntries) Entries(string) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// copyWith returns a copy of release 1.4 with a header, in which ann@x is the only address.
+// copyWith returns a copy in the format without proofs, with a header, in which ann@x is the only address.
 func copyWith(header copytable.Header) storedEntries {
 	return storedEntries{
 		"{definition}":    header.Definition,
@@ -38,7 +38,8 @@ func copyWith(header copytable.Header) storedEntries {
 	}
 }
 
-// TestCopy_Lookup ensures that a copy of release 1.4 keeps answering, but only for its own query, and unless it is distrusted.
+// TestCopy_Lookup ensures that a copy in the format without proofs keeps answering, but only for its own query, and unless it is
+// distrusted.
 func TestCopy_Lookup(t *testing.T) {
 	complete := copytable.Header{Definition: "query"}
 	unfinished := copytable.Header{Definition: "query", Incomplete: copytable.Unfinished}

@@ -7,7 +7,7 @@ import (
 	"postraft/dict"
 )
 
-// TestLoad_LookalikeInResult ensures that a valid cidr rule is taken whatever its result has, as version 1.0 took it.
+// TestLoad_LookalikeInResult ensures that a valid cidr rule is taken whatever its result has, because stored tables may have such rules.
 func TestLoad_LookalikeInResult(t *testing.T) {
 	t.Parallel()
 	_, warnings, err := Load(strings.NewReader("192.0.2.0/24 Le\u00a0Mans\n"), dict.TypeCIDR, dict.SourceOptions{})

@@ -23,8 +23,8 @@ func ReadText(path string) ([]byte, error) {
 	return clean(path, text)
 }
 
-// ReadFile is ReadText, but it does not clean a text that passes for cluster secrets as it is. Version 1.0 took a byte order
-// mark for a part of the secret, and a node must keep its identity in an upgrade.
+// ReadFile is ReadText, but it does not clean a text that passes for cluster secrets as it is. A cluster's secret may begin with a byte
+// order mark, and removing that would lock the node out.
 func ReadFile(path string) ([]byte, fs.FileInfo, error) {
 	text, info, err := read(path)
 	if err == nil && secrets(text) == nil {
@@ -48,7 +48,7 @@ func Hidden(path string) string {
 	}
 }
 
-// secrets joins the lines that are no comments. It returns nil if one of them was too short for a secret in version 1.0.
+// secrets joins the lines that are no comments. It returns nil if one of them is too short for a secret.
 func secrets(text []byte) (all []byte) {
 	const shortest = 32
 	for line := range bytes.Lines(text) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// ReferenceBlocks is Table.Blocks with the plain encoder of version 1.8.
+// ReferenceBlocks is Table.Blocks with a plain encoder.
 func ReferenceBlocks(t *Table) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var w referenceWriter

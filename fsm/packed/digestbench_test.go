@@ -21,9 +21,9 @@ import (
 // A pass writes or reads a whole file.
 type pass func(file *os.File) error
 
-// BenchmarkDigests saves and verifies a file with a million entries, as an automatic backup does. It compares the processor time with
-// that of the same steps without digests, as version 1.8 took them. The two alternate, so that other load affects both alike.
-// total-ratio must not exceed 1.25, and B/op shows that the 55 MB are never in memory a second time.
+// BenchmarkDigests saves and verifies a file with a million entries, as an automatic backup does. It compares the processor time with that
+// of the same steps without digests. The two alternate, so that other load affects both alike. total-ratio must not exceed 1.25, and B/op
+// shows that the 55 MB are never in memory a second time.
 func BenchmarkDigests(b *testing.B) {
 	var builder packed.Builder
 	for i := range 1_000_000 {

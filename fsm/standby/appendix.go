@@ -1,12 +1,12 @@
 package standby
 
-// After a downgrade, the front end of an earlier release must be able to read the standby copy. It refuses a JSON value with fields that
-// it does not know, but it ignores whatever follows the values that it knows. So each release appends its new settings as another value:
+// After a downgrade, the front end of the previous release must be able to read the standby copy. It refuses a JSON value with fields that
+// it does not know, but it ignores whatever follows the values that it knows. So new settings are appended as another value:
 //
-//	in the base           the head (1.3), the whole rules (1.4), the serverSettings (1.8)
-//	in a journal record   the Settings (1.4), the serverSettings (1.8)
+//	in the base           the head, the whole rules, the serverSettings
+//	in a journal record   the Settings, the serverSettings
 //
-// What follows the head is called the appendix.
+// What follows the head is called the appendix. A stored copy may end after any of these values.
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ import (
 	"postraft/fsm/internal/wire"
 )
 
-// serverSettings is the stored form of the fields that Settings has gained in release 1.8.
+// serverSettings is the stored form of the fields of Settings that concern database servers.
 type serverSettings struct {
 	Originals      fallback.Originals      `json:"originals,omitempty"`
 	DeletedDomains fallback.DeletedDomains `json:"deleted_domains,omitempty"`
@@ -46,7 +46,7 @@ func (s *Settings) decodeServerSettings(in *json.Decoder) error {
 	return nil
 }
 
-// splitOffAppendix reduces the rules in the head to what release 1.3 knows, and returns the appendix.
+// splitOffAppendix reduces the rules in the head to the fields that the head may have, and returns the appendix.
 func (h *head) splitOffAppendix() snapshot.Appendix {
 	servers := h.Settings.encodeServerSettings()
 	if len(h.Settings.Rules) == 0 && servers == nil {
@@ -61,7 +61,7 @@ func (h *head) splitOffAppendix() snapshot.Appendix {
 	return func(emit func(part []byte)) { emit(appendix) }
 }
 
-// mergeAppendix is the inverse of splitOffAppendix. A copy from release 1.3 has an empty appendix.
+// mergeAppendix is the inverse of splitOffAppendix. The appendix of a stored copy may be empty.
 func (h *head) mergeAppendix(appendix io.Reader) error {
 	in := json.NewDecoder(appendix)
 	var whole map[string]*stale.Rule

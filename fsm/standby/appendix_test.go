@@ -17,7 +17,7 @@ import (
 	"postraft/fsm/standby"
 )
 
-// TestSave_RulesOfLaterVersions ensures that a copy keeps the whole rule, and that its head has no field which version 1.3 would refuse.
+// TestSave_RulesOfLaterVersions ensures that a copy keeps the whole rule, and that its head has no field that belongs in the appendix.
 func TestSave_RulesOfLaterVersions(t *testing.T) {
 	dir := t.TempDir()
 	rules := map[string]*stale.Rule{"/etc/postfix": {
@@ -49,8 +49,8 @@ func TestSave_RulesOfLaterVersions(t *testing.T) {
 	}
 }
 
-// TestWriter_ServerSettings ensures that the base and the journal keep the originals and the deleted domains, outside the JSON value in
-// which release 1.7 would refuse them.
+// TestWriter_ServerSettings ensures that the base and the journal keep the originals and the deleted domains, outside the JSON value of the
+// other settings.
 func TestWriter_ServerSettings(t *testing.T) {
 	dir := t.TempDir()
 	writer := standby.NewWriter(dir)

@@ -7,7 +7,7 @@
 // Invariant: after a crash at any byte of a write, the file yields a state that the agent has had. A new base replaces the whole file
 // atomically, and an incomplete last record is ignored. Checksums make any other damage an error, and never a table that lacks entries.
 //
-// Version 1.3 reads a file without a journal, and refuses one that has a journal.
+// The journal may be empty.
 //
 // The modification time of the file says when its tables were last known to be current. So the agent can confirm an unchanged copy
 // without writing it again. A copy with an incomplete last record still answers, but counts as arbitrarily old.
@@ -41,7 +41,7 @@ type Settings struct {
 	Rules        map[string]*stale.Rule `json:"rules,omitempty"`        // by the configuration directory of a Postfix instance
 	Fallbacks    fallback.Copies        `json:"fallbacks,omitempty"`
 
-	// These are stored separately, because earlier releases refuse fields that they do not know. See appendix.go.
+	// These are stored separately, because a reader refuses fields that it does not know. See appendix.go.
 	Originals      fallback.Originals      `json:"-"`
 	DeletedDomains fallback.DeletedDomains `json:"-"`
 }

@@ -191,7 +191,7 @@ func (t *Table) Proxied() (all, some bool) {
 	return all, some
 }
 
-// MarshalJSON implements json.Marshaler. It adds the fields that the versions before 1.0 printed for each table.
+// MarshalJSON implements json.Marshaler. It adds the fields that scripts expect for each table.
 func (t *Table) MarshalJSON() ([]byte, error) {
 	type withoutMethods Table
 	table := withoutMethods(*t)

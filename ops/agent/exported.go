@@ -100,8 +100,8 @@ func BecomeOwner(dir string) error {
 	return owner.Become(dir)
 }
 
-// RefuseFormat0 returns an error if a release before 1.0 has written the data directory. Those
-// wrote no version file, and kept their log in hashicorp/raft-wal's files or in stable.db.
+// RefuseFormat0 returns an error if the data directory has format 0. Such a directory has no version file, and keeps its log in
+// hashicorp/raft-wal's files or in stable.db.
 func RefuseFormat0(dir string) error {
 	return datadir.RefuseFormat0(dir)
 }

@@ -280,7 +280,7 @@ func (s *featureSite) checkStaleTable(t *testing.T) {
 	}
 }
 
-// checkStandbyCopyIsCompact ensures that the file has no appended changes, which the front end of version 1.3 could not read.
+// checkStandbyCopyIsCompact ensures that the file has no appended changes.
 func (s *featureSite) checkStandbyCopyIsCompact(t *testing.T) {
 	dataDir := filepath.Join(s.relay.dir, "data")
 	saved, err := standby.Load(dataDir)

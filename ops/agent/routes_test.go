@@ -26,7 +26,7 @@ func (ignoringRelay) IgnoredChangeWarnings([]string) []api.Warning {
 	return []api.Warning{{Kind: api.WarnAdoptedFile}}
 }
 
-// TestFeatures_Advisers ensures that each adviser takes part in a change, and that the warnings have the order of release 1.6.
+// TestFeatures_Advisers ensures that each adviser takes part in a change, and that the warnings keep their order.
 func TestFeatures_Advisers(t *testing.T) {
 	t.Parallel()
 	postfix := &mta.Host{}

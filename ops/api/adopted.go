@@ -12,7 +12,7 @@ type AdoptedFile struct {
 	// has no text.
 	Database string `json:"database,omitempty"`
 
-	// Version 1.11 and earlier refuse a request with any of the following fields.
+	// A request may omit any of the following fields.
 
 	// TextDigest is the digest of the entries in the file, or empty if they are unknown. It differs from Digest
 	// if the file already differed from its database at the migration.

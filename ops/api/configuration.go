@@ -10,10 +10,10 @@ type AgentConfiguration struct {
 	// through which they have made lookups.
 	UsedBy []string `json:"used_by,omitempty"`
 
-	// AdoptFile has the settings that "postraft adopt" adds, and need not exist. It is empty for an agent of version 1.2.
+	// AdoptFile has the settings that "postraft adopt" adds, and need not exist.
 	AdoptFile string `json:"adopt_file,omitempty"`
 
-	// HasFallbacks says that the agent supports fallback copies, as it does after version 1.3.
+	// HasFallbacks says that the agent supports fallback copies. Every agent sets it, because clients test it.
 	HasFallbacks bool `json:"has_fallbacks,omitempty"`
 
 	// StaleRecipients is the value of the setting stale_recipients: "defer" or "reject". It is empty if the agent does not report it.

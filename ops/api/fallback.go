@@ -38,7 +38,7 @@ type Dependency struct {
 	Obstacles []Obstacle `json:"obstacles,omitempty"`
 
 	// Tables counts the tables of a database whose lookups go to its server. NeedsRepair says that the lookups in some others do not,
-	// because version 1.5 or earlier has migrated the instance.
+	// because the instance's proxy_read_maps lacks their originals.
 	Tables      int  `json:"tables,omitempty"`
 	NeedsRepair bool `json:"needs_repair,omitempty"`
 

@@ -16,7 +16,7 @@ type Effect struct {
 	// AfterExpiry compares them as they will be once all temporary values have expired. It is nil if that makes no difference.
 	AfterExpiry *Shift `json:"after_expiry,omitempty"`
 
-	// Expires is when AfterExpiry begins to apply. An older agent leaves it zero.
+	// Expires is when AfterExpiry begins to apply.
 	Expires time.Time `json:"expires,omitzero"`
 
 	// Unknown is true if a table cannot be read, or the caller may not see it. The shifts are then empty.

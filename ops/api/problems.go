@@ -220,7 +220,7 @@ type Preview struct {
 	Routes      []PreviewRoute `json:"routes"`
 	Refused     string         `json:"refused,omitempty"` // why the change would be refused
 
-	// Refusal has the parts of which Refused consists. Agents up to version 1.11 send only Refused.
+	// Refusal has the parts of which Refused consists.
 	Refusal *PreviewRefusal `json:"refusal,omitempty"`
 
 	// MoreDeletions has the first deletions among the MoreEntries, so that a short list can show those before the other entries.

@@ -55,8 +55,7 @@ const WarningSeparator = ";\t"
 
 // The words in FeaturesHeader.
 const (
-	// FeatureDryRun means that no request with the parameter dry_run changes a table. Older agents with this feature
-	// ignore the parameter for tokens and members.
+	// FeatureDryRun means that no request with the parameter dry_run changes a table.
 	FeatureDryRun = "dry-run"
 
 	// FeatureNotes means that the agent knows notes and temporary entries.

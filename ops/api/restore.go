@@ -8,10 +8,10 @@ type RestoreReport struct {
 	DryRun bool     `json:"dry_run"`
 	Tables []string `json:"tables"` // the tables that are taken from the snapshot
 
-	// Changes also includes the tables that are dropped. An agent of version 1.1 does not report it.
+	// Changes also includes the tables that are dropped.
 	Changes []tables.RestoredTable `json:"changes"`
 
-	// Tokens lists the tokens that change. An agent of version 1.9 or earlier does not report it.
+	// Tokens lists the tokens that change.
 	Tokens []RestoredToken `json:"tokens,omitempty"`
 
 	Review

@@ -18,7 +18,7 @@ type Status struct {
 	// Incidents is set only in the status for a caller. It has one element for each cause of the warnings.
 	Incidents []Incident `json:"incidents,omitempty"`
 
-	// Postfix has the instances of the agent's host. It is nil if the agent is of version 1.8 or earlier.
+	// Postfix has the instances of the agent's host.
 	Postfix []PostfixState `json:"postfix,omitzero"`
 
 	// Killed is a remark about a previous agent that was killed or has crashed. It is empty once this agent has run for a day.
@@ -41,11 +41,11 @@ type Status struct {
 	APIFingerprint string            `json:"api_fingerprint,omitempty"`
 	APICertificate *CertificateState `json:"api_certificate,omitempty"`
 
-	// TablesMemoryBytes and MaxTableBytes repeat TableMemory for clients. Agents before version 1.9 leave them zero.
+	// TablesMemoryBytes and MaxTableBytes repeat TableMemory for clients.
 	TablesMemoryBytes int64 `json:"tables_memory_bytes,omitzero"`
 	MaxTableBytes     int64 `json:"max_table_bytes,omitzero"`
 
-	// These two repeat Staleness and AppliedIndex under the names used before version 1.0.
+	// These two repeat Staleness and AppliedIndex under other names, which scripts may use.
 	LastContactSeconds float64 `json:"last_contact_seconds"`
 	TablesIndex        uint64  `json:"tables_index"`
 
@@ -159,7 +159,7 @@ type CertificateState struct {
 	Names       []string  `json:"names"` // host names and IP addresses
 	Expires     time.Time `json:"expires"`
 	Fetch       string    `json:"fetch"`           // shell command that downloads the certificate
-	Renew       string    `json:"renew,omitempty"` // shell command that replaces one made by version 1.0
+	Renew       string    `json:"renew,omitempty"` // shell command that replaces a ten-year certificate
 }
 
 // WatchedFilePrefix precedes the path of a watched file where that is listed as the source of a table, as in a snapshot file.

@@ -18,9 +18,8 @@ import (
 // line of JSON followed by two entry streams, Step.Put and Step.Removed. Empty lines between steps
 // are keepalives.
 //
-// If the line has "temporary", a third stream follows. It has the changes of Step.Temporary since the
-// previous step, in the form of WriteItems; an entry without a value has ended. Earlier releases cannot
-// read that, so it is sent only on request.
+// If the line has "temporary", a third stream follows. It has the changes of Step.Temporary since the previous step, in the form of
+// WriteItems; an entry without a value has ended. That stream is sent only on request.
 
 // A stepHeader is the line that starts a step.
 type stepHeader struct {

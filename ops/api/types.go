@@ -119,8 +119,8 @@ type Importer interface {
 		entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error)
 }
 
-// CheckChangeLimit implements the option max-change of the versions before 1.0. It returns an error
-// if an import changes or removes more than the given percentage of a table's entries.
+// CheckChangeLimit implements the option max-change. It returns an error if an import changes or removes more than the given percentage of
+// a table's entries.
 func CheckChangeLimit(percent float64, entries, changed, removed int) error {
 	if float64(changed+removed)*100 <= percent*float64(entries) {
 		return nil

@@ -58,7 +58,7 @@ func pendingEdits(member Member) []string {
 
 // describeLine identifies the i-th key of a member's secret file.
 func describeLine(member Member, i int) string {
-	// Older agents do not report line numbers.
+	// A member's reply may lack the line numbers.
 	if len(member.Lines) != len(member.InFile) {
 		return member.InFile[i]
 	}

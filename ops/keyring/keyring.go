@@ -36,8 +36,8 @@ type Member struct {
 	Silent  string   `json:"no_answer,omitempty"` // why it did not answer
 	Server  bool     `json:"server"`              // it is in the raft configuration, not only in gossip
 
-	// AfterRestart lists the secrets that it will accept after a restart, the one in use first. It
-	// differs from InFile if the agent could not write its file. Older agents do not report it.
+	// AfterRestart lists the secrets that it will accept after a restart, the one in use first. It differs from InFile if the agent could
+	// not write its file.
 	AfterRestart []string `json:"after_restart,omitempty"`
 }
 

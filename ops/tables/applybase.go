@@ -43,14 +43,14 @@ func (op *ApplyDirectory) baseOf(p *Plan, file *ImportTable) applyBase {
 	return base
 }
 
-// A Mark says when a table has last equalled its file. Release 1.2 kept marks instead of a base. They are still read, so that the first
-// apply after an upgrade continues where that release has stopped.
+// A Mark says when a table has last equalled its file. Stored data may have a mark instead of a base. Marks are only read, so that the next
+// apply continues from them.
 type Mark struct {
 	Index     uint64 `json:"index"`
 	Signature string `json:"signature"` // see fsm.Table.PermanentSignature
 }
 
-// baseFromHistory returns the base of a table that was last deployed by an import, or by an apply in a cluster with older nodes.
+// baseFromHistory returns the base of a table that was last deployed by an import, or by an apply that has stored no base.
 func baseFromHistory(p *Plan, file *ImportTable, mark Mark) applyBase {
 	history := p.node.FSM().History()
 	records, _ := history.Records(p.state, file.Table)

@@ -158,7 +158,7 @@ func TestBan_EditedNote(t *testing.T) {
 	})
 }
 
-// TestBan_EarlierAction ensures that the ban of an earlier release's action belongs to its jail.
+// TestBan_EarlierAction ensures that a ban that an action has stored with "postraft put" belongs to its jail.
 func TestBan_EarlierAction(t *testing.T) {
 	forEachBanTable(t, func(s banSite) {
 		s.put("REJECT", dict.Day, new("fail2ban: jail sasl on a.example.com"))

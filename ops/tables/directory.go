@@ -19,7 +19,7 @@ type ApplyDirectory struct {
 	// Force allows what ImportOptions.Force allows, and to revert the changes of others.
 	Force bool
 
-	// Marks has the marks that release 1.2 has left, by table name. They matter only for a table without an fsm.Base.
+	// Marks has the stored marks, by table name. They matter only for a table without an fsm.Base.
 	Marks map[string]Mark
 
 	files []*ImportTable

@@ -115,7 +115,7 @@ func TestUndoStep_Refusals(t *testing.T) {
 	})
 }
 
-// TestEdit_OlderNode ensures that a cluster with an older node refuses a batch, and says what to do.
+// TestEdit_OlderNode ensures that a cluster with a node of a lower command level refuses a batch, and says what to do.
 func TestEdit_OlderNode(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		n := newWith(t, 2, func(cfg *cluster.Config) { cfg.CommandLevel = 2 }).Leader()

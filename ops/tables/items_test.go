@@ -151,7 +151,7 @@ func TestExpiry_AcrossFailover(t *testing.T) {
 	})
 }
 
-// TestItems_OlderNode ensures that nothing reaches the log that an older node could not apply.
+// TestItems_OlderNode ensures that nothing reaches the log that a node of a lower command level could not apply.
 func TestItems_OlderNode(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		c := clustertest.New(t, 2, func(config *cluster.Config) { config.CommandLevel = 5 })

@@ -139,8 +139,8 @@ func TestAdoptWatch_ListManager(t *testing.T) {
 	}
 }
 
-// TestAdoptWatch_PutsFilesBack ensures that a relay on which version 1.6 has replaced the watched files keeps working, that --watch puts them
-// back without losing an entry, and that repeating it restores what the agent has lost.
+// TestAdoptWatch_PutsFilesBack ensures that a relay whose main.cf has raft tables in place of the watched files keeps working, that --watch
+// puts them back without losing an entry, and that repeating it restores what the agent has lost.
 func TestAdoptWatch_PutsFilesBack(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()

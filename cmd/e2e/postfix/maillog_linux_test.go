@@ -76,7 +76,7 @@ func TestFrontEnd_Verbose(t *testing.T) {
 		"root:x:",     // a value of a forwarded table
 		"unlogged",    // the key of the service without -v
 		"chroot jail", // a warning that applies only while the agent is down
-		"option -v",   // a warning that applies only to an older agent
+		"option -v",   // a warning that the agent does not report requests
 	}
 	f.quiet(forbiddenInLog...)
 

@@ -234,7 +234,7 @@ func TestAdopt_StatusFollows(t *testing.T) {
 	site.agent.Must("", "source", "sync", "aliases")
 	clitest.Has(t, site.agent.Must("", "get", "aliases", "last@example.com"), "bob@example.com")
 
-	// An earlier release has made sources from files with settings that it does not honour.
+	// A stored source may come from a file with settings that postraft does not honour.
 	path := filepath.Join(site.postfix.Config(), "aliases.cf.postraft")
 	kit.Must(t, os.WriteFile(path, append(clitest.ReadFile(t, path), "charset = latin1\n"...), 0o640))
 	site.agent.AwaitStatus("it names the source", func(status api.Status) error {

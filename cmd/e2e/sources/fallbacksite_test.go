@@ -223,7 +223,7 @@ unverified_recipient_reject_code = 550
 }
 
 // TestFallback_Secrets ensures that a copy loses its values as soon as Postfix uses them as secrets, although its file does not say so.
-// That is also the state of a copy that version 1.4 has set up for such a use.
+// That is also the state of a stored copy that has values despite such a use.
 func TestFallback_Secrets(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()

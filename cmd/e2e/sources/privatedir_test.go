@@ -68,7 +68,7 @@ func TestAdopt_PrivateDirectory(t *testing.T) {
 		t.Errorf("the directory is now %v, %v", info, err)
 	}
 
-	// Version 1.6.0 has left a further relay without access.
+	// A further relay may have been migrated without access.
 	further := relays[1]
 	savedSettings := further.agent.Path("data/dbsettings.json")
 	testkit.Eventually(t, "the saved settings", func() error { // The agent writes them up to a second after the migration.

@@ -303,7 +303,7 @@ func TestWelcome_Relay(t *testing.T) {
 	clitest.Has(t, relay.agent.Must("", "status"), "no_confirmation has no effect for boxen, because")
 	relay.configure("")
 
-	// Version 1.5 has not approved the originals.
+	// A stored configuration may not approve the originals.
 	relay.postconf("-X", "proxy_read_maps")
 	relay.postfix.Control("reload")
 	hasNote := func(status api.Status) bool {

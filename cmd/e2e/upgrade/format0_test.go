@@ -64,7 +64,7 @@ func TestFormat0_DataDirectory(t *testing.T) {
 	}
 }
 
-// TestFormat0_Flags ensures that the flags which 1.0 had dropped do what they did, and that no help shows them.
+// TestFormat0_Flags ensures that the obsolete flags work, and that no help shows them.
 func TestFormat0_Flags(t *testing.T) {
 	t.Parallel()
 	const four, oneChanged, twoChanged = "a 1\nb 1\nc 1\nd 1\n", "a 2\nb 1\nc 1\nd 1\n", "a 3\nb 3\nc 1\nd 1\n"

@@ -16,7 +16,7 @@ import (
 	"postraft/fsm"
 )
 
-// interfacesDir has the recorded interfaces of the last release. Those of earlier releases are not promised, unlike their data.
+// interfacesDir has the recorded interfaces of the last release. No others are promised.
 const interfacesDir = "testdata/interfaces"
 
 // proposeRequest is the kind of the request with which a node sends a command to the leader.

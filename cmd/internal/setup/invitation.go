@@ -38,7 +38,7 @@ type Invitation struct {
 	Level   int           `json:"level"`   // of the commands that it may commit
 	Members []Member      `json:"members"` // the inviting node first
 
-	// These describe the cluster at the time of the invitation. An older version sets neither.
+	// These describe the cluster at the time of the invitation. An invitation may lack both.
 	Inventory *cluster.Inventory `json:"inventory,omitempty"`
 	NoLeader  bool               `json:"no_leader,omitempty"`
 }

@@ -10,8 +10,8 @@ import (
 	"postraft/fsm/internal/wire"
 )
 
-// In raft's snapshots the history follows the JSON of the head, within the first frame. Version 1.0 reads that frame only up to
-// the end of the JSON, so it ignores the history. Numbers are varints, and a text has its length first:
+// In raft's snapshots the history follows the JSON of the head, within the first frame. A snapshot may lack it. Numbers are varints, and a
+// text has its length first:
 //
 //	magic  completeSince  table...
 //	table:  name  completeSince  number of records  record...
@@ -19,8 +19,7 @@ import (
 //
 // The previous version of a rename has no blocks: the reader rebuilds it from the table and the later records.
 //
-// Earlier releases discard the whole history if a table has no records, or if they cannot rebuild a rename. So a writer must
-// never produce either.
+// A writer must never produce a table without records, or a rename that cannot be rebuilt.
 //
 // A history with notes or temporary values begins with magicWithItems instead. Each record then ends with two more texts,
 // the encoded old and new item, which are empty if both items are plain. The blocks of a previous version are followed by those of
@@ -30,7 +29,7 @@ const (
 	magicWithItems = "\nhistory 2\n"
 )
 
-// The flags of a record. Earlier releases ignore isRebuildable and isSuperseded, and write neither.
+// The flags of a record. A stored history may lack isRebuildable and isSuperseded where they would apply.
 const (
 	hasKey = 1 << iota
 	hasOld

@@ -175,7 +175,7 @@ func restarted(t *testing.T, f *fsm.FSM) *fsm.FSM {
 	if err := s.Persist(&file); err != nil {
 		t.Fatal(err)
 	}
-	// Version 1.0 refuses unknown fields in the head, as Head does.
+	// The head must have no other fields than these, because a reader refuses unknown ones.
 	var head struct{ Index, Term, Created, Node, Program, Tables, Sessions, Stages any }
 	in, err := snapshot.NewReader(bytes.NewReader(file.Bytes()))
 	if err != nil {

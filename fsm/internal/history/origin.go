@@ -15,7 +15,7 @@ const (
 	WayProxywrite Way = 1 // a Postfix process
 	WayCommand    Way = 2 // an operator's command that changes one entry or the table itself
 	WayImport     Way = 3
-	WayRestore    Way = 4 // of an earlier version of the table; before version 1.4, also from a snapshot file
+	WayRestore    Way = 4 // of an earlier version of the table; in a stored record, possibly from a snapshot file
 	WayWatchFile  Way = 5 // an import that started because a watched file had changed
 	WayExpiry     Way = 6 // a temporary value has ended, or expire-after or max-entries has removed the entry
 	WayRename     Way = 7 // the table got another name
@@ -53,8 +53,8 @@ type Origin struct {
 	User  string // login name of the operator, if the request came from this host and the system knows it
 }
 
-// userMark precedes the name of a user in the place of a token's name, which cannot contain it. Earlier releases therefore keep the
-// user, and show it like a token.
+// userMark precedes the name of a user in the place of a token's name, which cannot contain it. So a user needs no field of its own in a
+// log entry.
 const userMark = "~"
 
 // Author returns the name of the token or of the user, or "" if there is neither.

@@ -18,11 +18,11 @@ func (h Recorder) Restore(decoded Decoded, s *state.State) {
 	for _, t := range decoded.tables {
 		now, _ := s.Table(t.name)
 		switch {
-		case fallback.IsCopy(t.name, now.Item) || holdsFallback(t.name, t.records): // Version 1.4 kept their history.
+		case fallback.IsCopy(t.name, now.Item) || holdsFallback(t.name, t.records): // A snapshot may have such a history.
 		case t.err != nil:
 			losses = append(losses, Loss{Table: t.name, Reason: "its records are invalid: " + t.err.Error()})
 			completeSince = s.Index
-		case len(t.records) == 0: // Earlier releases wrote this after an import that changed nothing.
+		case len(t.records) == 0: // A snapshot may have this after an import that changed nothing.
 			completeSince = max(completeSince, t.completeSince)
 		default:
 			err := t.rebuildRenames(now)

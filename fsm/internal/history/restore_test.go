@@ -43,8 +43,7 @@ func encode(saved *history.Saved) []byte {
 	return encoded
 }
 
-// TestRestore_EmptyList ensures that the history is read from a snapshot in which an earlier release has written a table
-// without records.
+// TestRestore_EmptyList ensures that the history is read from a snapshot that has a table without records.
 func TestRestore_EmptyList(t *testing.T) {
 	t.Parallel()
 	file, err := os.Open("testdata/empty-list.snapshot")

@@ -7,8 +7,7 @@
 // The first frame has the head in JSON, and may continue with an appendix: the history, or in a snapshot file the tables' sources.
 // The other frames are the blocks of the tables that the head lists, in that order.
 //
-// An older version would take what it cannot read for a damaged snapshot. So a change here also needs a new dataFormat of the
-// agent.
+// An agent would take what it cannot read for a damaged snapshot. So a change here also needs a new dataFormat of the agent.
 //
 // An error of a Reader is that of its input, or an ErrInvalid that says what is wrong and at which byte.
 package snapshot

@@ -33,7 +33,7 @@ type TableHead struct {
 	// Metadata stands for table.Metadata. Releases without notes and temporary values refuse a snapshot that has this field.
 	Metadata *BlocksHead `json:",omitempty"`
 
-	// Base stands for the records of a table.Base. Releases up to 1.2 refuse a snapshot that has this field.
+	// Base stands for the records of a table.Base. The field is omitted while it is unused, because it raises the data format.
 	Base *BlocksHead `json:",omitempty"`
 
 	// Order is the order in which the entries of a cache were written. Only raft's own snapshots have it.

@@ -71,8 +71,8 @@ func New(entries *packed.Table) *Order {
 	return o
 }
 
-// Cleared returns the order after the deletion of all entries, in constant time. It keeps the counters, as an Editor would. Earlier releases
-// use an Editor for this, and a node with another clock or other marks would expire later entries differently.
+// Cleared returns the order after the deletion of all entries, in constant time. It keeps the counters, as an Editor would. A node with
+// another clock or other marks would expire later entries differently.
 func (o *Order) Cleared() *Order {
 	return &Order{byNumber: &packed.Table{}, byKey: &packed.Table{}, Counters: o.Counters}
 }

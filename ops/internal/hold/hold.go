@@ -5,8 +5,8 @@
 //
 // Invariant: the temporary value and its expiry are those of the hold that ends last.
 //
-// The list of holds is stored in the value's note (list.go), so that snapshots, exports and older agents carry it along. Only Add and
-// Lift change who holds a ban. What a person writes into the note becomes a remark on the holds (remark.go). All functions are pure.
+// The list of holds is stored in the value's note (list.go), so that snapshots and exports carry it along. Only Add and Lift change who
+// holds a ban. What a person writes into the note becomes a remark on the holds (remark.go). All functions are pure.
 package hold
 
 import (

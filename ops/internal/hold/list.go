@@ -29,7 +29,7 @@ const (
 var (
 	firstHoldPattern = regexp.MustCompile(`^` + holdSyntax + `(?:; |$)`)
 
-	// putActionPattern matches the note of the fail2ban action that earlier releases have shipped, which used "postraft put".
+	// putActionPattern matches the note of a ban that a fail2ban action has stored with "postraft put".
 	putActionPattern = regexp.MustCompile(`^fail2ban: jail (\S+) on (\S+)$`)
 )
 

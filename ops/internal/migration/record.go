@@ -29,7 +29,7 @@ type Record struct {
 	Assignments  []Assignment
 	Deferrals    []Deferral
 
-	// Agent is the zero value if the instance was migrated by hand, or by version 1.2.
+	// Agent is the zero value if the stored record lacks the paths, as after a migration by hand.
 	Agent AgentPaths
 
 	// Mirrors maps the type:path of each mirror that the migration has set up to its raft table.
@@ -63,8 +63,8 @@ type State string
 
 // The states of a migration.
 const (
-	// Unknown means that the record has no state, because it was written by hand or by version 1.2. Only the configuration of Postfix
-	// then shows whether the migration is in effect; see Live.IsMigrated.
+	// Unknown means that the record has no state, as when it was written by hand. Only the configuration of Postfix then shows whether the
+	// migration is in effect; see Live.IsMigrated.
 	Unknown State = ""
 
 	// Started means that "postraft adopt" has begun, but has not switched Postfix to the raft tables yet.

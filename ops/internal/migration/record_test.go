@@ -39,7 +39,7 @@ func TestRecord_Text(t *testing.T) {
 	}
 }
 
-// TestRecord_KeepsOriginals ensures that neither a second run of version 1.2 nor the way back hides an original.
+// TestRecord_KeepsOriginals ensures that neither the appended lines of a second run nor the way back hides an original.
 func TestRecord_KeepsOriginals(t *testing.T) {
 	record := ParseRecord([]byte("alias_maps hash:/etc/aliases=a\nalias_maps hash:/m/a=a\nmirror hash:/m/a=a\nleft\n"))
 	if got := record.Clone().OriginalIn("alias_maps", "a"); got != "hash:/etc/aliases" || len(record.ActiveReplacements()) > 0 {

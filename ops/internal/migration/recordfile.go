@@ -19,7 +19,7 @@ import (
 //	set "local/unix/alias_maps" "hash:/var/lib/postraft-mirrors/aliases"
 //	migrated
 //
-// Version 1.2 knows only the first two forms. It ignores the others, because none of them ends with "=" and the name of a table.
+// A stored record may have only the first two forms. None of the others ends with "=" and the name of a table.
 
 // RecordFile is the name of the record in the configuration directory of Postfix.
 const RecordFile = "postraft.adopted"
@@ -44,7 +44,7 @@ func ParseRecord(text []byte) *Record {
 	var others []string
 	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
 		line = strings.TrimSpace(line)
-		// The mirrors come first, so that none is taken for an original, wherever version 1.2 has put its line.
+		// The mirrors come first, so that none is taken for an original, wherever its line stands.
 		pair, isMirror := strings.CutPrefix(line, "mirror ")
 		if target, raft, ok := cutPair(pair); ok && isMirror {
 			r.Mirrors[target] = raft

@@ -34,7 +34,7 @@ func TestOwnCertificate_Renew(t *testing.T) {
 	first, err := c.Load()
 	check(err)
 	key := first.PrivateKey.(crypto.Signer)
-	first.Leaf.NotAfter = now.AddDate(10, 0, 0) // as version 1.0 made it
+	first.Leaf.NotAfter = now.AddDate(10, 0, 0) // a stored certificate may last this long
 	der, err := x509.CreateCertificate(rand.Reader, first.Leaf, first.Leaf, key.Public(), key)
 	check(err)
 	text, err := os.ReadFile(c.Cert)

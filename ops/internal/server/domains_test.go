@@ -129,11 +129,11 @@ func TestDomains_Keys(t *testing.T) {
 	opstest.Alter(t, n, cache)
 	put(403, "cache", "a@bücher.example")
 
-	// A relay of version 1.0 ignores the domains, and accepts a token with this hash.
+	// The hash must cover the domains, so that a reader which ignores them does not accept the token.
 	var stored api.Token
 	value, _, _ := n.Table(dict.TokenTable, fsm.WayUnknown).Lookup([]byte("street"))
 	if hash := sha256.Sum256([]byte(r.token)); json.Unmarshal(value, &stored) != nil || slices.Equal(stored.Hash, hash[:]) {
-		t.Errorf("an older relay would give all keys to %s", value)
+		t.Errorf("a reader that ignores the domains would give all keys to %s", value)
 	}
 }
 

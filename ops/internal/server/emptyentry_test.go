@@ -11,8 +11,8 @@ import (
 	"postraft/ops/tables"
 )
 
-// TestAPI_EmptyEntries ensures that nobody gives a key an empty value or writes an empty key: Postfix defers mail for the one and
-// never asks for the other. What Postfix itself has written, or an earlier version took, stays and can be moved.
+// TestAPI_EmptyEntries ensures that nobody gives a key an empty value or writes an empty key: Postfix defers mail for the one and never
+// asks for the other. What Postfix itself has written, or stored data has, stays and can be moved.
 func TestAPI_EmptyEntries(t *testing.T) {
 	t.Parallel()
 	n := opstest.NewNode(t, nil)

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// marksSubject is where release 1.2 has left the tables.Mark of each applied table. It is only read, for the upgrade.
+	// marksSubject is where stored data may have the tables.Mark of each applied table. It is only read.
 	marksSubject board.Subject = "applied"
 
 	// maxPlanEntries is the number of entries that the dry run of an apply lists.

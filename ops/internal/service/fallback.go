@@ -76,7 +76,8 @@ func keepsAnswers(plan *tables.Plan, table *tables.TableChange) bool {
 	return !changeset.HasAny(changeset.Filter(table.Changes(), changeset.IsEffective))
 }
 
-// EndTemporaryValues deletes the temporary values of a fallback copy. Version 1.4 let tokens write them, and an import leaves them in place.
+// EndTemporaryValues deletes the temporary values of a fallback copy. A stored copy may have some that a token has written, and an import
+// leaves them in place.
 func (s *Service) EndTemporaryValues(ctx context.Context, name string) error {
 	table, exists := s.node.FSM().State().Table(name)
 	if !exists || table.TemporaryLen() == 0 {

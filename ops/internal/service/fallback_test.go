@@ -8,7 +8,7 @@ import (
 	"postraft/ops/tables"
 )
 
-// TestEndTemporaryValues ensures that a copy loses the values that a token has planted under version 1.4, and keeps those of its reader.
+// TestEndTemporaryValues ensures that a copy loses the values that a token has planted in stored data, and keeps those of its reader.
 func TestEndTemporaryValues(t *testing.T) {
 	const name = "fallback.access.3f9c01"
 	node := opstest.NewNode(t, nil)

@@ -232,7 +232,7 @@ func TestSubmit_DryRun(t *testing.T) {
 	}
 }
 
-// TestSubmit_OlderNodes ensures that changes whose guards pin nothing still work while nodes of version 1.1 are in the cluster.
+// TestSubmit_OlderNodes ensures that changes whose guards pin nothing still work while nodes of a lower command level are in the cluster.
 func TestSubmit_OlderNodes(t *testing.T) {
 	t.Parallel()
 	node := opstest.NewNode(t, func(cfg *cluster.Config) {

@@ -4,8 +4,8 @@ package cachebuffer
 //
 // Nobody tells the buffer when a raft table changes. Instead, an entry remembers the value that it hides, and is compared with the table
 // whenever it is read or sent. Suppose that an entry hides "a", and the table now has "b". Then another relay or an operator has written
-// the key, probably later, and the entry is removed. The exceptions are a "b" that this relay has just sent itself, and a rejection
-// that an earlier release has shared.
+// the key, probably later, and the entry is removed. The exceptions are a "b" that this relay has just sent itself, and a rejection that is
+// stored in the raft table.
 
 import (
 	"container/list"
@@ -36,7 +36,7 @@ type replicated struct {
 	generation uint64 // changes when an operator replaces the whole table
 }
 
-// isIgnored reports whether the value would make verify(8) refuse mail. Earlier releases have shared such values, and backups have them.
+// isIgnored reports whether the value would make verify(8) refuse mail. A stored table or a backup may have such values.
 func (r replicated) isIgnored() bool {
 	return parseVerification(r.value.text).refusesMail()
 }

@@ -10,8 +10,7 @@ import (
 	"postraft/ops/tables"
 )
 
-// TestAdopt_Format0Fields ensures that a table in the JSON of adopt has the fields of releases before 1.0, even if the table
-// was not read.
+// TestAdopt_Format0Fields ensures that a table in the JSON of adopt has the fields that scripts expect, even if the table was not read.
 func TestAdopt_Format0Fields(t *testing.T) {
 	var out bytes.Buffer
 	a := app.New(app.Config{Stdout: &out})

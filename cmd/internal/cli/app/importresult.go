@@ -31,7 +31,7 @@ func (a *App) PrintImport(done Confirmation, reply api.ImportReply) error {
 		a.WritePreview(screen.ResultWriter(a.Stderr))
 	}
 	if a.Review.Preview == nil && result.Refused != "" {
-		a.Review.Preview = &api.Preview{Refused: result.Refused} // The agent is too old for a preview. RunE prints the refusal.
+		a.Review.Preview = &api.Preview{Refused: result.Refused} // The reply has no preview. RunE prints the refusal.
 	}
 	if isForPerson {
 		a.PrintPreview(describePlannedImport(result))

@@ -51,7 +51,7 @@ func (a *App) reportRefusal(cmd *cobra.Command, err error) {
 	if preview.Refused == "" {
 		return
 	}
-	refusal := api.Errorf(api.Refused, "%s", preview.Refused) // An older agent sends only the text.
+	refusal := api.Errorf(api.Refused, "%s", preview.Refused) // The result of an import has only the text.
 	if preview.Refusal != nil {
 		refusal = preview.Refusal.AsError()
 	}

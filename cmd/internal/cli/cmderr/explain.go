@@ -5,8 +5,8 @@ package cmderr
 //	The change was not saved, because only 1 of 3 voters can be reached.
 //	See: postraft status
 //
-// The sentence is built from the kind of the error and its api.Summary. An error without a summary, such as that of an older agent,
-// is quoted. A pipe or a log gets one line with the command and the whole text instead; see Describe.
+// The sentence is built from the kind of the error and its api.Summary. An error without a summary is quoted. A pipe or a log gets one line
+// with the command and the whole text instead; see Describe.
 
 import (
 	"cmp"

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/api"
 )
 
-// TestExplainError ensures that a failed write says what has become of its change, and that the message of an older agent is kept.
+// TestExplainError ensures that a failed write says what has become of its change, and that a message without a summary is kept.
 func TestExplainError(t *testing.T) {
 	noLeader := fmt.Errorf("write to table t: %w: %w", cluster.ErrNoLeader, context.DeadlineExceeded)
 	tests := []struct {

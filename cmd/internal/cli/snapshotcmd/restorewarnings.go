@@ -21,7 +21,7 @@ func sideEffects(report api.RestoreReport) []string {
 		warnings = append(warnings, "the restore "+describe.TokenChange(token))
 	}
 	if len(report.Tokens) == 0 && slices.ContainsFunc(report.Changes, changesTokens) {
-		// The agent is too old to name them.
+		// The report does not name them.
 		warnings = append(warnings, "the tokens are restored too: newer ones stop working, and revoked ones work again")
 	}
 	for _, table := range report.Changes {

@@ -41,7 +41,7 @@ func addFormatFlags(cmd *cobra.Command, format *tablefile.Options) {
 	cmd.Flags().BoolVar(&format.Notes, "notes", false, "text: take the comment directly above an entry as its note")
 }
 
-// addMaxChangeFlag adds the hidden flag --max-change of releases before 1.0.
+// addMaxChangeFlag adds the hidden flag --max-change.
 func addMaxChangeFlag(cmd *cobra.Command, percent *float64) {
 	cmd.Flags().Func("max-change", "", func(text string) error {
 		parsed, err := client.ParsePercent(text)

@@ -80,7 +80,7 @@ func (f *settingFlags) addTo(flags *pflag.FlagSet) {
 func (f *settingFlags) setOnProblem(text string) error {
 	policy := dict.ProblemPolicy(text)
 	if text == "off" || policy == dict.WarnOfProblems {
-		// The default is not stored, so that older releases can read a snapshot of the table.
+		// The default is not stored, so that a table with the default policy has one encoding.
 		policy = ""
 	} else if text == "" || policy.Check() != nil {
 		return errors.New("want warn, refuse or ignore")

@@ -26,7 +26,7 @@ type stamp struct {
 	Settings map[string]string `json:"settings"` // a digest of each value, by name
 }
 
-// parseStamp returns the stamp of a duplicate. One that was written by hand, or by release 1.2, has none.
+// parseStamp returns the stamp of a duplicate. A duplicate may have none, as when it was written by hand.
 func parseStamp(text []byte) (found stamp, ok bool) {
 	for line := range bytes.Lines(text) {
 		if encoded, isStamp := bytes.CutPrefix(line, []byte(stampPrefix)); isStamp {

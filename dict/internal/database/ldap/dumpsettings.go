@@ -59,8 +59,8 @@ func filterForDump(file *settings.File) (string, error) {
 	return implicit, nil
 }
 
-// DeriveDump returns the lines that add a dump to Postfix's file. It prefers the explicit form, which agents of earlier releases need. For
-// query_filter = (&(objectClass=user)(proxyAddresses=smtp:%s)), it returns:
+// DeriveDump returns the lines that add a dump to Postfix's file. It prefers the explicit form, which shows the operator what is dumped.
+// For query_filter = (&(objectClass=user)(proxyAddresses=smtp:%s)), it returns:
 //
 //	dump_filter = (&(objectClass=user)(proxyAddresses=smtp:*))
 //	key_attribute = proxyAddresses

@@ -29,8 +29,7 @@ func (b *Baseline) RecordedAliases() []api.Alias {
 	return aliases
 }
 
-// IsInSettingsFile reports whether a setting is in the file to which a migration writes. That file is postraft-adopt.cf, or postraft.cf for an
-// agent of version 1.2.
+// IsInSettingsFile reports whether a setting is in the file to which a migration writes. That is normally postraft-adopt.cf.
 func (b *Baseline) IsInSettingsFile(setting observe.AgentSetting) bool {
 	return b.Observed.FileHas(b.Observed.Agent.SettingsFile(), setting)
 }

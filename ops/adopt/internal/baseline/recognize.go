@@ -31,7 +31,7 @@ import (
 
 // completeRecord adds to the record what it lacks.
 func (b *Baseline) completeRecord() {
-	// Version 1.2 recorded neither the agent's paths nor whether the host is migrated.
+	// A stored record may lack the agent's paths, and may not say whether the host is migrated.
 	b.Record.Agent = b.Observed.Agent.AgentPaths
 	if b.Record.State == migration.Unknown && b.Observed.AgentHasSeenMigration() {
 		b.Record.State = migration.Migrated

@@ -3,8 +3,8 @@ package baseline
 // With "postraft adopt --watch", Postfix reads a table file directly, and the agent imports each change of the file into a raft table for the
 // other relays. The file is then called a watched file.
 //
-// An earlier run may already have replaced the file by its raft table, because the run had no --watch, or was of version 1.6. This file puts
-// the original table back. For "--watch lists", the result is:
+// An earlier run may already have replaced the file by its raft table, as a run without --watch does. This file puts the original table
+// back. For "--watch lists", the result is:
 //
 //	main.cf on disk   transport_maps = proxy:raft:lists
 //	baseline          transport_maps = hash:/var/lib/mailman3/data/lists

@@ -1,7 +1,8 @@
 package importer
 
-// Version 1.11 saved nothing about a text that the agent may not read, such as one with passwords. If that text differs from its database
-// today, somebody may have edited it, or it may have differed for years. Merging the latter would delete valid entries. So:
+// The stored state of a relay may have nothing about a text that the agent may not read, such as one with passwords. If that text differs
+// from its database today, somebody may have edited it, or it may have differed for years. Merging the latter would delete valid entries.
+// So:
 //
 //   - A file that still has the size and the time of its migration is saved as the seen version now.
 //   - Any other file is merged only if its size has changed, or postmap has been run. Otherwise it may merely have been copied.

@@ -79,7 +79,7 @@ func (r *Revert) addObsoleteWatches(wanted *Wanted) {
 	files := map[string]string{} // the type:path of each file that may be watched, by raft table
 	maps.Copy(files, r.Record.WatchedFiles)
 
-	// Version 1.6 also watched files that it had replaced in main.cf, and did not record them as watched.
+	// A stored record may not mark a watched file as watched, if main.cf names its raft table instead.
 	for _, t := range r.Tables {
 		files[t.RaftTable] = t.Name.String()
 	}

@@ -79,7 +79,7 @@ func (p *Plan) AddLostSettings(ctx context.Context, agent *client.Client, wanted
 	return nil
 }
 
-// mirrorsInConfigFile returns the settings for mirrors that version 1.2 has written into postraft.cf, where a template could remove them.
+// mirrorsInConfigFile returns the settings for mirrors of the migration that stand in postraft.cf, where a template could remove them.
 func (p *Plan) mirrorsInConfigFile() []observe.AgentSetting {
 	var settings []observe.AgentSetting
 	for _, mirror := range p.Observed.Agent.Status.Mirrors {

@@ -162,9 +162,9 @@ func (p *Plan) addWatch(wanted *Wanted, t *Table, file api.AdoptedFile) {
 	}
 }
 
-// watchesTextOfCDB reports whether the agent's setting names the text of a published cdb table, as version 1.7 wrote it. The agent then
-// reads the database if it may, and the text otherwise. Only --watch replaces that setting, because lasting access to a private cdb file
-// can take a further step by the operator.
+// watchesTextOfCDB reports whether the agent's setting names the text of a published cdb table. The agent then reads the database if it
+// may, and the text otherwise. Only --watch replaces that setting, because lasting access to a private cdb file can take a further step by
+// the operator.
 func (p *Plan) watchesTextOfCDB(t *Table, file api.AdoptedFile) bool {
 	if t.Name.Type != "cdb" || p.Record.WatchedFiles[file.Table] != t.Name.String() {
 		return false

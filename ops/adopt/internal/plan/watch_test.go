@@ -46,7 +46,7 @@ func TestAddWatches(t *testing.T) {
 	adopttest.WantError(t, "an outdated copy", p.CheckConflicts(), "mx7 watches")
 }
 
-// TestAddWatches_TextOfCDB ensures that only --watch replaces the setting with which version 1.7 has watched the text of a cdb table.
+// TestAddWatches_TextOfCDB ensures that only --watch replaces a stored setting that watches the text of a cdb table.
 func TestAddWatches_TextOfCDB(t *testing.T) {
 	for name, test := range map[string]struct {
 		watch []string

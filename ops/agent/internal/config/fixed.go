@@ -187,7 +187,7 @@ func (s *Settings) addHTTPFlags() {
 		"secret that the proxy must send for --api-user-header to count")
 }
 
-// addObsoleteFlags adds the hidden settings of releases before 1.0.
+// addObsoleteFlags adds the hidden settings that a stored postraft.cf may have. An unknown setting would stop the agent.
 func (s *Settings) addObsoleteFlags() {
 	s.Flags.Var(single(new(string), "wal|bolt", "", text(oneOf("wal", "bolt"))), "log-store", "")
 	s.Flags.MarkHidden("log-store")

@@ -62,7 +62,7 @@ func (r *Reloadable) addFlags(flags *pflag.FlagSet) {
 		"option for the watched file of TABLE: format, or for CSV columns, value, separator, header, encoding, duplicates or dates "+
 			"(repeatable)")
 	flags.Var(single(&r.WatchMaxChange, "P%", "", client.ParsePercent), "watch-max-change", "")
-	flags.MarkHidden("watch-max-change") // It remains from the releases before 1.0.
+	flags.MarkHidden("watch-max-change") // A stored postraft.cf may have it.
 
 	flags.Var(list(&r.Mirrors, "TABLE=TYPE:PATH", parseMirror), "mirror",
 		"keep the local Postfix table TYPE:PATH in sync with the raft table TABLE (repeatable)")

@@ -11,8 +11,8 @@ import (
 	"postraft/ops/agent/internal/config"
 )
 
-// The formats of the data directory. A release adds one if earlier releases cannot read what it writes. A directory keeps its
-// format until the cluster uses something newer, so that a downgrade remains possible until then.
+// The formats of the data directory. A release adds one if the previous release cannot read what it writes. A directory keeps its format
+// until the cluster uses something newer, so that a downgrade remains possible until then.
 const (
 	plainFormat  = 1
 	itemsFormat  = 2 // notes, temporary entries or single networks
@@ -72,8 +72,8 @@ func NewerDataError(dir, writer, version string) error {
 	return err.Advise("reinstall %s, or see UPGRADING AND DOWNGRADING in postraft-operations(7)", writer)
 }
 
-// RefuseFormat0 returns an error if a release before 1.0 has written the data directory. Those
-// wrote no version file, and kept their log in hashicorp/raft-wal's files or in stable.db.
+// RefuseFormat0 returns an error if the data directory has format 0. Such a directory has no version file, and keeps its log in
+// hashicorp/raft-wal's files or in stable.db.
 func RefuseFormat0(dir string) error {
 	exists := func(name string) bool {
 		_, err := os.Stat(filepath.Join(dir, name))

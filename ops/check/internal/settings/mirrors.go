@@ -1,7 +1,7 @@
 package settings
 
-// This file checks who reads a mirror. A mirror lags behind its raft table and cannot report a temporary failure, so only a program
-// that cannot use proxymap(8) should read one. "postraft adopt --apply" arranges that; version 1.2.0 did not.
+// This file checks who reads a mirror. A mirror lags behind its raft table and cannot report a temporary failure, so only a program that
+// cannot use proxymap(8) should read one. "postraft adopt --apply" arranges that, but a stored configuration may differ.
 
 import (
 	"fmt"
@@ -43,8 +43,8 @@ type mirrorFinding struct {
 	effect string
 }
 
-// misplacedMirrors finds the mirrors that decide whether mail is accepted, those whose changes need a reload of Postfix, and those
-// that have the lag filter of version 1.3.
+// misplacedMirrors finds the mirrors that decide whether mail is accepted, those whose changes need a reload of Postfix, and those that
+// have the unconditional lag filter.
 func misplacedMirrors(inst *model.Instance) []mirrorFinding {
 	var faults []mirrorFinding
 	for _, name := range inst.TableNames() {

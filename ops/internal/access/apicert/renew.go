@@ -66,9 +66,8 @@ func (c Certificate) needsRenewal(leaf *x509.Certificate, now time.Time, require
 	return lacksName || exceedsLifetime(leaf)
 }
 
-// isKeptFromVersion1 reports whether leaf is a ten-year certificate made by version 1.0 that the
-// operator has not asked to replace. Any client may rely on exactly that certificate. The operator
-// asks for a replacement by creating the file of the renewed certificate.
+// isKeptFromVersion1 reports whether leaf is a stored ten-year certificate that the operator has not asked to replace. Any client may rely
+// on exactly that certificate. The operator asks for a replacement by creating the file of the renewed certificate.
 func (c Certificate) isKeptFromVersion1(leaf *x509.Certificate) bool {
 	_, err := os.Stat(c.renewed)
 	return err != nil && exceedsLifetime(leaf)

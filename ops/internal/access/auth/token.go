@@ -13,8 +13,8 @@ import (
 	"postraft/ops/api"
 )
 
-// A storedToken is a value in dict.TokenTable, in JSON. Snapshots and other releases have it too, so its fields must not change,
-// and it must be safe for an older release to ignore a new one.
+// A storedToken is a value in dict.TokenTable, in JSON. Snapshots and the other nodes have it too, so its fields must not change, and it
+// must be safe for the previous release to ignore a new one.
 type storedToken struct {
 	Name    string    `json:"name"`
 	Tables  []string  `json:"tables"`
@@ -27,8 +27,7 @@ type storedToken struct {
 	Expires time.Time `json:"expires,omitzero"`
 	Hash    []byte    `json:"hash,omitempty"` // of the secret
 
-	// NeedsSecret is true if the name is not a login for a proxy, because its creator had no authority over that name. An older
-	// release accepts the login, as it always has.
+	// NeedsSecret is true if the name is not a login for a proxy, because its creator had no authority over that name.
 	NeedsSecret bool `json:"needs_secret,omitempty"`
 }
 

@@ -81,7 +81,7 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 			wantProblem: summary + noFrontEnd,
 			wantImpact:  api.ImpactDeferred,
 		},
-		// Version 1.2 recorded no state, so only the monitor's memory says that this relay should be migrated.
+		// The record has no state, so only the monitor's memory says that this relay should be migrated.
 		"both are restored and the record has no state": {
 			change: func(r *monitoredRelay) {
 				r.write("main.cf", originalMainCF)

@@ -15,7 +15,7 @@ import (
 // A backlogFile is the path of the file that keeps the changes of a Queue across a crash.
 //
 // It has a JSON array of the changes, oldest first, followed by one doneMark for each change that has been finished since. Rewriting the
-// array after each of 10,000 changes would write gigabytes. The mark is white space, so older releases can still read the file.
+// array after each of 10,000 changes would write gigabytes. The mark is white space, so the file remains valid JSON.
 type backlogFile string
 
 const doneMark = "\t"

@@ -16,11 +16,10 @@ import (
 
 // TestCaches_RandomFaults mixes the writes of three daemons with partitions, crashes and an operator's deletions. It ensures that:
 //
-//   - no request of a daemon waits or fails;
-//   - a daemon reads its own last write, unless another writer, a crash or an outage may have removed it;
-//   - a daemon never reads a rejection of another relay, or one that an earlier version has put into the raft table;
-//   - once the relays are in contact, their tables are equal, and have those last writes;
-//   - a relay that has missed a change of the aliases neither keeps nor shares the results of its probes.
+// - no request of a daemon waits or fails; - a daemon reads its own last write, unless another writer, a crash or an outage may have
+// removed it; - a daemon never reads a rejection of another relay, or one that is stored in the raft table; - once the relays are in
+// contact, their tables are equal, and have those last writes; - a relay that has missed a change of the aliases neither keeps nor shares
+// the results of its probes.
 func TestCaches_RandomFaults(t *testing.T) {
 	for seed := range uint64(testkit.Size(4, 60)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -123,7 +123,7 @@ func previewOrCommit(r *request, p proposal) (response, error) {
 
 // checkConfirmed returns an error unless the request confirms this very preview, and each of its warnings.
 func (v *review) checkConfirmed(r *request) error {
-	// A form from a node of version 1.1 lacks the field "previewed", and has no editable input.
+	// Only a form with warnings or with editable input has the field "previewed".
 	isEdited := r.PostForm.Has("previewed") && r.PostForm.Get("previewed") != v.Previewed
 	isOutdated := r.PostForm.Get("seen") != v.Seen
 	lacksTick := slices.ContainsFunc(v.Warnings, func(w *warning) bool { return !r.checked(w.Field) })

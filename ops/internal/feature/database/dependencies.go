@@ -132,7 +132,7 @@ func (m *Manager) originalsOf(instance *mta.Instance) map[string]string {
 	return originals
 }
 
-// repairNotes returns a note if an instance uses raft tables whose originals it does not approve, as after a migration by version 1.5.
+// repairNotes returns a note if an instance uses raft tables whose originals it does not approve.
 func repairNotes(instance *mta.Instance) []string {
 	tables := instance.UnapprovedOriginals()
 	if len(tables) == 0 {

@@ -117,7 +117,7 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string) (ap
 func totalCoverage(total api.Coverage, ofHosts []api.Review) *api.Coverage {
 	for _, ofHost := range ofHosts {
 		if ofHost.Checked == nil {
-			total.NoOpenRelay = false // The node is down, or runs an earlier release.
+			total.NoOpenRelay = false // The node has not said what it has checked, as when it is down.
 			continue
 		}
 		total.Tables += ofHost.Checked.Tables

@@ -64,9 +64,9 @@ func (s *Set) newFileWatcher(ctx context.Context, settings *Settings, file File,
 	}
 }
 
-// pathToWatch returns the PATH of a text file, or the TYPE:PATH of a database. That is the value in watch_file, with one exception.
-// For a cdb table, "adopt --watch" of version 1.7 has put the path of the text into the setting, although Postfix reads only the
-// database. That database is watched instead, if the agent may read it.
+// pathToWatch returns the PATH of a text file, or the TYPE:PATH of a database. That is the value in watch_file, with one exception. For a
+// cdb table, a stored setting may have the path of the text, although Postfix reads only the database. That database is watched instead, if
+// the agent may read it.
 func (s *Set) pathToWatch(file File) string {
 	database := dict.Name{Type: "cdb", Map: file.Path}
 	if err := adoptedfile.CheckReadable(dbfile.FileOf(database.String())); err != nil {

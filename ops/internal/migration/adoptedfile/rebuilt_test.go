@@ -182,8 +182,8 @@ func TestTracker_DatabaseCopiedBack(t *testing.T) {
 	s.wantWarning("after another postmap", "1 deleted")
 }
 
-// TestTracker_SavesSeenVersion ensures that the agent saves the seen version on a relay that an earlier release has migrated. If the text
-// has been edited by then, the edit must wait for a repair.
+// TestTracker_SavesSeenVersion ensures that the agent saves the seen version on a relay whose stored state lacks it. If the text has been
+// edited by then, the edit must wait for a repair.
 func TestTracker_SavesSeenVersion(t *testing.T) {
 	s := newDatabaseSite(t, withOlderText)
 	s.wantWarning("after the migration", noWarning)
@@ -319,8 +319,8 @@ func TestTracker_EditBackToEarlierText(t *testing.T) {
 	s.wantWarning("after the line was removed again", "(0 added, 0 changed, 1 deleted)")
 }
 
-// TestTracker_TextWrittenBeforeUpgrade covers a record of version 1.10, which has only the stat of a text. The text has been written again
-// before the first check, so its earlier entries are unknown.
+// TestTracker_TextWrittenBeforeUpgrade covers a stored record that has only the stat of a text. The text has been written again before the
+// first check, so its earlier entries are unknown.
 func TestTracker_TextWrittenBeforeUpgrade(t *testing.T) {
 	for name, test := range map[string]struct {
 		text             string

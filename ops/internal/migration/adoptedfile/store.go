@@ -33,7 +33,7 @@ type Original struct {
 	IsEdited  bool `json:"edited,omitempty"`  // the agent warns about the file
 	IsRetired bool `json:"retired,omitempty"` // Postfix reads the file again, on purpose
 
-	// Permissions are those that the files had when the agent last saw them; see permissions.go. Version 1.11 does not keep them.
+	// Permissions are those that the files had when the agent last saw them; see permissions.go. A stored state may lack them.
 	Permissions TablePermissions `json:"permissions,omitzero"`
 
 	// WasRemoved is true if the file has been missing since it had the seen entries.

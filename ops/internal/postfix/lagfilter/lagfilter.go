@@ -74,11 +74,11 @@ func Remove(value string) string {
 	return anyFilter.ReplaceAllString(value, "")
 }
 
-// unconditionalFilter matches the filter that version 1.3 gave to virtual(8), with the separators before it. That filter defers mail
-// for every unknown mailbox.
+// unconditionalFilter matches a filter that a stored configuration may give to virtual(8), with the separators before it. That filter
+// defers mail for every unknown mailbox.
 var unconditionalFilter = regexp.MustCompile(`[,\s]*pipemap:\{` + regexp.QuoteMeta(extractUser) + `,static:\{4[^{}]*\}\}`)
 
-// RemoveUnconditional returns an unexpanded value without the filter of version 1.3 for virtual(8).
+// RemoveUnconditional returns an unexpanded value without the unconditional filter for virtual(8).
 func RemoveUnconditional(value string) string {
 	rest := unconditionalFilter.ReplaceAllString(value, "")
 	if rest == value {
@@ -87,7 +87,7 @@ func RemoveUnconditional(value string) string {
 	return strings.TrimLeft(rest, dict.Separators)
 }
 
-// HasUnconditional reports whether a value, expanded or not, contains the filter of version 1.3 for virtual(8).
+// HasUnconditional reports whether a value, expanded or not, contains the unconditional filter for virtual(8).
 func HasUnconditional(value string) bool {
 	return strings.Contains(value, "/"+FileName+","+deferMail)
 }

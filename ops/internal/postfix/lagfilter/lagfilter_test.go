@@ -7,7 +7,7 @@ import (
 	"postraft/ops/internal/postfix/lagfilter"
 )
 
-// unconditional is the filter that version 1.3 gave to virtual(8).
+// unconditional is the filter that a stored configuration may give to virtual(8).
 const unconditional = "pipemap:{regexp:$config_directory/postraft-lag.regexp,static:{4.1.1 unknown user; the mirror may be out of date}}"
 
 // TestRemove ensures that the filters of all versions are removed, and that the site's own stay.
@@ -19,7 +19,7 @@ func TestRemove(t *testing.T) {
 	}
 }
 
-// TestRemoveUnconditional ensures that only the filter of version 1.3 is recognized and removed, wherever it stands.
+// TestRemoveUnconditional ensures that only the unconditional filter is recognized and removed, wherever it stands.
 func TestRemoveUnconditional(t *testing.T) {
 	current := lagfilter.ForMailboxTable("boxes")
 	for value, want := range map[string]string{

@@ -37,8 +37,8 @@ func (i *Instance) OriginalOf(raftTable string) string {
 	return original
 }
 
-// UnapprovedOriginals returns the sorted raft tables that the instance uses, and whose originals its proxy_read_maps lacks. That is so
-// after a migration by version 1.5 or earlier.
+// UnapprovedOriginals returns the sorted raft tables that the instance uses, and whose originals its proxy_read_maps lacks. A repeated
+// migration adds them.
 func (i *Instance) UnapprovedOriginals() []string {
 	var tables []string
 	for _, use := range i.Uses() {

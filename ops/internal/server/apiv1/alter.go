@@ -25,7 +25,7 @@ func setTable(r *gate.Request) error {
 	}
 	change := body.change
 	if change.OnProblem != nil && *change.OnProblem == dict.WarnOfProblems {
-		*change.OnProblem = "" // The default is not stored, so that older releases can read a snapshot of the table.
+		*change.OnProblem = "" // The default is not stored, so that the default has one encoding.
 	}
 	return submitCommand(r, &fsm.Set{Table: r.Table, Change: change})
 }

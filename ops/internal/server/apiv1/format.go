@@ -58,8 +58,8 @@ func hasEntryStream(r *gate.Request) bool {
 	return mediaType == api.EntriesMediaType
 }
 
-// beginsLikeEntryStream reports whether the first NUL byte of the body ends the first key of an entry stream, or an empty one. Earlier
-// releases took the body of a diff for such a stream, whatever its type.
+// beginsLikeEntryStream reports whether the first NUL byte of the body ends the first key of an entry stream, or an empty one. A client may
+// send such a stream as the body of a diff without naming its type.
 func beginsLikeEntryStream(r *gate.Request) bool {
 	buffered := bufio.NewReaderSize(r.Body, dict.MaxKeyLen+binary.MaxVarintLen64)
 	r.Body = struct {

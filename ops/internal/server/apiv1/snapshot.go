@@ -25,8 +25,8 @@ func restoreSnapshot(r *gate.Request) error {
 	return nil
 }
 
-// diffSnapshot reports what restoreSnapshot would change. It has a path of its own, because an older
-// agent would ignore a parameter for a dry run and restore the tables.
+// diffSnapshot reports what restoreSnapshot would change. It has a path of its own, so that a lost parameter cannot turn a preview into a
+// restore.
 func diffSnapshot(r *gate.Request) (api.RestoreReport, error) {
 	return submitSnapshot(r, true)
 }

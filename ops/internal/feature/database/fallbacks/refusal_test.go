@@ -149,7 +149,7 @@ func TestRefusal_LastAttempt(t *testing.T) {
 	for want, attempt := range map[string]dbsettings.Attempt{
 		`\(last tried at 2026-03-04 10:05:00\).*run: postraft source sync boxes;`: {At: at, SyncedTable: "boxes"},
 		`\(last tried at 2026-03-04 10:05:00\).*add an empty line to /boxes.cf;`:  {At: at, EditedFile: "/boxes.cf"},
-		`boxes.cf, so mail is deferred.*run: postraft source sync boxes;`:         {SyncedTable: "boxes"}, // The reader runs 1.11.0.
+		`boxes.cf, so mail is deferred.*run: postraft source sync boxes;`:         {SyncedTable: "boxes"},
 	} {
 		withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
 			c.logins.refuseNow()

@@ -22,7 +22,7 @@ type question struct {
 	Proposals bool `json:"proposals,omitempty"` // asks for the imports that wait for others
 
 	Report *fallbackReport `json:"report,omitempty"`
-	Login  *loginReport    `json:"login,omitempty"` // version 1.6 and earlier ignore it
+	Login  *loginReport    `json:"login,omitempty"`
 }
 
 // An answer has one of its fields.

@@ -55,7 +55,7 @@ func newLink(t *testing.T, typ string, skew time.Duration) *link {
 	return l
 }
 
-// connect starts a connection. With a FlatCopy, the site behaves like one of an earlier release.
+// connect starts a connection.
 func (l *link) connect(form tables.CopyForm) {
 	l.stream = &stepStream{replicator: l.replicator}
 	if local, exists := l.replica.FSM().State().Table("t"); exists {

@@ -24,7 +24,7 @@ func (c useConflict) Error() string {
 func (p *planner) remedy(s search, obstacle error) string {
 	repair := fmt.Sprintf(`run "postraft adopt --apply --repair --config-dir %s"`, p.Config.Dir())
 
-	// Version 1.2 gave mirrors to smtpd(8). Repeating the migration replaces them with their raft tables.
+	// A stored configuration may give mirrors to smtpd(8). Repeating the migration replaces them with their raft tables.
 	last := s.tables[len(s.tables)-1]
 	if _, isMirror := p.Mirrors[last.name]; isMirror {
 		return repair + ", or for a mirror that was set up by hand, see MIRRORS in postraft-proxymap(8)"
