@@ -12,7 +12,7 @@
 // A known recipient is found before that search ends. So RETRY for the last miss defers exactly the unknown recipients.
 //
 // Two other searches can decide about a recipient: that of an access table (access.go), and that of the aliases where smtpd(8) does not
-// validate the recipient (unlisted.go).
+// validate the recipient (unlisted.go). A table that lacks only a few known addresses defers only those (edits.go).
 //
 // A Rule says which miss that is in one Postfix instance. The agent derives it from main.cf and master.cf. It is plain data, so that
 // the front end can apply a stored rule while the agent is down. The JSON names must therefore not change.
@@ -35,6 +35,9 @@ type Miss struct {
 	Table     string // as Postfix names it, without "proxy:": raft:virtual or unix:passwd.byname
 	RaftTable string // the raft table that has answered; empty if the stock proxymap(8) has
 	Key       []byte // need not be folded
+
+	// Search follows the misses of the process that has made the lookup. It may be nil.
+	Search *Search
 
 	// IsInOriginal reports whether the SQL or LDAP table that a raft table has replaced has a key. It may block, and may be nil.
 	IsInOriginal func(raftTable string, key []byte) bool
@@ -64,7 +67,7 @@ type Rule struct {
 
 	AccessLists map[string]AccessList `json:"access_lists,omitempty"` // by Miss.Table
 	Unlisted    *Unlisted             `json:"unlisted,omitempty"`
-	Delimiters  string                `json:"delimiters,omitempty"` // recipient_delimiter, if one of those two needs it
+	Delimiters  string                `json:"delimiters,omitempty"` // the characters of recipient_delimiter, in any service
 
 	// WithCopies is the rule that also applies while fallback copies answer, or nil if the relay has none. In that rule, a copy counts as
 	// a raft table, and Copies lists those that the instance uses.

@@ -60,7 +60,7 @@ func newStalenessGuard(core *agent, databases *database.Manager) *staleness.Guar
 }
 
 // openMigrationMonitor returns what compares this relay with the record of "postraft adopt". It needs the node.
-func openMigrationMonitor(core *agent, databases *database.Manager) *adopted.Monitor {
+func openMigrationMonitor(core *agent, databases *database.Manager, guard *staleness.Guard) *adopted.Monitor {
 	runDir, _ := filepath.Abs(core.fixed.RunDir) // The agent has just created it, so the working directory exists.
 	return adopted.Open(adopted.Config{
 		Store:       adoptedfile.Store(core.fixed.Node.DataDir),
@@ -73,6 +73,7 @@ func openMigrationMonitor(core *agent, databases *database.Manager) *adopted.Mon
 		Peers:       core.relays.OtherRelays,
 		FailedEdits: databases.FailedEdits,
 		Unwatched:   func() []string { return filestate.TablesWithFiles(databases.Syncer().Vanished()) },
+		EditGuard:   guard,
 	})
 }
 

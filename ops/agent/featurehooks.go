@@ -22,6 +22,9 @@ import (
 // migrationCheckInterval is how often the agent compares this relay with its migration.
 const migrationCheckInterval = 2 * time.Second
 
+// editCheckInterval is how often the agent looks for edits of the original files. Until it has seen one, Postfix rejects the added addresses.
+const editCheckInterval = 100 * time.Millisecond
+
 // configure passes the reloadable settings to the features that keep them, at the start and after each reload. It also lets the agent's
 // own lookups, as for "postraft route", use the fallback copies of databases.
 func (f *features) configure(settings *config.Reloadable, postfix *mta.Settings) {
@@ -41,6 +44,7 @@ func (f *features) jobs() []func(context.Context) {
 		f.caches.Run,
 		f.commitBans,
 		f.checkMigrations,
+		f.checkOriginalFiles,
 		f.createLastTables,
 		f.watchedFiles.Run,
 		f.standby.Run,
@@ -64,6 +68,11 @@ func (f *features) checkMigrations(ctx context.Context) {
 // job of its own, because a write can wait for a leader.
 func (f *features) createLastTables(ctx context.Context) {
 	task.Every(ctx, cmp.Or(f.core.options.WatchPoll, migrationCheckInterval), func() { f.migrations.CreateLastTables(ctx, f.core.service) })
+}
+
+// checkOriginalFiles keeps looking for addresses that somebody has added to a migrated file, until ctx ends.
+func (f *features) checkOriginalFiles(ctx context.Context) {
+	task.Every(ctx, editCheckInterval, func() { f.migrations.CheckOriginals(ctx) })
 }
 
 // prepareOwnSockets waits briefly until the agent knows which lookups on its own sockets can reject a recipient.

@@ -81,7 +81,7 @@ func (f *features) attachNode() {
 	}
 	f.caches = caches.New(f.core.node.Node, useOf, f.core.fixed.MaxMemory)
 	f.banQueue = bans.OpenQueue(filepath.Join(f.core.fixed.Node.DataDir, bansFile), f.core.warnings)
-	f.migrations = openMigrationMonitor(f.core, f.databases)
+	f.migrations = openMigrationMonitor(f.core, f.databases, f.staleness)
 }
 
 // extendProxy lets the features take part in Postfix's requests.

@@ -40,9 +40,13 @@ func (s *Session) CheckMiss(ctx context.Context, lookup Request, mode nonblock.M
 		}
 	}
 	err := s.misses.check(miss)
-	if err != nil && mode == nonblock.NoWait {
+	if err == nil {
+		return nil
+	}
+	if mode == nonblock.NoWait {
 		return nonblock.ErrWouldBlock
 	}
+	miss.Search.End()
 	return err
 }
 
@@ -54,6 +58,7 @@ func (s *Site) outageRule(instance string) *stale.Rule {
 // A missChecker checks the misses of one session, one at a time.
 type missChecker struct {
 	session     *Session
+	search      stale.Search
 	searchStart time.Time // the earliest time at which Postfix may have begun the search that has led to the current miss
 
 	// isAnsweredByServerFunc is the method of that name. Creating the method value for each miss would allocate.
@@ -72,6 +77,7 @@ func (c *missChecker) begin(lookup Request) stale.Miss {
 		Table:              lookup.TableName,
 		RaftTable:          lookup.RaftTable,
 		Key:                lookup.Key,
+		Search:             &c.search,
 		IsAnsweredByServer: c.isAnsweredByServerFunc,
 	}
 }

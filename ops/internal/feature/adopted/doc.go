@@ -4,6 +4,6 @@
 // edits such a file out of habit, Postfix ignores the edit. Either way valid mail is rejected, and nobody gets an error.
 //
 // So the Monitor compares each instance with its record (package migration), and each original file with its table (package
-// adoptedfile). A host that was never migrated has neither, and is compared with the other relays (peers.go). The Monitor only reports
-// the differences to all nodes. Package adopt removes them.
+// adoptedfile). A host that was never migrated has neither, and is compared with the other relays (peers.go). The Monitor reports
+// the differences to all nodes, and has this relay defer the recipients that an edit adds (edits.go). Package adopt removes the differences.
 package adopted

@@ -12,7 +12,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // This file puts the differences of a relay into words, and exchanges them with the other nodes.
@@ -32,6 +31,9 @@ type finding struct {
 
 	// Unused lists the raft tables whose changes do not reach the relay's Postfix.
 	Unused []string `json:"unused,omitempty"`
+
+	// Edit is set if the finding is about an edited original file.
+	Edit api.FileEdit `json:"edit,omitzero"`
 
 	// IsSuspicion is true if the relay may differ on purpose. Such a finding does not make "postraft check" fail.
 	IsSuspicion bool `json:"suspicion,omitempty"`
@@ -147,18 +149,6 @@ func (m *Monitor) otherReaderFindingsLocked(ctx context.Context, dirByTable map[
 	return findings
 }
 
-// editFinding returns the finding for an original file that has an edit which its table lacks.
-func (m *Monitor) editFinding(f *adoptedfile.TrackedFile, configDir string) finding {
-	report := f.Report(m.adoptCommand(configDir, "--repair"))
-	return finding{
-		Table:   f.Table,
-		Summary: report.Summary,
-		Details: report.Details,
-		Advice:  report.Advice,
-		Impact:  report.Impact,
-	}
-}
-
 // postLocked replaces this relay's findings on the board, and logs the new ones.
 func (m *Monitor) postLocked(findings []finding) error {
 	for i, f := range findings {
@@ -201,12 +191,16 @@ func (m *Monitor) Warnings() []api.Warning {
 				Cause:  f.Details,
 				Advice: f.Advice,
 				Origin: origin,
+				Edit:   f.Edit,
 			})
 		}
 		warning := &warnings[i]
 		warning.Nodes = append(warning.Nodes, relay)
 		warning.Text = fmt.Sprintf("on %s, %s", strings.Join(warning.Nodes, " and "), f.Summary)
 		warning.Impact = warning.Impact.Worse(f.Impact)
+		if f.Edit.Path != "" {
+			warning.Mail = describeMailAfterEdit(*warning)
+		}
 	}
 	return warnings
 }

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 
 	"postraft/fsm"
-	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/feature/database/dbsettings"
@@ -22,10 +21,9 @@ import (
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/relays/mta"
 	"postraft/ops/internal/relays/site"
-	"postraft/proxy/postcmd"
 )
 
-// Config is the configuration of a Monitor. All fields are required.
+// Config is the configuration of a Monitor. All fields but EditGuard are required.
 type Config struct {
 	Store   adoptedfile.Store
 	RunDir  string // of the agent, as an absolute path
@@ -47,6 +45,9 @@ type Config struct {
 
 	// Unwatched returns the raft tables that had a watched file on a node that is no longer a member.
 	Unwatched func() []string
+
+	// EditGuard learns of the addresses that unmerged edits of the original files add.
+	EditGuard EditGuard
 }
 
 // Settings are those of the agent that matter to a migration.
@@ -68,14 +69,15 @@ type Monitor struct {
 
 	watchedFiles watchedFiles
 
-	mu        sync.Mutex // guards the fields below, and is held for a whole check
-	originals *adoptedfile.Tracker
-	migrated  []string        // the configuration directories of the migrated instances, sorted
-	differed  map[string]bool // the directories of those that differed in the previous check
-	peers     *peerComparer
-	routes    map[string]*routeCache // by directory
-	posted    []finding
-	isFailing bool // the previous Check has failed, so a further failure is not logged
+	mu           sync.Mutex // guards the fields below, and is held for a whole check
+	originals    *adoptedfile.Tracker
+	migrated     []string        // the configuration directories of the migrated instances, sorted
+	differed     map[string]bool // the directories of those that differed in the previous check
+	peers        *peerComparer
+	routes       map[string]*routeCache       // by directory
+	checkedStats map[string]adoptedfile.Stats // by table, as of the last CheckOriginals
+	posted       []finding
+	isFailing    bool // the previous Check has failed, so a further failure is not logged
 }
 
 // An instance is a Postfix instance that this agent has a record for.
@@ -92,7 +94,7 @@ func Open(config Config) *Monitor {
 	if err != nil {
 		config.Logger.Warn("cannot read the list of adopted files; earlier edits of them will go unnoticed", "err", err)
 	}
-	return &Monitor{
+	m := &Monitor{
 		config:    config,
 		originals: originals,
 		migrated:  config.Store.Instances(),
@@ -101,6 +103,8 @@ func Open(config Config) *Monitor {
 
 		watchedFiles: watchedFiles{byTable: map[string]WatchedFile{}},
 	}
+	m.publishEditsLocked()
+	return m
 }
 
 // Record tracks each file from its present version on, or acknowledges that it is empty, and then does a Check. For each file that the
@@ -182,10 +186,7 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 	dirByTable := m.dirsByTableLocked(instances)
 	m.discoverOriginalsLocked(instances)
 	m.retireOriginalsLocked(instances, dirByTable)
-	m.originals.Read = func(file api.AdoptedFile) (*packed.Table, error) {
-		return adoptedfile.ReadOriginal(ctx, postcmd.Commands(settings.ConfigDir), file)
-	}
-	trackErr := m.originals.Check(settings.Manages)
+	trackErr := m.checkOriginalsLocked(ctx, settings)
 	findings := slices.Concat(m.compareLocked(instances, settings), m.serverFileFindings(dirByTable))
 	findings = slices.Concat(findings, m.compareWithPeersLocked(ctx, settings), m.otherReaderFindingsLocked(ctx, dirByTable, settings))
 	findings = append(findings, m.differingFileFindings(settings.Watched)...)

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/mailaddr"
 	"postraft/dict/stale"
 	"postraft/ops/internal/relays/mta"
 )
@@ -39,12 +38,22 @@ func (s *Set) mayBounceAddress(configDir, tableName, address string) bool {
 		return false
 	}
 
-	// The address may also be a new alias in another table that is stale. smtpd(8) would then defer it at its last lookup,
-	// which is the one for the catch-all @domain. So the same question is asked for that key.
-	catchAll := "@" + mailaddr.Domain(address)
-	lastMiss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(catchAll)}
-	if s.staleness.CheckMiss(configDir, lastMiss) != nil {
-		return false
+	ctx, cancel := context.WithTimeout(context.Background(), lagQueryTimeout)
+	defer cancel()
+	instance, err := s.config.Postfix.LastGoodIn(ctx, configDir)
+	if err != nil {
+		return false // The status reports an unreadable configuration.
+	}
+	defer instance.Close()
+
+	// The address may also be a new alias in another table that is stale, or be in an unmerged edit of an original file. smtpd(8) would
+	// then defer it, so its search is repeated here.
+	var search stale.Search
+	for _, key := range MailboxKeys(instance.Config, address) {
+		miss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(key), Search: &search}
+		if s.staleness.CheckMiss(configDir, miss) != nil {
+			return false
+		}
 	}
 
 	state, err := s.node.State()
@@ -55,14 +64,6 @@ func (s *Set) mayBounceAddress(configDir, tableName, address string) bool {
 	if !exists {
 		return false
 	}
-
-	ctx, cancel := context.WithTimeout(context.Background(), lagQueryTimeout)
-	defer cancel()
-	instance, err := s.config.Postfix.LastGoodIn(ctx, configDir)
-	if err != nil {
-		return false // The status reports an unreadable configuration.
-	}
-	defer instance.Close()
 	if MayHaveMailbox(instance.Config, table, address) {
 		return false
 	}

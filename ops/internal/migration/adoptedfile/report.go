@@ -19,6 +19,7 @@ type Report struct {
 	Details string
 	Advice  string
 	Impact  api.Impact
+	Edit    api.FileEdit // for a summary of several files
 }
 
 // Report returns the warning about a file with IsEdited. command is the repair to advise, such as "postraft adopt --apply --repair".
@@ -27,7 +28,9 @@ func (f *TrackedFile) Report(command string) Report {
 		return f.reportUnreadable(command)
 	}
 	report := Report{Summary: fmt.Sprintf("the adopted file %s differs from table %s", f.Path, f.Table), Impact: api.ImpactOutdated}
+	report.Edit = api.FileEdit{Path: f.Path, Command: command, NeedsCommand: true}
 	if f.repair.IsEmptied {
+		report.Edit.Changes = "it has no entries any more"
 		report.Details = fmt.Sprintf("it has no entries any more, but the table keeps %d of them", len(f.repair.Skipped))
 		report.Advice = fmt.Sprintf(`to list their keys and end this warning, run "%s" on that relay; to remove an entry, use postraft delete`,
 			command)
@@ -39,7 +42,8 @@ func (f *TrackedFile) Report(command string) Report {
 		rebuildCommand = "newaliases"
 	}
 	changes := Compare(f.facts.TableType, f.facts.Table, f.repair.Entries)
-	report.Details = fmt.Sprintf("%s, and %s does not update the table (%s)", f.cause(), rebuildCommand, counts(changes, f.repair))
+	report.Edit.Changes = counts(changes, f.repair)
+	report.Details = fmt.Sprintf("%s, and %s does not update the table (%s)", f.cause(), rebuildCommand, report.Edit.Changes)
 	report.Advice = fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`, command)
 	hasOldDifferences := len(f.repair.OldDifferences) > 0
 	if hasOldDifferences {
@@ -54,10 +58,34 @@ func (f *TrackedFile) Report(command string) Report {
 	case addsCommandOrFileAlias:
 		report.Details += "; a new alias " + localtarget.Consequence
 		report.Advice = "move such aliases to a file that is not migrated, and add that to alias_maps; then, " + report.Advice
+		report.Edit.FirstStep = fmt.Sprintf("move the new command and file aliases of %s to a file that is not migrated, and add that to alias_maps",
+			f.Path)
 	case tableHasNoOwnChanges && !hasOldDifferences:
 		report.Advice += "; to let the file replace the table whenever it changes, reload the agent with this in postraft.cf: watch_file = " +
 			WatchSetting(f.AdoptedFile)
 	}
+	return report
+}
+
+// ReportDeployed is Report for a table that "postraft apply" deploys. It advises no merge, because the next deployment would stop at that.
+func (f *TrackedFile) ReportDeployed(command string) Report {
+	report := f.Report(command)
+	isUnreadable := f.facts.Text == nil
+	if !isUnreadable && f.repair.Entries.Digest() == f.facts.Table.Digest() {
+		return report // The repair only lists keys.
+	}
+
+	// The deployment ends the warning, unless the agent cannot see that, or the table keeps some values that differ from the text.
+	report.Edit.NeedsDeployment = true
+	report.Edit.NeedsCommand = isUnreadable || len(f.repair.Conflicts) > 0 || len(f.repair.Skipped) > 0
+	report.Advice = api.DeploymentAdvice(f.Path)
+	if report.Edit.FirstStep != "" {
+		report.Advice = report.Edit.FirstStep + "; then, " + report.Advice
+	}
+	if report.Edit.NeedsCommand {
+		report.Advice += fmt.Sprintf(`; then, to end this warning, run "%s" on that relay`, command)
+	}
+	report.Advice += "; to discard the changes, rename the file"
 	return report
 }
 
@@ -96,6 +124,7 @@ func (f *TrackedFile) reportUnreadable(command string) Report {
 		Advice: fmt.Sprintf(`to compare it and merge any changes into the table, run "%s" on that relay; if the file is obsolete, rename it`,
 			command),
 		Impact: api.ImpactUnknown,
+		Edit:   api.FileEdit{Path: f.Path, Changes: "the agent cannot read it", Command: command, NeedsCommand: true},
 	}
 	if f.HasOldDifference() {
 		report.Details = "the agent cannot read its entries, but it " + OldDifferenceCause

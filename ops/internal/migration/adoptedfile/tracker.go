@@ -41,12 +41,19 @@ type TrackedFile struct {
 	Original
 
 	mayLackImported bool // the store may not have the imported version yet
+	isChecked       bool // see IsChecked
 
 	// These fields spare a check the work of the previous one. They are zero while the file has nothing to compare.
 	readStat     Stat     // of the file when it was read
 	facts        Facts    // its Text is nil if the agent cannot read the file
 	tableVersion uint64   // of facts.Table
 	repair       Decision // what "adopt --repair" would do
+	additions    additionsCache
+}
+
+// IsChecked reports whether the last check has examined the file. It cannot do that while the node lacks the table.
+func (f *TrackedFile) IsChecked() bool {
+	return f.isChecked
 }
 
 // OpenTracker returns a tracker with the files of earlier runs. After an error, it is usable but empty.
@@ -125,10 +132,12 @@ func (t *Tracker) Check(isManaged func(api.AdoptedFile) bool) error {
 	var originals []Original
 	for _, f := range t.Sorted() {
 		f.IsEdited = false
+		f.isChecked = false
 		f.Permissions = f.CurrentPermissions()
 		if table := t.table(f.Table); table != nil && !f.IsRetired && !isManaged(f.AdoptedFile) {
 			errs = append(errs, t.saveImported(f, table))
 			errs = append(errs, t.checkFile(f, table))
+			f.isChecked = true
 		}
 		originals = append(originals, f.Original)
 	}

@@ -58,7 +58,9 @@ func withReadiness(incidents []api.Incident, status api.Status) []api.Incident {
 func withoutPrematureReload(incidents []api.Incident, status api.Status) []api.Incident {
 	isReload := func(incident api.Incident) bool { return incident.Kind == api.WarnDeferred }
 	stillDefers := slices.ContainsFunc(incidents, func(incident api.Incident) bool {
-		return !isReload(incident) && (incident.Impact == api.ImpactDeferred || incident.Impact == api.ImpactNewDeferred)
+		// An edited file defers only the recipients that it adds, and may do so for weeks.
+		defersUnknown := incident.Impact == api.ImpactNewDeferred && incident.Kind != api.WarnAdoptedFile
+		return !isReload(incident) && (incident.Impact == api.ImpactDeferred || defersUnknown)
 	})
 	if !stillDefers && !slices.ContainsFunc(status.TypedWarnings, mayDeferKnownMail) {
 		return incidents
@@ -69,6 +71,9 @@ func withoutPrematureReload(incidents []api.Incident, status api.Status) []api.I
 // describe returns the incident of a group.
 func (g *group) describe(status api.Status) api.Incident {
 	main := g.warnings[0]
+	if isEditedFile(main) && len(g.warnings) > 1 {
+		return describeEditedFiles(g.warnings)
+	}
 	incident := api.Incident{
 		Summary: g.summary(status),
 		Since:   main.Since,

@@ -13,7 +13,7 @@
 // a table current. But while Postfix gets the answers for a table from an SQL or LDAP server, its staleness has no effect.
 //
 // Guard.CheckMiss applies the rule to Postfix's lookups. The rules are derived in the background (plans.go), so a lookup never waits for
-// Postfix's files. status.go tells the operator.
+// Postfix's files. status.go tells the operator. The rule also defers the recipients that an unmerged edit adds (edits.go).
 package staleness
 
 import (
@@ -82,6 +82,7 @@ type Config struct {
 type Guard struct {
 	config    Config
 	plans     atomic.Pointer[plans]
+	edits     atomic.Pointer[[]stale.Edit]
 	searches  openSearches
 	targets   instanceCache[stale.Targets]
 	forecasts instanceCache[forecast.Forecast]
@@ -92,6 +93,7 @@ type Guard struct {
 func New(config Config) *Guard {
 	g := &Guard{config: config, prepareCh: make(chan prepareRequest, maxPrepareRequests)}
 	g.plans.Store(&plans{policy: config.Policy()})
+	g.SetEdits(nil)
 	return g
 }
 
@@ -137,6 +139,14 @@ func (g *Guard) areAllCurrent() bool {
 // that asks, or OwnSockets. CheckMiss allocates nothing while all tables are current. It waits for no disk or network outside
 // miss.IsInOriginal, but the first unknown recipient after a change of stale aliases has it read all of them.
 func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
+	if err := g.checkStaleTables(instance, miss); err != nil {
+		return err
+	}
+	return g.checkEdits(instance, miss)
+}
+
+// checkStaleTables returns an error if a miss is harmful, and a stale table may have caused it.
+func (g *Guard) checkStaleTables(instance string, miss stale.Miss) error {
 	if g.areAllCurrent() {
 		return nil
 	}
@@ -159,14 +169,20 @@ func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 		}
 	}
 
-	tables := g.config.Node.FSM().State()
-	dependsOn := plan.Rule.RejectsOrBounces(miss, current.fallbacks.Resolving(tables), func() stale.Targets {
-		return g.targets.get(current.setups[current.dirOf(instance)], plan, tables, func() stale.Targets { return plan.Rule.Targets(tables) })
-	})
+	dependsOn := g.decisiveTables(current, instance, miss)
 	if state, isStale := g.firstStale(dependsOn); isStale {
 		return fmt.Errorf("%s; %w", state, stale.ErrUnknownRecipient)
 	}
 	return nil
+}
+
+// decisiveTables returns the raft tables in which a new entry would keep a miss from rejecting or bouncing mail.
+func (g *Guard) decisiveTables(current *plans, instance string, miss stale.Miss) []string {
+	plan := current.findOrEmpty(instance)
+	tables := g.config.Node.FSM().State()
+	return plan.Rule.RejectsOrBounces(miss, current.fallbacks.Resolving(tables), func() stale.Targets {
+		return g.targets.get(current.setups[current.dirOf(instance)], plan, tables, func() stale.Targets { return plan.Rule.Targets(tables) })
+	})
 }
 
 // checkComplete returns an error unless the node would tell any other reader that a key is missing.

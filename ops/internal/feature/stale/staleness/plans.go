@@ -148,7 +148,8 @@ func (g *Guard) Prepare(ctx context.Context, instance string) {
 		return
 	}
 	timeout := prepareTimeout
-	if !hasPlan && !g.areAllCurrent() {
+	hasEdits := len(*g.edits.Load()) > 0
+	if !hasPlan && (hasEdits || !g.areAllCurrent()) {
 		timeout = firstPrepareTimeout
 	}
 	select {

@@ -21,7 +21,7 @@ const recipientAccess = "check_recipient_access"
 // addAccessLists adds a rule for each raft table in check_recipient_access that can safely answer RETRY.
 func (p *planner) addAccessLists() {
 	// The rule removes address extensions, and cannot tell which service is asking.
-	delimiters, isUniform := p.commonValue("recipient_delimiter")
+	_, isUniform := p.commonValue("recipient_delimiter")
 	if !isUniform {
 		return
 	}
@@ -51,7 +51,6 @@ func (p *planner) addAccessLists() {
 			p.plan.Rule.AccessLists = map[string]stale.AccessList{}
 		}
 		p.plan.Rule.AccessLists[name] = stale.AccessList{RaftTable: raftTable, RejectsOthers: rejectsOthers}
-		p.plan.Rule.Delimiters = delimiters
 	}
 }
 

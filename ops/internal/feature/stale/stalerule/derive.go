@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/dict/maincf"
@@ -105,8 +106,9 @@ func Derive(instance Instance) *Plan {
 		}
 	}
 	p.plan.Rule = stale.Rule{
-		Deciders: map[string]stale.Decider{},
-		NoUTF8:   !isEnabled(p.Config.Master(), "smtputf8_enable"),
+		Deciders:   map[string]stale.Decider{},
+		NoUTF8:     !isEnabled(p.Config.Master(), "smtputf8_enable"),
+		Delimiters: p.delimiters(),
 	}
 
 	for _, search := range p.searches {
@@ -194,6 +196,18 @@ func (p *planner) addGap(s search, reason error) {
 		}
 	}
 	p.plan.Gaps = append(p.plan.Gaps, gap)
+}
+
+// delimiters returns the characters that begin an address extension in any service.
+func (p *planner) delimiters() string {
+	all := p.Config.Value("recipient_delimiter")
+	for _, service := range p.Config.Services() {
+		own := service.Value("recipient_delimiter")
+		if !strings.Contains(all, own) {
+			all += own
+		}
+	}
+	return all
 }
 
 // services returns the services of master.cf that run a daemon.

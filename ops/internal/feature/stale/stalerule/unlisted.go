@@ -69,7 +69,6 @@ func (p *planner) addClasses() {
 	isProtected := func(class stale.RecipientClass) bool { return len(class.DependsOn) > 0 }
 	if slices.ContainsFunc(unlisted.Classes, isProtected) {
 		p.plan.Rule.Unlisted = &unlisted
-		p.plan.Rule.Delimiters = p.Config.Value("recipient_delimiter")
 	}
 }
 

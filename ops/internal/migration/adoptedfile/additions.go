@@ -1,0 +1,88 @@
+package adoptedfile
+
+// Plain Postfix would accept mail for an address that somebody has added to an original file, so the relay must not reject it before the
+// merge. This file finds those additions in the tracker's decision:
+//
+//	a new line in the text                         an addition
+//	a line that the database has always lacked     an addition once postmap has run again
+//	a changed or deleted line, or a conflict       none
+//	a file that the agent cannot read              none
+
+import (
+	"slices"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+)
+
+// An additionsCache keeps the result of Additions for one version of the file, its database and its table.
+type additionsCache struct {
+	isValid      bool
+	tableVersion uint64
+	databaseStat Stat
+	entries      *fsm.Table
+}
+
+// Additions returns the entries that a merge would add to the table, as of the last check, or nil if there are none. For a pattern table,
+// it returns all rules of the merged table, because a rule has no meaning without those before it.
+func (f *TrackedFile) Additions() *fsm.Table {
+	if !f.IsEdited || f.facts.Table == nil {
+		return nil
+	}
+	databaseStat, _ := statOfDatabase(f.IndexedAs)
+	cached := f.additions
+	if cached.isValid && cached.tableVersion == f.tableVersion && cached.databaseStat == databaseStat {
+		return cached.entries
+	}
+
+	added := Compare(f.facts.TableType, f.facts.Table, f.repair.Entries).Added
+	hasPostmapRun := f.WasRebuilt || databaseStat != f.DatabaseStat
+	if !hasPostmapRun {
+		added = slices.DeleteFunc(added, func(key string) bool {
+			_, isOldDifference := slices.BinarySearch(f.repair.OldDifferences, key)
+			return isOldDifference
+		})
+	}
+
+	var entries *fsm.Table
+	switch {
+	case len(added) == 0:
+	case dict.IsPattern(f.facts.TableType):
+		entries = fsm.DraftTable(f.repair.Entries, f.facts.TableType, dict.Settings{})
+		entries.Rules() // This compiles them, so that no lookup waits for that. After an error, they match nothing.
+	default:
+		entries = fsm.DraftTable(withValuesFrom(new(packed.Table), f.repair.Entries, added), f.facts.TableType, dict.Settings{})
+	}
+	f.additions = additionsCache{isValid: true, tableVersion: f.tableVersion, databaseStat: databaseStat, entries: entries}
+	return entries
+}
+
+// Stats are those of an original file and its database. An edit can only begin or end to add entries when they change, or the table does.
+type Stats struct {
+	Text     Stat
+	Database Stat // zero unless the file has an old difference, because postmap changes nothing otherwise
+}
+
+// CurrentStats returns the stats that the files have now. It fails if the agent cannot see the text.
+func (o Original) CurrentStats() (Stats, error) {
+	text, err := StatOf(o.Path)
+	if err != nil {
+		return Stats{}, err
+	}
+	stats := Stats{Text: text}
+	if o.HasOldDifference() {
+		stats.Database, _ = statOfDatabase(o.IndexedAs)
+	}
+	return stats, nil
+}
+
+// MayHaveAdditions reports whether a check could find additions. It needs neither the table nor the entries of the file.
+func (o Original) MayHaveAdditions() bool {
+	stats, err := o.CurrentStats()
+	if err != nil {
+		return false
+	}
+	hasNewDatabase := o.HasOldDifference() && stats.Database != o.DatabaseStat
+	return stats.Text != o.Stat || hasNewDatabase || o.WasRebuilt
+}
