@@ -44,6 +44,7 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 	status := s.service.status()
 	s.correctVersionsToRestore(&status)
 	if !s.rights.IsRestricted() {
+		s.hidePasswordsIn(&status)
 		status.Incidents = verdict.Incidents(status)
 		return status, nil
 	}
@@ -79,6 +80,20 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 	status.SetWarnings(redacted)
 	status.Incidents = verdict.Incidents(status)
 	return status, nil
+}
+
+// hidePasswordsIn removes the details from the warnings about a hidden table of passwords, because they may quote its entries. The
+// warnings themselves stay, so that a monitor still notices the fault.
+func (s *Session) hidePasswordsIn(status *api.Status) {
+	for i, warning := range status.TypedWarnings {
+		if warning.Table == "" || !s.rights.HidesPasswordsOf(warning.Table) {
+			continue
+		}
+		redacted := slices.Clone(status.TypedWarnings)
+		redacted[i].Cause = ""
+		redacted[i].Advice = ""
+		status.SetWarnings(redacted)
+	}
 }
 
 // Members lists the members of the cluster.
