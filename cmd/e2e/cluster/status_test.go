@@ -75,7 +75,7 @@ func TestIndex_OfEveryChange(t *testing.T) {
 	if out := n.OK("put", "u", "a", "1"); out != "" {
 		t.Errorf("put without --json says %q", out)
 	}
-	if got := n.Object("table", "import", "u", source, "--dry-run", "--force"); got["index"] != nil {
+	if got := n.Object("table", "import", "u", source, "--dry-run", "--merge"); got["index"] != nil {
 		t.Errorf("a dry run has the index %v", got["index"])
 	}
 	if got := n.Object("status", "--wait-index", "1"); got["name"] != "n1" || got["warnings"] == nil ||

@@ -243,6 +243,10 @@ func TestAPI_WatchedFile(t *testing.T) {
 	})
 	r.wants(409, want, "PUT", "/v1/tables/t/entries/a", `{"value": "3"}`)
 	r.wants(200, want, "GET", "/tables/t/entry?key=a", "")
+
+	// An import of rules is allowed, but their editor in the console is not.
+	r.step("PUT", "/v1/tables/u?type=regexp", "/a/ OK\n")
+	r.send(409, "Change the file instead.", "/tables/u/import", "text", "/a/ REJECT\n")
 }
 
 // TestAPI_LargestEntry ensures that an entry of the largest size can be written and read, whatever its bytes are.
