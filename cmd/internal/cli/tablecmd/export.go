@@ -118,7 +118,7 @@ func (c *exportCommand) exportTable(ctx context.Context, out io.Writer, name str
 	}
 }
 
-// exportCSV writes the CSV itself, so that it also works with an agent of an earlier version.
+// exportCSV writes the entries of a table as CSV.
 func (c *exportCommand) exportCSV(ctx context.Context, out io.Writer, name string, separator byte) error {
 	table, err := c.Client().Table(ctx, name)
 	if err != nil {

@@ -76,7 +76,6 @@ func AddAgent(t *testing.T, host *observe.Host, raftTables ...string) {
 		ConfigFile: filepath.Join(dir, "postraft.cf"),
 		AdoptFile:  filepath.Join(dir, "postraft-adopt.cf"),
 	}
-	host.Agent.HasFallbacks = true
 	for _, name := range raftTables {
 		host.Agent.Status.Tables = append(host.Agent.Status.Tables, fsm.TableInfo{Name: name, Type: dict.TypeHash})
 	}

@@ -35,7 +35,7 @@ func TestLeftovers_Owner(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p, err := plan.ForRevertAsRecorded(host, plan.Options{}, nil)
+	p, err := plan.ForRevert(host, plan.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

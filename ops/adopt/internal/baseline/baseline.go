@@ -23,7 +23,6 @@
 //
 //	ForMigration          1 2 3 4   correction 4 only with Options.Apply
 //	ForRevert             1 2 3
-//	ForRevertAsRecorded     2 3     trusts the record, because the agent was not observed
 //	ForInspection         1
 package baseline
 
@@ -101,14 +100,6 @@ func ForRevert(host *observe.Host, options Options) *Baseline {
 	b := asObserved(host, options)
 	b.completeRecord()
 	b.undoForRevert(host.Agent.Status.Aliases)
-	return b
-}
-
-// ForRevertAsRecorded is like ForRevert for a host whose agent was not observed. The caller gives the agent's aliases, and the record is
-// taken as it is.
-func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alias) *Baseline {
-	b := asObserved(host, options)
-	b.undoForRevert(aliases)
 	return b
 }
 

@@ -107,11 +107,10 @@ func TestForRevert_AgentDown(t *testing.T) {
 	host := migratedHost(t, "virtual_alias_maps = hash:/users")
 	host.Agent = observe.Agent{Err: errors.New("down")}
 
-	for _, b := range []*Baseline{ForRevert(host, Options{}), ForRevertAsRecorded(host, Options{}, nil)} {
-		wantValue(t, b.Settings, "virtual_alias_maps", "proxy:raft:users")
-		adopttest.WantEqual(t, "the number of mirrors", len(b.Mirrors), 1)
-		adopttest.WantEqual(t, "new mirrors are allowed", b.Scanner().AllowMirrors, false)
-	}
+	b := ForRevert(host, Options{})
+	wantValue(t, b.Settings, "virtual_alias_maps", "proxy:raft:users")
+	adopttest.WantEqual(t, "the number of mirrors", len(b.Mirrors), 1)
+	adopttest.WantEqual(t, "new mirrors are allowed", b.Scanner().AllowMirrors, false)
 }
 
 // TestForMigration_MirrorDir ensures that new mirrors go beside the earlier ones, unless the operator decides otherwise.

@@ -52,7 +52,7 @@ func frontEndChange(t *testing.T) *Change {
 	const defaultRunDir = ""
 	observed := adopttest.Settings(t, "service proxymap unix - - n - 1 postraft_proxymap -n proxymap")
 	change := &Change{Record: &migration.Record{}}
-	adopttest.Must(t, change.addFrontEnd(observed, &plan.FrontEnd{HasStandby: true, DataDir: "/my data"}, defaultRunDir))
+	adopttest.Must(t, change.addFrontEnd(observed, &plan.FrontEnd{DataDir: "/my data"}, defaultRunDir))
 	return change
 }
 
@@ -74,7 +74,7 @@ func TestChange_MovedDataDir(t *testing.T) {
 		"service proxywrite unix - - n - 1 postraft_proxymap -n proxywrite --data-dir /new --standby --passthrough writer",
 		"service stock unix - - n - - proxymap -n proxymap",
 		"service writer unix - - n - 1 proxymap -n proxywrite")
-	wanted := &plan.FrontEnd{HasStandby: true, DataDir: "/new", ConfirmedDataDir: "/new"}
+	wanted := &plan.FrontEnd{DataDir: "/new", ConfirmedDataDir: "/new"}
 	change := &Change{Record: &migration.Record{}}
 	adopttest.Must(t, change.addFrontEnd(observed, wanted, defaultRunDir))
 	wantCommands(t, change.Connect, []string{
@@ -104,7 +104,7 @@ func TestChange_WrongFrontEnd(t *testing.T) {
 			"service proxymap unix - - n - 1 postraft_proxymap -o ipc_timeout=9s "+options,
 			"service proxymap-local unix - - n - - proxymap -n proxymap")
 		change := &Change{Record: &migration.Record{}}
-		adopttest.Must(t, change.addFrontEnd(observed, &plan.FrontEnd{HasStandby: true, ConfirmedDataDir: "/var/lib/postraft"}, "/agent"))
+		adopttest.Must(t, change.addFrontEnd(observed, &plan.FrontEnd{ConfirmedDataDir: "/var/lib/postraft"}, "/agent"))
 		wantCommands(t, change.Connect[:1], []string{corrected + " --standby'"})
 		wantCommands(t, change.Trial[:1], []string{corrected + "'"})
 	}

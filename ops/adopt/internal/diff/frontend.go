@@ -136,7 +136,7 @@ func (c *Change) correctFrontEnd(observed *observe.Settings, service observe.Ser
 	isConfirmed := wanted.ConfirmedDataDir != ""
 	path := frontend.Trace(files, need, frontend.Agent{RunDir: runDir})
 	if !isConfirmed || path.Outcome == frontend.ThisAgent {
-		if wanted.HasStandby && !present.WorkWith(wanted.ConfirmedDataDir) {
+		if !present.WorkWith(wanted.ConfirmedDataDir) {
 			c.Connect = append(c.Connect, deriveService(name, service, replacingStandby(standby)))
 			c.Trial = append(c.Trial, deriveService(name, service, replacingStandby(nil)))
 		}
@@ -240,14 +240,10 @@ func frontEndFields(observed *observe.Settings, name string, stock observe.Servi
 }
 
 func standbyArguments(wanted *plan.FrontEnd) []string {
-	switch {
-	case !wanted.HasStandby:
-		return nil
-	case wanted.DataDir == "":
+	if wanted.DataDir == "" {
 		return []string{"--standby"}
-	default:
-		return []string{"--standby", "--data-dir", frontend.Quote(wanted.DataDir)}
 	}
+	return []string{"--standby", "--data-dir", frontend.Quote(wanted.DataDir)}
 }
 
 // FrontEndNotes says what is wrong with the name or the installation of the front end, once the steps are carried out.

@@ -125,9 +125,9 @@ func TestSteps_Master(t *testing.T) {
 	}{
 		{s.Change[1:], `postconf -Pe submission/inet/smtpd_client_restrictions=check_client_access,proxy:raft:c
 postconf -Pe 'a-b/unix/virtual_alias_maps=pipemap:{proxy:raft:v,inline:{a=b}}'`},
-		{s.FrontEnd, `postconf -Me 'proxymap/unix=proxymap unix - - n - 1 ` + program + ` -n proxymap --passthrough proxymap-local'
+		{s.FrontEnd, `postconf -Me 'proxymap/unix=proxymap unix - - n - 1 ` + program + ` -n proxymap --passthrough proxymap-local --standby'
 postconf -Me 'proxywrite-local/unix=proxywrite-local unix - - n - 1 proxymap -n proxywrite'
-postconf -Me 'proxywrite/unix=proxywrite unix - - n - 1 ` + program + ` -n proxywrite --passthrough proxywrite-local'`},
+postconf -Me 'proxywrite/unix=proxywrite unix - - n - 1 ` + program + ` -n proxywrite --passthrough proxywrite-local --standby'`},
 		{s.Back, `postconf -Pe submission/inet/smtpd_client_restrictions=check_client_access,cidr:/c
 postconf -Pe 'a-b/unix/virtual_alias_maps=pipemap:{hash:/v,inline:{a=b}}'
 postconf -Me 'proxymap/unix=proxymap unix - - n - - proxymap'
@@ -145,7 +145,7 @@ printf '%s\n' left >>/etc/postfix/postraft.adopted`},
 		}
 	}
 	done := mustPlan(t, plan.Options{}, "virtual_alias_maps = hash:/v", "default proxymap_service_name = x",
-		"service x unix - - n - 1 postraft-proxymap", "service proxywrite unix - - n - 1 /usr/lib/postraft1proxymap")
+		"service x unix - - n - 1 postraft-proxymap --standby", "service proxywrite unix - - n - 1 /usr/lib/postraft1proxymap --standby")
 	if s, err := ByHand(t.Context(), done, done.Shared(), StepsConfig{Approved: adopttest.ApproveAll}); err != nil || len(s.FrontEnd) != 0 {
 		t.Errorf("with the front end there: %q, %v", s.FrontEnd, err)
 	}
@@ -192,8 +192,8 @@ relocated_maps proxy:mysql:/m=m
 		"service proxymap unix - - n - 1 postraft-proxymap --run-dir /run/x -n proxymap --passthrough proxymap-local",
 		"service proxywrite unix - - n - 1 /usr/lib/postraft-proxymap",
 		"service proxymap-local unix - - y - 7 proxymap -v -n proxymap")
-	p, err := plan.ForRevertAsRecorded(host, plan.Options{},
-		[]api.Alias{{Name: "hash:/aliased", Table: "a"}, {Name: "hash:/unused", Table: "u"}})
+	host.Agent.Status.Aliases = []api.Alias{{Name: "hash:/aliased", Table: "a"}, {Name: "hash:/unused", Table: "u"}}
+	p, err := plan.ForRevert(host, plan.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

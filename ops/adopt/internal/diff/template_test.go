@@ -37,9 +37,9 @@ func TestSteps_ManagedFiles(t *testing.T) {
 			"virtual_alias_maps = proxy:raft:virtual",
 			"# master.cf",
 			"proxymap-local unix - - n - - proxymap -n proxymap",
-			"proxymap unix - - n - 1 postraft_proxymap -n proxymap --passthrough proxymap-local",
+			"proxymap unix - - n - 1 postraft_proxymap -n proxymap --passthrough proxymap-local --standby",
 			"proxywrite-local unix - - n - 1 proxymap -n proxywrite",
-			"proxywrite unix - - n - 1 postraft_proxymap -n proxywrite --passthrough proxywrite-local",
+			"proxywrite unix - - n - 1 postraft_proxymap -n proxywrite --passthrough proxywrite-local --standby",
 		})
 	})
 	t.Run("it names the plain list that stays local", func(t *testing.T) {

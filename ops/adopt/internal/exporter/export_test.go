@@ -20,7 +20,7 @@ import (
 func revert(t *testing.T, original string) *plan.Revert {
 	t.Helper()
 	host := adopttest.Host(t, "virtual_alias_maps "+original+"=t\n", "virtual_alias_maps = proxy:raft:t", "smtputf8_enable = yes")
-	p, err := plan.ForRevertAsRecorded(host, plan.Options{Apply: true}, nil)
+	p, err := plan.ForRevert(host, plan.Options{Apply: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestExport_SharedText(t *testing.T) {
 	postfix.Postmap("hash:" + path)
 	host := adopttest.Host(t, "canonical_maps texthash:"+path+"=t\nvirtual_alias_maps hash:"+path+"=u\n",
 		"canonical_maps = proxy:raft:t", "virtual_alias_maps = proxy:raft:u")
-	p, err := plan.ForRevertAsRecorded(host, plan.Options{Apply: true}, nil)
+	p, err := plan.ForRevert(host, plan.Options{Apply: true})
 	adopttest.Must(t, err)
 	export, err := Prepare(t.Context(), p, postfix.Run, agent)
 	adopttest.Must(t, err)

@@ -32,7 +32,7 @@ func TestExport_FilesInUse(t *testing.T) {
 		original := "texthash:" + postfix.Write("file", "own local\n")
 		host := adopttest.Host(t, "virtual_alias_maps "+original+"=t\nmigrated\n", "virtual_alias_maps = proxy:raft:t", test.param+" = "+original)
 		adopttest.AddAgent(t, host)
-		p, err := plan.ForRevertAsRecorded(host, plan.Options{}, nil)
+		p, err := plan.ForRevert(host, plan.Options{})
 		adopttest.Must(t, err)
 		export, err := Prepare(t.Context(), p, postfix.Run, agent)
 		adopttest.Must(t, err)

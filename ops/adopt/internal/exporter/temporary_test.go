@@ -54,7 +54,7 @@ func TestExport_TemporaryEntries(t *testing.T) {
 			postfix := adopttest.NewPostfix(t, "alias_maps =", test.mainCF)
 			postfix.Write("master.cf", stockServices)
 			path := postfix.Dir + "/table"
-			p, err := plan.ForRevertAsRecorded(postfix.Host(), plan.Options{Names: map[string]string{"hash:" + path: "t"}}, nil)
+			p, err := plan.ForRevert(postfix.Host(), plan.Options{Names: map[string]string{"hash:" + path: "t"}})
 			adopttest.Must(t, err)
 			export, err := Prepare(t.Context(), p, postfix.Run, agent)
 			adopttest.Must(t, err)

@@ -79,7 +79,7 @@ func (m *migratedTable) export(agent *client.Client, names map[string]string) {
 		m.parameter+" = proxy:raft:t", "mail_owner = postfix", "alias_database = "+m.aliasDatabase())
 	adopttest.AddAgent(m.t, host)
 	adopttest.TrackOriginals(m.t, host, m.original)
-	revert, err := plan.ForRevertAsRecorded(host, plan.Options{Apply: true, Names: names}, nil)
+	revert, err := plan.ForRevert(host, plan.Options{Apply: true, Names: names})
 	adopttest.Must(m.t, err)
 	export, err := Prepare(m.t.Context(), revert, m.postfix.Run, agent)
 	adopttest.Must(m.t, err)

@@ -39,8 +39,6 @@ type Agent struct {
 	Status api.Status // zero if the agent has not answered
 	Err    error      // why it has not answered, or nil
 
-	HasFallbacks bool // it supports fallback copies
-
 	Watchers   map[string][]string // see api.AgentConfiguration
 	OtherUsers map[string][]string // likewise
 
@@ -64,7 +62,7 @@ func findAgent(ctx context.Context, config HostConfig, record *migration.Record)
 		return Agent{AgentPaths: lastKnownPaths(record, runDir), Err: err}
 	}
 	described, err := config.Client.Configuration(ctx)
-	if err != nil && !api.HasKind(err, api.Usage) { // Versions before 1.2 do not know the request.
+	if err != nil {
 		return Agent{AgentPaths: lastKnownPaths(record, runDir), Err: err}
 	}
 	paths := migration.AgentPaths{
@@ -83,7 +81,6 @@ func findAgent(ctx context.Context, config HostConfig, record *migration.Record)
 	return Agent{
 		AgentPaths:   paths,
 		Status:       status,
-		HasFallbacks: described.HasFallbacks,
 		Watchers:     described.Watchers,
 		OtherUsers:   described.OtherUsers,
 		Sources:      sources,
@@ -143,7 +140,8 @@ func lastKnownPaths(record *migration.Record, runDir string) migration.AgentPath
 	return migration.AgentPaths{RunDir: runDir, DataDir: PackagedDataDir, ConfigFile: packagedConfigFile}
 }
 
-// SettingsFile returns the file that gets new settings. An agent of version 1.2 reads only postraft.cf.
+// SettingsFile returns the file that gets new settings. Without an AdoptFile in the record of an agent that is down, that is
+// postraft.cf.
 func (a Agent) SettingsFile() string {
 	return cmp.Or(a.AdoptFile, a.ConfigFile)
 }
@@ -174,8 +172,6 @@ func (a Agent) WhyReadOnly(name string) string {
 		return ""
 	case a.RunDir == "":
 		return "the agent was not asked"
-	case a.ConfigFile == "":
-		return "the agent runs an earlier version"
 	case len(a.Files()) == 0:
 		return "the agent has no configuration file"
 	case slices.Contains(a.overridden, name):

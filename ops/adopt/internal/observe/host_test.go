@@ -29,7 +29,6 @@ func TestReadHost_Settings(t *testing.T) {
 		"a missing directory":        {agent: api.AgentConfiguration{File: file + ".d/new"}, wantError: "no configuration file"},
 		"a device":                   {agent: api.AgentConfiguration{File: os.DevNull}, wantError: "no configuration file"},
 		"a flag":                     {agent: api.AgentConfiguration{File: file, Fixed: []string{"mirror"}}, wantError: "overrides"},
-		"an old agent":               {wantError: "earlier version"},
 	} {
 		host := readHost(t, instance, test.agent)
 		adopttest.WantError(t, name, host.Agent.CheckWritable([]observe.AgentSetting{{Name: "mirror"}}), test.wantError)

@@ -44,20 +44,16 @@ func TestPlan_WantedFrontEnd(t *testing.T) {
 	}{
 		"the default data directory is not named": {
 			agent: migration.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: observe.PackagedDataDir},
-			want:  FrontEnd{HasStandby: true, ConfirmedDataDir: observe.PackagedDataDir},
+			want:  FrontEnd{ConfirmedDataDir: observe.PackagedDataDir},
 		},
 		"another data directory is named": {
 			agent: migration.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: "/data"},
-			want:  FrontEnd{HasStandby: true, DataDir: "/data", ConfirmedDataDir: "/data"},
+			want:  FrontEnd{DataDir: "/data", ConfirmedDataDir: "/data"},
 		},
 		"an agent that is down confirms nothing": {
 			agent: migration.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: "/data"},
 			err:   errors.New("connection refused"),
-			want:  FrontEnd{HasStandby: true, DataDir: "/data"},
-		},
-		"version 1.2 has neither an AdoptFile nor a standby": {
-			agent: migration.AgentPaths{DataDir: "/data"},
-			want:  FrontEnd{HasStandby: false},
+			want:  FrontEnd{DataDir: "/data"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -87,7 +87,7 @@ func (p *Plan) mayGetFallback(t *Table) bool {
 
 // canAddFallbacks reports whether this run can configure new copies: the agent must support them, and its "source" setting must be editable.
 func (p *Plan) canAddFallbacks() bool {
-	return p.Options.Apply && p.Observed.Agent.HasFallbacks && p.Observed.Agent.WhyReadOnly("source") == ""
+	return p.Options.Apply && p.Observed.Agent.Err == nil && p.Observed.Agent.WhyReadOnly("source") == ""
 }
 
 // planFallbacks sets the Fallback of each table. It is called again whenever a table may have been excluded.

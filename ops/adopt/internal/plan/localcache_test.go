@@ -56,7 +56,7 @@ func TestForRevert_ProposesDefaultCache(t *testing.T) {
 		host := hostWithCaches(t, test.config...)
 		_, err := ForRevert(host, Options{})
 		adopttest.WantError(t, name, err, "--name "+test.want+"=c")
-		_, err = ForRevertAsRecorded(host, Options{}, nil)
+		_, err = ForRevert(host, Options{})
 		adopttest.WantError(t, name+", as recorded", err, "--name "+test.want+"=c")
 	}
 }

@@ -48,12 +48,13 @@ func TestRevert_CopiedInstance(t *testing.T) {
 		}
 		host := adopttest.Host(t, record, config...)
 		adopttest.AddAgent(t, host)
+		host.Agent.RunDir = "/run/a"
 		host.Files[host.Agent.AdoptFile] = []byte("watch_file = lists=/lists\n")
 		if test.isKnownToAgent {
 			adopttest.Must(t, os.WriteFile(filepath.Join(host.Agent.DataDir, "adopted.instances"), []byte(otherDir+"\n"), 0o600))
 		}
 
-		revert, err := ForRevertAsRecorded(host, Options{Apply: true}, nil)
+		revert, err := ForRevert(host, Options{Apply: true})
 		adopttest.Must(t, err)
 
 		var obsolete []string

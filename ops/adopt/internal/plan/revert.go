@@ -59,12 +59,6 @@ func ForRevert(host *observe.Host, options Options) (*Revert, error) {
 	return newRevert(baseline.ForRevert(host, forBaseline), options, host.Agent.Status.Aliases)
 }
 
-// ForRevertAsRecorded is like ForRevert for a host whose agent was not observed. The caller gives the agent's mirrors and aliases, and the
-// record is taken as it is.
-func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alias) (*Revert, error) {
-	return newRevert(baseline.ForRevertAsRecorded(host, options.forBaseline(), aliases), options, aliases)
-}
-
 // newRevert finds the originals of the tables in a baseline. aliases are those that the agent has reported.
 func newRevert(base *baseline.Baseline, options Options, aliases []api.Alias) (*Revert, error) {
 	r := &Revert{

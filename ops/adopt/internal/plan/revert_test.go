@@ -20,10 +20,10 @@ func TestForRevert_Unknown(t *testing.T) {
 		{"virtual_alias_maps = proxy:raft:v", "", map[string]string{"lmdb:/x": "v"}},
 		{"virtual_alias_maps = proxy:raft:v", "want lmdb, hash", map[string]string{"sqlite:/x": "v"}},
 		{"virtual_alias_maps = proxy:raft:v proxy:raft:known", "both be exported to hash:/k", map[string]string{"hash:/k": "v"}},
-		{"virtual_alias_maps = ${mail_name?{proxy:raft:v}}", "expression with $", nil},
+		{"virtual_alias_maps = ${mail_name?{proxy:raft:v}}", "expression with $", map[string]string{"lmdb:/x": "v"}},
 	} {
 		host := adopttest.Host(t, "virtual_alias_maps hash:/k=known\n", "mail_name = Postfix", "default_database_type = lmdb", test.line)
-		p, err := ForRevertAsRecorded(host, Options{Names: test.names}, nil)
+		p, err := ForRevert(host, Options{Names: test.names})
 		if err != nil && (test.want == "" || !strings.Contains(err.Error(), test.want)) || err == nil && test.want != "" {
 			t.Errorf("%s, %v: %v, want %q", test.line, test.names, err, test.want)
 		}
@@ -38,7 +38,7 @@ func TestMustKeepCFCopy_Repeated(t *testing.T) {
 	host := adopttest.Host(t, "virtual_alias_maps mysql:/v.cf=v\nleft\n", "virtual_alias_maps = mysql:/v.cf")
 	file := CFCopy{RaftTable: "v", Name: dict.Name{Type: "mysql", Map: "/v.cf.postraft"}}
 	for _, isForced := range []bool{false, true} {
-		p, err := ForRevertAsRecorded(host, Options{Force: isForced}, nil)
+		p, err := ForRevert(host, Options{Force: isForced})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -53,7 +53,7 @@ func TestForRevert_LagQueries(t *testing.T) {
 	const approvals = "$mynetworks proxy:static:postraft-lag-boxes"
 	for filter, want := range map[string]string{"": "$mynetworks", "pipemap:{proxy:static:postraft-lag-boxes,static:x}": approvals} {
 		host := adopttest.Host(t, "", "mynetworks = 127.0.0.1", "proxy_read_maps = "+approvals, "virtual_delivery_status_filter = "+filter)
-		p, err := ForRevertAsRecorded(host, Options{}, nil)
+		p, err := ForRevert(host, Options{})
 		adopttest.Must(t, err)
 		adopttest.WantEqual(t, "proxy_read_maps", p.Wanted().Values["proxy_read_maps"], want)
 	}

@@ -46,8 +46,7 @@ func (w *Wanted) addAdvice(notes ...string) {
 
 // FrontEnd describes the program that connects Postfix's proxymap services to the agent.
 type FrontEnd struct {
-	HasStandby bool   // it answers from the agent's last copy of the tables while the agent is down
-	DataDir    string // has that copy; empty means the directory of the packaged agent
+	DataDir string // has the tables from which it answers while the agent is down; empty means the directory of the packaged agent
 
 	// ConfirmedDataDir is empty while the agent is down. DataDir may then be outdated, so an existing standby keeps its directory.
 	ConfirmedDataDir string
@@ -104,15 +103,10 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	return b.wanted
 }
 
-// wantedFrontEnd leaves the standby out for an agent of version 1.2. That version has no AdoptFile, writes no copy of its tables, and has
-// a front end that refuses the option.
+// wantedFrontEnd returns the options with which the front end finds the standby copy of the agent.
 func (p *Plan) wantedFrontEnd() *FrontEnd {
 	agent := p.Observed.Agent
-	isOldAgent := agent.Err == nil && agent.AdoptFile == ""
-	if isOldAgent {
-		return &FrontEnd{}
-	}
-	wanted := &FrontEnd{HasStandby: true, ConfirmedDataDir: agent.ConfirmedDataDir()}
+	wanted := &FrontEnd{ConfirmedDataDir: agent.ConfirmedDataDir()}
 	if agent.DataDir != observe.PackagedDataDir {
 		wanted.DataDir = agent.DataDir
 	}
