@@ -53,9 +53,6 @@ func (c *statusCommand) printPart(label, text string) {
 
 // describePostfix returns a line for each Postfix instance. It names their directories only if there are several.
 func describePostfix(status api.Status) []string {
-	if status.Postfix == nil {
-		return nil // An agent of version 1.8 or earlier does not report its instances.
-	}
 	if len(status.Postfix) == 0 {
 		return []string{"no instance is known on this host"}
 	}

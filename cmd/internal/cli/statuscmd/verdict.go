@@ -24,15 +24,6 @@ type checkResult struct {
 // incidentsOf returns the problems of a status. probedDown names the members that have just failed to answer.
 func incidentsOf(status api.Status, probedDown []string) []api.Incident {
 	incidents := status.Incidents
-	if len(incidents) == 0 {
-		// An agent of version 1.4 or earlier sends only warnings.
-		for _, warning := range status.Warnings {
-			incidents = append(incidents, newIncident(warning, api.ImpactUnknown))
-		}
-		if !status.Ready && len(incidents) == 0 {
-			incidents = append(incidents, newIncident("this node does not answer lookups: "+status.NotReady, api.ImpactUnknown))
-		}
-	}
 
 	// The agent learns from gossip that a member is down, which takes a few seconds longer than the probe.
 	if len(probedDown) > 0 && len(status.Failed) == 0 && status.Leader != "" {

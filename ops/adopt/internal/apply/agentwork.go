@@ -117,7 +117,7 @@ func (r *Relay) awaitMirror(ctx context.Context, target string, since time.Time)
 // stale only in place of current, so a stale one has been written too.
 func isWritePending(mirror api.MirrorState, since time.Time) bool {
 	if mirror.Error != "" {
-		return !mirror.FailedAt.IsZero() && mirror.FailedAt.Before(since) // Agents before version 1.5 do not report the time.
+		return mirror.FailedAt.Before(since)
 	}
 	return !mirror.Current && !mirror.Stale
 }

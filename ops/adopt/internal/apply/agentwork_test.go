@@ -23,7 +23,7 @@ func TestRelay_AwaitMirror(t *testing.T) {
 	}{
 		"written":                    {second: api.MirrorState{Target: target, Current: true}},
 		"written from a stale table": {second: api.MirrorState{Target: target, Stale: true}},
-		"failed":                     {second: api.MirrorState{Target: target, Error: "disk full"}, wantError: "disk full"},
+		"failed":                     {second: api.MirrorState{Target: target, Error: "disk full", FailedAt: later}, wantError: "disk full"},
 		"written after an old failure": {
 			first:  api.MirrorState{Error: "no directory", FailedAt: earlier},
 			second: api.MirrorState{Target: target, Current: true},

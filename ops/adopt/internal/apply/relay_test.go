@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -137,6 +138,7 @@ func replyAsAgent(postfix *adopttest.Postfix, mirrorError, request string) any {
 		var status api.Status
 		status.Tables = []fsm.TableInfo{{Name: "peers", Type: dict.TypeHash}}
 		status.Mirrors = []api.MirrorState{{Table: "peers", Target: mirrorOf(postfix), Current: true, Error: mirrorError}}
+		status.Mirrors[0].FailedAt = time.Now().Add(time.Hour) // The failure is not one from before the migration.
 		return status
 	default:
 		return struct{}{}

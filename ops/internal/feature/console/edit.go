@@ -107,12 +107,12 @@ func seenItem(item dict.Item) string {
 	return string(fsm.IfItem(item))
 }
 
-// conditionOfSeen is the inverse of seenItem. A form from a node of version 1.1 has the ETag of the value instead.
+// conditionOfSeen is the inverse of seenItem.
 func conditionOfSeen(seen string) fsm.Condition {
 	if seen == "" {
 		return fsm.IfAbsent
 	}
-	return fsm.Condition(strings.Trim(seen, `"`))
+	return fsm.Condition(seen)
 }
 
 // detailsOf returns the note of a form, and an expiry as it was typed, which may be empty.
