@@ -204,8 +204,8 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 
 // readInstancesLocked returns the instances of this agent, and the directories of those that are migrated.
 //
-// A record of version 1.2 does not say whether it still applies, and a template may remove every trace of its migration at once. So
-// such an instance stays migrated once the agent has seen that it is.
+// A stored record may not say whether it still applies, and a template may remove every trace of its migration at once. So such an instance
+// stays migrated once the agent has seen that it is.
 func (m *Monitor) readInstancesLocked(ctx context.Context, settings Settings) (instances []instance, migrated []string) {
 	dirs := slices.Concat(m.migrated, m.config.Postfix.Directories(ctx))
 	slices.Sort(dirs)

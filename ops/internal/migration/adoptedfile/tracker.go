@@ -303,7 +303,7 @@ func (f *TrackedFile) needsWarning() bool {
 // saveVersions makes next the saved versions of a file. It writes nothing if the store has them.
 func (t *Tracker) saveVersions(f *TrackedFile, next Saved) error {
 	file := next.Describe(f.AdoptedFile)
-	lacksSeen := f.HasOldDifference() && !t.store.hasVersion(f.Table, f.TextDigest) // Version 1.11 has saved only its digest.
+	lacksSeen := f.HasOldDifference() && !t.store.hasVersion(f.Table, f.TextDigest) // Only its digest may be stored.
 	if file != f.AdoptedFile || lacksSeen {
 		if err := t.store.replaceVersions(f.Original, next); err != nil {
 			f.dropCache() // The next check tries again.
