@@ -42,6 +42,8 @@ type scenario struct {
 	rounds       int
 	hasKills     bool // agents and runs of adopt are killed
 	handsBack    bool // after the rounds, the first relay watches its files, and the histories end
+
+	hasDeployments bool // "postraft apply" deploys some tables; see deployed_test.go
 }
 
 // TestHistories ensures that generated histories obey the rules in rules_test.go. HISTORY_SEED selects other ones.
@@ -60,7 +62,10 @@ func TestHistories(t *testing.T) {
 	}
 	scenarios = append(scenarios,
 		scenario{scripts: handBackScripts(), randomTables: 7, relayCount: 1, handsBack: true},
-		scenario{randomTables: 28, relayCount: 2, rounds: 3, hasKills: true, handsBack: true})
+		scenario{randomTables: 28, relayCount: 2, rounds: 3, hasKills: true, handsBack: true},
+		scenario{scripts: deploymentScripts(), randomTables: 7, relayCount: 1, rounds: 2, hasDeployments: true},
+		scenario{randomTables: 24, relayCount: 2, rounds: 8, hasKills: true, hasDeployments: true},
+	)
 	for i, config := range scenarios {
 		seed := firstSeed + uint64(i)
 		t.Run(fmt.Sprintf("seed %d on %d relays", seed, config.relayCount), func(t *testing.T) {
@@ -111,6 +116,8 @@ func (s *site) addHistory(k kind, script map[phase][]string) {
 		script:     script,
 		random:     random,
 		isKnownKey: map[string]bool{},
+
+		mayBeDeployed: s.hasDeployments,
 	}
 	content := entries{}
 	for _, r := range s.relays {
@@ -237,6 +244,13 @@ func (s *site) merge(r *relay, flags ...string) {
 	output, wasKilled := s.adopt(r, flags...)
 	for _, rt := range r.tables {
 		after := r.raftTable(rt.history)
+		if rt.isDeployed {
+			rt.checkDeployedKept(after, output)
+		}
+		if rt.isDeployed && rt.adviceToDeploy(output) != "" {
+			rt.logStep("adopt, which says to deploy the edit")
+			continue
+		}
 		rt.checkOnlyChangesMerged(after)
 		rt.checkEditsMerged(after)
 		rt.checkConflictsPrinted(after, output)

@@ -23,6 +23,9 @@ type history struct {
 	random   *rand.Rand
 	log      []string // the steps so far
 
+	mayBeDeployed bool // the history may have steps that run "postraft apply"
+	isDeployed    bool // one of those steps has been taken
+
 	lastNumber int      // makes each new key and value unique
 	keys       []string // all keys that the history has used
 

@@ -90,9 +90,9 @@ func (rt *relayTable) checkEditsMerged(after entries) {
 	}
 }
 
-// checkConflictsPrinted checks the first half of rule 6, and notes the new conflicts. A cidr table has no state for single rules.
+// checkConflictsPrinted checks the first half of rule 6, and notes the new conflicts.
 func (rt *relayTable) checkConflictsPrinted(after entries, output string) {
-	if rt.hasRules || rt.mayLookReplaced() {
+	if rt.mayLookReplaced() {
 		return
 	}
 	for _, key := range differingKeys(rt.lastMerged, rt.source()) {

@@ -69,6 +69,9 @@ func scripts() []script {
 			beforeMigration: {"add a line"},
 			beforeMerge:     {"put another value for the last line", "remove the last line"},
 		}},
+		{kind: "cidr", steps: map[phase][]string{
+			beforeMerge: {"add a line", "put another value for the last line", "add a line"},
+		}},
 
 		// adopt examines a file that the agent cannot see, but a repair leaves its old difference alone.
 		{kind: "hidden", steps: map[phase][]string{

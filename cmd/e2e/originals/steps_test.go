@@ -44,6 +44,8 @@ func steps() []step {
 		{name: "put another value for the last line", weight: 1, isPossible: isMigratedWithLines, take: putOtherValue},
 		{name: "delete the last line's entry", weight: 2, isPossible: canDeleteLastLine, take: deleteLastLinesEntry},
 		{name: "remove the last line", weight: 1, isPossible: hasLines, take: removeLastLine},
+		{name: "deploy", weight: 8, isPossible: canDeploy, take: deploy},
+		{name: "deploy the last line", weight: 3, isPossible: canDeployLastLine, take: deployLastLine},
 	}
 }
 

@@ -10,7 +10,7 @@ package importer
 //	a text without entries  a warning              never
 //
 // A table that "postraft apply" deploys belongs to its directory, and the next apply would refuse to revert a merge. So without --repair,
-// its edits get only a warning. --watch is an exception, because it makes the file the owner of the table.
+// its edits get only a warning.
 //
 // A skipped key gets no line, because a playbook would then report a change at every run. adopt runs as root, so it can also read the files
 // that the agent cannot; hiddenfile.go and unknownseen.go have what is special about those.
@@ -90,12 +90,13 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 		hasLocalAliases: original.Type == dict.TypeAliases || p.HasLocalAliasesIn(original.Table),
 		allowsCommands:  p.IsNamedByOnly(original.Table),
 		isHidden:        isHiddenFromAgent(p, original),
-		isDeployed:      table.Base() != nil && !isNewlyWatchedTables(p, original.Table),
+		isDeployed:      table.Base() != nil,
 	}
 	edit.facts.Table = table.Permanent()
 	edit.facts.TableType = table.Type
 	// With --watch, the operator asks to publish the text. No mail can be lost by an old difference that only adds entries.
-	edit.facts.IsRepair = p.Options.Repair || (isNewlyWatchedTables(p, original.Table) && oldDifferencesOnlyAdd(edit.facts))
+	isPublished := isNewlyWatchedTables(p, original.Table) && !edit.isDeployed
+	edit.facts.IsRepair = p.Options.Repair || (isPublished && oldDifferencesOnlyAdd(edit.facts))
 	o.planMerge(ctx, p, edit)
 	return nil
 }
