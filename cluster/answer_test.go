@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster/clustertest"
 	"postraft/cluster/trust"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestNode_UnreadableCommand ensures that a leader refuses a command of a member that it cannot read, a newer one

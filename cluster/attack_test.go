@@ -23,7 +23,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/cluster/internal/simnet"
 	"postraft/cluster/trust"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // The protocols of the node port, as they are in ALPN.

@@ -7,7 +7,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 

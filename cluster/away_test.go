@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster/clustertest"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // neverMissing looks a key up, which was written while the node was down, until it is found. As long as the node hears

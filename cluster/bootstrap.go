@@ -14,7 +14,7 @@ import (
 
 	"postraft/cluster/gossip"
 	"postraft/cluster/store"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // This file forms a new cluster. Nodes that can reach an existing cluster must never form a second one, and two groups of new

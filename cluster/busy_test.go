@@ -11,7 +11,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestNode_SlowStateMachine ensures that a node stops saying "not found" when raft has handed it an entry that it does not get

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // CatchUp waits until this node has applied every write that the leader had applied before the call, which includes all

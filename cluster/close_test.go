@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // ends fails the test when the node does not end in time.

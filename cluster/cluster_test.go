@@ -17,7 +17,7 @@ import (
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestNode_ReadYourWrites ensures that a write on any node is visible to the next lookup there, and soon on

@@ -25,7 +25,7 @@ import (
 	"postraft/cluster/internal/disktest"
 	"postraft/cluster/rescue"
 	"postraft/cluster/store"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A usedCluster is a cluster whose nodes have two snapshots each, and log entries after them.

@@ -14,7 +14,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/cluster/internal/snapdir"
 	"postraft/cluster/store"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 

@@ -19,7 +19,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/cluster/store"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 

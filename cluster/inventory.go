@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/fsm"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestForm_AfterFailedCoordinator ensures that a cluster forms although a node that did not see all others has taken pledges.

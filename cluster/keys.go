@@ -8,7 +8,7 @@ import (
 	"postraft/cluster/gossip"
 	"postraft/cluster/peer"
 	"postraft/cluster/trust"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // Keys are the secrets and certificates with which a node proves its identity. New connections use changed keys at once. Open

@@ -11,7 +11,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/cluster/trust"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // newPatient is clustertest.New for a busy machine: it elects no other leader.

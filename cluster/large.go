@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // This file paces the messages of a leader in a large cluster. Raft sends each follower about 27 messages a second, even if there

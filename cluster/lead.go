@@ -17,7 +17,7 @@ import (
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/membership"
 	"postraft/cluster/store"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 )
 

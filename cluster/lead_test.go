@@ -14,7 +14,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestNode_LeadsOnceItCanWrite ensures that a leader whose disk was full when it was elected does a leader's work

@@ -21,7 +21,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/peer"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"postraft/cluster/internal/membership"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // A server is taken out of the cluster by Remove if it is dead, and by Leave if it runs. Both send a request to the leader, which

@@ -9,7 +9,7 @@ import (
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/freshness"
 	"postraft/cluster/store"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // wantVoters returns a check that the leader has these voters, or so many when names is empty.

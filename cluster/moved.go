@@ -8,7 +8,7 @@ import (
 
 	"postraft/cluster/gossip"
 	"postraft/cluster/internal/freshness"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // A server that starts sends the others its address, because it may have moved. Memberlist refuses a new address until it has

@@ -10,7 +10,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // giveNewAddress stops a node, and gives it other addresses for its next start.

@@ -10,7 +10,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/cluster/store"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestNode_SharedName ensures that a cluster in whose stored data two servers have the same name reports that, and that one of them can be

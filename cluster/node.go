@@ -17,8 +17,8 @@ import (
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/dict/throttle"
-	"postraft/dict/wait"
+	"postraft/dict/base/throttle"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 )
 

@@ -12,7 +12,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/cluster/trust"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // install puts an operator's files, and the CAs that a node shall accept, where the node looks for them.

@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // recoverAlone makes a stopped node a cluster of its own and starts it.

@@ -11,7 +11,7 @@ import (
 	"postraft/cluster/internal/freshness"
 	"postraft/cluster/store"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestProgress_UnknownClusterID ensures that a node which was stopped before it saved the id of its cluster does not deny an entry that

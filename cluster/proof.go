@@ -11,7 +11,7 @@ import (
 
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/freshness"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // This file carries the proofs of package freshness from the leader to the other nodes. There are two ways:

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // readyWithin starts a node again, and ensures that it answers lookups before long.

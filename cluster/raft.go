@@ -16,7 +16,7 @@ import (
 	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/logbridge"
 	"postraft/cluster/peer"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 )
 

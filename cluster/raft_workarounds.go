@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/consensus"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // This file works around faults of hashicorp/raft. Each workaround can be deleted when raft has fixed the fault.

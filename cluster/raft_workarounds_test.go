@@ -11,7 +11,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestNode_CommitsOnlyTheLeadersEntries ensures that a node does not commit what a former leader has left in its log, when the next

@@ -9,7 +9,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // lookupConsistent looks up a key of the table t after every write that was answered before the call.

@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestRecovery ensures that one survivor of a lost majority becomes a cluster of its own with every entry it

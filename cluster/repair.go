@@ -32,7 +32,7 @@ import (
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/cluster/internal/snapdir"
 	"postraft/cluster/store"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // stopAndDamage stops a node, and truncates its vote file.

@@ -17,7 +17,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/cluster/store"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestNode_RollingRestart ensures that no write on the other nodes takes two seconds while each node in turn is restarted as the

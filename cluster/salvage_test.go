@@ -12,7 +12,7 @@ import (
 	"postraft/cluster/rescue"
 	"postraft/cluster/store"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/fsm/standby"
 )

@@ -10,7 +10,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // setBack replaces the data directory of a stopped node by an older copy of it.

@@ -23,7 +23,7 @@ import (
 	"postraft/cluster/internal/inspect"
 	"postraft/cluster/internal/snapdir"
 	"postraft/cluster/store"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // snapshotCheckInterval is how often a node checks the metadata of its newest snapshot, which it needs for its own next start.

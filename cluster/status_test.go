@@ -15,7 +15,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // troubles returns what is wrong in the status of a node, or "" if all is well.

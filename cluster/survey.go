@@ -11,7 +11,7 @@ import (
 
 	"postraft/cluster/internal/conflict"
 	"postraft/cluster/internal/freshness"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // otherClusterAfter is how long a member must seem to belong to another cluster before it is reported. A server that was

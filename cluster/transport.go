@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/logbridge"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // transport is raft's TCP transport. This node can also use it to send requests to its own raft. The workarounds for faults

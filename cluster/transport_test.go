@@ -7,7 +7,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestNode_BackSoon ensures that a node that was down for a while sees what is written, and may write, as soon as it is

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestStatus_OldMember ensures that a node reports a member that is too old until that is upgraded, and compares versions as numbers.

@@ -10,7 +10,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestNode_GivenUp ensures that a write whose caller gave up without a leader, and was told that it did not

@@ -33,7 +33,7 @@ var layers = []string{
 	"sourcesync", "filewatch",
 }
 
-// features lists the folders in ops/internal/feature. Each may import only those before it.
+// features lists the folders in ops. Each may import only those before it.
 var features = []string{
 	"stale",
 	"mirror",
@@ -58,9 +58,9 @@ func layerOf(pkg string) string {
 	return folderIn("postraft/ops", pkg)
 }
 
-// featureOf returns the folder in ops/internal/feature that has a package, or "" if there is none.
+// featureOf returns the folder in ops that has a package, or "" if there is none.
 func featureOf(pkg string) string {
-	return folderIn("postraft/ops/internal/feature", pkg)
+	return folderIn("postraft/ops", pkg)
 }
 
 func folderIn(parent, pkg string) string {
@@ -114,9 +114,9 @@ func wantImportOrder(t *testing.T, order []string, folderOf func(pkg string) str
 func TestLayers_Documented(t *testing.T) {
 	afterFeature := slices.Index(layers, "feature") + 1
 	for path, want := range map[string][]string{
-		"../ops/doc.go":                  layers,
-		"../ops/internal/feature/doc.go": features,
-		"../ops/docs/architecture.md":    slices.Concat(layers[:afterFeature], features, layers[afterFeature:]),
+		"../ops/doc.go":               layers,
+		"../ops/doc.go":               features,
+		"../ops/docs/architecture.md": slices.Concat(layers[:afterFeature], features, layers[afterFeature:]),
 	} {
 		if got := foldersListedIn(t, path); !slices.Equal(got, want) {
 			t.Errorf("%s lists\n%v, want\n%v", path, got, want)

@@ -29,27 +29,27 @@ var importRules = []importRule{
 		statement: "the migration reaches the agent through the API, and shares only package migration with its monitor",
 		packages:  []string{"ops/adopt"},
 		except:    []string{"ops/adopt/internal/adopttest"},
-		forbidden: []string{"postraft/ops/internal/service", "postraft/ops/internal/server", "postraft/ops/agent",
-			"postraft/ops/internal/feature/adopted"},
+		forbidden: []string{"postraft/ops/service", "postraft/ops/server", "postraft/ops/agent",
+			"postraft/ops/adopt/adopted"},
 	},
 	{
 		statement: "the agent leaves decisions about mail, and the wiring within a feature, to the features",
 		packages:  []string{"ops/agent"},
 		forbidden: []string{"postraft/dict/stale", "postraft/dict/fallback", "postraft/dict/mailaddr", "postraft/fsm/standby",
-			"postraft/ops/route", "postraft/ops/internal/feature/watchedfiles/filewatch", "postraft/ops/internal/feature/database/dbsettings",
-			"postraft/ops/internal/feature/database/dependency", "postraft/ops/internal/feature/database/fallbacks",
-			"postraft/ops/internal/feature/database/rehearsal"},
+			"postraft/ops/route", "postraft/ops/watchedfiles/filewatch", "postraft/ops/source/dbsettings",
+			"postraft/ops/source/internal/dependency", "postraft/ops/source/fallbacks",
+			"postraft/ops/source/internal/rehearsal"},
 	},
 	{
 		statement: "the model of Postfix works without a cluster",
-		packages:  []string{"ops/route", "ops/check", "ops/internal/postfix", "ops/internal/relays"},
-		except:    []string{"ops/internal/relays/site"},
+		packages:  []string{"ops/route", "ops/check", "ops/postfix", "ops/relays"},
+		except:    []string{"ops/relays/site"},
 		forbidden: []string{"postraft/cluster", "github.com/hashicorp"},
 	},
 	{
 		statement: "only the API, its client, the console and their wiring know HTTP",
 		packages:  []string{"ops"},
-		except: []string{"ops/api", "ops/client", "ops/internal/server", "ops/internal/feature/console", "ops/agent",
+		except: []string{"ops/api", "ops/client", "ops/server", "ops/console", "ops/agent",
 			"ops/adopt/internal/adopttest"},
 		forbidden: []string{"net/http", "html"},
 	},
@@ -202,13 +202,13 @@ func TestImports_Commands(t *testing.T) {
 // tables.Node.Execute is service.Session.Submit. So every change passes authorization and the guards.
 func TestWritePath_NoShortcuts(t *testing.T) {
 	for _, file := range parseSources(t, "ops") {
-		if file.isTest || under(file.pkg, "postraft/ops/tables", "postraft/ops/internal/opstest") {
+		if file.isTest || under(file.pkg, "postraft/ops/tables", "postraft/ops/opstest") {
 			continue
 		}
-		isServer := under(file.pkg, "postraft/ops/internal/server", "postraft/ops/internal/feature/console")
+		isServer := under(file.pkg, "postraft/ops/server", "postraft/ops/console")
 		ast.Inspect(file.File, func(node ast.Node) bool {
 			call, isCall := node.(*ast.CallExpr)
-			if isCall && writesDirectly(call) && file.path != "ops/internal/service/submit.go" {
+			if isCall && writesDirectly(call) && file.path != "ops/service/submit.go" {
 				t.Errorf("%s changes tables without service.Session.Submit", file.path)
 			}
 			if isCall && isServer && slices.Contains([]string{"Node", "FSM", "Unrestricted"}, methodName(call)) {
@@ -235,7 +235,7 @@ func methodName(call *ast.CallExpr) string {
 // TestBubbles_ThroughTestkit ensures that no test calls synctest.Test, which can crash the race detector; see testkit.InBubble.
 func TestBubbles_ThroughTestkit(t *testing.T) {
 	for _, file := range parseSources(t, "cmd", "cluster", "fsm", "proxy", "dict", "ops") {
-		if file.pkg == "postraft/dict/testkit" || !slices.Contains(file.imports, "testing/synctest") {
+		if file.pkg == "postraft/dict/base/testkit" || !slices.Contains(file.imports, "testing/synctest") {
 			continue
 		}
 		ast.Inspect(file.File, func(node ast.Node) bool {
@@ -251,11 +251,11 @@ func TestBubbles_ThroughTestkit(t *testing.T) {
 // TestFileWriters_OnlyOne ensures that no package besides safefile publishes a file under a new name, as an atomic writer must.
 func TestFileWriters_OnlyOne(t *testing.T) {
 	// These move a complete file or a socket, and write nothing under a temporary name.
-	movers := []string{"cluster/store/dir.go", "cluster/internal/disk/setaside.go", "cmd/internal/setup/switch.go", "ops/internal/fsutil/socket.go",
-		"ops/internal/migration/adoptedfile/versions.go"}
+	movers := []string{"cluster/store/dir.go", "cluster/internal/disk/setaside.go", "cmd/internal/setup/switch.go", "ops/host/fsutil/socket.go",
+		"ops/adopt/adoptedfile/versions.go"}
 	for _, file := range parseSources(t, "cmd/internal/cli", "cmd/internal/setup", "cmd/postraft", "cmd/postraft-proxymap",
 		"cluster", "fsm", "proxy", "dict", "ops") {
-		if file.isTest || file.pkg == "postraft/dict/safefile" || slices.Contains(movers, file.path) {
+		if file.isTest || file.pkg == "postraft/dict/base/safefile" || slices.Contains(movers, file.path) {
 			continue
 		}
 		ast.Inspect(file.File, func(node ast.Node) bool {

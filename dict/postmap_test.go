@@ -13,7 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A postmap is the genuine postmap(1) with a configuration of its own.

@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm/internal/packedtest"
 	"postraft/fsm/internal/table"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // restored returns a new FSM that has restored a snapshot of f.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/proxy"
 )
 

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
-	"postraft/dict/testkit"
 	"postraft/proxy"
 	"postraft/proxy/internal/failover"
 )

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
-	"postraft/dict/testkit"
 	"postraft/proxy"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"postraft/dict"
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 )
 
 // PatternsFile is the name of the file of Config.PatternsFile in the agent's run directory.

@@ -18,8 +18,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
-	"postraft/dict/testkit"
 	"postraft/proxy"
 )
 

@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"postraft/dict/base/safefile"
 	"postraft/dict/fallback"
-	"postraft/dict/safefile"
 )
 
 // originalsFile has the originals of the raft tables.

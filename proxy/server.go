@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/base/throttle"
+	"postraft/dict/base/wait"
 	"postraft/dict/stale"
-	"postraft/dict/throttle"
-	"postraft/dict/wait"
 	"postraft/proxy/internal/eventloop"
 	"postraft/proxy/internal/failover"
 	"postraft/proxy/master"

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/proxy"
 )
 

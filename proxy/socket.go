@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/proxy/internal/eventloop"
 	"postraft/proxy/internal/nonblock"
 )

@@ -21,7 +21,7 @@ import (
 	"postraft/cluster/peer"
 	"postraft/cluster/trust"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 

@@ -8,7 +8,7 @@ import (
 	"os"
 	"slices"
 
-	"postraft/dict/private"
+	"postraft/dict/base/private"
 )
 
 // Memberlist forgets dead members. Members therefore keeps the gossip addresses of the cluster's servers, in memory and in

@@ -19,7 +19,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"postraft/cluster/peer"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // DefaultPort is the gossip port of addresses without a port.

@@ -17,7 +17,7 @@ import (
 	"postraft/cluster/gossip"
 	"postraft/cluster/internal/simnet"
 	"postraft/cluster/peer"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // start starts the member id, which keeps what it knows in dir, until the test ends or stop is called.

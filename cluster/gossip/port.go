@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"postraft/cluster/peer"
-	"postraft/dict/throttle"
+	"postraft/dict/base/throttle"
 )
 
 const (

@@ -23,7 +23,7 @@ import (
 	"time"
 
 	"postraft/cluster/trust"
-	"postraft/dict/throttle"
+	"postraft/dict/base/throttle"
 )
 
 // ALPN names of the protocols on the port, with their versions.

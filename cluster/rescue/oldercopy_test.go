@@ -7,7 +7,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/cluster/rescue"
 	"postraft/cluster/store"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm/standby"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/internal/simnet"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestElection_OutdatedVoter ensures that a voter which was down while others were added gives them its vote, whether it has

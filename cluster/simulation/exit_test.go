@@ -8,7 +8,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/internal/simnet"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // longHeartbeat sets the elections that wait for the heartbeat timeout well apart from those that do not.

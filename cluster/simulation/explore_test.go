@@ -14,7 +14,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/trust"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 const (

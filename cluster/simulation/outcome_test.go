@@ -10,7 +10,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/internal/simnet"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A membershipCommand is an operator's command, prepared for one world.

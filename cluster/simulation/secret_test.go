@@ -8,7 +8,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/trust"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // Throughout these scenarios, the checker fails if a node denies a key although it reaches a node that has it.

@@ -15,7 +15,7 @@ import (
 	"postraft/cluster/internal/simnet"
 	"postraft/cluster/trust"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/diskread"
-	"postraft/dict/private"
+	"postraft/dict/base/private"
 )
 
 // A Dir is the data directory of a node.

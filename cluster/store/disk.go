@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/diskread"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // ErrDamaged says that data on disk is not what was written there, or cannot be read. Trying again may help only in the second

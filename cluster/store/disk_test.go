@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
-	"postraft/dict/wait"
+	"postraft/dict/base/testkit"
+	"postraft/dict/base/wait"
 )
 
 // TestStable_Vote ensures that a crash between raft's two writes does not turn an earlier vote into one of the new term.

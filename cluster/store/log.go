@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/wal"
-	"postraft/dict/private"
+	"postraft/dict/base/private"
 )
 
 // A Log is the raft log. It consists of files, the segments. New entries are appended to the last segment. When that is large

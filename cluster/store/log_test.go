@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/wal"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 const entrySize = 1000 // bytes of data; segments of the tests hold 17 entries

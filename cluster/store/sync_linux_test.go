@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestLog_SyncsBeforeItAcknowledges ensures that an entry does not count as stored until fsync(2) has succeeded. The chaos tests show that

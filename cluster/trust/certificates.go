@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/dict/private"
+	"postraft/dict/base/private"
 )
 
 const warnBefore = 14 * 24 * time.Hour // before the operator's certificate expires

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"postraft/cluster/trust"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // An attacker speaks TLS with a node. It sends the hello that it wants.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/cluster/trust"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 const protocol = "p/1"

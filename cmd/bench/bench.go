@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 type options struct {

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // startEtcd starts three servers with etcd's own settings, and returns their addresses for clients.

@@ -12,7 +12,7 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // gatewayMainCF has the prefix of the table names as its first argument, and that prefix without "proxy:" as its second.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // relayMainCF configures a relay that checks and rewrites each message, and then discards it. Its argument is the prefix of the table

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"postraft/dict/testkit"
-	"postraft/dict/wait"
+	"postraft/dict/base/testkit"
+	"postraft/dict/base/wait"
 )
 
 const (

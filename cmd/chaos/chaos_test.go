@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
-	"postraft/dict/wait"
+	"postraft/dict/base/testkit"
+	"postraft/dict/base/wait"
 )
 
 const (

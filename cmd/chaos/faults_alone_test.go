@@ -13,7 +13,7 @@ import (
 
 	"postraft/cluster/store"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	apiclient "postraft/ops/client"
 	"postraft/ops/tables"

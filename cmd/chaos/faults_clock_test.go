@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 func clockFaults() []fault {

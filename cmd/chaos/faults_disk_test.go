@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // powerCut kills the agent and removes from its disk what was not fsynced.

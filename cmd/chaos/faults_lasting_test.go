@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 const (

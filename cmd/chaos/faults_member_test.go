@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 	"postraft/ops/api"
 )

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // A partition is a kind of fault that cuts links. cuts chooses the details at random and describes them in what. The fault

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 const stopTimeout = 15 * time.Second // for a clean stop; 5 s are promised, but the machine may be busy

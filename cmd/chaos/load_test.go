@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 const (

@@ -19,8 +19,8 @@ import (
 	"sync"
 	"time"
 
+	"postraft/dict/base/wait"
 	"postraft/dict/fallback"
-	"postraft/dict/wait"
 	"postraft/fsm/standby"
 	"postraft/proxy"
 	"postraft/proxy/master"

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"postraft/dict/throttle"
+	"postraft/dict/base/throttle"
 )
 
 const (

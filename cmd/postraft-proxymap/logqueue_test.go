@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A slowLog records lines, each of which takes the same time on the simulated clock.

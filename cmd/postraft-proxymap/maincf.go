@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/proxy"
 )
 

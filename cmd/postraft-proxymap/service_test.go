@@ -19,8 +19,8 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/stale"
-	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/fsm/standby"
 	"postraft/proxy"

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/fsm/standby"

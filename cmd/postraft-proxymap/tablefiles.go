@@ -25,8 +25,8 @@ import (
 	"syscall"
 
 	"postraft/dict"
+	"postraft/dict/base/safefile"
 	"postraft/dict/maincf"
-	"postraft/dict/safefile"
 	"postraft/proxy/master"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/source"
+	"postraft/ops/source"
 )
 
 const otherUser = 4711

@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 )
 
 // A watchedFile notices changes of a file. It keeps the file open, because the path may not be visible from a chroot, or without root.

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/csvtable"
-	"postraft/dict/testkit"
 )
 
 // options parses options of the form "columns=1,2 header=none".

@@ -4,7 +4,7 @@ package fallback
 // lets successive lookups share the parsed rule and their buffers. It caches no answer.
 
 import (
-	"postraft/dict/internal/database/copytable"
+	"postraft/dict/fallback/copytable"
 	"postraft/dict/stale"
 )
 

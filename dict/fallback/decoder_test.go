@@ -9,7 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/fallback"
-	"postraft/dict/internal/database/copytable"
+	"postraft/dict/fallback/copytable"
 )
 
 // queryDigest identifies the SQL query for which a fallback copy was filled. A copy answers only for a relay with the same digest.

@@ -22,7 +22,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
-	"postraft/dict/internal/database/copytable"
+	"postraft/dict/fallback/copytable"
 	"postraft/dict/stale"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/dict/internal/database/copytable"
+	"postraft/dict/fallback/copytable"
 )
 
 // storedEntries implements Tables. All tables have these entries.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/internal/database/copytable"
+	"postraft/dict/fallback/copytable"
 )
 
 // A copy has the names of all domains, under keys that belong to none. So tokens must not see it, and it keeps no history. Every node

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"postraft/dict/pattern/regex"
+	"postraft/dict/pattern/internal/regex"
 )
 
 // A condition demands that a key begins with, or contains, at least one of some literals.

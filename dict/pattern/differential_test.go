@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // genuine asks the installed postmap(1) for keys in a table of this text. It returns the value of each key

@@ -6,7 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern/internal/memsize"
-	"postraft/dict/pattern/regex"
+	"postraft/dict/pattern/internal/regex"
 )
 
 // An expression is one pattern of a regexp or pcre table.

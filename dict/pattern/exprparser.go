@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/pattern/regex"
+	"postraft/dict/pattern/internal/regex"
 )
 
 // maxInstructions limits the compiled size of all patterns of a table. A few bytes of text can make many instructions.

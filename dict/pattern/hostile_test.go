@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A hostileLookup is a rule with a key for which plain backtracking would take polynomial or exponential time.

@@ -4,7 +4,7 @@ import (
 	"postraft/dict/pattern/internal/bitset"
 	"postraft/dict/pattern/internal/literal"
 	"postraft/dict/pattern/internal/memsize"
-	"postraft/dict/pattern/regex"
+	"postraft/dict/pattern/internal/regex"
 )
 
 // An index selects the entries of a regexp or pcre table that can match a key. It works in three stages:

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/dict/pattern/regex"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
+	"postraft/dict/pattern/internal/regex"
 )
 
 // word returns a short string over a small alphabet, so that the literals of different rules overlap.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"postraft/dict"
-	"postraft/dict/pattern/regex"
+	"postraft/dict/pattern/internal/regex"
 )
 
 // InlineBudget is a budget for MatchWithin that takes about 50 microseconds at most. It is enough for addresses, host names

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/dict/pattern/regex"
+	"postraft/dict/pattern/internal/regex"
 )
 
 // numberedRules returns count copies of a format, in which each # is replaced by the number of the copy.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 	"postraft/fsm/internal/snapshot"
 	"postraft/fsm/packed"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // model is what a Table has to equal.

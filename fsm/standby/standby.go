@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/base/safefile"
 	"postraft/dict/fallback"
-	"postraft/dict/safefile"
 	"postraft/dict/stale"
 	"postraft/fsm/internal/snapshot"
 	"postraft/fsm/internal/state"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm/internal/state"
 	"postraft/fsm/internal/table"
 	"postraft/fsm/packed"

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/pattern"
-	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/opstest"
+	"postraft/ops/postfix"
 	"postraft/proxy/postcmd"
 )
 

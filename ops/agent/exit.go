@@ -18,7 +18,7 @@ import (
 	"postraft/ops/agent/internal/config"
 	"postraft/ops/agent/internal/owner"
 	"postraft/ops/api"
-	"postraft/ops/internal/lastexit"
+	"postraft/ops/host/lastexit"
 )
 
 // conflictWarningPeriod is how long a restarted agent reports the conflict that has stopped its predecessor. If the conflict persists,

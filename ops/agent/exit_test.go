@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/agent/internal/config"
-	"postraft/ops/internal/lastexit"
+	"postraft/ops/host/lastexit"
 )
 
 // TestRecordExit_DataDirUnchanged ensures that a failure is recorded, but never inside the data directory.

@@ -6,9 +6,9 @@ import (
 	"postraft/cluster"
 	"postraft/ops/agent/internal/config"
 	"postraft/ops/api"
-	"postraft/ops/internal/relays/mta"
-	"postraft/ops/internal/server"
-	"postraft/ops/internal/service"
+	"postraft/ops/relays/mta"
+	"postraft/ops/server"
+	"postraft/ops/service"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )

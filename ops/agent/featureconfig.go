@@ -7,15 +7,15 @@ import (
 	"path/filepath"
 
 	"postraft/fsm"
-	"postraft/ops/internal/feature/adopted"
-	"postraft/ops/internal/feature/connection"
-	"postraft/ops/internal/feature/database"
-	"postraft/ops/internal/feature/mirror"
-	"postraft/ops/internal/feature/stale/staleness"
-	"postraft/ops/internal/feature/standby/standbycopy"
-	"postraft/ops/internal/feature/watchedfiles"
-	"postraft/ops/internal/filestate"
-	"postraft/ops/internal/migration/adoptedfile"
+	"postraft/ops/adopt/adopted"
+	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/connection"
+	"postraft/ops/mirror"
+	"postraft/ops/source/database"
+	"postraft/ops/source/filestate"
+	"postraft/ops/staleness"
+	"postraft/ops/standbycopy"
+	"postraft/ops/watchedfiles"
 )
 
 // newDatabases returns what synchronizes tables from their sources, and prepares for outages of SQL and LDAP servers.

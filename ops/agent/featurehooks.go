@@ -11,11 +11,11 @@ import (
 
 	"postraft/ops/agent/internal/config"
 	"postraft/ops/api"
-	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/feature/bans"
-	"postraft/ops/internal/feature/stale/staleness"
-	"postraft/ops/internal/relays/mta"
-	"postraft/ops/internal/task"
+	"postraft/ops/bans"
+	"postraft/ops/host/task"
+	"postraft/ops/relays/mta"
+	"postraft/ops/service/auth"
+	"postraft/ops/staleness"
 	"postraft/proxy/master"
 )
 

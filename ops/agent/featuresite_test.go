@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/source/sourcetest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/api"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
+	"postraft/ops/source/sourcetest"
 	"postraft/proxy"
 )
 

@@ -10,8 +10,8 @@ import (
 	"postraft/ops/agent/internal/address"
 	"postraft/ops/agent/internal/config"
 	"postraft/ops/agent/internal/ownsockets"
-	"postraft/ops/internal/server"
-	"postraft/ops/internal/task"
+	"postraft/ops/host/task"
+	"postraft/ops/server"
 )
 
 // nameLookupInterval is how often the names of this host are looked up for its certificate.

@@ -11,14 +11,14 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 	"postraft/ops/agent/internal/address"
 	"postraft/ops/agent/internal/config"
 	"postraft/ops/agent/internal/datadir"
 	"postraft/ops/agent/internal/owner"
 	"postraft/ops/api"
-	"postraft/ops/internal/task"
+	"postraft/ops/host/task"
 	"postraft/ops/tables"
 )
 

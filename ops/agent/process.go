@@ -17,7 +17,7 @@ import (
 	"postraft/ops/agent/internal/logging"
 	"postraft/ops/agent/internal/memory"
 	"postraft/ops/agent/internal/owner"
-	"postraft/ops/internal/lastexit"
+	"postraft/ops/host/lastexit"
 )
 
 // Options are the inputs of an agent that are not settings.

@@ -8,9 +8,9 @@ import (
 	"postraft/ops/agent/internal/config"
 	"postraft/ops/agent/internal/ownsockets"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/frontend"
-	"postraft/ops/internal/relays/mta"
-	"postraft/ops/internal/task"
+	"postraft/ops/host/task"
+	"postraft/ops/postfix/frontend"
+	"postraft/ops/relays/mta"
 	"postraft/proxy/postcmd"
 )
 

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"postraft/dict/wait"
-	"postraft/ops/internal/task"
+	"postraft/dict/base/wait"
+	"postraft/ops/host/task"
 )
 
 // Lookups through master(8) do not depend on the agent's other ports, sockets and files. If one of

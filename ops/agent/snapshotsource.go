@@ -6,8 +6,8 @@ import (
 
 	"postraft/cluster"
 	"postraft/fsm"
-	"postraft/ops/internal/autosave"
-	"postraft/ops/internal/service"
+	"postraft/ops/autosave"
+	"postraft/ops/service"
 	"postraft/ops/tables"
 )
 

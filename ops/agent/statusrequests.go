@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 	"postraft/proxy"
 )
 

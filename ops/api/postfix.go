@@ -3,7 +3,7 @@ package api
 import (
 	"strings"
 
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 )
 
 // A PostfixState says whether a Postfix instance on the agent's host gets its lookups answered by that agent.

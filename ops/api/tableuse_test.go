@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 	"postraft/proxy"
 )
 

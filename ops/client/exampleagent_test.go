@@ -14,8 +14,8 @@ import (
 
 	"postraft/cluster/trust"
 	"postraft/dict"
-	"postraft/dict/testkit"
-	"postraft/dict/wait"
+	"postraft/dict/base/testkit"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 	"postraft/ops/agent"
 	"postraft/ops/api"

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"postraft/dict/budget"
 	"postraft/ops/api"
-	"postraft/ops/internal/hostmemory"
+	"postraft/ops/host/hostmemory"
 )
 
 // heapPercent is the share of this host's memory that a program may fill while it parses an input.

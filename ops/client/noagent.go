@@ -7,7 +7,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
-	"postraft/ops/internal/lastexit"
+	"postraft/ops/host/lastexit"
 )
 
 // noAgentError returns the error for a local socket on which no agent listens. If the last agent has recorded why it exited, the error

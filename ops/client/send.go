@@ -19,9 +19,9 @@ import (
 	"syscall"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/ops/api"
-	"postraft/ops/internal/access/loginuser"
+	"postraft/ops/host/loginuser"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )

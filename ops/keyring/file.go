@@ -13,8 +13,8 @@ import (
 	"syscall"
 
 	"postraft/cluster/trust"
-	"postraft/dict/private"
-	"postraft/dict/safefile"
+	"postraft/dict/base/private"
+	"postraft/dict/base/safefile"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/dict/private"
+	"postraft/dict/base/private"
 )
 
 // An override holds the changes of keys that an agent could not write to its secret file, which

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/postfix/lagfilter"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/internal/smtp"
 )

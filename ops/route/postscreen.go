@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/internal/postfix/parameter"
+	"postraft/ops/postfix/parameter"
 	"postraft/ops/route/internal/smtp"
 )
 

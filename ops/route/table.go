@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/postfix/stamp"
 	"postraft/ops/route/conf"
 )
 

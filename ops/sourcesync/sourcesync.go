@@ -5,8 +5,8 @@ package sourcesync
 import (
 	"context"
 
-	"postraft/dict/source"
-	"postraft/ops/internal/feature/database/sourcesync"
+	"postraft/ops/source"
+	"postraft/ops/source/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // AlterTable is the Operation that applies a command of the state machine as it is: fsm.Create,

@@ -11,7 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/fsm"
-	"postraft/ops/internal/hold"
+	"postraft/ops/tables/hold"
 )
 
 // This file applies the notes and the dated rows of an import. A file can have one for every entry, so they are sorted once, and each pass

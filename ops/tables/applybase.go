@@ -9,7 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // An apply must tell the edits of its file from those that others have made in the table. So it compares both with a base, as a merge in

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"postraft/dict"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 	"postraft/ops/tables/internal/replica"
 )
 

@@ -9,8 +9,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
-	"postraft/ops/internal/hold"
+	"postraft/ops/tables/changeset"
+	"postraft/ops/tables/hold"
 )
 
 // A Jail identifies who holds a ban, by its Name, its Host, and the Node on that host.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 	"postraft/ops/tables/internal/commit"
 )
 

@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // bulkChanges is the number of changed entries above which a condition for each is a large part of the cost of a commit.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 	"postraft/ops/tables"
 )
 

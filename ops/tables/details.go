@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/ops/internal/hold"
+	"postraft/ops/tables/hold"
 )
 
 // Details are the parts of a write besides its key and value. The zero value makes an ordinary write, which ends a temporary value

@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // ApplyDirectory is the Operation that atomically gives several tables the content of their files, and creates those that are

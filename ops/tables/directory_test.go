@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/budget"
 	"postraft/dict/tablefile"
-	"postraft/dict/testkit"
 	"postraft/ops/tables"
 )
 

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/tables"
 )
 

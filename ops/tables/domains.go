@@ -12,7 +12,7 @@ import (
 	"postraft/dict/mailaddr"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // This file restricts what a Node shows to the keys in Node.Domains, which it calls "own" keys.

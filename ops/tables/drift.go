@@ -9,8 +9,8 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
-	"postraft/ops/internal/threeway"
+	"postraft/ops/tables/changeset"
+	"postraft/ops/tables/threeway"
 )
 
 // This file finds the changes of others that an apply would revert. It compares three versions of a table, as a merge in git does: the

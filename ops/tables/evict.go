@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // The settings max-entries and expire-after make the state machine delete entries. That is the purpose of a cache, but in a table of

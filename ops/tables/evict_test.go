@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

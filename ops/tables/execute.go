@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 )
 

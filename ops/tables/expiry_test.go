@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/tables"
 )
 

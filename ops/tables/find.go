@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/dict/textsearch"
 	"postraft/fsm"
+	"postraft/ops/tables/textsearch"
 )
 
 // A Scope selects the entries that a search or a replacement covers. It never includes the table

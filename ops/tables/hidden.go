@@ -10,7 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // A HiddenChange is a change of a file that lookups do not see yet, because somebody else's temporary value covers it. For example, a

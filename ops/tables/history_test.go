@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/tables"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // maxExpandedEntries is how many entries of one table a restore may change before they are only counted.

@@ -15,8 +15,8 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/pattern"
-	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

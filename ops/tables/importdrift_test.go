@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 	"postraft/ops/tables"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

@@ -16,8 +16,8 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/tablefile"
-	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

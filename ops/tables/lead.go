@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 )
 

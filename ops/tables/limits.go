@@ -11,7 +11,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // This file has the safety limits that are properties of a table or of its settings. None of them adds a condition to the commit,

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/dict/base/testkit"
 	"postraft/dict/budget"
-	"postraft/dict/testkit"
 	"postraft/ops/tables"
 )
 

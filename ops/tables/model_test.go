@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/csvtable"
-	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

@@ -10,7 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // This file writes single networks of a cidr table.

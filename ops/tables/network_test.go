@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/pattern"
-	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

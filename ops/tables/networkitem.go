@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // This file presents one network of a cidr table as one item, whether its rule is stored as an item or as a line of the text.

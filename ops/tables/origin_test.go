@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"postraft/cluster/clustertest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // build is changeset.Pack for entries from outside. It fails if ctx has ended, because entries may then be missing.

@@ -8,7 +8,7 @@ import (
 
 	"postraft/dict/budget"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 	"postraft/ops/tables/internal/commit"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // A Precondition is what a caller expects of the tables. It is called with each plan, and returns an ErrChanged unless it holds. It

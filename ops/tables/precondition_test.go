@@ -6,7 +6,7 @@ import (
 	"io"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/tables"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"postraft/cluster/clustertest"
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/pattern"
-	"postraft/dict/testkit"
 	"postraft/fsm"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 	"postraft/ops/tables"
 )
 

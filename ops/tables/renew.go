@@ -6,7 +6,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // renewBatch is the number of entries that are rewritten in one log entry. Postfix's writes wait

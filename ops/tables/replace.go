@@ -12,8 +12,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/budget"
-	"postraft/dict/textsearch"
 	"postraft/fsm"
+	"postraft/ops/tables/textsearch"
 )
 
 const (

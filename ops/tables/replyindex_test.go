@@ -3,8 +3,8 @@ package tables_test
 import (
 	"testing"
 
-	"postraft/dict/testkit"
-	"postraft/ops/internal/opstest"
+	"postraft/dict/base/testkit"
+	"postraft/ops/opstest"
 	"postraft/ops/tables"
 )
 

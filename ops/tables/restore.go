@@ -7,7 +7,7 @@ import (
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // RestoreTable is the Operation that replaces the content of a table with its content as of a

@@ -16,7 +16,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/tables"

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

@@ -16,7 +16,7 @@ import (
 	"postraft/dict/stale"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 	"postraft/ops/tables/internal/commit"
 )
 

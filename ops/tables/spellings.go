@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/textsearch"
+	"postraft/ops/tables/textsearch"
 )
 
 // Only Postfix's configuration tells that erin and erin@old.example mean erin@example.com, and this package does not know it. So the

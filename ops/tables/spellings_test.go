@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/tables"
 )
 

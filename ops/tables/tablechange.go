@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 	"postraft/ops/tables/internal/commit"
 	"postraft/ops/tables/internal/replica"
 )

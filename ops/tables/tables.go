@@ -39,7 +39,7 @@ import (
 	"postraft/dict/budget"
 	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // A Node is a cluster.Node with the operations of this package.

@@ -9,8 +9,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
-	"postraft/ops/internal/threeway"
+	"postraft/ops/tables/changeset"
+	"postraft/ops/tables/threeway"
 )
 
 // UndoEntry is the Operation that reverts one change of one entry. If the entry has changed again

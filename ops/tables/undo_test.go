@@ -11,8 +11,8 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/pattern"
-	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/threeway"
+	"postraft/ops/tables/threeway"
 )
 
 // A Guard returns an error for each table or key that the caller may not change. Both functions must be set.

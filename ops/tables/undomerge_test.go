@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/tables"
 )
 

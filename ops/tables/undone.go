@@ -17,7 +17,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/threeway"
+	"postraft/ops/tables/threeway"
 )
 
 // Undone is the result of an UndoChange.

@@ -20,7 +20,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/threeway"
+	"postraft/ops/tables/threeway"
 )
 
 // errOrderReversed means that a merge would reverse an order of rules that was chosen after the restore.

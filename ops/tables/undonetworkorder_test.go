@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/dict/base/testkit"
 	"postraft/dict/pattern"
-	"postraft/dict/testkit"
 )
 
 // rules returns the rules of the table t in the order in which they match, in the form of an import step.

@@ -22,8 +22,8 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
-	"postraft/ops/internal/threeway"
+	"postraft/ops/tables/changeset"
+	"postraft/ops/tables/threeway"
 )
 
 // A networkMerge is the result of undoing the restore of a cidr table.

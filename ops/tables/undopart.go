@@ -8,8 +8,8 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
-	"postraft/ops/internal/threeway"
+	"postraft/ops/tables/changeset"
+	"postraft/ops/tables/threeway"
 )
 
 // This file reads from the history what a log entry has done to a table, so that UndoChange can take it back.

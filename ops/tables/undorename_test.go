@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"postraft/cluster"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

@@ -8,8 +8,8 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
-	"postraft/ops/internal/threeway"
+	"postraft/ops/tables/changeset"
+	"postraft/ops/tables/threeway"
 )
 
 // revertedTable returns the version of a table before a log entry that has replaced it, with what others have written since. It records

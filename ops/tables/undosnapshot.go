@@ -18,7 +18,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // automaticImports are the ways in which a table's source, such as an SQL server, and its watched file change it.

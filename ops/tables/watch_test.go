@@ -14,7 +14,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )

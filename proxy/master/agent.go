@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // dialInterval is the pause between two attempts to connect to the agent.

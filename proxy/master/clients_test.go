@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // socketPair returns the two ends of a connection.

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"postraft/dict/throttle"
-	"postraft/dict/wait"
+	"postraft/dict/base/throttle"
+	"postraft/dict/base/wait"
 )
 
 // maxMainCfAge is the age at which the main.cf settings that a front end has sent may be out of date.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestFrontEnd_EndIfOld_Exited ensures that the settings of a front end are out of date as soon as it has exited, however young

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestLog_Postlog ensures that lines for postlogd(8) look like those of Postfix's own daemons, and that a missing one

@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 )
 
 const (

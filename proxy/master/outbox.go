@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // maxOutbox is the number of waiting messages at which an outbox refuses optional ones. It also limits the descriptors that wait.

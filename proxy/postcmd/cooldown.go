@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // coolDown is how long Postfix regards a file as hot, counted from the full second of its last change (dict_load_file_xt).

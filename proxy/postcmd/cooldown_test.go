@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAwaitCoolDown ensures that postconf(1) starts as soon as it would read main.cf only once.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/proxy"
 	"postraft/proxy/postcmd"
 )

@@ -18,7 +18,7 @@ import (
 	"postraft/cluster/internal/logbridge"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 )
 

@@ -13,7 +13,7 @@ import (
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"postraft/cluster/store"
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 	"postraft/fsm"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"postraft/cluster/internal/event"
 	"postraft/cluster/store"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 const (

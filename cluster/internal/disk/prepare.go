@@ -24,7 +24,7 @@ import (
 	"postraft/cluster/internal/inspect"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/dict/private"
+	"postraft/dict/base/private"
 	"postraft/fsm"
 )
 

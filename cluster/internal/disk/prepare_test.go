@@ -11,7 +11,7 @@ import (
 	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/disktest"
 	"postraft/cluster/store"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 func must(t *testing.T, err error) {

@@ -18,7 +18,7 @@ import (
 
 	"postraft/cluster/internal/inspect"
 	"postraft/cluster/store"
-	"postraft/dict/private"
+	"postraft/dict/base/private"
 )
 
 const (

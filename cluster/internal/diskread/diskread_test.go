@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestRetry ensures that only an EIO which persists counts as damage.

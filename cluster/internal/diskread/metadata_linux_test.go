@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestRetry_DamagedMetadata ensures that a file with a damaged inode counts as unreadable, like one with a bad sector.

@@ -18,7 +18,7 @@ import (
 	"postraft/cluster/internal/wal"
 	"postraft/cluster/store"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 

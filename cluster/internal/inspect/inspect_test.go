@@ -12,7 +12,7 @@ import (
 
 	"postraft/cluster/internal/inspect"
 	"postraft/cluster/store"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 

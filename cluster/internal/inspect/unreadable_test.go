@@ -10,7 +10,7 @@ import (
 	"postraft/cluster/internal/disktest"
 	"postraft/cluster/internal/inspect"
 	"postraft/cluster/store"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestSalvage_ReadError ensures that a file which stays unreadable is obsolete if others replace it, and damage otherwise. It is never

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // A segment is the data of one Write, or the end of the stream.

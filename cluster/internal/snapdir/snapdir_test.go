@@ -12,7 +12,7 @@ import (
 
 	"postraft/cluster/internal/snapdir"
 	"postraft/cluster/store"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 func must(t *testing.T, err error) {

@@ -11,7 +11,7 @@ import (
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"postraft/cluster/internal/votefile"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // vote opens a file with the real library, and stores a vote as Raft does. It returns the new content of the file.

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/wal"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestDecode_WrongEntry ensures that an entry is refused if any byte is wrong, or if it is intact but has another index.

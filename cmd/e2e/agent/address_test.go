@@ -17,7 +17,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // ownHosts lets the test make hosts with "ip netns" that nobody else sees. They are gone when the test has ended.

@@ -11,7 +11,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAliases_Served ensures that an agent answers for a table of an unchanged main.cf, shows so, and reloads

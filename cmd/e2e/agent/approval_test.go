@@ -7,7 +7,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestSockets_Denial ensures that the log and the status name the setting that decides about a table on the agent's own sockets.

@@ -19,7 +19,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // checking prepares a configuration file and returns a cli, the file's path, and what checks it.

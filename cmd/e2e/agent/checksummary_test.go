@@ -11,7 +11,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestCheck_Summary ensures that a clean check tells a person what it has covered, and gives cron nothing to mail.

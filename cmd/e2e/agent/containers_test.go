@@ -13,7 +13,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAgent_LeaveOnStop ensures that an agent leaves at SIGTERM, and joins again if its disk is still there at the next start. The

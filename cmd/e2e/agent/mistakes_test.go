@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestSettings_Mistakes ensures that a file with a repeated setting, a comment or quotes still works, and that the check and the status name

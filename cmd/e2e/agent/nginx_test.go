@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // The configuration of a Postfix container, as containers.md describes it. The agent's container does not have the aliases.

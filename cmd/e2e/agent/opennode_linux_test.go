@@ -10,7 +10,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAgent_StartsOnFullDisk ensures that an agent that is started on a full disk waits for room instead of ending.

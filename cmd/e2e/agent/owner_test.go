@@ -13,7 +13,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestBecomeOwner ensures that root, who recovers the data directory of another user and runs the agent there, follows no link of

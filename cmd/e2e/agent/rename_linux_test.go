@@ -11,7 +11,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // unnamedMainCF lets Postfix take myhostname from the host. On a host named hub.example.com, its relayhost is a fatal error.

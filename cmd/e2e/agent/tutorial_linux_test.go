@@ -11,7 +11,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A tutorialStep is a command of the tutorial, with the lines that the page shows below it. "..." stands for any text.

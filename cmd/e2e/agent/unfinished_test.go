@@ -11,7 +11,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAgent_UnfinishedRequests ensures that max_memory limits the proxymap requests which clients have begun but not finished. The agent

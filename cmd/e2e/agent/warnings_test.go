@@ -9,7 +9,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestWarnings_OfTasks ensures that backups, mirrors and watched files that fail are told in the status, on /readyz and in the

@@ -7,7 +7,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestHTTP_OfAnAgent ensures that an agent shows its metrics where it is told to, and no keys and values.

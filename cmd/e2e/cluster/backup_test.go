@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestBackups_OnEveryNode ensures that followers save automatic snapshots too and show their age, and that a mirror

@@ -15,7 +15,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/keyring"
 )
 

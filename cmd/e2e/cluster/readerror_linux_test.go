@@ -9,7 +9,7 @@ import (
 	"postraft/cluster/store"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestDamage_ReadErrorEnds ensures that a single agent whose log is unreadable says what to do, and starts by itself when the error ends.

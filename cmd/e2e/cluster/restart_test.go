@@ -9,7 +9,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestImport_FirstStart ensures that an import waits for the cluster to form, for as long as it may take.

@@ -9,7 +9,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestStale_WithoutLeader ensures that a relay defers only the last lookup for an unknown recipient, both when the second of two

@@ -17,7 +17,7 @@ import (
 	"strings"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // handBackScripts returns the fixed histories of a site without rounds, whose second phase ends with the hand-back.

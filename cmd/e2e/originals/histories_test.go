@@ -28,7 +28,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // stepsPerPhase limits the steps that a table takes between two runs of adopt.

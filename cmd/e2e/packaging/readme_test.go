@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // The tests in this file take the shell commands from the README and the pages on installation, and run them as they are printed.

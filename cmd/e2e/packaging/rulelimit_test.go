@@ -8,7 +8,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // Line 2 of runawayRules takes exponential time for runawayKey. Its look-ahead spends the steps in a search of the standard

@@ -13,7 +13,7 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // adoptable are the tables of a site: its files, by type and name.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A relay is a Postfix beside an agent, with a sink for its mail.

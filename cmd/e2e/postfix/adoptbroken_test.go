@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // These tests run "adopt" on a relay whose master.cf was edited after its migration. TestConnection_BrokenLinks has further edits.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // awaitRcpt waits until the reply for a recipient begins with a code.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAdoptWatch_HandsTableBack ensures that a late --watch loses neither a put nor an edit, that the file keeps its comments, and that the

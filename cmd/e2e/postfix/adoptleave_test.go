@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAdopt_Leave ensures that a site goes back to its own tables with the entries that the raft tables have by then, that

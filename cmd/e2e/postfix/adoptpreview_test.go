@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAdopt_PreviewEqualsApply ensures that a plain adopt shows what --apply then shows and does, for a first migration and for a

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAdoptRecord_Purged ensures that the loss of the migration's own files is reported and repaired, also together with old templates.

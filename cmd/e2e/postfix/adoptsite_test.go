@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAdopt_Site ensures that each address gets the same reply before, on and after postraft. The site has restriction classes,

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // newListRelays returns running relays that have not been migrated, and whose agents form a cluster. All have the given lists.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAdopt_NeverWorse migrates random sites with files, as its namesake in package sources does with databases. ADOPT_SEED chooses other

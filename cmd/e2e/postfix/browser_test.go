@@ -16,7 +16,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // axeFile is where .ci/axe puts axe-core.

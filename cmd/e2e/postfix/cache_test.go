@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // screened is a Postfix with postscreen in front, whose caches are raft tables.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // newGateway starts a Postfix that has no raft tables but its two caches. It verifies each recipient at the mailbox server on a port.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // newAgent returns an agent that is a cluster of its own and may enter Postfix's directories. It has not been started.

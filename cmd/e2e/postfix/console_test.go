@@ -11,7 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A desk is a person in a browser, with the relay whose console it shows.

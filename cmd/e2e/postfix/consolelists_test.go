@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // This file has the tasks of TestConsole that concern notes, temporary entries, domains and spreadsheets.

@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // This file has the tasks of TestConsole that concern people, delegates and several relays.

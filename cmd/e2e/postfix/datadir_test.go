@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAdoptRepair_MovedDataDir ensures that status notices when master.cf still names the agent's previous data directory. After the repair

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestFrontEnd_Deferrals ensures that the agent knows whether a lookup was deferred since Postfix

@@ -12,7 +12,7 @@ import (
 
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A manualTask is one subsection of "Everyday tasks".

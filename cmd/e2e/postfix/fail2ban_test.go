@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // fail2banJails has two jails. "sasl" bans a client for a week after its second failed login, and "short" bans only on request. The

@@ -18,7 +18,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // The accounts of the site, which every Debian system has. The agent is nobody.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // The tests in this file are about the front end: a genuine Postfix, and an agent in this process.

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAdopt_NumericHostname ensures that a migration, lookups and a revert work on a host named 730615. newRelay sets myhostname.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // The tests in this file are about the whole: a genuine Postfix and a cluster of three agents.

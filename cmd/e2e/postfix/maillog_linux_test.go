@@ -23,7 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A frontEndService is a line of master.cf that runs the front end.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestMirror_NeedsReload ensures that without the packaged service, a change on any node names the relay that needs a reload, and

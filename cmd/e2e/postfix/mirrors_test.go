@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // newMailboxRelay returns a relay with each kind of table that needs a mirror. It has not been started.

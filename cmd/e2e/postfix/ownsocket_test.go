@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestOwnSocket_AgentRestart ensures that a chrooted smtpd(8) which has started while the agent was down can reconnect later. In

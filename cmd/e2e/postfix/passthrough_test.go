@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A sqlServer is a PostgreSQL of the test's own, which listens on a socket in its directory and runs as an

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestMail_PatternTables ensures that a genuine Postfix is told that the keys of rules are patterns, finds what

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestBackup_ReturnToPlainPostfix ensures that init, a restore and "adopt --leave" return a host to plain Postfix if it has only a backup

@@ -10,7 +10,7 @@ import (
 	"text/template"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A postfix is an instance whose configuration a test changes setting by setting.

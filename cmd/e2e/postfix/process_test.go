@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // cpu returns the processor time that a process has used, in clock ticks.

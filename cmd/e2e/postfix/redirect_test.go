@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/proxy/postcmd"
 )
 

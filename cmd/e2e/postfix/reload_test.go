@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // "postfix reload" only sends a signal. The tests in this file make one process act on it late, as on a busy host.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // pace is the pause of a busy client between two requests. Without it, the clients take all processors from the other tests.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm/standby"
 	"postraft/proxy/master"
 )

@@ -19,7 +19,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestPrintedUndo runs three seeds. UNDO_SEED sets the first.

@@ -6,7 +6,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestVerifyCache_DeleteOutput ensures that "delete" reports a rejection like any other entry, but offers no undo, which would revert an

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A verifyingRelay accepts a recipient only after a probe of its mailbox server.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // smallSite has a policy service, an alias in a plain hash table, and a socketmap in the queue directory.

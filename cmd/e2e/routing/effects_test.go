@@ -16,8 +16,8 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/pattern"
-	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/route"
 	"postraft/ops/tables"

@@ -13,7 +13,7 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/client"
 	"postraft/proxy/postcmd"
 )

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // masterEntries returns entries of master.cf without their names. Each has at most one fault, and master(8) accepts them all.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestRoute_LikePostfix ensures that route predicts the reply and the destination of every copy of real messages, with

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )

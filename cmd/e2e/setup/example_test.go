@@ -12,7 +12,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAgentHelp_Example ensures that the example in the help of the agent forms a cluster of three. Only its ports are replaced.

@@ -14,7 +14,7 @@ import (
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
 	"postraft/cmd/internal/setup"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A host has the files and ports of one node.

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A host is a freshly installed machine with Postfix and postraft: a set of namespaces whose first process is testdata/boot.

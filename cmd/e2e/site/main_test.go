@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 func TestMain(m *testing.M) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // Only trustedClient is in mynetworks.

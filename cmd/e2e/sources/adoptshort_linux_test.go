@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAdopt_OnTerminal ensures that the migration of twelve tables fits on a screen, and that --verbose adds a diff.

@@ -15,7 +15,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // This file builds the sites of adoptworse_test.go. Each is a running Postfix whose domains, mailboxes and aliases are on one server.

@@ -13,8 +13,8 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
-	"postraft/dict/source"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
+	"postraft/ops/source"
 )
 
 // An oddCertificate describes a server certificate for openssl(1), which can make those that Go refuses to make.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/source"
+	"postraft/ops/source"
 )
 
 func TestPostgreSQL_FileErrorIsOutage(t *testing.T) {

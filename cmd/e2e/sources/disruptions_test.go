@@ -12,7 +12,7 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestDatabase_Disruptions sends mail through two relays while their database is stopped, emptied, restored, locked, moved and given a new

@@ -9,9 +9,9 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
-	"postraft/dict/source"
-	"postraft/dict/source/sourcetest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
+	"postraft/ops/source"
+	"postraft/ops/source/sourcetest"
 )
 
 // An aliasServer is a server with a table of aliases, for any driver.

@@ -14,9 +14,9 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
-	"postraft/dict/source"
-	"postraft/dict/testkit"
+	"postraft/ops/source"
 	"postraft/ops/sourcesync"
 	"postraft/proxy/postcmd"
 )

@@ -11,9 +11,9 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/source"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/api"
+	"postraft/ops/source"
 )
 
 // activeAliases is the condition that the query for aliases has until a test edits it.

@@ -12,7 +12,7 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A hosting is the content of a site's database. The zero value is an empty database.

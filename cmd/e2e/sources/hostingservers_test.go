@@ -16,8 +16,8 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/source"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
+	"postraft/ops/source"
 )
 
 // A hostingServer is an SQL or LDAP server that stores a hosting.

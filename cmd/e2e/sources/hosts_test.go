@@ -10,8 +10,8 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict"
-	"postraft/dict/source"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
+	"postraft/ops/source"
 )
 
 // startKind starts a server, and returns it with the text of a source's file, in which HOSTS stands for the hosts.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // postfixadminQueries returns queries for the tables of postfixadmin, by name. They select what those in its manual do.

@@ -15,7 +15,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // sharedAnswerAge is how long after a change in the database a relay may still give the previous answer.

@@ -8,7 +8,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict"
-	"postraft/dict/source"
+	"postraft/ops/source"
 )
 
 // TestSource_SecondMXQueries runs the queries of the manual on the columns that the panels have, with a row for each kind of address.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A passwordSite has a migrated relay and a plain one, with seven tables that share one account.

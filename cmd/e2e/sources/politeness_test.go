@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // retryWindow is how long a test watches for attempts that must not come. A reader that repeated them as it does after other failures

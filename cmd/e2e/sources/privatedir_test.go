@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // startRelayWith returns a running Postfix for an agent, whose SQL files are in dir.

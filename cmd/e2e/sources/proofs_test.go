@@ -20,8 +20,8 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
-	"postraft/dict/testkit"
 )
 
 // A catalogSite generates tables and queries on one server.

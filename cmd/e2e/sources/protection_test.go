@@ -18,9 +18,9 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/budget"
-	"postraft/dict/source"
-	"postraft/dict/testkit"
+	"postraft/ops/source"
 )
 
 // A protectedServer is an SQL server with 30 aliases in the table forward. Its account may do everything.

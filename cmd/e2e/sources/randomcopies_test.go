@@ -11,10 +11,10 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
+	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
-	"postraft/dict/source"
-	"postraft/dict/testkit"
 	"postraft/ops/api"
+	"postraft/ops/source"
 )
 
 // TestFallback_RandomSites takes the copies of random queries through live lookups, syncs, a restart, an election and changes, and then

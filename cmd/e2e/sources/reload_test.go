@@ -10,7 +10,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestReload_TableJobs ensures that a reload adds, changes and removes sources, watched files and mirrors, together with their warnings

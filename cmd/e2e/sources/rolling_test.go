@@ -12,7 +12,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // lastReleaseVariable names the directory in which "make rolling-upgrade" has built the programs of the last release.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
-	"postraft/dict/wait"
+	"postraft/dict/base/testkit"
+	"postraft/dict/base/wait"
 )
 
 // loadPause is the time between two writes of one client of startLoad.

@@ -23,7 +23,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A server is a genuine SQL or LDAP server of the test's own, which runs as an unprivileged user.

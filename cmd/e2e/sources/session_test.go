@@ -9,8 +9,8 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict"
-	"postraft/dict/source"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
+	"postraft/ops/source"
 )
 
 // keptSource returns the source for a file, with a pool that keeps its connection until the test ends.

@@ -12,7 +12,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestSource_Check ensures that source check names the keys for which a source and Postfix answer differently by the same file.

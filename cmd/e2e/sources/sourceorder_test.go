@@ -8,7 +8,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A slowSource is a command for a source. While there is a gate, the next reading stops at it after it has read the text.

@@ -12,7 +12,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestSource_OtherCluster ensures that a partner's relay follows tables of a site through changes, imports and failures.

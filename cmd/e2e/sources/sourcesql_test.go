@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/dict"
-	"postraft/dict/source"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
+	"postraft/ops/source"
 	"postraft/ops/sourcesync"
 	"postraft/proxy/postcmd"
 )

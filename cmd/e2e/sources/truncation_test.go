@@ -17,7 +17,7 @@ import (
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
 	"postraft/dict/budget"
-	"postraft/dict/source"
+	"postraft/ops/source"
 )
 
 // cellEnd ends each address and target of the aliases, so that a test can find them in the replies of a server.

@@ -11,7 +11,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A tableDir is a directory of tables.

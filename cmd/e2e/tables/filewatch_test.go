@@ -10,7 +10,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestAgent_WatchFile ensures that an agent imports the files of its settings, again when they have changed, and not when

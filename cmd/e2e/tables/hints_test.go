@@ -8,7 +8,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // firstDayHints has, for each exit code, mistaken command lines and a part of the hint that each must get.

@@ -16,7 +16,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestMirrors_Kept ensures that local tables follow a raft table, that Postfix reads them, that a failure is told and

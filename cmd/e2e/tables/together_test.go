@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestProblems_ImportsTogether ensures that two tables with the policy "refuse" follow the renaming of a mailbox and its alias target,

@@ -11,7 +11,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestRestore_Source ensures that a restore is refused, as a put is, if the source of the table would undo it; that --force does

@@ -237,7 +237,7 @@ func TestPages_CodeBlocks(t *testing.T) {
 // TestAPI_Endpoints ensures that api.md lists every path of openapi.json, which other tests compare with the server.
 func TestAPI_Endpoints(t *testing.T) {
 	var description struct{ Paths map[string]json.RawMessage }
-	err := json.Unmarshal([]byte(readFile(t, "ops/internal/server/apiv1/openapi.json")), &description)
+	err := json.Unmarshal([]byte(readFile(t, "ops/server/apiv1/openapi.json")), &description)
 	if err != nil || len(description.Paths) == 0 {
 		t.Fatalf("found %d paths in openapi.json, with the error %v", len(description.Paths), err)
 	}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"postraft/cluster/trust"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A Child is a process that is killed when its test ends.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // Log returns the mail log.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A Postfix is a private instance of the genuine Postfix. Its directory has:

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // The statuses of replies.

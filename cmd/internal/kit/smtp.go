@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
-	"postraft/dict/throttle"
+	"postraft/dict/base/testkit"
+	"postraft/dict/base/throttle"
 )
 
 // Dialog reads an SMTP server's greeting, sends commands, and returns the last line of the reply to each. With an error, it returns

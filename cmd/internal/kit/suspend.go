@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // Suspend sends SIGSTOP to a process, and waits until it has stopped. SIGCONT resumes it.

@@ -9,7 +9,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/cluster/store"
 	"postraft/cmd/internal/setup"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestPrepare_CloneNeedsAnotherName ensures that the copy of a running member cannot join under that member's name. The leader would

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 	"postraft/ops/agent"
 	"postraft/ops/api"
 )

@@ -12,7 +12,7 @@ import (
 
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 )
 
 // serviceGroup is the group of the user as whom postraft.service runs.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/ops/api"
 )
 

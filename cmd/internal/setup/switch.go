@@ -11,7 +11,7 @@ import (
 
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 	"postraft/ops/api"
 )
 

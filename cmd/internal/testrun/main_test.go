@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // sampleTests is a test file with one test of each kind.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/fsm/internal/history"
 )

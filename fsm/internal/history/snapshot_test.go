@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/fsm/internal/history"
 	"postraft/fsm/internal/wire"

@@ -1,6 +1,6 @@
 package conf
 
-import "postraft/ops/internal/postfix/parameter"
+import "postraft/ops/postfix/parameter"
 
 // IsModelled reports whether a trace or a check reads a parameter. Restriction classes are not included.
 func IsModelled(name string) bool {

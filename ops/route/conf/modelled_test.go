@@ -16,7 +16,7 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-const addToList = "add it to ops/internal/postfix/parameter/modelled.txt"
+const addToList = "add it to ops/postfix/parameter/modelled.txt"
 
 // modelDirs are the directories, with all below them, whose code may read only modelled parameters.
 var modelDirs = []string{"..", "../../check", "../../internal/relays/mta"}

@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route/restriction"
 	"postraft/proxy"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/ops/internal/postfix/parameter"
+	"postraft/ops/postfix/parameter"
 	"postraft/proxy/postcmd"
 )
 

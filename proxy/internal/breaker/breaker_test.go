@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // admit checks the route of a lookup, and returns its trial.

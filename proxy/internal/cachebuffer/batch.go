@@ -13,7 +13,7 @@ import (
 	"maps"
 	"slices"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // maxBatchBytes limits a batch to about a thousand typical entries. All other writes of the cluster wait while a batch is applied.

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"postraft/dict"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // A Buffer holds one relay's recent writes to Postfix's caches, in front of the raft tables through which the relays share them.

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/proxy/internal/nonblock"
 )
 

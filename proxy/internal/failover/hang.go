@@ -10,7 +10,7 @@ import (
 	"context"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/proxy/internal/breaker"
 	"postraft/proxy/internal/wire"
 )

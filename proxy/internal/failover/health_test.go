@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestHealthRegistry_LatestMissCounts ensures that each miss of a stand-in is noted, however soon it follows another. Otherwise a search

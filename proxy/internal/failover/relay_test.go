@@ -15,9 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
-	"postraft/dict/testkit"
 	"postraft/proxy/internal/nonblock"
 	"postraft/proxy/internal/wire"
 )

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/proxy/internal/stock"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"postraft/cluster/trust"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 )
 

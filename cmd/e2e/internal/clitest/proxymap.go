@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // A Proxymap is one connection of a kit.Proxymap. It ends the test at an error, and returns replies in the form "status=0 value=x".

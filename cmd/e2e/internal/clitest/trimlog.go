@@ -8,7 +8,7 @@ import (
 
 	"postraft/cluster/store"
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TrimLog makes the data directory of a stopped agent small enough for the repository. The files of its Raft log end with megabytes of

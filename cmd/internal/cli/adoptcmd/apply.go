@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/source"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
+	"postraft/ops/source"
 )
 
 func (c *adoptCommand) relayConfig() adopt.RelayConfig {

@@ -8,10 +8,10 @@ import (
 
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/plural"
-	"postraft/dict/source"
+	"postraft/dict/base/plural"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
+	"postraft/ops/source"
 )
 
 // maxShownSourceWarnings limits the warnings that adopt prints about the text of each table.

@@ -12,9 +12,9 @@ import (
 
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/source"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
+	"postraft/ops/source"
 )
 
 // maxShortAdvice limits the lists that grow with the number of tables.

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/cmderr"
-	"postraft/dict/private"
+	"postraft/dict/base/private"
 	"postraft/ops/api"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/client"
 )
 

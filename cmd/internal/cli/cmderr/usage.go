@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/hint"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 )
 
 // A Usage is a mistake in a command line.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/ops/api"
 )
 

@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"postraft/cmd/internal/cli/screen"
+	"postraft/dict/base/plural"
 	"postraft/dict/mailaddr"
-	"postraft/dict/plural"
 	"postraft/ops/api"
 )
 

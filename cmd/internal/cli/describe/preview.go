@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/fsm"
 	"postraft/ops/api"
 )

@@ -9,7 +9,7 @@ import (
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )

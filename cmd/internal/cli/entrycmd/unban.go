@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/cmd/internal/cli/app"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/ops/api"
 )
 

@@ -17,7 +17,7 @@ import (
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/tables"

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"postraft/dict/spelling"
+	"postraft/dict/base/spelling"
 )
 
 // DidYouMean offers alternatives, if there are any.

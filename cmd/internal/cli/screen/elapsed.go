@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 )
 
 // quietPeriod is how long an activity may take before it is shown. Most checks end sooner.

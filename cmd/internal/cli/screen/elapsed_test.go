@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 )
 
 // TestPrintElapsed ensures that a short activity prints nothing, and that a long one shows its duration and leaves no trace.

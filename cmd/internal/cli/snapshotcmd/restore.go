@@ -14,7 +14,7 @@ import (
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/tables"

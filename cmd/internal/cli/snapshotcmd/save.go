@@ -18,7 +18,7 @@ import (
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 	"postraft/fsm"
 	"postraft/ops/api"
 )

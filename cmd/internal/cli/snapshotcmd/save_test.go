@@ -13,7 +13,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/cmd/internal/cli/app"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
 )

@@ -10,7 +10,7 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/fsm"
 	"postraft/ops/api"
 )

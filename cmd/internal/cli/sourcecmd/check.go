@@ -11,9 +11,9 @@ import (
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/source"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
+	"postraft/ops/source"
 	"postraft/ops/sourcesync"
 	"postraft/proxy/postcmd"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/ops/api"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/ops/api"
 	"postraft/proxy/master"
 )

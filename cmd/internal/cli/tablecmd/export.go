@@ -12,8 +12,8 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/tableexport"
 	"postraft/dict"
+	"postraft/dict/base/safefile"
 	"postraft/dict/csvtable"
-	"postraft/dict/safefile"
 	"postraft/dict/tablefile"
 	"postraft/ops/route/conf"
 )

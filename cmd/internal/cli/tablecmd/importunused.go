@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"postraft/cmd/internal/cli/hint"
-	"postraft/dict/spelling"
+	"postraft/dict/base/spelling"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )

@@ -11,7 +11,7 @@ import (
 	"postraft/cmd/internal/cli/hint"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )

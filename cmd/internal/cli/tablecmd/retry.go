@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/ops/api"
 )
 

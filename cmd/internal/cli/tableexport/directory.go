@@ -11,8 +11,8 @@ import (
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/dict"
-	"postraft/dict/plural"
-	"postraft/dict/safefile"
+	"postraft/dict/base/plural"
+	"postraft/dict/base/safefile"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"

@@ -8,7 +8,7 @@ import (
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/dict"
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 )

@@ -12,14 +12,14 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 )
 
 // A Refusal is the reply of a scripted agent that makes the request fail.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 )
 
 // A Site has the files of a relay. In all of them, DIR stands for its directory.

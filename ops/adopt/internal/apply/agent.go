@@ -11,10 +11,10 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix/cfedit"
-	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/postfix/cfedit"
+	"postraft/ops/postfix/lagfilter"
 )
 
 // This file has the stages that change the agent's configuration. A stage replaces some files, reloads a daemon, and verifies the result.

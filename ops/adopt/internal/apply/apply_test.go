@@ -16,8 +16,8 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/postfix/cfedit"
 )
 
 const agentID = 4711

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
-	"postraft/ops/internal/postfix/frontend"
+	"postraft/ops/postfix/frontend"
 )
 
 // The front end is postraft's replacement for proxymap(8). If its service is broken, for example by a mistyped option in master.cf, every

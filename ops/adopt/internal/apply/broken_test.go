@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/plan"

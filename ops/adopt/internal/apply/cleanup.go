@@ -12,10 +12,10 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/mirror"
-	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/postfix/cfedit"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/host/fsutil"
+	"postraft/ops/mirror"
+	"postraft/ops/postfix/cfedit"
+	"postraft/ops/postfix/stamp"
 )
 
 // This file deletes what nothing uses any more once Postfix is switched, above all after a revert:

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 	"postraft/ops/route/conf"
 )
 

@@ -10,7 +10,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/host/fsutil"
 )
 
 // A migration creates raft tables before it changes any configuration. If it then fails, nothing keeps those tables current, and they would

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/host/fsutil"
+	"postraft/ops/source"
 )
 
 // A fallback copy is a raft table that answers for an SQL or LDAP table while its server is down. One that no relay needs would stay for

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/diff"
@@ -16,8 +15,9 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
+	"postraft/ops/source"
 )
 
 // tableWithFallback returns an SQL table with the fallback copy "copy", whose file exists.

@@ -19,7 +19,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/postfix/stamp"
 	"postraft/proxy/postcmd"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"

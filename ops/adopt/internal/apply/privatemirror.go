@@ -15,8 +15,8 @@ import (
 
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/acl"
-	"postraft/ops/internal/feature/mirror"
+	"postraft/ops/host/acl"
+	"postraft/ops/mirror"
 )
 
 // keepMirrorsPrivate creates the model for each mirror of a plan whose original is private, unless that exists.

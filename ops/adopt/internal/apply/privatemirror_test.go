@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/acl"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/host/acl"
+	"postraft/ops/opstest"
 )
 
 // TestReadersOf ensures for every private mode that the mirror admits the group and Postfix's user only if they can read the original.

@@ -13,12 +13,12 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 )
 
 // lastStageReload is the number of the "postfix reload" in the last stage. The stage "prepare" reloads once before it, and "switch" twice.

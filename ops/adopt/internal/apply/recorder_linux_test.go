@@ -19,10 +19,10 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/client"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/opstest"
+	"postraft/ops/postfix/cfedit"
 	"postraft/proxy/postcmd"
 )
 

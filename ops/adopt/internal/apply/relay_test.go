@@ -14,8 +14,8 @@ import (
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
 )
 
 // These tests run whole migrations on a Postfix instance that is stopped. Its only table is in debug_peer_list, where proxy: does not

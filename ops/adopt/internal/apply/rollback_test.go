@@ -7,7 +7,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/rollout"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // The record is the file beside main.cf that describes a migration. When a first migration fails, its rollback deletes that file again.

@@ -16,8 +16,8 @@ import (
 
 	"postraft/ops/adopt/internal/importer"
 	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
 )
 
 // checkUnchanged returns an error if somebody else has edited a configuration file since Open.

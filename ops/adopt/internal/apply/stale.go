@@ -9,8 +9,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/stale/forecast"
-	"postraft/ops/internal/feature/stale/stalerule"
+	"postraft/ops/staleness/forecast"
+	"postraft/ops/staleness/stalerule"
 )
 
 // This file tells the operator, at the end of a migration, where a stale table could still lose mail. The agent finds the same for its

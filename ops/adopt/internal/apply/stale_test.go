@@ -5,7 +5,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 	"postraft/ops/tables"
 )
 

@@ -15,7 +15,7 @@ import (
 	"fmt"
 
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/postfix/stamp"
 	"postraft/proxy/postcmd"
 )
 

@@ -21,7 +21,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/host/fsutil"
 )
 
 // testRaftTables makes the checks that are listed above, and returns the first failure.

@@ -13,11 +13,11 @@ import (
 	"syscall"
 
 	"postraft/dict/tablefile"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/acl"
-	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/internal/postfix/dbfile"
+	"postraft/ops/host/acl"
+	"postraft/ops/postfix/dbfile"
 )
 
 // The permission bits of the group. In a file with an ACL, they limit the rights of all users that the ACL names.

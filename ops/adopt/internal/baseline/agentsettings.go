@@ -14,7 +14,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/postfix/cfedit"
 )
 
 // WatchSetting is the agent's setting for the files whose changes it imports.

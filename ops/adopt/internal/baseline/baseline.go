@@ -29,8 +29,8 @@ package baseline
 import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
 )
 
 // Options are the choices of the operator that affect a baseline. A mirror is a local file that the agent keeps equal to a raft table, such

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"testing"
 
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // migratedHost returns that relay with some lines of main.cf and master.cf; see adopttest.Settings.

@@ -7,9 +7,9 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/postfix/cfedit"
 )
 
 // A template or a package upgrade can overwrite main.cf, and so bring back an original, which is a table that a migration has replaced by

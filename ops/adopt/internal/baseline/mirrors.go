@@ -10,7 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/postfix/stamp"
 )
 
 // A mirror is a local file that the agent keeps equal to a raft table. This file says where the mirrors of an instance are, and where

@@ -19,11 +19,11 @@ package baseline
 import (
 	"testing"
 
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // wantValueForRepairAndRevert derives the baselines of a repair and of a revert, and fails the test unless the parameter has the value in both.

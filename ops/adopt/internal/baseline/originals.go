@@ -6,8 +6,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/stale"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
+	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/migration"
 )
 
 // This file finds the original of a raft table, which is the table that an earlier migration has replaced by it. The answers come from the

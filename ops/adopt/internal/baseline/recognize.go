@@ -8,11 +8,11 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/postfix/lagfilter"
 )
 
 // This file rebuilds, in memory, what is missing from the record of a migration. The record is a file beside main.cf that says what

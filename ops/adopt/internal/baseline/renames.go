@@ -8,7 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/postfix/stamp"
 )
 
 // Renames collects edits of the values of parameters, such as that of hash:/etc/postfix/virtual to proxy:raft:virtual. The offsets of all

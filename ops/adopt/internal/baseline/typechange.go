@@ -23,7 +23,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/dbfile"
+	"postraft/ops/postfix/dbfile"
 )
 
 // A typeChange is the replacement of one type of database by another.

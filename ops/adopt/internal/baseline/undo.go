@@ -6,7 +6,7 @@ import (
 
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // Each plan starts from a baseline, which is a corrected copy of main.cf and master.cf. Besides replacing tables, an earlier migration may

@@ -22,7 +22,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/postfix/stamp"
 )
 
 // restoreWatchedOriginals takes the steps above, and lists the affected raft tables in Baseline.NewlyWatchedTables.

@@ -8,7 +8,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/rollout"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // TestChange_TemporaryApprovals ensures that a table which is approved for the time of a migration is added to every proxy_read_maps,

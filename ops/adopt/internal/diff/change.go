@@ -8,9 +8,9 @@ import (
 
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/postfix/cfedit"
 )
 
 // A Change has the edits of main.cf and master.cf that lead from the observed configuration to the wanted one. A migration has the

@@ -8,8 +8,8 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix/frontend"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/postfix/frontend"
 )
 
 // These tests cover the edits of main.cf and master.cf, which they spell as the postconf(1) commands that the operator sees.

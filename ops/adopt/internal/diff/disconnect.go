@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/postfix/frontend"
+	"postraft/ops/postfix/frontend"
 )
 
 // This file takes the front end, which is postraft's replacement for proxymap(8), out of master.cf. A migration has saved the site's

@@ -8,7 +8,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 const (

@@ -14,11 +14,11 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/postfix/cfedit"
-	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/postfix"
+	"postraft/ops/postfix/cfedit"
+	"postraft/ops/postfix/lagfilter"
 	"postraft/proxy/postcmd"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // TestDraft_Confirm ensures that a draft is refused if an edit has missed its target, or has damaged anything else.

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/frontend"
+	"postraft/ops/postfix/frontend"
 	"postraft/proxy/master"
 )
 

@@ -18,7 +18,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 const hidden = "(hidden)"

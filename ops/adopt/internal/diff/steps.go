@@ -10,10 +10,10 @@ import (
 	"postraft/ops/adopt/internal/importer"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 	"postraft/proxy/postcmd"
 )
 

@@ -10,7 +10,7 @@ import (
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/postfix/lagfilter"
 )
 
 // Configuration management restores main.cf and master.cf from its templates at the next run. This file recognizes such files, and

@@ -8,15 +8,15 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/base/plural"
 	"postraft/dict/pattern"
-	"postraft/dict/plural"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/verify"
-	"postraft/ops/internal/changeset"
-	"postraft/ops/internal/feature/mirror"
+	"postraft/ops/mirror"
 	"postraft/ops/tables"
+	"postraft/ops/tables/changeset"
 )
 
 // This file describes what an exported file must contain, and compares a file on disk with that. A file cannot hold all that a raft table

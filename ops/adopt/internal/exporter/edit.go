@@ -10,7 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/internal/postfix/dbfile"
+	"postraft/ops/postfix/dbfile"
 )
 
 // A table file is kept by hand for years, and has headings, disabled entries and an order of its own. So a revert does not

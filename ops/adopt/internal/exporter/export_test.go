@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/client"
+	"postraft/ops/source"
 	"postraft/ops/tables"
 )
 

@@ -18,9 +18,9 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
-	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // keysOfLostLines returns the keys of the lost lines of a table. The result is empty if the imported entries are unknown, and for a table of

@@ -21,11 +21,11 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration/adoptedfile"
 )
 
 const (

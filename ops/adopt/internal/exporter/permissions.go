@@ -19,9 +19,9 @@ import (
 	"os/user"
 	"strconv"
 
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // A filePair has the permissions of the two files of a table. Those of a missing file are the zero value.

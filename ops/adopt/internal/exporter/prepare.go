@@ -14,12 +14,12 @@ import (
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/internal/postfix/dbfile"
+	"postraft/ops/postfix/dbfile"
 )
 
 // This file decides what the file of an original table must contain when a migration is reverted, and whether it already does. The

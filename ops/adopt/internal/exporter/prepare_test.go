@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // TestExport_FilesInUse ensures that a file which Postfix reads at present loses no entry, and that no holiday forward becomes permanent.

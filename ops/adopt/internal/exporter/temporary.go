@@ -19,7 +19,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 // A temporaryEntry is a temporary value that may be what makes Postfix accept an address.

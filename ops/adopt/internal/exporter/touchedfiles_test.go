@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // A migratedTable is a hash table with the entry "ann 1", which the raft table "t" has replaced in one parameter.

@@ -13,15 +13,15 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 	"postraft/dict/tablefile"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/mirror"
-	"postraft/ops/internal/migration/adoptedfile"
+	"postraft/ops/mirror"
 )
 
 // The files of an original table are written like those of a mirror: the database is built and counted in a temporary directory, and

@@ -14,9 +14,9 @@ import (
 	"os"
 	"syscall"
 
-	"postraft/dict/safefile"
+	"postraft/dict/base/safefile"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/host/fsutil"
 )
 
 // The agent reads an SQL or LDAP table with its own copy of Postfix's .cf file, such as alias.cf.postraft for alias.cf. This file writes

@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/source"
 )
 
 // TestWriteCFCopies_Private ensures that a .cf copy gets the mode 640 and the agent's group, whatever file was in its place before.

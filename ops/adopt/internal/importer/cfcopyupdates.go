@@ -24,13 +24,13 @@ import (
 	"os"
 	"strings"
 
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/database/dbsettings"
-	"postraft/ops/internal/feature/database/sourcesync"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/host/fsutil"
+	"postraft/ops/source"
+	"postraft/ops/source/dbsettings"
+	"postraft/ops/source/sourcesync"
 )
 
 // A cfCopyState compares a .cf copy with its original.

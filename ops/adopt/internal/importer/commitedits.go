@@ -15,10 +15,10 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/tables"
 )
 

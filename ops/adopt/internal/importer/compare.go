@@ -15,7 +15,7 @@ import (
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/database/sourcesync"
+	"postraft/ops/source/sourcesync"
 	"postraft/ops/tables"
 )
 

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/client"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 	"postraft/ops/tables"
 )
 

@@ -20,8 +20,8 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/route/conf"
 	"postraft/ops/tables"
 )

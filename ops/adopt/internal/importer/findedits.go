@@ -22,9 +22,9 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
+	"postraft/ops/adopt/migration"
 )
 
 // findFileEdits examines the table files that the agent tracks.

@@ -18,12 +18,12 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm/packed"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 )
 
 // usesTable is the migration record of a Postfix instance in which the raft table "t" has replaced hash:/v.

@@ -8,12 +8,12 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 )
 
 // findHandBacks plans --watch for the raft table "t", which was migrated from a file with the line "ann 1". The file now has the given text.

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/fsm/packed"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/ops/tables"
 )
 

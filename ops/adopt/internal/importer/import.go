@@ -11,7 +11,7 @@ import (
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/cachesettings"
+	"postraft/ops/postfix/cachesettings"
 	"postraft/ops/tables"
 	"postraft/proxy/postcmd"
 )

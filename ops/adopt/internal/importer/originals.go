@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
 	"postraft/proxy/postcmd"
 )
 

@@ -16,10 +16,10 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm/packed"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/client"
-	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // compareWithTable returns what a file would do to its raft table. The comments of a pattern table do not count.

@@ -17,11 +17,11 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/internal/postfix/dbfile"
+	"postraft/ops/postfix/dbfile"
 )
 
 // AddWatchedFiles adds an edit for each file that is put back or resumed, and that differs from its raft table. It returns an error if one

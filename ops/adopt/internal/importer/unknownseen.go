@@ -9,7 +9,7 @@ package importer
 
 import (
 	"postraft/fsm/packed"
-	"postraft/ops/internal/migration/adoptedfile"
+	"postraft/ops/adopt/adoptedfile"
 )
 
 // isSeenUnknown reports whether a text may have differed from its database at the migration, and no digest of it was saved.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 )
 
 // TestSource_Lookup ensures that keys are folded and refused as Postfix does with and without smtputf8_enable.

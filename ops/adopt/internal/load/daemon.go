@@ -13,7 +13,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/postfix/cfedit"
 )
 
 // postmap(1) runs as root and outside the chroot jail, so its success says little about a daemon. For example, "hosts = unix:/sql/db.sock"

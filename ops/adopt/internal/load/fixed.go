@@ -10,8 +10,8 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/internal/postfix/dbfile"
+	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/postfix/dbfile"
 	"postraft/proxy/postcmd"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/dict/source"
-	"postraft/ops/internal/feature/database/sourcesync"
-	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/postfix/cfedit"
+	"postraft/ops/source"
+	"postraft/ops/source/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

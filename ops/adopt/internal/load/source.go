@@ -13,8 +13,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
-	"postraft/dict/source"
-	"postraft/ops/internal/migration/adoptedfile"
+	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/source"
 	"postraft/proxy/postcmd"
 )
 

@@ -14,7 +14,7 @@ import (
 	"syscall"
 
 	"postraft/dict/tablefile"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // A migration runs as root, but the agent does not. An agent that cannot read main.cf and master.cf does not know how Postfix uses its

@@ -10,9 +10,9 @@ import (
 	"slices"
 
 	"postraft/fsm"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix/frontend"
+	"postraft/ops/postfix/frontend"
 )
 
 // A migration gives the agent settings of its own, such as mirrors and sources. This file finds out where the agent keeps its files,

@@ -6,8 +6,8 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
 )
 
 // TestAgent_MirrorDir ensures that two agents on a host do not share a directory for mirrors.

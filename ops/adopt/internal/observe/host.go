@@ -12,12 +12,12 @@ import (
 	"path/filepath"
 	"slices"
 
+	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/internal/postfix/cfedit"
-	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/postfix/cfedit"
+	"postraft/ops/postfix/lagfilter"
 )
 
 // A Host is the observed state of one relay: a Postfix instance, the agent beside it, and the record that earlier migrations have

@@ -10,9 +10,9 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/migration"
 	"postraft/proxy/postcmd"
 )
 

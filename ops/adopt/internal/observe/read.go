@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"postraft/dict/maincf"
-	"postraft/ops/internal/postfix"
+	"postraft/ops/postfix"
 	"postraft/proxy/postcmd"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/ops/internal/postfix/frontend"
+	"postraft/ops/postfix/frontend"
 	"postraft/proxy/master"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // newaliases(1) rebuilds the databases that alias_database names, and fails at a raft table. Debian spells the file out there, but

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // TestPlan_WantedForManualEdits ensures that a preview, whose plan has mirrors, prints the same changes as "adopt --yes", which has none.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 )

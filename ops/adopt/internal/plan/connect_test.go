@@ -7,7 +7,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // These tests cover what a plan requires and chooses when it connects Postfix to the agent.

@@ -11,9 +11,9 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
-	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/postfix/lagfilter"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/host/fsutil"
+	"postraft/ops/postfix/lagfilter"
+	"postraft/ops/postfix/stamp"
 )
 
 // This file decides which tables are migrated, as far as the configuration alone can tell. A table is excluded, with a reason for the

@@ -19,8 +19,8 @@ import (
 	"postraft/dict/maincf"
 	"postraft/dict/stale"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route/restriction"
 )
 

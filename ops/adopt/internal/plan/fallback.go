@@ -9,13 +9,13 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/postfix/cfedit"
+	"postraft/ops/source"
 )
 
 // This file decides which tables get a fallback copy, and under which name. An SQL or LDAP table is migrated in one of two ways:

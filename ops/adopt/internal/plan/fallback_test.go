@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/opstest"
 )
 
 // TestPlan_CheckFallbackNames ensures that --name never lets a copy overwrite a raft table that is not that copy.

@@ -8,7 +8,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // A testRelay describes a host to plan for. Its agent is running, and can be configured.

@@ -16,7 +16,7 @@ import (
 
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/api"
-	"postraft/ops/internal/filestate"
+	"postraft/ops/source/filestate"
 )
 
 // A GeneratedFile is a file that a plan takes out of main.cf although a program seems to write it.

@@ -8,8 +8,8 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
 )
 
 // TestGuessWriter_Header ensures that the headers of programs are told from those of people, and that a later comment does not count.

@@ -8,7 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 // A cache is a table that Postfix's daemons write themselves. For example, verify(8) stores there which addresses exist.

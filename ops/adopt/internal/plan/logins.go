@@ -6,9 +6,9 @@ import (
 	"os"
 
 	"postraft/dict"
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/source"
 	"postraft/proxy/postcmd"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/usage"
-	"postraft/ops/internal/postfix/cost"
-	"postraft/ops/internal/postfix/localtarget"
+	"postraft/ops/postfix/cost"
+	"postraft/ops/postfix/localtarget"
 )
 
 // A mirror is a local file that the agent keeps equal to a raft table. A use gets one instead of proxy:raft: for either of two reasons:

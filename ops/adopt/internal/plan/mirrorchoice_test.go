@@ -6,7 +6,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 )
 
 // local(8) refuses proxy: in alias_maps, so an alias table can be migrated only with a mirror: a local file that the agent keeps equal to

@@ -14,8 +14,8 @@ package plan
 import (
 	"slices"
 
-	"postraft/dict/source"
 	"postraft/ops/api"
+	"postraft/ops/source"
 )
 
 // ObsoleteCFCopies returns the .cf copies of this Postfix instance, except those that another instance uses too.

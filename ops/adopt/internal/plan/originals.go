@@ -11,7 +11,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/mirror"
+	"postraft/ops/mirror"
 	"postraft/proxy"
 )
 

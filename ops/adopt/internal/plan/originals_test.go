@@ -5,8 +5,8 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
 )
 
 // These tests plan a revert, in which Postfix gets its original tables again. The record of the migration says which those are.

@@ -12,11 +12,11 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/baseline"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
+	"postraft/ops/host/fsutil"
 )
 
 // A shareable is something of the agent that several instances can use, such as a mirror.

@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/source"
 )
 
 // TestRevert_CopiedInstance ensures that a revert leaves all settings to a copy of its instance, unless that copy no longer needs them.

@@ -8,8 +8,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/postfix/lagfilter"
 )
 
 // This file gives a mirror to the one program that needs it, while main.cf has proxy:raft: for all others. A mirror is a local file that

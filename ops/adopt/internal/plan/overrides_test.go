@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/postfix/lagfilter"
 )
 
 // TestWanted_Mirrors ensures that exactly the programs that need a mirror get one, and that a stamp is added only to a list.

@@ -7,7 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/baseline"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // This file writes the "proxy:" prefixes that proxyprefix.go has chosen into the wanted configuration, and records them:

@@ -14,8 +14,8 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/postfix/catalog"
 )
 
 // A fallback copy is a raft table that answers for an SQL or LDAP table while its server is down. It can answer only the lookups that pass

@@ -8,9 +8,9 @@ import (
 	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/migration"
 )
 
 // This file plans the repair of a migration that a template or a package upgrade has partly undone. It works from the record, which is

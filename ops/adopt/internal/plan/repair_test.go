@@ -3,11 +3,11 @@ package plan
 import (
 	"testing"
 
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/migration/adoptedfile"
 )
 
 // These tests plan for a relay that was migrated, and has since lost a part of that, for example to an outdated template. The record is

@@ -6,12 +6,12 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
+	"postraft/ops/source"
 )
 
 // This file plans a revert, which is what "adopt --leave" does. It replaces each raft table by its original,

@@ -6,7 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // TestForRevert_Unknown ensures that a raft table of which nobody knows what it was is an error that says what to do, and that the

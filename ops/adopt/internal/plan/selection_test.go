@@ -5,7 +5,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // partlyMigratedHost returns a host on which hash:/virtual has become a raft table, while hash:/routes is still a local file.

@@ -10,8 +10,8 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/opstest"
 )
 
 // An SQL table that no raft table replaces can get a fallback copy, which answers while the server is down. The table then also gets the

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/host/fsutil"
+	"postraft/ops/source"
 )
 
 // A migration can replace an SQL or LDAP table, the original, with a source: a raft table that is synchronized from the same server. That is

@@ -9,7 +9,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/database/sourcesync"
+	"postraft/ops/source/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

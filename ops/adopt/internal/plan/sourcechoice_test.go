@@ -6,7 +6,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/verify"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // TestPlan_FollowsCopyOfCluster ensures that a relay gives a table the copy that another relay has, unless the operator wants a source.

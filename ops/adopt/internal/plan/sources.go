@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/database/sourcesync"
-	"postraft/ops/internal/migration"
+	"postraft/ops/source"
+	"postraft/ops/source/sourcesync"
 )
 
 // This file plans the sources of the raft tables that come from SQL and LDAP tables. A source is a setting that makes the agent

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/opstest"
+	"postraft/ops/source"
 )
 
 // A source is an SQL table from which the agent fills a raft table. The agent reads the query and the password from a .cf copy, which

@@ -13,9 +13,9 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/feature/stale/stalerule"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 	"postraft/ops/route/conf"
+	"postraft/ops/staleness/stalerule"
 )
 
 // deriveStaleRule returns the rule for a wanted configuration, with its gaps. It takes all local lists of domains as empty, because they

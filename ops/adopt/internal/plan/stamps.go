@@ -6,8 +6,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/postfix/catalog"
+	"postraft/ops/postfix/stamp"
 )
 
 // This file decides where the configuration names the stamp of a mirror.

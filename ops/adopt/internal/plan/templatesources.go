@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/source"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
+	"postraft/ops/source"
 	"postraft/proxy/postcmd"
 )
 

@@ -13,8 +13,8 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
 )
 
 // hostWithHashMirror returns the relay above, with additional lines in main.cf. Its record and its agent still have the mirror as hash:/m/peers.

@@ -8,7 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/postfix/stamp"
 )
 
 // This file corrects the form in which Postfix uses a table that is already migrated. There are two forms: proxy:raft:NAME, and a mirror,

@@ -6,8 +6,8 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
 )
 
 // Wanted is the configuration that a relay should have once a plan is carried out. It describes only the result. Package diff

@@ -8,8 +8,8 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration"
 )
 
 // migratedHost returns a host whose agent has the raft table "t" and can be configured.

@@ -20,12 +20,12 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/migration/adoptedfile"
-	"postraft/ops/internal/postfix/dbfile"
+	"postraft/ops/postfix/dbfile"
 	"postraft/proxy/postcmd"
 )
 

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"postraft/dict/safefile"
-	"postraft/ops/internal/changeset"
+	"postraft/dict/base/safefile"
+	"postraft/ops/tables/changeset"
 )
 
 // settledAge is the age from which Postfix reads a file at once. It waits for a younger one, which may still be written.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/adopt/internal/rollout"
 )
 

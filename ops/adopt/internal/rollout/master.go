@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"postraft/dict/wait"
-	"postraft/ops/internal/fsutil"
+	"postraft/dict/base/wait"
+	"postraft/ops/host/fsutil"
 	"postraft/proxy/postcmd"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/migration"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/postfix/catalog"
 )
 
 // Not every program of Postfix can use proxy:raft:. Some refuse proxy:, some run as the calling user, and some misbehave when a lookup

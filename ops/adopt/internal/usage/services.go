@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 // This file finds the services in master.cf whose daemons open a table. They matter because a daemon can have a proxymap service of its own:

@@ -7,7 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/migration"
+	"postraft/ops/adopt/migration"
 )
 
 // This file has the results of a scan. A table can appear in several parameters, and need a different replacement in each. Here,

@@ -9,11 +9,11 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/dict/source"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/database/sourcesync"
+	"postraft/ops/source"
+	"postraft/ops/source/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/database/sourcesync"
-	"postraft/ops/internal/feature/mirror"
-	"postraft/ops/internal/feature/watchedfiles"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/host/fsutil"
+	"postraft/ops/mirror"
+	"postraft/ops/source/sourcesync"
+	"postraft/ops/watchedfiles"
 )
 
 // "postraft adopt" gives the agent mirrors, sources, watched files and aliases. These differ between relays, so it keeps them in a

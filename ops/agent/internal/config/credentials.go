@@ -4,9 +4,9 @@ package config
 
 import (
 	"postraft/cluster/store"
-	"postraft/ops/internal/access/apicert"
-	"postraft/ops/internal/server"
 	"postraft/ops/keyring"
+	"postraft/ops/server"
+	"postraft/ops/server/apicert"
 )
 
 // NewKeyring returns the keyring of the agent, without a logger.

@@ -8,7 +8,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
-	"postraft/ops/internal/access/apicert"
+	"postraft/ops/server/apicert"
 )
 
 // Fixed has the settings that keep their values until the process exits. A reload only logs that they have changed.

@@ -11,11 +11,11 @@ import (
 
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/dict/private"
+	"postraft/dict/base/private"
 	"postraft/ops/agent/internal/memory"
 	"postraft/ops/api"
-	"postraft/ops/internal/hostmemory"
-	"postraft/ops/internal/postfix/frontend"
+	"postraft/ops/host/hostmemory"
+	"postraft/ops/postfix/frontend"
 )
 
 const (

@@ -5,13 +5,13 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"postraft/ops/adopt/adopted"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/feature/adopted"
-	"postraft/ops/internal/feature/database"
-	"postraft/ops/internal/feature/database/sourcesync"
-	"postraft/ops/internal/feature/mirror"
-	"postraft/ops/internal/feature/watchedfiles"
+	"postraft/ops/mirror"
+	"postraft/ops/source/database"
+	"postraft/ops/source/sourcesync"
+	"postraft/ops/watchedfiles"
 )
 
 // Reloadable has the settings that take effect without a restart. The agent puts them into effect in its method applyReloadable.

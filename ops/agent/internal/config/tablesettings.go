@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/source"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/database"
-	"postraft/ops/internal/feature/database/sourcesync"
-	"postraft/ops/internal/feature/mirror"
-	"postraft/ops/internal/feature/watchedfiles"
+	"postraft/ops/mirror"
+	"postraft/ops/source"
+	"postraft/ops/source/database"
+	"postraft/ops/source/sourcesync"
+	"postraft/ops/watchedfiles"
 	"postraft/proxy"
 )
 

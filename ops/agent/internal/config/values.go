@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/dict"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/host/fsutil"
 )
 
 const (

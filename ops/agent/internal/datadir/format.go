@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"postraft/dict/private"
+	"postraft/dict/base/private"
 	"postraft/fsm"
 	"postraft/ops/agent/internal/config"
 )

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/dict/throttle"
+	"postraft/dict/base/throttle"
 	"postraft/ops/agent/internal/config"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/agent/internal/config"
 )
 

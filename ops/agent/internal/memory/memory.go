@@ -12,7 +12,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict/budget"
-	"postraft/ops/internal/service"
+	"postraft/ops/service"
 )
 
 const (

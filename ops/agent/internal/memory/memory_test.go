@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"postraft/dict/testkit"
-	"postraft/ops/internal/hostmemory"
+	"postraft/dict/base/testkit"
+	"postraft/ops/host/hostmemory"
 )
 
 // TestMemoryLimit ensures that the least limit of the process's cgroup, those above it and the machine counts.

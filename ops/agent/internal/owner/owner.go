@@ -13,7 +13,7 @@ import (
 	"postraft/cluster"
 	"postraft/ops/agent/internal/config"
 	"postraft/ops/api"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/host/fsutil"
 	"postraft/proxy/master"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"postraft/ops/agent/internal/config"
 	"postraft/ops/api"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 	"postraft/proxy/postcmd"
 )
 

@@ -10,7 +10,7 @@ import (
 	"os"
 
 	"postraft/ops/agent/internal/config"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/host/fsutil"
 	"postraft/proxy"
 	"postraft/proxy/master"
 	"postraft/proxy/postcmd"

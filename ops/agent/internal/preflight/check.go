@@ -21,8 +21,8 @@ import (
 	"postraft/ops/agent/internal/logging"
 	"postraft/ops/agent/internal/owner"
 	"postraft/ops/agent/internal/ownsockets"
-	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/postfix/dbfile"
+	"postraft/ops/host/fsutil"
+	"postraft/ops/postfix/dbfile"
 )
 
 // A Report is the result of Check.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/agent/internal/config"
-	"postraft/ops/internal/opstest"
+	"postraft/ops/opstest"
 )
 
 // TestLevels ensures that each level of the checks reports its own faults and those of the previous levels, but no others.

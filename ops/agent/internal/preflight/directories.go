@@ -9,7 +9,7 @@ import (
 	"postraft/cluster/store"
 	"postraft/ops/agent/internal/config"
 	"postraft/ops/api"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/host/fsutil"
 )
 
 func (c *checker) checkDirectories() {

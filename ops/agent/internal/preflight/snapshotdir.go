@@ -8,8 +8,8 @@ import (
 	"syscall"
 
 	"postraft/ops/agent/internal/config"
-	"postraft/ops/internal/acl"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/host/acl"
+	"postraft/ops/host/fsutil"
 )
 
 // packageUser is the account that the packages create for the agent.

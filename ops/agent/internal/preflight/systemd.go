@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/ops/agent/internal/config"
-	"postraft/ops/internal/fsutil"
+	"postraft/ops/host/fsutil"
 )
 
 const systemctlTimeout = 5 * time.Second

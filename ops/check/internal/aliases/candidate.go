@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route"
 )
 

@@ -6,8 +6,8 @@ package aliases
 import (
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
-	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/nearmiss"
+	"postraft/ops/postfix/catalog"
+	"postraft/ops/postfix/nearmiss"
 )
 
 // A Checker follows the aliases of one pass.

@@ -17,7 +17,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/mailaddr"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict/plural"
+	"postraft/dict/base/plural"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/route"

@@ -18,13 +18,13 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/base/plural"
+	"postraft/dict/base/spelling"
 	"postraft/dict/mailaddr"
-	"postraft/dict/plural"
-	"postraft/dict/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route"
 )
 

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
-	"postraft/ops/internal/postfix/nearmiss"
+	"postraft/ops/postfix/nearmiss"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/check/internal/aliases"
 	"postraft/ops/check/internal/checktest"
 	"postraft/ops/check/internal/model"

@@ -8,8 +8,8 @@ import (
 	"iter"
 	"strings"
 
+	"postraft/dict/base/spelling"
 	"postraft/dict/mailaddr"
-	"postraft/dict/spelling"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"

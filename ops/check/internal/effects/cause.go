@@ -16,7 +16,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 // reportVictims reports one problem for victims of the same kind. It blames the cause of the first.

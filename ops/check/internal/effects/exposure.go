@@ -14,7 +14,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/mailaddr"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 // exposure has what a change brings within the reach of standing causes.

@@ -16,7 +16,7 @@ import (
 	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 // isTargeted reports whether the blamed cause is evidently meant for the victim.

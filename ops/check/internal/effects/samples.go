@@ -18,7 +18,7 @@ import (
 	"postraft/dict/mailaddr"
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 // maxDomainSamples is how many samples one domain may contribute to the group for allDomains, so that a large one does not fill it.

@@ -12,7 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 // AuditStanding reports the harm done by the entries that NoteStandingCause has recorded, and by the rules of the given tables.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"

@@ -22,7 +22,7 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 // maxReroutedDomains is how many changed entries of each transport table get an example address.

@@ -13,8 +13,8 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/postfix/catalog"
+	"postraft/ops/postfix/stamp"
 )
 
 // A fileLoader loads local tables, and collects the problems that it meets.

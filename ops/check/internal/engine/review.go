@@ -27,7 +27,7 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 // maxChangeProblems is the number of problems at which a review ends.

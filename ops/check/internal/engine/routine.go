@@ -10,7 +10,7 @@ import (
 	"postraft/dict/mailaddr"
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route"
 )
 

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/relays/syntax"
+	"postraft/ops/relays/syntax"
 )
 
 // ordinaryMessages returns the lines that a parameter is applied to in some messages, which have only in common what all mail has.

@@ -13,7 +13,7 @@ import (
 	"postraft/dict/mailaddr"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 var (

@@ -19,8 +19,8 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relays/syntax"
+	"postraft/ops/postfix/catalog"
+	"postraft/ops/relays/syntax"
 )
 
 // CheckRules reports what is wrong with the rules of a table, and was not in its previous version. before may be nil.

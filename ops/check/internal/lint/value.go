@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/spelling"
+	"postraft/dict/base/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relays/syntax"
+	"postraft/ops/postfix/catalog"
+	"postraft/ops/relays/syntax"
 )
 
 // CheckValue checks a value in each of its roles.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/ops/internal/relays/syntax"
+	"postraft/ops/relays/syntax"
 )
 
 // IsRefusal reports whether a value of access(5) stops the message.

@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/postfix/stamp"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )

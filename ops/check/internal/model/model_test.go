@@ -5,7 +5,7 @@ import (
 
 	"postraft/ops/check/internal/checktest"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 )
 
 // TestSite_Uses ensures that a table has the roles of all parameters that name it, also through a mirror.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 )
 
 // A Site consists of Postfix instances, as one caller sees them. It is not safe for concurrent use.

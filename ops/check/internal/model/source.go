@@ -13,7 +13,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 	"postraft/ops/route/conf"
 )
 

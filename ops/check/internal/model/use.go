@@ -3,7 +3,7 @@ package model
 import (
 	"slices"
 
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route/conf"
 )
 

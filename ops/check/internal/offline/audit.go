@@ -17,7 +17,7 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/settings"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 )
 
 // Audit returns all problems of the named raft tables, or without names those of the configuration and of all its tables.

@@ -11,8 +11,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/host/fsutil"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route/conf"
 )
 

@@ -12,7 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )

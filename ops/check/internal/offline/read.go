@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"postraft/dict/budget"
-	"postraft/ops/internal/hostmemory"
+	"postraft/ops/host/hostmemory"
 )
 
 // readWithinLimit is os.ReadFile, but it refuses a file that would exhaust the memory, such as an endless device.

@@ -21,9 +21,9 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/lagfilter"
-	"postraft/ops/internal/postfix/stamp"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/postfix/lagfilter"
+	"postraft/ops/postfix/stamp"
+	"postraft/ops/relays/mta"
 	"postraft/ops/route"
 )
 

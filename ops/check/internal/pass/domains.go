@@ -12,8 +12,8 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix"
+	"postraft/ops/postfix/catalog"
 )
 
 // LiteralDomains returns the plain names among the postfix.LiteralDomains of a parameter. The caller must not modify them.

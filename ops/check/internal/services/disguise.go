@@ -19,7 +19,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route"
 )
 

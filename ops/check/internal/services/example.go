@@ -7,7 +7,7 @@ import (
 	"regexp/syntax"
 	"strings"
 
-	"postraft/dict/spelling"
+	"postraft/dict/base/spelling"
 )
 
 // keyLikeRule returns a fixed key that a pattern matches, such as "@example.com" for /@example\.(com|org)$/. It returns "" for a negated

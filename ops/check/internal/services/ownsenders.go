@@ -17,7 +17,7 @@ import (
 
 	"postraft/dict/maincf"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )

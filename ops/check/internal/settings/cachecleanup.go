@@ -12,7 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/cachesettings"
+	"postraft/ops/postfix/cachesettings"
 )
 
 // A daemonCache is the cache of one verify(8) or postscreen(8) service.

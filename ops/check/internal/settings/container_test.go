@@ -7,7 +7,7 @@ import (
 
 	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
-	"postraft/ops/internal/postfix/parameter"
+	"postraft/ops/postfix/parameter"
 	"postraft/ops/route/conf"
 )
 

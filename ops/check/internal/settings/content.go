@@ -11,8 +11,8 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
-	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/postfix/catalog"
+	"postraft/ops/relays/mta"
 )
 
 // A tableContent is the content of a raft table or of a file.

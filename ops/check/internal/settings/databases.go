@@ -8,7 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 )
 
 // AuditDatabases finds a forgotten postmap or newaliases.

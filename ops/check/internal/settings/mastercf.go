@@ -16,10 +16,10 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/postfix"
-	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/host/fsutil"
+	"postraft/ops/postfix"
+	"postraft/ops/postfix/catalog"
+	"postraft/ops/relays/mta"
 	"postraft/ops/route/conf"
 )
 

@@ -11,9 +11,9 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/lagfilter"
-	"postraft/ops/internal/postfix/stamp"
+	"postraft/ops/postfix/catalog"
+	"postraft/ops/postfix/lagfilter"
+	"postraft/ops/postfix/stamp"
 )
 
 // MirrorAdvice returns a notice for each of the named tables, or of all, that some program reads in an unsuitable form.

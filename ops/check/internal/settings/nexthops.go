@@ -15,7 +15,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 	"postraft/ops/route"
 )
 

@@ -16,7 +16,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/check/internal/findings"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 	"postraft/ops/route/conf"
 )
 

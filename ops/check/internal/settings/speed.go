@@ -7,7 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/cost"
+	"postraft/ops/postfix/cost"
 )
 
 // SlowTables returns a notice for each of the named tables, or of all, that would be much faster in its other form: a mirror instead of

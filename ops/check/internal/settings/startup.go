@@ -15,7 +15,7 @@ import (
 
 	"postraft/dict/maincf"
 	"postraft/ops/check/internal/findings"
-	"postraft/ops/internal/postfix/frontend"
+	"postraft/ops/postfix/frontend"
 	"postraft/ops/route/conf"
 	"postraft/proxy/master"
 )

@@ -13,7 +13,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/internal/relays/mta"
+	"postraft/ops/relays/mta"
 )
 
 var quotedWord = regexp.MustCompile(`^("[^"]*"|'[^']*')$`)

@@ -15,7 +15,7 @@ import (
 	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // A Change is what one commit does.

@@ -6,7 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // This file decides in which form a change goes into the log.

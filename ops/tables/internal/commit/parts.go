@@ -6,7 +6,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // This file encodes the changes of a change as the parts of a stage, for formEdit and formCommit. See fsm.Commit for their layout.

@@ -7,7 +7,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/fsm"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // This file sends a change to the state machine, in the form that form.go chooses.

@@ -13,7 +13,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
-	"postraft/dict/wait"
+	"postraft/dict/base/wait"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 )

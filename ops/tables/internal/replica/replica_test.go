@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster/clustertest"
 	"postraft/dict"
-	"postraft/dict/testkit"
+	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 )

@@ -10,7 +10,7 @@ import (
 	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // An Original is the table that is copied, as far as the receiver may see it.

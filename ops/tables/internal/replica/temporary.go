@@ -13,7 +13,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/internal/changeset"
+	"postraft/ops/tables/changeset"
 )
 
 // This file carries temporary values from a table to its replica in another cluster. They are temporary there too, so they end on time

@@ -1,0 +1,78 @@
+package adoptedfile
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"syscall"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/fsm/packed"
+	"postraft/ops/api"
+	"postraft/ops/postfix/dbfile"
+	"postraft/proxy/postcmd"
+)
+
+// StatOf returns the stat that a file has now.
+func StatOf(path string) (Stat, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return Stat{}, err
+	}
+	return Stat{Size: info.Size(), Modified: info.ModTime().UnixNano()}, nil
+}
+
+// ReadOriginal is like ReadEntries, but also reads a database without source text.
+func ReadOriginal(ctx context.Context, postfix postcmd.Postfix, file api.AdoptedFile) (*packed.Table, error) {
+	name, isDatabase := dbfile.ParseName(file.Database)
+	if !isDatabase {
+		return ReadEntries(file)
+	}
+	format := dict.SourceOptions{Verbatim: true, NoUTF8: file.NoUTF8, Aliases: dbfile.IsAliases(ctx, postfix, name)}
+	text, err := dbfile.Text(ctx, postfix, name, format)
+	if err != nil {
+		return nil, err
+	}
+	content, _, err := dict.LoadSource(bytes.NewReader(text), format)
+	if err != nil {
+		return nil, err
+	}
+	return packed.Build(content.All())
+}
+
+// ReadEntries returns the entries that Postfix would get from the text of a file.
+func ReadEntries(file api.AdoptedFile) (*packed.Table, error) {
+	if file.Database != "" {
+		return nil, errors.New("it is a database without source text")
+	}
+	text, err := openRegular(file.Path)
+	if err != nil {
+		return nil, err
+	}
+	defer text.Close()
+	typ, options := dict.SourceOptions{Lenient: true, Verbatim: true, NoUTF8: file.NoUTF8}.ForType(file.Type)
+	content, _, err := pattern.Load(text, typ, options)
+	if err != nil {
+		return nil, err
+	}
+	return packed.Build(content.All())
+}
+
+func openRegular(path string) (*os.File, error) {
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // Without O_NONBLOCK, opening a FIFO would block.
+	if err != nil {
+		return nil, err
+	}
+	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
+		file.Close()
+		return nil, errors.New("it is not a regular file")
+	}
+	return file, nil
+}
+
+// HasSourceText reports whether a type of table has its entries in a text file.
+func HasSourceText(tableType string) bool {
+	return dict.DatabaseSuffix(tableType) != "" || tableType == "texthash" || dict.IsPattern(tableType)
+}

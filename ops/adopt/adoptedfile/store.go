@@ -1,0 +1,120 @@
+package adoptedfile
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"postraft/dict/base/private"
+	"postraft/ops/api"
+)
+
+// A Store is the agent's data directory, in which it keeps what it has learned about the migrations on its host. Only the agent
+// changes a file there. "postraft adopt" reads the files directly, because it also needs them while the agent is down, and it adds
+// versions (see versions.go). The empty Store has no files.
+type Store string
+
+// The files of a Store.
+const (
+	originalsFile = "adopted.json"
+	instancesFile = "adopted.instances"
+	versionPrefix = "adopted-" // is followed by the name of a table
+	watchedPrefix = "watched-" // likewise
+)
+
+// An Original is the file from which a table was migrated. Its Digest identifies the imported version, and its TextDigest the seen one.
+type Original struct {
+	api.AdoptedFile
+	Stat // of the file when it last had the seen entries; zero while the agent may not search its directory
+
+	IsEdited  bool `json:"edited,omitempty"`  // the agent warns about the file
+	IsRetired bool `json:"retired,omitempty"` // Postfix reads the file again, on purpose
+
+	// Permissions are those that the files had when the agent last saw them; see permissions.go. A stored state may lack them.
+	Permissions TablePermissions `json:"permissions,omitzero"`
+
+	// WasRemoved is true if the file has been missing since it had the seen entries.
+	WasRemoved bool `json:"removed,omitempty"`
+
+	// WasRebuilt is true if postmap has built the database from a text with an old difference. DatabaseStat is from the last check.
+	WasRebuilt   bool `json:"rebuilt,omitempty"`
+	DatabaseStat Stat `json:"database_stamp,omitzero"`
+
+	// IndexedAs is the Postfix table that postmap builds from the file, such as hash:/etc/postfix/virtual. It is empty if there is none, or
+	// if no record has named it.
+	IndexedAs string `json:"indexed_as,omitempty"`
+
+	// EmptiedStat is that of the file without entries which the operator has acknowledged. It is zero if there is none.
+	EmptiedStat Stat `json:"emptied_stamp,omitzero"`
+}
+
+// A Stat reveals a change of a file without reading it.
+type Stat struct {
+	Size     int64 `json:"size"`
+	Modified int64 `json:"modified"` // in nanoseconds since 1970
+}
+
+// HasOldDifference reports whether the two saved versions are known to differ.
+func (o Original) HasOldDifference() bool {
+	return o.TextDigest != "" && o.TextDigest != o.Digest
+}
+
+func (s Store) path(name string) string {
+	return filepath.Join(string(s), name)
+}
+
+func (s Store) read(name string) ([]byte, error) {
+	if s == "" {
+		return nil, fs.ErrNotExist
+	}
+	return os.ReadFile(s.path(name))
+}
+
+// Originals returns the files that the agent tracks, sorted by table.
+func (s Store) Originals() ([]Original, error) {
+	data, err := s.read(originalsFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var originals []Original
+	if err := json.Unmarshal(data, &originals); err != nil {
+		return nil, err
+	}
+	return originals, nil
+}
+
+func (s Store) saveOriginals(originals []Original) error {
+	data, err := json.Marshal(originals)
+	if err != nil {
+		return err
+	}
+	return private.WriteFile(s.path(originalsFile), data)
+}
+
+// Instances returns the configuration directories of the Postfix instances that were migrated when the agent last looked. The agent
+// finds most instances without this list, so one that cannot be read counts as empty.
+func (s Store) Instances() []string {
+	data, _ := s.read(instancesFile)
+	return strings.FieldsFunc(string(data), func(r rune) bool { return r == '\n' })
+}
+
+func (s Store) SaveInstances(dirs []string) error {
+	return private.WriteFile(s.path(instancesFile), []byte(strings.Join(dirs, "\n")+"\n"))
+}
+
+// ImportedDigestPath returns the file in which the watcher of a table keeps the digest of the entries that it has imported last.
+func (s Store) ImportedDigestPath(table string) string {
+	return s.path(watchedPrefix + table)
+}
+
+// ImportedDigest returns the content of ImportedDigestPath, or "" if it cannot be read.
+func (s Store) ImportedDigest(table string) string {
+	digest, _ := s.read(watchedPrefix + table)
+	return string(digest)
+}

@@ -1,0 +1,118 @@
+package migration
+
+// A host can run several Postfix instances, and two of them may name the same file. A migration changes only one. The other then keeps
+// reading the original file, which gets none of the changes of its raft table. This file finds such instances among those that
+// multi_instance_directories and alternate_config_directories list.
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/tablefile"
+	"postraft/ops/api"
+	"postraft/ops/host/fsutil"
+	"postraft/ops/postfix/dbfile"
+	"postraft/ops/relays/mta"
+	"postraft/ops/route/conf"
+)
+
+// An OtherReader is a Postfix instance that still reads files which another has migrated.
+type OtherReader struct {
+	Dir    string            // its configuration directory
+	Tables map[string]string // the raft table of each of those files, by the type:path under which the instance reads it
+}
+
+// FindOtherReaders returns the instances of a host that read one of some original files. It leaves out those that do so on purpose, or
+// that have migrated the file themselves. It also leaves out the one in migratingDir, which may be empty.
+func FindOtherReaders(ctx context.Context, host *mta.Host, originals []api.AdoptedFile, migratingDir string) []OtherReader {
+	if len(originals) == 0 {
+		return nil
+	}
+	var readers []OtherReader
+	isSeen := map[string]bool{}
+	for queue := host.Directories(ctx); len(queue) > 0; queue = queue[1:] {
+		dir := filepath.Clean(queue[0])
+		if isSeen[dir] {
+			continue
+		}
+		isSeen[dir] = true
+		instance, err := host.LastGoodIn(ctx, dir)
+		if err != nil {
+			continue // Postfix cannot use this instance either, or "postraft check" reports why the agent cannot.
+		}
+		instance.Close() // Only its Config is needed.
+		queue = append(queue, dict.Words(instance.Config.Value("alternate_config_directories"))...)
+
+		tables := originalsReadBy(instance.Config, originals)
+		if len(tables) > 0 && !fsutil.IsSameFile(dir, migratingDir) {
+			readers = append(readers, OtherReader{Dir: dir, Tables: tables})
+		}
+	}
+	return readers
+}
+
+// originalsReadBy returns OtherReader.Tables for an instance.
+func originalsReadBy(config *conf.Config, originals []api.AdoptedFile) map[string]string {
+	record, err := ReadRecord(config.Dir())
+	if err != nil || record.State == Reverted {
+		return nil
+	}
+	tables := map[string]string{}
+	for _, service := range config.UsedServices() {
+		for _, use := range service.Tables() {
+			table := dict.TrimProxy(use.Table)
+			// Every instance names /etc/aliases by default, even if it has no local domain.
+			isNeverSearched := use.Parameter == "local_recipient_maps" && config.Value("mydestination") == ""
+			if isNeverSearched || slices.Contains(record.Excepted, table) {
+				continue
+			}
+			i := slices.IndexFunc(originals, func(file api.AdoptedFile) bool { return isFileOf(table, file) })
+			if i >= 0 && !record.UsesTable(originals[i].Table) && !namesRaftTable(config, originals[i].Table) {
+				tables[table] = originals[i].Table
+			}
+		}
+	}
+	return tables
+}
+
+// isFileOf reports whether the table type:path reads an original, perhaps through a link.
+func isFileOf(table string, original api.AdoptedFile) bool {
+	_, path, _ := strings.Cut(table, ":")
+	return filepath.IsAbs(path) && (fsutil.IsSameFile(path, original.Path) || fsutil.IsSameFile(dbfile.FileOf(table), original.Path))
+}
+
+// namesRaftTable reports whether an instance uses a raft table, as it does after a migration by hand that has left no record.
+func namesRaftTable(config *conf.Config, raftTable string) bool {
+	return len(mta.Setup{Config: config}.RaftTableUses()[raftTable]) > 0
+}
+
+// Summary says what is wrong with the instance.
+func (r OtherReader) Summary() string {
+	return fmt.Sprintf("the Postfix in %s still reads files that were migrated, and misses the changes of their raft tables", r.Dir)
+}
+
+// Details names the files.
+func (r OtherReader) Details() string {
+	var clauses []string
+	for _, table := range slices.Sorted(maps.Keys(r.Tables)) {
+		clauses = append(clauses, fmt.Sprintf("%s has become the raft table %s", table, r.Tables[table]))
+	}
+	return JoinAbridged(clauses)
+}
+
+// Advice names the command that migrates the instance to the agent with the given run directory.
+func (r OtherReader) Advice(runDir string) string {
+	var flags []string
+	for _, table := range slices.Sorted(maps.Keys(r.Tables)) {
+		if DefaultTableName(table) != r.Tables[table] {
+			flags = append(flags, "--name", tablefile.ShellQuote(table+"="+r.Tables[table]))
+		}
+	}
+	return fmt.Sprintf(`run "%s" on that host; only if a table belongs to that instance alone, add --except with its name`,
+		AdoptCommand(runDir, r.Dir, flags))
+}

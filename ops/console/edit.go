@@ -1,0 +1,265 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/console/wording"
+	"postraft/ops/helpdesk/people"
+	"postraft/ops/service"
+	"postraft/ops/tables"
+)
+
+// Height of the field for a list of recipients, in lines.
+const (
+	minValueLines = 3
+	maxValueLines = 16
+)
+
+// expiryLayout is how a form shows an expiry, in the relay's time zone.
+const expiryLayout = "2006-01-02 15:04:05"
+
+const (
+	errPointlessExpiry = wording.FormError("Nothing was saved: when it expires, the entry would return to the same value. " +
+		"To end the entry at that time, tick “Delete it when it expires”.")
+
+	errLostPermanent = wording.FormError("Nothing was saved: the recipients for afterwards only apply if the entry expires and is not deleted.")
+
+	errEmptyPermanent = wording.FormError("Nothing was saved: enter the recipients for afterwards, or tick “Delete it when it expires”.")
+)
+
+// An entryForm creates, changes or deletes one entry.
+//
+// Its Seen identifies the item that the form is based on; see seenItem. Text and Seen must stay together, so the form has
+// autocomplete=off. Otherwise the browser's Back button would put an old text beside a new condition, and saving it would silently
+// overwrite somebody else's change.
+type entryForm struct {
+	tableContext
+	review
+
+	Key     string
+	New     bool   // the key can be typed
+	Text    string // the value as the field shows it
+	Note    string
+	Expires string // as it is typed; empty for a permanent entry
+
+	// Domain completes a new key that is typed without one. It may be empty.
+	Domain string
+
+	// Afterwards is the text for the permanent value of a temporary list; see HasTwoLists.
+	Afterwards string
+
+	// Final deletes the entry when it expires, instead of returning to its permanent value.
+	Final bool
+
+	// Current is the entry as it is stored, for the description of a temporary one.
+	Current fsm.Entry
+
+	write tables.WriteEntry // what the submitted form asks for
+}
+
+func (entryForm) template() string { return "edit" }
+
+func (f entryForm) title() string {
+	if f.New {
+		return "New " + f.Purpose.Noun
+	}
+	return f.Key
+}
+
+// Lines returns the height of the value field, which leaves room for one more recipient.
+func (f entryForm) Lines() int {
+	lines := strings.Count(f.Text, "\n") + 2
+	return min(max(lines, minValueLines), maxValueLines)
+}
+
+// HasPermanent reports whether the stored entry has a permanent value.
+func (f entryForm) HasPermanent() bool {
+	return f.Current.Permanent != "" || f.Current.Value != "" && f.Current.Expires.IsZero()
+}
+
+// HasTwoLists reports whether the stored entry has one list of recipients until it expires, and another for afterwards.
+func (f entryForm) HasTwoLists() bool {
+	return f.Purpose.List && f.Current.Permanent != ""
+}
+
+// fill sets the fields of the form from an item.
+func (f *entryForm) fill(item dict.Item) {
+	f.Current = fsm.NewItemEntry(nil, item)
+	f.Text = f.formatValue(f.Current.Value)
+	f.Afterwards = f.formatValue(f.Current.Permanent)
+	f.Note = f.Current.Note
+	f.Seen = seenItem(item)
+	if item.IsTemporary() {
+		f.Expires = item.Expires.Local().Format(expiryLayout)
+	}
+}
+
+// seenItem returns the value of the field "seen", which identifies the item that a form is based on. It is empty if there was none.
+func seenItem(item dict.Item) string {
+	if item.Current().Value == nil {
+		return ""
+	}
+	return string(fsm.IfItem(item))
+}
+
+// conditionOfSeen is the inverse of seenItem.
+func conditionOfSeen(seen string) fsm.Condition {
+	if seen == "" {
+		return fsm.IfAbsent
+	}
+	return fsm.Condition(seen)
+}
+
+// detailsOf returns the note of a form, and an expiry as it was typed, which may be empty.
+func detailsOf(r *request, expires string, zone *time.Location) (tables.Details, error) {
+	var details tables.Details
+	if r.Form.Has("note") {
+		details.Note = new(dict.CleanNote(r.field("note")))
+	}
+	if expires == "" {
+		return details, nil
+	}
+	var err error
+	details.Expires, err = dict.ParseExpiry(expires, r.Session.Now().In(zone))
+	if err != nil {
+		return tables.Details{}, wording.FormError(wording.Sentence(err.Error()))
+	}
+	return details, nil
+}
+
+// showNewEntry shows an empty entry form. A table of regular expressions has no single entries, so it gets the rule editor.
+func showNewEntry(r *request) (response, error) {
+	form := entryForm{tableContext: newTableContext(r), Key: string(r.Key), Domain: r.field("domain"), New: true}
+	if !form.HasEntries {
+		return redirectTo("/tables/" + r.Table + "/import"), nil
+	}
+	return show(form), nil
+}
+
+// saveEntry processes an entryForm. The key of an existing entry is in the query, where a browser preserves every
+// byte. The key of a new entry is a field.
+func saveEntry(r *request) (response, error) {
+	form := readEntryForm(r)
+	if err := form.parse(r); err != nil {
+		return show(form), err
+	}
+	resp, err := previewOrCommit(r, form)
+	if errors.Is(err, tables.ErrChanged) {
+		return form.conflict(r)
+	}
+	return resp, err
+}
+
+func readEntryForm(r *request) *entryForm {
+	form := &entryForm{
+		tableContext: newTableContext(r),
+		Text:         r.corrected(r.Form.Get("value")),
+		Afterwards:   r.corrected(r.Form.Get("afterwards")),
+		Note:         r.field("note"),
+		Expires:      r.field("expires"),
+		Domain:       r.field("domain"),
+		Final:        r.checked("final"),
+		New:          r.Key == nil,
+	}
+	form.Seen = r.field("seen")
+	if form.New {
+		key := r.corrected(r.field("key"))
+		if form.Domain != "" && key != "" && !strings.Contains(key, "@") {
+			key += "@" + form.Domain
+		}
+		r.Key = []byte(key)
+	} else {
+		form.Current = fsm.NewItemEntry(nil, r.Session.Item(r.Table, r.FoldedKey()))
+	}
+	form.Key = string(r.Key)
+	if !r.Form.Has("afterwards") {
+		form.Afterwards = form.formatValue(form.Current.Permanent)
+	}
+	return form
+}
+
+// parse validates the form, and sets write.
+func (f *entryForm) parse(r *request) error {
+	f.write = tables.WriteEntry{Table: r.Table, Key: r.FoldedKey()}
+	if action := r.field("do"); action == "delete" || action == "end" {
+		f.write.OnlyTemporary = action == "end"
+		return nil
+	}
+
+	f.write.Value = []byte(f.parseValue(f.Text))
+	if err := r.Session.RequireKey(r.Table, f.write.Key); err != nil {
+		return err
+	}
+	var err error
+	f.write.Details, err = detailsOf(r, f.Expires, time.Local)
+	f.write.DropPermanent = f.Final && f.Expires != ""
+	if err != nil || f.New {
+		return err
+	}
+
+	returns := f.Expires != "" && !f.Final
+	stored := r.Session.Item(r.Table, f.write.Key)
+	permanent := f.parseValue(string(stored.Permanent.Value))
+	if afterwards := f.parseValue(f.Afterwards); f.HasTwoLists() && afterwards != permanent {
+		switch {
+		case afterwards == "" && returns:
+			return errEmptyPermanent
+		case afterwards != "" && !returns:
+			return errLostPermanent
+		case returns:
+			f.write.Permanent = &afterwards
+			permanent = afterwards
+		}
+	}
+	if returns && string(f.write.Value) == permanent {
+		return errPointlessExpiry
+	}
+	f.keepUnedited(stored)
+	return nil
+}
+
+// keepUnedited writes the stored value and expiry if their fields are as the form has shown them. A field cannot show everything: a list
+// loses its separators, and a local time is ambiguous in the hour in which the clocks go back.
+func (f *entryForm) keepUnedited(stored dict.Item) {
+	shown := entryForm{tableContext: f.tableContext}
+	shown.fill(stored)
+	if shown.Seen != "" && strings.ReplaceAll(f.Text, "\r\n", "\n") == shown.Text {
+		f.write.Value = stored.Current().Value
+	}
+	if stored.IsTemporary() && f.Expires == shown.Expires {
+		f.write.Expires = stored.Expires
+	}
+}
+
+// preview fails with tables.ErrChanged unless the entry is still as the form has seen it.
+func (f *entryForm) preview(r *request) (*review, error) {
+	f.review = review{
+		Seen:      f.Seen,
+		Previewed: inputDigest(string(f.write.Key), string(f.write.Value), f.parseValue(f.Afterwards), r.field("do")),
+		IsSingle:  true,
+	}
+	result, err := f.send(r, service.WriteOptions{DryRun: true, SkipEffects: true})
+	if err != nil {
+		return nil, err
+	}
+	return &f.review, f.assess(r, result, people.Plan{})
+}
+
+func (f *entryForm) commit(r *request) (response, error) {
+	if _, err := f.send(r, service.WriteOptions{}); err != nil {
+		return response{}, err
+	}
+	return redirectTo(savedEntryPath(r, f.write.Key)), nil
+}
+
+func (f *entryForm) send(r *request, opts service.WriteOptions) (service.Result, error) {
+	opts.If = tables.IfEntry(r.Table, f.write.Key, conditionOfSeen(f.Seen).Holds)
+	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
+		return r.Session.Submit(ctx, &f.write, opts)
+	})
+}

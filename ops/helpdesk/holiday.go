@@ -1,0 +1,123 @@
+package helpdesk
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/mailaddr"
+	"postraft/ops/api"
+	"postraft/ops/helpdesk/domains"
+	"postraft/ops/helpdesk/people"
+	"postraft/ops/postfix/role"
+	"postraft/ops/service/auth"
+	"postraft/ops/tables"
+)
+
+// A Holiday is a temporary alias, after which the address works as before.
+type Holiday struct {
+	Table    string // of aliases; an earlier table is used instead if that has the address
+	Address  string
+	To       string // a list of recipients
+	KeepCopy bool   // the usual recipients get the mail too
+	Details  tables.Details
+}
+
+// PlanHoliday returns the edits for Batch that start a holiday forward; see people.Directory.PlanForward.
+func (d *Desk) PlanHoliday(ctx context.Context, holiday Holiday) (people.Plan, error) {
+	forward, err := d.holidayAlias(ctx, holiday)
+	if err != nil {
+		return people.Plan{}, err
+	}
+	var plan people.Plan
+	err = d.WithPeople(ctx, func(directory *people.Directory) error {
+		plan = directory.PlanForward(forward)
+		plan.Intent.StandIns = dict.BareRecipients(holiday.To)
+		return nil
+	})
+	return plan, err
+}
+
+// holidayAlias returns the edit that writes the temporary alias.
+func (d *Desk) holidayAlias(ctx context.Context, holiday Holiday) (tables.Edit, error) {
+	if err := d.Require(auth.WriteTable, holiday.Table); err != nil {
+		return tables.Edit{}, err
+	}
+	if holiday.Address == "" || holiday.To == "" || holiday.Details.Expires.IsZero() {
+		return tables.Edit{}, api.Errorf(api.BadData, "enter the address, where to forward its mail, and the last day")
+	}
+	key := d.FoldKey(holiday.Table, []byte(holiday.Address))
+	table := d.decidingTable(ctx, holiday.Table, key)
+	usual, err := d.UsualAlias(ctx, table, key)
+	switch {
+	case err != nil:
+		return tables.Edit{}, err
+	case usual.IsShadowed || d.CheckTemporaryWritable(table) != nil:
+		return tables.Edit{}, api.Errorf(api.BadData, "nothing was saved: a table that you cannot change decides where this mail goes, "+
+			"so the forward would have no effect; ask your mail administrator")
+	case usual.IsUnknown && holiday.KeepCopy:
+		return tables.Edit{}, api.Errorf(api.BadData, "nothing was saved: a copy cannot be kept, because a table that you cannot read "+
+			"decides where this mail goes now; ask your mail administrator, or name all recipients and keep no copy")
+	case len(usual.Values) == 0:
+		usual.Values = []string{d.guessRecipients(table, string(key))}
+	}
+
+	lists := []string{holiday.To}
+	if holiday.KeepCopy {
+		lists = append(usual.Values, holiday.To)
+	}
+	return tables.Edit{Table: table, Key: key, Value: joinRecipients(lists), Details: holiday.Details}, nil
+}
+
+// AliasTables returns the tables of virtual_alias_maps that the caller may read, in Postfix's order. After an error, none is known.
+func (d *Desk) AliasTables(ctx context.Context) []string {
+	var names []string
+	d.WithDomains(ctx, func(site domains.Site) error {
+		names = site.Tables[domains.AliasMaps]
+		return nil
+	})
+	return names
+}
+
+// decidingTable returns the table in which a forward takes effect. That is the chosen one, unless Postfix finds the key in an earlier one.
+func (d *Desk) decidingTable(ctx context.Context, chosen string, key []byte) string {
+	all := d.AliasTables(ctx)
+	for _, earlier := range all[:max(slices.Index(all, chosen), 0)] {
+		if d.Item(earlier, key).Current().Value != nil {
+			return earlier
+		}
+	}
+	return chosen
+}
+
+// joinRecipients returns one list with the recipients of several, each of them once.
+func joinRecipients(lists []string) []byte {
+	var recipients []string
+	seen := map[string]bool{}
+	for _, recipient := range role.SplitRecipients(strings.Join(lists, "\n")) {
+		if folded := strings.ToLower(recipient); !seen[folded] {
+			seen[folded] = true
+			recipients = append(recipients, recipient)
+		}
+	}
+	return []byte(strings.Join(recipients, ", "))
+}
+
+// guessRecipients returns where a table that no relay is known to use sends the mail for an address without a forward.
+func (d *Desk) guessRecipients(table, address string) string {
+	if value := d.Item(table, []byte(address)).Permanent.Value; value != nil {
+		return string(value)
+	}
+	user, domain, hasAt := mailaddr.Cut(address)
+	if !hasAt {
+		return address
+	}
+	// The new entry hides a catch-all.
+	catchAll := string(d.Item(table, []byte("@"+domain)).Current().Value)
+	if strings.HasPrefix(catchAll, "@") {
+		return user + catchAll
+	}
+	return cmp.Or(catchAll, address)
+}

@@ -1,0 +1,104 @@
+package helpdesk
+
+import (
+	"iter"
+	"slices"
+
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/tables/changeset"
+)
+
+// The history has a record for each entry that a change has written. A large change, such as an import, has one record for the whole
+// table instead, whose entries are found by comparing two versions.
+//
+// A caller may be restricted to the keys of some domains. Rights.CanSeeKey tests that for a single key. Node.Owner returns the same test
+// of the domain with a cache, for the many keys of a whole table; it leaves the right to see the table to Rights.CanSeeTable.
+
+// RecordsAt returns the records of the change at a raft index that the caller may read, without the
+// writes of Postfix's caches. If there are none, the error has the kind api.NotFound.
+func (d *Desk) RecordsAt(index uint64) ([]fsm.TableRecord, error) {
+	state := d.node.FSM().State()
+	history := d.node.FSM().History()
+	var visible []fsm.TableRecord
+	for _, table := range history.Names() {
+		if !d.rights.CanSeeTable(table) {
+			continue
+		}
+		records, _ := history.Records(state, table)
+		for i := range slices.Backward(records) {
+			record := &records[i]
+			if record.Index < index {
+				break
+			}
+			if record.Index == index && !record.ByCache() && (record.Whole || d.rights.CanSeeKey(table, record.Key)) {
+				visible = append(visible, record.In(table))
+			}
+		}
+	}
+	if len(visible) == 0 {
+		return nil, api.Errorf(api.NotFound, "this relay's history has no such change")
+	}
+	return visible, nil
+}
+
+// WithoutEqualTables returns the records of a change, except for those of tables that a restore has left as they were.
+func (d *Desk) WithoutEqualTables(records []fsm.TableRecord) []fsm.TableRecord {
+	return slices.DeleteFunc(slices.Clone(records), d.node.RestoresEqualTable)
+}
+
+// ExpandRecord yields the changes of the caller's entries that a record for a whole table stands for,
+// in no particular order. It yields nothing if the history no longer knows them.
+func (d *Desk) ExpandRecord(record fsm.TableRecord) iter.Seq[fsm.Change] {
+	if !d.rights.CanSeeTable(record.Table) {
+		return changeset.None
+	}
+	return wholeTableChanges(d.node.FSM(), record, d.node.Owner(record.Table))
+}
+
+// wholeTableChanges yields the difference between a table before and after the change in a record, for the keys that isVisible accepts.
+//
+// Reconstructing the table as of the record would mean undoing every later change, which takes 0.3 s for
+// 100,000 of them. Instead, for each key that was changed later, the first such change supplies the value
+// that the record left. All other keys are compared with a recent version, which is cheap to get.
+func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord, isVisible func(key []byte) bool) iter.Seq[fsm.Change] {
+	return func(yield func(fsm.Change) bool) {
+		state := machine.State()
+		changedLater := map[string]bool{}
+		recentIndex := record.Index
+		for _, later := range entryRecordsAfter(machine.History(), state, record) {
+			recentIndex = later.Index
+			if !isVisible(later.Key) || changedLater[string(later.Key)] {
+				continue
+			}
+			changedLater[string(later.Key)] = true
+			change := fsm.NewChange(later.Key, record.Before.Item(later.Key), later.OldItem())
+			if !change.IsEmpty() && !yield(change) {
+				return
+			}
+		}
+
+		recent, known := machine.History().At(state, record.Table, recentIndex)
+		if !known {
+			return
+		}
+		for change := range fsm.DiffItems(record.Before, recent) {
+			if isVisible(change.Key) && !changedLater[string(change.Key)] && !yield(change) {
+				return
+			}
+		}
+	}
+}
+
+// entryRecordsAfter returns the unbroken run of records for single entries that directly follows a record, oldest first.
+func entryRecordsAfter(history *fsm.History, state *fsm.State, record fsm.TableRecord) []fsm.Record {
+	later, completeSince := history.Since(state, record.Table, record.Index)
+	if completeSince > record.Index {
+		return nil // The history has lost the first of them, so the others may not show the values that the record left.
+	}
+	// The run ends at the next record for the whole table, which does not say which keys it has changed.
+	if end := slices.IndexFunc(later, func(r fsm.Record) bool { return r.Whole }); end >= 0 {
+		return later[:end]
+	}
+	return later
+}

@@ -1,0 +1,215 @@
+// Package service is the core of the agent: rights, writes, reads, members and snapshots. The HTTP API,
+// the features and the background jobs are layers on top of it. It imports none of them, and knows
+// nothing about HTTP, HTML or command-line flags.
+//
+// Operations are methods of a Session, which binds the Service to one Caller. Each method checks the
+// caller's rights itself, so a front end cannot forget to. The zero Caller has no rights.
+//
+// # The write path
+//
+// Every change of a table goes through Session.Submit:
+//
+//	Operation ─> authorize ─> validate ─> plan ─> guards ─> conditional commit ─> advisers ─> Result
+//
+// A dry run is the same call without the commit. To add a rule for all changes, add a function to
+// the list in guards.go. A feature that has something to say about a change supplies an Adviser.
+//
+// # Errors
+//
+// Errors can be classified with api.Classify. They carry no advice; each front end adds its own.
+package service
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/board"
+	"postraft/dict/budget"
+	"postraft/ops/api"
+	"postraft/ops/service/auth"
+	"postraft/ops/tables"
+)
+
+// Sources manages the tables that are synchronized from external sources. Its methods are called
+// concurrently.
+type Sources interface {
+	// SourceOf returns the source of a table, as configured on any node.
+	SourceOf(table string) (source api.SourceState, ok bool)
+
+	// Sync synchronizes a table now, and adds the number of rows read to rows as it goes.
+	Sync(ctx context.Context, s *Service, table string, opts tables.ImportOptions, rows *atomic.Int64) (Result, error)
+
+	// Forget ends a source that no node defines any more. The table keeps its entries.
+	Forget(table string) error
+
+	// Registered returns the source of each table that has one, whether or not a node still defines it.
+	Registered() map[string]string
+
+	// Remember registers the source that a restored table had, unless the cluster knows better. It reports whether it has done so. The
+	// table is then stale until a node defines a source for it, or until Forget.
+	Remember(table, source string) bool
+
+	// WouldRemember is the dry run of Remember.
+	WouldRemember(table, source string) bool
+
+	// AskStates returns the state of all sources in the cluster.
+	AskStates(ctx context.Context) []api.SourceState
+
+	// Problems returns the current faults of all sources in the cluster, without blocking. A message may quote entries of its table.
+	Problems() api.Problems
+}
+
+// Config is the configuration of a Service. Node and Sources are required.
+type Config struct {
+	Node    *cluster.Node
+	Sources Sources
+	Logger  *slog.Logger
+
+	// Relays tells the guards what Postfix uses the tables for. Nil means that no node has Postfix.
+	Relays Relays
+
+	// Advisers are those of the features, in the order in which they report.
+	Advisers []NewAdviser
+
+	// Status returns the status of the whole agent, and must not block. Nil reports only the node.
+	Status func() api.Status
+
+	// Configuration is the settings of the agent. It may be nil.
+	Configuration Configuration
+
+	// Budget limits the memory of all operations; see NewBudget. Nil means no limit.
+	Budget *budget.Budget
+
+	// RequestLimits bound the parallel requests of tokens. The zero value means DefaultRequestLimits.
+	RequestLimits auth.RequestLimits
+
+	// Board has what the nodes publish about themselves. With nil, the service knows only this host.
+	Board *board.Board
+
+	// StaleTable reports whether a table may lack recent changes. With nil, none counts as stale.
+	StaleTable func(table string) (state api.StaleTable, isStale bool)
+
+	// WatchedFiles returns the files that any node imports into tables. With nil, those in the leader's last report count.
+	WatchedFiles func() []cluster.WatchedFile
+}
+
+// A Service provides the operations of one node. It is safe for concurrent use.
+type Service struct {
+	node          tables.Node
+	sources       Sources
+	relays        Relays
+	logger        *slog.Logger
+	guards        []guard
+	advisers      []NewAdviser
+	status        func() api.Status
+	configuration Configuration
+	budget        *budget.Budget
+	requests      *auth.RequestCounter
+	board         *board.Board
+	staleTable    func(table string) (api.StaleTable, bool)
+	watchedFiles  func() []cluster.WatchedFile
+	started       time.Time
+	tokenUses     tokenUses
+}
+
+// New returns a Service. It starts no goroutines and needs no closing.
+func New(config Config) *Service {
+	s := &Service{
+		node:          tables.Node{Node: config.Node},
+		sources:       config.Sources,
+		relays:        config.Relays,
+		logger:        cmp.Or(config.Logger, slog.New(slog.DiscardHandler)),
+		guards:        standardGuards(),
+		advisers:      config.Advisers,
+		status:        config.Status,
+		configuration: config.Configuration,
+		budget:        config.Budget,
+		requests:      auth.NewRequestCounter(config.RequestLimits),
+		board:         config.Board,
+		staleTable:    config.StaleTable,
+		watchedFiles:  config.WatchedFiles,
+		started:       time.Now(),
+	}
+	if s.status == nil {
+		s.status = func() api.Status { return api.NewStatus(s.node) }
+	}
+	if s.watchedFiles == nil {
+		s.watchedFiles = config.Node.WatchedFiles
+	}
+	if s.relays == nil {
+		s.relays = noRelays{}
+	}
+	if s.board == nil {
+		s.board = board.Open(config.Node, "", s.logger)
+	}
+	return s
+}
+
+// Node returns the node, for background jobs that read tables directly.
+func (s *Service) Node() tables.Node {
+	return s.node
+}
+
+// A Session performs operations on behalf of one caller. It is cheap, needs no closing, and is safe
+// for concurrent use.
+type Session struct {
+	service *Service
+	rights  auth.Rights
+
+	// node is restricted to the caller's domains, and records the caller's name in the history.
+	node tables.Node
+
+	replyIndex *atomic.Uint64 // of the latest Submit; copies of the session share it
+}
+
+// Session returns a session for a caller.
+func (s *Service) Session(caller auth.Caller) *Session {
+	return &Session{
+		service: s,
+		rights:  s.rightsOf(caller),
+		node: tables.Node{
+			Node:    s.node.Node,
+			Token:   caller.Name(),
+			User:    caller.User(),
+			Domains: caller.Domains(),
+		},
+		replyIndex: new(atomic.Uint64),
+	}
+}
+
+// Caller returns the caller of the session.
+func (s *Session) Caller() auth.Caller {
+	return s.rights.Caller
+}
+
+// Rights returns what the caller may see and do.
+func (s *Session) Rights() auth.Rights {
+	return s.rights
+}
+
+// Node returns the node, for a feature that reads more than the methods of a Session offer. The feature must then check Rights itself.
+func (s *Session) Node() tables.Node {
+	return s.node
+}
+
+// Unrestricted returns an operator's session, for a feature that must look beyond the caller's domains to warn about a change.
+func (s *Session) Unrestricted() *Session {
+	return s.service.Session(auth.Operator())
+}
+
+// Now returns the time on which the voters agree. A node that has just started knows it only after Barrier or WaitForTime.
+func (s *Session) Now() time.Time {
+	return s.node.Now()
+}
+
+// WaitForTime returns once Now is the agreed time.
+func (s *Session) WaitForTime(ctx context.Context) error {
+	if err := s.Require(auth.Authenticated, ""); err != nil {
+		return err
+	}
+	return s.node.WaitForTime(ctx)
+}

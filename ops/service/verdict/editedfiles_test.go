@@ -1,0 +1,49 @@
+package verdict_test
+
+import (
+	"strings"
+	"testing"
+
+	"postraft/ops/api"
+	"postraft/ops/service/verdict"
+)
+
+func editedFile(relay, path string, impact api.Impact) api.Warning {
+	return api.Warning{
+		Kind:   api.WarnAdoptedFile,
+		Nodes:  []string{relay},
+		Table:  path,
+		Impact: impact,
+		Mail:   "the effect of " + path,
+		Edit:   api.FileEdit{Path: path, Changes: "1 added", Command: "REPAIR", NeedsCommand: true},
+	}
+}
+
+// TestIncidents_EditedFiles ensures that the edited files of a relay are one incident, whose remedy deploys before it merges.
+func TestIncidents_EditedFiles(t *testing.T) {
+	deployed := editedFile("mx1", "/recipients", api.ImpactOutdated)
+	deployed.Edit.NeedsDeployment = true
+	deployed.Edit.NeedsCommand = false
+	var status api.Status
+	status.Ready = true
+	status.SetWarnings([]api.Warning{
+		editedFile("mx1", "/senders", api.ImpactOutdated),
+		editedFile("mx2", "/transport", api.ImpactOutdated),
+		editedFile("mx1", "/virtual", api.ImpactNewDeferred),
+		deployed,
+	})
+
+	incidents := verdict.Incidents(status)
+	if len(incidents) != 2 {
+		t.Fatalf("want one incident for each relay: %+v", incidents)
+	}
+	got := incidents[0]
+	want := api.DeploymentAdvice("/recipients") + `; then, to review and merge the changes, run "REPAIR" on mx1; ` +
+		"to discard the changes of a file, rename it"
+	if got.Action != want {
+		t.Errorf("the action is %q, want %q", got.Action, want)
+	}
+	if got.Mail != "the effect of /virtual" || strings.Count(got.Cause, "(1 added)") != 3 {
+		t.Errorf("the incident is %+v", got)
+	}
+}

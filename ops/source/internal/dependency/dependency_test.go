@@ -1,0 +1,100 @@
+package dependency
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/ops/api"
+	"postraft/ops/opstest"
+	"postraft/ops/relays/mta"
+)
+
+const masterCF = `smtp inet n - n - - smtpd
+cleanup unix n - n - 0 cleanup
+rewrite unix - - n - - trivial-rewrite
+proxymap unix - - n - 1 postraft_proxymap
+virtual unix - n n - - virtual
+smtp unix - - n - - smtp
+`
+
+// TestOf ensures that known mail is said to flow only if no table is in the way, and that each obstacle has its reason.
+func TestOf(t *testing.T) {
+	const (
+		flows     = "known mail flows"
+		aliases   = "virtual_alias_maps = proxy:mysql:/t.cf"
+		mailboxes = "virtual_mailbox_maps = proxy:mysql:/t.cf"
+	)
+	ready := api.FallbackState{Ready: true}
+	for _, test := range []struct {
+		mainCF     string
+		copy       api.FallbackState // of mysql:/t.cf
+		hasStandby bool
+		want       []string // a part of the sentences on the quorum, the agent and the database
+	}{
+		{mainCF: "virtual_alias_maps = proxy:raft:t", hasStandby: true, want: []string{flows, flows}},
+		{mainCF: "virtual_alias_maps = proxy:raft:t", want: []string{flows, "no --standby"}},
+		{mainCF: "virtual_alias_maps = proxy:raft:limited", hasStandby: true, want: []string{"max_staleness", flows}},
+		{mainCF: aliases, copy: ready, want: []string{flows, flows, flows}},
+		{mainCF: aliases, want: []string{flows, flows, "not filled yet"}},
+		{mainCF: aliases, copy: api.FallbackState{Ready: true, Distrusted: true}, want: []string{flows, flows, "differs"}},
+		{mainCF: aliases, copy: api.FallbackState{Ready: true, Refilling: true}, want: []string{flows, flows, "filled again"}},
+		{mainCF: aliases, copy: api.FallbackState{Ready: true, Incomplete: "of patterns"}, want: []string{flows, flows, "of patterns"}},
+		{mainCF: "virtual_alias_maps = mysql:/t.cf", copy: ready, want: []string{flows, flows, "lacks proxy:"}},
+		{mainCF: "virtual_alias_maps = proxy:ldap:/other.cf", want: []string{flows, flows, "no fallback copy"}},
+		{mainCF: aliases + " memcache:/m.cf", copy: ready, want: []string{flows, flows, "not known because of memcache:/m.cf"}},
+		{mainCF: aliases + " proxy:unionmap:{static:a,ldap:/l.cf}", copy: ready, want: []string{flows, flows, "not known"}},
+		{mainCF: aliases + " proxy:unionmap:{static:a,hash:/h}", copy: ready, want: []string{flows, flows, flows}},
+		{mainCF: mailboxes, want: []string{flows, flows, "mail is deferred"}},
+		{mainCF: mailboxes, copy: ready, want: []string{flows, flows, "may wait in the queue"}},
+		{mainCF: mailboxes + "\nvirtual_transport = smtp:store", copy: ready, want: []string{flows, flows, flows}},
+	} {
+		loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, test.mainCF+"\n", masterCF))
+		if err != nil {
+			t.Fatal(err)
+		}
+		test.copy.Table = "mysql:/t.cf"
+		limits := map[string]time.Duration{"limited": time.Minute}
+		got, _ := Of(Instance{
+			Setup:        mta.Setup{Config: loaded.Config},
+			HasStandby:   test.hasStandby,
+			Fallbacks:    []api.FallbackState{test.copy},
+			MaxStaleness: func(table string) time.Duration { return limits[table] },
+		})
+		if !slices.EqualFunc(got, test.want, func(d api.Dependency, part string) bool { return strings.Contains(d.String(), part) }) {
+			t.Errorf("%s:\n got %q\nwant %q", test.mainCF, got, test.want)
+		}
+		if hasDatabase := len(test.want) > 2; hasDatabase != (len(Notes(got)) > 0) {
+			t.Errorf("%s: the notes are %q", test.mainCF, Notes(got))
+		}
+	}
+}
+
+// TestOf_UnknownServer ensures that nothing is promised for a database while a table whose file is unreadable may need it too.
+func TestOf_UnknownServer(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "aliases.cf")
+	if err := os.WriteFile(file, []byte("hosts = db\ndbname = mail\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for unreadable, want := range map[string]string{
+		"mysql:/t.cf": "mail is deferred because of mysql:/t.cf (it has no fallback copy, and it may be on this server)",
+		"pgsql:/t.cf": "known mail flows",
+	} {
+		mainCF := "virtual_alias_maps = proxy:mysql:" + file + " proxy:" + unreadable + "\n"
+		loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, mainCF, masterCF))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, _ := Of(Instance{
+			Setup:     mta.Setup{Config: loaded.Config},
+			Fallbacks: []api.FallbackState{{Table: "mysql:" + file, Ready: true}},
+		})
+		want = "without the mysql database mail on db, " + want
+		if !slices.ContainsFunc(got, func(d api.Dependency) bool { return d.String() == want }) {
+			t.Errorf("with %s:\n got %q\nwant %q", unreadable, got, want)
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package sourcesync
+
+// A batch is one sync of the tables of a database. When it has committed them, this file passes its findings on: to the guards of the next
+// sync, which compare the database with what it has delivered before, and to "postraft status". The terms are:
+//
+//	source          a query whose rows become the entries of a table, such as SELECT address, goto FROM alias
+//	fallback copy   a table with the stored answers to one of Postfix's queries, for the time when the database is down
+//	fill            the batches that a new fallback copy needs until it has all its answers
+//	loss            a mass deletion of keys, as when the database is being restored; deletions.go says when a sync refuses it
+//	lineage         the record of which database host has delivered a table's entries, so that a lagging replica cannot remove them
+
+import (
+	"errors"
+	"slices"
+
+	"postraft/ops/source"
+)
+
+// rememberForNextSync stores what the next sync of a table must know of this one.
+func (b *batch) rememberForNextSync(t *tableSync) {
+	if t.isFallback() {
+		b.concludeFallback(t) // This must run after a failure or a dry run too, so that the next batch repeats the dropped update.
+	}
+	if t.options.DryRun {
+		return
+	}
+
+	// An emptied table fails the sync, but the relays must hear of it. It remains emptied while the database cannot be read.
+	if t.isPrepared {
+		t.src.setEmptied(t.mayDelete == nothing)
+	}
+
+	// The rest describes what has been committed.
+	if t.err != nil {
+		return
+	}
+	if t.lineage != nil {
+		b.syncer.lineages.store(t.name(), *t.lineage)
+		t.src.setLastTrial(trialRead{}) // The lineage now includes what it has shown.
+	}
+	if !t.isFallback() {
+		b.recordLoss(t)
+	}
+}
+
+// report publishes the outcome of a table's scheduled sync.
+func (b *batch) report(t *tableSync, began syncStart) {
+	isFilling := func(t *tableSync) bool { return t.outcome.Update != nil && !t.outcome.Update.IsFinished }
+	// The duration of a read sets the interval. A fill is not typical, because it uses all the time that it gets.
+	if t.err == nil && !slices.ContainsFunc(b.tables, isFilling) {
+		t.src.recordRead(b.readResult.Busy)
+	}
+	b.reportLogin(t)
+	t.src.recordSync(began, t.result.Import, t.attributedError())
+}
+
+// reportLogin publishes what the batch has learned about the account of a table.
+func (b *batch) reportLogin(t *tableSync) {
+	var refused loginRefusal
+	if c := b.syncer.coordinator.Load(); c != nil && errors.Is(b.readResult.Err, source.ErrLoginRefused) {
+		refused = loginRefusal{hint: loginHint(c.digestKey(), b.database.login), at: b.database.reader.Pool.LastRefusal()}
+		b.database.pause.Begin()
+	} else if b.database != nil && b.readResult.Err == nil {
+		b.database.pause.Reset()
+	}
+	t.src.recordAccount(refused, b.readResult)
+}

@@ -1,0 +1,36 @@
+// Package sourcetest gives the tests of other packages a database that exists only in memory, and works on the simulated clock. No program
+// imports it.
+package sourcetest
+
+import (
+	"postraft/ops/source"
+	"postraft/ops/source/internal/memdb"
+)
+
+// A Database is a set of servers, each with the tables domain, mailbox, alias and twin. It takes the files of mysql_table(5).
+type Database struct {
+	driver *memdb.Database
+}
+
+// A Server is one host of a Database.
+type Server = memdb.Server
+
+// NewDatabase returns a database without servers.
+func NewDatabase() *Database {
+	return &Database{driver: memdb.NewDatabase()}
+}
+
+// Server returns the server with a host name. The first call creates it, with empty tables.
+func (d *Database) Server(host string) *Server {
+	return d.driver.Server(host)
+}
+
+// Attach makes a source or a fallback copy read from this database.
+func (d *Database) Attach(from *source.Source) {
+	from.Driver = d.driver
+}
+
+// Login returns the lines of a table's file that reach the servers with some host names.
+func Login(hosts string) string {
+	return memdb.Login(hosts)
+}
