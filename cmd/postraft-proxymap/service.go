@@ -168,7 +168,7 @@ func (s *service) serveAgent(ctx context.Context, agent *master.Agent) error {
 		agent.Private = private
 	}
 	agent.RequestLog = s.log
-	agent.ServeWithDeferrals(ctx, dial, s.warn, s.recordDeferral)
+	agent.Serve(ctx, dial, s.warn, s.recordDeferral)
 	return nil
 }
 

@@ -49,7 +49,7 @@ func (s *Set) mayBounceAddress(configDir, tableName, address string) bool {
 	// The address may also be a new alias in another table that is stale, or be in an unmerged edit of an original file. smtpd(8) would
 	// then defer it, so its search is repeated here.
 	var search stale.Search
-	for _, key := range MailboxKeys(instance.Config, address) {
+	for _, key := range mailboxKeys(instance.Config, address) {
 		miss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(key), Search: &search}
 		if s.staleness.CheckMiss(configDir, miss) != nil {
 			return false
@@ -64,7 +64,7 @@ func (s *Set) mayBounceAddress(configDir, tableName, address string) bool {
 	if !exists {
 		return false
 	}
-	if MayHaveMailbox(instance.Config, table, address) {
+	if mayHaveMailbox(instance.Config, table, address) {
 		return false
 	}
 	return !mayBeOnServer(ctx, instance, tableName, address)
@@ -73,7 +73,7 @@ func (s *Set) mayBounceAddress(configDir, tableName, address string) bool {
 // mayBeOnServer reports whether the SQL or LDAP table that a raft table has replaced may have a mailbox for an address. smtpd(8) accepts
 // such a recipient before the next sync.
 func mayBeOnServer(ctx context.Context, instance *mta.Instance, tableName, address string) bool {
-	for _, key := range MailboxKeys(instance.Config, address) {
+	for _, key := range mailboxKeys(instance.Config, address) {
 		answer, err := instance.AskOriginal(ctx, tableName, key)
 		if answer.Found || err != nil && !errors.Is(err, mta.ErrNotAsked) {
 			return true
@@ -99,7 +99,7 @@ func (s *Set) mayBounceUser(configDir, tableName, user string) bool {
 		return false
 	}
 	defer instance.Close()
-	return !HasExtendedAlias(instance.Config, table, user)
+	return !hasExtendedAlias(instance.Config, table, user)
 }
 
 // hasLaggingMirror reports whether Postfix may be reading a mirror that is older than a version of its table.

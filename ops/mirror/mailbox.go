@@ -13,8 +13,8 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// MailboxKeys returns the keys with which the virtual(8) services of an instance search for an address.
-func MailboxKeys(instance *conf.Config, address string) []string {
+// mailboxKeys returns the keys with which the virtual(8) services of an instance search for an address.
+func mailboxKeys(instance *conf.Config, address string) []string {
 	var keys []string
 	for _, service := range instance.Services() {
 		if service.Command() == "virtual" {
@@ -24,10 +24,10 @@ func MailboxKeys(instance *conf.Config, address string) []string {
 	return keys
 }
 
-// MayHaveMailbox reports whether a virtual(8) service of an instance could find an address in a table. It also returns true if a
+// mayHaveMailbox reports whether a virtual(8) service of an instance could find an address in a table. It also returns true if a
 // lookup fails, or if the instance has no such service.
-func MayHaveMailbox(instance *conf.Config, table *fsm.Table, address string) bool {
-	keys := MailboxKeys(instance, address)
+func mayHaveMailbox(instance *conf.Config, table *fsm.Table, address string) bool {
+	keys := mailboxKeys(instance, address)
 	if len(keys) == 0 {
 		return true
 	}
@@ -46,8 +46,8 @@ func MayHaveMailbox(instance *conf.Config, table *fsm.Table, address string) boo
 	return false
 }
 
-// HasExtendedAlias reports whether a table has a key that consists of a user, a recipient delimiter of local(8), and anything else.
-func HasExtendedAlias(instance *conf.Config, table *fsm.Table, user string) bool {
+// hasExtendedAlias reports whether a table has a key that consists of a user, a recipient delimiter of local(8), and anything else.
+func hasExtendedAlias(instance *conf.Config, table *fsm.Table, user string) bool {
 	for _, service := range instance.Services() {
 		if service.Command() != "local" {
 			continue

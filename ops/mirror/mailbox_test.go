@@ -39,7 +39,7 @@ func TestMayHaveMailbox(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := MayHaveMailbox(instance, boxes, test.address); got != test.want {
+		if got := mayHaveMailbox(instance, boxes, test.address); got != test.want {
 			t.Errorf("%+v: got %v", test, got)
 		}
 	}

@@ -65,7 +65,7 @@ type Feed struct {
 	memory    *budget.Reservation // of the last step
 }
 
-// OpenFeed returns the feed for a replica of a table. See tables.Node.NewStepper for signature and from. The
+// OpenFeed returns the feed for a replica of a table. See tables.Node.NewStepperFor for signature and from. The
 // caller must close it.
 func (s *Session) OpenFeed(table, signature string, from uint64) (*Feed, error) {
 	if err := s.Require(auth.ReadTable, table); err != nil {

@@ -31,11 +31,6 @@ func Signature(t *fsm.Table) string { return replica.Signature(t) }
 // CopySignature returns the Signature of what a table has received from another cluster, apart from temporary values.
 func CopySignature(t *fsm.Table) string { return replica.CopySignature(t) }
 
-// NewStepper returns the Stepper for a FlatCopy; see NewStepperFor.
-func (n Node) NewStepper(name, signature string, from uint64) *Stepper {
-	return n.NewStepperFor(FlatCopy, name, signature, from)
-}
-
 // NewStepperFor returns the Stepper for a replica with the given CopySignature, whose last step had the index from. Its steps contain only
 // keys of Node.Domains.
 func (n Node) NewStepperFor(form CopyForm, name, signature string, from uint64) *Stepper {

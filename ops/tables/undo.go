@@ -124,7 +124,7 @@ func (op *UndoEntry) findEvent(p *Plan, table *fsm.Table) (Event, error) {
 	if event.EndsTemporary() {
 		return Event{}, undoExpiryError(event.Index)
 	}
-	if op.Index == 0 && history.Superseded && CanUndo(event, table.Item(event.Key).Current().Value) {
+	if op.Index == 0 && history.Superseded && canUndo(event, table.Item(event.Key).Current().Value) {
 		return Event{}, &Refusal{
 			Reason: ErrNewestEvicted,
 			Text:   incompleteHistoryError("the newest change of this key may be", history.Begin).Error(),
@@ -140,9 +140,9 @@ func undoExpiryError(index uint64) error {
 	return refusedError(fmt.Sprintf("change %d is the expiry of a temporary entry, which cannot be undone", index), "write the entry again")
 }
 
-// CanUndo reports whether an event changed the value of its entry, and the entry still has the new one.
+// canUndo reports whether an event changed the value of its entry, and the entry still has the new one.
 // now is the current value, or nil if there is no entry.
-func CanUndo(e Event, now []byte) bool {
+func canUndo(e Event, now []byte) bool {
 	return changeset.SameValue(e.New, now) && !changeset.SameValue(e.Old, now)
 }
 

@@ -127,12 +127,8 @@ func (a *Agent) offer(hello *Hello, sockets []int) error {
 
 // Serve handles requests of the agent until the link ends or ctx ends. dial connects to the stock proxymap(8). warn
 // writes to the log of Postfix, and should not block.
-func (a *Agent) Serve(ctx context.Context, dial func() (net.Conn, error), warn func(text string)) {
-	a.ServeWithDeferrals(ctx, dial, warn, func(time.Time) {})
-}
-
-// ServeWithDeferrals is like Serve, and also calls deferred when the agent reports that it has deferred a lookup.
-func (a *Agent) ServeWithDeferrals(ctx context.Context, dial func() (net.Conn, error), warn func(text string), deferred func(at time.Time)) {
+// deferred is called when the agent reports that it has deferred a lookup.
+func (a *Agent) Serve(ctx context.Context, dial func() (net.Conn, error), warn func(text string), deferred func(at time.Time)) {
 	clients := heldClients{}
 	defer clients.releaseAll()
 	defer a.Close()

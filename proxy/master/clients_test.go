@@ -73,7 +73,7 @@ func shareClient(ctx context.Context, t *testing.T, silence time.Duration) *shar
 		t.Fatal(err)
 	}
 	agent := &Agent{link: link{conn: atFrontEnd}, maxSilence: silence}
-	s.serving.Go(func() { agent.Serve(ctx, nil, nil) })
+	s.serving.Go(func() { agent.Serve(ctx, nil, nil, func(time.Time) {}) })
 	return s
 }
 

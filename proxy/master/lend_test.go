@@ -116,7 +116,7 @@ func (h *host) lend(ctx context.Context, hello *Hello, dial func() (net.Conn, er
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		agent.Serve(ctx, dial, warn)
+		agent.Serve(ctx, dial, warn, func(time.Time) {})
 	}()
 	h.t.Cleanup(func() { <-ended })
 	return ended

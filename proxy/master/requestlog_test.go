@@ -160,7 +160,7 @@ func TestAgent_Verbose(t *testing.T) {
 		t.Fatal(err)
 	}
 	dial := func() (net.Conn, error) { return nil, net.ErrClosed }
-	agent.Serve(t.Context(), dial, func(text string) { t.Errorf("the front end warns: %s", text) })
+	agent.Serve(t.Context(), dial, func(text string) { t.Errorf("the front end warns: %s", text) }, func(time.Time) {})
 	if strings.Join(requests, "") != "[a b] 3" {
 		t.Errorf("the requests are %q", requests)
 	}

@@ -47,7 +47,7 @@ func (postfix Postfix) Query(ctx context.Context, query Query) (QueryResult, err
 	if ctx.Err() != nil {
 		return QueryResult{}, fmt.Errorf("postmap: %w", context.Cause(ctx))
 	}
-	if err != nil && (len(stdout) > 0 || !FoundNothing(stderr, err)) {
+	if err != nil && (len(stdout) > 0 || !foundNothing(stderr, err)) {
 		return QueryResult{}, CommandError("postmap", stderr, err)
 	}
 	values, err := parseQueryOutput(string(stdout), positions)

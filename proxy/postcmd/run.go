@@ -78,8 +78,8 @@ func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, ou
 	return stderr.String(), err
 }
 
-// FoundNothing reports whether "postmap -q" has ended with err only because it found no key. A failure has the same exit status.
-func FoundNothing(said string, err error) bool {
+// foundNothing reports whether "postmap -q" has ended with err only because it found no key. A failure has the same exit status.
+func foundNothing(said string, err error) bool {
 	exit, ok := errors.AsType[*exec.ExitError](err)
 	return ok && exit.ExitCode() == 1 && !failure.MatchString(said)
 }

@@ -32,11 +32,11 @@ func StatusOf(err error) int {
 	if override, ok := errors.AsType[*statusError](err); ok {
 		return override.status
 	}
-	return StatusOfKind(api.Classify(err).Kind)
+	return statusOfKind(api.Classify(err).Kind)
 }
 
-// StatusOfKind returns the HTTP status for a kind of error.
-func StatusOfKind(kind api.Kind) int {
+// statusOfKind returns the HTTP status for a kind of error.
+func statusOfKind(kind api.Kind) int {
 	switch kind {
 	case api.Usage:
 		return http.StatusBadRequest

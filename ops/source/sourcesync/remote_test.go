@@ -33,10 +33,10 @@ func TestSteps_ForcedEntries(t *testing.T) {
 		_, err = svc.Session(auth.Job()).ApplyStep(t.Context(), request, step)
 		return explainImportError(name, err)
 	}
-	changes := n.NewStepper("t", "", 0)
+	changes := n.NewStepperFor(tables.FlatCopy, "t", "", 0)
 	for i, entries := range [][]string{{"a", "1"}, {"a", ""}, {"", "x", "a", ""}, {"/^a$/", "OK", "10.0.0.0/8", "OK", "a", "1"}} {
 		opstest.Fill(t, n, opstest.Pairs(entries...))
-		for name, from := range map[string]*tables.Stepper{"copy": changes, fmt.Sprint("whole", i): n.NewStepper("t", "", 0)} {
+		for name, from := range map[string]*tables.Stepper{"copy": changes, fmt.Sprint("whole", i): n.NewStepperFor(tables.FlatCopy, "t", "", 0)} {
 			err := take(name, from)
 			want, _ := n.FSM().State().Table("t")
 			if got, _ := n.FSM().State().Table(name); err != nil || tables.Signature(got) != tables.Signature(want) {
@@ -45,7 +45,7 @@ func TestSteps_ForcedEntries(t *testing.T) {
 		}
 	}
 	opstest.Fill(t, n, opstest.Pairs())
-	for _, from := range []*tables.Stepper{changes, n.NewStepper("t", "", 0)} {
+	for _, from := range []*tables.Stepper{changes, n.NewStepperFor(tables.FlatCopy, "t", "", 0)} {
 		text := fmt.Sprint(take("copy", from))
 		if !strings.Contains(text, "sync copy --force") || strings.Contains(text, "import with") {
 			t.Errorf("a step that removes all: %s", text)
