@@ -15,13 +15,6 @@ type useCache struct {
 	byTable map[string][]catalog.Use
 }
 
-// HoldsSecrets reports whether the instances of the host use a table for secrets; see catalog.HoldSecrets. It is also true if ctx ends
-// before the configuration is known. The name of the table is without "proxy:".
-func (h *Host) HoldsSecrets(ctx context.Context, table string) bool {
-	uses, err := h.UsesOf(ctx, table)
-	return err != nil || catalog.HoldSecrets(uses...)
-}
-
 // UsesOf returns the uses of a table in the instances of the host. Its name is without "proxy:". The caller must not modify the result.
 func (h *Host) UsesOf(ctx context.Context, table string) ([]catalog.Use, error) {
 	s, err := h.lastScan(ctx)

@@ -41,11 +41,6 @@ func (s *Site) UseOf(standIn fallback.Copy) Use {
 	}
 }
 
-// HasJustMissed reports whether a stand-in has answered "not found" so recently that Postfix may still be searching for that recipient.
-func (s *Site) HasJustMissed(standIn string) bool {
-	return time.Since(s.health.table(standIn).lastStandInMiss.load()) <= maxSearchTime
-}
-
 // HasNewKeySince reports whether, after a given time, a server has found a key that is missing from a raft table with a mirror. A mirror
 // is a local file with the entries of the raft table, so it lacks that key too.
 func (s *Site) HasNewKeySince(raftTable string, since time.Time) bool {
