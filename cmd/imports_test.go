@@ -14,13 +14,14 @@ import (
 // mayImport lists, for each top-level package with all below it, the other packages and the modules that its shipped code may
 // import. The standard library is open to all. cmd puts the packages together and may import everything.
 var mayImport = map[string][]string{
-	"dict": {"golang.org/x/text", "golang.org/x/net/idna", "golang.org/x/sys/unix", "github.com/go-sql-driver/mysql",
-		"github.com/jackc/pgx/v5", "github.com/go-ldap/ldap/v3", "github.com/go-asn1-ber/asn1-ber", "github.com/zeebo/xxh3"},
+	"dict":    {"golang.org/x/text", "golang.org/x/net/idna", "golang.org/x/sys/unix", "github.com/zeebo/xxh3"},
 	"fsm":     {"postraft/dict", "github.com/hashicorp/raft", "github.com/zeebo/xxh3"},
 	"cluster": {"postraft/fsm", "postraft/dict", "github.com/hashicorp", "go.etcd.io/bbolt", "golang.org/x"},
 	"proxy":   {"postraft/dict", "golang.org/x/sys", "github.com/spf13/pflag"},
 	"ops": {"postraft/dict", "postraft/fsm", "postraft/cluster", "postraft/proxy", "golang.org/x/net", "golang.org/x/sys",
-		"github.com/spf13/pflag", "github.com/prometheus/client_golang", "github.com/fsnotify/fsnotify"},
+		"github.com/spf13/pflag", "github.com/prometheus/client_golang", "github.com/fsnotify/fsnotify", "golang.org/x/text",
+		"github.com/zeebo/xxh3", "github.com/go-sql-driver/mysql", "github.com/jackc/pgx/v5", "github.com/go-ldap/ldap/v3",
+		"github.com/go-asn1-ber/asn1-ber"},
 }
 
 // TestImports_OneWay ensures that each package imports only what the table allows, so that proxy knows tables and never

@@ -1,7 +1,7 @@
 package cmd
 
-// The folders of ops import each other in one direction, so whoever reads one of them can ignore all that come after it. This file has
-// that order, and holds the source and its three descriptions to it. The other rules about imports are in structure_test.go.
+// The folders of ops import each other in one direction, so whoever reads one of them can ignore all that come after it. The architecture
+// page has that order, and this file holds the source to it. The other rules about imports are in structure_test.go.
 
 import (
 	"os"
@@ -11,60 +11,28 @@ import (
 	"testing"
 )
 
-// layers lists the folders in ops and ops/internal. Each may import only those before it.
-var layers = []string{
-	"acl", "board", "cachesettings",
-	"changeset", "hold", "threeway",
-	"hostmemory", "lastexit", "loginpause",
-	"tables",
-	"api", "opstest",
-	"fsutil", "task", "filestate",
-	"keyring", "autosave",
-	"postfix",
-	"route", "access",
-	"relays",
-	"migration",
-	"check", "client",
-	"service",
-	"server",
-	"feature",
-	"agent",
-	"adopt",
-	"sourcesync", "filewatch",
-}
+const architecturePage = "../ops/docs/architecture.md"
 
-// features lists the folders in ops. Each may import only those before it.
-var features = []string{
-	"stale",
-	"mirror",
-	"bans",
-	"caches",
-	"connection",
-	"database",
-	"adopted",
-	"standby",
-	"review",
-	"helpdesk",
-	"validation",
-	"watchedfiles",
-	"console",
-}
+// folderRow matches a row of that page such as "ops/tables   the operations on the replicated tables".
+var folderRow = regexp.MustCompile(`(?m)^ops/([a-z]+) {2,}\S`)
 
-// layerOf returns the folder in ops or ops/internal that has a package, or "" if there is none.
-func layerOf(pkg string) string {
-	if folder := folderIn("postraft/ops/internal", pkg); folder != "" {
-		return folder
+// readFolderOrder returns the folders of ops, each of which may import only those before it.
+func readFolderOrder(t *testing.T) []string {
+	t.Helper()
+	text, err := os.ReadFile(architecturePage)
+	if err != nil {
+		t.Fatal(err)
 	}
-	return folderIn("postraft/ops", pkg)
+	var folders []string
+	for _, row := range folderRow.FindAllStringSubmatch(string(text), -1) {
+		folders = append(folders, row[1])
+	}
+	return folders
 }
 
-// featureOf returns the folder in ops that has a package, or "" if there is none.
-func featureOf(pkg string) string {
-	return folderIn("postraft/ops", pkg)
-}
-
-func folderIn(parent, pkg string) string {
-	rest, isBelow := strings.CutPrefix(pkg, parent+"/")
+// folderOf returns the folder of ops that has a package, or "" if there is none.
+func folderOf(pkg string) string {
+	rest, isBelow := strings.CutPrefix(pkg, "postraft/ops/")
 	if !isBelow {
 		return ""
 	}
@@ -72,29 +40,20 @@ func folderIn(parent, pkg string) string {
 	return folder
 }
 
-// TestLayers_Imports ensures that no folder of ops imports a later one.
+// TestLayers_Imports ensures that no folder of ops imports a later one, and that the page lists exactly the folders that exist. Tests and
+// the kit for those of adopt, which starts agents, are exempt.
 func TestLayers_Imports(t *testing.T) {
-	wantImportOrder(t, layers, layerOf)
-}
-
-// TestFeatures_Imports ensures that no feature imports a later one.
-func TestFeatures_Imports(t *testing.T) {
-	wantImportOrder(t, features, featureOf)
-}
-
-// wantImportOrder fails for an import against the order, and unless the order lists exactly the folders that exist. Tests are exempt.
-func wantImportOrder(t *testing.T, order []string, folderOf func(pkg string) string) {
-	t.Helper()
+	order := readFolderOrder(t)
 	exists := map[string]bool{}
 	for _, file := range parseSources(t, "ops") {
 		folder := folderOf(file.pkg)
-		if folder == "" || file.isTest {
+		if folder == "" || file.isTest || file.pkg == "postraft/ops/adopt/internal/adopttest" {
 			continue
 		}
 		exists[folder] = true
 		position := slices.Index(order, folder)
 		if position < 0 {
-			t.Errorf("%s is in the unknown folder %s: add it to the order in layers_test.go", file.path, folder)
+			t.Errorf("%s is in the unknown folder %s: add it to %s", file.path, folder, architecturePage)
 			continue
 		}
 		for _, name := range file.imports {
@@ -105,38 +64,18 @@ func wantImportOrder(t *testing.T, order []string, folderOf func(pkg string) str
 	}
 	for _, folder := range order {
 		if !exists[folder] {
-			t.Errorf("the order lists the folder %s, which does not exist", folder)
+			t.Errorf("%s lists the folder %s, which does not exist", architecturePage, folder)
 		}
 	}
 }
 
-// TestLayers_Documented ensures that the architecture page and the package comments show the order of this file.
-func TestLayers_Documented(t *testing.T) {
-	afterFeature := slices.Index(layers, "feature") + 1
-	for path, want := range map[string][]string{
-		"../ops/doc.go":               layers,
-		"../ops/doc.go":               features,
-		"../ops/docs/architecture.md": slices.Concat(layers[:afterFeature], features, layers[afterFeature:]),
-	} {
-		if got := foldersListedIn(t, path); !slices.Equal(got, want) {
-			t.Errorf("%s lists\n%v, want\n%v", path, got, want)
+// TestLayers_Commands ensures that the commands reach an agent only through its API.
+func TestLayers_Commands(t *testing.T) {
+	for _, file := range parseSources(t, "cmd/internal/cli", "cmd/internal/setup", "cmd/postraft", "cmd/postraft-proxymap") {
+		for _, name := range file.imports {
+			if !file.isTest && under(name, "postraft/ops/service", "postraft/ops/server") {
+				t.Errorf("%s imports %s, instead of package client", file.path, name)
+			}
 		}
 	}
-}
-
-// listRow matches the first column of a row such as "check, client   find mistakes ...", also in a comment.
-var listRow = regexp.MustCompile(`(?m)^(?://\t| {2})?([a-z]+(?:, [a-z]+)*) {2,}\S`)
-
-// foldersListedIn returns the names in the first column of a file's list of folders.
-func foldersListedIn(t *testing.T, path string) []string {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var folders []string
-	for _, row := range listRow.FindAllStringSubmatch(string(text), -1) {
-		folders = append(folders, strings.Split(row[1], ", ")...)
-	}
-	return folders
 }

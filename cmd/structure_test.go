@@ -26,9 +26,9 @@ type importRule struct {
 
 var importRules = []importRule{
 	{
-		statement: "the migration reaches the agent through the API, and shares only package migration with its monitor",
+		statement: "the migration reaches the agent through the API, and shares only migration and adoptedfile with its monitor",
 		packages:  []string{"ops/adopt"},
-		except:    []string{"ops/adopt/internal/adopttest"},
+		except:    []string{"ops/adopt/adopted", "ops/adopt/internal/adopttest"},
 		forbidden: []string{"postraft/ops/service", "postraft/ops/server", "postraft/ops/agent",
 			"postraft/ops/adopt/adopted"},
 	},
@@ -37,13 +37,12 @@ var importRules = []importRule{
 		packages:  []string{"ops/agent"},
 		forbidden: []string{"postraft/dict/stale", "postraft/dict/fallback", "postraft/dict/mailaddr", "postraft/fsm/standby",
 			"postraft/ops/route", "postraft/ops/watchedfiles/filewatch", "postraft/ops/source/dbsettings",
-			"postraft/ops/source/internal/dependency", "postraft/ops/source/fallbacks",
-			"postraft/ops/source/internal/rehearsal"},
+			"postraft/ops/source/fallbacks"},
 	},
 	{
 		statement: "the model of Postfix works without a cluster",
 		packages:  []string{"ops/route", "ops/check", "ops/postfix", "ops/relays"},
-		except:    []string{"ops/relays/site"},
+		except:    []string{"ops/relays/site", "ops/check/review"},
 		forbidden: []string{"postraft/cluster", "github.com/hashicorp"},
 	},
 	{

@@ -13,6 +13,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
+	"postraft/ops/host/fsutil"
 	"postraft/ops/opstest"
 	"postraft/ops/postfix"
 	"postraft/proxy/postcmd"
@@ -42,8 +43,8 @@ func inspect(t *testing.T, s adopttest.Site) *Relay {
 	}
 	if s.HasLostRecord {
 		adopttest.TrackOriginals(t, host,
-			adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "nets", Path: inDir("DIR/nets")}, Stat: adoptedfile.Stat{Size: 1}},
-			adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "virtual", Path: inDir("DIR/virtual")}, Stat: adoptedfile.Stat{Size: 1}})
+			adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "nets", Path: inDir("DIR/nets")}, Stat: fsutil.Stat{Size: 1}},
+			adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "virtual", Path: inDir("DIR/virtual")}, Stat: fsutil.Stat{Size: 1}})
 	}
 
 	return newRelay(RelayConfig{Steps: StepsConfig{RunDir: dir, Approved: adopttest.ApproveAll}}, host)

@@ -1,13 +1,3 @@
-// Package source reads all entries of a table from where a site keeps them: from an SQL or LDAP server, described by a file in
-// the format of mysql_table(5), pgsql_table(5) or ldap_table(5), or from the output of a command. For a table of another
-// cluster it only parses the settings.
-//
-// The entries are the answers that Postfix would get from the server with the same file, including the order of the values.
-// Where a table cannot reproduce Postfix's behaviour, the reading has a notice or fails.
-//
-// Files are parsed again for each reading, so a new password needs no restart. Errors and names never contain a password.
-//
-// For databases, this package is a thin layer over those below postraft/ops/source/internal/dberr.
 package source
 
 import (

@@ -17,7 +17,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/ops/source"
-	"postraft/ops/sourcesync"
+	"postraft/ops/source/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

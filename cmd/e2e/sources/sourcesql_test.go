@@ -18,7 +18,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/ops/source"
-	"postraft/ops/sourcesync"
+	"postraft/ops/source/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

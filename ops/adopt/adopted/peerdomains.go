@@ -13,6 +13,7 @@ import (
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
+	"postraft/ops/host/fsutil"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/relays/mta"
 )
@@ -22,7 +23,7 @@ const maxSampledDomains = 1000
 
 // A domainFile has the first domains that one version of a file lists.
 type domainFile struct {
-	stat    adoptedfile.Stat
+	stat    fsutil.Stat
 	domains []string
 	err     error
 }
@@ -89,7 +90,7 @@ func (c *peerComparer) domainsIn(table string) ([]string, error) {
 	if !isTableFile(table) || dict.IsPattern(typ) {
 		return nil, errors.ErrUnsupported
 	}
-	current, err := adoptedfile.StatOf(path)
+	current, err := fsutil.StatOf(path)
 	if err != nil {
 		return nil, err
 	}

@@ -14,13 +14,14 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/host/fsutil"
 )
 
 // An additionsCache keeps the result of Additions for one version of the file, its database and its table.
 type additionsCache struct {
 	isValid      bool
 	tableVersion uint64
-	databaseStat Stat
+	databaseStat fsutil.Stat
 	entries      *fsm.Table
 }
 
@@ -60,13 +61,13 @@ func (f *TrackedFile) Additions() *fsm.Table {
 
 // Stats are those of an original file and its database. An edit can only begin or end to add entries when they change, or the table does.
 type Stats struct {
-	Text     Stat
-	Database Stat // zero unless the file has an old difference, because postmap changes nothing otherwise
+	Text     fsutil.Stat
+	Database fsutil.Stat // zero unless the file has an old difference, because postmap changes nothing otherwise
 }
 
 // CurrentStats returns the stats that the files have now. It fails if the agent cannot see the text.
 func (o Original) CurrentStats() (Stats, error) {
-	text, err := StatOf(o.Path)
+	text, err := fsutil.StatOf(o.Path)
 	if err != nil {
 		return Stats{}, err
 	}

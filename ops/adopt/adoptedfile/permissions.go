@@ -16,6 +16,7 @@ import (
 	"syscall"
 
 	"postraft/ops/host/acl"
+	"postraft/ops/host/fsutil"
 	"postraft/ops/postfix/dbfile"
 )
 
@@ -70,12 +71,12 @@ func (p Permissions) HasMoreReadersThan(other Permissions) bool {
 // NotedPermissions are the permissions of one version of a file.
 type NotedPermissions struct {
 	Permissions
-	Stat Stat `json:"version"`
+	Stat fsutil.Stat `json:"version"`
 }
 
 // updated returns the new note for the file at path, according to the table at the top of this file.
 func (noted NotedPermissions) updated(path string) NotedPermissions {
-	stat, err := StatOf(path)
+	stat, err := fsutil.StatOf(path)
 	current := PermissionsOf(path)
 	if err != nil || !current.IsKnown() {
 		return noted

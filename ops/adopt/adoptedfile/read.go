@@ -15,15 +15,6 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// StatOf returns the stat that a file has now.
-func StatOf(path string) (Stat, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return Stat{}, err
-	}
-	return Stat{Size: info.Size(), Modified: info.ModTime().UnixNano()}, nil
-}
-
 // ReadOriginal is like ReadEntries, but also reads a database without source text.
 func ReadOriginal(ctx context.Context, postfix postcmd.Postfix, file api.AdoptedFile) (*packed.Table, error) {
 	name, isDatabase := dbfile.ParseName(file.Database)

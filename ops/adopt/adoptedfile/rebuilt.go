@@ -9,6 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/host/fsutil"
 	"postraft/ops/postfix/dbfile"
 	"postraft/proxy/postcmd"
 )
@@ -32,7 +33,7 @@ func (o Original) database() api.AdoptedFile {
 //
 // If the seen entries are unknown, only another size proves a change. To take an edit for a copy is the safe mistake, because that only
 // delays the edit until the next postmap. The opposite mistake would delete the entries that only the database has.
-func (o Original) isSeenText(text *packed.Table, current Stat) bool {
+func (o Original) isSeenText(text *packed.Table, current fsutil.Stat) bool {
 	if o.TextDigest == "" {
 		return o.IndexedAs != "" && current.Size == o.Size
 	}
@@ -68,7 +69,7 @@ func (t *Tracker) detectRebuild(file *TrackedFile) error {
 	file.dropCache()
 
 	// If the agent may not read a file, this guess remains. "postraft adopt" runs as root, and compares the entries.
-	if previousStat != (Stat{}) {
+	if previousStat != (fsutil.Stat{}) {
 		file.WasRebuilt = file.WasRebuilt || previousStat.Modified < file.Modified
 	}
 
@@ -97,13 +98,13 @@ func (t *Tracker) detectRebuild(file *TrackedFile) error {
 
 // statOfDatabase returns the stat of a database. Postfix 3.11 can redirect the types hash and btree to lmdb or cdb, so the newest of the
 // possible files counts.
-func statOfDatabase(name string) (newest Stat, exists bool) {
+func statOfDatabase(name string) (newest fsutil.Stat, exists bool) {
 	database, isDatabase := dbfile.ParseName(name)
 	if !isDatabase {
-		return Stat{}, false
+		return fsutil.Stat{}, false
 	}
 	for _, databaseType := range []string{database.Type, "lmdb", "cdb"} {
-		candidate, err := StatOf(database.Map + dict.DatabaseSuffix(databaseType))
+		candidate, err := fsutil.StatOf(database.Map + dict.DatabaseSuffix(databaseType))
 		if err == nil && candidate.Modified >= newest.Modified {
 			newest = candidate
 			exists = true

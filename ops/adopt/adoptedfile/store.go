@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict/base/private"
 	"postraft/ops/api"
+	"postraft/ops/host/fsutil"
 )
 
 // A Store is the agent's data directory, in which it keeps what it has learned about the migrations on its host. Only the agent
@@ -28,7 +29,7 @@ const (
 // An Original is the file from which a table was migrated. Its Digest identifies the imported version, and its TextDigest the seen one.
 type Original struct {
 	api.AdoptedFile
-	Stat // of the file when it last had the seen entries; zero while the agent may not search its directory
+	fsutil.Stat // of the file when it last had the seen entries; zero while the agent may not search its directory
 
 	IsEdited  bool `json:"edited,omitempty"`  // the agent warns about the file
 	IsRetired bool `json:"retired,omitempty"` // Postfix reads the file again, on purpose
@@ -40,21 +41,15 @@ type Original struct {
 	WasRemoved bool `json:"removed,omitempty"`
 
 	// WasRebuilt is true if postmap has built the database from a text with an old difference. DatabaseStat is from the last check.
-	WasRebuilt   bool `json:"rebuilt,omitempty"`
-	DatabaseStat Stat `json:"database_stamp,omitzero"`
+	WasRebuilt   bool        `json:"rebuilt,omitempty"`
+	DatabaseStat fsutil.Stat `json:"database_stamp,omitzero"`
 
 	// IndexedAs is the Postfix table that postmap builds from the file, such as hash:/etc/postfix/virtual. It is empty if there is none, or
 	// if no record has named it.
 	IndexedAs string `json:"indexed_as,omitempty"`
 
 	// EmptiedStat is that of the file without entries which the operator has acknowledged. It is zero if there is none.
-	EmptiedStat Stat `json:"emptied_stamp,omitzero"`
-}
-
-// A Stat reveals a change of a file without reading it.
-type Stat struct {
-	Size     int64 `json:"size"`
-	Modified int64 `json:"modified"` // in nanoseconds since 1970
+	EmptiedStat fsutil.Stat `json:"emptied_stamp,omitzero"`
 }
 
 // HasOldDifference reports whether the two saved versions are known to differ.

@@ -10,6 +10,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/host/fsutil"
 )
 
 // A Tracker notices the edits of original files that their tables lack. It passes each changed file to Decide, reports what a merge would
@@ -44,10 +45,10 @@ type TrackedFile struct {
 	isChecked       bool // see IsChecked
 
 	// These fields spare a check the work of the previous one. They are zero while the file has nothing to compare.
-	readStat     Stat     // of the file when it was read
-	facts        Facts    // its Text is nil if the agent cannot read the file
-	tableVersion uint64   // of facts.Table
-	repair       Decision // what "adopt --repair" would do
+	readStat     fsutil.Stat // of the file when it was read
+	facts        Facts       // its Text is nil if the agent cannot read the file
+	tableVersion uint64      // of facts.Table
+	repair       Decision    // what "adopt --repair" would do
 	additions    additionsCache
 }
 
@@ -69,7 +70,7 @@ func OpenTracker(store Store, table func(string) *fsm.Table) (*Tracker, error) {
 // Track starts to report the changes that a file gets from now on. A file in a directory that the agent may not search is tracked despite
 // the error, because "postraft adopt" can examine it.
 func (t *Tracker) Track(file api.AdoptedFile) error {
-	current, err := StatOf(file.Path)
+	current, err := fsutil.StatOf(file.Path)
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
@@ -87,7 +88,7 @@ func (t *Tracker) AcknowledgeEmptied(table string) error {
 	if f == nil {
 		return errors.New("the file is not tracked")
 	}
-	current, err := StatOf(f.Path)
+	current, err := fsutil.StatOf(f.Path)
 	if err != nil {
 		return err
 	}
@@ -179,12 +180,12 @@ func (t *Tracker) saveImported(f *TrackedFile, table *fsm.Table) error {
 
 // checkFile sets IsEdited of one file. It reads the file only if that has changed, or has an old difference.
 func (t *Tracker) checkFile(f *TrackedFile, table *fsm.Table) error {
-	current, err := StatOf(f.Path)
+	current, err := fsutil.StatOf(f.Path)
 	if err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
 			f.WasRemoved = true
 		} else {
-			f.Stat = Stat{} // This makes "postraft adopt" examine the file.
+			f.Stat = fsutil.Stat{} // This makes "postraft adopt" examine the file.
 		}
 		f.dropCache()
 		return nil
@@ -197,7 +198,7 @@ func (t *Tracker) checkFile(f *TrackedFile, table *fsm.Table) error {
 	if current == f.Stat {
 		f.WasRemoved = false // The file may have been moved back.
 		if current != f.EmptiedStat {
-			f.EmptiedStat = Stat{}
+			f.EmptiedStat = fsutil.Stat{}
 		}
 		rebuildErr = t.detectRebuild(f)
 		if !f.HasOldDifference() && !f.WasRebuilt && !f.IsPartlyMerged {
@@ -216,7 +217,7 @@ func (t *Tracker) checkFile(f *TrackedFile, table *fsm.Table) error {
 
 // read fills the cache with the entries of a file and its saved versions, unless it has them already. If the file was only touched or
 // copied, read accepts its new stat.
-func (t *Tracker) read(f *TrackedFile, current Stat, table *fsm.Table) {
+func (t *Tracker) read(f *TrackedFile, current fsutil.Stat, table *fsm.Table) {
 	if current == f.readStat {
 		return
 	}
@@ -268,8 +269,8 @@ func (t *Tracker) compare(f *TrackedFile, table *fsm.Table) error {
 
 	// An acknowledgement lasts as long as the file has no entries, however often a deployment writes it.
 	if !f.repair.IsEmptied {
-		f.EmptiedStat = Stat{}
-	} else if f.EmptiedStat != (Stat{}) {
+		f.EmptiedStat = fsutil.Stat{}
+	} else if f.EmptiedStat != (fsutil.Stat{}) {
 		f.EmptiedStat = f.readStat
 	}
 

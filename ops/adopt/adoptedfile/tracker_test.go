@@ -11,6 +11,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/host/fsutil"
 )
 
 // A trackedSite is one original file, its table, and their tracker.
@@ -313,7 +314,7 @@ func TestTracker_HiddenFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.wantWarning("without access", "")
-	if originals, err := s.tracker.store.Originals(); err != nil || originals[0].Stat != (Stat{}) || originals[0].WasRemoved {
+	if originals, err := s.tracker.store.Originals(); err != nil || originals[0].Stat != (fsutil.Stat{}) || originals[0].WasRemoved {
 		t.Errorf("the store has %+v, %v", originals, err)
 	}
 }

@@ -19,7 +19,7 @@ import (
 const addToList = "add it to ops/postfix/parameter/modelled.txt"
 
 // modelDirs are the directories, with all below them, whose code may read only modelled parameters.
-var modelDirs = []string{"..", "../../check", "../../internal/relays/mta"}
+var modelDirs = []string{"..", "../../check", "../../relays/mta"}
 
 // readers are the methods whose first argument is the name of a parameter.
 var readers = strings.Fields("Value value peek isSet enabled disabled number words hasWord HasWord Parameter")

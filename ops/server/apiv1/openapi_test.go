@@ -310,8 +310,9 @@ func TestParameters_KnownToGate(t *testing.T) {
 func parametersByPattern(t *testing.T) map[string][]string {
 	own, _ := filepath.Glob("*.go")
 	packages := [][]string{slices.DeleteFunc(own, func(path string) bool { return strings.HasSuffix(path, "_test.go") })}
-	features, _ := filepath.Glob("../../feature/*/endpoints.go")
-	for _, path := range features {
+	features, _ := filepath.Glob("../../*/endpoints.go")
+	nested, _ := filepath.Glob("../../*/*/endpoints.go")
+	for _, path := range slices.Concat(features, nested) {
 		packages = append(packages, []string{path})
 	}
 	parameters := map[string][]string{}

@@ -7,7 +7,7 @@ package fallbacks
 
 import (
 	"postraft/dict/fallback"
-	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/host/fsutil"
 	"postraft/ops/source"
 )
 
@@ -16,8 +16,8 @@ type settingsVersion struct {
 	raftTable string
 	source    string
 	text      string // the settings in effect; empty if they are only in the files
-	original  adoptedfile.Stat
-	duplicate adoptedfile.Stat
+	original  fsutil.Stat
+	duplicate fsutil.Stat
 }
 
 // A descriptionCache is not safe for concurrent use. beginRefresh must be called before its first use.
@@ -54,8 +54,8 @@ func (c *descriptionCache) describe(raftTable string, from source.Source) (fallb
 func versionOfSettings(raftTable string, from source.Source) (settingsVersion, error) {
 	files, _ := from.Duplicate() // Every source of a fallback copy has one.
 	version := settingsVersion{raftTable: raftTable, source: from.String(), text: from.Text}
-	version.original, _ = adoptedfile.StatOf(files.Original.Map) // It is zero for a file that cannot be found.
-	version.duplicate, _ = adoptedfile.StatOf(files.Path)
+	version.original, _ = fsutil.StatOf(files.Original.Map) // It is zero for a file that cannot be found.
+	version.duplicate, _ = fsutil.StatOf(files.Path)
 	if from.Text == "" && from.Store != nil {
 		stored, err := from.Store.SettingsOf(files)
 		if err != nil {

@@ -18,7 +18,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/agent"
 	"postraft/ops/api"
-	"postraft/ops/sourcesync"
+	"postraft/ops/source/sourcesync"
 )
 
 // A rescuedDir is what could be read from a data directory.

@@ -14,7 +14,7 @@ import (
 	"postraft/ops/adopt"
 	"postraft/ops/api"
 	"postraft/ops/source"
-	"postraft/ops/sourcesync"
+	"postraft/ops/source/sourcesync"
 	"postraft/proxy/postcmd"
 )
 

@@ -12,7 +12,7 @@ import (
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/filewatch"
+	"postraft/ops/watchedfiles/filewatch"
 )
 
 // watchedImportTimeout limits one import of a watched file.

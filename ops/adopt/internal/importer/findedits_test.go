@@ -23,6 +23,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
+	"postraft/ops/host/fsutil"
 	"postraft/ops/opstest"
 )
 
@@ -57,7 +58,7 @@ func TestFindOriginalEdits(t *testing.T) {
 			adopttest.Must(t, adoptedfile.Store(p.Observed.Agent.DataDir).Save("t", saved))
 			file = saved.Describe(file)
 		}
-		adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: file, IsEdited: true}, adoptedfile.Original{AdoptedFile: file, Stat: adoptedfile.Stat{Size: 1}})
+		adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: file, IsEdited: true}, adoptedfile.Original{AdoptedFile: file, Stat: fsutil.Stat{Size: 1}})
 		edits, err := FindOriginalEdits(t.Context(), p, migration.ParseRecord([]byte(test.record)), agent)
 		adopttest.Must(t, err)
 		adopttest.WantLines(t, name, slices.Concat(edits.Descriptions, edits.Warnings), test.want...)

@@ -25,6 +25,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
+	"postraft/ops/host/fsutil"
 	"postraft/ops/tables"
 )
 
@@ -143,7 +144,7 @@ func (o *OriginalEdits) trackedText(name dict.Name, watched api.AdoptedFile) ado
 			return original
 		}
 	}
-	if _, err := adoptedfile.StatOf(name.Map); err != nil {
+	if _, err := fsutil.StatOf(name.Map); err != nil {
 		return adoptedfile.Original{AdoptedFile: watched}
 	}
 	text := api.AdoptedFile{Table: watched.Table, Path: name.Map, Type: watched.Type, NoUTF8: watched.NoUTF8}

@@ -14,6 +14,8 @@ import (
 	"fmt"
 	"time"
 
+	"postraft/ops/host/fsutil"
+
 	"golang.org/x/sys/unix"
 
 	"postraft/fsm/packed"
@@ -24,10 +26,10 @@ import (
 
 // isHiddenFromAgent reports whether a file is hidden, exists, and is still the unwatched original of a table.
 func isHiddenFromAgent(p *plan.Plan, original adoptedfile.Original) bool {
-	if original.Stat != (adoptedfile.Stat{}) {
+	if original.Stat != (fsutil.Stat{}) {
 		return false // The agent has seen the file.
 	}
-	_, err := adoptedfile.StatOf(original.Path)
+	_, err := fsutil.StatOf(original.Path)
 	return err == nil && p.Observed.Agent.HasTable(original.Table) && !p.IsWatchedHere(original.Table)
 }
 

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"postraft/ops/host/fsutil"
+
 	"golang.org/x/sys/unix"
 
 	"postraft/cluster/clustertest"
@@ -247,7 +249,7 @@ func TestCommit_EmptiedText(t *testing.T) {
 	h.postfix.Write("t", "# unused\n")
 	h.adopt(plan.Options{}, "ann=1", "to end this warning, rename the file")
 
-	h.original.Stat = adoptedfile.Stat{Size: 1} // The agent can see the file now.
+	h.original.Stat = fsutil.Stat{Size: 1} // The agent can see the file now.
 	h.original.IsEdited = true
 	for _, options := range []plan.Options{{}, {Repair: true}} {
 		h.adopt(options, "ann=1", `the raft table keeps "ann"`)

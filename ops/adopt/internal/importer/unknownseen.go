@@ -10,6 +10,7 @@ package importer
 import (
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/host/fsutil"
 )
 
 // isSeenUnknown reports whether a text may have differed from its database at the migration, and no digest of it was saved.
@@ -20,7 +21,7 @@ func isSeenUnknown(original adoptedfile.Original) bool {
 
 // isUnknownButUntouched reports whether the seen version is unknown, and the file has not changed since its migration.
 func isUnknownButUntouched(original adoptedfile.Original) bool {
-	current, err := adoptedfile.StatOf(original.Path)
+	current, err := fsutil.StatOf(original.Path)
 	return isSeenUnknown(original) && err == nil && current == original.Stat
 }
 
@@ -41,6 +42,6 @@ func mayBeOnlyTouched(original adoptedfile.Original, text *packed.Table) bool {
 	if !isSeenUnknown(original) || original.WasRebuilt || text.Digest().String() == original.Digest {
 		return false
 	}
-	current, _ := adoptedfile.StatOf(original.Path) // The file has just been read.
-	return current.Size == original.Size || original.Stat == adoptedfile.Stat{}
+	current, _ := fsutil.StatOf(original.Path) // The file has just been read.
+	return current.Size == original.Size || original.Stat == fsutil.Stat{}
 }

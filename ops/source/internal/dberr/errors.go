@@ -1,3 +1,4 @@
+// Package dberr defines the errors that the readers of SQL and LDAP tables share.
 package dberr
 
 import "errors"

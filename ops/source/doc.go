@@ -1,9 +1,19 @@
-// Package dberr is the home of all that postraft knows about SQL and LDAP tables. It defines the errors that the packages below it
-// share. Each of those imports only the ones before it in this list:
+// Package source reads all entries of a table from where a site keeps them: from an SQL or LDAP server, described by a file in
+// the format of mysql_table(5), pgsql_table(5) or ldap_table(5), or from the output of a command. For a table of another
+// cluster it only parses the settings.
 //
-//	settings     one of Postfix's files, such as /etc/postfix/alias.cf, and the settings that all kinds of table have
+// The entries are the answers that Postfix would get from the server with the same file, including the order of the values.
+// Where a table cannot reproduce Postfix's behaviour, the reading has a notice or fails.
+//
+// Files are parsed again for each reading, so a new password needs no restart. Errors and names never contain a password.
+//
+// # Internal packages
+//
+// These read a database. Each imports only the ones before it:
+//
+//	dberr        the errors that the others share
+//	tablecf      one of Postfix's files, such as /etc/postfix/alias.cf, and the settings that all kinds of table have
 //	queryshape   reads the text of a query: how it uses the key, and which rows can affect which keys
-//	copytable    defines the entries of a fallback copy, and derives the answer for any key from them
 //	copyfill     turns the rows of a database into the edits of a fallback copy
 //	tlsclient    verifies a server as Postfix's client libraries do
 //	conn         the interface Driver, and the choice among the hosts of a database
@@ -11,12 +21,14 @@
 //	mysql        the driver for MySQL and MariaDB
 //	pgsql        the driver for PostgreSQL
 //	ldap         the driver for LDAP
-//	memory       a driver without a server, for tests
+//	memdb        a driver without a server, for tests
 //	drivers      lists the drivers
 //	duplicate    applies an edit of Postfix's file to the agent's own settings
 //	reader       reads all tables of one database in a round
 //
-// Package source is their public face. Package sourcesync decides when a round runs, and commits what it has read.
+// Package dict/fallback/copytable defines the entries of a fallback copy, and derives the answer for any key from them. In the agent,
+// package sourcesync decides when a round runs, and commits what it has read. Package database connects it with the fallback copies and the
+// rehearsal of outages.
 //
 // # From a row to an answer
 //
@@ -37,4 +49,4 @@
 //	    zoe@example.com, the template says "not found", and the rule for stale tables defers the message.
 //
 // To add a kind of database, implement conn.Driver in a new package, and add it to the list in package drivers.
-package dberr
+package source
