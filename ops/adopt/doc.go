@@ -1,6 +1,17 @@
 // Package adopt migrates the tables of a Postfix instance to raft tables, and back, and verifies that the answers stay the same.
 //
-// A first migration, a repair and a revert share one model, whose steps are the internal packages:
+// The command "postraft adopt" opens a Relay, and gets a Migration or a Revert from it. Each of the two lists the order of its methods.
+//
+// A migration edits files that people and other tools keep editing, so the agent continues to check the relay. Three packages below this
+// one serve that purpose:
+//
+//	migration     the record of what the command has changed, and its comparison with main.cf and master.cf
+//	adoptedfile   the original files: which entries somebody has edited since the migration, and how to merge them
+//	adopted       the agent's monitor, which uses those two to report a difference that the command then repairs
+//
+// The command and the monitor share only migration and adoptedfile. The command reaches the agent through its API.
+//
+// A first migration, a repair and a revert take the same steps, which are the internal packages:
 //
 //	observe   reads the present state: main.cf, master.cf, the agent, and the record of earlier migrations
 //	usage     finds the tables that a configuration uses, and what can replace each use
@@ -10,7 +21,7 @@
 //	apply     carries those edits out while mail flows; its Migrate and Revert each list the steps of one direction
 //
 // Four more deal with the content of the tables: load reads it, importer copies it into the cluster, exporter writes it back to the
-// files, and verify compares the answers. This package only connects them.
+// files, and verify compares the answers. Package rollout replaces configuration files in stages, and restores them after a failure.
 //
 // The packages use Postfix's terms, and these few of their own. The examples are for hash:/etc/postfix/virtual and mysql:/etc/postfix/box.cf.
 //
@@ -27,8 +38,6 @@
 //	record          the file postraft.adopted, in which each migration lists its changes
 //	drift           an original that a template has put back in place of its raft table
 //	revert          the migration back to the originals, by "adopt --leave"; the record then says "left"
-//
-// A caller gets a Plan from a Relay, copies the tables with the methods of the Plan, and passes the Steps to Relay.Apply.
 //
 // A table stays as it is, with a reason, wherever the package is not sure. Examples are a value that it cannot expand as postconf(1)
 // does, a database that it cannot open, and a pattern table in which Postfix and postraft reject different lines.

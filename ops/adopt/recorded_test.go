@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/diff"
 )
 
@@ -33,12 +34,12 @@ func TestRelay_RecordedMigrations(t *testing.T) {
 			t.Parallel()
 			relay := inspect(t, test.site)
 			relay.config.Agent = agent
-			p, err := relay.NewPlan(test.options)
+			p, err := relay.NewMigration(test.options)
 			adopttest.Must(t, err)
 			adopttest.Must(t, p.Load(t.Context(), silentPostfix()))
-			steps, err := relay.Steps(t.Context(), p)
+			steps, err := p.Steps(t.Context())
 			adopttest.Must(t, err)
-			wantRecorded(t, name, describePlan(t, p, steps))
+			wantRecorded(t, name, describePlan(t, &p.plan.Baseline, p.Tables(), steps))
 		})
 	}
 }
@@ -48,12 +49,12 @@ func TestRelay_RecordedByHand(t *testing.T) {
 	for name, site := range map[string]adopttest.Site{"by-hand": adopttest.PlainSite(), "by-hand-drift": adopttest.DriftedSite()} {
 		t.Run(name, func(t *testing.T) {
 			relay := inspect(t, site)
-			p, err := relay.NewPlanByHand(Options{Only: []string{"virtual_alias_maps", "mynetworks"}})
+			p, err := relay.NewMigrationByHand(Options{Only: []string{"virtual_alias_maps", "mynetworks"}})
 			adopttest.Must(t, err)
 			adopttest.Must(t, p.Load(t.Context(), silentPostfix()))
-			steps, err := p.Steps(t.Context(), p.Verified(), relay.config.Steps)
+			steps, err := p.StepsByHand(t.Context())
 			adopttest.Must(t, err)
-			wantRecorded(t, name, describePlan(t, p, steps))
+			wantRecorded(t, name, describePlan(t, &p.plan.Baseline, p.Tables(), steps))
 		})
 	}
 }
@@ -74,40 +75,40 @@ func TestRelay_RecordedReverts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			relay := inspect(t, test.site)
-			p, err := relay.NewLeave(test.names)
+			p, err := relay.NewRevert(Options{Names: test.names})
 			adopttest.Must(t, err)
-			wantRecorded(t, name, describePlan(t, p, p.LeaveSteps(relay.config.Steps)))
+			wantRecorded(t, name, describePlan(t, &p.plan.Baseline, p.Tables(), p.StepsByHand()))
 		})
 	}
 }
 
 // describePlan returns all that a plan shows to the operator or changes on the host.
-func describePlan(t *testing.T, p *Plan, steps *Steps) string {
+func describePlan(t *testing.T, base *baseline.Baseline, tables []*Table, steps *Steps) string {
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
 
-	fmt.Fprintf(&text, "== mirrors\nnew ones in %q\n", p.Options.MirrorDir)
-	for _, mirror := range p.Options.Mirrors {
+	fmt.Fprintf(&text, "== mirrors\nnew ones in %q\n", base.MirrorDir)
+	for _, mirror := range base.Mirrors {
 		fmt.Fprintf(&text, "%s=%s\n", mirror.Table, mirror.Target)
 	}
 	fmt.Fprintln(&text, "== tables")
-	for _, table := range p.Tables {
+	for _, table := range tables {
 		adopttest.Must(t, encoder.Encode(table))
 	}
 	fmt.Fprintln(&text, "== steps")
 	encoder.SetIndent("", "  ")
 	adopttest.Must(t, encoder.Encode(steps))
-	fmt.Fprintf(&text, "== template\n%s\n", strings.Join(p.TemplateLines(steps), "\n"))
+	fmt.Fprintf(&text, "== template\n%s\n", strings.Join(diff.TemplateLines(base, steps), "\n"))
 
-	if change := diff.ChangeOf(steps); change != nil {
+	if change := steps.Edits; change != nil {
 		fmt.Fprintln(&text, "== settings that the agent loses")
 		for _, setting := range change.RemovedSettings {
 			fmt.Fprintf(&text, "%s = %s\n", setting.Name, setting.Value)
 		}
 		fmt.Fprintf(&text, "== record\n%s", change.Record.Bytes())
 	}
-	return adopttest.WithPlaceholders(text.String(), p.Settings.Value("config_directory"))
+	return adopttest.WithPlaceholders(text.String(), base.Settings.Value("config_directory"))
 }
 
 // wantRecorded compares a text with its file in testdata/plans.

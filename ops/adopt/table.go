@@ -6,13 +6,12 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/tables"
 )
 
-// This file has what callers see of a plan, and what "postraft adopt --json" prints. The names and the JSON are promised to other programs,
-// so these types are separate from those of package plan, and publishTable fills them in.
+// This file describes the tables of a plan to the operator, and defines what "postraft adopt --json" prints about them. A description is
+// made on request, is never read back, and has no password. Its JSON is promised to other programs, unlike the fields of package plan.
 //
 // In this example, hash:/etc/aliases is one Table with one Use, whose Place is alias_maps:
 //
@@ -22,7 +21,7 @@ import (
 //
 // local(8) refuses proxymap(8), so it reads a mirror: a local file that the agent keeps equal to the raft table.
 
-// A Table is a lookup table that Postfix uses, with what becomes of it. Exactly one of Raft and StaysBecause is set.
+// A Table describes a lookup table that Postfix uses, and what becomes of it. Exactly one of Raft and StaysBecause is set.
 type Table struct {
 	Name dict.Name `json:"table"`
 	Uses []*Use    `json:"uses"`
@@ -44,26 +43,28 @@ type Table struct {
 	// Fallback names the raft table that answers for an SQL or LDAP table while its server is down. It is empty if there is none.
 	Fallback string `json:"fallback,omitempty"`
 
-	// Cache is true if no entries are transferred. In a migration, that is a cache, which Postfix fills itself. In a plan from NewLeave,
-	// it may also be a table whose server has the entries.
+	// Cache is true if no entries are transferred. In a migration, that is a cache, which Postfix fills itself. In a revert, it may
+	// also be a table whose server has the entries.
 	Cache bool `json:"cache"`
 
-	// Source describes its content. It is nil before Plan.Load, and if the content cannot be read.
+	// Source describes its content. It is nil before Migration.Load, and if the content cannot be read.
 	*Source
 
-	// The methods of Plan set the remaining fields as they work.
-	State    State               `json:"state"`              // Compare: how the raft table relates to it
+	// These are the results of the methods of Migration. A Revert gets them from its Export.
+	State    plan.State          `json:"state"`              // Compare: how the raft table relates to it
 	Counts   tables.ImportResult `json:"import"`             // Compare: what an import would do; Import: what it has done
 	Check    *Check              `json:"check"`              // Verify: the result of looking up the same keys in both
-	Conflict *Conflict           `json:"conflict,omitempty"` // Compare: nil unless the raft table has other entries
+	Conflict *plan.Conflict      `json:"conflict,omitempty"` // Compare: nil unless the raft table has other entries
 
-	planned      *plan.Table
-	missingNotes int
+	// MissingNotes is, in a revert, the number of notes of the raft table that the file lacks as comments.
+	MissingNotes int `json:"-"`
+
+	planned *plan.Table
 }
 
 // A Use is one occurrence of a table in main.cf or master.cf.
 type Use struct {
-	Place   *Place `json:"place"`            // the parameter that names the table
+	Place   string `json:"place"`            // the parameter that names the table, as postconf(1) prints it
 	Proxied bool   `json:"proxied"`          // the name has "proxy:" before it
 	Inside  string `json:"inside,omitempty"` // the pipemap or unionmap of which the table is a member, or empty
 
@@ -73,12 +74,6 @@ type Use struct {
 	// HasOwnList is true if the programs that need the mirror get it through an override, as local(8) does above. The parameter itself
 	// then gets proxy:raft:.
 	HasOwnList bool `json:"-"`
-}
-
-// A Place identifies a parameter in main.cf, or its override by an option -o in master.cf.
-type Place struct {
-	Service string // name/type in master.cf, such as smtp/inet; empty in main.cf
-	Param   string // the name of the parameter
 }
 
 // A Source describes the content of a Postfix table, and where it was read.
@@ -93,9 +88,18 @@ type Source struct {
 	Aliases  bool           `json:"aliases,omitempty"` // postalias(1) has made the database
 }
 
-// publishTable returns the public form of a table.
-func publishTable(planned *plan.Table) Table {
-	t := Table{
+// describeTables returns the descriptions of some tables, or nil if there are none.
+func describeTables(planned []*plan.Table) []*Table {
+	var described []*Table
+	for _, t := range planned {
+		described = append(described, describeTable(t))
+	}
+	return described
+}
+
+// describeTable returns the description of a table in its present state.
+func describeTable(planned *plan.Table) *Table {
+	t := &Table{
 		Name:         planned.ShownName(planned.Name),
 		Raft:         planned.RaftTable,
 		StaysBecause: planned.StaysBecause,
@@ -104,13 +108,13 @@ func publishTable(planned *plan.Table) Table {
 		Advice:       planned.Advice,
 		Mirror:       planned.Mirror,
 		Cache:        planned.SkipsEntries,
-		Source:       publishSource(planned.Source),
+		Source:       describeSource(planned.Source),
 		State:        planned.State,
 		Counts:       planned.Counts,
 		Check:        planned.Check,
 		Conflict:     planned.Conflict,
 		planned:      planned,
-		missingNotes: planned.MissingNotes,
+		MissingNotes: planned.MissingNotes,
 	}
 	if planned.HasPasswords() {
 		t.hidePasswords()
@@ -120,7 +124,7 @@ func publishTable(planned *plan.Table) Table {
 	}
 	for _, u := range planned.Uses {
 		t.Uses = append(t.Uses, &Use{
-			Place:         &Place{Service: u.Parameter.Service, Param: u.Parameter.Name},
+			Place:         u.Parameter.String(),
 			Proxied:       u.Proxied,
 			Inside:        shownCompound(planned, u.Inside),
 			StaysBecause:  u.StaysBecause,
@@ -155,7 +159,7 @@ func shownCompound(planned *plan.Table, compound string) string {
 	return planned.ShownName(name).String()
 }
 
-func publishSource(loaded *load.Source) *Source {
+func describeSource(loaded *load.Source) *Source {
 	if loaded == nil {
 		return nil
 	}
@@ -174,11 +178,6 @@ func publishSource(loaded *load.Source) *Source {
 // IsKept reports whether Postfix gets a raft table that keeps other entries than this table has.
 func (t *Table) IsKept() bool {
 	return t.Conflict != nil && t.Conflict.Kept
-}
-
-// MissingNotes returns the number of notes that are not yet comments in the file of a table. Call Plan.CompareFiles first.
-func (t *Table) MissingNotes() int {
-	return t.missingNotes
 }
 
 // Proxied reports whether all uses of the table, or some of them, have the prefix "proxy:".
@@ -209,15 +208,4 @@ func (t *Table) MarshalJSON() ([]byte, error) {
 		Changed:        t.Counts.Changed,
 		Removed:        t.Counts.Removed,
 	})
-}
-
-// String returns the name of the parameter as postconf(1) prints it.
-func (p *Place) String() string {
-	parameter := observe.Parameter{Service: p.Service, Name: p.Param}
-	return parameter.String()
-}
-
-// MarshalText implements encoding.TextMarshaler.
-func (p *Place) MarshalText() ([]byte, error) {
-	return []byte(p.String()), nil
 }

@@ -3,28 +3,25 @@ package adopt
 import (
 	"context"
 
-	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/proxy/postcmd"
 )
 
 // These types describe the comparison of two tables. The internal packages document their fields.
 type (
-	// An Answer is the result of a lookup.
-	Answer = load.Answer
-
 	// A Check is the result of looking up the same keys in a Postfix table and in its replacement.
 	Check = verify.Check
 
-	// A Difference is a key for which two tables have different answers.
-	Difference = verify.Difference
-
 	// A Pair is a table before a migration and its replacement.
 	Pair = verify.Pair
-
-	// A SourceCheck is the result of CheckSource.
-	SourceCheck = verify.SourceCheck
 )
+
+// ReadInstance reads the settings of the instance in a directory, or of the default instance if configDir is empty. Like Postfix, it
+// disregards a config_directory in main.cf that names another instance.
+func ReadInstance(ctx context.Context, configDir string) (*Settings, error) {
+	return observe.ReadInstance(ctx, configDir)
+}
 
 // ParsePair parses OLD=>NEW. OLD=NAME is short for OLD=>proxy:raft:NAME.
 func ParsePair(word string) (*Pair, error) {
@@ -38,6 +35,6 @@ func VerifyPairs(ctx context.Context, postfix postcmd.Postfix, pairs []*Pair, ut
 
 // CheckSource reads all entries of a table on an SQL or LDAP server, and compares a sample of them, and moreKeys, with the answers
 // that Postfix gets with the same file.
-func CheckSource(ctx context.Context, postfix postcmd.Postfix, table string, moreKeys []string) (*SourceCheck, error) {
+func CheckSource(ctx context.Context, postfix postcmd.Postfix, table string, moreKeys []string) (*verify.SourceCheck, error) {
 	return verify.Server(ctx, postfix, table, moreKeys)
 }

@@ -19,7 +19,6 @@ import (
 	"postraft/ops/adopt"
 	"postraft/ops/agent"
 	"postraft/ops/api"
-	"postraft/ops/client"
 	"postraft/proxy"
 	"postraft/proxy/postcmd"
 )
@@ -55,26 +54,32 @@ type adoptCommand struct {
 	merges []merge // those that this run has made so far
 }
 
-// A migration is the outcome of "adopt" or "adopt --leave".
-type migration struct {
-	plan  *adopt.Plan
-	steps *adopt.Steps // what the operator has to do next
+// A progress has what a migration and a revert both know while they run.
+type progress struct {
+	relay    *adopt.Relay
+	settings *adopt.Settings // those from which the plan starts
+	steps    *adopt.Steps    // what the operator has to do next
 
 	status   *api.Status // nil if the agent was not reached
 	agentErr error       // why status is nil
 
-	// copied is true if the tables were imported, or with --leave written to files.
+	// copied is true if the tables were imported, or in a revert written to files.
 	copied bool
-
-	otherInstances []string // those that still use the agent after --leave
 }
 
-// setAgent records the result of asking the agent for its status.
-func (m *migration) setAgent(status api.Status, err error) {
-	m.agentErr = err
-	if err == nil {
-		m.status = &status
+// newProgress returns the progress of a plan that has changed nothing yet. agentErr is nil if the agent has answered.
+func newProgress(relay *adopt.Relay, settings *adopt.Settings, agentErr error) *progress {
+	p := &progress{relay: relay, settings: settings, agentErr: agentErr}
+	if agentErr == nil {
+		p.status = &relay.Status
 	}
+	return p
+}
+
+// A migration is one run of "adopt" without --leave.
+type migration struct {
+	*progress
+	plan *adopt.Migration
 }
 
 // New returns the command "postraft adopt".
@@ -192,10 +197,12 @@ func (c *adoptCommand) run(ctx context.Context, args []string) error {
 		return c.runVerify(ctx, args)
 	case c.lines == linesTemplate:
 		return c.printTemplate(ctx)
-	case c.apply:
-		return c.runApply(ctx)
+	case c.leave && c.apply:
+		return c.applyRevert(ctx)
 	case c.leave:
 		return c.runLeave(ctx)
+	case c.apply:
+		return c.applyMigration(ctx)
 	case c.yes || c.lines != "":
 		return c.runByHand(ctx)
 	default:
@@ -298,21 +305,19 @@ func (c *adoptCommand) runByHand(ctx context.Context) error {
 		return err
 	}
 	if m.status != nil {
-		c.stepsConfig.Aliases = m.status.Aliases
 		if err := c.importAndVerify(ctx, m); err != nil {
 			return err
 		}
 	}
 
-	verified := m.plan.Verified()
-	m.steps, err = m.plan.Steps(ctx, verified, c.stepsConfig)
+	m.steps, err = m.plan.StepsByHand(ctx)
 	if err != nil {
 		return err
 	}
 	if err := c.printMigration(m); err != nil {
 		return err
 	}
-	if c.needsAgent() && len(verified) < len(m.plan.Shared()) {
+	if c.needsAgent() && len(m.plan.Verified()) < len(m.plan.Shared()) {
 		return cmderr.ErrDifferent
 	}
 	return nil
@@ -330,7 +335,7 @@ func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan, err := relay.NewPlanByHand(c.options)
+	plan, err := relay.NewMigrationByHand(c.options)
 	if err != nil {
 		return nil, err
 	}
@@ -353,26 +358,23 @@ func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
 
 // loadAndCompare reads the tables of a plan, and records how each compares with its raft table. An agent that cannot answer is an error
 // only if needsAgent says so.
-func (c *adoptCommand) loadAndCompare(ctx context.Context, relay *adopt.Relay, plan *adopt.Plan) (*migration, error) {
+func (c *adoptCommand) loadAndCompare(ctx context.Context, relay *adopt.Relay, plan *adopt.Migration) (*migration, error) {
 	if err := plan.Load(ctx, c.postfix); err != nil {
 		return nil, err
 	}
 	agentErr := relay.AgentError()
 	if agentErr == nil {
-		plan.ExcludeAliased(relay.Status.Aliases)
 		agentErr = plan.Compare(ctx, c.BulkClient(plan.TotalBytes()))
 	}
 	if agentErr != nil && c.needsAgent() {
 		return nil, agentErr
 	}
 	c.WarnOfEach(plan.SelectionWarnings())
-	m := &migration{plan: plan}
-	m.setAgent(relay.Status, agentErr)
-	return m, nil
+	return &migration{progress: newProgress(relay, plan.Settings(), agentErr), plan: plan}, nil
 }
 
 // checkAlreadyImported returns an error unless every raft table has the entries that it should.
-func checkAlreadyImported(plan *adopt.Plan) error {
+func checkAlreadyImported(plan *adopt.Migration) error {
 	for _, table := range plan.Shared() {
 		if table.State == adopt.Equal || table.IsKept() {
 			continue
@@ -396,8 +398,8 @@ func (c *adoptCommand) importAndVerify(ctx context.Context, m *migration) error 
 			return err
 		}
 	}
-	if err := c.verifyPlan(ctx, m.plan, agent); err != nil {
-		return err
+	if err := m.plan.Verify(ctx, c.postfix, agent); err != nil {
+		return unverifiedError(err)
 	}
 	if !m.copied {
 		return nil
@@ -406,11 +408,7 @@ func (c *adoptCommand) importAndVerify(ctx context.Context, m *migration) error 
 	return m.plan.WriteCopies(c.RunDir)
 }
 
-// verifyPlan records in the plan whether each table answers like its raft table.
-func (c *adoptCommand) verifyPlan(ctx context.Context, plan *adopt.Plan, agent *client.Client) error {
-	if err := plan.Verify(ctx, c.postfix, agent); err != nil {
-		return api.Errorf(api.Classify(err).Kind, "the tables could not be verified: %v", err).
-			Advise("Postfix is not affected; try again")
-	}
-	return nil
+// unverifiedError explains an error that has interrupted the comparison of the answers.
+func unverifiedError(err error) error {
+	return api.Errorf(api.Classify(err).Kind, "the tables could not be verified: %v", err).Advise("Postfix is not affected; try again")
 }

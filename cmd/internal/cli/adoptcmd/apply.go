@@ -40,14 +40,14 @@ func (c *adoptCommand) printTemplate(ctx context.Context) error {
 		return err
 	}
 	defer relay.Close()
-	plan, err := relay.NewPlan(adopt.Options{Repair: true, Keep: true})
+	plan, err := relay.NewMigration(adopt.Options{Repair: true, Keep: true})
 	if err != nil {
 		return err
 	}
 	if err := checkAlreadyImported(plan); err != nil {
 		return err
 	}
-	steps, err := relay.Steps(ctx, plan)
+	steps, err := plan.Steps(ctx)
 	if err != nil {
 		return err
 	}
@@ -61,22 +61,14 @@ func (c *adoptCommand) printTemplate(ctx context.Context) error {
 	return nil
 }
 
-// runApply implements "postraft adopt --apply", in both directions.
-func (c *adoptCommand) runApply(ctx context.Context) error {
+// applyMigration lists the steps of "adopt --apply". Nothing is changed until the operator has confirmed the plan.
+func (c *adoptCommand) applyMigration(ctx context.Context) error {
 	relay, err := adopt.OpenRelay(ctx, c.relayConfig())
 	if err != nil {
 		return err
 	}
 	defer relay.Close()
-	if c.leave {
-		return c.applyRevert(ctx, relay)
-	}
-	return c.applyMigration(ctx, relay)
-}
-
-// applyMigration lists the steps of "adopt --apply". Nothing is changed until the operator has confirmed the plan.
-func (c *adoptCommand) applyMigration(ctx context.Context, relay *adopt.Relay) error {
-	plan, err := relay.NewPlan(c.options)
+	plan, err := relay.NewMigration(c.options)
 	if err != nil {
 		return err
 	}
@@ -84,50 +76,67 @@ func (c *adoptCommand) applyMigration(ctx context.Context, relay *adopt.Relay) e
 	if err != nil {
 		return err
 	}
-	c.printTables(m, c.printShortTables)
+	if c.WantsShortForm() {
+		c.printShortTables(m)
+	} else if !c.JSON {
+		c.printOverview(m)
+	}
 	if err := plan.CheckConflicts(); err != nil {
 		return err
 	}
 	if err := c.decideOnGeneratedFiles(plan); err != nil {
 		return err
 	}
-	steps, err := relay.Steps(ctx, plan)
+	m.steps, err = plan.Steps(ctx)
 	if err != nil {
 		return err
 	}
-	if err := c.confirmSteps(relay, m, steps, migrationQuestion(m, steps)); err != nil {
+	if c.WantsShortForm() {
+		c.printShortChanges(m.progress)
+	} else if !c.JSON {
+		c.printCostOfLookups(m)
+		c.printChanges(m.progress)
+	}
+	if err := c.confirmSteps(m.progress, migrationQuestion(m)); err != nil {
 		return err
 	}
-	outcome, err := c.copyAndSwitch(ctx, relay, m, c.importAndVerify, "as a last resort keep it out of the cluster with --except")
+	outcome, err := c.importAndSwitch(ctx, m)
 	if err != nil {
-		c.WarnOfEach(relay.Discard(ctx, plan))
+		c.WarnOfEach(plan.Discard(ctx))
 		c.warnOfUnprintedMerges()
 		return err
 	}
 	return c.printApplied(m, outcome)
 }
 
-// applyRevert lists the steps of "adopt --leave --apply". Nothing is changed until the operator has confirmed the plan.
-func (c *adoptCommand) applyRevert(ctx context.Context, relay *adopt.Relay) error {
-	m, err := c.planLeave(ctx, relay)
+// importAndSwitch imports the tables, and changes the configurations if all answers are equal.
+func (c *adoptCommand) importAndSwitch(ctx context.Context, m *migration) (*adopt.Outcome, error) {
+	shown := m.plan.Tables()
+	if err := c.importAndVerify(ctx, m); err != nil {
+		return nil, err
+	}
+	if c.WantsShortForm() {
+		c.printDifferences(m.plan.Shared())
+	} else if !c.JSON {
+		c.printOutcomes(m)
+	}
+	c.printNewNotes(shown, m.plan.Tables())
+	if err := checkAnswers(m.plan.Shared(), "as a last resort keep it out of the cluster with --except"); err != nil {
+		return nil, err
+	}
+
+	steps, err := m.plan.Steps(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	c.printTables(m, c.printShortLeaveTables)
-	steps, err := relay.Steps(ctx, m.plan)
+	steps.LimitDiscardsTo(m.steps) // Somebody may have changed a table while the question was open.
+	m.steps = steps
+	outcome, err := m.plan.Apply(ctx, steps)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := c.confirmSteps(relay, m, steps, "Migrate this relay back to its original tables now?"); err != nil {
-		return err
-	}
-	outcome, err := c.copyAndSwitch(ctx, relay, m, c.exportCurrentEntries, "switch anyway with --force")
-	if err != nil {
-		return err
-	}
-	c.findOtherInstances(ctx, m)
-	m.steps.Notes = append(m.steps.Notes, m.plan.Leftovers(ctx, c.postfix, c.stepsConfig, relay.Status.Mirrors)...)
-	return c.printApplied(m, outcome)
+	steps.Notes = slices.Concat(steps.Notes, outcome.Notes, outcome.Remarks)
+	return outcome, nil
 }
 
 // printText prints a line, unless the output is JSON.
@@ -137,26 +146,10 @@ func (c *adoptCommand) printText(format string, args ...any) {
 	}
 }
 
-// printTables prints what becomes of each table. printShort prints the short form.
-func (c *adoptCommand) printTables(m *migration, printShort func(*migration)) {
-	if c.WantsShortForm() {
-		printShort(m)
-	} else if !c.JSON {
-		c.printOverview(m)
-		c.printTableNotes(m)
-	}
-}
-
-// confirmSteps makes steps those of a migration, prints them, and returns an error unless they may be made.
-func (c *adoptCommand) confirmSteps(relay *adopt.Relay, m *migration, steps *adopt.Steps, question string) error {
-	m.steps = steps
-	if c.WantsShortForm() {
-		c.printShortChanges(m, steps)
-	} else if !c.JSON {
-		c.printChanges(m, steps)
-	}
+// confirmSteps returns an error unless the steps may be carried out.
+func (c *adoptCommand) confirmSteps(p *progress, question string) error {
 	switch {
-	case c.yes || steps.IsEmpty() && !relay.Settings.IsUnfinished():
+	case c.yes || p.steps.IsEmpty() && !p.relay.Settings.IsUnfinished():
 		return nil
 	case c.JSON:
 		return screen.NotConfirmedError()
@@ -165,12 +158,18 @@ func (c *adoptCommand) confirmSteps(relay *adopt.Relay, m *migration, steps *ado
 	}
 }
 
-func (c *adoptCommand) printChanges(m *migration, steps *adopt.Steps) {
-	if !c.leave && len(m.plan.Shared()) > 0 {
+// printCostOfLookups explains why the tables without a note get no mirror.
+func (c *adoptCommand) printCostOfLookups(m *migration) {
+	if len(m.plan.Shared()) > 0 {
 		c.PrintBlankLine()
 		c.PrintWrapped("Unless a reason is given above, a table is looked up only a few times per message. " +
 			"As proxy:raft: it then costs little, and its changes take effect at once.")
 	}
+}
+
+// printChanges prints what --apply changes in the configurations.
+func (c *adoptCommand) printChanges(p *progress) {
+	steps := p.steps
 	c.printSection("This is added to the agent's settings:", steps.PostraftCF)
 	c.printSection("Postfix's configuration is changed as by these commands:", slices.Concat(steps.FrontEnd, steps.Change))
 	if len(steps.Reasons) > 0 {
@@ -178,65 +177,42 @@ func (c *adoptCommand) printChanges(m *migration, steps *adopt.Steps) {
 		c.printNotes(steps.Reasons)
 	}
 	if c.Verbose {
-		for _, file := range m.plan.Diff(steps) {
+		for _, file := range p.relay.Diff(steps) {
 			c.printSection("This is the change of "+file.Name+":", file.Unified)
 		}
 	}
 	c.printSection("These edits of original files are carried over:", steps.FileEdits)
 	c.printRemarks(steps)
 	c.PrintBlankLine()
-	if m.plan.Settings.IsUnfinished() {
+	if p.settings.IsUnfinished() {
 		c.Printf("An earlier run has not finished. This one continues from there.")
 	}
 }
 
-// copyAndSwitch calls copyTables, and changes the configurations if all answers are equal. alternative is advice for a table that differs.
-func (c *adoptCommand) copyAndSwitch(
-	ctx context.Context, relay *adopt.Relay, m *migration, copyTables func(context.Context, *migration) error, alternative string,
-) (*adopt.Outcome, error) {
-	shownNotes := map[*adopt.Table]int{}
-	for _, table := range m.plan.Tables {
-		shownNotes[table] = len(table.Notes)
-	}
-	if err := copyTables(ctx, m); err != nil {
-		return nil, err
-	}
-	if c.WantsShortForm() {
-		c.printDifferences(m)
-	} else if !c.JSON {
-		c.printOutcomes(m)
-	}
-	for _, table := range m.plan.Tables {
-		for _, note := range table.Notes[shownNotes[table]:] {
+// printNewNotes prints the notes that the tables have gained since they were shown. Both lists describe the same tables.
+func (c *adoptCommand) printNewNotes(shown, current []*adopt.Table) {
+	for i, table := range current {
+		for _, note := range table.Notes[len(shown[i].Notes):] {
 			c.printText("%s: %s", table.Name, note)
 		}
 	}
-	acceptsFailures := c.leave && c.options.Force // In a migration, --force only concerns generated files.
-	for _, table := range m.plan.Shared() {
-		if !table.Check.Equal() && !acceptsFailures {
-			return nil, api.Errorf(api.NotFound, "%s and the raft table %s: %s", table.Name, table.Raft, table.Check.Failure()).
+}
+
+// checkAnswers returns an error for the first table that answers differently from its raft table. alternative is advice for that case.
+func checkAnswers(tables []*adopt.Table, alternative string) error {
+	for _, table := range tables {
+		if !table.Check.Equal() {
+			return api.Errorf(api.NotFound, "%s and the raft table %s: %s", table.Name, table.Raft, table.Check.Failure()).
 				Advise("the configuration was not changed; correct the table and repeat the command, or %s", alternative)
 		}
 	}
-
-	// A revert may have chosen another file for a table since the plan was shown.
-	steps, err := relay.Steps(ctx, m.plan)
-	if err != nil {
-		return nil, err
-	}
-	steps.LimitDiscardsTo(m.steps) // Somebody may have changed a table while the question was open.
-	m.steps = steps
-	outcome, err := relay.Apply(ctx, m.plan, steps)
-	if err != nil {
-		return nil, err
-	}
-	steps.Notes = slices.Concat(steps.Notes, outcome.Notes, outcome.Remarks)
-	return outcome, nil
+	return nil
 }
 
+// printApplied prints the result of a migration with --apply.
 func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error {
 	if c.JSON {
-		result := c.jsonResult(m)
+		result := c.jsonResult(m.progress, m.plan.Tables(), c.generalNotes(m))
 		result.Outcome = outcome
 		result.Merges = c.merges
 		return c.PrintJSON(result)
@@ -253,9 +229,7 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 		result += " " + c.revertAdvice()
 	}
 	c.PrintWrapped(result)
-	for _, backup := range outcome.Backups {
-		c.Printf("The previous configuration is in %s", backup)
-	}
+	c.printBackups(outcome)
 	c.printNotes(c.generalNotes(m))
 
 	var outages []string
@@ -269,6 +243,12 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 	return nil
 }
 
+func (c *adoptCommand) printBackups(outcome *adopt.Outcome) {
+	for _, backup := range outcome.Backups {
+		c.Printf("The previous configuration is in %s", backup)
+	}
+}
+
 func (c *adoptCommand) revertAdvice() string {
 	return "To revert, run: " + c.suggestAdopt("--leave", "--apply").String()
 }
@@ -278,17 +258,15 @@ func (c *adoptCommand) describeResult(m *migration, outcome *adopt.Outcome) (res
 	switch {
 	case !outcome.Changed:
 		return "There was nothing to change.", false
-	case c.leave:
-		return "Postfix uses its original tables again.", false
-	case len(m.plan.Options.Watch) > 0:
+	case len(m.plan.Options().Watch) > 0:
 		return "Postfix reads the watched files itself, and the agent publishes their changes for the other relays.", !c.options.Repair
 	case c.options.Repair || len(m.plan.Shared()) == 0 && len(m.steps.FrontEnd) == 0:
 		return "The migration of this relay is up to date.", false
-	case slices.ContainsFunc(m.plan.Tables, isCoveredOnServer):
+	case slices.ContainsFunc(m.plan.Tables(), isCoveredOnServer):
 		return "Postfix is migrated. It still queries its database, and postraft answers while that is down.", true
 	case len(m.plan.Shared()) == 0:
 		return "Postfix is connected to the agent, and can use any raft table as proxy:raft:NAME.", false
-	case slices.ContainsFunc(m.plan.Tables, staysOnServer):
+	case slices.ContainsFunc(m.plan.Tables(), staysOnServer):
 		return "Postfix uses the raft tables, and still queries a server for the others.", true
 	default:
 		return "Postfix uses the raft tables, and no longer reads the original files.", true

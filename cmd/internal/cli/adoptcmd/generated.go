@@ -19,7 +19,7 @@ import (
 
 // decideOnGeneratedFiles returns an error unless the operator has chosen what becomes of each generated file. It adds the files that are to
 // be watched to the options of the plan.
-func (c *adoptCommand) decideOnGeneratedFiles(plan *adopt.Plan) error {
+func (c *adoptCommand) decideOnGeneratedFiles(plan *adopt.Migration) error {
 	files := plan.GeneratedFiles()
 	if len(files) == 0 {
 		return nil
@@ -39,12 +39,13 @@ func (c *adoptCommand) decideOnGeneratedFiles(plan *adopt.Plan) error {
 	if err != nil {
 		return err
 	}
+	options := plan.Options()
 	if !shallWatch {
-		plan.Options.Force = true
+		options.Force = true
 		return nil
 	}
 	for _, file := range files {
-		plan.Options.Watch = append(plan.Options.Watch, file.Table)
+		options.Watch = append(options.Watch, file.Table)
 	}
 	return nil
 }

@@ -29,8 +29,9 @@ func (m merge) headline() string {
 	return fmt.Sprintf("Merged %s into %s. To undo: %s", m.File, m.Table, m.Undo)
 }
 
-// migrationQuestion returns the question that asks for consent to some steps. A migration affects one relay, but a merge affects all.
-func migrationQuestion(m *migration, steps *adopt.Steps) string {
+// migrationQuestion returns the question that asks for consent to the steps. A migration affects one relay, but a merge affects all.
+func migrationQuestion(m *migration) string {
+	steps := m.steps
 	if len(steps.FileEdits) == 0 {
 		return "Migrate this relay now?"
 	}

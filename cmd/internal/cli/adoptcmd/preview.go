@@ -32,7 +32,7 @@ func (c *adoptCommand) runPreview(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	plan, err := relay.NewPlan(c.options)
+	plan, err := relay.NewMigration(c.options)
 	if err != nil {
 		return err
 	}
@@ -41,11 +41,11 @@ func (c *adoptCommand) runPreview(ctx context.Context) error {
 		return err
 	}
 	if m.status != nil {
-		if err := c.verifyPlan(ctx, plan, c.BulkClient(plan.TotalBytes())); err != nil {
-			return err
+		if err := plan.Verify(ctx, c.postfix, c.BulkClient(plan.TotalBytes())); err != nil {
+			return unverifiedError(err)
 		}
 	}
-	m.steps, err = relay.Steps(ctx, plan)
+	m.steps, err = plan.Steps(ctx)
 	if err != nil {
 		m.steps = stepsWithNote("the changes of --apply are unknown: " + api.Classify(err).Text)
 	}
@@ -54,8 +54,7 @@ func (c *adoptCommand) runPreview(ctx context.Context) error {
 		return nil
 	}
 
-	c.stepsConfig.Aliases = relay.Status.Aliases
-	byHand, err := plan.Steps(ctx, plan.Verified(), c.stepsConfig)
+	byHand, err := plan.StepsByHand(ctx)
 	if err != nil {
 		return err
 	}
@@ -70,9 +69,9 @@ func (c *adoptCommand) runPreview(ctx context.Context) error {
 // printPreview prints both parts of a preview, and then their notes.
 func (c *adoptCommand) printPreview(p preview) {
 	c.printOverview(p.migration)
-	c.printTableNotes(p.migration)
 	c.printOutcomes(p.migration)
-	c.printChanges(p.migration, p.steps)
+	c.printCostOfLookups(p.migration)
+	c.printChanges(p.progress)
 	if p.isPending() || len(p.plan.Shared()) > 0 {
 		c.Printf("Nothing was changed. --apply carries out this plan.")
 	} else {
@@ -83,7 +82,7 @@ func (c *adoptCommand) printPreview(p preview) {
 		c.PrintBlankLine()
 		c.PrintWrapped("To migrate by hand instead, without mirrors and fallback copies, --yes imports the tables and verifies them. " +
 			"The following steps come after that.")
-		c.printCommands(p.byHand)
+		c.printCommands(p.byHand, "the raft tables")
 	}
 	c.WarnOfEach(p.warningsOnlyByHand())
 	c.printFinalNotes(c.previewNotes(p))
@@ -103,7 +102,7 @@ func stepsWithNote(note string) *adopt.Steps {
 
 // isPending reports whether --apply would change the configuration, or complete an interrupted migration.
 func (m *migration) isPending() bool {
-	return !m.steps.IsEmpty() || m.plan.Settings.IsUnfinished()
+	return !m.steps.IsEmpty() || m.settings.IsUnfinished()
 }
 
 // warningsOnlyByHand returns the warnings of the migration by hand that --apply does not have too.
@@ -128,7 +127,7 @@ func (c *adoptCommand) previewResult(p preview) adoptResult {
 	steps.Reasons = automatic.Reasons
 	steps.FileEdits = automatic.FileEdits
 
-	result := c.jsonResult(p.migration)
+	result := c.jsonResult(p.progress, p.plan.Tables(), steps.Notes)
 	result.Steps = &steps
 	result.Apply = &plannedChanges{FrontEnd: automatic.FrontEnd, Change: automatic.Change, PostraftCF: automatic.PostraftCF}
 	return result

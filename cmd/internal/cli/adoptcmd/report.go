@@ -40,10 +40,10 @@ type postfixInfo struct {
 	ConfigDirectory string `json:"config_directory"`
 }
 
-func (c *adoptCommand) postfixInfo(m *migration) postfixInfo {
+func (c *adoptCommand) postfixInfo(p *progress) postfixInfo {
 	return postfixInfo{
-		MailVersion:     m.plan.Settings.Value("mail_version"),
-		ConfigDirectory: cmp.Or(c.configDir, m.plan.Settings.Value("config_directory")),
+		MailVersion:     p.settings.Value("mail_version"),
+		ConfigDirectory: cmp.Or(c.configDir, p.settings.Value("config_directory")),
 	}
 }
 
@@ -53,33 +53,35 @@ func (c *adoptCommand) printMigration(m *migration) error {
 	case c.lines == linesBack:
 		return c.printBackScript(m)
 	case c.lines == linesChange:
-		c.printChangeScript(m)
+		c.warnOfLeftOutTables(m)
+		c.WarnOfEach(m.steps.Advice)
+		c.printChangeScript(m.steps)
 	case c.JSON:
-		return c.PrintJSON(c.jsonResult(m))
+		return c.PrintJSON(c.jsonResult(m.progress, m.plan.Tables(), c.generalNotes(m)))
 	default:
 		c.printOverview(m)
-		c.printTableNotes(m)
 		c.printOutcomes(m)
-		c.printSteps(m)
+		c.printSteps(m.progress, manualSteps{action: "imports the tables", target: "the raft tables", notes: c.generalNotes(m)})
 		c.printRemarks(m.steps)
 	}
 	return nil
 }
 
-func (c *adoptCommand) jsonResult(m *migration) adoptResult {
-	steps := *m.steps
-	steps.Notes = c.generalNotes(m)
+// jsonResult returns the JSON of a migration or a revert. notes are all those that do not concern a single table.
+func (c *adoptCommand) jsonResult(p *progress, tables []*adopt.Table, notes []string) adoptResult {
+	steps := *p.steps
+	steps.Notes = notes
 	result := adoptResult{
-		Postfix:  c.postfixInfo(m),
-		Imported: m.copied,
-		Tables:   m.plan.Tables,
+		Postfix:  c.postfixInfo(p),
+		Imported: p.copied,
+		Tables:   tables,
 		Steps:    &steps,
 		Reload:   c.stepsConfig.Reload(),
 	}
-	if m.status != nil {
-		result.Agent = m.status.Name
+	if p.status != nil {
+		result.Agent = p.status.Name
 	} else {
-		result.NoAgent = api.Classify(m.agentErr).Text
+		result.NoAgent = api.Classify(p.agentErr).Text
 	}
 	return result
 }
@@ -109,52 +111,57 @@ func (c *adoptCommand) printBackScript(m *migration) error {
 	return nil
 }
 
-// printChangeScript implements --lines change. The output is meant for a shell, so everything that
-// the operator should read goes to standard error.
-func (c *adoptCommand) printChangeScript(m *migration) {
+// warnOfLeftOutTables warns of the tables that the commands do not migrate, and of those whose raft tables have other entries.
+func (c *adoptCommand) warnOfLeftOutTables(m *migration) {
 	for _, table := range m.plan.Shared() {
 		if !table.Check.Equal() {
-			c.Warnf("%s is left out: %s; see: %s", table.Name, table.Check.Failure(), c.suggestAdopt())
+			c.warnOfFailedCheck(table)
 		} else if table.Conflict != nil {
 			c.Warnf("%s: %s", table.Name, m.plan.ConflictAdvice(table))
 		}
 	}
-	notes := m.steps.Advice
-	if c.leave {
-		notes = m.steps.Notes
-	}
-	c.WarnOfEach(notes)
-	c.WarnOfEach(m.steps.Warnings)
-	for _, line := range m.steps.PostraftCF {
-		c.Printf("# postraft.cf: %s", line)
-	}
-	c.printLines(c.script(m.steps.FrontEnd, m.steps.Change))
 }
 
-// printOverview prints the heading and one row for each table.
-func (c *adoptCommand) printOverview(m *migration) {
-	var agent string
-	if m.status != nil {
-		agent = fmt.Sprintf("agent %s with %d raft tables", m.status.Name, len(m.status.Tables))
-	} else if c.leave {
-		agent = "the agent is down"
-	} else {
-		agent = "the raft tables were not checked: " + api.Classify(m.agentErr).Text
+func (c *adoptCommand) warnOfFailedCheck(table *adopt.Table) {
+	c.Warnf("%s is left out: %s; see: %s", table.Name, table.Check.Failure(), c.suggestAdopt())
+}
+
+// printChangeScript implements --lines change. The output is meant for a shell, so everything that
+// the operator should read goes to standard error.
+func (c *adoptCommand) printChangeScript(steps *adopt.Steps) {
+	c.WarnOfEach(steps.Warnings)
+	for _, line := range steps.PostraftCF {
+		c.Printf("# postraft.cf: %s", line)
 	}
-	postfix := c.postfixInfo(m)
+	c.printLines(c.script(steps.FrontEnd, steps.Change))
+}
+
+// printOverview prints the heading of a migration, one row for each table, and the notes about the tables.
+func (c *adoptCommand) printOverview(m *migration) {
+	if m.status != nil {
+		c.printHeading(m.progress, describeAgent(m.status))
+	} else {
+		c.printHeading(m.progress, "the raft tables were not checked: "+api.Classify(m.agentErr).Text)
+	}
+	c.PrintFittedGrid(adoptGrid(m))
+	c.printTableNotes(m.plan.Tables())
+}
+
+// printHeading prints which Postfix instance a plan is for, and some words about its agent.
+func (c *adoptCommand) printHeading(p *progress, agent string) {
+	postfix := c.postfixInfo(p)
 	c.PrintWrapped(fmt.Sprintf("Postfix %s, configuration in %s; %s", postfix.MailVersion, postfix.ConfigDirectory, agent))
 	c.PrintBlankLine()
-	if c.leave {
-		c.PrintFittedGrid(leaveGrid(m.plan))
-	} else {
-		c.PrintFittedGrid(adoptGrid(m))
-	}
+}
+
+func describeAgent(status *api.Status) string {
+	return fmt.Sprintf("agent %s with %d raft tables", status.Name, len(status.Tables))
 }
 
 // adoptGrid lists what becomes of each of Postfix's tables.
 func adoptGrid(m *migration) *screen.Grid {
 	g := screen.NewGrid("TABLE", "IN", "PROXIED", "ENTRIES", "BYTES", "SOURCE", "BECOMES")
-	for _, table := range m.plan.Tables {
+	for _, table := range m.plan.Tables() {
 		entries, size, kind := screen.Dash, screen.Dash, screen.Dash
 		if table.Source != nil {
 			entries = fmt.Sprint(table.Source.Entries)
@@ -197,9 +204,9 @@ func describeForm(table *adopt.Table) string {
 func describeParameters(table *adopt.Table) string {
 	parameters := map[string]bool{}
 	for _, use := range table.Uses {
-		parameters[use.Place.String()] = true
+		parameters[use.Place] = true
 	}
-	first := table.Uses[0].Place.String()
+	first := table.Uses[0].Place
 	if len(parameters) == 1 {
 		return first
 	}
@@ -254,9 +261,9 @@ func onlyAddsEntries(table *adopt.Table) bool {
 }
 
 // printTableNotes prints the notes and warnings about individual tables.
-func (c *adoptCommand) printTableNotes(m *migration) {
+func (c *adoptCommand) printTableNotes(tables []*adopt.Table) {
 	var lines []string
-	for _, table := range m.plan.Tables {
+	for _, table := range tables {
 		for _, note := range tableNotes(table) {
 			lines = append(lines, fmt.Sprintf("%s: %s", table.Name, note))
 		}
@@ -300,23 +307,35 @@ func (c *adoptCommand) printOutcomes(m *migration) {
 		c.PrintBlankLine()
 	}
 	for _, table := range m.plan.Shared() {
-		if m.copied && !c.leave && !table.Cache && !table.IsKept() {
+		if m.copied && !table.Cache && !table.IsKept() {
 			counts := table.Counts
 			c.Printf("%s: %d added, %d changed, %d removed, %d unchanged",
 				table.Raft, counts.Added, counts.Changed, counts.Removed, counts.Unchanged)
 		}
 	}
-	for _, table := range m.plan.Shared() {
-		justVerified := m.copied && table.Check != nil && !table.IsKept()
+	c.printComparisons(m.progress, m.plan.Shared())
+}
+
+// printComparisons prints the comparisons that are new or have failed.
+func (c *adoptCommand) printComparisons(p *progress, tables []*adopt.Table) {
+	for _, table := range tables {
+		justVerified := p.copied && table.Check != nil && !table.IsKept()
 		if justVerified || !table.Check.Equal() {
 			describe.PrintComparison(c.Screen, table.Raft, table.Name.String(), table.Check, maxShownDifferences)
 		}
 	}
 }
 
+// manualSteps has the words with which printSteps presents the commands.
+type manualSteps struct {
+	action string   // what --yes does, such as "imports the tables"
+	target string   // what Postfix is switched to, such as "the raft tables"
+	notes  []string // follow the commands
+}
+
 // printSteps prints what remains for the operator to do.
-func (c *adoptCommand) printSteps(m *migration) {
-	steps := m.steps
+func (c *adoptCommand) printSteps(p *progress, manual manualSteps) {
+	steps := p.steps
 	change := c.script(steps.FrontEnd, steps.Change)
 	if len(change) == 0 && len(steps.PostraftCF) == 0 {
 		c.PrintBlankLine()
@@ -325,26 +344,18 @@ func (c *adoptCommand) printSteps(m *migration) {
 		return
 	}
 
-	action := "imports the tables"
-	if c.leave {
-		action = "writes the files"
-	}
-	if !m.copied {
+	if !p.copied {
 		c.PrintBlankLine()
 		c.Printf("Nothing was changed. --apply carries out the whole migration.")
-		c.PrintWrapped("To migrate by hand instead, --yes " + action + " and verifies them. The following steps come after that.")
+		c.PrintWrapped("To migrate by hand instead, --yes " + manual.action + " and verifies them. The following steps come after that.")
 	}
-	c.printCommands(steps)
-	c.printFinalNotes(c.generalNotes(m))
+	c.printCommands(steps, manual.target)
+	c.printFinalNotes(manual.notes)
 }
 
-// printCommands prints the commands of a migration by hand.
-func (c *adoptCommand) printCommands(steps *adopt.Steps) {
+// printCommands prints the commands with which an operator switches Postfix to target, such as "the raft tables".
+func (c *adoptCommand) printCommands(steps *adopt.Steps, target string) {
 	change := c.script(steps.FrontEnd, steps.Change)
-	target := "the raft tables"
-	if c.leave {
-		target = "these tables"
-	}
 	c.printSection("Add this to postraft.cf on each relay, then reload its agent:", steps.PostraftCF)
 	c.printSection("To switch Postfix to "+target+" (--lines change prints only these commands):", change)
 	if steps.Verify != "" {
@@ -386,13 +397,10 @@ func (c *adoptCommand) printNotes(notes []string) {
 	}
 }
 
-// generalNotes returns the notes that do not concern a single table.
+// generalNotes returns the notes of a migration that do not concern a single table.
 func (c *adoptCommand) generalNotes(m *migration) []string {
 	notes := slices.Clone(m.steps.Notes)
-	if c.leave {
-		return append(notes, c.leaveNotes(m)...)
-	}
-	notes = append(notes, m.plan.Settings.FrontEndNotes(m.steps)...)
+	notes = append(notes, adopt.FrontEndNotes(m.settings, m.steps)...)
 	for _, table := range m.plan.Verified() {
 		if table.Mirror != "" && table.Source.Aliases && !isToBeWatched(m, table) {
 			notes = append(notes, fmt.Sprintf("after the migration, editing %s and running newaliases has no effect, "+
@@ -417,7 +425,8 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 
 // isToBeWatched reports whether --watch or the operator's answer names a table.
 func isToBeWatched(m *migration, table *adopt.Table) bool {
-	return slices.Contains(m.plan.Options.Watch, table.Raft) || slices.Contains(m.plan.Options.Watch, table.Name.String())
+	watched := m.plan.Options().Watch
+	return slices.Contains(watched, table.Raft) || slices.Contains(watched, table.Name.String())
 }
 
 // isWatchable reports whether a plain watch_file would import the text of a table as it is.

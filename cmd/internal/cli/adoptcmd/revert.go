@@ -2,17 +2,23 @@ package adoptcmd
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"postraft/cmd/internal/cli/describe"
-	"postraft/cmd/internal/cli/screen"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )
+
+// A revert is one run of "adopt --leave".
+type revert struct {
+	*progress
+	plan   *adopt.Revert
+	export *adopt.Export // has the entries that the raft tables had when they were last read
+
+	otherInstances []string // the Postfix instances that still use the agent afterwards
+}
 
 // runLeave implements "postraft adopt --leave" without --apply. It prints the commands of a revert, and with --yes writes the files.
 func (c *adoptCommand) runLeave(ctx context.Context) error {
@@ -20,73 +26,135 @@ func (c *adoptCommand) runLeave(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m, err := c.planLeave(ctx, relay)
+	r, err := c.planLeave(ctx, relay)
 	if err != nil {
 		return err
 	}
-	m.copied = c.yes
-	c.findOtherInstances(ctx, m)
-	if err := c.exportAndVerify(ctx, m); err != nil {
+	r.copied = c.yes
+	c.findOtherInstances(ctx, r)
+	if err := c.exportAndVerify(ctx, r); err != nil {
 		return err
 	}
 	if c.lines == linesChange && !c.options.Force {
-		if err := c.checkAlreadyExported(m.plan); err != nil {
+		if err := c.checkAlreadyExported(r.plan); err != nil {
 			return err
 		}
 	}
 
-	m.steps = m.plan.LeaveSteps(c.stepsConfig)
-	if m.agentErr != nil && m.steps.IsEmpty() {
-		return m.agentErr // Only the agent knows whether it serves this Postfix through aliases on its own sockets.
+	r.steps = r.plan.StepsByHand()
+	if r.agentErr != nil && r.steps.IsEmpty() {
+		return r.agentErr // Only the agent knows whether it serves this Postfix through aliases on its own sockets.
 	}
-	m.steps.Notes = append(m.steps.Notes, m.plan.Leftovers(ctx, c.postfix, c.stepsConfig, relay.Status.Mirrors)...)
-	if c.WantsShortForm() && !c.yes && c.lines == "" {
-		c.printShortLeavePreview(m)
-	} else if err := c.printMigration(m); err != nil {
+	r.steps.Notes = append(r.steps.Notes, r.plan.Leftovers(ctx, c.postfix)...)
+	if err := c.printRevert(r); err != nil {
 		return err
 	}
-	if c.needsAgent() && !c.options.Force && len(m.plan.Verified()) < len(m.plan.Tables) {
+	if c.needsAgent() && !c.options.Force && len(r.plan.Verified()) < len(r.plan.Tables()) {
 		return api.Errorf(api.NotFound, "some answers differ").Advise("review them before you change main.cf")
 	}
 	return nil
 }
 
-// planLeave plans the revert, and compares the original tables with the raft tables. It changes nothing.
-func (c *adoptCommand) planLeave(ctx context.Context, relay *adopt.Relay) (*migration, error) {
-	plan, err := relay.NewLeave(c.options.Names)
+// applyRevert lists the steps of "adopt --leave --apply". Nothing is changed until the operator has confirmed the plan.
+func (c *adoptCommand) applyRevert(ctx context.Context) error {
+	relay, err := adopt.OpenRelay(ctx, c.relayConfig())
+	if err != nil {
+		return err
+	}
+	defer relay.Close()
+	r, err := c.planLeave(ctx, relay)
+	if err != nil {
+		return err
+	}
+	if c.WantsShortForm() {
+		c.printShortLeaveTables(r)
+	} else if !c.JSON {
+		c.printLeaveOverview(r)
+	}
+	r.steps, err = r.plan.Steps()
+	if err != nil {
+		return err
+	}
+	if c.WantsShortForm() {
+		c.printShortChanges(r.progress)
+	} else if !c.JSON {
+		c.printChanges(r.progress)
+	}
+	if err := c.confirmSteps(r.progress, "Migrate this relay back to its original tables now?"); err != nil {
+		return err
+	}
+	outcome, err := c.exportAndSwitch(ctx, r)
+	if err != nil {
+		return err
+	}
+	c.findOtherInstances(ctx, r)
+	r.steps.Notes = slices.Concat(r.steps.Notes, outcome.Notes, r.plan.Leftovers(ctx, c.postfix))
+	return c.printReverted(r, outcome)
+}
+
+// exportAndSwitch writes the files, and changes the configurations if all answers are equal, or if --force was given.
+func (c *adoptCommand) exportAndSwitch(ctx context.Context, r *revert) (*adopt.Outcome, error) {
+	shown := r.plan.Tables()
+	if err := c.exportCurrentEntries(ctx, r); err != nil {
+		return nil, err
+	}
+	tables := r.plan.Tables()
+	if c.WantsShortForm() {
+		c.printDifferences(tables)
+	} else if !c.JSON {
+		c.printLeaveComparisons(r)
+	}
+	c.printNewNotes(shown, tables)
+	if !c.options.Force {
+		if err := checkAnswers(tables, "switch anyway with --force"); err != nil {
+			return nil, err
+		}
+	}
+
+	// The export may have chosen another file for a table since the plan was shown.
+	steps, err := r.plan.Steps()
 	if err != nil {
 		return nil, err
 	}
-	plan.Options.Force = c.options.Force
-	m := &migration{plan: plan}
-	m.setAgent(relay.Status, relay.AgentError())
-	if err := plan.CompareFiles(ctx, c.postfix, c.exportClient(m)); err != nil {
+	r.steps = steps
+	return r.plan.Apply(ctx, r.export, steps)
+}
+
+// planLeave plans the revert, and compares the original tables with the raft tables. It changes nothing.
+func (c *adoptCommand) planLeave(ctx context.Context, relay *adopt.Relay) (*revert, error) {
+	plan, err := relay.NewRevert(c.options)
+	if err != nil {
 		return nil, err
 	}
-	return m, nil
+	r := &revert{progress: newProgress(relay, plan.Settings(), relay.AgentError()), plan: plan}
+	r.export, err = plan.PrepareExport(ctx, c.postfix, c.exportClient(r))
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
 }
 
 // findOtherInstances notes the Postfix instances besides this one that use the agent. If that fails, "postraft leave" still asks.
-func (c *adoptCommand) findOtherInstances(ctx context.Context, m *migration) {
-	if m.status == nil {
+func (c *adoptCommand) findOtherInstances(ctx context.Context, r *revert) {
+	if r.status == nil {
 		return
 	}
 	instances, _ := c.DependentInstances(ctx)
-	own := c.postfixInfo(m).ConfigDirectory
-	m.otherInstances = slices.DeleteFunc(instances, func(name string) bool { return name == own || !filepath.IsAbs(name) })
+	own := c.postfixInfo(r.progress).ConfigDirectory
+	r.otherInstances = slices.DeleteFunc(instances, func(name string) bool { return name == own || !filepath.IsAbs(name) })
 }
 
-// leaveNotes says what remains to be done after the revert.
-func (c *adoptCommand) leaveNotes(m *migration) []string {
-	var notes []string
+// leaveNotes returns the notes of a revert that do not concern a single table, and what remains to be done after it.
+func (c *adoptCommand) leaveNotes(r *revert) []string {
+	notes := slices.Clone(r.steps.Notes)
 	if !c.apply {
 		notes = append(notes, "later changes of the raft tables are not written to the files; to see them, run: "+
 			c.Suggest("table diff NAME FILE").String())
 	}
 	switch {
-	case len(m.otherInstances) > 0:
-		return append(notes, "keep the agent running, because other Postfix instances use it: "+strings.Join(m.otherInstances, ", "))
-	case m.status == nil:
+	case len(r.otherInstances) > 0:
+		return append(notes, "keep the agent running, because other Postfix instances use it: "+strings.Join(r.otherInstances, ", "))
+	case r.status == nil:
 		return notes
 	case c.apply:
 		return append(notes, "Postfix on this host no longer uses postraft; to remove the node, run: "+
@@ -99,35 +167,39 @@ func (c *adoptCommand) leaveNotes(m *migration) []string {
 }
 
 // exportCurrentEntries reads the raft tables again, which may have changed while the operator was asked, and then calls exportAndVerify.
-func (c *adoptCommand) exportCurrentEntries(ctx context.Context, m *migration) error {
-	if err := m.plan.CompareFiles(ctx, c.postfix, c.exportClient(m)); err != nil {
+func (c *adoptCommand) exportCurrentEntries(ctx context.Context, r *revert) error {
+	export, err := r.plan.PrepareExport(ctx, c.postfix, c.exportClient(r))
+	if err != nil {
 		return err
 	}
-	m.copied = true
-	return c.exportAndVerify(ctx, m)
+	r.export = export
+	r.copied = true
+	return c.exportAndVerify(ctx, r)
 }
 
 // exportAndVerify writes the files if --yes was given, and compares their answers with those of the raft tables.
-func (c *adoptCommand) exportAndVerify(ctx context.Context, m *migration) error {
-	agent := c.exportClient(m)
-	if m.copied {
-		if err := m.plan.Export(ctx, c.postfix, agent, c.configDir); err != nil {
+func (c *adoptCommand) exportAndVerify(ctx context.Context, r *revert) error {
+	if r.copied {
+		if err := r.export.Write(ctx, c.configDir); err != nil {
 			return err
 		}
 	}
 	if !c.needsAgent() {
 		return nil
 	}
-	return c.verifyPlan(ctx, m.plan, agent)
+	if err := r.export.Verify(ctx); err != nil {
+		return unverifiedError(err)
+	}
+	return nil
 }
 
 // exportClient returns a client that has time for all tables.
-func (c *adoptCommand) exportClient(m *migration) *client.Client {
-	if m.status == nil {
+func (c *adoptCommand) exportClient(r *revert) *client.Client {
+	if r.status == nil {
 		return c.Client()
 	}
 	var totalBytes int64
-	for _, table := range m.status.Tables {
+	for _, table := range r.status.Tables {
 		totalBytes += table.Bytes
 	}
 	return c.BulkClient(totalBytes)
@@ -135,8 +207,8 @@ func (c *adoptCommand) exportClient(m *migration) *client.Client {
 
 // checkAlreadyExported returns an error unless every file answers like its raft table. Caches are
 // not exported.
-func (c *adoptCommand) checkAlreadyExported(plan *adopt.Plan) error {
-	for _, table := range plan.Tables {
+func (c *adoptCommand) checkAlreadyExported(plan *adopt.Revert) error {
+	for _, table := range plan.Tables() {
 		if table.Cache || table.State == adopt.Equal && table.Check.Equal() {
 			continue
 		}
@@ -144,66 +216,4 @@ func (c *adoptCommand) checkAlreadyExported(plan *adopt.Plan) error {
 			Advise("write its files first: %s", c.suggestAdopt("--leave", "--yes"))
 	}
 	return plan.CheckOriginals()
-}
-
-// printShortLeavePreview prints what --leave --apply would do, without the commands and notes for a revert by hand.
-func (c *adoptCommand) printShortLeavePreview(m *migration) {
-	c.printShortLeaveTables(m)
-	c.printDifferences(m)
-	c.printShortChanges(m, m.steps)
-	if m.steps.IsEmpty() {
-		c.Printf("There is nothing to change.")
-		c.printNotes(m.steps.Notes)
-		return
-	}
-	c.PrintBlankLine()
-	c.PrintWrapped("Nothing was changed. To migrate back, add --apply. For the commands and all notes, add --verbose.")
-}
-
-// printShortLeaveTables prints what becomes of each raft table. It keeps all notes about the tables, because they say what a file will lack.
-func (c *adoptCommand) printShortLeaveTables(m *migration) {
-	c.PrintWrapped(fmt.Sprintf("Tables in %s: %d to migrate back.", c.postfixInfo(m).ConfigDirectory, len(m.plan.Tables)))
-	if m.status == nil {
-		c.Printf("The agent is down.")
-	}
-	if len(m.plan.Tables) > 0 {
-		g := screen.NewGrid("TABLE", "BECOMES", "ITS FILES")
-		for _, table := range m.plan.Tables {
-			g.Add(table.Raft, c.shortName(m, table), describeFiles(table))
-		}
-		c.PrintBlankLine()
-		c.PrintFittedGrid(g)
-	}
-	c.printTableNotes(m)
-	c.PrintBlankLine()
-}
-
-// leaveGrid lists what becomes of each raft table.
-func leaveGrid(plan *adopt.Plan) *screen.Grid {
-	g := screen.NewGrid("TABLE", "IN", "BECOMES", "ITS FILES")
-	for _, table := range plan.Tables {
-		g.Add(describe.PostfixName(table.Raft), describeParameters(table), table.Name, describeFiles(table))
-	}
-	return g
-}
-
-func describeFiles(table *adopt.Table) string {
-	switch {
-	case table.Cache && !table.Check.Equal():
-		return "DOES NOT WORK: " + table.Check.Failure()
-	case table.Cache && table.Check != nil:
-		return "the server answers"
-	case table.Cache:
-		return "keeps its current entries"
-	case table.State == adopt.Equal && table.MissingNotes() > 0:
-		return fmt.Sprintf("to be written: have all entries, but lack %d notes", table.MissingNotes())
-	case table.State == adopt.Equal:
-		return "have all entries"
-	case table.Source == nil:
-		return "to be made"
-	default:
-		// The counts describe an import of the file, so the export adds what that would remove.
-		counts := table.Counts
-		return fmt.Sprintf("to be written: %d entries added, %d changed, %d removed", counts.Removed, counts.Changed, counts.Added)
-	}
 }

@@ -21,16 +21,17 @@ import (
 const maxShortAdvice = 3
 
 // shortName returns the name of a table without the directory of main.cf, such as hash:virtual for hash:/etc/postfix/virtual.
-func (c *adoptCommand) shortName(m *migration, table *adopt.Table) string {
-	return table.Name.Type + ":" + strings.TrimPrefix(table.Name.Map, c.postfixInfo(m).ConfigDirectory+"/")
+func (c *adoptCommand) shortName(p *progress, table *adopt.Table) string {
+	return table.Name.Type + ":" + strings.TrimPrefix(table.Name.Map, c.postfixInfo(p).ConfigDirectory+"/")
 }
 
 // printShortTables prints the tables that change, and what the operator should do about any table.
 func (c *adoptCommand) printShortTables(m *migration) {
+	tables := m.plan.Tables()
 	var changing []*adopt.Table
 	byDatabase := map[string]int{} // the number of tables that it keeps answering
 	covered := 0
-	for _, table := range m.plan.Tables {
+	for _, table := range tables {
 		if isCoveredOnServer(table) {
 			byDatabase[databaseOf(table)]++
 			covered++
@@ -42,8 +43,8 @@ func (c *adoptCommand) printShortTables(m *migration) {
 	if covered > 0 {
 		counts += fmt.Sprintf(", %d in a database", covered)
 	}
-	unchanged := len(m.plan.Tables) - len(changing) - covered
-	c.PrintWrapped(fmt.Sprintf("Tables in %s: %s, %d unchanged.", c.postfixInfo(m).ConfigDirectory, counts, unchanged))
+	unchanged := len(tables) - len(changing) - covered
+	c.PrintWrapped(fmt.Sprintf("Tables in %s: %s, %d unchanged.", c.postfixInfo(m.progress).ConfigDirectory, counts, unchanged))
 	for _, database := range slices.Sorted(maps.Keys(byDatabase)) {
 		c.PrintWrapped(describe.TablesOn(database, byDatabase[database]) + describe.AnswersWhileDown + ".")
 	}
@@ -58,7 +59,7 @@ func (c *adoptCommand) printShortTables(m *migration) {
 			if table.Source != nil {
 				entries = fmt.Sprint(table.Source.Entries)
 			}
-			g.Add(c.shortName(m, table), entries, describeShortly(table))
+			g.Add(c.shortName(m.progress, table), entries, describeShortly(table))
 		}
 		c.PrintBlankLine()
 		c.PrintFittedGrid(g)
@@ -67,9 +68,9 @@ func (c *adoptCommand) printShortTables(m *migration) {
 
 	// The operator is about to agree to the tables that change, so no note about those is left out.
 	var otherAdvice []string
-	for _, table := range m.plan.Tables {
+	for _, table := range tables {
 		for _, sentence := range table.Advice {
-			note := c.shortName(m, table) + ": " + sentence
+			note := c.shortName(m.progress, table) + ": " + sentence
 			if slices.Contains(changing, table) {
 				c.PrintWrapped("Note: " + note)
 			} else {
@@ -121,9 +122,10 @@ func (c *adoptCommand) printShortAdvice(notes []string) {
 }
 
 // printShortChanges names the files that the steps change. Warnings and edits that are carried over are never left out.
-func (c *adoptCommand) printShortChanges(m *migration, steps *adopt.Steps) {
+func (c *adoptCommand) printShortChanges(p *progress) {
+	steps := p.steps
 	var changed []string
-	for _, file := range m.plan.Diff(steps) {
+	for _, file := range p.relay.Diff(steps) {
 		changed = append(changed, fmt.Sprintf("%s (+%d -%d lines)", file.Name, file.Added, file.Removed))
 	}
 	if len(steps.PostraftCF) > 0 {
@@ -134,15 +136,15 @@ func (c *adoptCommand) printShortChanges(m *migration, steps *adopt.Steps) {
 	}
 	c.printNotes(steps.Reasons)
 	c.printSection("These edits of original files are carried over:", steps.FileEdits)
-	c.printShortAdvice(slices.Concat(steps.Advice, m.plan.Settings.FrontEndNotes(steps)))
+	c.printShortAdvice(slices.Concat(steps.Advice, adopt.FrontEndNotes(p.settings, steps)))
 	c.WarnOfEach(steps.Warnings)
 }
 
 // printShortPreview prints what --apply would do.
 func (c *adoptCommand) printShortPreview(m *migration) {
 	c.printShortTables(m)
-	c.printDifferences(m)
-	c.printShortChanges(m, m.steps)
+	c.printDifferences(m.plan.Shared())
+	c.printShortChanges(m.progress)
 	if !m.isPending() && len(m.plan.Shared()) == 0 {
 		c.Printf("There is nothing to change.")
 		return
@@ -156,31 +158,19 @@ func (c *adoptCommand) printShortPreview(m *migration) {
 }
 
 // printDifferences prints the comparisons that have failed.
-func (c *adoptCommand) printDifferences(m *migration) {
-	for _, table := range m.plan.Shared() {
+func (c *adoptCommand) printDifferences(tables []*adopt.Table) {
+	for _, table := range tables {
 		if !table.Check.Equal() {
 			describe.PrintComparison(c.Screen, table.Raft, table.Name.String(), table.Check, maxShortAdvice)
 		}
 	}
 }
 
-// printShortResult prints the result of --apply.
+// printShortResult prints the result of a migration with --apply.
 func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 	result, canRevert := c.describeResult(m, outcome)
 	c.PrintWrapped(result)
-	keys := 0
-	for _, table := range m.plan.Shared() {
-		if table.Check != nil {
-			keys += table.Check.Keys
-		}
-	}
-	if keys > 0 {
-		c.PrintWrapped(fmt.Sprintf("Tested: %d keys have the same answers in the original tables and in the raft tables.", keys))
-	}
-	if c.leave {
-		c.printNotes(c.generalNotes(m)) // Each note of a revert asks the operator to do something.
-		return
-	}
+	c.printTestedKeys(m.plan.Shared())
 	for _, dependency := range outcome.Dependencies {
 		c.PrintWrapped(describe.Dependency(dependency))
 		if rehearsal := dependency.RehearsalResult(); rehearsal != "" {
@@ -191,5 +181,18 @@ func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 	if canRevert {
 		c.PrintWrappedf("Next, migrate any other relays, and run: %s", c.Suggest("status"))
 		c.PrintWrapped(c.revertAdvice())
+	}
+}
+
+// printTestedKeys prints how many keys were looked up in some tables, unless there are none.
+func (c *adoptCommand) printTestedKeys(tables []*adopt.Table) {
+	keys := 0
+	for _, table := range tables {
+		if table.Check != nil {
+			keys += table.Check.Keys
+		}
+	}
+	if keys > 0 {
+		c.PrintWrapped(fmt.Sprintf("Tested: %d keys have the same answers in the original tables and in the raft tables.", keys))
 	}
 }

@@ -62,7 +62,7 @@ func TestStagesWhileRunning_Broken(t *testing.T) {
 	relay := openStopped(t, postfix, "")
 	revert, err := plan.ForRevert(relay.Host, optionsFor(postfix))
 	adopttest.Must(t, err)
-	change := diff.ChangeOf(diff.ForRevert(revert, relay.config.Steps))
+	change := diff.ForRevert(revert, relay.config.Steps).Edits
 
 	change.Broken = []string{"proxywrite"}
 	stages, err := relay.stagesWhileRunning(t.Context(), relay.switchToOriginals(revert, change))

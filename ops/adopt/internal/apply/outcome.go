@@ -1,7 +1,7 @@
 package apply
 
 // This file defines the Outcome, which is what a successful migration or revert reports to the operator. The command prints it as text, or as
-// JSON. Package adopt exports the type, so the names of its fields must not change.
+// JSON.
 
 import (
 	"context"

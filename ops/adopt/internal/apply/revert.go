@@ -27,13 +27,13 @@ func PreflightRevert(p *plan.Revert, steps *diff.Steps) error {
 	if err := p.CheckOriginals(); err != nil {
 		return err
 	}
-	return p.Observed.Agent.CheckWritable(diff.ChangeOf(steps).RemovedSettings)
+	return p.Observed.Agent.CheckWritable(steps.Edits.RemovedSettings)
 }
 
 // Revert switches Postfix to the original tables of a plan, which must have been exported and verified. If that fails, it restores the
 // configurations of Postfix and the agent.
 func (r *Relay) Revert(ctx context.Context, p *plan.Revert, steps *diff.Steps) (*Outcome, error) {
-	change := diff.ChangeOf(steps)
+	change := steps.Edits
 	obsoleteFallbacks := p.ObsoleteFallbacks()
 	obsoleteMirrors := p.ObsoleteMirrors()
 

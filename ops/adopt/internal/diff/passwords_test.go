@@ -36,7 +36,7 @@ func TestFiles_Passwords(t *testing.T) {
 	settings.MasterCF = []byte("relay unix - - n - - smtp -o " + password + "\n")
 	edits := []Edit{writeMainCFLine("biff", "no"), setService([]string{"new", "unix", "-", "-", "n", "-", "-", "smtp"})}
 
-	files := Files(settings, &Steps{edits: &Change{Tables: edits}})
+	files := Files(settings, &Steps{Edits: &Change{Tables: edits}})
 
 	adopttest.WantEqual(t, "main.cf", files[0].Unified[3], " smtp_sasl_password_maps=static:(hidden)")
 	adopttest.WantEqual(t, "master.cf", files[1].Unified[3], " relay unix - - n - - smtp -o smtp_sasl_password_maps=static:(hidden)")

@@ -51,9 +51,9 @@ type Steps struct {
 	Pending   bool     `json:"pending"`              // the configuration is not completely migrated; set only for a preview
 
 	// Package apply works from these instead of the commands.
-	edits         *Change                 // nil if there is no table to migrate by hand
-	originalEdits *importer.OriginalEdits // nil unless the steps are from ForApply
-	handBacks     []*importer.HandBack
+	Edits         *Change                 `json:"-"` // nil if there is no table to migrate by hand
+	OriginalEdits *importer.OriginalEdits `json:"-"` // nil unless the steps are from ForApply
+	HandBacks     []*importer.HandBack    `json:"-"` // the writes to watched files
 }
 
 // newSteps returns steps without commands. Their lists are not nil, so that JSON shows them as [].
@@ -67,22 +67,6 @@ func newSteps() *Steps {
 	}
 }
 
-// ChangeOf returns the edits from which the commands of some steps were made. Package adopt exports Steps as an alias, so a method would
-// make the internal type Change a part of its public API.
-func ChangeOf(s *Steps) *Change {
-	return s.edits
-}
-
-// CarryOverOf returns the edits of original files that belong to some steps, or nil.
-func CarryOverOf(s *Steps) *importer.OriginalEdits {
-	return s.originalEdits
-}
-
-// HandBacksOf returns the writes to watched files that belong to some steps.
-func HandBacksOf(s *Steps) []*importer.HandBack {
-	return s.handBacks
-}
-
 // IsEmpty reports whether the steps change neither the configuration nor a table that is already migrated.
 func (s *Steps) IsEmpty() bool {
 	return !s.ChangesConfiguration() && len(s.FileEdits) == 0
@@ -90,7 +74,7 @@ func (s *Steps) IsEmpty() bool {
 
 // ChangesConfiguration reports whether the steps change the configuration of Postfix or of the agent.
 func (s *Steps) ChangesConfiguration() bool {
-	if s.edits != nil && len(s.edits.AddedSettings)+len(s.edits.RemovedSettings) > 0 {
+	if s.Edits != nil && len(s.Edits.AddedSettings)+len(s.Edits.RemovedSettings) > 0 {
 		return true
 	}
 	return len(s.FrontEnd)+len(s.Change) > 0
@@ -98,13 +82,13 @@ func (s *Steps) ChangesConfiguration() bool {
 
 // DiscardsEdits reports whether the steps end a conflict between an original file and its raft table, by discarding the file's value.
 func (s *Steps) DiscardsEdits() bool {
-	return s.originalEdits != nil && s.originalEdits.DiscardsValues()
+	return s.OriginalEdits != nil && s.OriginalEdits.DiscardsValues()
 }
 
 // LimitDiscardsTo keeps each conflict open that the steps which the operator has confirmed have not shown.
 func (s *Steps) LimitDiscardsTo(confirmed *Steps) {
-	if s.originalEdits != nil && confirmed.originalEdits != nil {
-		s.originalEdits.LimitDiscardsTo(confirmed.originalEdits)
+	if s.OriginalEdits != nil && confirmed.OriginalEdits != nil {
+		s.OriginalEdits.LimitDiscardsTo(confirmed.OriginalEdits)
 	}
 }
 
@@ -164,8 +148,8 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if err := originalEdits.AddWatchedFiles(ctx, p, otherWatches); err != nil {
 		return nil, err
 	}
-	steps.handBacks = handBacks
-	steps.originalEdits = originalEdits
+	steps.HandBacks = handBacks
+	steps.OriginalEdits = originalEdits
 	steps.FileEdits = originalEdits.Descriptions
 	steps.Warnings = append(steps.Warnings, originalEdits.Warnings...)
 	return steps, nil
@@ -249,7 +233,7 @@ func ForRevert(revert *plan.Revert, config StepsConfig) *Steps {
 // stepsOf turns a change into commands, and adds the notes and warnings that both a migration and its revert have.
 func stepsOf(base *baseline.Baseline, wanted *plan.Wanted, c *Change, config StepsConfig) *Steps {
 	steps := newSteps()
-	steps.edits = c
+	steps.Edits = c
 	steps.FrontEnd = config.commands(c.Connect)
 	steps.Change = config.commands(slices.Concat(c.Tables, c.Disconnect))
 	steps.PostraftCF = settingLines(c.AddedSettings, config.Aliases)

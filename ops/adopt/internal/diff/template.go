@@ -55,13 +55,13 @@ func (c *Change) finalDraft(observed *observe.Settings) *draft {
 //
 // The observed settings must come from observe.ReadInstance, because only those include the texts of the files.
 func TemplateLines(base *baseline.Baseline, steps *Steps) []string {
-	if steps.edits == nil {
+	if steps.Edits == nil {
 		return nil
 	}
-	final := steps.edits.finalDraft(base.Observed.Settings)
+	final := steps.Edits.finalDraft(base.Observed.Settings)
 	var params []string
 	services := final.proxymapServices(base.Observed.Settings)
-	for _, name := range migratedParameters(base, steps.edits) {
+	for _, name := range migratedParameters(base, steps.Edits) {
 		if parameter := observe.NewParameter(name, ""); parameter.Service == "" {
 			params = append(params, name)
 		} else {

@@ -22,10 +22,10 @@ type File struct {
 
 // Files returns the files that some steps change.
 func Files(observed *observe.Settings, steps *Steps) []File {
-	if steps.edits == nil {
+	if steps.Edits == nil {
 		return nil
 	}
-	after := steps.edits.finalDraft(observed)
+	after := steps.Edits.finalDraft(observed)
 	filter := newPasswordFilter(observed)
 	files := []File{
 		compareFile(observed, "main.cf", observed.MainCF, after.main.Bytes(), filter.hideInMain),

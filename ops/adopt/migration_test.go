@@ -11,13 +11,12 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/tables"
 )
 
-// TestPlan_WholeWay ensures that import and verification work, that they find what differs, and that a raft table
+// TestMigration_WholeWay ensures that import and verification work, that they find what differs, and that a raft table
 // with something else in it is kept.
-func TestPlan_WholeWay(t *testing.T) {
+func TestMigration_WholeWay(t *testing.T) {
 	testkit.Slow(t)
 	g := adopttest.NewPostfix(t, "virtual_alias_maps = hash:$config_directory/virtual",
 		"smtpd_client_restrictions = check_client_access cidr:$config_directory/nets",
@@ -30,9 +29,9 @@ func TestPlan_WholeWay(t *testing.T) {
 	g.Postmap("hash:" + secret)
 	os.Chmod(secret, 0o600)
 	agent := adopttest.Agent(t)
-	fresh := func(o Options) *Plan {
+	fresh := func(o Options) *Migration {
 		t.Helper()
-		p, err := publishMigration(plan.New(g.Host(), o))
+		p, err := newRelay(RelayConfig{}, g.Host()).NewMigrationByHand(o)
 		if err == nil {
 			err = p.Load(t.Context(), g.Run)
 		}
@@ -109,8 +108,8 @@ func TestPlan_WholeWay(t *testing.T) {
 	p = fresh(Options{Keep: true})
 	change(os.Remove(virtual + ".db"))
 	change(p.Verify(t.Context(), g.Run, agent))
-	i := slices.IndexFunc(p.Tables, func(table *Table) bool { return table.Raft == "virtual" })
-	if c := p.Tables[i].Check; len(p.Verified()) != 2 || !strings.Contains(c.Error, "open database") {
+	i := slices.IndexFunc(p.Tables(), func(table *Table) bool { return table.Raft == "virtual" })
+	if c := p.Tables()[i].Check; len(p.Verified()) != 2 || !strings.Contains(c.Error, "open database") {
 		t.Errorf("%d tables are proved; %+v", len(p.Verified()), c)
 	}
 	g.Postmap("hash:" + virtual)
