@@ -204,6 +204,9 @@ func TestWritePath_NoShortcuts(t *testing.T) {
 		if file.isTest || under(file.pkg, "postraft/ops/tables", "postraft/ops/opstest") {
 			continue
 		}
+		if under(file.pkg, "postraft/ops/source/internal/reader", "postraft/ops/source/internal/tablecf") {
+			continue // These know no node. Their method Apply expands a result_format.
+		}
 		isServer := under(file.pkg, "postraft/ops/server", "postraft/ops/console")
 		ast.Inspect(file.File, func(node ast.Node) bool {
 			call, isCall := node.(*ast.CallExpr)

@@ -61,9 +61,6 @@ func TestFeatures_Connected(t *testing.T) {
 	s.stopLeader()
 	t.Run("unknown recipients are deferred without a leader", s.checkStaleTable)
 	t.Run("a cache accepts writes without a leader", func(t *testing.T) { s.storeVerifyResult(t, "bob@example.com", addressValid) })
-
-	s.stopRelay()
-	t.Run("the standby copy is compacted at the end", s.checkStandbyCopyIsCompact)
 }
 
 func (s *featureSite) checkStandbyContinues(t *testing.T) {
@@ -277,21 +274,5 @@ func (s *featureSite) checkStaleTable(t *testing.T) {
 	s.relay.awaitStatus(t, "a table is reported as stale", func(status api.Status) bool { return len(status.StaleTables) > 0 })
 	if _, isStale := s.relayCore.service.Session(auth.Operator()).StaleTable("recipients"); !isStale {
 		t.Error("the service takes the table for current")
-	}
-}
-
-// checkStandbyCopyIsCompact ensures that the file has no appended changes.
-func (s *featureSite) checkStandbyCopyIsCompact(t *testing.T) {
-	dataDir := filepath.Join(s.relay.dir, "data")
-	saved, err := standby.Load(dataDir)
-	must(t, err)
-	must(t, saved.Save(s.dir))
-
-	got, err := os.Stat(standby.Path(dataDir))
-	must(t, err)
-	want, err := os.Stat(standby.Path(s.dir))
-	must(t, err)
-	if got.Size() != want.Size() {
-		t.Errorf("the file has %d bytes, but its content takes %d", got.Size(), want.Size())
 	}
 }

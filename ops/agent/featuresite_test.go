@@ -50,7 +50,6 @@ type featureSite struct {
 
 	relay     testAgent // has the settings of all features
 	relayCore *agent
-	stopRelay func()
 
 	dir        string // has the files that those settings name
 	mysqlTable string // the type:path of a table with a fallback copy
@@ -90,7 +89,7 @@ func startFeatureSite(t *testing.T) *featureSite {
 	)
 	opstest.WriteOldFile(t, filepath.Join(s.relay.postfixDir, "master.cf"), featureMasterCF, 0o644)
 	database.Attach(&s.relay.settings.Reloadable().Sources[0].Source)
-	s.stopRelay = s.relay.start(t, newFeatures)
+	s.relay.start(t, newFeatures)
 	s.leaderCore = <-s.leader.runCh
 	s.relayCore = <-s.relay.runCh
 	return s

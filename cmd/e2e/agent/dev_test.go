@@ -71,8 +71,8 @@ func TestDev_Cluster(t *testing.T) {
 		t.Errorf("transfer-leader without a name: %q", out)
 	}
 
-	// The node has answered lookups, so the command warns.
-	left := at(3).Run("--json", "leave")
+	// The node has answered lookups, so the command needs --yes.
+	left := at(3).Run("--json", "leave", "--yes")
 	if left.Code != 0 || strings.Join(strings.Fields(left.Out), "") != `{"left":"n3"}` {
 		t.Errorf("leave: %+v", left)
 	}

@@ -84,7 +84,7 @@ func adoptConflicts() []Conflict {
 		{Flag: "mirror-dir", Others: []string{"no-mirrors"}, Reason: "that directory is only for mirrors"},
 		{
 			Flag:   "verify",
-			Others: []string{"yes", "lines", "alias", "leave", "apply"},
+			Others: []string{"yes", "lines", "alias", "leave", "apply", "force"},
 			Reason: "--verify only compares tables, and neither plans nor changes anything",
 		},
 		{Flag: "leave", Others: []string{"only", "except"}, Reason: "--leave returns all tables of this Postfix instance at once"},
