@@ -28,7 +28,7 @@ func (q *Query) compareWithStandIn(live wire.Reply) {
 	}
 
 	// If the server fails before that sync, the history keeps the outdated answer from being used.
-	history := q.table.health.contradictions
+	history := q.table.state.contradictions
 	history.record(key, comparison{
 		askedAt:              q.request.Arrived,
 		server:               history.hashAnswer(live.Value, isOnServer),
@@ -39,7 +39,7 @@ func (q *Query) compareWithStandIn(live wire.Reply) {
 	// A mirror is a file that is written from the stand-in. It lacks a new key too, so local(8) must not bounce mail for a while.
 	isNewKey := isOnServer && err == nil && !isInStandIn
 	if isNewKey && q.table.hasMirror {
-		q.table.health.lastNewKey.store(q.request.Arrived)
+		q.table.state.lastNewKey.store(q.request.Arrived)
 	}
 }
 

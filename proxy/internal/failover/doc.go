@@ -10,7 +10,7 @@
 //
 // The server is always the SQL or LDAP server. Lookups reach it through the stock service, which is Postfix's own proxymap(8).
 //
-// A stand-in is a raft table that can answer in place of a table on a server. There are two kinds:
+// A stand-in is the local copy of a table on a server: a raft table that can answer in its place. There are two kinds:
 //
 //	kind             Postfix asks for    the server's table is                 the stand-in is
 //	fallback copy    mysql:/boxes.cf     that table                            a raft table that stores its answers
@@ -24,7 +24,8 @@
 //	decide.go     who answers one lookup, as one function from facts to an action
 //	query.go      one request: it gathers the facts and performs the actions
 //	server.go     asking the server, with hang.go and trial.go, which notice a hang and a recovery
-//	knownkey.go   the lookups with which those files test a server
+//	health.go     what all lookups on one server share; misslog.go and lookupstats.go record what became of them
+//	knownkey.go   the lookups with which hang.go and trial.go test a server
 //	standin.go    asking the stand-in, with compare.go and contradictions.go, which find and remember its outdated answers
 //	miss.go       afterwards, deferring the last miss in Postfix's search for a recipient, in whichever table it occurs
 //	predict.go    the same decisions for a simulated lookup, as "postraft route" makes it

@@ -58,7 +58,7 @@ func (q *Query) pollStock(ctx context.Context) (wire.Reply, error) {
 func (q *Query) waitForStock(ctx context.Context) (wire.Reply, error) {
 	service := &q.session.service
 	unlessStuck, stop := cancelSlowLookupIf(ctx, func(context.Context) bool {
-		return isRepeatable(q.request.Op) && q.session.site.health.isAnyHungExcept(q.table.server)
+		return isRepeatable(q.request.Op) && q.session.site.servers.isAnyHungExcept(q.table.server)
 	})
 	defer stop()
 	firstAttempt, cancel := context.WithTimeout(unlessStuck, service.Timeout)

@@ -8,6 +8,7 @@ package failover
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"postraft/dict/base/wait"
@@ -29,6 +30,12 @@ const (
 	checkValidity = 2 * time.Second
 )
 
+// A hangCheck lets the slow lookups in one table share one test of their server.
+type hangCheck struct {
+	mu       sync.Mutex // held during a test; guards passedAt
+	passedAt time.Time
+}
+
 // cancelIfHung returns the context for a request, which ends when the server is found to hang. The caller must call stop, and must not
 // change the request until then.
 func (s *Session) cancelIfHung(parent context.Context, t serverTable, request *wire.Request) (ctx context.Context, stop func()) {
@@ -43,17 +50,18 @@ func (s *Session) cancelIfHung(parent context.Context, t serverTable, request *w
 // checkForHang looks up a known key, and records a hang unless the server answers in time. One check serves all lookups that are waiting
 // for the table. It runs concurrently with the slow request, and so must not use the buffers of the session.
 func (s *Session) checkForHang(ctx context.Context, t serverTable, slow *wire.Request) {
-	if !t.health.checkMu.TryLock() {
+	check := &t.state.hangCheck
+	if !check.mu.TryLock() {
 		return
 	}
-	defer t.health.checkMu.Unlock()
-	if time.Since(t.health.checkPassedAt) < checkValidity {
+	defer check.mu.Unlock()
+	if time.Since(check.passedAt) < checkValidity {
 		return
 	}
 
 	switch {
 	case s.answersKnownKey(ctx, t, slow):
-		t.health.checkPassedAt = time.Now()
+		check.passedAt = time.Now()
 	case ctx.Err() != nil:
 		// The slow lookup has ended meanwhile, so the unfinished check proves nothing.
 	default:

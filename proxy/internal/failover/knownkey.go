@@ -21,7 +21,7 @@ const maxKnownKeys = 64
 // nextKnownKey returns the key for the next test of a table, or nil if the table has none.
 func (s *Site) nextKnownKey(t serverTable) []byte {
 	// Each failure advances by one key, and the first key follows the last. A table with the keys a, b and c is tested with a, b, c, a.
-	position := int(t.health.failedKnownKeys.Load() % maxKnownKeys)
+	position := int(t.state.failedKnownKeys.Load() % maxKnownKeys)
 	keys := s.firstKnownKeys(t.config.Table, position+1)
 	if len(keys) == 0 {
 		return nil
@@ -68,6 +68,6 @@ func probeKnownKey(ctx context.Context, service stock.Forwarder, t serverTable, 
 	if diagnosis == breaker.Works || diagnosis == breaker.Unproven {
 		return breaker.Works
 	}
-	t.health.failedKnownKeys.Add(1)
+	t.state.failedKnownKeys.Add(1)
 	return diagnosis
 }

@@ -85,7 +85,7 @@ func (c *missChecker) begin(lookup Request) stale.Miss {
 // check applies the rule for outages, if a stand-in may have taken part in the current search, and then the caller's own check.
 func (c *missChecker) check(miss stale.Miss) error {
 	site := c.session.site
-	if site.health.hasStandInMissedSince(c.searchStart) {
+	if site.standInMisses.hasAnyMissSince(c.searchStart) {
 		if err := c.checkRejection(miss); err != nil {
 			return err
 		}
@@ -107,7 +107,7 @@ func (c *missChecker) checkRejection(miss stale.Miss) error {
 		return err
 	}
 	for _, raftTable := range decisive {
-		if site.health.table(raftTable).lastStandInMiss.load().After(c.searchStart) {
+		if site.standInMisses.table(raftTable).isAfter(c.searchStart) {
 			return fmt.Errorf("the raft table %s answers in place of its server; %w", raftTable, stale.ErrUnknownRecipient)
 		}
 	}

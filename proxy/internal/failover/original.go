@@ -19,7 +19,7 @@ func (c *missChecker) isAnsweredByServer(raftTable string) bool {
 		return false
 	}
 	// If the server has only just recovered, the stand-in may have answered an earlier lookup of the same search.
-	hasJustStoodIn := original.health.lastStandInMiss.load().After(c.searchStart)
+	hasJustStoodIn := c.session.site.standInMisses.table(original.config.Table).isAfter(c.searchStart)
 	return original.isHealthy() && !hasJustStoodIn
 }
 

@@ -87,7 +87,7 @@ func (s *Site) decideSimulated(lookup SimulatedLookup) action {
 		isOverridden: kind == migratedTable && s.Catalog.IsOverridden(table.config.Table, key),
 	}
 	// A simulation does not try a login that may be refused, so only Postfix's own lookups show that it fails.
-	hasDeferredMail := table.health.lastLoginDeferral.load().After(table.health.lastAnswer.load())
+	hasDeferredMail := table.state.stats.hasRefusedLoginSinceAnswer()
 	known.isLoginRefused = hasDeferredMail && s.isLoginRefused(table)
 
 	reader := s.newStandInReader(lookup.Instance, table, kind, givenAnswer(lookup.Answer))

@@ -165,7 +165,7 @@ func (q *Query) lookUp(ctx context.Context, mode nonblock.Mode) (Result, error) 
 		case useOverride:
 			return Result{Origin: NotForwarded}, nil
 		case deferRefusedLogin:
-			q.table.health.lastLoginDeferral.store(q.request.Arrived)
+			q.table.state.stats.recordRefusedLogin(q.request.Arrived)
 			return q.deferLookup(errLoginRefused), nil
 		case deferContradicted:
 			return q.deferLookup(errContradicted), nil
@@ -189,18 +189,19 @@ func (q *Query) askStandIn() {
 
 // useStandIn ends the lookup with the answer of the stand-in.
 func (q *Query) useStandIn() Result {
-	q.table.noteServerFailure(q.request.Arrived)
-	q.table.health.answered.Add(1)
+	q.table.server.recordFailure()
+	q.table.state.stats.recordCopyAnswer(q.request.Arrived)
 	if q.facts.standIn == notFound {
-		q.session.site.health.noteStandInMiss(q.table.health)
+		misses := &q.session.site.standInMisses
+		misses.record(misses.table(q.table.config.Table))
 	}
 	return q.fromStandIn
 }
 
 // deferLookup ends the lookup with the status Retry.
 func (q *Query) deferLookup(cause error) Result {
-	q.table.noteServerFailure(q.request.Arrived)
-	q.table.health.deferred.Add(1)
+	q.table.server.recordFailure()
+	q.table.state.stats.recordDeferral(q.request.Arrived)
 	return q.standInResult(wire.Reply{Status: wire.Retry}, cause)
 }
 

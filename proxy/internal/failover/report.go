@@ -28,22 +28,16 @@ type Use struct {
 
 // UseOf returns how a stand-in has been used since the Site was created.
 func (s *Site) UseOf(standIn fallback.Copy) Use {
-	table := s.health.table(standIn.Table)
-	server := s.health.server(standIn.Server)
-	return Use{
-		FailingSince:      server.breaker.OpenSince(standIn.Table),
-		LastAnswer:        table.lastAnswer.load(),
-		LastUsed:          table.lastFailure.load(),
-		Answered:          table.answered.Load(),
-		Deferred:          table.deferred.Load(),
-		LastServerAnswer:  server.lastAnswer.load(),
-		LastLoginDeferral: table.lastLoginDeferral.load(),
-	}
+	server := s.servers.get(standIn.Server)
+	use := s.stateOf(standIn.Table).stats.report()
+	use.FailingSince = server.breaker.OpenSince(standIn.Table)
+	use.LastServerAnswer = server.answeredAt()
+	return use
 }
 
 // HasNewKeySince reports whether, after a given time, a server has found a key that is missing from a raft table with a mirror. A mirror
 // is a local file with the entries of the raft table, so it lacks that key too.
 func (s *Site) HasNewKeySince(raftTable string, since time.Time) bool {
-	table, isKnown := s.health.tables.Load(raftTable) // A client chooses this name, so it must not be added to the map.
-	return isKnown && table.(*tableHealth).lastNewKey.load().After(since)
+	table, isKnown := s.tables.Load(raftTable) // A client chooses this name, so it must not be added to the map.
+	return isKnown && table.(*tableState).lastNewKey.load().After(since)
 }

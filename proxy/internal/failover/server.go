@@ -77,7 +77,7 @@ func (q *Query) useServer() Result {
 	reply := q.fromServer.Reply
 	if q.fromServer.Origin == FromStock && reply.Status.IsAnswer() {
 		if q.hasReachedServer {
-			q.table.noteServerAnswer(q.request.Arrived)
+			q.table.recordServerAnswer(q.request.Arrived)
 		}
 		q.compareWithStandIn(reply)
 		q.share(reply)
@@ -127,17 +127,11 @@ func (q *Query) askUnlessHung(ctx context.Context) (wire.Reply, error) {
 	defer stop()
 
 	// Each request can block a process of proxymap(8), so it must first get one of a limited number of slots.
-	server := q.table.server
 	if !q.call.IsSent() {
-		select {
-		case server.slotsCh <- struct{}{}:
-			defer func() { <-server.slotsCh }()
-		case <-unlessHung.Done():
+		if !q.table.server.acquireSlot(unlessHung) {
 			return wire.Reply{}, errServerHangs
 		}
-		if server.breaker.HasHang() {
-			return wire.Reply{}, errServerHangs // The slot is free only because another lookup was abandoned.
-		}
+		defer q.table.server.releaseSlot()
 	}
 	reply, err := q.forwardAndDiagnose(unlessHung)
 	if err != nil && unlessHung.Err() != nil && !isInterrupted(ctx, err) {

@@ -8,6 +8,7 @@ package failover
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"postraft/dict/fallback"
@@ -61,7 +62,9 @@ type Site struct {
 	// NoSharing sends every lookup to the server, even if an identical one has just been answered.
 	NoSharing bool
 
-	health healthRegistry
+	servers       serverRegistry
+	tables        sync.Map // of *tableState, by the name of the stand-in
+	standInMisses missLog
 }
 
 // Caches belong to one service of one Postfix instance. They are safe for concurrent use, and the zero value is empty.

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"sync/atomic"
 	"time"
 
 	"postraft/dict"
@@ -15,16 +16,34 @@ type serverTable struct {
 	config    fallback.Copy // names the stand-in, of either kind, and the server
 	hasMirror bool          // Postfix also reads the stand-in from a local file
 
-	health *tableHealth
+	state  *tableState
 	server *serverHealth
+}
+
+// A tableState is what all requests for one serverTable share. It is safe for concurrent use.
+type tableState struct {
+	stats           lookupStats
+	hangCheck       hangCheck
+	contradictions  *answerHistory
+	failedKnownKeys atomic.Uint64 // tests with a known key that have failed; selects the next key
+	lastNewKey      timestamp     // when the server has last found a key that a mirrored stand-in lacks
+}
+
+// stateOf returns the state of the table that has the given stand-in. That name must come from the settings, because no state is evicted.
+func (s *Site) stateOf(standIn string) *tableState {
+	state, ok := s.tables.Load(standIn)
+	if !ok {
+		state, _ = s.tables.LoadOrStore(standIn, &tableState{contradictions: newAnswerHistory()})
+	}
+	return state.(*tableState)
 }
 
 func (s *Site) newServerTable(name string, standIn fallback.Copy) serverTable {
 	return serverTable{
 		name:   name,
 		config: standIn,
-		health: s.health.table(standIn.Table),
-		server: s.health.server(standIn.Server),
+		state:  s.stateOf(standIn.Table),
+		server: s.servers.get(standIn.Server),
 	}
 }
 
@@ -54,6 +73,12 @@ func (t *serverTable) failingSince() time.Time {
 	return t.server.breaker.OpenSince(t.config.Table)
 }
 
+// recordServerAnswer records an answer that has certainly come from the server, and not from Postfix itself.
+func (t *serverTable) recordServerAnswer(at time.Time) {
+	t.state.stats.recordServerAnswer(at)
+	t.server.recordAnswer(at)
+}
+
 // appendLookup appends a lookup in this table, with the protocol version and the flags of a client's request. proxymap(8) then uses the
 // table that it has already opened, instead of opening it again with other flags.
 func (t *serverTable) appendLookup(dst []byte, clientRequest *wire.Request, key []byte) []byte {
@@ -74,7 +99,7 @@ func (s *Site) newStandInReader(instance string, t serverTable, kind standInKind
 		standIn:       standIn,
 		description:   t.config,
 		isInMainCF:    kind == migratedTable,
-		history:       t.health.contradictions,
+		history:       t.state.contradictions,
 		catalog:       s.Catalog,
 		recipientRule: s.outageRule(instance),
 	}

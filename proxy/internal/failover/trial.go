@@ -41,8 +41,9 @@ func (q *Query) runTrial(trial *breaker.Trial) (wire.Reply, error) {
 		if mayDependOnKey && knownLookup != nil && !site.isLoginRefused(table) {
 			diagnosis = probeKnownKey(ctx, service, table, knownLookup)
 		}
-		if diagnosis == breaker.Works {
-			table.noteSuccessfulTrial()
+		// While the table is emptied, its outage continues although the server answers.
+		if diagnosis == breaker.Works && !table.config.IsEmptied {
+			table.recordServerAnswer(time.Now())
 		}
 		trial.End(diagnosis)
 	})

@@ -7,21 +7,21 @@ import (
 	"postraft/dict/base/testkit"
 )
 
-// TestHealthRegistry_LatestMissCounts ensures that each miss of a stand-in is noted, however soon it follows another. Otherwise a search
+// TestMissLog_LatestMissCounts ensures that each miss of a stand-in is noted, however soon it follows another. Otherwise a search
 // that began between the two would reject its recipient without a check.
-func TestHealthRegistry_LatestMissCounts(t *testing.T) {
+func TestMissLog_LatestMissCounts(t *testing.T) {
 	testkit.InBubble(t, func(t *testing.T) {
-		var registry healthRegistry
-		aliases := registry.table("aliases")
-		registry.noteStandInMiss(aliases)
+		var misses missLog
+		aliases := misses.table("aliases")
+		misses.record(aliases)
 		for _, gap := range []time.Duration{time.Millisecond, maxSearchTime - time.Second, 2 * maxSearchTime} {
 			searchStart := time.Now().Add(gap / 2)
 			time.Sleep(gap)
-			if registry.hasStandInMissedSince(searchStart) {
+			if misses.hasAnyMissSince(searchStart) {
 				t.Errorf("a miss %v before the search counts", gap/2)
 			}
-			registry.noteStandInMiss(aliases)
-			if !registry.hasStandInMissedSince(searchStart) {
+			misses.record(aliases)
+			if !misses.hasAnyMissSince(searchStart) {
 				t.Errorf("a miss %v after the previous one does not count", gap)
 			}
 		}
