@@ -98,11 +98,11 @@ func (c *LaterChanges) changesOfKey(key []byte) []keyChange {
 	for _, record := range c.keyRecords[string(key)] {
 		before := record.text.withImportedRule(key, record.OldItem())
 		after := record.text.withImportedRule(key, record.NewItem())
-		changes = append(changes, keyChange{record: record.Record, position: record.position, before: before, after: after})
+		changes = append(changes, newKeyChange(record.Record, record.position, before, after))
 	}
 	for _, record := range c.tableRecords {
-		change := keyChange{record: record.Record, position: record.position, before: record.before.Item(key), after: record.after.Item(key)}
-		if !change.alteredValues().isEmpty() {
+		change := newKeyChange(record.Record, record.position, record.before.Item(key), record.after.Item(key))
+		if !change.changedValues().isEmpty() {
 			changes = append(changes, change)
 		}
 	}

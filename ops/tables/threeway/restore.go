@@ -104,27 +104,36 @@ func (v KeyVersions) visibleWrites(laterChanges []keyChange, now time.Time) valu
 	differing := differingValues(v.AfterRestore, v.Current, now)
 	isChangedByRestore := !samePermanent(v.BeforeRestore, v.AfterRestore)
 	isAbsent := v.Current.Permanent.Value == nil
-	wasEvicted := slices.ContainsFunc(laterChanges, func(change keyChange) bool {
-		return change.isExpiryOrEviction() && samePermanent(change.before, v.AfterRestore) && change.after.Permanent.Value == nil
-	})
-	if isChangedByRestore && isAbsent && wasEvicted {
+	if isChangedByRestore && isAbsent && wasEvicted(v.AfterRestore, laterChanges) {
 		differing.permanent = false
 	}
 	return differing
 }
 
+// wasEvicted reports whether the table's expire-after or max-entries setting has removed the permanent value that the restore wrote.
+func wasEvicted(afterRestore dict.Item, laterChanges []keyChange) bool {
+	return slices.ContainsFunc(laterChanges, func(change keyChange) bool {
+		removesRestoredValue := samePermanent(change.before, afterRestore) && change.after.Permanent.Value == nil
+		return change.kind == expiryChange && removesRestoredValue
+	})
+}
+
 // revertAllExcept returns the key as it was before the restore, except that the written values stay as they are now.
 func (v KeyVersions) revertAllExcept(written valueSet, now time.Time) dict.Item {
-	// A put or a delete by hand replaces the whole temporary value, whereas a jail writes only its own ban.
-	item := v.Current
-	if !written.temporary.HasManual() {
-		item = hold.CopyHolds(v.BeforeRestore, v.Current, written.temporary, now)
-	}
+	item := v.temporaryAfterUndo(written.temporary, now)
 	item.Permanent = v.BeforeRestore.Permanent
 	if written.permanent {
 		item.Permanent = v.Current.Permanent
 	}
 	return withTemporaryFirst(item)
+}
+
+// temporaryAfterUndo returns an item with the temporary value that the key has after the undo. writers have written it since the restore.
+func (v KeyVersions) temporaryAfterUndo(writers hold.Holders, now time.Time) dict.Item {
+	if writers.HasManual() {
+		return v.Current // A put or a delete by hand replaces the whole temporary value, whereas a jail writes only its own ban.
+	}
+	return hold.CopyHolds(v.BeforeRestore, v.Current, writers, now)
 }
 
 // withTemporaryFirst returns an item whose temporary rule matches before its permanent rule. Only the rules of a cidr table have ranks,
