@@ -17,11 +17,11 @@ var mayImport = map[string][]string{
 	"dict":    {"golang.org/x/text", "golang.org/x/net/idna", "golang.org/x/sys/unix", "github.com/zeebo/xxh3"},
 	"fsm":     {"postraft/dict", "github.com/hashicorp/raft", "github.com/zeebo/xxh3"},
 	"cluster": {"postraft/fsm", "postraft/dict", "github.com/hashicorp", "go.etcd.io/bbolt", "golang.org/x"},
-	"proxy":   {"postraft/dict", "golang.org/x/sys", "github.com/spf13/pflag"},
+	"proxy":   {"postraft/dict", "golang.org/x/sys", "github.com/spf13/pflag", "github.com/hashicorp/golang-lru/v2"},
 	"ops": {"postraft/dict", "postraft/fsm", "postraft/cluster", "postraft/proxy", "golang.org/x/net", "golang.org/x/sys",
 		"github.com/spf13/pflag", "github.com/prometheus/client_golang", "github.com/fsnotify/fsnotify", "golang.org/x/text",
 		"github.com/zeebo/xxh3", "github.com/go-sql-driver/mysql", "github.com/jackc/pgx/v5", "github.com/go-ldap/ldap/v3",
-		"github.com/go-asn1-ber/asn1-ber"},
+		"github.com/go-asn1-ber/asn1-ber", "golang.org/x/sync"},
 }
 
 // TestImports_OneWay ensures that each package imports only what the table allows, so that proxy knows tables and never

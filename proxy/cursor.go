@@ -2,8 +2,9 @@ package proxy
 
 import (
 	"bytes"
-	"container/list"
 	"sync"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 // maxCursors limits the number of cursors. Beyond it the least recently used one is removed. Its client starts again at
@@ -21,8 +22,12 @@ const maxSeenValue = 4 << 10
 // whatever is deleted and inserted meanwhile.
 type cursors struct {
 	mu    sync.Mutex
-	byKey map[cursorKey]*list.Element
-	lru   list.List // of *cursor, the most recently used one first
+	byKey *simplelru.LRU[cursorKey, *cursor]
+}
+
+func newCursors() *cursors {
+	byKey, _ := simplelru.NewLRU[cursorKey, *cursor](maxCursors, nil) // It fails only for a size below 1.
+	return &cursors{byKey: byKey}
 }
 
 type cursorKey struct {
@@ -32,7 +37,6 @@ type cursorKey struct {
 }
 
 type cursor struct {
-	cursorKey
 	last  []byte // key of the last entry; nil at the beginning of the table
 	atEnd bool   // the client was told that there are no more entries
 
@@ -51,12 +55,10 @@ type entry struct {
 func (c *cursors) get(k cursorKey) (last []byte, atEnd bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e, ok := c.byKey[k]
+	cur, ok := c.byKey.Get(k)
 	if !ok {
 		return nil, false
 	}
-	c.lru.MoveToFront(e)
-	cur := e.Value.(*cursor)
 	return cur.last, cur.atEnd
 }
 
@@ -65,8 +67,8 @@ func (c *cursors) get(k cursorKey) (last []byte, atEnd bool) {
 func (c *cursors) lastSeen(k cursorKey, key []byte) (value []byte, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e, ok := c.byKey[k]; ok {
-		for _, r := range e.Value.(*cursor).recent {
+	if cur, ok := c.byKey.Peek(k); ok {
+		for _, r := range cur.recent {
 			if r.valid && bytes.Equal(r.key, key) {
 				return r.value, true
 			}
@@ -79,8 +81,7 @@ func (c *cursors) lastSeen(k cursorKey, key []byte) (value []byte, ok bool) {
 func (c *cursors) forget(k cursorKey, key []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e, ok := c.byKey[k]; ok {
-		cur := e.Value.(*cursor)
+	if cur, ok := c.byKey.Peek(k); ok {
 		for i, r := range cur.recent {
 			if r.valid && bytes.Equal(r.key, key) {
 				cur.recent[i] = entry{}
@@ -93,23 +94,12 @@ func (c *cursors) forget(k cursorKey, key []byte) {
 func (c *cursors) set(k cursorKey, last, value []byte, atEnd bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	next := &cursor{cursorKey: k, last: bytes.Clone(last), atEnd: atEnd}
-	e, ok := c.byKey[k]
-	if ok {
-		copy(next.recent[1:], e.Value.(*cursor).recent[:])
+	next := &cursor{last: bytes.Clone(last), atEnd: atEnd}
+	if previous, ok := c.byKey.Peek(k); ok {
+		copy(next.recent[1:], previous.recent[:])
 	}
 	if !atEnd && len(value) <= maxSeenValue {
-		next.recent[0] = entry{next.last, bytes.Clone(value), true}
+		next.recent[0] = entry{key: next.last, value: bytes.Clone(value), valid: true}
 	}
-	if ok {
-		e.Value = next
-		c.lru.MoveToFront(e)
-		return
-	}
-	c.byKey[k] = c.lru.PushFront(next)
-	if c.lru.Len() > maxCursors {
-		oldest := c.lru.Back()
-		c.lru.Remove(oldest)
-		delete(c.byKey, oldest.Value.(*cursor).cursorKey)
-	}
+	c.byKey.Add(k, next)
 }

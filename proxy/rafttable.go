@@ -118,7 +118,7 @@ func (t *raftTable) delete(r *request) (wire.Reply, error) {
 
 // sequence returns the first or the next entry, in the order of the keys.
 func (t *raftTable) sequence(r *request) (wire.Reply, error) {
-	cursors := &t.session.server.cursors
+	cursors := t.session.server.cursors
 	var after []byte
 	if r.Function == wire.Next {
 		last, atEnd := cursors.get(t.cursorKey())

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"cmp"
-	"container/list"
 	"context"
 	"errors"
 	"log/slog"
@@ -87,7 +86,7 @@ type Server struct {
 	aliases  atomic.Pointer[Aliases]
 	patterns patterns
 	clients  clients
-	cursors  cursors
+	cursors  *cursors
 	warnings *throttle.Throttle
 	counters counters
 	denials  denials
@@ -114,7 +113,7 @@ func New(cfg Config) *Server {
 		cfg:      cfg,
 		patterns: patterns{file: cfg.PatternsFile, readOnly: cfg.PatternsReadOnly},
 		clients:  clients{maxConns: cfg.MaxClients, maxMemory: cfg.MaxMemory, conns: map[*conn]struct{}{}},
-		cursors:  cursors{byKey: map[cursorKey]*list.Element{}},
+		cursors:  newCursors(),
 		warnings: throttle.New(maxCauses),
 		counters: counters{services: map[string]*serviceCounters{}, instances: map[string]*atomic.Uint64{}},
 		denials:  denials{byKey: map[denialKey]Denial{}},

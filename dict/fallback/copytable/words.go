@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/zeebo/xxh3"
+	"golang.org/x/text/encoding/charmap"
 
 	"postraft/dict"
 )
@@ -121,7 +122,7 @@ func (w Word) hashes(yield func(uint64) bool) {
 // LooseSpellings returns all forms to which a collation may reduce a text that has not been folded.
 func LooseSpellings(text string) []string {
 	if !utf8.ValidString(text) {
-		text = fromLatin1(text)
+		text, _ = charmap.ISO8859_1.NewDecoder().String(text) // Every byte is valid in Latin-1.
 	}
 	var all []string
 
@@ -136,14 +137,6 @@ func LooseSpellings(text string) []string {
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
-}
-
-func fromLatin1(text string) string {
-	characters := make([]rune, len(text))
-	for i := range len(text) {
-		characters[i] = rune(text[i])
-	}
-	return string(characters)
 }
 
 // A WordList collects the words of a database. The zero value has none.

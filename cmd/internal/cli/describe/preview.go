@@ -168,7 +168,8 @@ func printEntries(s *screen.Screen, preview api.Preview, now time.Time) {
 				key = ""
 			}
 			action, values := describeEntryChange(entry, now)
-			s.PrintItem(fmt.Sprintf("  %-*s  %-6s  ", keyColumn, key, action), values)
+			padding := strings.Repeat(" ", keyColumn-screen.Columns(key))
+			s.PrintItem(fmt.Sprintf("  %s%s  %-6s  ", key, padding, action), values)
 		}
 	}
 	if unlisted := len(preview.Entries) + preview.MoreEntries - len(listed); unlisted > 0 {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 )
 
 const (
@@ -52,7 +51,7 @@ func (g *Grid) widths() map[int]int {
 	widths := map[int]int{}
 	for _, row := range g.rows {
 		for column, cell := range row {
-			width := utf8.RuneCountInString(cell)
+			width := displayWidth(cell)
 			if column < len(row)-1 && width <= maxColumnWidth {
 				widths[column] = max(widths[column], width)
 			}
@@ -69,7 +68,7 @@ func (s *Screen) PrintGrid(g *Grid) {
 		for column, cell := range row {
 			out.WriteString(cell)
 			if column < len(row)-1 {
-				padding := max(0, widths[column]-utf8.RuneCountInString(cell))
+				padding := max(0, widths[column]-displayWidth(cell))
 				out.WriteString(strings.Repeat(" ", padding+columnGap))
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/term"
 )
@@ -90,7 +89,7 @@ func (s *Screen) PrintSteps(label, advice string) {
 
 // wrapSteps is wrapMessage, with each command on an indented line of its own.
 func wrapSteps(label, advice string, width int) string {
-	margin := strings.Repeat(" ", utf8.RuneCountInString(label))
+	margin := strings.Repeat(" ", displayWidth(label))
 	var lines []string
 	for advice != "" {
 		match := commandInAdvice.FindStringSubmatch(advice)
@@ -112,7 +111,7 @@ func wrapSteps(label, advice string, width int) string {
 // little if there is none. A word that is too long, such as a path, stays whole, and so does a command with flags.
 // With a width of 0, the result is one line.
 func wrapMessage(label, text string, width int) string {
-	indent := strings.Repeat(" ", max(utf8.RuneCountInString(label), 2))
+	indent := strings.Repeat(" ", max(displayWidth(label), 2))
 	room := width - len(indent)
 	if room < minWrapWidth {
 		return label + text
@@ -140,7 +139,7 @@ func wrapWithTail(text, tail string, width int) string {
 	}
 	wrapped := strings.Join(lines, "\n")
 	lastLine := wrapped[strings.LastIndex(wrapped, "\n")+1:]
-	if width > 0 && utf8.RuneCountInString(lastLine+" "+tail) > width {
+	if width > 0 && displayWidth(lastLine+" "+tail) > width {
 		return wrapped + "\n" + tail
 	}
 	return wrapped + " " + tail
@@ -183,5 +182,5 @@ func splitToFit(text string, width int, separators []string) []string {
 
 // Columns returns the width of a text, without the spaces at its end.
 func Columns(text string) int {
-	return utf8.RuneCountInString(strings.TrimRight(text, " "))
+	return displayWidth(strings.TrimRight(text, " "))
 }

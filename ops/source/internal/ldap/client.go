@@ -1,11 +1,13 @@
 package ldap
 
 import (
+	"context"
 	"strconv"
 	"sync"
 	"sync/atomic"
 
 	goldap "github.com/go-ldap/ldap/v3"
+	"golang.org/x/sync/errgroup"
 
 	"postraft/ops/source/internal/tablecf"
 )
@@ -129,24 +131,12 @@ func isServerLimit(err error) bool {
 // concurrentSearches is the number of small searches that are in flight on one connection, to hide the network's latency.
 const concurrentSearches = 8
 
-// searchConcurrently calls searchOne with each index below count. After an error, it skips some of the remaining calls.
+// searchConcurrently calls searchOne with each index below count. It returns the first error, and skips the calls that remain.
 func searchConcurrently(count int, searchOne func(index int) error) error {
-	errs := make([]error, min(count, concurrentSearches))
-	var workers sync.WaitGroup
-	for worker := range errs {
-		workers.Go(func() {
-			for index := worker; index < count && errs[worker] == nil; index += len(errs) {
-				errs[worker] = searchOne(index)
-			}
-		})
+	searches, ctx := errgroup.WithContext(context.Background())
+	searches.SetLimit(concurrentSearches)
+	for index := 0; index < count && ctx.Err() == nil; index++ {
+		searches.Go(func() error { return searchOne(index) })
 	}
-	workers.Wait()
-
-	// The workers usually fail for the same reason, so one error is enough.
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return searches.Wait()
 }
