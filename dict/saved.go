@@ -12,7 +12,7 @@ import (
 const byteOrderMark = "\ufeff"
 
 // Clean returns the text of r without what editors add: byte order marks at the start of a line, and carriage returns as
-// line ends. Reading a text in UTF-16 or UTF-32 fails with an *EncodingError.
+// line ends. It decodes nothing: reading a text with the mark of UTF-16 or UTF-32 fails with an *EncodingError.
 func Clean(r io.Reader) io.Reader {
 	size := 64 << 10
 	if text, isInMemory := r.(*bytes.Reader); isInMemory {
@@ -61,7 +61,7 @@ func (c *cleaner) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// start tells the encoding and the line end from the beginning of the text.
+// start checks the beginning of the text, and tells the line end from it.
 func (c *cleaner) start() {
 	head, err := c.in.Peek(c.in.Size())
 	if err == io.EOF { // a terminal reports the end only once
@@ -103,21 +103,23 @@ func CheckNoWorkbook(head []byte) error {
 	}
 }
 
-// WideEncoding returns iconv's name for the encoding of a text in UTF-16 or UTF-32, or else an empty string.
+// The results of WideEncoding, as iconv(1) names them.
+const (
+	UTF16 = "UTF-16"
+	UTF32 = "UTF-32"
+)
+
+// WideEncoding returns UTF16 or UTF32 if a text starts with the byte order mark of that encoding, or else an empty string.
 func WideEncoding(head []byte) string {
 	starts := func(mark string) bool { return bytes.HasPrefix(head, []byte(mark)) }
 	switch {
 	case starts("\xff\xfe\x00\x00"), starts("\x00\x00\xfe\xff"):
-		return "UTF-32"
+		return UTF32
 	case starts("\xff\xfe"), starts("\xfe\xff"):
-		return "UTF-16"
-	case len(head) < 6 || bytes.Count(head[:6], []byte{0}) != 3:
-	case head[1]|head[3]|head[5] == 0:
-		return "UTF-16LE"
-	case head[0]|head[2]|head[4] == 0:
-		return "UTF-16BE"
+		return UTF16
+	default:
+		return ""
 	}
-	return ""
 }
 
 // Lookalike names the first character of text that a person takes for a space, a quote or nothing, while Postfix takes it

@@ -133,7 +133,7 @@ func (in *lineReader) entry(line LogicalLine) (key, value []byte, ok bool) {
 	default:
 		text := line.Text
 		if i := bytes.IndexByte(text, 0); i >= 0 {
-			found.Warn(line.Line, "NUL byte; the rest of the line is ignored")
+			found.Warn(line.Line, "NUL byte; the rest of the line is ignored (if the text is UTF-16, save it as UTF-8)")
 			if !lenient {
 				return nil, nil, false
 			}

@@ -13,9 +13,20 @@ import (
 var (
 	addressType = regexp.MustCompile(`(?i)(?:^|[;,|+%\s]+)([a-z][a-z0-9]*):`)
 
-	// typedList tells such a list from a transport, such as "error:no such user".
+	// typedList matches a cell that starts with a well-known type, or joins addresses as no transport or action would.
 	typedList = regexp.MustCompile(`(?i)^(?:smtp|mailto|sip|x500|x400|spo|eum):|[;|+%]smtp:|^[^\s:]+@[^\s:]+\ssmtp:`)
+
+	// laterSMTP matches an SMTP address after a comma or a space, as in "FAX:+49 30 1234 SMTP:ann@example.com".
+	laterSMTP = regexp.MustCompile(`(?i)[,\s]smtp:[^:]*@`)
+
+	// transportWithText matches the transports whose next hop is free text, which may mention any address.
+	transportWithText = regexp.MustCompile(`(?i)^(?:error|retry|discard):`)
 )
+
+// isTypedList tells a list of addresses with types from a transport, such as "error:no such user".
+func isTypedList(cell []byte) bool {
+	return typedList.Match(cell) || laterSMTP.Match(cell) && !transportWithText.Match(cell)
+}
 
 // splitTypedList returns the mail addresses in a cell such as "SMTP:ann@example.com+smtp:a@example.com+X500:/o=Example", and whether
 // it also has addresses of other types. ok is false if the cell is not such a list.
@@ -28,7 +39,7 @@ func splitTypedList(cell []byte) (addresses [][]byte, hasOthers, ok bool) {
 		return [][]byte{trimDelimiters(rest)}, false, bytes.IndexByte(rest, '@') >= 0
 	}
 	mayBeList := bytes.IndexByte(cell, '@') >= 0 || len(prefix) <= len("mailto") && !bytes.EqualFold(prefix, []byte("smtp"))
-	if !mayBeList || !typedList.Match(cell) {
+	if !mayBeList || !isTypedList(cell) {
 		return nil, false, false
 	}
 
@@ -47,6 +58,7 @@ func splitTypedList(cell []byte) (addresses [][]byte, hasOthers, ok bool) {
 		typ := strings.ToLower(string(cell[match[2]:match[3]]))
 		if typ != "smtp" && typ != "mailto" {
 			hasOthers = true
+			addresses = append(addresses, untypedAddressesIn(cell[match[1]:end])...)
 			continue
 		}
 
@@ -61,6 +73,22 @@ func splitTypedList(cell []byte) (addresses [][]byte, hasOthers, ok bool) {
 		}
 	}
 	return addresses, hasOthers, true
+}
+
+// untypedAddressesIn returns the mail addresses that follow an address of another type without a type of their own, as in
+// "+49 30 1234;ann@example.com". The other address may itself have delimiters and an "@", as in "Archer, Ann@Notes" or
+// "c=US;s=ann@example.com", so only a plain address with a full domain counts.
+func untypedAddressesIn(element []byte) [][]byte {
+	var addresses [][]byte
+	parts := bytes.FieldsFunc(element, func(r rune) bool { return r == ',' || r == ';' || r == '|' })
+	for _, part := range parts[min(1, len(parts)):] {
+		part = bytes.TrimSpace(part)
+		localPart, domain, _ := bytes.Cut(part, []byte("@"))
+		if isOrdinary(localPart) && !bytes.ContainsAny(localPart, "=/<(") && domainName.Match(domain) {
+			addresses = append(addresses, part)
+		}
+	}
+	return addresses
 }
 
 func trimDelimiters(address []byte) []byte {

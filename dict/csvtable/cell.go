@@ -95,7 +95,7 @@ func checkKey(key []byte) error {
 	if err := checkUnjoined(key); err != nil {
 		return err
 	}
-	if isOrdinary(key) {
+	if isOrdinary(key) && bytes.Count(key, []byte("@")) <= 1 {
 		return nil
 	}
 	if name := dict.Lookalike(key); name != "" {
@@ -106,6 +106,7 @@ func checkKey(key []byte) error {
 	}
 
 	inQuotes := false
+	atSigns := 0
 	for _, c := range key {
 		switch {
 		case c == '"':
@@ -117,10 +118,15 @@ func checkKey(key []byte) error {
 			return errors.New("the key contains white space")
 		case c == ',' || c == ';' || c == '|':
 			return fmt.Errorf("the key contains the separator %q", c)
+		case c == '@':
+			atSigns++
 		}
 	}
 	if inQuotes {
 		return errors.New("unbalanced quote in the key")
+	}
+	if atSigns > 1 {
+		return errors.New(`the key has more than one "@": if these are several addresses, separate them`)
 	}
 	return nil
 }

@@ -14,7 +14,6 @@ import (
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 
 	"postraft/dict"
 	"postraft/dict/base/testkit"
@@ -95,8 +94,6 @@ func savedList(t *testing.T, random *rand.Rand) []byte {
 		unicode.UTF8BOM,
 		unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
 		unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-		unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
-		utf32.UTF32(utf32.LittleEndian, utf32.UseBOM),
 	}
 	saved, err := encodings[random.IntN(len(encodings))].NewEncoder().Bytes([]byte(text))
 	if err != nil {

@@ -2,9 +2,9 @@
 //
 // # Reading
 //
-// The reader accepts what Excel, LibreOffice and PowerShell write: UTF-8, UTF-16 or UTF-32 with or without a byte order mark,
+// The reader accepts what Excel, LibreOffice and PowerShell write: UTF-8, UTF-16 with a byte order mark, or a named encoding,
 // any line ends, and commas, semicolons or tabs between fields that may be quoted as in RFC 4180. It skips "sep=" and "#TYPE"
-// lines, comments, empty rows, a title and a header row, and reports each of them.
+// lines, comments, empty rows, rows without an address, a title and a header row, and reports each of them.
 //
 // The columns are key, value, note and expires, in that order unless the header names them. In a file with one column, every
 // value is "OK". The reader infers this layout from the start of the file. Where two layouts are plausible it does not guess,

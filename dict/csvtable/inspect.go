@@ -3,7 +3,6 @@ package csvtable
 import (
 	"bytes"
 	"errors"
-	"io"
 
 	"postraft/dict"
 )
@@ -74,15 +73,4 @@ func guessSheet(start []byte, opts Options) sheet {
 		return sheet{data: rows}
 	}
 	return divided
-}
-
-// ToUTF8 converts a file as Read does: from UTF-16 or UTF-32, or else from the named encoding, which may be empty. It removes a
-// byte order mark, and refuses a workbook with a *dict.FormatError.
-func ToUTF8(file []byte, encoding string) ([]byte, error) {
-	decoded, err := decode(bytes.NewReader(file), encoding)
-	if err != nil {
-		return nil, err
-	}
-	text, err := io.ReadAll(decoded)
-	return bytes.TrimPrefix(text, []byte(byteOrderMark)), err
 }

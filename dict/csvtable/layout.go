@@ -16,6 +16,7 @@ type layout struct {
 	isInferred   bool   // Options.Columns has not chosen the columns
 	skipsBadRows bool   // see Options.Lenient
 	width        int    // cells beyond it must be empty; 0 means no limit
+	fullWidth    int    // the cells of a complete row: those of the header, or else of the longest row in the sample
 	value        []byte // for rows without one; nil if they are errors
 
 	// hasKeyLists says that a cell with several plain addresses has a key for each. Unless a header or the options vouch for the
@@ -53,7 +54,9 @@ func inferLayout(start []byte, opts Options) (*layout, error) {
 		return nil, err
 	}
 
+	l.fullWidth = l.sampleWidth()
 	if l.header.line > 0 {
+		l.fullWidth = len(l.header.cells)
 		l.width = max(l.header.width(), l.columns.width())
 	}
 	l.hasKeyLists = !l.isInferred || len(l.header.filled()) > 1 || colname.CountKnown(l.header.cells) > 0

@@ -37,7 +37,7 @@ type Options struct {
 
 	Separator byte   // 0 means a comma, a semicolon or a tab, whichever the file uses
 	Header    int    // the line of the header row, or NoHeader; the rows above it are skipped
-	Encoding  string // of a file that is not in Unicode, such as "windows-1252"
+	Encoding  string // of a file without a byte order mark, such as "windows-1252"
 
 	// Only Load uses these.
 	Duplicates Duplicates

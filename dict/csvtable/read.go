@@ -3,10 +3,12 @@ package csvtable
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 
 	"postraft/dict"
+	"postraft/dict/internal/charset"
 )
 
 // A Row is an entry with its metadata.
@@ -23,25 +25,32 @@ type Row struct {
 //
 // Bad rows are reported to found. The error is one that ends the reading: an error of r, or a *dict.FormatError.
 func Read(r io.Reader, opts Options, found *dict.Diagnostics, emit func(Row)) (Report, error) {
-	r, err := decode(r, opts.Encoding)
+	text, err := charset.Decode(r, opts.Encoding)
 	if err != nil {
 		return Report{}, err
 	}
-	start, r, err := peek(r, maxSampleSize)
+	start, r, err := charset.Peek(text, maxSampleSize)
 	if err != nil {
 		return Report{}, err
 	}
 	layout, err := inferLayout(start, opts)
 	if err != nil {
-		return Report{}, err
+		return Report{}, explainNULs(start, err)
 	}
 
-	rows := &rowReader{opts: opts, layout: layout, unread: newUnreadTracker(layout), found: found, emit: emit}
+	rows := &rowReader{
+		opts:       opts,
+		layout:     layout,
+		unread:     newUnreadTracker(layout),
+		found:      found,
+		emit:       emit,
+		needsASCII: text.WasUTF16 && layout.holdsAddresses(layout.columns[keyField]),
+	}
 	records := newScanner(r, layout.separator)
 	for {
 		rec, err := records.next()
 		if err == io.EOF {
-			return rows.finish(), nil
+			return rows.finish()
 		}
 		if err != nil {
 			return Report{}, err
@@ -60,7 +69,11 @@ type rowReader struct {
 	found  *dict.Diagnostics
 	emit   func(Row)
 
-	report Report
+	// needsASCII says that a row without any ASCII character is garbled; see errMixedEncodings.
+	needsASCII bool
+
+	report  Report
+	hasKeys bool // some row has had a key, valid or not
 
 	// These belong to the current record, and are kept for their memory.
 	keys   [][]byte
@@ -68,11 +81,17 @@ type rowReader struct {
 	values [][]byte
 }
 
-func (r *rowReader) finish() Report {
+func (r *rowReader) finish() (Report, error) {
+	// A column that is empty in every row is the wrong one, or the export has failed to fill it.
+	lacksAddress := func(skip Skip) bool { return skip.Reason == skipNoAddress }
+	if !r.hasKeys && slices.ContainsFunc(r.report.Skipped, lacksAddress) {
+		cause := "no row of the CSV file has a key in " + r.layout.describeColumn(r.layout.columns[keyField].first())
+		return Report{}, formatError(0, cause, remedy("columns", "KEY,VALUE", "to select other columns"))
+	}
 	r.report.Columns = r.layout.describe(len(r.unread.contents))
 	r.report.Unread = r.unread.describe()
 	r.report.HasDefaultValue = r.opts.Value == "" && len(r.layout.columns[valueField]) == 0
-	return r.report
+	return r.report, nil
 }
 
 // read handles one record. It returns an error only if the reading cannot continue.
@@ -127,6 +146,13 @@ func (l *layout) equalsHeader(rec record) bool {
 
 // readRow emits the rows of a record.
 func (r *rowReader) readRow(rec record) error {
+	if r.needsASCII && mayBeGarbled(rec) {
+		return errMixedEncodings
+	}
+	if r.layout.lacks(rec, keyField) {
+		return r.skipKeyless(rec)
+	}
+	r.hasKeys = true
 	if err := r.readKeys(rec); err != nil {
 		return err
 	}
@@ -155,6 +181,29 @@ func (r *rowReader) readRow(rec record) error {
 	return nil
 }
 
+// skipKeyless skips a row without a key, such as that of an account without a mailbox. It fails if the key may have been lost instead.
+func (r *rowReader) skipKeyless(rec record) error {
+	if !r.layout.lacks(rec, valueField) {
+		return errEmptyKey
+	}
+	if len(rec.cells) < r.layout.fullWidth {
+		return fmt.Errorf("%w, and the row has only %d of %d cells: the file may be cut off", errEmptyKey, len(rec.cells), r.layout.fullWidth)
+	}
+	r.report.skip(rec.line, skipNoAddress)
+	return nil
+}
+
+// lacks reports whether a record has nothing in the columns of a field.
+func (l *layout) lacks(rec record, field int) bool {
+	columns := l.columns[field]
+	for column := range columns.within(len(rec.cells)) {
+		if !isBlank(rec.cells[column], columns) {
+			return false
+		}
+	}
+	return true
+}
+
 // isBlank reports whether a cell adds nothing to a field with these columns.
 func isBlank(cell []byte, columns columnSet) bool {
 	return len(cell) == 0 || columns.isSeveral() && isPlaceholder(cell)
@@ -165,18 +214,13 @@ func (r *rowReader) readKeys(rec record) error {
 	r.keys = r.keys[:0]
 	r.folded = r.folded[:0]
 	columns := r.layout.columns[keyField]
-	isEmpty := true
 	for column := range columns.within(len(rec.cells)) {
 		if isBlank(rec.cells[column], columns) {
 			continue
 		}
-		isEmpty = false
 		if err := r.addKeys(rec.line, rec.cells[column]); err != nil {
 			return err
 		}
-	}
-	if isEmpty {
-		return errEmptyKey
 	}
 	// The primary address is usually among the proxy addresses too.
 	slices.SortFunc(r.keys, bytes.Compare)

@@ -102,10 +102,15 @@ func firstWord(cell string) string {
 	return cell
 }
 
-// isAddressCell reports whether a cell starts with an email address, a domain or an IP address.
+// isAddressCell reports whether a cell starts with an email address, a domain or an IP address, or lists an SMTP address anywhere.
 func isAddressCell(cell string) bool {
 	word := firstWord(cell)
-	return isNetwork(word) || strings.Contains(word, "@") || hostName.MatchString(word)
+	return isNetwork(word) || strings.Contains(word, "@") || hostName.MatchString(word) || listsSMTPAddress(cell)
+}
+
+func listsSMTPAddress(cell string) bool {
+	addresses, _, _ := splitTypedList([]byte(cell))
+	return len(addresses) > 0
 }
 
 func isDataCell(cell string) bool {
@@ -162,14 +167,21 @@ func checkSemicolons(rows []sampleRow) error {
 	firstRole := colname.RoleOf(rows[0].cell(0))
 	hasOneName := len(rows[0].cells) == 1 && (firstRole == colname.Address || firstRole == colname.Secondary)
 	for _, row := range rows {
-		isTypedList := hasAddressType(row.cell(0)) && hasAddressType(row.cell(1))
-		if isTypedList || hasOneName && slices.ContainsFunc(row.cells[1:], hasMailAddress) {
+		if areTypedAddresses(row.cell(0), row.cell(1)) || hasOneName && slices.ContainsFunc(row.cells[1:], hasMailAddress) {
 			return formatError(row.line, "the semicolon may separate two columns, or the addresses of one mailbox",
 				remedy("separator", "comma", "if each address is a key"),
 				remedy("separator", "semicolon", "if the second address is the value"))
 		}
 	}
 	return nil
+}
+
+// areTypedAddresses reports whether two cells look like addresses of one mailbox, such as "FAX:1234" and "SMTP:ann@example.com".
+func areTypedAddresses(first, second string) bool {
+	if hasAddressType(first) {
+		return hasAddressType(second)
+	}
+	return addressType.MatchString(first) && !isAddressCell(first) && listsSMTPAddress(second)
 }
 
 func hasAddressType(cell string) bool {

@@ -25,6 +25,7 @@ const (
 	skipTitle         = "title"
 	skipHeader        = "header"
 	skipOtherAddress  = "non-SMTP address"
+	skipNoAddress     = "no address"
 	skipExpired       = "expired"
 )
 

@@ -11,18 +11,19 @@ import (
 	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/dict/csvtable"
+	"postraft/dict/internal/charset"
 	"postraft/dict/pattern"
 )
 
 // loadNetworks reads CSV for a cidr table. Each row becomes a rule, in the order of the file, and its note the comment above it.
 // A published list of networks is CSV with one column, apart from its comments.
 func loadNetworks(r io.Reader, opts csvtable.Options) (File, error) {
-	const copies = 6 // The file is held as it came, in UTF-8 and without comments, and buffers grow by doubling.
-	raw, err := io.ReadAll(opts.Memory.Reader(r, copies))
+	const copies = 6 // The text is held with its line ends, with plain ones and without comments, and buffers grow by doubling.
+	decoded, err := charset.Decode(opts.Memory.Reader(r, copies), opts.Encoding)
 	if err != nil {
 		return File{}, err
 	}
-	text, err := csvtable.ToUTF8(raw, opts.Encoding)
+	text, err := io.ReadAll(decoded)
 	if err != nil {
 		return File{}, err
 	}

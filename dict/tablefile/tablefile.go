@@ -14,6 +14,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/csvtable"
+	"postraft/dict/internal/charset"
 	"postraft/dict/pattern"
 )
 
@@ -134,14 +135,15 @@ func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) 
 }
 
 func loadText(r io.Reader, typ string, opts dict.SourceOptions) (File, error) {
-	content, problems, err := pattern.Load(r, typ, opts)
-	_, isWide := errors.AsType[*dict.EncodingError](err)
-	if isWide && !opts.IsText && (typ == dict.TypeCIDR || !dict.IsPattern(typ)) {
-		return File{}, &dict.FormatError{
-			Cause:    err.Error(),
-			Remedies: []dict.Remedy{{Option: "format", Value: string(CSV), Purpose: "if it is CSV, which may be in UTF-16"}},
+	// A verbatim file is one that Postfix reads too, and Postfix decodes nothing.
+	if !opts.Verbatim {
+		text, err := charset.Decode(r, "")
+		if err != nil {
+			return File{}, err
 		}
+		r = text
 	}
+	content, problems, err := pattern.Load(r, typ, opts)
 	if typ == dict.TypeCIDR && content != nil && (err != nil || len(problems) > 0) {
 		if err := checkHasResults(pattern.Text(content.All())); err != nil {
 			return File{}, err

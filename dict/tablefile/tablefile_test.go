@@ -30,6 +30,11 @@ func describe(file tablefile.File, err error) string {
 	return strings.Join(parts, " ")
 }
 
+// inUTF16 returns an ASCII text as Windows PowerShell saves it.
+func inUTF16(text string) string {
+	return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
+}
+
 // TestLoad ensures that the options, and then the name of a file, select its format, and that each format gets the options.
 func TestLoad(t *testing.T) {
 	const csv = "Ü@X.test,b@x.test\n"
@@ -49,7 +54,10 @@ func TestLoad(t *testing.T) {
 		"CSV not folded":   {name: "t.csv", text: csv, source: dict.SourceOptions{NoFold: true}, want: "Ü@X.test=b@x.test"},
 		"CSV without UTF8": {name: "t.csv", text: csv, source: dict.SourceOptions{NoUTF8: true}, want: "Ü@x.test=b@x.test"},
 		"CSV for rules":    {name: "t.csv", typ: dict.TypePCRE, text: csv, want: "try text"},
-		"UTF-16":           {text: "\xff\xfea\x00,\x00b\x00\n\x00", want: "try csv"},
+		"text in UTF-16":   {text: inUTF16("A b\r\nc d\r\n"), want: "a=b c=d"},
+		"CSV in UTF-16":    {text: inUTF16("a@x,b@x\r\n"), want: "try csv"},
+		"text in Latin-1":  {text: "j\xf6rg b\n", source: dict.SourceOptions{NoUTF8: true}, want: "j\xf6rg=b"},
+		"Postfix's file":   {text: "\xff\xfea b\n", source: dict.SourceOptions{NoUTF8: true, Verbatim: true}, want: "\xff\xfea=b"},
 	}
 	for name, test := range tests {
 		typ := cmp.Or(test.typ, dict.TypeHash)

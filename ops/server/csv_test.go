@@ -24,6 +24,9 @@ func TestAPI_CSV(t *testing.T) {
 	r.wants(400, "want text or csv", "PUT", "/v1/tables/list?format=xlsx", list)
 	r.wants(200, `"skipped line 1 (header)"]`, "PUT", "/v1/tables/list", list,
 		"Content-Type", "text/csv; charset=windows-1252")
+	const unmarked = "a\x00@\x00x\x00\n\x00"
+	r.wants(422, "encoding=utf-16le", "PUT", "/v1/tables/wide", unmarked, "Content-Type", "text/csv")
+	r.wants(200, `"added":1`, "PUT", "/v1/tables/wide", unmarked, "Content-Type", "text/csv; charset=UTF-16LE")
 	r.wants(200, `"added":1`, "PUT", "/v1/tables/odd?format=text", "a,b c\n")
 	r.wants(422, "the query parameter value=REJECT", "PUT", "/v1/tables/nets", "192.0.2.0/24\n")
 	r.wants(200, `"added":1`, "PUT", "/v1/tables/nets?value=REJECT", "192.0.2.0/24\n")

@@ -43,7 +43,8 @@ func TestTable_CSV(t *testing.T) {
 		words      []string
 	}{
 		{file("list.txt", list), "--lenient", []string{"looks like CSV", "--format csv", "--format text"}},
-		{file("wide.txt", "\xff\xfea\x00@\x00x\x00"), "--lenient", []string{"UTF-16", "--format csv"}},
+		{file("wide.txt", inUTF16(list)), "--lenient", []string{"looks like CSV", "--format csv"}},
+		{file("unmarked.csv", inUTF16(list)[2:]), "--lenient", []string{"UTF-16", "--encoding utf-16le"}},
 		{file("prefixed.txt", "SMTP:ann@x OK\n"), "--lenient", []string{`"smtp:"`, "remove that; nothing was changed; use --format text"}},
 		{file("text.csv", "ann@x OK\n"), "--lenient", []string{"--format text"}},
 		{file("list.xlsx", "PK\x03\x04"), "--lenient", []string{"workbook"}},

@@ -43,18 +43,20 @@ func TestTable_AsSaved(t *testing.T) {
 		load(clean)
 		want := n.OK("table", "export", typ)
 		for _, text := range []string{"\ufeff" + clean, strings.ReplaceAll(clean, "\n", "\r"),
-			strings.ReplaceAll(clean, "\n", "\r\n")} {
+			strings.ReplaceAll(clean, "\n", "\r\n"), inUTF16(clean)} {
 			if r, got := load(text), n.OK("table", "export", typ); r.Code != 0 || got != want {
 				t.Errorf("%q gives %q: %+v", text, got, r)
 			}
+		}
+		if r := load(inUTF16(clean)[2:]); r.Code != cli.ExitData {
+			t.Errorf("%s in UTF-16 without a byte order mark is not refused: %+v", typ, r)
 		}
 		for _, c := range []struct {
 			text, cause string
 			lenient     bool
 		}{
-			{inUTF16(clean), "iconv -f UTF-16 ", false},
+			{"\xff\xfe\x00\x00a\x00\x00\x00", "iconv -f UTF-32 ", false},
 			{"\x1b[32m" + clean, "terminal escape sequence", true},
-			{inUTF16(clean)[2:], "UTF-16LE", false},
 			{strings.Replace(clean, " ", "\u00a0", 1), "line 1: no-break space", true},
 			{strings.Replace(clean, "c\n", "c\r", 1), "line 2: carriage return", true},
 			{"bad\nlong " + strings.Repeat("x", dict.MaxValueLen+1),

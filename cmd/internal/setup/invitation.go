@@ -12,6 +12,9 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"postraft/cluster"
 	"postraft/cluster/trust"
 	"postraft/fsm"
@@ -139,10 +142,12 @@ func ContainsInvitation(text string) bool {
 // ParseInvitation is the inverse of Text. It ignores the words around the invitation, such as the banner of a login. Its errors do
 // not quote the text.
 func ParseInvitation(text string) (*Invitation, error) {
-	// Editors and shells on Windows add a byte order mark, and may write UTF-16. An invitation is ASCII, so it is enough to drop the
-	// marks of UTF-8 and UTF-16, and the zero byte that UTF-16 adds to each character.
-	toASCII := strings.NewReplacer("\ufeff", "", "\xff\xfe", "", "\xfe\xff", "", "\x00", "")
-	words := strings.Fields(toASCII.Replace(text))
+	// Editors and shells on Windows add a byte order mark, and may write UTF-16.
+	text, _, err := transform.String(unicode.BOMOverride(transform.Nop), text)
+	if err != nil {
+		return nil, api.Errorf(api.BadData, "cannot decode the invitation: %v", err).Advise("save it as UTF-8")
+	}
+	words := strings.Fields(strings.ReplaceAll(text, "\ufeff", "")) // A saved invitation that follows other text keeps its mark.
 	index := slices.IndexFunc(words, func(word string) bool { return strings.HasPrefix(word, invitationPrefix) })
 	if index < 0 {
 		return nil, api.Errorf(api.BadData, "the input has no invitation").Advise("make one on a node of the cluster with: postraft invite")

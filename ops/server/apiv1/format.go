@@ -42,8 +42,9 @@ func bodyFormat(r *gate.Request) (tablefile.Options, error) {
 
 	format.Format = tablefile.CSV
 	charset := strings.ToLower(parameters["charset"])
-	// The reader recognizes Unicode automatically, and then reports invalid bytes instead of replacing them.
-	if charset != "" && !strings.HasPrefix(charset, "utf") && format.CSV.Encoding == "" {
+	// Other forms of Unicode need no option: UTF-8 is the default, and plain "utf-16" has a byte order mark.
+	needsOption := !strings.HasPrefix(charset, "utf") || charset == "utf-16le" || charset == "utf-16be"
+	if charset != "" && needsOption && format.CSV.Encoding == "" {
 		if err := format.Set("encoding", charset); err != nil {
 			return tablefile.Options{}, api.Errorf(api.Usage, "charset: %v", err)
 		}
