@@ -51,10 +51,14 @@ type changeView struct {
 	*fsm.Record // the first record, for the time, the author and the index
 
 	What       string // such as "changed 3 entries of virtual"
+	Outcome    string // see eventSummary; may be empty
 	Keys       []changedKeys
 	Difference difference
 	Undo       string // target of the Undo button; empty if there is no button
 	Overtaken  bool   // one of the entries has been changed again since
+
+	// PartOf is the departure or the change of name to which the only entry of the view belongs. Only the page of an entry sets it.
+	PartOf *eventSummary
 
 	hasRevertible bool // not all of them have
 }
@@ -74,8 +78,7 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 			view.addWholeTable(r, record, maxRows)
 		}
 	}
-	view.Keys = summarizeKeys(soughtRecords(r, records))
-	view.What = describeChange(r, r.desk().WithoutEqualTables(records))
+	view.summarize(r, records)
 
 	names := tablesOf(records)
 	readOnly := slices.DeleteFunc(slices.Clone(names), func(table string) bool { return r.Session.CheckTemporaryWritable(table) == nil })
@@ -94,12 +97,20 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 	return view
 }
 
-// soughtRecords returns the records whose entries the page searches for, or all if it has no search.
-func soughtRecords(r *request, records []fsm.TableRecord) []fsm.TableRecord {
-	if r.isSought == nil {
-		return records
+// summarize sets What, Outcome and Keys.
+func (v *changeView) summarize(r *request, records []fsm.TableRecord) {
+	event := describeEvent(r, records)
+	if event == nil {
+		v.What = describeChange(r, r.desk().WithoutEqualTables(records))
+		v.Keys = summarizeKeys(records, r.seeks)
+		return
 	}
-	return slices.DeleteFunc(slices.Clone(records), func(record fsm.TableRecord) bool { return !r.isSought(record.Change) })
+	v.What = event.What
+	v.Outcome = event.Outcome
+	v.Keys = summarizeKeys(records, func(change fsm.Change) bool {
+		// A new entry of such an event is a forward or a refusal. "Added" would present it as a new address.
+		return change.Old != nil && !slices.Contains(event.named, string(change.Key)) && r.seeks(change)
+	})
 }
 
 // mayUndo reports whether the caller has the rights to revert a change, of which the records may be only the visible part.
@@ -132,7 +143,7 @@ func (v *changeView) addRecord(r *request, record fsm.TableRecord, maxRows int) 
 	if record.Old == nil && record.New == nil {
 		return // the record is about the table, not about an entry
 	}
-	if r.isSought == nil || r.isSought(record.Change) {
+	if r.seeks(record.Change) {
 		v.Difference.add(r, record.Table, record.Change, maxRows)
 	} else {
 		v.Difference.More++
@@ -271,7 +282,7 @@ func showChange(r *request) (response, error) {
 func (v *changeView) addWholeTable(r *request, record fsm.TableRecord, maxRows int) {
 	skipped := 0
 	for change := range r.desk().ExpandRecord(record) {
-		if r.isSought != nil && !r.isSought(change) {
+		if !r.seeks(change) {
 			skipped++
 			if skipped > maxEntriesPerChange && len(v.Difference.Rows) > 0 {
 				v.Difference.Cut = true

@@ -1,6 +1,6 @@
 package console
 
-// In a list of changes, "changed 3 entries of virtual" could be an arrival as well as a rename. So each row also names the first keys:
+// In a list of changes, "changed 3 entries of virtual" could be an arrival as well as a cleanup. So each row also names the first keys:
 //
 //	Added: anna.lind@example.com
 //	Changed: sales@example.com, team@example.com, all@example.com and 2 more
@@ -21,15 +21,16 @@ type changedKeys struct {
 	More int // the number of further keys
 }
 
-// summarizeKeys sorts the keys of one change by what has happened to them. The records must be only those that the caller may see,
-// newest first. A key that is in several tables is named once. It counts as changed unless all of them have added it, or all have
-// deleted it. For example, a departure deletes the mailbox of an address, and adds a forward for it.
-func summarizeKeys(records []fsm.TableRecord) []changedKeys {
+// summarizeKeys sorts the keys of one change by what has happened to them. The records must be all those that the caller may see,
+// newest first. A key is named, once, if isNamed accepts one of its records. It counts as changed unless all of its records have added it,
+// or all have deleted it. For example, a change may delete the mailbox of an address, and add a forward for it.
+func summarizeKeys(records []fsm.TableRecord, isNamed func(fsm.Change) bool) []changedKeys {
 	added := &changedKeys{Verb: "Added"}
 	changed := &changedKeys{Verb: "Changed"}
 	deleted := &changedKeys{Verb: "Deleted"}
 	var keys []string
 	groupOf := map[string]*changedKeys{}
+	named := map[string]bool{}
 	for _, record := range slices.Backward(records) {
 		group := changed
 		switch {
@@ -41,6 +42,7 @@ func summarizeKeys(records []fsm.TableRecord) []changedKeys {
 			group = deleted
 		}
 		key := string(record.Key)
+		named[key] = named[key] || isNamed(record.Change)
 		if groupOf[key] == nil {
 			keys = append(keys, key)
 			groupOf[key] = group
@@ -49,7 +51,9 @@ func summarizeKeys(records []fsm.TableRecord) []changedKeys {
 		}
 	}
 	for _, key := range keys {
-		groupOf[key].add(key)
+		if named[key] {
+			groupOf[key].add(key)
+		}
 	}
 	return slices.DeleteFunc([]changedKeys{*added, *changed, *deleted}, func(group changedKeys) bool { return len(group.Keys) == 0 })
 }

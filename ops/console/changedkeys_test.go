@@ -9,6 +9,7 @@ import (
 )
 
 // TestSummarizeKeys_Departure ensures that an address counts as changed, and only once, if one table loses it and another gains it.
+// That also holds if a search matches only the gain.
 func TestSummarizeKeys_Departure(t *testing.T) {
 	value := dict.PlainItem([]byte("value"))
 	record := func(table, key string, before, after dict.Item) fsm.TableRecord {
@@ -20,7 +21,8 @@ func TestSummarizeKeys_Departure(t *testing.T) {
 		record("logins", "carol", value, dict.Item{}),
 		record("virtual", "c.smith", value, dict.Item{}),
 		record("logins", "c.smith", value, dict.Item{}),
-	})
+		record("virtual", "unsought", value, dict.Item{}),
+	}, func(change fsm.Change) bool { return change.New != nil || string(change.Key) == "c.smith" })
 	if want := "[{Changed [carol] 0} {Deleted [c.smith] 0}]"; fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
 	}

@@ -163,6 +163,11 @@ func seekChanges(r *request, records []fsm.TableRecord, maxEntries int, isSought
 	return kept
 }
 
+// seeks reports whether a list of changes shows an entry.
+func (r *request) seeks(change fsm.Change) bool {
+	return r.isSought == nil || r.isSought(change)
+}
+
 // downloadChanges sends the changes that showChanges would list as CSV, with one row for each entry.
 func downloadChanges(r *request) (response, error) {
 	records, err := allChanges(r)
@@ -175,7 +180,7 @@ func downloadChanges(r *request) (response, error) {
 		out.Write("index", "time", "token", "relay", "way", "change", "table", "key",
 			"old value", "old note", "old expiry", "new value", "new note", "new expiry")
 		for row := range expandRecords(r, records) {
-			if r.isSought != nil && !r.isSought(row.Change) {
+			if !r.seeks(row.Change) {
 				continue
 			}
 			if err := out.Write(changeCells(row)...); err != nil {

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"errors"
+	"net/url"
 	"strings"
 	"time"
 
@@ -87,6 +88,11 @@ func (f entryForm) HasTwoLists() bool {
 	return f.Purpose.List && f.Current.Permanent != ""
 }
 
+// IsOnlyForward reports whether the stored entry is a temporary alias without a permanent value, such as the holiday forward of a mailbox.
+func (f entryForm) IsOnlyForward() bool {
+	return f.Purpose.List && !f.Current.Expires.IsZero() && f.Current.Permanent == ""
+}
+
 // fill sets the fields of the form from an item.
 func (f *entryForm) fill(item dict.Item) {
 	f.Current = fsm.NewItemEntry(nil, item)
@@ -165,6 +171,10 @@ func readEntryForm(r *request) *entryForm {
 		Domain:       r.field("domain"),
 		Final:        r.checked("final"),
 		New:          r.Key == nil,
+	}
+	if !form.New && r.field("do") == "end" && !r.Form.Has("value") {
+		// Such a button has no fields beside it. If there is a question, the form must still show the entry.
+		form.fill(r.Session.Item(r.Table, r.FoldedKey()))
 	}
 	form.Seen = r.field("seen")
 	if form.New {
@@ -250,9 +260,14 @@ func (f *entryForm) preview(r *request) (*review, error) {
 	return &f.review, f.assess(r, result, people.Plan{})
 }
 
+// commit leads to the page of the entry, or back to that of the person in the field "person".
 func (f *entryForm) commit(r *request) (response, error) {
-	if _, err := f.send(r, service.WriteOptions{}); err != nil {
+	result, err := f.send(r, service.WriteOptions{})
+	if err != nil {
 		return response{}, err
+	}
+	if r.field("person") != "" {
+		return redirectWithDone("/person", url.Values{"address": {r.field("person")}}, result.Index), nil
 	}
 	return redirectTo(savedEntryPath(r, f.write.Key)), nil
 }

@@ -59,6 +59,9 @@ func showEntry(r *request) (response, error) {
 		changeList: newChangeList(r, history),
 		Entry:      lookup,
 	}
+	for _, step := range page.Steps {
+		step.PartOf = describeEvent(r, wholeChangeOf(r, step.In(r.Table)))
+	}
 	page.Editable = !page.Rules || page.HasEntries && isNetwork(page.Key)
 	if page.Editable {
 		page.fill(r.Session.Item(r.Table, []byte(page.Key)))

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -16,7 +15,7 @@ type startPage struct {
 	UnknownUser bool     // the message is rejected, and creating an alias would fix that
 	HasOptions  bool     // more than the recipient was entered
 
-	Deletion *fsm.TableRecord // of the address; nil unless the history has one
+	End endOfAddress // the change that has ended the address, if the history has one
 
 	Relays  []string // to choose from; empty if the cluster has only one with Postfix
 	Aliases string   // the table for the caller's new aliases; may be empty
@@ -145,7 +144,7 @@ func showStart(r *request) (response, error) {
 		return show(page), err
 	}
 	page.Route = newOutcome(result)
-	page.Deletion = lastDeletion(r, mail.To, result)
+	page.End = findEndOfAddress(r, mail.To, result)
 	page.UnknownUser = result.Result == route.Rejected && result.Cause == route.CauseUnknownRecipient
 
 	return show(page), nil

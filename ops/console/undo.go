@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -23,6 +24,9 @@ type undoPage struct {
 	KeptFirst []tables.Hit // the first of those; one that has been deleted has no value
 
 	Lost []tables.LostValue // what those entries had before the change
+
+	// LargerChange is the raft index of the change of which only one entry would be undone. It is 0 if the caller sees no more of it.
+	LargerChange uint64
 
 	key   []byte // nil if the whole change is undone
 	index uint64
@@ -85,10 +89,37 @@ func (p *undoPage) preview(r *request) (*review, error) {
 		p.Remarks = append(p.Remarks, "The table "+kept.Table+" has been changed since, and will stay as it is now.")
 	}
 	p.IsSingle = p.key != nil || p.Entries == 1 && p.Kept == 0 && result.Undone.RevertedModified == 0 && len(result.Undone.KeptTables) == 0
+	if refusal == nil && p.key != nil {
+		p.warnOfLargerChange(r, result.Reverted.In(r.Table))
+	}
 	if refusal != nil || p.IsSingle || intent.Undo == people.UndoNewest {
 		return &p.review, refusal
 	}
 	return &p.review, p.warnOfRemoval(r, p.Difference)
+}
+
+// warnOfLargerChange adds a warning if the entry was written together with others that it may depend on. For example, the undo of only
+// the forward of a departure leaves the mailbox deleted, so the mail is rejected.
+func (p *undoPage) warnOfLargerChange(r *request, reverted fsm.TableRecord) {
+	if reverted.Way != fsm.WayCommand && reverted.Way != fsm.WayUndo {
+		return // The entries of an import are independent.
+	}
+	records := wholeChangeOf(r, reverted)
+	if reverted.Together <= 1 && (len(records) <= 1 || verbForMany(records) == "deleted") {
+		return // So are those that somebody has selected in one table, and deleted.
+	}
+	item := "The change also has entries in tables that you may not read."
+	if len(records) > 1 {
+		whole := newChangeView(r, records, 0)
+		item = strings.TrimSpace(cmp.Or(whole.Author(), "Somebody") + " " + whole.What + ". " + whole.Outcome)
+		p.LargerChange = reverted.Index
+	}
+	p.Warnings = slices.Insert(p.Warnings, 0, &warning{
+		Field:   "part",
+		Title:   "This entry is part of a larger change, and the rest of that would stay",
+		Items:   []string{item},
+		Confirm: "Undo only this entry",
+	})
 }
 
 // intent says how much the undo restores. That of the newest change restores the tables exactly, so only their problems are worth a question.

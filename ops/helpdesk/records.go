@@ -1,11 +1,13 @@
 package helpdesk
 
 import (
+	"context"
 	"iter"
 	"slices"
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/helpdesk/people"
 	"postraft/ops/tables/changeset"
 )
 
@@ -40,6 +42,32 @@ func (d *Desk) RecordsAt(index uint64) ([]fsm.TableRecord, error) {
 		return nil, api.Errorf(api.NotFound, "this relay's history has no such change")
 	}
 	return visible, nil
+}
+
+// PastChange prepares the records of one change, as RecordsAt returns them, for the question whether it was a departure or a change of
+// name. The result has no entries for a change that cannot be either, such as an import or an undo.
+func (d *Desk) PastChange(ctx context.Context, records []fsm.TableRecord) people.PastChange {
+	isOtherKind := func(record fsm.TableRecord) bool {
+		return record.Way != fsm.WayCommand || record.Together == 0 || record.Whole
+	}
+	if len(records) < 2 || len(records) > maxDraftEntries || slices.ContainsFunc(records, isOtherKind) {
+		return people.PastChange{}
+	}
+	roles := d.Roles(ctx)
+	change := people.PastChange{MayBeIncomplete: d.rights.IsRestricted()}
+	byTable := map[string]people.ChangedEntry{} // with only the fields that describe the table
+	for _, record := range records {
+		entry, isKnown := byTable[record.Table]
+		if !isKnown {
+			entry = people.ChangedEntry{Table: roles.Of(record.Table), Uses: d.UsesOf(ctx, record.Table)}
+			byTable[record.Table] = entry
+		}
+		entry.Key = string(record.Key)
+		entry.Before = record.OldItem()
+		entry.After = record.NewItem()
+		change.Entries = append(change.Entries, entry)
+	}
+	return change
 }
 
 // WithoutEqualTables returns the records of a change, except for those of tables that a restore has left as they were.

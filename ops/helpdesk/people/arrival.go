@@ -105,7 +105,7 @@ func (p arrivalPlanner) addAddress() error {
 		p.remark("The mailbox " + p.Address + " already exists. Make sure that it is this person's.")
 		return p.keepOwnMail(p.Address)
 	case p.isInUse(p.draft.Current, hop):
-		return errInUse(p.Address)
+		return p.errInUse(p.Address)
 	case !isOwnMailbox:
 		return p.addAlias(p.Address, p.DeliverTo)
 	case !p.listMailbox() && hop.Mailbox == route.MailboxAbsent:
@@ -140,7 +140,7 @@ func (p arrivalPlanner) addAliases() error {
 			return err
 		}
 		if alias == p.Address || p.isInUse(p.draft.Current, hop) {
-			return errInUse(alias)
+			return p.errInUse(alias)
 		}
 		if err := p.addAlias(alias, p.Address); err != nil {
 			return err

@@ -87,6 +87,16 @@ func errCannotTell(address string) error {
 	return api.Errorf(api.Refused, "a table that you cannot read decides where the mail for %s goes; ask your mail administrator", address)
 }
 
-func errInUse(address string) error {
+// errInUse returns the refusal of an address that is somebody's. It names a running forward if that is all that remains of the address.
+func (p *planner) errInUse(address string) error {
+	// The refusals have been checked by claim. With one of them, a mailbox that a directory still lists is nobody's.
+	refusals, _ := p.refusalsOf(address)
+	isFreeAfterwards := len(refusals) > 0 || !p.isInUse(p.draft.Permanent, p.hop(p.draft.Permanent, address))
+	for _, alias := range p.entriesOf(p.ListTables, address) {
+		if alias.IsTemporary() && isFreeAfterwards {
+			return api.Errorf(api.Exists, "the mail for %s is still forwarded to %.200s until %s; end that forward first, or choose another address",
+				address, alias.Temporary.Value, alias.Expires.Local().Format("2 Jan 2006, 15:04 MST"))
+		}
+	}
 	return api.Errorf(api.Exists, "the address %s is already in use; choose another one, or end its present use first", address)
 }

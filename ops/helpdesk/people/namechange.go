@@ -98,14 +98,14 @@ func (p *namePlanner) claimNewAddress() error {
 		return api.Errorf(api.NotFound, "there is no mailbox or alias %s; check its spelling", p.from)
 	case slices.Contains(p.person.owners.roots, p.to):
 		// Both addresses name the same mailbox, as in an alias domain.
-		return errInUse(p.to)
+		return p.errInUse(p.to)
 	case p.person.has(p.to):
 		// One of the person's aliases becomes the main address. If it stayed, the two addresses would form a loop.
 		for _, alias := range p.entriesOf(p.ListTables, p.to) {
 			p.set(alias.Place, dict.Item{})
 		}
 	case p.isInUse(p.draft.Current, wanted):
-		return errInUse(p.to)
+		return p.errInUse(p.to)
 	}
 	return nil
 }

@@ -1,0 +1,78 @@
+package console
+
+// "Changed 11 entries of recipients, transport, virtual_alias" does not tell a help desk that somebody has left. This file words the two
+// events that package people can recognize in the history:
+//
+//	maria recorded that anna@example.com has left
+//	tom@example.com gets the mail until 8 Jan 2030.
+
+import (
+	"slices"
+
+	"postraft/fsm"
+	"postraft/ops/console/wording"
+	"postraft/ops/helpdesk/people"
+)
+
+// An eventSummary describes a departure or a change of name.
+type eventSummary struct {
+	What    string // a sentence without its subject, who is the author
+	Outcome string // a sentence about who gets the mail; empty if the caller cannot see that
+
+	named []string // the addresses in What
+	ended []string // the addresses that a departure has ended
+}
+
+// describeEvent returns nil unless the records show a departure or a change of name. They are all that the caller sees of one change.
+func describeEvent(r *request, records []fsm.TableRecord) *eventSummary {
+	change := r.desk().PastChange(r.Context(), records)
+	rename := change.Rename()
+	if rename != nil {
+		return &eventSummary{
+			What:    "renamed " + rename.OldAddress + " to " + rename.NewAddress,
+			Outcome: "The old address became an alias of the new one.",
+			named:   []string{rename.OldAddress, rename.NewAddress},
+		}
+	}
+	departure := change.Departure()
+	if departure == nil {
+		return nil
+	}
+	summary := &eventSummary{
+		What:  "recorded that " + departure.Address + " has left",
+		named: []string{departure.Address},
+		ended: append([]string{departure.Address}, departure.Aliases...),
+	}
+	successor := shorten(string(departure.Forward.Temporary.Value))
+	switch {
+	case isStillForwarded(r, tablesOf(records), departure):
+		summary.Outcome = successor + " gets the mail until " + wording.Day(departure.Forward.Expires) + "."
+	case departure.Forward.IsTemporary():
+		summary.Outcome = "A forward to " + successor + " was set until " + wording.Day(departure.Forward.Expires) + "."
+	case departure.MovedTo != "":
+		summary.Outcome = "The new address is " + shorten(departure.MovedTo) + "."
+	case !change.MayBeIncomplete:
+		summary.Outcome = "No forward was set."
+	}
+	return summary
+}
+
+// isStillForwarded reports whether one of some tables has the forward of a departure as it was set.
+func isStillForwarded(r *request, names []string, departure *people.PastDeparture) bool {
+	return departure.Forward.IsTemporary() && slices.ContainsFunc(names, func(table string) bool {
+		alias := r.Session.Item(table, []byte(departure.Address)).At(r.Session.Now())
+		return alias.Expires.Equal(departure.Forward.Expires) && slices.Equal(alias.Temporary.Value, departure.Forward.Temporary.Value)
+	})
+}
+
+// wholeChangeOf returns all that the caller may see of the change to which the record of one entry belongs.
+func wholeChangeOf(r *request, record fsm.TableRecord) []fsm.TableRecord {
+	if record.Together == 0 || record.Whole {
+		return []fsm.TableRecord{record}
+	}
+	records, err := r.desk().RecordsAt(record.Index)
+	if err != nil {
+		return []fsm.TableRecord{record} // The history has dropped the change in the meantime.
+	}
+	return records
+}
