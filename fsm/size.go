@@ -19,6 +19,8 @@ func (f *FSM) Fits(body Body, waiting, limit int64) bool {
 		return c.Then.Body == nil || f.Fits(c.Then.Body, waiting, limit)
 	case *StageCommit:
 		growth = f.commitGrowth(s, c)
+	case *Set:
+		growth = f.settingsGrowth(s, c)
 	case *Write:
 		for _, op := range c.Ops {
 			t, _ := s.Table(op.Table)
@@ -30,6 +32,24 @@ func (f *FSM) Fits(body Body, waiting, limit int64) bool {
 		growth = b.finish().Size() - s.Size()
 	}
 	return growth <= 0 || s.Size()+waiting+growth <= limit
+}
+
+// settingsGrowth estimates by how many bytes a table grows with new settings. A table that becomes a cache needs memory for the order
+// of its writes. The entries beyond its max-entries do not count, although only later commands remove most of them.
+func (f *FSM) settingsGrowth(s *State, c *Set) int64 {
+	before, exists := s.Table(c.Table)
+	if !exists {
+		return 0
+	}
+	b := f.clone().newBatch()
+	c.apply(b)
+	after, _ := b.finish().Table(c.Table)
+	size := after.Size()
+	entries := int64(after.Len())
+	if limit := after.Settings.MaxEntries; limit > 0 && entries > limit {
+		size = size / entries * limit
+	}
+	return size - before.Size()
 }
 
 // EvictVersions frees the previous versions of a table in this node's history, except one that the newest change of a table needs for its

@@ -20,6 +20,9 @@ import (
 //	not protected, not yet a cache   yes         yes             no
 //	not protected, already a cache   yes         no              no
 
+// sortedKeyBytes is the memory of an ordinary key in a growing list.
+const sortedKeyBytes = 80
+
 // isProtected reports whether evictions from a table need the same care as deletions. Without a known use, that is so if the operator
 // has asked for guards, or deploys the table from a file.
 func (p *Plan) isProtected(name string) bool {
@@ -66,16 +69,36 @@ func countLostEntries(table *fsm.Table, settings dict.Settings) int {
 // makeEvictionsUndoable labels a change that evicts count entries for planLimitUndo, and builds the table that remains.
 func (p *Plan) makeEvictionsUndoable(table *TableChange, count int) error {
 	current := table.payload.Before
-	if err := p.memory.Reserve(current.Size() + int64(count)*listedChangeBytes); err != nil {
+	remaining := int64(current.Len() - count)
+	if err := p.memory.Reserve(current.Size() / int64(current.Len()) * remaining); err != nil {
 		return err
 	}
+	// A table that is no cache yet evicts in the order of its keys, which is the order that the editor needs.
+	keys := evictedKeys(current, count)
+	if current.Settings.IsCache() {
+		if err := p.memory.Reserve(int64(count) * sortedKeyBytes); err != nil {
+			return err
+		}
+		keys = slices.Values(slices.SortedFunc(keys, bytes.Compare))
+	}
 	editor := current.EditSorted()
-	for _, evicted := range slices.SortedFunc(table.changes, compareKeys) {
-		editor.Set(evicted.Key, dict.Item{})
+	for key := range keys {
+		editor.Set(key, dict.Item{})
 	}
 	table.payload.After = editor.Table()
 	p.way = fsm.WayLimit
 	return nil
+}
+
+// evictedKeys yields copies of the count least recently written keys.
+func evictedKeys(table *fsm.Table, count int) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for eviction := range evictions(table, count, nil) {
+			if !yield(eviction.Key) {
+				return
+			}
+		}
+	}
 }
 
 func tightensLimits(settings, previous dict.Settings) bool {

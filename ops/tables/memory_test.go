@@ -12,6 +12,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
+	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/tables"
@@ -136,6 +137,31 @@ func TestImport_AfterCrashedImport(t *testing.T) {
 		_, err = importInto(patient(t), node, "t", tables.ImportOptions{}, entries)
 		if err != nil || len(node.FSM().Stages()) > 0 {
 			t.Errorf("%v, with the stages %v", err, node.FSM().Stages())
+		}
+	})
+}
+
+// TestNode_MaxEntriesOnFullTables ensures that a max-entries which frees memory is accepted, however little is left.
+func TestNode_MaxEntriesOnFullTables(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		const entries = 100_000
+		node := on(newWith(t, 1, func(cfg *cluster.Config) { cfg.MaxTableBytes = 4 << 20 }).Leader())
+		if _, err := importInto(patient(t), node, "t", tables.ImportOptions{}, generation(entries, "v")); err != nil {
+			t.Fatal(err)
+		}
+		setMaxEntries := func(limit int64) error {
+			set := &tables.AlterTable{Command: &fsm.Set{Table: "t", Change: dict.SettingsChange{MaxEntries: &limit}}}
+			_, err := node.Execute(patient(t), set, tables.ExecuteOptions{})
+			return err
+		}
+
+		// A table with a limit also stores the order of its writes, which would not fit for all entries.
+		if err := setMaxEntries(entries - 1); !errors.Is(err, dict.ErrFull) {
+			t.Errorf("a limit that makes the table grow: got %v, want %v", err, dict.ErrFull)
+		}
+		node.Memory = budget.New(budget.Config{Limit: 2 << 20, InUse: func() int64 { return 0 }}).NewReservation("")
+		if err := setMaxEntries(1000); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -58,16 +58,16 @@ func decodeNumber(encoded []byte) uint64 { return binary.BigEndian.Uint64(encode
 // New treats all entries as written now, in the order of their keys.
 func New(entries *packed.Table) *Order {
 	o := &Order{}
+	var byKey, byNumber packed.Builder
+	for key := range entries.After(nil) {
+		o.Last++
+		number := encodeNumber(o.Last)
+		byKey.Add(key, number)
+		byNumber.Add(number, key)
+	}
 	// Neither call can fail, because both the keys and the numbers ascend.
-	o.byKey, _ = packed.Build(func(yield func(key, number []byte) bool) {
-		for key := range entries.All() {
-			o.Last++
-			if !yield(key, encodeNumber(o.Last)) {
-				return
-			}
-		}
-	})
-	o.byNumber, _ = Invert(o.byKey)
+	o.byKey, _ = byKey.Table()
+	o.byNumber, _ = byNumber.Table()
 	return o
 }
 
