@@ -38,13 +38,13 @@ type ReplaceResult struct {
 // from a source or a watched file are skipped, unless the replacement names them. So are those that only decide who sends as whom, except
 // in a removal. Each changed table that main.cf uses for something other than aliases gets a warning.
 func (d *Desk) Replace(ctx context.Context, replacement tables.Replacement, opts service.WriteOptions) (service.Result, error) {
-	mentions, err := d.findMentions(ctx, replacement)
-	if err != nil {
-		return service.Result{}, err
-	}
 	op := d.newReplaceOperation(replacement, nil)
 	relays := d.relays.View(ctx)
 	op.ServesOnlySenders = func(table string) bool { return conf.ServesOnlySenders(catalog.Users(relays.Uses(table))) }
+	mentions, err := d.findMentions(ctx, op)
+	if err != nil {
+		return service.Result{}, err
+	}
 	for _, mention := range mentions.Entries {
 		op.Spellings.Add(mention.Table, mention.Key, mention.Spellings...)
 	}
@@ -60,12 +60,12 @@ func (d *Desk) Replace(ctx context.Context, replacement tables.Replacement, opts
 
 // ReplacePerson is Replace for every spelling of the recipient, and only for the tables of aliases.
 func (d *Desk) ReplacePerson(ctx context.Context, replacement tables.Replacement, opts service.WriteOptions) (ReplaceResult, error) {
-	mentions, err := d.findMentions(ctx, replacement)
+	op := d.newReplaceOperation(replacement, d.Roles(ctx))
+	op.ReplacesSpellings = true
+	mentions, err := d.findMentions(ctx, op)
 	if err != nil {
 		return ReplaceResult{}, err
 	}
-	op := d.newReplaceOperation(replacement, d.Roles(ctx))
-	op.ReplacesSpellings = true
 	var intent people.Intent
 	if old := dict.BareRecipients(replacement.Old); len(old) == 1 {
 		intent = people.Intent{Person: old[0], Leaving: old, Heirs: dict.BareRecipients(replacement.New)}
@@ -89,12 +89,16 @@ func (d *Desk) ReplacePerson(ctx context.Context, replacement tables.Replacement
 	return ReplaceResult{Result: result, Staying: slices.Compact(staying), Remarks: mentions.Remarks, Intent: intent}, nil
 }
 
-// findMentions returns the aliases that lead to the old recipient of a replacement, in any spelling.
-func (d *Desk) findMentions(ctx context.Context, replacement tables.Replacement) (people.Mentions, error) {
-	if err := d.rights.RequireReadable(replacement.Tables...); err != nil {
+// findMentions returns the aliases that lead to the old recipient of a replacement, in any spelling. The search keeps them all in memory,
+// so it does not start for a replacement that is too large anyway.
+func (d *Desk) findMentions(ctx context.Context, op *tables.ReplaceRecipient) (people.Mentions, error) {
+	if err := d.rights.RequireReadable(op.Request.Tables...); err != nil {
 		return people.Mentions{}, err
 	}
-	recipients := dict.BareRecipients(replacement.Old)
+	if err := op.CheckSize(d.node.FSM().State()); err != nil {
+		return people.Mentions{}, err
+	}
+	recipients := dict.BareRecipients(op.Request.Old)
 	if len(recipients) != 1 || strings.HasPrefix(recipients[0], "@") {
 		return people.Mentions{}, nil // A whole domain has no other spellings, and the operation refuses any other text.
 	}
@@ -102,9 +106,13 @@ func (d *Desk) findMentions(ctx context.Context, replacement tables.Replacement)
 	lookupTime := site.WithinDeadline(ctx, peopleTimeout)
 	var mentions people.Mentions
 	err := d.withPeopleWithin(ctx, lookupTime, func(directory *people.Directory) error {
+		directory.Memory = d.Memory()
 		mentions = directory.FindMentions(recipients[0])
 		return nil
 	})
+	if refusal := d.Memory().Err(); refusal != nil {
+		return people.Mentions{}, fmt.Errorf("search the aliases for %s: %w", recipients[0], refusal)
+	}
 	return mentions, err
 }
 

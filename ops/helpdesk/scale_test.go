@@ -4,6 +4,7 @@ package helpdesk
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/ops/api"
 	"postraft/ops/helpdesk/people"
 	"postraft/ops/opstest"
@@ -197,4 +199,25 @@ func cpuNanoseconds(b *testing.B) int64 {
 		b.Fatal(err)
 	}
 	return usage.Utime.Nano() + usage.Stime.Nano()
+}
+
+// TestReplace_TooLarge ensures that a replacement beyond its limit is refused for that reason, and before it needs any memory. A search for
+// other spellings has no such limit, so it must end with the memory.
+func TestReplace_TooLarge(t *testing.T) {
+	t.Parallel()
+	desk := deskWithAliases(t, nicknames(), tables.MaxEdits+1)
+	exhausted := budget.New(budget.Config{Limit: 1})
+	for old, want := range map[string]error{
+		popular:             dict.ErrBadSource,
+		"ann@other.example": budget.ErrExhausted,
+	} {
+		limited := New(desk.WithMemory(exhausted.NewReservation("")), desk.relays)
+		replacement := tables.Replacement{Old: old, New: "bob@example.com"}
+		if _, err := limited.Replace(t.Context(), replacement, service.WriteOptions{}); !errors.Is(err, want) {
+			t.Errorf("Replace of %s: got %v, want %v", old, err, want)
+		}
+		if _, err := limited.ReplacePerson(t.Context(), replacement, service.WriteOptions{}); !errors.Is(err, want) {
+			t.Errorf("ReplacePerson of %s: got %v, want %v", old, err, want)
+		}
+	}
 }

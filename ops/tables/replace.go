@@ -172,6 +172,9 @@ func (op *ReplaceRecipient) findChanges(state *fsm.State) (Replaced, error) {
 	if err != nil {
 		return Replaced{}, err
 	}
+	if err := op.checkCount(state, scope, names); err != nil {
+		return Replaced{}, err
+	}
 	replaced := Replaced{Changes: []ReplacedEntry{}, Skipped: []Skipped{}}
 	for _, name := range names {
 		table, _ := state.Table(name)
@@ -191,48 +194,110 @@ func (op *ReplaceRecipient) findChanges(state *fsm.State) (Replaced, error) {
 	return replaced, nil
 }
 
+// CheckSize returns an error if the replacement would change more than MaxEdits entries of a state. It keeps none of them in memory, so a
+// caller can use it before it searches for Spellings, which only add to that number.
+func (op *ReplaceRecipient) CheckSize(state *fsm.State) error {
+	validated := *op
+	if err := validated.validate(); err != nil {
+		return err
+	}
+	scope := Scope{Tables: op.Request.Tables, Sees: op.Sees}
+	names, err := scope.names(state)
+	if err != nil {
+		return err
+	}
+	return validated.checkCount(state, scope, names)
+}
+
+// checkCount returns errTooManyEdits if the replacement would change more than MaxEdits values in the named tables.
+func (op *ReplaceRecipient) checkCount(state *fsm.State, scope Scope, names []string) error {
+	changeable := map[string]*fsm.Table{}
+	values := 0
+	for _, name := range names {
+		table, _ := state.Table(name)
+		if op.skipReason(name, table) == "" && !op.sparesSenders(name) {
+			changeable[name] = table
+			values += table.Len() + table.TemporaryLen()
+		}
+	}
+	if values <= MaxEdits {
+		return nil
+	}
+
+	changes := 0
+	for name, table := range changeable {
+		for list := range op.rewriteLists(scope, name, table) {
+			if list.after != list.before && !dict.IsActionOrTransport(list.before) {
+				changes++
+			}
+			if changes > MaxEdits {
+				return errTooManyEdits
+			}
+		}
+	}
+	return nil
+}
+
+// A rewrittenList is a value that may name the old recipient, before and after the replacement.
+type rewrittenList struct {
+	key       []byte // valid until the next list is yielded
+	item      dict.Item
+	spellings []string // see ReplaceRecipient.Spellings
+
+	before string
+	after  string
+}
+
+// rewriteLists yields the values of a table that may name the old recipient, in any spelling.
+func (op *ReplaceRecipient) rewriteLists(scope Scope, name string, table *fsm.Table) iter.Seq[rewrittenList] {
+	return func(yield func(rewrittenList) bool) {
+		old := op.Request.Old
+		mayContainOld := textsearch.AddressFilter(old)
+		for key, item := range valuesOf(table, op.Spellings.filterFor(name, old)) {
+			value := item.Current().Value
+			spellings := op.Spellings[name][string(key)]
+			if len(spellings) == 0 && !mayContainOld(value) || !scope.has(name, key) {
+				continue
+			}
+			list := rewrittenList{key: key, item: item, spellings: spellings, before: string(value)}
+			list.after = dict.ReplaceRecipient(list.before, old, op.Request.New)
+			if op.ReplacesSpellings {
+				for _, spelling := range spellings {
+					list.after = dict.ReplaceRecipient(list.after, spelling, op.Request.New)
+				}
+			}
+			if !yield(list) {
+				return
+			}
+		}
+	}
+}
+
 // scanTable adds the changes and the skipped entries of one table to replaced.
 func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name string, table *fsm.Table) error {
-	old := op.Request.Old
 	skipReason := op.skipReason(name, table)
 	sparesSenders := skipReason == "" && op.sparesSenders(name)
 	if sparesSenders {
 		skipReason = "the table only decides who sends as whom"
 	}
-	mayContainOld := textsearch.AddressFilter(old)
 	skipped := 0
 	var left leftSpellings
 	first := len(replaced.Changes)
-	for key, item := range valuesOf(table, op.Spellings.filterFor(name, old)) {
-		value := item.Current().Value
-		spellings := op.Spellings[name][string(key)]
-		if len(spellings) == 0 && !mayContainOld(value) || !scope.has(name, key) {
+	for list := range op.rewriteLists(scope, name, table) {
+		left.add(list.key, list.after, op.Request, list.spellings)
+		if list.after == list.before {
 			continue
 		}
-		list := string(value)
-		next := dict.ReplaceRecipient(list, old, op.Request.New)
-		if op.ReplacesSpellings {
-			for _, spelling := range spellings {
-				next = dict.ReplaceRecipient(next, spelling, op.Request.New)
-			}
-		}
-		left.add(key, next, op.Request, spellings)
-		if next == list {
-			continue
-		}
-		if skipReason != "" || dict.IsActionOrTransport(list) {
+		if skipReason != "" || dict.IsActionOrTransport(list.before) {
 			skipped++
 			continue
 		}
-		if len(replaced.Changes) == MaxEdits {
-			return errTooManyEdits
-		}
-		if err := op.memory.ReserveReply(key, value, []byte(next)); err != nil {
+		if err := op.memory.ReserveReply(list.key, []byte(list.before), []byte(list.after)); err != nil {
 			return err
 		}
-		entry := fsm.NewEntry(key, []byte(next))
-		entry.Expires = item.Expires
-		replaced.Changes = append(replaced.Changes, ReplacedEntry{Table: name, Entry: entry, Old: list})
+		entry := fsm.NewEntry(list.key, []byte(list.after))
+		entry.Expires = list.item.Expires
+		replaced.Changes = append(replaced.Changes, ReplacedEntry{Table: name, Entry: entry, Old: list.before})
 	}
 	slices.SortStableFunc(replaced.Changes[first:], func(a, b ReplacedEntry) int { return strings.Compare(a.Key, b.Key) })
 

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/helpdesk/domains"
@@ -74,6 +75,9 @@ type Directory struct {
 	// DoneCh is closed when nobody waits for the results any more. Long searches then stop early; see WasInterrupted.
 	DoneCh <-chan struct{}
 
+	// Memory, unless nil, also stops a search early, once the heap has outgrown its budget.
+	Memory *budget.Reservation
+
 	wasInterrupted bool
 
 	// These cache the results of mentioning, naming, outsideAliases, outsideMailboxes, aliasDomainForms and bccTables.
@@ -85,7 +89,8 @@ type Directory struct {
 	bcc          *[]string
 }
 
-// WasInterrupted reports whether a search has stopped early because of DoneCh. The results are then incomplete, and must not be used.
+// WasInterrupted reports whether a search has stopped early because of DoneCh or Memory. The results are then incomplete,
+// and must not be used.
 func (d *Directory) WasInterrupted() bool {
 	return d.wasInterrupted
 }
@@ -96,6 +101,10 @@ func (d *Directory) mustStop() bool {
 	case <-d.DoneCh:
 		d.wasInterrupted = true
 	default:
+	}
+	const bytesPerStep = 512 // what such a loop keeps of an ordinary entry
+	if d.Memory.Check(bytesPerStep) != nil {
+		d.wasInterrupted = true
 	}
 	return d.wasInterrupted
 }
