@@ -92,6 +92,11 @@ func (s *Site) BlockedSenders(ctx context.Context, change Change) map[string][]s
 	return engine.BlockedSenders(ctx, s.site, change)
 }
 
+// EmptiedDomains returns the sorted domains that are still hosted after a change which deletes all their recipients.
+func (s *Site) EmptiedDomains(ctx context.Context, change Change) []string {
+	return engine.EmptiedDomains(ctx, s.site, change)
+}
+
 // ReroutedAddresses returns a few existing addresses whose mail takes another way, because a change alters the transport of their domain.
 func (s *Site) ReroutedAddresses(ctx context.Context, change Change) []string {
 	return engine.ReroutedAddresses(ctx, s.site, change)

@@ -22,6 +22,7 @@ type findings struct {
 	// The other fields are set only if mail was traced.
 	report   check.Report
 	blocked  blockedSenders
+	emptied  []string          // the hosted domains that lose all recipients
 	traced   tracedRoutes      // only for a dry run
 	versions map[string]uint64 // of each table that the traces have read, or that the plan changes
 }
@@ -84,6 +85,7 @@ func (c *Change) examine(ctx context.Context, plan *tables.Plan) findings {
 	// Only the problems can refuse a change, so its commit must not depend on the tables that are read from here on.
 	found.versions = maps.Clone(draft.versions)
 	found.blocked = c.findBlockedSenders(ctx, found.view, draft)
+	found.emptied = c.findEmptiedDomains(ctx, found.view, draft)
 	if c.request.DryRun {
 		found.traced = c.previewRoutes(ctx, found, draft.immediateChange())
 	}

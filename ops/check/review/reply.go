@@ -71,6 +71,10 @@ func (c *Change) logUnseen(changed []string) {
 	if report.Hidden > 0 || (c.viewer.IsJob() && faults > 0) {
 		logger.Warn("a change has introduced problems; list them with: postraft check", "tables", changed, "problems", faults)
 	}
+	if c.viewer.IsJob() && len(c.findings.emptied) > 0 {
+		logger.Warn("a change has deleted the last recipients of a domain that is still hosted, so Postfix rejects their mail",
+			"tables", changed, "domains", listEmptiedDomains(c.findings.emptied))
+	}
 	unchecked := report.Unchecked + report.Undecided
 	if c.viewer.IsJob() && unchecked > 0 {
 		logger.Info("a change could not be checked completely", "tables", changed, "unchecked", unchecked)
@@ -87,6 +91,9 @@ func (c *Change) summary() api.Review {
 	// A caller that words the effects itself, as the console does, finds the blocked domains among those of the preview.
 	if len(c.findings.blocked) > 0 && !c.request.SkipEffects {
 		review.Notices = append(review.Notices, c.findings.blocked.notice(c.findings.view))
+	}
+	if len(c.findings.emptied) > 0 {
+		review.Notices = append(review.Notices, emptiedDomainsNotice(c.findings.emptied))
 	}
 	if c.findings.view == nil || !c.policy.expectsCompleteness() {
 		return review
