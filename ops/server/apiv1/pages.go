@@ -4,20 +4,45 @@ package apiv1
 // "after" set to the end of that page:
 //
 //	Link: </v1/tables/virtual/entries?after=bob%40example.com>; rel="next"
+//
+// A reverse proxy that serves the API below a path names that path in X-Forwarded-Prefix, and the link then begins with it.
 
 import (
 	"fmt"
+	"net/http"
+	"path"
+	"strings"
 
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/server/gate"
 )
 
+// plainPathCharacters are the slash and the unreserved characters of RFC 3986.
+const plainPathCharacters = "/abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
+
 // linkToNextPage adds the Link header to a reply.
 func linkToNextPage(r *gate.Request, after string) {
 	query := r.URL.Query()
 	query.Set("after", after)
-	r.Writer.Header().Set("Link", fmt.Sprintf(`<%s?%s>; rel="next"`, r.URL.EscapedPath(), query.Encode()))
+	target := forwardedPrefix(r.Header) + r.URL.EscapedPath() + "?" + query.Encode()
+	r.Writer.Header().Set("Link", fmt.Sprintf(`<%s>; rel="next"`, target))
+}
+
+// forwardedPrefix returns the path that a reverse proxy has removed from a request, such as "/postraft", or "" if there is none.
+//
+// A script sends its token to the URL in a link. So the header is ignored unless it has one plain path: "//host" or "/.." could lead elsewhere.
+func forwardedPrefix(header http.Header) string {
+	values := header.Values("X-Forwarded-Prefix")
+	if len(values) != 1 {
+		return ""
+	}
+	prefix := strings.TrimSuffix(values[0], "/")
+	isCanonical := path.IsAbs(prefix) && prefix != "/" && path.Clean(prefix) == prefix
+	if !isCanonical || strings.Trim(prefix, plainPathCharacters) != "" {
+		return ""
+	}
+	return prefix
 }
 
 // afterEntry returns the value of "after" that continues a table after an entry.
