@@ -61,17 +61,27 @@ func hostBound() inputBound {
 func newInputLimit(bound func() inputBound) *InputLimit {
 	limit := &InputLimit{bound: sync.OnceValue(bound)}
 	heap := cmp.Or(hostmemory.Limit("/")/100*heapPercent, math.MaxInt64)
-	limit.memory = budget.New(budget.Config{Limit: heap, CheckInput: limit.Check}).NewReservation("")
+	limit.memory = budget.New(budget.Config{Limit: heap, CheckInput: limit.checkParsed}).NewReservation("")
 	return limit
 }
 
 // Check returns an error if an input of this many bytes is too large.
 func (l *InputLimit) Check(bytes int64) error {
+	return l.check(bytes, "the input is larger than")
+}
+
+// checkParsed is Check for the memory of what has been parsed. Compiled rules take many times the size of their text.
+func (l *InputLimit) checkParsed(bytes int64) error {
+	return l.check(bytes, "the entries or compiled rules of the input would take more memory than")
+}
+
+// check refuses a size above the limit. complaint is the part of the message that precedes "the limit".
+func (l *InputLimit) check(bytes int64, complaint string) error {
 	if bytes <= api.MinInputLimit || bytes <= l.bound().bytes {
 		return nil
 	}
 	bound := l.bound()
-	l.err = api.Errorf(api.Full, "the input is larger than the limit of %s, %s", budget.FormatSize(bound.bytes), bound.origin).
+	l.err = api.Errorf(api.Full, "%s the limit of %s, %s", complaint, budget.FormatSize(bound.bytes), bound.origin).
 		Because(api.ReasonMemoryBudget).
 		AdviseUnchanged("check what has produced the input, or %s", bound.remedy)
 	return l.err

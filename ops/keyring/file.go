@@ -15,6 +15,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/dict/base/private"
 	"postraft/dict/base/safefile"
+	"postraft/ops/api"
 )
 
 const (
@@ -83,8 +84,17 @@ func ReadFile(path string) (trust.Secrets, error) {
 // AddToFile adds a new secret at the end of a secret file, and returns its fingerprint.
 func AddToFile(path string) (fingerprint string, err error) {
 	secret := trust.NewSecret()
-	err = editFile(path, func(s trust.Secrets) (trust.Secrets, error) { return append(s, secret), nil })
-	return trust.Fingerprint(secret), err
+	err = editFile(path, func(secrets trust.Secrets) (trust.Secrets, error) {
+		if len(secrets) >= maxSecrets {
+			return nil, api.Errorf(api.Refused, "secret file %s already has %d secrets, and a node accepts no more", path, len(secrets)).
+				AdviseUnchanged("find an unused one with: postraft keyring list; remove it with: postraft keyring remove FINGERPRINT")
+		}
+		return append(secrets, secret), nil
+	})
+	if err != nil {
+		return "", err
+	}
+	return trust.Fingerprint(secret), nil
 }
 
 // KeepOnly removes all secrets but one from a secret file.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"postraft/cluster/trust"
+	"postraft/ops/api"
 )
 
 func secretFile(t *testing.T, content string, mode os.FileMode) string {
@@ -161,7 +162,7 @@ func TestEditFile_AtOnce(t *testing.T) {
 	if s, err := ReadFile(path); err != nil || len(s) != maxSecrets {
 		t.Errorf("%v %v", s, err)
 	}
-	if _, err := AddToFile(path); err == nil {
-		t.Errorf("one too many: %v", err)
+	if _, err := AddToFile(path); !api.HasKind(err, api.Refused) {
+		t.Errorf("one too many: got %v, want a refusal", err)
 	}
 }

@@ -44,6 +44,7 @@ index objectClass eq
 index ou,mailAlias eq
 limits dn.exact=cn=small,o=x size=300 size.prtotal=disabled
 limits dn.exact=cn=paged,o=x size=1100
+limits dn.exact=cn=capped,o=x size=300 size.pr=90 size.prtotal=unlimited
 access to attrs=sn by users read
 access to attrs=searchOnly by * search
 access to * by * read
@@ -56,7 +57,7 @@ func slapdEntries() (ldif string, many []string) {
 	entry := func(dn, class string, lines ...string) {
 		fmt.Fprintf(&b, "dn: %s,o=x\nobjectClass: extensibleObject\nobjectClass: %s\n%s\n\n", dn, class, strings.Join(lines, "\n"))
 	}
-	for _, name := range []string{"reader", "small", "paged", "few", "many", "far"} {
+	for _, name := range []string{"reader", "small", "paged", "capped", "few", "many", "far"} {
 		entry("cn="+name, "device", "userPassword: secret")
 	}
 	entry("cn=a,cn=few", "device", "mail: a@x", "maildrop: old@y", "sn: new@y", "l: (a*)", "st: one", "st;lang-de: eins",
@@ -260,6 +261,10 @@ func TestLDAP_ServerLimit(t *testing.T) {
 	both := "search_base = cn=many,o=x\ndump_filter =\nkey_attribute =\nquery_filter = (|(mailAlias=%s)(ou=%s))"
 	if n := (ldapCase{settings: both}).compare(t, fill, keys[:20]...); n != 1700 {
 		t.Errorf("a filter over two attributes has read %d keys, want 1700", n)
+	}
+	// Only small pages can read this attribute, because it has no search for substrings.
+	if n := (ldapCase{settings: many + "whole\nbind_dn = cn=capped,o=x"}).compare(t, fill); n == 0 {
+		t.Error("an account with a limit for each page has read no keys")
 	}
 	for _, attribute := range []string{"whole", "l"} { // no search for substrings; one key for all entries
 		ldapCase{settings: many + attribute, refusal: "size.prtotal=unlimited"}.compare(t, fill)

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// pageSize is the number of entries that a server returns at a time. Active Directory allows at most 1000.
-	pageSize = 1000
+	// maxPageSize is the number of entries that a server is asked to return at a time. Active Directory allows at most 1000.
+	maxPageSize = 1000
 
 	// maxRemembered is the number of DNs that a paged search keeps, in case it must continue by prefixes.
 	maxRemembered = 10_000
@@ -57,10 +57,18 @@ func (c *client) scan(query search, keyAttributes []string, visit func(*goldap.E
 }
 
 // readPages reads the query with the paged results control of RFC 2696.
+//
+// slapd refuses a page that is larger than its size.pr instead of shortening it, and does not tell that limit. So readPages halves the
+// size until the server accepts the first page.
 func (s *scanner) readPages() error {
-	paging := goldap.NewControlPaging(pageSize)
+	paging := goldap.NewControlPaging(maxPageSize)
 	for {
 		result, err := s.find(s.query, paging)
+		isFirstPageRefused := goldap.IsErrorWithCode(err, goldap.LDAPResultAdminLimitExceeded) && len(s.visited) == 0 && len(paging.Cookie) == 0
+		if isFirstPageRefused && paging.PagingSize > 1 {
+			paging.PagingSize /= 2
+			continue
+		}
 		if err != nil {
 			return err
 		}
