@@ -153,17 +153,17 @@ func (c *saveCommand) checkReplaceable(path string, content api.BackupContent) e
 	}
 	const advice = "nothing was changed; if this cluster was rebuilt, run: %s; otherwise use --force"
 	restore := c.Suggest("snapshot restore", path)
-	file, err := os.Open(path)
+	previous, err := readSnapshotFile(c.App, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
+	}
+	if err != nil && api.Classify(err).Reason == api.ReasonBadSnapshot {
+		return nil // A file that is no sound snapshot has nothing to restore.
 	}
 	if err != nil {
 		return api.Errorf(api.Refused, "the cluster has no permanent entries, and the file may have some: %v", err).Advise(advice, restore)
 	}
-	defer file.Close()
-	// A file that is no sound snapshot has nothing to restore.
-	previous, err := fsm.ReadSnapshot(file)
-	if err != nil || api.BackupContentOf(previous.State.Tables()) <= content {
+	if api.BackupContentOf(previous.State.Tables()) <= content {
 		return nil
 	}
 	return api.Errorf(api.Refused, "the cluster has no permanent entries, but the snapshot in the file, made %s on %s, has entries",
