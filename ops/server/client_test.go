@@ -155,8 +155,12 @@ func TestClient_EveryRequest(t *testing.T) {
 	lifted, err := c.Unban(ctx, "t", []byte("CLIENT"), api.UnbanRequest{Host: "h"})
 	check("unban", lifted.Lifted, 1, err)
 
-	_, err = c.SourceStates(ctx)
-	refused("sources of a node without an agent", err, api.Retry)
+	sources, err := c.SourceStates(ctx)
+	check("sources of a node without any", len(sources), 0, err)
+	outdated := client.TableImport{Table: "t", Type: "hash", IfDigest: "outdated", Entries: func(func(key, value []byte) bool) {}}
+	if _, err := c.ImportTogether(ctx, []client.TableImport{outdated}); err == nil {
+		t.Error("a joint import has ignored its digest")
+	}
 	_, err = c.SyncSource(ctx, "t", tables.ImportOptions{}, func(int64) {})
 	refused("a table without a source", err, api.NotFound)
 	refused("forget a source that never was", c.ForgetSource(ctx, "t"), api.NotFound)

@@ -30,7 +30,8 @@ const sniParameter = "tls_server_sni_maps"
 
 // notRead lists the parameters that the code names without reading them from the Config of another host.
 var notRead = strings.Fields(`config_directory syslog_name mynetworks_style command_execution_directory default_rbl_reply
-	mailbox_command postscreen_expansion_filter smtpd_expansion_filter alias_database alternate_config_directories ` + sniParameter)
+	local_login_sender_maps mailbox_command postscreen_expansion_filter smtpd_expansion_filter alias_database
+	alternate_config_directories ` + sniParameter)
 
 // composedNames gives the values of "*" for each way in which the code puts a name together.
 var composedNames = map[string]string{
