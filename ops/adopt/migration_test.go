@@ -11,6 +11,8 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/migration"
+	"postraft/ops/api"
 	"postraft/ops/tables"
 )
 
@@ -135,4 +137,42 @@ func TestMigration_WholeWay(t *testing.T) {
 	if p := fresh(Options{Only: []string{"hash:" + secret}}); len(p.Shared()) != 1 {
 		t.Error("a private table that was named is not shared")
 	}
+}
+
+// TestMigration_LastTable ensures that the operator sees the same tables after Steps has appended an empty table to a parameter.
+func TestMigration_LastTable(t *testing.T) {
+	site := adopttest.PlainSite()
+	site.MainCF = `relay_domains = example.com
+relay_recipient_maps = proxy:raft:users texthash:DIR/virtual
+`
+	const record = "relay_recipient_maps hash:DIR/users=users\npublished \"virtual\" \"texthash:DIR/virtual\"\nmigrated\n"
+	site.Record = *migration.ParseRecord([]byte(record))
+	site.RaftTables = []string{"users", "virtual"}
+	site.MasterCF += "cleanup unix n - n - 0 cleanup\nrewrite unix - - n - - trivial-rewrite\n"
+	relay := inspect(t, site)
+	relay.config.Agent = adopttest.Agent(t)
+	m, err := relay.NewMigration(Options{Repair: true})
+	adopttest.Must(t, err)
+	adopttest.Must(t, m.Load(t.Context(), silentPostfix()))
+	shown := namesOf(m.Tables())
+
+	steps, err := m.Steps(t.Context())
+	adopttest.Must(t, err)
+	if !strings.Contains(strings.Join(steps.Change, "\n"), "proxy:raft:last_relay_recipient") {
+		t.Fatalf("no table is appended by %q", steps.Change)
+	}
+	adopttest.WantList(t, "the tables", namesOf(m.Tables()), shown)
+}
+
+// TestMigration_Aliased ensures that a table stays if the agent already answers for it through an alias.
+func TestMigration_Aliased(t *testing.T) {
+	relay := inspect(t, adopttest.PlainSite())
+	virtual := "texthash:" + relay.Settings.Path("virtual")
+	relay.Status.Aliases = []api.Alias{{Name: virtual, Table: "other"}}
+	m, err := relay.NewMigration(Options{Only: []string{virtual}})
+	adopttest.Must(t, err)
+	adopttest.WantList(t, "the shared tables before Load", namesOf(m.Shared()), []string{virtual})
+
+	adopttest.Must(t, m.Load(t.Context(), silentPostfix()))
+	adopttest.WantList(t, "the shared tables", namesOf(m.Shared()), nil)
 }

@@ -54,6 +54,7 @@ func scriptedSettings(t *testing.T, files postfix.Files) *observe.Settings {
 	defaults := map[string]string{
 		"alias_maps":                   "",
 		"canonical_maps":               "",
+		"cleanup_service_name":         "cleanup",
 		"config_directory":             files.Dir,
 		"daemon_directory":             files.Dir,
 		"default_database_type":        "hash",
@@ -65,7 +66,10 @@ func scriptedSettings(t *testing.T, files postfix.Files) *observe.Settings {
 		"proxymap_service_name":        "proxymap",
 		"proxywrite_service_name":      "proxywrite",
 		"postscreen_access_list":       "permit_mynetworks, reject",
+		"relay_recipient_maps":         "",
+		"relay_domains":                "",
 		"relocated_maps":               "",
+		"rewrite_service_name":         "rewrite",
 		"transport_maps":               "",
 		"virtual_alias_maps":           "",
 	}
