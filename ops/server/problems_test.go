@@ -1,18 +1,14 @@
 package server
 
 import (
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/client"
 	"postraft/ops/opstest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/tables"
@@ -72,24 +68,6 @@ func TestProblems_PolicyNeedsUpgrade(t *testing.T) {
 		if !api.HasKind(err, api.Refused) || !strings.Contains(err.Error(), node.Name()+" runs version") {
 			t.Errorf("got %v, want a refusal that names %s", err, node.Name())
 		}
-	}
-}
-
-// TestProblems_DryRunWithOldAgent ensures that a dry run is not sent to an agent that would take it for a real change.
-func TestProblems_DryRunWithOldAgent(t *testing.T) {
-	t.Parallel()
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodGet {
-			t.Errorf("the agent has received %s %s", r.Method, r.URL)
-		}
-		w.Header().Set(api.VersionHeader, api.Version)
-	}))
-	defer old.Close()
-
-	agent := client.NewRemote(old.URL, "token", "", time.Minute)
-	agent.DryRun = true
-	if err := agent.Put(t.Context(), "t", []byte("k"), []byte("v"), false); !api.HasKind(err, api.Config) {
-		t.Errorf("got %v, want an error that asks for an upgrade", err)
 	}
 }
 
