@@ -1,10 +1,14 @@
 package load
 
 import (
+	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -24,13 +28,21 @@ import (
 //	readable      has other entries               the database, with the keys that differ
 //	unreadable    can be listed                   the database
 //	any           cannot be listed                see rescueText
+//
+// A table can have millions of entries, and each step needs a copy of them. The steps therefore follow one another, and each keeps only
+// a packed.Table, which is about as large as the file.
 
 // Fixed loads a table with fixed keys. smtputf8 is the value of Postfix's parameter smtputf8_enable.
 func Fixed(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf8 bool) (*Source, error) {
+	if isLargeFile(name.Map) || isLargeFile(dbfile.FindFile(name.String())) {
+		restore := collectGarbageEarly()
+		defer restore()
+	}
+
 	opts := dict.SourceOptions{Lenient: true, Verbatim: true, NoUTF8: !smtputf8, Notes: true}
 	hasDatabase := dict.DatabaseSuffix(name.Type) != ""
 	if !hasDatabase {
-		return readText(name.Map, opts)
+		return readText(name.Map, opts, nil)
 	}
 
 	// postmap(1) would report a missing database too, but it sleeps for a second after each fatal error.
@@ -40,50 +52,33 @@ func Fixed(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf
 	}
 
 	opts.Aliases = dbfile.IsAliases(ctx, postfix, name)
-	fromText, textErr := readText(name.Map, opts)
 	fromDatabase, err := listDatabase(ctx, postfix, name, opts)
 	if err != nil {
 		return rescueText(ctx, postfix, name, opts, err)
 	}
-	if textErr != nil {
+	fromText, err := readText(name.Map, opts, fromDatabase.table)
+	if err != nil {
 		return fromDatabase, nil
 	}
-	return preferText(fromText, fromDatabase)
+	return preferText(fromText, fromDatabase), nil
 }
 
 // preferText returns the content of the text if the database agrees with it. Otherwise it returns that of the database, with the
 // comments and the test keys of the text.
-func preferText(fromText, fromDatabase *Source) (*Source, error) {
-	if packed.DigestOf(fromDatabase.All) == packed.DigestOf(fromText.All) {
-		return fromText, nil
+func preferText(fromText, fromDatabase *Source) *Source {
+	if fromDatabase.table.Digest() == fromText.table.Digest() {
+		return fromText
 	}
-	mismatch, err := findMismatch(fromText, fromDatabase)
-	if err != nil {
-		return nil, err
-	}
-	fromDatabase.TextMismatch = mismatch
-	fromDatabase.ExtraKeys = fromText.ExtraKeys
+	mismatch := adoptedfile.Compare(dict.TypeHash, fromDatabase.table, fromText.table)
+	fromDatabase.TextMismatch = &mismatch
+	fromDatabase.ExtraKeys = slices.Concat(fromText.ExtraKeys, mismatch.Added)
 	fromDatabase.Comments = fromText.Comments
-	return fromDatabase, nil
-}
-
-// findMismatch returns the changes from the database to the text.
-func findMismatch(fromText, fromDatabase *Source) (*adoptedfile.Changes, error) {
-	inText, err := packed.Build(fromText.All)
-	if err != nil {
-		return nil, err
-	}
-	inDatabase, err := packed.Build(fromDatabase.All)
-	if err != nil {
-		return nil, err
-	}
-	mismatch := adoptedfile.Compare(dict.TypeHash, inDatabase, inText)
-	return &mismatch, nil
+	return fromDatabase
 }
 
 // parseFixed returns the content of a source text. kind and file say where the text came from.
-func parseFixed(kind, file string, text []byte, opts dict.SourceOptions) (*Source, error) {
-	entries, warnings, err := dict.LoadSource(bytes.NewReader(text), opts)
+func parseFixed(kind, file string, text io.Reader, opts dict.SourceOptions) (*Source, error) {
+	entries, warnings, err := dict.LoadSource(text, opts)
 	if err != nil {
 		return nil, err
 	}
@@ -101,26 +96,71 @@ func parseFixed(kind, file string, text []byte, opts dict.SourceOptions) (*Sourc
 	}, nil
 }
 
-// readText reads source text. Like postmap(1), it skips bad lines with a warning.
-func readText(path string, opts dict.SourceOptions) (*Source, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	s, err := parseFixed(SourceText, path, text, opts)
-	if err != nil {
-		return nil, err
-	}
-	ends := dict.Blanks
-	if opts.Aliases {
-		ends += ":"
-	}
-	for line := range strings.Lines(string(text)) {
-		if key, _ := dbfile.CutKey(line, ends); key != "" && key[0] != '#' {
-			s.ExtraKeys = append(s.ExtraKeys, key)
+// pack moves the entries of a parsed text into a packed.Table. If existing has the same entries, it is used instead of another copy. It
+// may be nil.
+func (s *Source) pack(existing *packed.Table) error {
+	table := existing
+	if existing == nil || existing.Digest() != packed.DigestOf(s.All) {
+		built, err := packed.Build(s.All)
+		if err != nil {
+			return err
 		}
+		table = built
+	}
+	s.table = table
+	s.All = table.All()
+	return nil
+}
+
+// readText reads source text. Like postmap(1), it skips bad lines with a warning. inDatabase has the entries of the text's database, or is
+// nil.
+func readText(path string, opts dict.SourceOptions, inDatabase *packed.Table) (*Source, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	s, err := parseFixed(SourceText, path, file, opts)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.pack(inDatabase); err != nil {
+		return nil, err
+	}
+
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return nil, err
+	}
+	s.ExtraKeys, err = findExtraKeys(file, s)
+	if err != nil {
+		return nil, err
 	}
 	return s, nil
+}
+
+// findExtraKeys returns the first word of each line of a text, unless it is exactly a key of the content. It does not use the parser, so
+// that a line which the parser has misread is tested too.
+func findExtraKeys(text io.Reader, content *Source) ([]string, error) {
+	ends := dict.Blanks
+	if content.Aliases {
+		ends += ":"
+	}
+	var keys []string
+	lines := bufio.NewReader(text)
+	for {
+		line, err := lines.ReadString('\n')
+		key, _ := dbfile.CutKey(line, ends)
+		_, isStored := content.table.Get([]byte(key))
+		if key != "" && key[0] != '#' && !isStored {
+			keys = append(keys, strings.Clone(key)) // Without the copy, the key would keep its whole line in memory.
+		}
+		if errors.Is(err, io.EOF) {
+			return keys, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
 }
 
 // listDatabase returns all entries of a database, byte for byte, or an error. It leaves out only those that postalias(1) adds.
@@ -136,9 +176,12 @@ func listDatabase(ctx context.Context, postfix postcmd.Postfix, name dict.Name, 
 
 	// The entries pass through the parser for source text, so that they meet the same limits as those of a file. None may be skipped.
 	opts.Lenient = false
-	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(typ), text, opts)
+	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(typ), bytes.NewReader(text), opts)
 	if err != nil {
 		return nil, fmt.Errorf("a raft table cannot hold all entries of %s: %w", name, err)
+	}
+	if err := s.pack(nil); err != nil {
+		return nil, err
 	}
 	return s, nil
 }

@@ -25,7 +25,7 @@ func rescueText(ctx context.Context, postfix postcmd.Postfix, name dict.Name, op
 	defer file.Close()
 
 	opts.Aliases = dict.IsAliasText(file)
-	source, err := readText(name.Map, opts)
+	source, err := readText(name.Map, opts, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
+	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/source"
 	"postraft/proxy/postcmd"
@@ -72,6 +73,8 @@ type Source struct {
 	// These choose the keys with which package verify compares the answers.
 	SkipKeys  int      // how many keys it skips after each that it looks up; 0 tests all, and 9 every tenth
 	ExtraKeys []string // keys that were found independently of All, so that they reveal entries that it lacks
+
+	table *packed.Table // has the entries of All; set only by Fixed
 }
 
 // Keys yields all keys of the table. For a pattern table, it yields keys that may match its rules.

@@ -126,3 +126,25 @@ func TestLookupPostfix(t *testing.T) {
 		}
 	}
 }
+
+// TestLoad_ExtraKeys ensures that every key of a text is tested: either the content has it as it is written, or it is among the ExtraKeys.
+func TestLoad_ExtraKeys(t *testing.T) {
+	path := t.TempDir() + "/v"
+	const text = "# comment\nplain 1\nUpper 2\n  continued\nnovalue\nlast 3"
+	if err := errors.Join(os.WriteFile(path, []byte(text), 0o644), os.WriteFile(path+".db", nil, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	for listing, want := range map[string]string{
+		"plain\t1\nupper\t2  continued\nlast\t3\n": "text [Upper novalue]",
+		"plain\t1\nupper\t2  continued\n":          "database [Upper novalue last]",
+	} {
+		postfix := adopttest.Scripted(func(string, []string, string) (string, string, error) { return listing, "", nil })
+		s, err := Table(t.Context(), postfix, dict.Name{Type: "hash", Map: path}, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(s.Kind, " ", s.ExtraKeys); got != want {
+			t.Errorf("with the database %q: got %s, want %s", listing, got, want)
+		}
+	}
+}
