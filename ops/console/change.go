@@ -281,7 +281,7 @@ func showChange(r *request) (response, error) {
 // is not even counted.
 func (v *changeView) addWholeTable(r *request, record fsm.TableRecord, maxRows int) {
 	skipped := 0
-	for change := range r.desk().ExpandRecord(record) {
+	for change := range r.desk().SearchRecord(record, r.soughtText) {
 		if !r.seeks(change) {
 			skipped++
 			if skipped > maxEntriesPerChange && len(v.Difference.Rows) > 0 {

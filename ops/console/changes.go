@@ -134,6 +134,7 @@ func filterChanges(r *request, records []fsm.TableRecord) []fsm.TableRecord {
 		records = changesTouching(records, table)
 	}
 	if text := r.field("q"); text != "" {
+		r.soughtText = text
 		contains := tables.ItemMatcher(text)
 		records = seekChanges(r, records, math.MaxInt, func(change fsm.Change) bool {
 			return contains(change.Key, change.OldItem()) || contains(change.Key, change.NewItem())
@@ -192,7 +193,8 @@ func downloadChanges(r *request) (response, error) {
 	return response{}, nil
 }
 
-// expandRecords yields the records, and after each one that is about a whole table, a record for each entry that it has changed.
+// expandRecords yields the records, and after each one that is about a whole table, a record for each entry that it has changed. It
+// may leave out the entries that the request does not seek.
 func expandRecords(r *request, records []fsm.TableRecord) iter.Seq[fsm.TableRecord] {
 	return func(yield func(fsm.TableRecord) bool) {
 		for _, record := range records {
@@ -202,7 +204,7 @@ func expandRecords(r *request, records []fsm.TableRecord) iter.Seq[fsm.TableReco
 			if !record.Whole || record.Way == fsm.WayRename {
 				continue
 			}
-			for change := range r.desk().ExpandRecord(record) {
+			for change := range r.desk().SearchRecord(record, r.soughtText) {
 				entry := fsm.Record{Index: record.Index, Time: record.Time, Origin: record.Origin, Change: change}
 				if !yield(entry.In(record.Table)) {
 					return

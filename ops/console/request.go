@@ -39,6 +39,9 @@ type request struct {
 
 	isSought func(fsm.Change) bool // selects the entries that a list of changes shows; nil selects all
 
+	// soughtText is a text that every entry which isSought selects contains. It only speeds up the search, and may be empty.
+	soughtText string
+
 	domainTables []string // caches the result of listsDomains; nil until then
 
 	uploadName string // of the uploaded file; empty if there is none

@@ -32,7 +32,7 @@ func (d *Desk) MayUndo(ctx context.Context, index uint64) bool {
 			case record.Index > index || record.ByCache():
 			case !record.Whole:
 				changes = append(changes, record.Change)
-			case !d.mayRevert(ctx, table, wholeTableChanges(d.node.FSM(), record.In(table), everyKey)):
+			case !d.mayRevert(ctx, table, wholeTableChanges(d.node.FSM(), record.In(table), everyKey, fsm.DiffItems)):
 				return false
 			}
 		}

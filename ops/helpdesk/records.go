@@ -81,15 +81,18 @@ func (d *Desk) ExpandRecord(record fsm.TableRecord) iter.Seq[fsm.Change] {
 	if !d.rights.CanSeeTable(record.Table) {
 		return changeset.None
 	}
-	return wholeTableChanges(d.node.FSM(), record, d.node.Owner(record.Table))
+	return wholeTableChanges(d.node.FSM(), record, d.node.Owner(record.Table), fsm.DiffItems)
 }
+
+// A diffFunc yields changes between two versions of a table, either of which may be nil.
+type diffFunc func(before, after *fsm.Table) iter.Seq[fsm.Change]
 
 // wholeTableChanges yields the difference between a table before and after the change in a record, for the keys that isVisible accepts.
 //
 // Reconstructing the table as of the record would mean undoing every later change, which takes 0.3 s for
 // 100,000 of them. Instead, for each key that was changed later, the first such change supplies the value
 // that the record left. All other keys are compared with a recent version, which is cheap to get.
-func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord, isVisible func(key []byte) bool) iter.Seq[fsm.Change] {
+func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord, isVisible func(key []byte) bool, diff diffFunc) iter.Seq[fsm.Change] {
 	return func(yield func(fsm.Change) bool) {
 		state := machine.State()
 		changedLater := map[string]bool{}
@@ -110,7 +113,7 @@ func wholeTableChanges(machine *fsm.FSM, record fsm.TableRecord, isVisible func(
 		if !known {
 			return
 		}
-		for change := range fsm.DiffItems(record.Before, recent) {
+		for change := range diff(record.Before, recent) {
 			if isVisible(change.Key) && !changedLater[string(change.Key)] && !yield(change) {
 				return
 			}
