@@ -31,6 +31,10 @@ type WriteOptions struct {
 	// AcceptProblems makes the change even if it would break mail and the policy of a table is to refuse that.
 	AcceptProblems bool
 
+	// ReviewCompletely looks for problems as long as a dry run would. It is for a caller that makes no dry run first, and prefers
+	// complete warnings to a fast change.
+	ReviewCompletely bool
+
 	// SkipEffects leaves the effects on mail out of the preview of a dry run. It is for a caller that traces them itself.
 	SkipEffects bool
 }

@@ -60,17 +60,22 @@ func (p policy) refusesProblems() bool {
 	return p.refusingTable != "" && !p.AcceptProblems
 }
 
+// waitsForFindings reports whether the findings matter more to the caller than the time that they take.
+func (p policy) waitsForFindings() bool {
+	return p.DryRun || p.ReviewCompletely
+}
+
 // expectsCompleteness reports whether somebody relies on the review, and must therefore learn which relays it has left out. Others are
 // not told: during an upgrade, a notice after each change would only teach them to ignore it.
 func (p policy) expectsCompleteness() bool {
-	return p.DryRun || p.refusingTable != ""
+	return p.waitsForFindings() || p.refusingTable != ""
 }
 
 // timeBudget returns how long an examination that cannot refuse the plan may take. elapsed is how long the change has taken so far.
 func (p policy) timeBudget(viewer Viewer, elapsed time.Duration) time.Duration {
 	switch {
-	case p.DryRun:
-		return api.MaxTimeout // The findings are all that a dry run is for.
+	case p.waitsForFindings():
+		return api.MaxTimeout
 	case p.isBulk && !viewer.IsJob():
 		return max(minBulkBudget, elapsed/bulkBudgetDivisor) // A person is waiting for the upload.
 	default:

@@ -128,8 +128,8 @@ func TestChange_Race(t *testing.T) {
 	})
 }
 
-// TestChange_SlowRelay ensures that a check holds a change up for at most two seconds, and says what it has left out. A dry run and the
-// policy "refuse" wait for the whole check.
+// TestChange_SlowRelay ensures that a check holds a change up for at most two seconds, and says what it has left out. A dry run, the
+// option ReviewCompletely and the policy "refuse" wait for the whole check.
 func TestChange_SlowRelay(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		relays := startRelays(t, "virtual_alias_maps = proxy:raft:aliases texthash:$config_directory/chain\n", noPostfix)
@@ -147,6 +147,8 @@ func TestChange_SlowRelay(t *testing.T) {
 			t.Errorf("a job does not log what was left out: %s", log)
 		}
 		wantProblems(t, r.dryRun(alias("second@example.com", "a@example.com")), "unknown-recipient second@example.com n1")
+		complete := r.submitWith(alias("third@example.com", "a@example.com"), service.WriteOptions{ReviewCompletely: true})
+		wantProblems(t, complete, "unknown-recipient third@example.com n1")
 		r.setPolicy("aliases", dict.RefuseProblems)
 		r.refusal(alias("second@example.com", "a@example.com"))
 	})

@@ -2,7 +2,6 @@ package review
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"postraft/dict/mailaddr"
@@ -28,10 +27,6 @@ func (c *Change) previewed(preview *api.Preview) api.Review {
 	}
 	review := c.summary()
 	review.Preview = preview
-	if c.findings.report.Sampled > 0 {
-		notice := fmt.Sprintf("a sample of the affected addresses was traced, which left out %d", c.findings.report.Sampled)
-		review.Notices = append(review.Notices, notice)
-	}
 	return review
 }
 

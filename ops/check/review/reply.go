@@ -2,6 +2,7 @@ package review
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -103,6 +104,10 @@ func (c *Change) summary() api.Review {
 	}
 	if c.findings.lacksPostfix() {
 		review.Notices = append(review.Notices, noPostfixNotice)
+	}
+	if c.findings.report.Sampled > 0 && c.policy.waitsForFindings() {
+		notice := fmt.Sprintf("a sample of the affected addresses was traced, which left out %d", c.findings.report.Sampled)
+		review.Notices = append(review.Notices, notice)
 	}
 	return review
 }

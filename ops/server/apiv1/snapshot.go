@@ -34,6 +34,7 @@ func diffSnapshot(r *gate.Request) (api.RestoreReport, error) {
 func submitSnapshot(r *gate.Request, dryRun bool) (api.RestoreReport, error) {
 	opts := writeOptions(r)
 	opts.DryRun = dryRun
+	opts.ReviewCompletely = r.Flag("report") // Only a report has the problems.
 	result, err := r.Session.RestoreSnapshot(r.Context(), r.Body, r.URL.Query()["table"], opts)
 	if err != nil {
 		return api.RestoreReport{}, err

@@ -73,22 +73,14 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 		return c.runDry(ctx, snapshot)
 	}
 
-	announced, err := c.announce(ctx, snapshot)
+	restore := c.restoreAtOnce
+	if c.IsInteractive() && !c.yes {
+		restore = c.restoreAfterConfirmation
+	}
+	report, err := restore(ctx, snapshot)
 	if err != nil {
 		return err
 	}
-	agent := c.Reviewed(c.BulkClient(snapshot.Size()))
-	agent.Warn = c.showNewWarnings
-	upload, finish := c.startUpload("sending", snapshot)
-	report, err := agent.RestoreSnapshotReport(ctx, upload, c.tables, c.force)
-	finish()
-	if refusal, isClassified := errors.AsType[*api.Error](err); isClassified && refusal.Review != nil && !c.JSON {
-		refusal.Review = new(withoutFindingsOf(*refusal.Review, announced)) // The JSON result must keep all findings.
-	}
-	if err != nil {
-		return err
-	}
-	c.Review = withoutFindingsOf(report.Review, announced)
 	c.warnOfSideEffects(report)
 	if c.JSON {
 		return c.PrintJSON(report)
@@ -156,10 +148,58 @@ func (c *restoreCommand) startUpload(description string, snapshot *io.SectionRea
 	return io.TeeReader(io.NewSectionReader(snapshot, 0, snapshot.Size()), bar), bar.Finish
 }
 
-// announce warns of what the restore will break, and returns the findings that it has printed. On a terminal it also lists the
-// changes, and returns an error unless the user confirms them.
+// restoreAtOnce restores a snapshot without a preview, which would double the work. The agent's report has all that the warnings need.
+func (c *restoreCommand) restoreAtOnce(ctx context.Context, snapshot *io.SectionReader) (api.RestoreReport, error) {
+	agent := c.BulkClient(snapshot.Size())
+	var agentWarnings []string // They are printed after the problems, which matter more.
+	agent.Warn = func(text string) { agentWarnings = append(agentWarnings, text) }
+
+	report, err := c.send(ctx, agent, snapshot)
+	if refusal, isClassified := errors.AsType[*api.Error](err); isClassified && refusal.Review != nil {
+		// A refusal lists only the problems. Whoever decides to force the restore must also get the other warnings.
+		planned, previewErr := c.preview(ctx, agent, snapshot)
+		if previewErr == nil {
+			c.warnOfDroppedTables(ctx, planned)
+			c.WarnOfEach(planned.Notices)
+		}
+		return api.RestoreReport{}, err
+	}
+	c.warnOfDroppedTables(ctx, report)
+	c.WarnOfProblems(report.Review)
+	for _, text := range agentWarnings {
+		c.showNewWarnings(text)
+	}
+	return report, err
+}
+
+// restoreAfterConfirmation restores a snapshot once the user has seen its preview. Afterwards, only new findings are printed.
+func (c *restoreCommand) restoreAfterConfirmation(ctx context.Context, snapshot *io.SectionReader) (api.RestoreReport, error) {
+	announced, err := c.announce(ctx, snapshot)
+	if err != nil {
+		return api.RestoreReport{}, err
+	}
+	agent := c.BulkClient(snapshot.Size())
+	agent.Warn = c.showNewWarnings
+	report, err := c.send(ctx, agent, snapshot)
+	if refusal, isClassified := errors.AsType[*api.Error](err); isClassified && refusal.Review != nil && !c.JSON {
+		refusal.Review = new(withoutFindingsOf(*refusal.Review, announced)) // The JSON result must keep all findings.
+	}
+	if err != nil {
+		return api.RestoreReport{}, err
+	}
+	c.Review = withoutFindingsOf(report.Review, announced)
+	return report, nil
+}
+
+func (c *restoreCommand) send(ctx context.Context, agent *client.Client, snapshot *io.SectionReader) (api.RestoreReport, error) {
+	upload, finish := c.startUpload("sending", snapshot)
+	defer finish()
+	return agent.RestoreSnapshotReport(ctx, upload, c.tables, c.force)
+}
+
+// announce warns of what the restore will break, and returns the findings that it has printed. If the restore does more
+// than add entries, it also lists the changes, and returns an error unless the user confirms them.
 func (c *restoreCommand) announce(ctx context.Context, snapshot *io.SectionReader) (api.Review, error) {
-	mayAsk := c.IsInteractive() && !c.yes
 	agent := c.BulkClient(snapshot.Size())
 	var agentWarning string // The restore itself repeats it, so it is printed here only before a question.
 	agent.Warn = func(text string) { agentWarning = text }
@@ -167,9 +207,6 @@ func (c *restoreCommand) announce(ctx context.Context, snapshot *io.SectionReade
 	report, err := c.preview(ctx, agent, snapshot)
 	if api.HasKind(err, api.Full) {
 		// Unlike its preview, a restore may evict previous versions of its tables, so it may still work.
-		if !mayAsk {
-			return api.Review{}, nil
-		}
 		return api.Review{}, c.Confirm("This agent lacks the memory for a preview. " +
 			"The restore may evict earlier versions of the tables to get it. Restore anyway?")
 	}
@@ -177,7 +214,7 @@ func (c *restoreCommand) announce(ctx context.Context, snapshot *io.SectionReade
 		return api.Review{}, err
 	}
 
-	asks := mayAsk && needsConfirmation(report)
+	asks := needsConfirmation(report)
 	if asks {
 		c.showNewCounts(report)
 	}
