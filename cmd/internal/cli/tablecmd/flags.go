@@ -35,7 +35,7 @@ func addFormatFlags(cmd *cobra.Command, format *tablefile.Options) {
 	app.AddFormatFlag(cmd, format, "value", "CSV, or a list of networks: the `value` of every key (default for a hash table: OK)")
 	app.AddFormatFlag(cmd, format, "separator", "CSV: the `name` of the separator: comma, semicolon, tab or pipe (default: detected)")
 	app.AddFormatFlag(cmd, format, "header", "CSV: the `line` of the header row, or none (default: detected)")
-	app.AddFormatFlag(cmd, format, "encoding", "CSV: the `name` of an encoding other than Unicode, such as windows-1252")
+	app.AddFormatFlag(cmd, format, "encoding", "CSV: the `name` of the encoding of a file without a byte order mark, such as windows-1252")
 	app.AddFormatFlag(cmd, format, "duplicates", "CSV: `join` makes one list of recipients from the rows of a key (default: refuse them)")
 	app.AddFormatFlag(cmd, format, "dates", "CSV: the `order` in dates such as 01/02/2030: day-first or month-first (default: detected)")
 	cmd.Flags().BoolVar(&format.Notes, "notes", false, "text: take the comment directly above an entry as its note")
