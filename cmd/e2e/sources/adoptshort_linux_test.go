@@ -48,7 +48,7 @@ func TestAdopt_OnTerminal(t *testing.T) {
 	clitest.Has(t, leavePreview, "to migrate back.", "texthash:list8", "main.cf (+", "add --apply")
 	clitest.Has(t, terminal.RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config(), "--leave", "--verbose").Out, "postconf ")
 	left := terminal.RunOnWindow(100, "", "adopt", "--config-dir", site.postfix.Config(), "--leave", "--apply", "--yes").Out
-	clitest.Has(t, left, "Postfix uses its original tables again.", "postraft leave")
+	clitest.Has(t, left, "Postfix uses its original tables again.", "this last node")
 
 	for _, out := range []string{preview, applied, leavePreview, left} {
 		t.Log(out)

@@ -157,12 +157,23 @@ func (c *adoptCommand) leaveNotes(r *revert) []string {
 	case r.status == nil:
 		return notes
 	case c.apply:
-		return append(notes, "Postfix on this host no longer uses postraft; to remove the node, run: "+
-			c.Suggest("leave").String())
+		return append(notes, "Postfix on this host no longer uses postraft; "+c.adviseOnUnusedNode(r.status))
 	default:
-		return append(notes,
-			"once you have run these commands, Postfix on this host no longer uses postraft; only then remove the node with: "+
-				c.Suggest("leave").String())
+		return append(notes, "once you have run these commands, Postfix on this host no longer uses postraft; after that, "+
+			c.adviseOnUnusedNode(r.status))
+	}
+}
+
+// adviseOnUnusedNode says what to do with a node that Postfix no longer needs. The only voter of a cluster cannot leave it.
+func (c *adoptCommand) adviseOnUnusedNode(status *api.Status) string {
+	isOnlyVoter := slices.Equal(status.Voters, []string{status.Name})
+	switch {
+	case !isOnlyVoter:
+		return "to remove the node, run: " + c.Suggest("leave").String()
+	case len(status.Alive)+len(status.Failed) > 1:
+		return "keep the agent running, because it is the only voter, and the other nodes need it"
+	default:
+		return "you can stop the agent of this last node, but first save its tables with: " + c.Suggest("snapshot save FILE").String()
 	}
 }
 
