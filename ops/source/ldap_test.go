@@ -263,8 +263,9 @@ func TestLDAP_ServerLimit(t *testing.T) {
 		t.Errorf("a filter over two attributes has read %d keys, want 1700", n)
 	}
 	// Only small pages can read this attribute, because it has no search for substrings.
-	if n := (ldapCase{settings: many + "whole\nbind_dn = cn=capped,o=x"}).compare(t, fill); n == 0 {
-		t.Error("an account with a limit for each page has read no keys")
+	capped := ldapCase{settings: many + "whole\nquery_filter = (whole=%s)\nbind_dn = cn=capped,o=x"}
+	if n := capped.compare(t, fill, keys[:20]...); n <= 300 {
+		t.Errorf("an account with a limit for each page has read only %d keys", n)
 	}
 	for _, attribute := range []string{"whole", "l"} { // no search for substrings; one key for all entries
 		ldapCase{settings: many + attribute, refusal: "size.prtotal=unlimited"}.compare(t, fill)

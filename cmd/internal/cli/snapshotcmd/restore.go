@@ -60,7 +60,7 @@ Sources and watched files bring their tables up to date right after a restore. U
 }
 
 func (c *restoreCommand) run(ctx context.Context, args []string) error {
-	in, err := c.OpenInput(args[0])
+	in, err := openSnapshotFile(c.App, args[0])
 	if err != nil {
 		return err
 	}
