@@ -36,6 +36,8 @@ type Search struct {
 	user   []byte // of the recipient, without an extension
 	domain []byte // of the recipient
 	edits  []Edit // those that add the recipient
+
+	extended []byte // the whole address of the recipient, if it has an extension
 }
 
 // Advance makes a miss the current one. A miss for another recipient begins a new search.
@@ -54,6 +56,9 @@ func (s *Search) Advance(rule *Rule, miss Miss) {
 		s.End()
 		s.user = append(s.user, user...)
 		s.domain = append(s.domain, domain...)
+	}
+	if extension > 0 {
+		s.extended = append(s.extended[:0], s.key...)
 	}
 }
 
@@ -82,6 +87,7 @@ func (s *Search) End() {
 	s.edits = s.edits[:0]
 	s.user = s.user[:0]
 	s.domain = s.domain[:0]
+	s.extended = s.extended[:0]
 }
 
 // canReject reports whether RejectsOrBounces has a result for some misses in a table.

@@ -81,6 +81,9 @@ type Rule struct {
 	// These have the tables whose entries make a recipient or a domain valid, by Miss.Table. They are not stored.
 	RecipientTables []string `json:"-"`
 	DomainTables    []string `json:"-"`
+
+	// Aliases is not stored either, because only unmerged edits need it.
+	Aliases Aliases `json:"-"`
 }
 
 // InOutage returns the rule that applies while raft tables answer in place of SQL or LDAP servers. It returns nil for a nil rule.

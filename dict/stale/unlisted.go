@@ -115,21 +115,39 @@ func (t Targets) contains(address []byte) bool {
 	return found
 }
 
+// add adds an address. Call sort after the last one.
+func (t *Targets) add(address []byte) {
+	t.hashes = append(t.hashes, maphash.Bytes(t.seed, address))
+}
+
+func (t *Targets) sort() {
+	slices.Sort(t.hashes)
+	t.hashes = slices.Clone(slices.Compact(t.hashes))
+}
+
+// addressesIn yields the addresses in the value of an alias.
+func addressesIn(list []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		// Most values are one address, and parsing them would take most of the time.
+		if !bytes.ContainsAny(list, " \t,;:<(\"\\") {
+			yield(list)
+			return
+		}
+		for _, address := range dict.RecipientAddresses(string(list)) {
+			if !yield([]byte(address)) {
+				return
+			}
+		}
+	}
+}
+
 // Targets reads all TargetTables and KnownIn tables, so the caller should keep the result until one of them changes. The rule must have
 // an Unlisted.
 func (r *Rule) Targets(tables Lister) Targets {
 	targets := Targets{seed: maphash.MakeSeed()}
-	addOne := func(address []byte) {
-		targets.hashes = append(targets.hashes, maphash.Bytes(targets.seed, r.plainForm(address)))
-	}
 	add := func(list []byte) {
-		// Most values are one address, and parsing them would take most of the time.
-		if !bytes.ContainsAny(list, " \t,;:<(\"\\") {
-			addOne(list)
-			return
-		}
-		for _, address := range dict.RecipientAddresses(string(list)) {
-			addOne([]byte(address))
+		for address := range addressesIn(list) {
+			targets.add(r.plainForm(address))
 		}
 	}
 
@@ -150,8 +168,7 @@ func (r *Rule) Targets(tables Lister) Targets {
 			}
 		}
 	}
-	slices.Sort(targets.hashes)
-	targets.hashes = slices.Clone(slices.Compact(targets.hashes))
+	targets.sort()
 	return targets
 }
 

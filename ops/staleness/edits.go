@@ -44,12 +44,19 @@ func (g *Guard) checkEdits(instance string, miss stale.Miss) error {
 	}
 
 	dependsOn := g.decisiveTables(current, instance, miss)
-	for _, edit := range search.Edits() {
-		if slices.Contains(dependsOn, edit.Table) {
-			return fmt.Errorf("an edit of %s has not been merged into table %s; %w", edit.Path, edit.Table, stale.ErrUnknownRecipient)
-		}
+	i := slices.IndexFunc(search.Edits(), func(edit stale.Edit) bool { return slices.Contains(dependsOn, edit.Table) })
+	if i < 0 || search.MayExpandAlias(&plan.Rule, miss, func() stale.Targets { return g.membersOfAliases(current, instance) }) {
+		return nil
 	}
-	return nil
+	edit := search.Edits()[i]
+	return fmt.Errorf("an edit of %s has not been merged into table %s; %w", edit.Path, edit.Table, stale.ErrUnknownRecipient)
+}
+
+// membersOfAliases returns the addresses to which the aliases of an instance lead. It reads them again only after they have changed.
+func (g *Guard) membersOfAliases(current *plans, instance string) stale.Targets {
+	plan := current.findOrEmpty(instance)
+	tables := g.config.Node.FSM().State()
+	return g.members.get(current.setups[current.dirOf(instance)], plan, tables, func() stale.Targets { return plan.Rule.Members(tables) })
 }
 
 // ImpactOf returns what becomes of the mail for the recipients that an edit adds: ImpactNewDeferred, or ImpactRejected if some of it may

@@ -75,6 +75,34 @@ func TestGuard_Edits(t *testing.T) {
 	}
 }
 
+// TestGuard_EditOfMember ensures that an edit does not stop the mail of a list which names the added address.
+func TestGuard_EditOfMember(t *testing.T) {
+	r := startRelay(t, siteConfig(t), staleness.Defer)
+	opstest.Import(t, r.Node, "domains", opstest.Pairs("relay.test", "x"))
+	opstest.Import(t, r.Node, "aliases", opstest.Pairs("alias.test", "x", "example.com", "x",
+		"team@alias.test", "Jobs@alias.test, desk, ann+cv@alias.test, kim@relay.test"))
+	for _, test := range []struct {
+		added, misses string
+		want          bool
+	}{
+		{added: "jobs@alias.test", misses: "aliases:jobs@alias.test aliases:@alias.test"},
+		{added: "jobs@alias.test", misses: "aliases:jobs+x@alias.test aliases:jobs@alias.test aliases:@alias.test"},
+		{added: "desk@example.com", misses: "aliases:desk@example.com aliases:desk aliases:@example.com"},
+		{added: "ann@alias.test", misses: "aliases:ann+cv@alias.test aliases:ann@alias.test aliases:@alias.test"},
+		{added: "ann@alias.test", misses: "aliases:ann@alias.test aliases:@alias.test", want: true},
+		{added: "@alias.test", misses: "aliases:jobs@alias.test aliases:@alias.test"},
+		{added: "@alias.test", misses: "aliases:other@alias.test aliases:@alias.test", want: true},
+
+		// Only smtpd(8) searches relay_recipient_maps, so RETRY there cannot affect the list.
+		{added: "kim@relay.test", misses: "aliases:kim@relay.test recipients:kim@relay.test recipients:@relay.test", want: true},
+	} {
+		r.guard.SetEdits([]stale.Edit{addition("aliases", test.added)})
+		if got := r.defers(missesOf(&stale.Search{}, test.misses)); got != test.want {
+			t.Errorf("after the addition of %s, %s: deferred is %t, want %t", test.added, test.misses, got, test.want)
+		}
+	}
+}
+
 // TestGuard_ImpactOf ensures that a deferral is promised only if Postfix defers.
 func TestGuard_ImpactOf(t *testing.T) {
 	t.Parallel()

@@ -85,6 +85,7 @@ type Guard struct {
 	edits     atomic.Pointer[[]stale.Edit]
 	searches  openSearches
 	targets   instanceCache[stale.Targets]
+	members   instanceCache[stale.Targets]
 	forecasts instanceCache[forecast.Forecast]
 	prepareCh chan prepareRequest
 }

@@ -35,8 +35,11 @@ func TestAdopt_UnmergedEditDefers(t *testing.T) {
 	r.start()
 	r.mustAdopt(adoptRun{flags: "--yes"})
 
+	r.agent.Must("", "put", "virtual", "team@alias.test", "box@relay.test, jobs@alias.test")
+
 	r.write(r.path("recipients"), boxes+"kim@relay.test x\n")
-	r.write(r.path("virtual"), infoAlias+workshopAlias+"box@relay.test box@far.test\nann+cv@relay.test box@relay.test\n")
+	r.write(r.path("virtual"), infoAlias+workshopAlias+"box@relay.test box@far.test\nann+cv@relay.test box@relay.test\n"+
+		"jobs@alias.test box@relay.test\n")
 	r.postmapVirtual()
 	r.awaitRcpt("kim@relay.test", "451")
 	r.awaitRcpt("workshop@alias.test", "451")
@@ -64,6 +67,10 @@ func TestAdopt_UnmergedEditDefers(t *testing.T) {
 			t.Errorf("%s gets %q, want %s", recipient.address, reply, recipient.code)
 		}
 	}
+
+	// An added address that is a member of a list must not stop the mail for the other members.
+	r.mustSend("team@alias.test")
+	r.wantDelivery("box@relay.test", "sent")
 
 	trace, _ := r.agent.Command("", "route", "workshop@alias.test")
 	wantAll(t, trace, "451", "has not been merged into table virtual")
