@@ -44,7 +44,10 @@ type Record struct {
 	// WatchedFiles maps a raft table to the type:path of the file from which the agent imports it, and which Postfix keeps reading.
 	WatchedFiles map[string]string
 
-	// Prefixes lists where those tables have got "proxy:".
+	// OnceWatched lists the raft tables that were in WatchedFiles when a migration was undone. The cluster forgets that they had a watcher.
+	OnceWatched []string
+
+	// Prefixes lists where the tables in Fallbacks have got "proxy:".
 	Prefixes []Prefix
 
 	// Excepted lists the type:name of the tables that the operator has kept local with --except.
@@ -227,6 +230,9 @@ func (r *Record) MarkReverted() {
 	for i := range r.Replacements {
 		r.Replacements[i].IsUndone = true
 	}
+	r.OnceWatched = slices.AppendSeq(r.OnceWatched, maps.Keys(r.WatchedFiles))
+	slices.Sort(r.OnceWatched)
+	r.OnceWatched = slices.Compact(r.OnceWatched)
 }
 
 // WatchedFor returns the raft table into which a file is imported, or "". If no recorded file has the same type and path, the path alone

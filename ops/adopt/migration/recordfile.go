@@ -99,6 +99,8 @@ func (r *Record) parseQuoted(keyword string, args []string) {
 		r.SetDeferral(Deferral{Parameter: args[0], Before: args[1:]})
 	case keyword == "agent" && len(args) == 4:
 		r.Agent = AgentPaths{RunDir: args[0], DataDir: args[1], ConfigFile: args[2], AdoptFile: args[3]}
+	case keyword == "once-published":
+		r.OnceWatched = args
 	case keyword == "except":
 		r.Excepted = args
 	case keyword == "explicit-defaults":
@@ -198,6 +200,7 @@ func (r *Record) Bytes() []byte {
 		lines = append(lines, quotedLine("agent", r.Agent.RunDir, r.Agent.DataDir, r.Agent.ConfigFile, r.Agent.AdoptFile))
 	}
 	lines = append(lines,
+		quotedLine("once-published", r.OnceWatched...),
 		quotedLine("except", r.Excepted...),
 		quotedLine("explicit-defaults", r.ExplicitDefaults...),
 		quotedLine("added-services", r.AddedServices...),

@@ -49,7 +49,7 @@ func (p *Plan) needsChoice(t *Table) bool {
 		return false // An earlier run has migrated the table on this relay, and this one only repairs that.
 	case len(agent.OtherWatchers(t.RaftTable)) > 0:
 		return false // The program runs on the relay that watches its file.
-	case agent.HasTable(t.RaftTable) && !p.hasHadWatcher(t.RaftTable):
+	case agent.HasTable(t.RaftTable) && !p.hasHadWatcher(t.RaftTable) && !slices.Contains(p.Record.OnceWatched, t.RaftTable):
 		return false // The choice was made when the first relay was migrated.
 	default:
 		return p.writerOf(t).writer == program
