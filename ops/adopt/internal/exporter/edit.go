@@ -21,7 +21,8 @@ import (
 //   - New entries are appended.
 //   - A new note becomes a comment above its entry.
 //
-// Every other byte stays. No comment is ever removed, because a note cannot be told from a heading.
+// Every other byte stays, and so do the comments of deleted entries, because a note cannot be told from a heading. The exception is the
+// comment with the end of a temporary entry. Once that is outdated, it would tell the operator to delete a valid entry.
 
 // A textEditor edits the source text of a table with fixed keys.
 type textEditor struct {
@@ -102,6 +103,7 @@ func (e *textEditor) editEntry(first int, text string) {
 	if !isEntry {
 		return // postmap skips this line.
 	}
+	e.deleteOutdatedEnd(first, key)
 	value, isWanted := e.entries.Get([]byte(key))
 	if !isWanted {
 		e.deleteLines(first)
@@ -124,6 +126,21 @@ func (e *textEditor) editEntry(first int, text string) {
 		}
 		e.lines[first] = comment + e.lines[first]
 	}
+}
+
+// deleteOutdatedEnd deletes the comment with which an earlier revert has marked the entry at lines[first] as temporary, unless the entry is
+// to get the same comment again.
+func (e *textEditor) deleteOutdatedEnd(first int, key string) {
+	if first == 0 || !strings.HasPrefix(e.lines[first-1], "#") || !load.IsTemporaryComment(e.lines[first-1]) {
+		return
+	}
+	note := e.notes[key]
+	if load.IsTemporaryComment(note) && hasNote(e.oldNotes[key], note) {
+		return
+	}
+	oldComment := strings.TrimSpace(strings.TrimPrefix(e.lines[first-1], "#"))
+	e.oldNotes[key] = strings.TrimSpace(strings.TrimSuffix(e.oldNotes[key], oldComment))
+	e.lines[first-1] = ""
 }
 
 // hasNote reports whether the comment above an entry contains its note. That of a deleted entry may precede it.

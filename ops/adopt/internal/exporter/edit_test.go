@@ -54,6 +54,19 @@ func TestEditText(t *testing.T) {
 			notes:    pairs{"a": "the same one", "b": "the new one", "c": "the first one", "d": "with its entry"},
 			want:     "# the same one\na 1\n# the old one\n#\n# the new one\nb 2\n# the first one\nc 3\n# with its entry\nd\t4\n",
 		},
+		"comments of temporary entries": {
+			original: "# Sales\n# temporary until 2027-01-05 14:33 UTC; delete it then\ngone 1\n" +
+				"# left in May; temporary until 2027-01-05 14:33 CET; delete it then\npermanent 2\n" +
+				"# temporary until 2027-01-05 14:33 UTC; delete it then\nlonger 3\n" +
+				"# temporary until 2027-01-05 14:33 UTC; delete it then\nsame 4\n# temporary until Ann returns\nown 5\n",
+			entries: pairs{"permanent": "2", "longer": "3", "same": "4"},
+			notes: pairs{
+				"longer": "temporary until 2027-06-01 00:00 UTC; delete it then",
+				"same":   "temporary until 2027-01-05 14:33 UTC; delete it then",
+			},
+			want: "# Sales\npermanent 2\n# temporary until 2027-06-01 00:00 UTC; delete it then\nlonger 3\n" +
+				"# temporary until 2027-01-05 14:33 UTC; delete it then\nsame 4\n# temporary until Ann returns\n",
+		},
 		"aliases": {
 			isAliases: true,
 			original:  "Root:    ann,bob\n\"a b\" : c\nold: d\nlist:e\n",

@@ -12,13 +12,13 @@ package exporter
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/postfix/catalog"
 )
 
@@ -127,11 +127,7 @@ func (entry temporaryEntry) keepsCopyFor(address string) bool {
 
 // comment returns the comment above the entry in its file.
 func (entry temporaryEntry) comment() string {
-	comment := fmt.Sprintf("temporary until %s; delete it then", entry.end())
-	if note := entry.item.Temporary.Note; note != "" {
-		return note + "; " + comment
-	}
-	return comment
+	return load.TemporaryComment(entry.item.Temporary.Note, entry.end())
 }
 
 // end returns the time at which the entry would have expired.

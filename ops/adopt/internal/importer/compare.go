@@ -151,12 +151,19 @@ func isCommentOrEmpty(line string) bool {
 }
 
 // findConflict counts the entries in which a table differs from its raft table, and lists the first of them. Of those, it also counts the
-// ones whose value in the raft table is the newer one.
+// ones whose value in the raft table is the newer one. An entry that a revert has copied from a temporary value counts as such, and is not
+// listed: Postfix gets the same answer from the raft table, where the value also expires.
 func findConflict(ctx context.Context, agent *client.Client, t *plan.Table) (*plan.Conflict, error) {
-	c := &plan.Conflict{}
-	err := agent.Diff(ctx, t.RaftTable, t.Source.All, func(d fsm.Change) error {
+	temporary, err := temporaryValuesOf(ctx, agent, t)
+	if err != nil {
+		return nil, err
+	}
+	c := &plan.Conflict{Differences: []verify.Difference{}}
+	err = agent.Diff(ctx, t.RaftTable, t.Source.All, func(d fsm.Change) error {
 		c.Entries++
-		if c.Entries <= verify.MaxDifferences {
+		if value, isTemporary := temporary[string(d.Key)]; isTemporary && isSameValue(t, value, string(d.New)) {
+			c.Newer++
+		} else if len(c.Differences) < verify.MaxDifferences {
 			c.Differences = append(c.Differences, verify.Difference{
 				Key:     string(d.Key),
 				Postfix: load.Answer{Found: d.New != nil, Value: string(d.New)},
@@ -178,6 +185,30 @@ func findConflict(ctx context.Context, agent *client.Client, t *plan.Table) (*pl
 		}
 	}
 	return c, nil
+}
+
+// temporaryValuesOf returns the temporary values that a raft table has for the entries which its file marks as temporary, by key.
+func temporaryValuesOf(ctx context.Context, agent *client.Client, t *plan.Table) (map[string]string, error) {
+	values := map[string]string{}
+	for _, comment := range t.Source.Comments {
+		if !load.IsTemporaryComment(comment.Note) {
+			continue
+		}
+		const isExact, isConsistent = true, false
+		entry, err := agent.Get(ctx, t.RaftTable, comment.Key, isExact, isConsistent)
+		if err != nil {
+			return nil, err
+		}
+		if !entry.Expires.IsZero() {
+			values[string(comment.Key)] = entry.Value
+		}
+	}
+	return values, nil
+}
+
+// isSameValue reports whether a value of a raft table is that of a file. postalias(1) normalizes values, so that "a,b" becomes "a, b".
+func isSameValue(t *plan.Table, inTable, inFile string) bool {
+	return inTable == inFile || t.Source.Aliases && load.IsStoredAs(inTable, inFile)
 }
 
 // onceHadValue reports whether a key had a value before one of the changes in its history. The empty value stands for a missing key.

@@ -10,6 +10,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/opstest"
 	"postraft/ops/tables"
@@ -66,6 +67,44 @@ func TestImport_FurtherRelay(t *testing.T) {
 	p := mustPlan(t, plan.Options{Replace: true}, "virtual_alias_maps = regexp:/equal")
 	adopttest.Must(t, Compare(t.Context(), p, agent))
 	adopttest.WantError(t, "another type", Import(t.Context(), p, agent), "different type")
+}
+
+// TestImport_KeptForward ensures that a forward which a revert has written into a file is no conflict, and still expires afterwards.
+func TestImport_KeptForward(t *testing.T) {
+	t.Parallel()
+	const byRevert = "left in May; temporary until 2027-04-05 14:32 UTC; delete it then"
+	agent := adopttest.Agent(t)
+	for name, test := range map[string]struct {
+		inFile, comment string
+		hasEnded        bool
+		wantError       string
+	}{
+		"kept":      {inFile: "eve", comment: byRevert},
+		"ended":     {inFile: "eve", comment: byRevert, hasEnded: true},
+		"edited":    {inFile: "kim", comment: byRevert, wantError: `"bob" has "kim" here`},
+		"permanent": {inFile: "eve", comment: "left in May", wantError: `"bob" has "eve" here`},
+	} {
+		fill(t, agent, name, "ann", "a")
+		adopttest.Must(t, agent.PutWithDetails(t.Context(), name, []byte("bob"), []byte("eve"), api.EntryDetails{Expires: "90d"}, false))
+		if test.hasEnded {
+			_, err := agent.DeleteTemporary(t.Context(), name, []byte("bob"), false)
+			adopttest.Must(t, err)
+		}
+		p := mustPlan(t, plan.Options{}, "virtual_alias_maps = hash:/"+name)
+		p.Tables[0].Source = &load.Source{
+			Type:     dict.TypeHash,
+			All:      opstest.Pairs("ann", "a", "bob", test.inFile),
+			Comments: []dict.Annotation{{Key: []byte("bob"), Note: test.comment}},
+		}
+		adopttest.Must(t, Compare(t.Context(), p, agent))
+		adopttest.WantError(t, name, Import(t.Context(), p, agent), test.wantError)
+
+		bob, err := agent.Get(t.Context(), name, []byte("bob"), true, true)
+		adopttest.Must(t, err)
+		if bob.Found == test.hasEnded || bob.Permanent != "" || bob.Found && bob.Expires.IsZero() {
+			t.Errorf("%s: the raft table has %+v", name, bob)
+		}
+	}
 }
 
 // TestImport_OtherComments ensures that only the rules of a pattern table can conflict, and that the raft table keeps its comments.
