@@ -137,16 +137,17 @@ func TestApplyDirectory_WithoutStoredBase(t *testing.T) {
 		n = on(newCluster(t, 1).Leader())
 		execute(t, n, importOp(t, "", "a 1\n", tables.ImportOptions{}))
 		index := execute(t, n, writeOp("a", "4", tables.Details{})).Index
+		var backup bytes.Buffer
+		if err := n.SaveSnapshot(t.Context(), &backup); err != nil {
+			t.Fatal(err)
+		}
 		op := directoryOp(t, n, "t", "a 5\n")
 		op.Marks = map[string]tables.Mark{"t": {Index: index}}
 		if drift := execute(t, n, op).Applied.Drift; drift.Len() != 0 {
 			t.Errorf("with a mark: %+v", drift)
 		}
 
-		var backup bytes.Buffer
-		if err := n.SaveSnapshot(t.Context(), &backup); err != nil {
-			t.Fatal(err)
-		}
+		// A snapshot file has no history.
 		n = on(newCluster(t, 1).Leader())
 		execute(t, n, &tables.LoadSnapshot{Snapshot: &backup})
 		if drift := execute(t, n, directoryOp(t, n, "t", "a 6\n")).Applied.Drift; drift.Len() != 1 || len(drift.UnknownBase) != 1 {
