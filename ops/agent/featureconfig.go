@@ -5,7 +5,9 @@ package agent
 
 import (
 	"path/filepath"
+	"strings"
 
+	"postraft/cluster"
 	"postraft/fsm"
 	"postraft/ops/adopt/adopted"
 	"postraft/ops/adopt/adoptedfile"
@@ -74,7 +76,22 @@ func openMigrationMonitor(core *agent, databases *database.Manager, guard *stale
 		FailedEdits: databases.FailedEdits,
 		Unwatched:   func() []string { return filestate.TablesWithFiles(databases.Syncer().Vanished()) },
 		EditGuard:   guard,
+
+		WatchedElsewhere: func(table string) string {
+			return describeOtherFiles(databases.Syncer().WatchedFiles(), table, core.node.Name())
+		},
 	})
+}
+
+// describeOtherFiles names the files from which nodes other than ownNode import a table.
+func describeOtherFiles(files []cluster.WatchedFile, table, ownNode string) string {
+	var descriptions []string
+	for _, file := range files {
+		if file.Table == table && file.Node != ownNode {
+			descriptions = append(descriptions, file.Path+" on "+file.Node)
+		}
+	}
+	return strings.Join(descriptions, " and ")
 }
 
 // newWatchedFiles returns what imports local files into raft tables. It needs the service, and attached databases.

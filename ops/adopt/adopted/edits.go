@@ -130,7 +130,10 @@ func (m *Monitor) editFinding(f *adoptedfile.TrackedFile, configDir string) find
 	command := m.adoptCommand(configDir, "--repair")
 	report := f.Report(command)
 	table := m.config.Table(f.Table)
-	if table != nil && table.Base() != nil {
+	watchedFile := m.config.WatchedElsewhere(f.Table)
+	if watchedFile != "" {
+		report = f.ReportWatched(command, watchedFile)
+	} else if table != nil && table.Base() != nil {
 		report = f.ReportDeployed(command)
 	}
 	found := finding{

@@ -78,3 +78,21 @@ func TestMonitor_Edits(t *testing.T) {
 	guard.wantDeferred(t, "after the edit was reverted", "")
 	r.check()
 }
+
+// TestMonitor_EditOfWatchedTable ensures that nobody is advised to merge an edit which the file of another relay would revert.
+func TestMonitor_EditOfWatchedTable(t *testing.T) {
+	r := newMonitoredRelay(t, newBoard(t))
+	config := r.config
+	config.WatchedElsewhere = func(table string) string { return "/srv/" + table + " on n2" }
+	r.Monitor = Open(config)
+	r.check()
+
+	r.write("virtual", originalEntries+"added 2\n")
+	r.CheckOriginals(t.Context())
+	r.check()
+	warning := r.Warnings()[0]
+	const want = "into the watched file /srv/virtual on n2"
+	if !strings.Contains(warning.Advice, want) || !strings.Contains(warning.Edit.FirstStep, want) || warning.Edit.NeedsCommand {
+		t.Errorf("the warning is %#v", warning)
+	}
+}

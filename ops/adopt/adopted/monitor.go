@@ -46,6 +46,9 @@ type Config struct {
 	// Unwatched returns the raft tables that had a watched file on a node that is no longer a member.
 	Unwatched func() []string
 
+	// WatchedElsewhere names the files from which other nodes import a table, as in "/etc/postfix/virtual on mx1", or returns "".
+	WatchedElsewhere func(table string) string
+
 	// EditGuard learns of the addresses that unmerged edits of the original files add.
 	EditGuard EditGuard
 }

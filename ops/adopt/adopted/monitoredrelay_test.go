@@ -77,8 +77,9 @@ func newMonitoredRelay(t *testing.T, posts *board.Board) *monitoredRelay {
 		},
 		Peers: func() []*site.Member { return []*site.Member{peer} },
 
-		FailedEdits: func() []dbsettings.Failure { return r.failedEdits },
-		Unwatched:   func() []string { return nil },
+		FailedEdits:      func() []dbsettings.Failure { return r.failedEdits },
+		Unwatched:        func() []string { return nil },
+		WatchedElsewhere: func(string) string { return "" },
 	})
 	r.check()
 	t.Cleanup(func() {

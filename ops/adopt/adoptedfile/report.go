@@ -70,23 +70,48 @@ func (f *TrackedFile) Report(command string) Report {
 // ReportDeployed is Report for a table that "postraft apply" deploys. It advises no merge, because the next deployment would stop at that.
 func (f *TrackedFile) ReportDeployed(command string) Report {
 	report := f.Report(command)
-	isUnreadable := f.facts.Text == nil
-	if !isUnreadable && f.repair.Entries.Digest() == f.facts.Table.Digest() {
-		return report // The repair only lists keys.
+	if f.repairOnlyListsKeys() {
+		return report
 	}
-
-	// The deployment ends the warning, unless the agent cannot see that, or the table keeps some values that differ from the text.
 	report.Edit.NeedsDeployment = true
+	return f.withoutMerge(report, joinSteps(report.Edit.FirstStep, api.DeploymentAdvice(f.Path)))
+}
+
+// ReportWatched is Report for a table that another relay imports from watchedFile, such as "hash:/etc/postfix/virtual on mx1". It advises no
+// merge, because the next import would revert that.
+func (f *TrackedFile) ReportWatched(command, watchedFile string) Report {
+	report := f.Report(command)
+	if f.repairOnlyListsKeys() {
+		return report
+	}
+	copyLines := fmt.Sprintf("copy the edited lines of %s into the watched file %s", f.Path, watchedFile)
+	report.Edit.FirstStep = joinSteps(report.Edit.FirstStep, copyLines)
+	return f.withoutMerge(report, report.Edit.FirstStep)
+}
+
+// repairOnlyListsKeys reports whether a repair is known to leave the table as it is.
+func (f *TrackedFile) repairOnlyListsKeys() bool {
+	return f.facts.Text != nil && f.repair.Entries.Digest() == f.facts.Table.Digest()
+}
+
+// withoutMerge returns a report whose advice is to take some steps that bring the edit into the table in place of a merge.
+func (f *TrackedFile) withoutMerge(report Report, steps string) Report {
+	// The steps end the warning, unless the agent cannot see that, or the table keeps some values that differ from the text.
+	isUnreadable := f.facts.Text == nil
 	report.Edit.NeedsCommand = isUnreadable || len(f.repair.Conflicts) > 0 || len(f.repair.Skipped) > 0
-	report.Advice = api.DeploymentAdvice(f.Path)
-	if report.Edit.FirstStep != "" {
-		report.Advice = report.Edit.FirstStep + "; then, " + report.Advice
-	}
 	if report.Edit.NeedsCommand {
-		report.Advice += fmt.Sprintf(`; then, to end this warning, run "%s" on that relay`, command)
+		steps = joinSteps(steps, fmt.Sprintf(`to end this warning, run "%s" on that relay`, report.Edit.Command))
 	}
-	report.Advice += "; to discard the changes, rename the file"
+	report.Advice = steps + "; to discard the changes, rename the file"
 	return report
+}
+
+// joinSteps returns the advice to take two steps in order. The first may be empty.
+func joinSteps(first, second string) string {
+	if first == "" {
+		return second
+	}
+	return first + "; then, " + second
 }
 
 // cause says why a text differs from its table.

@@ -258,6 +258,22 @@ func TestCommit_DeployedTable(t *testing.T) {
 	r.wantTable("t", "ann=2 kim=1")
 }
 
+// TestCommit_TableWatchedElsewhere ensures that no run merges an edit which the file of another relay would revert, or forgets that edit.
+func TestCommit_TableWatchedElsewhere(t *testing.T) {
+	t.Parallel()
+	r := newEditedRelay(t)
+	r.addTable("t", dict.TypeHash, "ann 1\n", "ann 1\nkim 1\n")
+	r.plan.Observed.Agent.Watchers = map[string][]string{"t": {"mx7"}}
+	for _, options := range []plan.Options{{}, {Repair: true}} {
+		r.run(options, `mx7 watches the file of the raft table t (added: "kim")`)
+		r.wantTable("t", "ann=1")
+	}
+
+	r.plan.Observed.Agent.Watchers = nil
+	r.run(plan.Options{}, "1 added", `"kim"`)
+	r.wantTable("t", "ann=1 kim=1")
+}
+
 // recipientCheck is an adviser that stands in for the agent's checks. It refuses an alias whose value is no key of the table "users".
 type recipientCheck struct {
 	problems api.Problems

@@ -38,7 +38,9 @@ const (
 func (o *OriginalEdits) warnOfConflicts(ctx context.Context, p *plan.Plan, e fileEdit, decision adoptedfile.Decision) {
 	file := e.original
 	advice := "if the text is right, use postraft put or delete"
-	if e.isDeployed {
+	if e.otherWatchers != "" {
+		advice = "if the text is right, copy its lines into the watched file"
+	} else if e.isDeployed {
 		advice = "if the text is right, copy its lines into the deployed directory"
 	} else if dict.IsPattern(e.facts.TableType) && e.facts.TableType != dict.TypeCIDR {
 		advice = "if the text is right, export the table, correct those rules, and import it"

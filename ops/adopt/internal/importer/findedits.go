@@ -10,7 +10,8 @@ package importer
 //	a text without entries  a warning              never
 //
 // A table that "postraft apply" deploys belongs to its directory, and the next apply would refuse to revert a merge. So without --repair,
-// its edits get only a warning.
+// its edits get only a warning. A table that another relay imports from a watched file belongs to that file, which would revert a merge
+// within seconds. So not even a repair merges its edits.
 //
 // A skipped key gets no line, because a playbook would then report a change at every run. adopt runs as root, so it can also read the files
 // that the agent cannot; hiddenfile.go and unknownseen.go have what is special about those.
@@ -91,6 +92,7 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 		allowsCommands:  p.IsNamedByOnly(original.Table),
 		isHidden:        isHiddenFromAgent(p, original),
 		isDeployed:      table.Base() != nil,
+		otherWatchers:   p.DescribeOtherWatchers(original.Table),
 	}
 	edit.facts.Table = table.Permanent()
 	edit.facts.TableType = table.Type
@@ -123,11 +125,17 @@ func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, edit fileEd
 			"correct or rename the text", file.Path, adoptedfile.OldDifferenceCause, o.listKeys(decision.OldDifferences))
 	}
 
+	isWatchedElsewhere := edit.otherWatchers != ""
+	if isWatchedElsewhere && !edit.changes().IsEmpty() {
+		o.warnf("the edit of %s is NOT merged, because %s (%s); copy the edited lines into the watched file; to discard the edit, rename %[1]s",
+			file.Path, edit.otherWatchers, o.summarizeKeys(edit))
+		return
+	}
 	if edit.isDeployed && !edit.changes().IsEmpty() {
 		o.planDeployedEdit(edit)
 		return
 	}
-	needsImport := edit.changesTable() && !edit.isDeployed // A deployed table keeps the comments of its directory.
+	needsImport := edit.changesTable() && !edit.isDeployed && !isWatchedElsewhere // A table keeps the comments of its owner.
 	discardsValues := edit.facts.IsRepair && len(decision.Conflicts) > 0
 	if needsImport || discardsValues {
 		o.addEdit(edit)
@@ -150,12 +158,17 @@ func (o *OriginalEdits) planDeployedEdit(edit fileEdit) {
 			"directory too", file.Table, file.Path)
 		return
 	}
+	o.warnf("the edit of %s is NOT merged, because postraft apply deploys the raft table %s (%s); copy the edited lines into the deployed "+
+		"directory, and apply that; to discard the edit, rename the file", file.Path, file.Table, o.summarizeKeys(edit))
+}
+
+// summarizeKeys returns the keys that an edit adds, changes and deletes, on one line.
+func (o *OriginalEdits) summarizeKeys(edit fileEdit) string {
 	var keys []string
 	for _, line := range o.keyLines(edit.changes()) {
 		keys = append(keys, strings.TrimSpace(line))
 	}
-	o.warnf("the edit of %s is NOT merged, because postraft apply deploys the raft table %s (%s); copy the edited lines into the deployed "+
-		"directory, and apply that; to discard the edit, rename the file", file.Path, file.Table, strings.Join(keys, "; "))
+	return strings.Join(keys, "; ")
 }
 
 // planEmptiedFile warns of a file that has lost all its entries. A repair tells the agent that the operator has seen the warning.
