@@ -24,11 +24,11 @@ func ReadsPasswords(user string) bool {
 }
 
 // ServesOnlySenders reports whether a table only decides who sends as whom, so that no incoming mail depends on it. That is false for
-// canonical_maps and the BCC maps, whose values receive mail.
+// canonical_maps, the generic maps and the BCC maps, whose values receive mail.
 func ServesOnlySenders(users []string) bool {
 	for _, user := range users {
 		switch user {
-		case "smtpd_sender_login_maps", "local_login_sender_maps", "sender_canonical_maps", "smtp_generic_maps", "lmtp_generic_maps":
+		case "smtpd_sender_login_maps", "local_login_sender_maps", "sender_canonical_maps":
 		default:
 			return false
 		}

@@ -30,7 +30,9 @@ func TestHoldsPasswords(t *testing.T) {
 func TestServesOnlySenders(t *testing.T) {
 	for users, want := range map[string]bool{
 		"smtpd_sender_login_maps":                    true,
-		"sender_canonical_maps smtp_generic_maps":    true,
+		"sender_canonical_maps":                      true,
+		"sender_canonical_maps smtp_generic_maps":    false,
+		"lmtp_generic_maps":                          false,
 		"smtpd_sender_login_maps virtual_alias_maps": false,
 		"canonical_maps":                             false,
 		"recipient_canonical_maps":                   false,
