@@ -157,7 +157,8 @@ func (op *ImportTable) plan(p *Plan) error {
 
 	p.Forced = opts.Force
 	p.way = opts.Way
-	if opts.Merge && opts.Way == fsm.WayImport {
+	// An import with a precondition saves an edit of the table as its caller has seen it, so it keeps the changes of others as a merge does.
+	if opts.Way == fsm.WayImport && (opts.Merge || p.isConditional) {
 		p.way = fsm.WayMerge
 	}
 	table, changed, err := p.addContent(wanted)

@@ -21,6 +21,7 @@ func TestImportTable_Drift(t *testing.T) {
 	}
 	whole := tables.ImportOptions{}
 	merge := tables.ImportOptions{Merge: true}
+	edit := tables.ImportOptions{Accept: func(string) bool { return true }}
 	ban := tables.Details{Expires: time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)}
 
 	// Each case begins with an import of a=1 and b=1. The last step must revert the changes of the wanted keys.
@@ -41,9 +42,17 @@ func TestImportTable_Drift(t *testing.T) {
 		},
 		"before the last import": {steps: []tables.Operation{put("c", "1"), importing(whole, "a", "2", "c", "1"), importing(whole, "a", "2")}},
 		"merged by others":       {steps: []tables.Operation{importing(merge, "c", "1"), importing(whole, "a", "1")}, want: []string{"c"}},
-		"merge over a put":       {steps: []tables.Operation{put("a", "2"), put("c", "1"), importing(merge, "a", "3")}, want: []string{"a"}},
-		"merge over a merge":     {steps: []tables.Operation{importing(merge, "a", "2"), importing(merge, "a", "3")}},
-		"watched file":           {steps: []tables.Operation{put("c", "1"), importing(tables.ImportOptions{Way: fsm.WayWatchFile}, "a", "1")}},
+		"edited by others": {
+			steps: []tables.Operation{importing(edit, "a", "1", "b", "1", "c", "1"), importing(whole, "a", "1")},
+			want:  []string{"c"},
+		},
+		"put before an edit": {
+			steps: []tables.Operation{put("c", "1"), importing(edit, "a", "2", "b", "1", "c", "1"), importing(whole, "a", "2", "b", "1")},
+			want:  []string{"c"},
+		},
+		"merge over a put":   {steps: []tables.Operation{put("a", "2"), put("c", "1"), importing(merge, "a", "3")}, want: []string{"a"}},
+		"merge over a merge": {steps: []tables.Operation{importing(merge, "a", "2"), importing(merge, "a", "3")}},
+		"watched file":       {steps: []tables.Operation{put("c", "1"), importing(tables.ImportOptions{Way: fsm.WayWatchFile}, "a", "1")}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			testkit.Simulate(t, func(t *testing.T) {

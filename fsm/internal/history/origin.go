@@ -24,7 +24,7 @@ const (
 	WayUndo       Way = 10
 
 	// These refine another way for the program, and people see the name of that one.
-	WayMerge Way = 11 // a WayImport that has kept the other entries, so that the table need not equal any file
+	WayMerge Way = 11 // a WayImport that builds on the entries of the table, so that the table need not equal any file
 	WayLimit Way = 12 // a WayCommand that has set max-entries or expire-after, and so removes entries
 
 	WaySnapshot Way = 13 // a WayRestore from a snapshot file, after which sources and watched files bring the table up to date

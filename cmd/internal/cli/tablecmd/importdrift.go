@@ -20,7 +20,6 @@ import (
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
 	"postraft/dict/base/plural"
-	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -58,9 +57,10 @@ func (c *importCommand) previewDrift(ctx context.Context, name string, content d
 	agent := c.Client()
 	agent.Warn = nil // The import itself prints the same warnings.
 
-	// A dry run of a large file takes long, and finds nothing if the last change of the table was an import.
+	// A dry run of a large file takes long, and finds nothing for a new table. It is needed even if the last change looks like an import,
+	// because the history shows a merge as one too.
 	newest, err := agent.Changes(ctx, tables.Filter{Table: name, Limit: 1})
-	if err == nil && (len(newest) == 0 || newest[0].Way == fsm.WayImport) {
+	if err == nil && len(newest) == 0 {
 		return nil, nil
 	}
 
