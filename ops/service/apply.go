@@ -38,7 +38,10 @@ type ApplyRequest struct {
 
 // Apply atomically makes the tables equal to the files of a directory; see tables.ApplyDirectory.
 func (s *Session) Apply(ctx context.Context, dir Directory, req ApplyRequest) (api.ApplyReply, []api.Warning, error) {
-	op := &tables.ApplyDirectory{Force: req.Force}
+	op := &tables.ApplyDirectory{
+		Force:     req.Force,
+		IsWatched: func(table string) bool { return s.service.watchedFilesOf(table) != "" },
+	}
 	opts := WriteOptions{DryRun: req.DryRun, OverrideSource: req.Force, AcceptProblems: req.Force}
 	// The files may be large, so a hopeless request is rejected before they are read.
 	if err := s.admit(newSubmission(op, opts)); err != nil {

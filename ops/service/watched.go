@@ -34,6 +34,9 @@ func guardFileOwnership(r *inspection) error {
 		if table.KeepsPermanentValues() {
 			return nil
 		}
+		if r.plan.IsApply() {
+			return api.Classify(refusal).Advise("make any change in the watched file, and then export the table into the directory again")
+		}
 		return refusal
 	})
 }

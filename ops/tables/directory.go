@@ -22,6 +22,9 @@ type ApplyDirectory struct {
 	// Marks has the stored marks, by table name. They matter only for a table without an fsm.Base.
 	Marks map[string]Mark
 
+	// IsWatched reports whether some node imports a table from a watched file. Nil means that none does.
+	IsWatched func(table string) bool
+
 	files []*ImportTable
 }
 
@@ -128,6 +131,12 @@ func (op *ApplyDirectory) plan(p *Plan) error {
 	p.way = fsm.WayApply
 	imported := 0
 	for _, file := range op.files {
+		if op.isOutdatedCopy(p, file) {
+			table := p.Peek(file.Table)
+			skipped := AppliedTable{Table: file.Table, Unchanged: table.Len(), version: table.Version}
+			p.result.Applied.Tables = append(p.result.Applied.Tables, skipped)
+			continue
+		}
 		if err := op.planFile(p, file); err != nil {
 			return err
 		}
@@ -143,6 +152,24 @@ func (op *ApplyDirectory) plan(p *Plan) error {
 	}
 	p.result.Import = ImportResult{Unchanged: imported}
 	return nil
+}
+
+// isOutdatedCopy reports whether a file is as it was last deployed, while a watched file has since changed its table. An export of all tables
+// includes that of a list manager, for example, and the next mailing list must not stop the deployment of the other tables.
+func (op *ApplyDirectory) isOutdatedCopy(p *Plan, file *ImportTable) bool {
+	current := p.Peek(file.Table)
+	if op.Force || op.IsWatched == nil || current == nil || current.Type != file.Options.Type || !op.IsWatched(file.Table) {
+		return false
+	}
+	for range file.datedKeys(p.now) {
+		return false // A dated row may be new, and must not be ignored.
+	}
+	base := op.baseOf(p, file)
+	if base.table == nil || len(base.dated) > 0 {
+		return false
+	}
+	digest := file.loaded.Digest()
+	return digest == base.table.Permanent().Digest() && digest != current.Permanent().Digest()
 }
 
 func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {

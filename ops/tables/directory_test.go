@@ -12,6 +12,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/dict/budget"
 	"postraft/dict/tablefile"
+	"postraft/fsm"
 	"postraft/ops/tables"
 )
 
@@ -154,6 +155,36 @@ func TestApplyDirectory_WithoutStoredBase(t *testing.T) {
 			t.Errorf("in a new cluster: %+v", drift)
 		}
 	})
+}
+
+// TestApplyDirectory_WatchedTable ensures that only the unedited file of a watched table is skipped.
+func TestApplyDirectory_WatchedTable(t *testing.T) {
+	const deployed = "a 1\n"
+	for name, test := range map[string]struct {
+		text      string
+		isWatched bool
+		force     bool
+		wantLen   int
+	}{
+		"unedited":    {text: deployed, isWatched: true, wantLen: 2},
+		"edited":      {text: "a 2\n", isWatched: true, wantLen: 1},
+		"forced":      {text: deployed, isWatched: true, force: true, wantLen: 1},
+		"not watched": {text: deployed, wantLen: 1},
+	} {
+		testkit.Simulate(t, func(t *testing.T) {
+			n := on(newCluster(t, 1).Leader())
+			execute(t, n, directoryOp(t, n, "t", deployed))
+			execute(t, n, importOp(t, "", "a 1\nb 1\n", tables.ImportOptions{Way: fsm.WayWatchFile}))
+
+			op := directoryOp(t, n, "t", test.text)
+			op.Force = test.force
+			op.IsWatched = func(string) bool { return test.isWatched }
+			execute(t, n, op) // The guards that would refuse it belong to the service.
+			if got := currentTable(n).Len(); got != test.wantLen {
+				t.Errorf("%s: the table has %d entries, want %d", name, got, test.wantLen)
+			}
+		})
+	}
 }
 
 func TestApplyDirectory_BesideTemporaryValues(t *testing.T) {

@@ -123,6 +123,11 @@ func (p *Plan) IsImportOrRestore() bool {
 	return slices.Contains(ways, p.way)
 }
 
+// IsApply reports whether the plan takes its entries from a deployed directory.
+func (p *Plan) IsApply() bool {
+	return p.way == fsm.WayApply
+}
+
 // Imported returns the number of entries in an import, including those that do not change. It is 0 for other operations.
 func (p *Plan) Imported() int {
 	return p.result.Import.Imported()

@@ -21,7 +21,7 @@ func TestWatchedTable_UndoHints(t *testing.T) {
 	n := clitest.StartAgent(t, "--watch-file", "t="+watched)
 	n.Finds("t", "a@example.com", "ann@example.net")
 
-	n.Fails(cli.ExitUsage, []string{watched}, "apply", dir)
+	n.Fails(cli.ExitUsage, []string{watched, "export the table into the directory again"}, "apply", dir)
 	for _, command := range []string{
 		"put t a@example.com bob@example.net --force",
 		"put t a@example.com bob@example.net --expires 1h",
@@ -37,6 +37,45 @@ func TestWatchedTable_UndoHints(t *testing.T) {
 		}
 		n.Finds("t", "a@example.com", "ann@example.net")
 	}
+}
+
+// TestApply_WatchedTable ensures that an exported directory can still be deployed after a program has changed its watched file.
+func TestApply_WatchedTable(t *testing.T) {
+	t.Parallel()
+	watched := filepath.Join(t.TempDir(), "lists")
+	clitest.WriteFile(t, watched, []byte("talk@example.com OK\n"))
+	n := clitest.StartAgent(t, "--watch-file", "lists="+watched)
+	n.Finds("lists", "talk@example.com", "OK")
+	n.Must("a 1\n", "table", "import", "virtual", "-")
+
+	dir := t.TempDir()
+	n.OK("table", "export", "--all", dir)
+	n.OK("apply", dir)
+	clitest.WriteFile(t, watched, []byte("talk@example.com OK\nnews@example.com OK\n"))
+	n.Finds("lists", "news@example.com", "OK")
+
+	clitest.WriteFile(t, filepath.Join(dir, "virtual"), []byte("a 2\n"))
+	n.OK("apply", dir)
+	n.Finds("virtual", "a", "2")
+	n.Finds("lists", "news@example.com", "OK")
+
+	clitest.WriteFile(t, filepath.Join(dir, "lists"), []byte("edited@example.com OK\n"))
+	n.Fails(cli.ExitUsage, []string{watched}, "apply", dir)
+}
+
+// TestImport_AsksAfterMerge ensures that a merge, which the history shows as an import, does not hide the changes of others.
+func TestImport_AsksAfterMerge(t *testing.T) {
+	t.Parallel()
+	n := clitest.StartAgent(t)
+	file := filepath.Join(t.TempDir(), "t")
+	clitest.WriteFile(t, file, []byte("a 1\n"))
+	n.OK("table", "import", "t", file)
+	n.OK("put", "t", "jobs", "1")
+	n.Must("press 1\n", "table", "import", "t", "-", "--merge")
+
+	declined := n.RunOnTerminal("no", "table", "import", "t", file)
+	clitest.Has(t, declined.Out, "jobs was changed by n1", "press was changed by n1")
+	n.Finds("t", "jobs", "1")
 }
 
 // TestImport_ChangesOfOthers ensures that an import asks a person before it deletes a colleague's entry, and otherwise names the entry.

@@ -46,7 +46,8 @@ func NewApply(a *app.App) *cobra.Command {
 when the row is deleted. Other temporary entries and tables without a file stay.
 
 If it would revert what others have changed since the last apply, it lists those entries with their authors, changes nothing
-and exits 1. The limits of "postraft table import" apply too, and a table with a watched file is not changed.`,
+and exits 1. The limits of "postraft table import" apply too. A table with a watched file is not changed, and an edit of its file in
+DIR is refused.`,
 		Example: `  postraft apply tables --dry-run
   postraft apply tables`,
 		Args: app.ExactArgs(1),
