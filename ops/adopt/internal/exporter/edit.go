@@ -36,7 +36,7 @@ type textEditor struct {
 	oldNotes  map[string]string
 	isEdited  map[string]bool // the keys whose first line has been dealt with
 
-	hasDirective bool // an entry could only be written as a comment, which postmap ignores
+	unwritableKeys []string // those whose entries could only be written as comments, which postmap ignores
 }
 
 // editText returns the original text with the least changes that give it these entries and notes. It returns an error if the
@@ -221,7 +221,9 @@ func (e *textEditor) entryLine(key, value, note string) string {
 	writer := dict.NewSourceWriter(&text)
 	writer.Options = e.format
 	writer.EntryWithNote([]byte(key), []byte(value), note) // A strings.Builder does not fail.
-	e.hasDirective = e.hasDirective || writer.Directives > 0
+	if writer.Directives > 0 {
+		e.unwritableKeys = append(e.unwritableKeys, key)
+	}
 	return strings.ReplaceAll(text.String(), "\n", e.newline)
 }
 
@@ -233,8 +235,8 @@ func (e *textEditor) comment(note string) string {
 
 // check returns an error unless a text has exactly the wanted entries.
 func (e *textEditor) check(text []byte) error {
-	if e.hasDirective {
-		return errors.New("the file format cannot represent all entries")
+	if len(e.unwritableKeys) > 0 {
+		return fmt.Errorf("the file format cannot represent the entry %q", e.unwritableKeys[0])
 	}
 	source, _, err := dict.LoadSource(bytes.NewReader(text), e.format)
 	if err != nil {

@@ -25,7 +25,7 @@ func TestHandBack(t *testing.T) {
 			entries: map[string]string{"zoe@x": "9", "ann@x": "2", "eve@x": "4"},
 			want:    "# == Staff ==\n\nzoe@x  9\n# retired soon\nann@x  2\neve@x\t4\n",
 		},
-		"unwritable": {entries: map[string]string{"zoe@x": "1", "eve@x": "two\nlines"}, want: original, wantError: "cannot represent"},
+		"unwritable": {entries: map[string]string{"zoe@x": "1", "eve@x": "two\nlines"}, want: original, wantError: `entry "eve@x"`},
 	} {
 		postfix := adopttest.NewPostfix(t)
 		table := dict.Name{Type: "hash", Map: postfix.Write("virtual", original)}
