@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/tables/changeset"
 	"postraft/ops/tables/internal/commit"
@@ -42,6 +43,9 @@ func (p *Plan) commit(ctx context.Context) error {
 	}
 	if _, needsUpgrade := errors.AsType[*commit.UpgradeError](err); needsUpgrade {
 		return &Refusal{Reason: ErrUpgradeNeeded, Text: err.Error()}
+	}
+	if _, changesSettings := p.command.(*fsm.Set); changesSettings && errors.Is(err, dict.ErrFull) {
+		return cacheTooLargeError(p.node.TableMemory())
 	}
 	if err != nil {
 		return err

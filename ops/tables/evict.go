@@ -2,9 +2,11 @@ package tables
 
 import (
 	"bytes"
+	"fmt"
 	"iter"
 	"slices"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/tables/changeset"
@@ -99,6 +101,12 @@ func evictedKeys(table *fsm.Table, count int) iter.Seq[[]byte] {
 			}
 		}
 	}
+}
+
+// cacheTooLargeError explains why a limit can make a table grow, even though it deletes entries.
+func cacheTooLargeError(memory cluster.TableMemory) error {
+	return fmt.Errorf("%w: %v, and the remaining entries would need more, because a table with a limit also stores the order of its writes; "+
+		"nothing was changed; set a lower --max-entries, or raise --max-table-bytes on every node", dict.ErrFull, memory)
 }
 
 func tightensLimits(settings, previous dict.Settings) bool {

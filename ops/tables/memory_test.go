@@ -156,7 +156,7 @@ func TestNode_MaxEntriesOnFullTables(t *testing.T) {
 		}
 
 		// A table with a limit also stores the order of its writes, which would not fit for all entries.
-		if err := setMaxEntries(entries - 1); !errors.Is(err, dict.ErrFull) {
+		if err := setMaxEntries(entries - 1); !errors.Is(err, dict.ErrFull) || !strings.Contains(err.Error(), "order of its writes") {
 			t.Errorf("a limit that makes the table grow: got %v, want %v", err, dict.ErrFull)
 		}
 		node.Memory = budget.New(budget.Config{Limit: 2 << 20, InUse: func() int64 { return 0 }}).NewReservation("")
