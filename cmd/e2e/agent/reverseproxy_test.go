@@ -66,6 +66,9 @@ func TestReverseProxy(t *testing.T) {
 		t.Run(name+"/new tokens", c.testNewTokens)
 		t.Run(name+"/keys", c.testKeys)
 		t.Run(name+"/watch", c.testWatch)
+		if name == "documented" {
+			t.Run(name+"/pages", c.testPages)
+		}
 		t.Run(name+"/console", c.testConsole)
 		t.Run(name+"/large import", c.testLargeImport)
 	}
@@ -156,6 +159,40 @@ func (c *proxiedCluster) testKeys(t *testing.T) {
 			t.Errorf("get %q: %+v, %v", key, lookup, err)
 		}
 	}
+}
+
+// testPages reads a list of two pages with the Go client, and checks that the link for scripts stays below the path of the proxy.
+func (c *proxiedCluster) testPages(t *testing.T) {
+	const entries = api.MaxPageSize + 1
+	var text strings.Builder
+	for i := range entries {
+		fmt.Fprintf(&text, "k%d paged-value\n", i)
+	}
+	if result := c.nodes[0].In(t).RunIn(text.String(), c.command(t, "table", "import", "paged", "-")...); result.Code != cli.ExitOK {
+		t.Fatalf("import: %+v", result)
+	}
+	hits := 0
+	err := c.client(c.token).Find(t.Context(), "paged-value", []string{"paged"}, func(tables.Hit) error {
+		hits++
+		return nil
+	})
+	if err != nil || hits != entries {
+		t.Errorf("the Go client has found %d of %d entries: %v", hits, entries, err)
+	}
+
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.url+"/v1/tables/paged/entries", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Header.Set("Authorization", "Bearer "+c.token)
+	script := &http.Transport{TLSClientConfig: client.TLSConfig(c.fingerprint)}
+	defer script.CloseIdleConnections()
+	reply, err := script.RoundTrip(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reply.Body.Close()
+	clitest.Has(t, reply.Header.Get("Link"), "</postraft/v1/tables/paged/entries?after=")
 }
 
 // testWatch ensures that a single change arrives, although it does not fill a buffer.
