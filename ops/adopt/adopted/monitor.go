@@ -143,7 +143,7 @@ func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[stri
 	return failures, nil
 }
 
-// Digest returns the digest of the imported version of a table's original file, or "" if it was not adopted from that file.
+// Digest returns the digest of the merge base of a table's original file, or "" if it was not adopted from that file.
 func (m *Monitor) Digest(table, path string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()

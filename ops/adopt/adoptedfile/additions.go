@@ -28,41 +28,41 @@ type additionsCache struct {
 // Additions returns the entries that a merge would add to the table, as of the last check, or nil if there are none. For a pattern table,
 // it returns all rules of the merged table, because a rule has no meaning without those before it.
 func (f *TrackedFile) Additions() *fsm.Table {
-	if !f.IsEdited || f.facts.Table == nil {
+	if !f.IsEdited || !f.cache.isCompared() {
 		return nil
 	}
 	databaseStat, _ := statOfDatabase(f.IndexedAs)
-	cached := f.additions
-	if cached.isValid && cached.tableVersion == f.tableVersion && cached.databaseStat == databaseStat {
+	cached := f.cache.additions
+	if cached.isValid && cached.tableVersion == f.cache.tableVersion && cached.databaseStat == databaseStat {
 		return cached.entries
 	}
 
-	added := Compare(f.facts.TableType, f.facts.Table, f.repair.Entries).Added
+	added := Compare(f.cache.facts.TableType, f.cache.facts.Table, f.cache.repair.Entries).Added
 	hasPostmapRun := f.WasRebuilt || databaseStat != f.DatabaseStat
 	if !hasPostmapRun {
 		added = slices.DeleteFunc(added, func(key string) bool {
-			_, isOldDifference := slices.BinarySearch(f.repair.OldDifferences, key)
-			return isOldDifference
+			_, isDormant := slices.BinarySearch(f.cache.repair.DormantEdits, key)
+			return isDormant
 		})
 	}
 
 	var entries *fsm.Table
 	switch {
 	case len(added) == 0:
-	case dict.IsPattern(f.facts.TableType):
-		entries = fsm.DraftTable(f.repair.Entries, f.facts.TableType, dict.Settings{})
+	case dict.IsPattern(f.cache.facts.TableType):
+		entries = fsm.DraftTable(f.cache.repair.Entries, f.cache.facts.TableType, dict.Settings{})
 		entries.Rules() // This compiles them, so that no lookup waits for that. After an error, they match nothing.
 	default:
-		entries = fsm.DraftTable(withValuesFrom(new(packed.Table), f.repair.Entries, added), f.facts.TableType, dict.Settings{})
+		entries = fsm.DraftTable(withValuesFrom(new(packed.Table), f.cache.repair.Entries, added), f.cache.facts.TableType, dict.Settings{})
 	}
-	f.additions = additionsCache{isValid: true, tableVersion: f.tableVersion, databaseStat: databaseStat, entries: entries}
+	f.cache.additions = additionsCache{isValid: true, tableVersion: f.cache.tableVersion, databaseStat: databaseStat, entries: entries}
 	return entries
 }
 
 // Stats are those of an original file and its database. An edit can only begin or end to add entries when they change, or the table does.
 type Stats struct {
 	Text     fsutil.Stat
-	Database fsutil.Stat // zero unless the file has an old difference, because postmap changes nothing otherwise
+	Database fsutil.Stat // zero unless the file has a dormant edit, because postmap changes nothing otherwise
 }
 
 // CurrentStats returns the stats that the files have now. It fails if the agent cannot see the text.
@@ -72,7 +72,7 @@ func (o Original) CurrentStats() (Stats, error) {
 		return Stats{}, err
 	}
 	stats := Stats{Text: text}
-	if o.HasOldDifference() {
+	if o.HasDormantEdits() {
 		stats.Database, _ = statOfDatabase(o.IndexedAs)
 	}
 	return stats, nil
@@ -84,6 +84,6 @@ func (o Original) MayHaveAdditions() bool {
 	if err != nil {
 		return false
 	}
-	hasNewDatabase := o.HasOldDifference() && stats.Database != o.DatabaseStat
+	hasNewDatabase := o.HasDormantEdits() && stats.Database != o.DatabaseStat
 	return stats.Text != o.Stat || hasNewDatabase || o.WasRebuilt
 }

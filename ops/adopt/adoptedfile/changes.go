@@ -96,3 +96,15 @@ func withValuesFrom(table, source *packed.Table, keys []string) *packed.Table {
 	}
 	return editor.Table()
 }
+
+// withCommonEntries returns base with each entry that a file and a table have in common.
+func withCommonEntries(base, file, table *packed.Table) *packed.Table {
+	editor := base.Edit()
+	for change := range fsm.Diff(base, file) {
+		inFile := valueOf(file, string(change.Key))
+		if inFile.exists && inFile == valueOf(table, string(change.Key)) {
+			editor.Put(change.Key, change.New)
+		}
+	}
+	return editor.Table()
+}

@@ -19,14 +19,14 @@ func (d Decision) ConflictValues(f Facts) []Conflict {
 	}
 	var conflicts []Conflict
 	if dict.IsPattern(f.TableType) {
-		rules := parseRules(f.TableType, f.Imported, f.Table, f.Text)
+		rules := parseRules(f.TableType, startingState(f).Base, f.Table, f.File)
 		for _, rule := range rules.ConflictsOf(rules.Merge()) {
 			conflicts = append(conflicts, Conflict{Key: rule.Pattern, InText: rule.Wanted, InTable: rule.Current})
 		}
 		return conflicts
 	}
 	for _, key := range d.Conflicts {
-		conflicts = append(conflicts, Conflict{Key: key, InText: valueOrNil(f.Text, key), InTable: valueOrNil(f.Table, key)})
+		conflicts = append(conflicts, Conflict{Key: key, InText: valueOrNil(f.File, key), InTable: valueOrNil(f.Table, key)})
 	}
 	return conflicts
 }

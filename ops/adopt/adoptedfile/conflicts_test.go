@@ -10,15 +10,15 @@ import (
 // TestDecide_RulesInConflict ensures that only a repair ends the conflict of a pattern table, and that no other edit is merged twice.
 func TestDecide_RulesInConflict(t *testing.T) {
 	facts := Facts{
-		Saved:     fullyMerged(packLines([]byte("/gone/ 1\n/a/ 1\n/y/ 1\n/z/ 1\n"))),
-		Text:      packLines([]byte("/a/ 1\n/y/ 1\n/z/ 1\n/new/ 1\n")),
-		Table:     packLines([]byte("/gone/ 2\n/a/ 1\n/y/ 1\n/z/ 1\n")),
-		TableType: dict.TypeRegexp,
+		MergeState: fullyMerged(tableOfLines([]byte("/gone/ 1\n/a/ 1\n/y/ 1\n/z/ 1\n"))),
+		File:       tableOfLines([]byte("/a/ 1\n/y/ 1\n/z/ 1\n/new/ 1\n")),
+		Table:      tableOfLines([]byte("/gone/ 2\n/a/ 1\n/y/ 1\n/z/ 1\n")),
+		TableType:  dict.TypeRegexp,
 	}
-	facts.Saved = Decide(facts).Next
+	facts.MergeState = Decide(facts).StateAfterMerge
 
 	// Somebody deletes the merged rule, and two others. The first line of the table is then that of the text.
-	facts.Table = packLines([]byte("/a/ 1\n/gone/ 2\n"))
+	facts.Table = tableOfLines([]byte("/a/ 1\n/gone/ 2\n"))
 	second := Decide(facts)
 	if !slices.Equal(second.Conflicts, []string{"/gone/"}) || second.Entries.Digest() != facts.Table.Digest() {
 		t.Fatalf("a second run has the conflicts %q, and leaves %s", second.Conflicts, format(second.Entries))
@@ -29,7 +29,7 @@ func TestDecide_RulesInConflict(t *testing.T) {
 	}
 
 	facts.IsRepair = true
-	facts.Saved = Decide(facts).Next
+	facts.MergeState = Decide(facts).StateAfterMerge
 	if conflicts := Decide(facts).Conflicts; len(conflicts) > 0 {
 		t.Errorf("the repair has left the conflicts %q", conflicts)
 	}

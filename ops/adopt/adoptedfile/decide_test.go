@@ -51,7 +51,7 @@ func format(entries *packed.Table) string {
 // unmergedKeys lists the keys that a decision reports, as in "conflict:a skipped:b".
 func unmergedKeys(decision Decision) string {
 	var words []string
-	for label, keys := range map[string][]string{"old": decision.OldDifferences, "conflict": decision.Conflicts, "skipped": decision.Skipped} {
+	for label, keys := range map[string][]string{"old": decision.DormantEdits, "conflict": decision.Conflicts, "skipped": decision.Skipped} {
 		for _, key := range keys {
 			words = append(words, label+":"+key)
 		}
@@ -60,7 +60,7 @@ func unmergedKeys(decision Decision) string {
 	return strings.Join(words, " ")
 }
 
-// TestDecide_Merge ensures that a table gets the changes of a text without an old difference, and keeps its own.
+// TestDecide_Merge ensures that a table gets the changes of a text without a dormant edit, and keeps its own.
 func TestDecide_Merge(t *testing.T) {
 	const unknown = "?"
 	for _, test := range []struct{ name, typ, imported, file, table, want, unmerged string }{
@@ -96,9 +96,9 @@ func TestDecide_Merge(t *testing.T) {
 		if test.typ != dict.TypeHash {
 			parse = rules
 		}
-		facts := Facts{Text: parse(test.file), Table: parse(test.table), TableType: test.typ}
+		facts := Facts{File: parse(test.file), Table: parse(test.table), TableType: test.typ}
 		if test.imported != unknown {
-			facts.Saved = fullyMerged(parse(test.imported))
+			facts.MergeState = fullyMerged(parse(test.imported))
 		}
 		// The second round stands for a run that was killed before it could save the next versions.
 		for round := range 2 {
@@ -114,7 +114,7 @@ func TestDecide_Merge(t *testing.T) {
 // TestDecide_RecreatedRules ensures that a recreated pattern file only adds rules, even if it lacks just one.
 func TestDecide_RecreatedRules(t *testing.T) {
 	imported := rules("a b c")
-	decision := Decide(Facts{Saved: fullyMerged(imported), Text: rules("a b new"), Table: imported, TableType: "regexp", IsRecreated: true})
+	decision := Decide(Facts{MergeState: fullyMerged(imported), File: rules("a b new"), Table: imported, TableType: "regexp", IsRecreated: true})
 	if decision.Entries.Len() != 4 || unmergedKeys(decision) != "skipped:/c/" {
 		t.Errorf("the rules are %q, and the report is %q", changeset.Lines(decision.Entries), unmergedKeys(decision))
 	}
@@ -183,10 +183,10 @@ func TestDecide_Histories(t *testing.T) {
 			"text", "table", "check", "text a=1", "merge a=1"}},
 	} {
 		facts := Facts{
-			Saved:     Saved{Imported: pairs(test.imported), Seen: pairs(test.seen)},
-			Text:      pairs(test.seen),
-			Table:     pairs(test.imported),
-			TableType: dict.TypeHash,
+			MergeState: MergeState{Base: pairs(test.imported), PreviousFile: pairs(test.seen)},
+			File:       pairs(test.seen),
+			Table:      pairs(test.imported),
+			TableType:  dict.TypeHash,
 		}
 		for i, step := range test.steps {
 			if got := takeStep(&facts, step); got != step {
@@ -201,7 +201,7 @@ func takeStep(facts *Facts, step string) string {
 	action, entries, _ := strings.Cut(step, " ")
 	switch action {
 	case "text":
-		facts.Text = pairs(entries)
+		facts.File = pairs(entries)
 	case "table":
 		facts.Table = pairs(entries)
 	case "postmap":
@@ -211,12 +211,12 @@ func takeStep(facts *Facts, step string) string {
 	case "recreate":
 		facts.IsRecreated = true
 	case "check":
-		facts.Saved = Decide(*facts).Settled
+		facts.MergeState = Decide(*facts).StateWithoutMerge
 	default:
 		facts.IsRepair = action == "repair"
 		decision := Decide(*facts)
 		facts.Table = decision.Entries
-		facts.Saved = decision.Next
+		facts.MergeState = decision.StateAfterMerge
 		facts.IsRecreated = false
 		return strings.TrimSuffix(action+" "+format(decision.Entries)+" | "+unmergedKeys(decision), " | ")
 	}
@@ -235,8 +235,8 @@ func TestDecide_Rules(t *testing.T) {
 	}
 	for range 5000 {
 		facts := Facts{
-			Saved:       Saved{Imported: randomEntries(), Seen: randomEntries(), IsPartlyMerged: random.IntN(2) == 0},
-			Text:        randomEntries(),
+			MergeState:  MergeState{Base: randomEntries(), PreviousFile: randomEntries(), IsPartlyMerged: random.IntN(2) == 0},
+			File:        randomEntries(),
 			Table:       randomEntries(),
 			TableType:   dict.TypeHash,
 			IsRecreated: random.IntN(4) == 0,
@@ -244,7 +244,7 @@ func TestDecide_Rules(t *testing.T) {
 		}
 		if broken := brokenRule(facts); broken != "" {
 			t.Fatalf("%s: imported %q, seen %q, text %q, table %q, %+v",
-				broken, format(facts.Imported), format(facts.Seen), format(facts.Text), format(facts.Table), facts)
+				broken, format(facts.Base), format(facts.PreviousFile), format(facts.File), format(facts.Table), facts)
 		}
 	}
 }
@@ -253,22 +253,22 @@ func brokenRule(facts Facts) string {
 	decision := Decide(facts)
 	for _, key := range differingKeys(facts.Table, decision.Entries) {
 		switch {
-		case valueOf(decision.Entries, key) != valueOf(facts.Text, key):
+		case valueOf(decision.Entries, key) != valueOf(facts.File, key):
 			return "a merged value is not that of the text"
-		case !facts.IsRepair && valueOf(facts.Text, key) == valueOf(facts.Seen, key):
+		case !facts.IsRepair && valueOf(facts.File, key) == valueOf(facts.PreviousFile, key):
 			return "an unattended run has merged a line that nobody has edited"
-		case (facts.IsRecreated || facts.Text.Len() == 0) && valueOf(facts.Table, key).exists:
+		case (facts.IsRecreated || facts.File.Len() == 0) && valueOf(facts.Table, key).exists:
 			return "a recreated or emptied text has overwritten an entry"
 		}
 	}
 
 	afterCheck := facts
-	afterCheck.Saved = decision.Settled
+	afterCheck.MergeState = decision.StateWithoutMerge
 	if !facts.IsRecreated && !facts.IsRepair && len(decision.Skipped) == 0 && Decide(afterCheck).Entries.Digest() != decision.Entries.Digest() {
 		return "the agent's check has changed what a run merges"
 	}
 
-	second := Facts{Saved: decision.Next, Text: facts.Text, Table: decision.Entries, TableType: dict.TypeHash, IsRepair: facts.IsRepair}
+	second := Facts{MergeState: decision.StateAfterMerge, File: facts.File, Table: decision.Entries, TableType: dict.TypeHash, IsRepair: facts.IsRepair}
 	again := Decide(second)
 	switch {
 	case again.Entries.Digest() != decision.Entries.Digest():

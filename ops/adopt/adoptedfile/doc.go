@@ -3,11 +3,19 @@
 //
 // The package uses these terms:
 //
-//	text             the entries of the file that people edit, such as /etc/postfix/virtual
-//	database         the file that postmap(1) builds from the text, such as virtual.db; without a text, it takes the place of one
-//	table            the raft table that has replaced both
-//	imported         the saved entries that the table has got from this relay; at the migration, those of the database
-//	seen             the saved entries of the text, as of the migration or the last merge
-//	old difference   a key on which imported and seen disagree, for example because postmap was forgotten before the migration
-//	stat             the size and the modification time of a file, which reveal a change without reading the file
+//	file, text         the file that people edit, such as /etc/postfix/virtual
+//	database           the file that postmap(1) builds from the text, such as virtual.db; without a text, it takes the place of one
+//	table              the raft table that has replaced both
+//	merge base         the entries that the table has got from this relay; at the migration, those of the database
+//	previous version   the entries that the file had at the migration, or at its last merge
+//	dormant edit       a line of the previous version that has never reached the table, for example because postmap was forgotten
+//	repair             a merge with "postraft adopt --repair", whose plan an operator reviews
+//	stat               the size and the modification time of a file, which reveal a change without reading the file
+//
+// # Where to read
+//
+//	decide.go     chooses the merge: keys.go for fixed keys, rules.go for patterns, with the safeguard of replaced.go
+//	nextstate.go  what is remembered for the next merge, which versions.go stores
+//	tracker.go    the files of a host; for each, observe.go gathers facts, filestate.go names its state, and record.go saves the result
+//	report.go     the warning about a file, and additions.go the recipients that must be deferred meanwhile
 package adoptedfile

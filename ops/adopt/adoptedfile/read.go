@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
+	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/postfix/dbfile"
@@ -49,6 +50,27 @@ func ReadEntries(file api.AdoptedFile) (*packed.Table, error) {
 		return nil, err
 	}
 	return packed.Build(content.All())
+}
+
+// describeFile describes the text of a Postfix table as if a raft table had just been migrated from it. ok is false if there is no text,
+// or it cannot be opened.
+func describeFile(tableName string, table *fsm.Table, postfixTable dict.Name) (file api.AdoptedFile, ok bool) {
+	if !HasSourceText(postfixTable.Type) {
+		return api.AdoptedFile{}, false
+	}
+	text, err := openRegular(postfixTable.Map)
+	if err != nil {
+		return api.AdoptedFile{}, false
+	}
+	defer text.Close()
+	file = api.AdoptedFile{Table: tableName, Path: postfixTable.Map, Type: table.Type, NoUTF8: table.Settings.NoUTF8}
+	if table.Type == dict.TypeHash && dict.IsAliasText(text) {
+		file.Type = dict.TypeAliases
+	}
+	if entries, err := ReadEntries(file); err == nil {
+		file.Digest = entries.Digest().String()
+	}
+	return file, true
 }
 
 func openRegular(path string) (*os.File, error) {

@@ -1,6 +1,6 @@
 package adoptedfile
 
-// Plain Postfix ignores an old difference until postmap rebuilds the database from the text, and so does postraft. This file notices such a
+// Plain Postfix ignores a dormant edit until postmap rebuilds the database from the text, and so does postraft. This file notices such a
 // rebuild. A text that is only touched or copied does not count.
 
 import (
@@ -29,11 +29,11 @@ func (o Original) database() api.AdoptedFile {
 	return api.AdoptedFile{Database: o.IndexedAs, NoUTF8: o.NoUTF8}
 }
 
-// isSeenText reports whether a file still has the seen entries.
+// hasPreviousEntries reports whether a file still has the previous entries.
 //
-// If the seen entries are unknown, only another size proves a change. To take an edit for a copy is the safe mistake, because that only
+// If the previous entries are unknown, only another size proves a change. To take an edit for a copy is the safe mistake, because that only
 // delays the edit until the next postmap. The opposite mistake would delete the entries that only the database has.
-func (o Original) isSeenText(text *packed.Table, current fsutil.Stat) bool {
+func (o Original) hasPreviousEntries(text *packed.Table, current fsutil.Stat) bool {
 	if o.TextDigest == "" {
 		return o.IndexedAs != "" && current.Size == o.Size
 	}
@@ -52,7 +52,7 @@ func (o Original) DatabaseEquals(ctx context.Context, postfix postcmd.Postfix, e
 // detectRebuild decides file.WasRebuilt again whenever the database has changed. So copying the right database back ends the warning that a
 // mistaken postmap has caused. The caller has checked that the text is unchanged. The first case that applies decides:
 //
-//	the text equals imported       no rebuild, because there is no difference
+//	the text equals the base       no rebuild, because there is no difference
 //	a file is unreadable           a rebuild if the text is newer than an earlier database
 //	the database equals the text   a rebuild
 //	otherwise                      no rebuild, as after "postmap -i"
@@ -66,7 +66,7 @@ func (t *Tracker) detectRebuild(file *TrackedFile) error {
 	if file.TextDigest == file.Digest {
 		return nil
 	}
-	file.dropCache()
+	file.cache = fileCache{}
 
 	// If the agent may not read a file, this guess remains. "postraft adopt" runs as root, and compares the entries.
 	if previousStat != (fsutil.Stat{}) {

@@ -120,7 +120,7 @@ func TestTracker_ForgottenPostmap(t *testing.T) {
 	s := newDatabaseSite(t, withNewerText)
 	s.wantWarning("after the migration", noWarning)
 	s.postmap()
-	s.wantWarning("after postmap", "it "+OldDifferenceCause+", and postmap does not update the table (1 added")
+	s.wantWarning("after postmap", "it "+DormantEditCause+", and postmap does not update the table (1 added")
 	s.restart()
 	s.wantWarning("after a restart", "1 added")
 
@@ -182,7 +182,7 @@ func TestTracker_DatabaseCopiedBack(t *testing.T) {
 	s.wantWarning("after another postmap", "1 deleted")
 }
 
-// TestTracker_SavesSeenVersion ensures that the agent saves the seen version on a relay whose stored state lacks it. If the text has been
+// TestTracker_SavesSeenVersion ensures that the agent saves the previous version on a relay whose stored state lacks it. If the text has been
 // edited by then, the edit must wait for a repair.
 func TestTracker_SavesSeenVersion(t *testing.T) {
 	s := newDatabaseSite(t, withOlderText)
@@ -198,19 +198,19 @@ func TestTracker_SavesSeenVersion(t *testing.T) {
 
 	upgrade()
 	s.wantWarning("after the upgrade", noWarning)
-	if saved := s.tracker.store.Saved(original).Seen; saved == nil || saved.Digest() != pairs("a=1 c=3").Digest() {
+	if saved := s.tracker.store.MergeState(original).PreviousFile; saved == nil || saved.Digest() != pairs("a=1 c=3").Digest() {
 		t.Errorf("the seen version is %v", saved)
 	}
 
 	upgrade()
 	s.writeText("a 1\nc 3\nd 4\n")
 	s.wantWarning("after an edit before the upgrade", "1 added")
-	if decision := s.decide(); len(decision.OldDifferences) != 2 || decision.Entries.Digest() != s.table.Permanent().Digest() {
+	if decision := s.decide(); len(decision.DormantEdits) != 2 || decision.Entries.Digest() != s.table.Permanent().Digest() {
 		t.Errorf("an unattended run would leave %q, and report %q", format(decision.Entries), unmergedKeys(decision))
 	}
 }
 
-// TestTracker_PartlyMerged ensures that an old difference stays reported after a merge of the other edits, even if the agent cannot read it.
+// TestTracker_PartlyMerged ensures that a dormant edit stays reported after a merge of the other edits, even if the agent cannot read it.
 func TestTracker_PartlyMerged(t *testing.T) {
 	for want, isPrivate := range map[string]bool{"(0 added, 0 changed, 1 deleted)": false, "cannot read": true} {
 		s := newDatabaseSite(t, withOlderText)
@@ -309,7 +309,7 @@ func TestTracker_CopyOfText(t *testing.T) {
 	s.wantWarning("after postmap, and another copy", "(0 added, 0 changed, 1 deleted)")
 }
 
-// TestTracker_EditBackToEarlierText ensures that a text is compared with its last imported version, and not with that of the migration.
+// TestTracker_EditBackToEarlierText ensures that a text is compared with its last merge base, and not with that of the migration.
 func TestTracker_EditBackToEarlierText(t *testing.T) {
 	s := newDatabaseSite(t, withOlderText)
 	s.wantWarning("after the migration", noWarning)

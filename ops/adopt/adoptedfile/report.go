@@ -1,6 +1,7 @@
 package adoptedfile
 
 // This file words the warning of "postraft status" about an adopted file: one that a raft table has replaced, such as /etc/postfix/virtual.
+// It first works out what has happened to the file, and then describes that event.
 
 import (
 	"fmt"
@@ -10,8 +11,8 @@ import (
 	"postraft/ops/postfix/localtarget"
 )
 
-// OldDifferenceCause completes a sentence about a text that has an old difference.
-const OldDifferenceCause = "already differed from its database at the migration, or from the table at its last merge"
+// DormantEditCause completes a sentence about a text that has a dormant edit.
+const DormantEditCause = "already differed from its database at the migration, or from the table at its last merge"
 
 // A Report is the warning that a file was edited, and that its raft table does not have the edit. A Report never quotes keys or values.
 type Report struct {
@@ -22,49 +23,119 @@ type Report struct {
 	Edit    api.FileEdit // for a summary of several files
 }
 
+// A fileEvent is what has happened to an adopted file. A dormant edit is one that the file had earlier, but that never took effect, for
+// example because postmap was forgotten before the migration.
+type fileEvent int
+
+const (
+	rewrittenUnreadable    fileEvent = iota // it may have changed, and the agent cannot read it
+	emptied                                 // it has lost all its entries
+	replaced                                // it was deleted and created again, or lacks so many entries that it seems to be another file
+	edited                                  // it has any other change
+	editedWithDormantEdits                  // it has such a change, and dormant edits too
+	onlyDormantEdits                        // it has not been edited since its last merge
+)
+
+// eventOf returns what has happened to a file that needs a warning.
+func eventOf(cache fileCache) fileEvent {
+	if !cache.isReadable() {
+		return rewrittenUnreadable
+	}
+	isEdited := cache.facts.isFileEdited()
+	hasSkippedKeys := len(cache.repair.Skipped) > 0
+	switch {
+	case cache.repair.IsEmptied:
+		return emptied
+	case cache.facts.IsRecreated, isEdited && hasSkippedKeys:
+		return replaced
+	case len(cache.repair.DormantEdits) == 0 && !hasSkippedKeys:
+		return edited
+	case isEdited:
+		return editedWithDormantEdits
+	default:
+		return onlyDormantEdits
+	}
+}
+
 // Report returns the warning about a file with IsEdited. command is the repair to advise, such as "postraft adopt --apply --repair".
 func (f *TrackedFile) Report(command string) Report {
-	if f.facts.Text == nil {
+	switch eventOf(f.cache) {
+	case rewrittenUnreadable:
 		return f.reportUnreadable(command)
+	case emptied:
+		return f.reportEmptied(command)
+	case replaced:
+		return f.reportDifference("it was replaced after the migration", command)
+	case editedWithDormantEdits:
+		return f.reportDifference("it was edited, and "+DormantEditCause, command)
+	case onlyDormantEdits:
+		return f.reportDifference("it "+DormantEditCause, command)
+	default:
+		return f.reportDifference("it was edited after the migration", command)
 	}
-	report := Report{Summary: fmt.Sprintf("the adopted file %s differs from table %s", f.Path, f.Table), Impact: api.ImpactOutdated}
-	report.Edit = api.FileEdit{Path: f.Path, Command: command, NeedsCommand: true}
-	if f.repair.IsEmptied {
-		report.Edit.Changes = "it has no entries any more"
-		report.Details = fmt.Sprintf("it has no entries any more, but the table keeps %d of them", len(f.repair.Skipped))
-		report.Advice = fmt.Sprintf(`to list their keys and end this warning, run "%s" on that relay; to remove an entry, use postraft delete`,
-			command)
-		return report
-	}
+}
 
+// reportDifference describes a file whose entries differ from the table. cause says why they do.
+func (f *TrackedFile) reportDifference(cause, command string) Report {
 	rebuildCommand := "postmap"
 	if f.Type == dict.TypeAliases {
 		rebuildCommand = "newaliases"
 	}
-	changes := Compare(f.facts.TableType, f.facts.Table, f.repair.Entries)
-	report.Edit.Changes = counts(changes, f.repair)
-	report.Details = fmt.Sprintf("%s, and %s does not update the table (%s)", f.cause(), rebuildCommand, report.Edit.Changes)
-	report.Advice = fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`, command)
-	hasOldDifferences := len(f.repair.OldDifferences) > 0
-	if hasOldDifferences {
-		report.Advice = adviceOnOldDifference(command)
-	} else if f.repair.Entries.Digest() == f.facts.Table.Digest() {
-		report.Advice = fmt.Sprintf(`to list the keys and end this warning, run "%s" on that relay; the table keeps its values`, command)
+	repair := f.cache.repair
+	changes := Compare(f.cache.facts.TableType, f.cache.facts.Table, repair.Entries)
+	changeCounts := counts(changes, repair)
+	report := Report{
+		Summary: f.differsSummary(),
+		Details: fmt.Sprintf("%s, and %s does not update the table (%s)", cause, rebuildCommand, changeCounts),
+		Advice:  f.adviceOnDifference(command),
+		Impact:  api.ImpactOutdated,
+		Edit:    api.FileEdit{Path: f.Path, Changes: changeCounts, Command: command, NeedsCommand: true},
 	}
 
-	addsCommandOrFileAlias := f.Type == dict.TypeAliases && len(changes.LocalTargets(f.repair.Entries)) > 0
-	tableHasNoOwnChanges := f.repair.Entries.Digest() == f.facts.Text.Digest()
+	addsCommandOrFileAlias := f.Type == dict.TypeAliases && len(changes.LocalTargets(repair.Entries)) > 0
 	switch {
 	case addsCommandOrFileAlias:
 		report.Details += "; a new alias " + localtarget.Consequence
 		report.Advice = "move such aliases to a file that is not migrated, and add that to alias_maps; then, " + report.Advice
 		report.Edit.FirstStep = fmt.Sprintf("move the new command and file aliases of %s to a file that is not migrated, and add that to alias_maps",
 			f.Path)
-	case tableHasNoOwnChanges && !hasOldDifferences:
+	case f.isSafeToWatch():
 		report.Advice += "; to let the file replace the table whenever it changes, reload the agent with this in postraft.cf: watch_file = " +
 			WatchSetting(f.AdoptedFile)
 	}
 	return report
+}
+
+func (f *TrackedFile) differsSummary() string {
+	return fmt.Sprintf("the adopted file %s differs from table %s", f.Path, f.Table)
+}
+
+func (f *TrackedFile) adviceOnDifference(command string) string {
+	switch {
+	case len(f.cache.repair.DormantEdits) > 0:
+		return adviceOnDormantEdits(command)
+	case f.cache.changesTable():
+		return fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`, command)
+	default:
+		return fmt.Sprintf(`to list the keys and end this warning, run "%s" on that relay; the table keeps its values`, command)
+	}
+}
+
+// isSafeToWatch reports whether the file could overwrite the whole table without a loss, as it would with the setting watch_file.
+func (f *TrackedFile) isSafeToWatch() bool {
+	tableHasNoOwnChanges := f.cache.repair.Entries.Digest() == f.cache.facts.File.Digest()
+	return tableHasNoOwnChanges && len(f.cache.repair.DormantEdits) == 0
+}
+
+// reportEmptied describes a file that has lost all its entries. A merge never empties a table, so it advises "postraft delete".
+func (f *TrackedFile) reportEmptied(command string) Report {
+	return Report{
+		Summary: f.differsSummary(),
+		Details: fmt.Sprintf("it has no entries any more, but the table keeps %d of them", len(f.cache.repair.Skipped)),
+		Advice:  fmt.Sprintf(`to list their keys and end this warning, run "%s" on that relay; to remove an entry, use postraft delete`, command),
+		Impact:  api.ImpactOutdated,
+		Edit:    api.FileEdit{Path: f.Path, Changes: "it has no entries any more", Command: command, NeedsCommand: true},
+	}
 }
 
 // ReportDeployed is Report for a table that "postraft apply" deploys. It advises no merge, because the next deployment would stop at that.
@@ -91,14 +162,14 @@ func (f *TrackedFile) ReportWatched(command, watchedFile string) Report {
 
 // repairOnlyListsKeys reports whether a repair is known to leave the table as it is.
 func (f *TrackedFile) repairOnlyListsKeys() bool {
-	return f.facts.Text != nil && f.repair.Entries.Digest() == f.facts.Table.Digest()
+	return f.cache.isReadable() && !f.cache.changesTable()
 }
 
 // withoutMerge returns a report whose advice is to take some steps that bring the edit into the table in place of a merge.
 func (f *TrackedFile) withoutMerge(report Report, steps string) Report {
 	// The steps end the warning, unless the agent cannot see that, or the table keeps some values that differ from the text.
-	isUnreadable := f.facts.Text == nil
-	report.Edit.NeedsCommand = isUnreadable || len(f.repair.Conflicts) > 0 || len(f.repair.Skipped) > 0
+	isUnreadable := !f.cache.isReadable()
+	report.Edit.NeedsCommand = isUnreadable || f.cache.leavesEditsOut()
 	if report.Edit.NeedsCommand {
 		steps = joinSteps(steps, fmt.Sprintf(`to end this warning, run "%s" on that relay`, report.Edit.Command))
 	}
@@ -112,21 +183,6 @@ func joinSteps(first, second string) string {
 		return second
 	}
 	return first + "; then, " + second
-}
-
-// cause says why a text differs from its table.
-func (f *TrackedFile) cause() string {
-	isEdited := f.facts.isTextEdited()
-	switch {
-	case f.facts.IsRecreated, isEdited && len(f.repair.Skipped) > 0:
-		return "it was replaced after the migration"
-	case len(f.repair.OldDifferences) == 0 && len(f.repair.Skipped) == 0:
-		return "it was edited after the migration"
-	case isEdited:
-		return "it was edited, and " + OldDifferenceCause
-	default:
-		return "it " + OldDifferenceCause
-	}
 }
 
 // counts summarizes a decision without any key.
@@ -151,14 +207,14 @@ func (f *TrackedFile) reportUnreadable(command string) Report {
 		Impact: api.ImpactUnknown,
 		Edit:   api.FileEdit{Path: f.Path, Changes: "the agent cannot read it", Command: command, NeedsCommand: true},
 	}
-	if f.HasOldDifference() {
-		report.Details = "the agent cannot read its entries, but it " + OldDifferenceCause
-		report.Advice = adviceOnOldDifference(command)
+	if f.HasDormantEdits() {
+		report.Details = "the agent cannot read its entries, but it " + DormantEditCause
+		report.Advice = adviceOnDormantEdits(command)
 	}
 	return report
 }
 
-// adviceOnOldDifference leaves the choice to the operator. The text may be years old, and a repair would then delete valid entries.
-func adviceOnOldDifference(command string) string {
+// adviceOnDormantEdits leaves the choice to the operator. The text may be years old, and a repair would then delete valid entries.
+func adviceOnDormantEdits(command string) string {
 	return fmt.Sprintf(`if the text is right, run "%s" on that relay, and review the keys; if the table is right, rename the file`, command)
 }

@@ -1,58 +1,78 @@
 package adoptedfile
 
-// The order of the rules matters in a pattern table, such as cidr, so its text is merged as a whole, as version control would do it. The
-// imported version is the common ancestor of the text and the table:
+// This file merges the edits of a file of rules, such as /etc/postfix/clients.cidr, into the table that has replaced it.
 //
-//	imported            text                table               merged
-//	10.1.0.0/16 OK      10.1.0.0/16 HOLD    10.1.0.0/16 DUNNO   10.1.0.0/16 DUNNO   a conflict, so the table wins
-//	                    10.2.0.0/16 OK                          10.2.0.0/16 OK      an edit
+// The first matching rule wins, so the order of the lines matters, and they cannot be merged key by key. They get a three-way merge of
+// the whole text instead, as in git. The merge base is the text that the table has last got from the file:
 //
-// After the merge, the text is the next ancestor. A rule in conflict keeps its imported line, so it is reported until a repair has shown it.
+//	merge base        file                table                merged table
+//	10.1.0.0/16 OK    10.1.0.0/16 HOLD    10.1.0.0/16 REJECT   10.1.0.0/16 REJECT   both have changed it: a conflict
+//	                  10.2.0.0/16 OK                           10.2.0.0/16 OK       only the file has changed it
+//
+// The table wins every conflict, and the conflict is reported at each merge until an operator has reviewed it with --repair.
 
 import (
 	"slices"
 
-	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm/packed"
 	"postraft/ops/tables/threeway"
 )
 
-// decideRules is Decide for a pattern table.
+// decideRules merges a file into a table of ordered rules. It reports each rule by its pattern, such as 10.1.0.0/16.
 func decideRules(f Facts) Decision {
-	rules := parseRules(f.TableType, f.Imported, f.Table, f.Text)
-	merge := rules.Merge()
-	decision := Decision{Entries: packLines(merge.Text), Conflicts: merge.Conflicts, Next: fullyMerged(f.Text), Settled: f.Saved}
-
-	imported := keysOf(f.TableType, f.Imported)
-	if f.IsRecreated || looksReplaced(imported, imported, keysOf(f.TableType, f.Text)) {
-		// The text must only add rules. So the result is merged into the table once more, as if the two had no common ancestor: a rule that
-		// either side has then stays, and for a pattern that both have, the table's rule wins.
-		withAdditions := parseRules(f.TableType, nil, f.Table, decision.Entries).Merge()
-		decision.Entries = packLines(withAdditions.Text)
-		decision.Conflicts = nil
-		decision.Skipped = slices.Concat(merge.Conflicts, withAdditions.Conflicts, lostKeysInTable(f))
-		slices.Sort(decision.Skipped)
-		decision.Skipped = slices.Compact(decision.Skipped)
+	if f.isFileReplaced() {
+		return addNewRules(f)
 	}
-	if len(decision.Conflicts) > 0 && !f.IsRepair {
-		decision.Next = Saved{Imported: packLines(rules.NextBase(merge)), Seen: f.Text, IsPartlyMerged: true}
-	}
-	return decision
+	return mergeRules(f)
 }
 
-// parseRules prepares a merge that gives a table the changes from ancestor to text. Where both sides have added rules, those of the table
-// come first, and so win. ancestor is nil if there is none.
-func parseRules(tableType string, ancestor, table, text *packed.Table) *threeway.Rules {
-	var base []byte
-	if ancestor != nil {
-		base = pattern.Text(ancestor.All())
+// mergeRules gives the table all additions, changes and deletions of the file that are not in conflict.
+func mergeRules(f Facts) Decision {
+	rules := parseRules(f.TableType, f.Base, f.Table, f.File)
+	merged := rules.Merge()
+
+	next := fullyMerged(f.File) // The file is the base of the next merge.
+	if len(merged.Conflicts) > 0 && !f.IsRepair {
+		// This base keeps the old line of each rule in conflict, so that the next merge finds the conflict again.
+		next.Base = tableOfLines(rules.NextBase(merged))
+		next.IsPartlyMerged = true
 	}
-	return threeway.NewRules(tableType, base, pattern.Text(table.All()), pattern.Text(text.All()))
+	return Decision{
+		Entries:           tableOfLines(merged.Text),
+		Conflicts:         merged.Conflicts,
+		StateAfterMerge:   next,
+		StateWithoutMerge: f.MergeState,
+	}
 }
 
-// packLines returns the text of a pattern table as it is stored: with one entry for each line.
-func packLines(text []byte) *packed.Table {
+// addNewRules gives the table only the additions of the file. It is for a file that was overwritten rather than edited, for example by
+// the default of a package, which must not change or delete any rule.
+func addNewRules(f Facts) Decision {
+	// The first merge is an ordinary one. It leaves out the rules that somebody has deleted from the table, so they do not return.
+	withAllEdits := parseRules(f.TableType, f.Base, f.Table, f.File).Merge()
+
+	// The second merge has an empty base, so it sees no deletions, and each changed rule is a conflict that the table wins.
+	emptyBase := new(packed.Table)
+	withAdditions := parseRules(f.TableType, emptyBase, f.Table, tableOfLines(withAllEdits.Text)).Merge()
+
+	skipped := slices.Concat(withAllEdits.Conflicts, withAdditions.Conflicts, keysDeletedOnlyFromFile(f))
+	slices.Sort(skipped)
+	return Decision{
+		Entries:           tableOfLines(withAdditions.Text),
+		Skipped:           slices.Compact(skipped),
+		StateAfterMerge:   fullyMerged(f.File),
+		StateWithoutMerge: f.MergeState,
+	}
+}
+
+// parseRules parses the three inputs of a merge. Where both sides have added rules at the same place, those of the table come first.
+func parseRules(tableType string, base, table, file *packed.Table) *threeway.Rules {
+	return threeway.NewRules(tableType, textOfLines(base), textOfLines(table), textOfLines(file))
+}
+
+// tableOfLines converts a text to the form in which rules are stored, which has one entry for each line.
+func tableOfLines(text []byte) *packed.Table {
 	editor := new(packed.Table).Edit()
 	for key, line := range pattern.Entries(text) {
 		editor.Put(key, line)
@@ -60,22 +80,7 @@ func packLines(text []byte) *packed.Table {
 	return editor.Table()
 }
 
-// keysOf returns a table with the keys that the operator knows. A pattern table is stored line by line, so its result has the pattern of each
-// rule as a key, and no comments. Any other table is returned as it is.
-func keysOf(tableType string, entries *packed.Table) *packed.Table {
-	if !dict.IsPattern(tableType) {
-		return entries
-	}
-	patterns := new(packed.Table).Edit()
-	for rule := range pattern.RuleTexts(tableType, pattern.Text(entries.All())) {
-		patterns.Put([]byte(rule.Pattern), []byte{})
-	}
-	return patterns.Table()
-}
-
-// lostKeysInTable returns the imported keys or patterns that the text lacks, and that the table still has.
-func lostKeysInTable(f Facts) []string {
-	inTable := keysOf(f.TableType, f.Table)
-	lost := missingKeys(keysOf(f.TableType, f.Imported), keysOf(f.TableType, f.Text))
-	return slices.DeleteFunc(lost, func(key string) bool { return !valueOf(inTable, key).exists })
+// textOfLines is the reverse of tableOfLines.
+func textOfLines(lines *packed.Table) []byte {
+	return pattern.Text(lines.All())
 }

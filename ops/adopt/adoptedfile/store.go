@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"postraft/dict/base/private"
-	"postraft/ops/api"
-	"postraft/ops/host/fsutil"
 )
 
 // A Store is the agent's data directory, in which it keeps what it has learned about the migrations on its host. Only the agent
@@ -25,37 +23,6 @@ const (
 	versionPrefix = "adopted-" // is followed by the name of a table
 	watchedPrefix = "watched-" // likewise
 )
-
-// An Original is the file from which a table was migrated. Its Digest identifies the imported version, and its TextDigest the seen one.
-type Original struct {
-	api.AdoptedFile
-	fsutil.Stat // of the file when it last had the seen entries; zero while the agent may not search its directory
-
-	IsEdited  bool `json:"edited,omitempty"`  // the agent warns about the file
-	IsRetired bool `json:"retired,omitempty"` // Postfix reads the file again, on purpose
-
-	// Permissions are those that the files had when the agent last saw them; see permissions.go. A stored state may lack them.
-	Permissions TablePermissions `json:"permissions,omitzero"`
-
-	// WasRemoved is true if the file has been missing since it had the seen entries.
-	WasRemoved bool `json:"removed,omitempty"`
-
-	// WasRebuilt is true if postmap has built the database from a text with an old difference. DatabaseStat is from the last check.
-	WasRebuilt   bool        `json:"rebuilt,omitempty"`
-	DatabaseStat fsutil.Stat `json:"database_stamp,omitzero"`
-
-	// IndexedAs is the Postfix table that postmap builds from the file, such as hash:/etc/postfix/virtual. It is empty if there is none, or
-	// if no record has named it.
-	IndexedAs string `json:"indexed_as,omitempty"`
-
-	// EmptiedStat is that of the file without entries which the operator has acknowledged. It is zero if there is none.
-	EmptiedStat fsutil.Stat `json:"emptied_stamp,omitzero"`
-}
-
-// HasOldDifference reports whether the two saved versions are known to differ.
-func (o Original) HasOldDifference() bool {
-	return o.TextDigest != "" && o.TextDigest != o.Digest
-}
 
 func (s Store) path(name string) string {
 	return filepath.Join(string(s), name)

@@ -233,7 +233,7 @@ func (s *trackedSite) decide() Decision {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	facts := originals[0].Facts(s.tracker.store.Saved(originals[0]), text)
+	facts := originals[0].Facts(s.tracker.store.MergeState(originals[0]), text)
 	facts.Table = s.table.Permanent()
 	facts.TableType = s.table.Type
 	return Decide(facts)
@@ -319,7 +319,7 @@ func TestTracker_HiddenFile(t *testing.T) {
 	}
 }
 
-// TestTracker_UnknownImported ensures that the agent does not pass the keys that it has settled for the whole imported version.
+// TestTracker_UnknownImported ensures that the agent does not pass the keys that it has settled for the whole merge base.
 func TestTracker_UnknownImported(t *testing.T) {
 	s := newTrackedSite(t)
 	if err := s.tracker.Track(api.AdoptedFile{Table: "t", Path: s.path, Type: dict.TypeAliases, Digest: "lost"}); err != nil {

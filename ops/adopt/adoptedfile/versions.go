@@ -1,10 +1,10 @@
 package adoptedfile
 
-// This file stores the imported and the seen version of a text in the agent's data directory. The digest of its entries identifies each.
+// This file stores the merge base and the previous version of a text in the agent's data directory, each under the digest of its entries.
 // The agent has no permission to read a file with passwords, so two processes share the work:
 //
 //  1. "postraft adopt", as root, saves each version as adopted-virtual@DIGEST, and then sends the digests to the agent.
-//  2. The agent renames the imported version to adopted-virtual, where all releases look for it, and deletes the obsolete versions.
+//  2. The agent renames the merge base to adopted-virtual, where all releases look for it, and deletes the obsolete versions.
 //
 // Invariant: a version is used only if its entries have the wanted digest. A file that an interrupted run or another release has left
 // behind is therefore harmless.
@@ -25,39 +25,39 @@ import (
 	"postraft/ops/host/fsutil"
 )
 
-// Saved returns the versions of a file that the store has.
-func (s Store) Saved(o Original) Saved {
-	saved := Saved{Imported: s.version(o.Table, o.Digest), IsPartlyMerged: o.IsPartlyMerged}
-	saved.Seen = saved.Imported
-	if o.HasOldDifference() {
-		saved.Seen = s.version(o.Table, o.TextDigest)
+// MergeState returns the versions of a file that the store has.
+func (s Store) MergeState(o Original) MergeState {
+	saved := MergeState{Base: s.version(o.Table, o.Digest), IsPartlyMerged: o.IsPartlyMerged}
+	saved.PreviousFile = saved.Base
+	if o.HasDormantEdits() {
+		saved.PreviousFile = s.version(o.Table, o.TextDigest)
 	}
 	return saved
 }
 
 // Facts returns what Decide must know about a file that has the given text. The caller adds the table.
-func (o Original) Facts(saved Saved, text *packed.Table) Facts {
+func (o Original) Facts(saved MergeState, text *packed.Table) Facts {
 	isUnchanged := hasDigest(text, o.TextDigest)
 	if hasDigest(text, o.Digest) {
-		saved.Imported = text
+		saved.Base = text
 	}
 	if isUnchanged {
-		saved.Seen = text
-	} else if saved.Seen == nil && o.HasOldDifference() {
-		// The seen version is lost, so an edit cannot be told from the old difference. Both then wait for a repair.
-		saved.Seen = text
+		saved.PreviousFile = text
+	} else if saved.PreviousFile == nil && o.HasDormantEdits() {
+		// The previous version is lost, so an edit cannot be told from the dormant edit. Both then wait for a repair.
+		saved.PreviousFile = text
 		saved.IsPartlyMerged = true
 	}
-	return Facts{Saved: saved, Text: text, IsRecreated: o.WasRemoved && !isUnchanged, IsRebuilt: o.WasRebuilt}
+	return Facts{MergeState: saved, File: text, IsRecreated: o.WasRemoved && !isUnchanged, IsRebuilt: o.WasRebuilt}
 }
 
 // Describe returns a file with the digests of the versions that are not nil.
-func (saved Saved) Describe(file api.AdoptedFile) api.AdoptedFile {
-	if saved.Imported != nil {
-		file.Digest = saved.Imported.Digest().String()
+func (saved MergeState) Describe(file api.AdoptedFile) api.AdoptedFile {
+	if saved.Base != nil {
+		file.Digest = saved.Base.Digest().String()
 	}
-	if saved.Seen != nil {
-		file.TextDigest = saved.Seen.Digest().String()
+	if saved.PreviousFile != nil {
+		file.TextDigest = saved.PreviousFile.Digest().String()
 	}
 	file.IsPartlyMerged = saved.IsPartlyMerged
 	return file
@@ -69,8 +69,8 @@ func hasDigest(entries *packed.Table, digest string) bool {
 }
 
 // Save stores the versions that are not nil.
-func (s Store) Save(table string, saved Saved) error {
-	for _, entries := range slices.Compact([]*packed.Table{saved.Imported, saved.Seen}) {
+func (s Store) Save(table string, saved MergeState) error {
+	for _, entries := range slices.Compact([]*packed.Table{saved.Base, saved.PreviousFile}) {
 		if entries == nil {
 			continue
 		}
@@ -81,12 +81,18 @@ func (s Store) Save(table string, saved Saved) error {
 	return nil
 }
 
-// replaceVersions is Save for the agent. It deletes only the previous seen version, because "postraft adopt" may just have saved others.
-func (s Store) replaceVersions(previous Original, next Saved) error {
+// replaceVersions is Save for the agent, and writes nothing if the store has the versions. It deletes only the version that it replaces,
+// because "postraft adopt" may just have saved others.
+func (s Store) replaceVersions(previous Original, next MergeState) error {
+	isSame := next.Describe(previous.AdoptedFile) == previous.AdoptedFile
+	hasOnlyDigest := previous.HasDormantEdits() && !s.hasVersion(previous.Table, previous.TextDigest)
+	if isSame && !hasOnlyDigest {
+		return nil
+	}
 	if err := s.Save(previous.Table, next); err != nil {
 		return err
 	}
-	if !hasDigest(next.Seen, previous.TextDigest) && !hasDigest(next.Imported, previous.TextDigest) {
+	if !hasDigest(next.PreviousFile, previous.TextDigest) && !hasDigest(next.Base, previous.TextDigest) {
 		os.Remove(s.path(versionName(previous.Table, previous.TextDigest))) // DeleteObsoleteVersions deletes any leftover.
 	}
 	return nil
@@ -151,17 +157,35 @@ func (s Store) hasVersion(table, digest string) bool {
 	return err == nil
 }
 
-func (s Store) hasImported(table string) bool {
+func (s Store) hasBase(table string) bool {
 	_, err := os.Stat(s.path(versionPrefix + table))
 	return err == nil
 }
 
-// renameToImported gives a saved version the usual name of the imported one.
-func (s Store) renameToImported(table, digest string) error {
+// recoverBase saves the merge base of a file if nobody has done so, and the table or the file still has its entries.
+func (s Store) recoverBase(o Original, table *fsm.Table, read func(api.AdoptedFile) (*packed.Table, error)) error {
+	if s.hasVersion(o.Table, o.Digest) {
+		return nil
+	}
+	entries := table.Permanent()
+	if !hasDigest(entries, o.Digest) {
+		entries, _ = read(o.AdoptedFile) // After an error, the merge base remains unknown.
+	}
+	if !hasDigest(entries, o.Digest) {
+		return nil
+	}
+	return s.SaveVersion(o.Table, entries.All())
+}
+
+// renameToBase gives a version the usual name of the merge base, if the store has it under its digest.
+func (s Store) renameToBase(table, digest string) error {
+	if !s.hasVersion(table, digest) {
+		return nil
+	}
 	return os.Rename(s.path(versionName(table, digest)), s.path(versionPrefix+table))
 }
 
-// DeleteObsoleteVersions deletes all versions of a file except the imported and the seen one.
+// DeleteObsoleteVersions deletes all versions of a file except the merge base and the previous version.
 func (s Store) DeleteObsoleteVersions(o Original) error {
 	files, err := os.ReadDir(string(s))
 	if err != nil {

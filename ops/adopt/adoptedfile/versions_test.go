@@ -35,10 +35,10 @@ func TestStore_Versions(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if saved := store.Saved(original); saved.Imported == nil || saved.Seen == nil {
+	if saved := store.MergeState(original); saved.Base == nil || saved.PreviousFile == nil {
 		t.Error("a version is missing")
 	}
-	if !store.hasImported("t") {
+	if !store.hasBase("t") {
 		t.Error("the imported version is not where earlier releases look for it")
 	}
 	if store.hasVersion("t", pairs("obsolete=1").Digest().String()) {
@@ -49,7 +49,7 @@ func TestStore_Versions(t *testing.T) {
 	if err := os.Rename(store.path(versionPrefix+"t"), store.path(versionName("t", file.TextDigest))); err != nil {
 		t.Fatal(err)
 	}
-	if store.Saved(original).Seen != nil {
+	if store.MergeState(original).PreviousFile != nil {
 		t.Error("a version with another digest is accepted")
 	}
 }

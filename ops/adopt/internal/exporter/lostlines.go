@@ -29,7 +29,7 @@ func (e *Export) keysOfLostLines(t *plan.Table) []string {
 	// The agent tracks each original file, and saves the imported entries in its data directory.
 	original := e.trackedOriginal(t)
 	agentStore := adoptedfile.Store(e.revert.Observed.AgentDataDir())
-	imported := agentStore.Saved(original).Imported
+	imported := agentStore.MergeState(original).Base
 	if imported == nil || original.WasRemoved || dict.IsPattern(t.Name.Type) {
 		return nil
 	}

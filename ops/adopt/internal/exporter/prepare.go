@@ -60,11 +60,11 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 	return nil
 }
 
-// describeUnmergedEdit says what becomes of an edit that the raft table lacks. A repair would also apply an old difference on all relays, so
+// describeUnmergedEdit says what becomes of an edit that the raft table lacks. A repair would also apply a dormant edit on all relays, so
 // the advice then has a condition.
 func describeUnmergedEdit(original adoptedfile.Original) string {
-	if original.HasOldDifference() {
-		return "its text " + adoptedfile.OldDifferenceCause + ", and stays only in a backup; if the text is right, first run " +
+	if original.HasDormantEdits() {
+		return "its text " + adoptedfile.DormantEditCause + ", and stays only in a backup; if the text is right, first run " +
 			"--apply --repair, and correct any conflict that it lists with postraft put or delete"
 	}
 	return "its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair"
@@ -120,11 +120,11 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 	}
 
 	original := e.trackedOriginal(t)
-	var saved adoptedfile.Saved
+	var saved adoptedfile.MergeState
 	if !original.WasRemoved {
-		saved = adoptedfile.Store(e.revert.Observed.AgentDataDir()).Saved(original)
+		saved = adoptedfile.Store(e.revert.Observed.AgentDataDir()).MergeState(original)
 	}
-	facts := adoptedfile.Facts{Saved: adoptedfile.Saved{Imported: saved.Imported, Seen: saved.Imported}, Text: inUse}
+	facts := adoptedfile.Facts{MergeState: adoptedfile.MergeState{Base: saved.Base, PreviousFile: saved.Base}, File: inUse}
 	if text, err := adoptedfile.ReadEntries(original.AdoptedFile); err == nil && isTextNewer(t.Name) {
 		// The database lacks the lines that were merged without postmap, which must not count as deleted.
 		facts = original.Facts(saved, text)

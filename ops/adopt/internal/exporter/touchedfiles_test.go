@@ -273,7 +273,7 @@ func TestExport_DatabaseBehindText(t *testing.T) {
 	name := "hash:" + table.text
 	host := adopttest.Host(t, "virtual_alias_maps "+name+"=t\nmigrated\n", "virtual_alias_maps = "+name)
 	adopttest.AddAgent(t, host, "t")
-	saved := adoptedfile.Saved{Imported: tableOf(inTable), Seen: tableOf(inTable)}
+	saved := adoptedfile.MergeState{Base: tableOf(inTable), PreviousFile: tableOf(inTable)}
 	adopttest.Must(t, adoptedfile.Store(host.Agent.DataDir).Save("t", saved))
 	table.original.AdoptedFile = saved.Describe(table.original.AdoptedFile)
 	adopttest.TrackOriginals(t, host, table.original)

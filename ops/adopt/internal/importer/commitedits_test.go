@@ -60,7 +60,7 @@ func (r *editedRelay) addTable(name, tableType, migrated, edited string) {
 	entries, err := adoptedfile.ReadEntries(file)
 	adopttest.Must(r.t, err)
 	r.replaceTable(name, tableType, entries)
-	saved := adoptedfile.Saved{Imported: entries, Seen: entries}
+	saved := adoptedfile.MergeState{Base: entries, PreviousFile: entries}
 	adopttest.Must(r.t, adoptedfile.Store(r.plan.Observed.Agent.DataDir).Save(name, saved))
 	r.originals = append(r.originals, adoptedfile.Original{AdoptedFile: saved.Describe(file), IsEdited: true})
 	opstest.WriteOldFile(r.t, file.Path, edited, 0o644)

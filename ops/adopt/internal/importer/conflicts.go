@@ -45,7 +45,7 @@ func (o *OriginalEdits) warnOfConflicts(ctx context.Context, p *plan.Plan, e fil
 	} else if dict.IsPattern(e.facts.TableType) && e.facts.TableType != dict.TypeCIDR {
 		advice = "if the text is right, export the table, correct those rules, and import it"
 	}
-	if decision.Next.IsPartlyMerged {
+	if decision.StateAfterMerge.IsPartlyMerged {
 		advice += "; if the raft table is right, correct the text, or repeat the command with --repair"
 	}
 	o.warnf("%s is in conflict with the raft table %s, which has a change of its own, so these keys are NOT carried over: %s; %s",
@@ -176,9 +176,9 @@ func (o *OriginalEdits) unplannedConflictWarnings(e fileEdit) []string {
 }
 
 // nextSaved returns the versions to save after the merge. With an unplanned conflict, a repair leaves all conflicts open, as other runs do.
-func (e fileEdit) nextSaved() adoptedfile.Saved {
+func (e fileEdit) nextSaved() adoptedfile.MergeState {
 	if len(e.unplannedConflicts()) > 0 {
 		e.facts.IsRepair = false
 	}
-	return e.decide().Next
+	return e.decide().StateAfterMerge
 }

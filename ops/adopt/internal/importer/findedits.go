@@ -14,7 +14,7 @@ package importer
 // within seconds. So not even a repair merges its edits.
 //
 // A skipped key gets no line, because a playbook would then report a change at every run. adopt runs as root, so it can also read the files
-// that the agent cannot; hiddenfile.go and unknownseen.go have what is special about those.
+// that the agent cannot; hiddenfile.go and unknownversion.go have what is special about those.
 
 import (
 	"context"
@@ -26,6 +26,7 @@ import (
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/migration"
+	"postraft/ops/host/fsutil"
 )
 
 // findFileEdits examines the table files that the agent tracks.
@@ -35,9 +36,9 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 		o.warnf("the original files were not checked for edits: %v", err)
 	}
 
-	// The agent replaces the saved versions when it settles a key, so all are loaded before anything slow happens.
+	// The agent replaces the saved versions when a key needs no merge any more, so all are loaded before anything slow happens.
 	var suspects []adoptedfile.Original
-	savedByTable := map[string]adoptedfile.Saved{}
+	savedByTable := map[string]adoptedfile.MergeState{}
 	for _, original := range originals {
 		// The agent also tracks the files of other Postfix instances, which only --repair covers.
 		isInScope := p.Options.Repair || wanted.UsesTable(original.Table)
@@ -46,7 +47,7 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 			continue
 		case original.IsEdited || isHiddenFromAgent(p, original):
 			suspects = append(suspects, original)
-			savedByTable[original.Table] = o.store.Saved(original)
+			savedByTable[original.Table] = o.store.MergeState(original)
 		default:
 			o.saveUntouchedText(original)
 		}
@@ -59,8 +60,17 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 	return nil
 }
 
+// isHiddenFromAgent reports whether a file is in a directory that the agent may not search, and is still the unwatched original of a table.
+func isHiddenFromAgent(p *plan.Plan, original adoptedfile.Original) bool {
+	if original.Stat != (fsutil.Stat{}) {
+		return false // The agent can examine the file itself.
+	}
+	_, err := fsutil.StatOf(original.Path)
+	return err == nil && p.Observed.Agent.HasTable(original.Table) && !p.IsWatchedHere(original.Table)
+}
+
 // examineFile plans the merge of one file, and warns of what that leaves out.
-func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original adoptedfile.Original, saved adoptedfile.Saved) error {
+func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original adoptedfile.Original, saved adoptedfile.MergeState) error {
 	text, err := adoptedfile.ReadOriginal(ctx, o.postfix, original.AdoptedFile)
 	if err != nil {
 		o.warnf("the edit of %s cannot be carried over: %v; correct the file, or rename it if it is no longer in use", original.Path, err)
@@ -74,11 +84,12 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 			"rebuild the database from it and repeat the command; if it is no longer in use, rename it", original.Path)
 		return nil
 	}
-	if isHiddenFromAgent(p, original) {
-		saved, err = o.withPastAgreements(ctx, original, saved, text)
+	if isHiddenFromAgent(p, original) && saved.Base != nil && saved.PreviousFile != nil {
+		applied, err := editsAlreadyApplied(ctx, o.agent, original.Table, editedFile{path: original.Path, before: saved.PreviousFile, after: text})
 		if err != nil {
 			return err
 		}
+		saved = saved.WithKeysMerged(text, applied)
 	}
 	table, err := fetchTable(ctx, o.agent, original.Table)
 	if err != nil {
@@ -96,9 +107,9 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 	}
 	edit.facts.Table = table.Permanent()
 	edit.facts.TableType = table.Type
-	// With --watch, the operator asks to publish the text. No mail can be lost by an old difference that only adds entries.
+	// With --watch, the operator asks to publish the text. No mail can be lost by a dormant edit that only adds entries.
 	isPublished := isNewlyWatchedTables(p, original.Table) && !edit.isDeployed
-	edit.facts.IsRepair = p.Options.Repair || (isPublished && oldDifferencesOnlyAdd(edit.facts))
+	edit.facts.IsRepair = p.Options.Repair || (isPublished && dormantEditsOnlyAdd(edit.facts))
 	o.planMerge(ctx, p, edit)
 	return nil
 }
@@ -120,9 +131,9 @@ func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, edit fileEd
 		o.warnOfConflicts(ctx, p, edit, decision)
 		edit.shownConflicts = decision.Conflicts
 	}
-	if len(decision.OldDifferences) > 0 && !edit.facts.IsRepair {
+	if len(decision.DormantEdits) > 0 && !edit.facts.IsRepair {
 		o.warnf("%s %s, which is not carried over: %s; if the text is right, repeat the command with --repair; if the raft table is right, "+
-			"correct or rename the text", file.Path, adoptedfile.OldDifferenceCause, o.listKeys(decision.OldDifferences))
+			"correct or rename the text", file.Path, adoptedfile.DormantEditCause, o.listKeys(decision.DormantEdits))
 	}
 
 	isWatchedElsewhere := edit.otherWatchers != ""
@@ -141,12 +152,12 @@ func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, edit fileEd
 		o.addEdit(edit)
 		return
 	}
-	hasOpenKeys := !edit.facts.IsRepair && len(decision.OldDifferences)+len(decision.Conflicts) > 0
-	if hasOpenKeys && !decision.Next.IsPartlyMerged {
+	hasOpenKeys := !edit.facts.IsRepair && len(decision.DormantEdits)+len(decision.Conflicts) > 0
+	if hasOpenKeys && !decision.StateAfterMerge.IsPartlyMerged {
 		// Somebody has run postmap on the unchanged text, and the agent warns of that. Saving the versions would end its warning.
 		return
 	}
-	o.pendingRecords = append(o.pendingRecords, fileRecord{file: file, saved: decision.Next})
+	o.pendingRecords = append(o.pendingRecords, fileRecord{file: file, saved: decision.StateAfterMerge})
 }
 
 // planDeployedEdit asks the operator to copy an edit into the directory from which its table is deployed. Only a repair merges the edit.
@@ -191,10 +202,10 @@ func (o *OriginalEdits) planEmptiedFile(edit fileEdit, keptKeys []string) {
 	}
 }
 
-// oldDifferencesOnlyAdd reports whether a text has old differences, and the table lacks all of their keys.
-func oldDifferencesOnlyAdd(facts adoptedfile.Facts) bool {
-	oldDifferences := adoptedfile.Decide(facts).OldDifferences
-	return len(oldDifferences) > 0 && !slices.ContainsFunc(oldDifferences, func(key string) bool {
+// dormantEditsOnlyAdd reports whether a text has dormant edits, and the table lacks all of their keys.
+func dormantEditsOnlyAdd(facts adoptedfile.Facts) bool {
+	dormantEdits := adoptedfile.Decide(facts).DormantEdits
+	return len(dormantEdits) > 0 && !slices.ContainsFunc(dormantEdits, func(key string) bool {
 		_, isInTable := facts.Table.Get([]byte(key))
 		return isInTable
 	})

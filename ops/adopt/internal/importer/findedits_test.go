@@ -54,7 +54,7 @@ func TestFindOriginalEdits(t *testing.T) {
 		p := mustPlan(t, test.options)
 		adopttest.AddAgent(t, p.Observed)
 		if name == "emptied" {
-			saved := adoptedfile.Saved{Imported: parseEntries(t, "ann 1")}
+			saved := adoptedfile.MergeState{Base: parseEntries(t, "ann 1")}
 			adopttest.Must(t, adoptedfile.Store(p.Observed.Agent.DataDir).Save("t", saved))
 			file = saved.Describe(file)
 		}
@@ -204,7 +204,7 @@ func TestCommit_OldDifference(t *testing.T) {
 	}
 }
 
-// TestFindOriginalEdits_Watch ensures that --watch merges an old difference that only adds entries, and no other.
+// TestFindOriginalEdits_Watch ensures that --watch merges a dormant edit that only adds entries, and no other.
 func TestFindOriginalEdits_Watch(t *testing.T) {
 	t.Parallel()
 	const database = "ann 1\nbob 1\nshop 1\n"
@@ -274,7 +274,7 @@ func TestCommit_UnreadableText(t *testing.T) {
 	if !slices.Equal(recorded, []api.AdoptedFile{original.AdoptedFile}) {
 		t.Errorf("the agent has recorded %+v", recorded)
 	}
-	if adoptedfile.Store(p.Observed.Agent.DataDir).Saved(original).Seen == nil {
+	if adoptedfile.Store(p.Observed.Agent.DataDir).MergeState(original).PreviousFile == nil {
 		t.Error("the seen version was not saved")
 	}
 }

@@ -103,7 +103,7 @@ func (o *OriginalEdits) planHandBack(ctx context.Context, p *plan.Plan, watched 
 		return nil, nil
 	}
 
-	facts := original.Facts(o.store.Saved(original), text)
+	facts := original.Facts(o.store.MergeState(original), text)
 	facts.Table = wanted
 	facts.TableType = table.Type
 	facts.IsRepair = p.Options.Repair
@@ -174,15 +174,15 @@ func unmergedLines(facts adoptedfile.Facts) []string {
 	if facts.IsRepair && len(decision.Conflicts)+len(decision.Skipped) > 0 {
 		return nil // The plan of the repair shows these lines, and the operator agrees to discard them.
 	}
-	imported := facts.Imported
+	imported := facts.Base
 	if imported == nil {
 		imported = new(packed.Table)
 	}
 	isNew := map[string]bool{}
-	for _, line := range linesOnlyIn(facts.TableType, facts.Text, imported) {
+	for _, line := range linesOnlyIn(facts.TableType, facts.File, imported) {
 		isNew[line] = true
 	}
-	return slices.DeleteFunc(linesOnlyIn(facts.TableType, facts.Text, facts.Table), func(line string) bool { return !isNew[line] })
+	return slices.DeleteFunc(linesOnlyIn(facts.TableType, facts.File, facts.Table), func(line string) bool { return !isNew[line] })
 }
 
 // linesOnlyIn returns the keys or rules of a text that another version lacks, or has with another value.
@@ -243,7 +243,7 @@ func (h *HandBack) commitOnce(ctx context.Context, write FileWriter) error {
 	}
 
 	// The new lines must not count as an edit if the migration fails. They would bring back an entry that is deleted later.
-	if err := h.edits.saveAndSend(ctx, fileRecord{file: h.file, saved: adoptedfile.Saved{Imported: h.text, Seen: h.text}}); err != nil {
+	if err := h.edits.saveAndSend(ctx, fileRecord{file: h.file, saved: adoptedfile.MergeState{Base: h.text, PreviousFile: h.text}}); err != nil {
 		return err
 	}
 

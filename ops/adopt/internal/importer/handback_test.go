@@ -27,7 +27,7 @@ func findHandBacks(t *testing.T, agent *client.Client, options plan.Options, tex
 	p.Record.WatchedFiles = map[string]string{"t": "texthash:" + file.Path}
 
 	store := adoptedfile.Store(p.Observed.Agent.DataDir)
-	saved := adoptedfile.Saved{Imported: parseEntries(t, "ann 1"), Seen: parseEntries(t, "ann 1")}
+	saved := adoptedfile.MergeState{Base: parseEntries(t, "ann 1"), PreviousFile: parseEntries(t, "ann 1")}
 	adopttest.Must(t, store.Save("t", saved))
 	adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: saved.Describe(file)})
 

@@ -1,12 +1,14 @@
 package importer
 
-// A file is hidden if it is in a directory that the agent may not search, such as /etc/postfix/sasl with mode 700. The agent then cannot
-// notice that the text and the table agree on a key, so adopt has to find that in the history. For example:
+// "postraft adopt" merges the edits of a migrated file into the table that has replaced it. It must skip an edit that somebody has already
+// made in the table by hand, even if the table has changed again since. For example:
 //
-//  1. Somebody deletes ann@ from the text, finds that this has no effect, and runs "postraft delete".
-//  2. Ann returns, and gets her alias again with "postraft put".
+//	Monday    Ann leaves. Somebody deletes her line from the file, sees no effect, and deletes her from the table too.
+//	Friday    Ann returns, and is added to the table again.
+//	Sunday    The merge finds that the file has lost her line. Deleting her from the table again would bounce her mail.
 //
-// The text still lacks ann@, but that edit is done with. Merging it now would bounce her mail.
+// Normally the postraft daemon notices on Monday that the file and the table agree. It cannot if the file is hidden from it, in a directory
+// that only root may enter. For such a file, the merge gets the same knowledge from the history of the table.
 
 import (
 	"bytes"
@@ -14,50 +16,65 @@ import (
 	"fmt"
 	"time"
 
-	"postraft/ops/host/fsutil"
-
 	"golang.org/x/sys/unix"
 
+	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/adopt/adoptedfile"
-	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/client"
 	"postraft/ops/tables"
 )
 
-// isHiddenFromAgent reports whether a file is hidden, exists, and is still the unwatched original of a table.
-func isHiddenFromAgent(p *plan.Plan, original adoptedfile.Original) bool {
-	if original.Stat != (fsutil.Stat{}) {
-		return false // The agent has seen the file.
-	}
-	_, err := fsutil.StatOf(original.Path)
-	return err == nil && p.Observed.Agent.HasTable(original.Table) && !p.IsWatchedHere(original.Table)
+// An editedFile is a file whose edits have not been merged yet.
+type editedFile struct {
+	path   string
+	before *packed.Table // its entries at the last merge
+	after  *packed.Table // its entries now
 }
 
-// withPastAgreements finds the edits that the table has had at some time since the text was written. It returns the saved versions as if
-// those edits had been merged.
-func (o *OriginalEdits) withPastAgreements(ctx context.Context, original adoptedfile.Original, saved adoptedfile.Saved,
-	text *packed.Table) (adoptedfile.Saved, error) {
-	if saved.Imported == nil || saved.Seen == nil || saved.Seen.Digest() == text.Digest() {
-		return saved, nil
+// editsAlreadyApplied returns the edited keys for which the table has had the file's new value at some time since the file was written.
+// It leaves out a key that still has that value, because a merge would not change it anyway.
+func editsAlreadyApplied(ctx context.Context, daemon *client.Client, table string, file editedFile) ([]string, error) {
+	if file.before.Digest() == file.after.Digest() {
+		return nil, nil
 	}
-	var stat unix.Stat_t
-	if err := unix.Stat(original.Path, &stat); err != nil {
-		return saved, fmt.Errorf("examine %s: %w", original.Path, err)
-	}
-	written := time.Unix(stat.Ctim.Unix()) // Unlike the modification time, a deployment cannot preserve this one.
-	changes, err := o.agent.Changes(ctx, tables.Filter{Table: original.Table, ExpandRestores: true})
+	writtenAt, err := changeTime(file.path)
 	if err != nil {
-		return saved, fmt.Errorf("read the history of the raft table %s: %w", original.Table, err)
+		return nil, err
+	}
+	history, err := daemon.Changes(ctx, tables.Filter{Table: table, ExpandRestores: true})
+	if err != nil {
+		return nil, fmt.Errorf("read the history of the raft table %s: %w", table, err)
 	}
 
-	var agreed []string
-	for _, change := range changes {
-		inText, _ := text.Get(change.Key)
-		inSeen, _ := saved.Seen.Get(change.Key)
-		hadTextValue := !change.Whole && bytes.Equal(change.OldItem().Permanent.Value, inText)
-		if hadTextValue && change.Time.After(written) && !bytes.Equal(inText, inSeen) {
-			agreed = append(agreed, string(change.Key))
+	var keys []string
+	for _, change := range history {
+		if change.Time.After(writtenAt) && overwritesEdit(change, file) {
+			keys = append(keys, string(change.Key))
 		}
 	}
-	return saved.WithSettled(text, agreed), nil
+	return keys, nil
+}
+
+// overwritesEdit reports whether the table had an edit of the file just before a change. In the example, that is Friday's change: it finds
+// Ann missing from the table, as she is from the file.
+func overwritesEdit(change fsm.TableRecord, file editedFile) bool {
+	if change.Whole {
+		return false // A change of the whole table, such as an import, does not record the values of single keys.
+	}
+	// The value of a missing key is nil, so a deletion is compared like any other edit.
+	oldInFile, _ := file.before.Get(change.Key)
+	newInFile, _ := file.after.Get(change.Key)
+	oldInTable := change.OldItem().Permanent.Value
+
+	isEdited := !bytes.Equal(oldInFile, newInFile)
+	return isEdited && bytes.Equal(oldInTable, newInFile)
+}
+
+// changeTime returns the ctime of a file. The modification time would not do, because tools such as rsync set it to a time in the past.
+func changeTime(path string) (time.Time, error) {
+	var stat unix.Stat_t
+	if err := unix.Stat(path, &stat); err != nil {
+		return time.Time{}, fmt.Errorf("examine %s: %w", path, err)
+	}
+	return time.Unix(stat.Ctim.Unix()), nil
 }

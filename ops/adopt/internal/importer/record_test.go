@@ -119,7 +119,7 @@ func (h *hiddenFile) adopt(options plan.Options, wantTable string, wantLines ...
 	adopttest.WantLines(h.t, "the plan", slices.Concat(edits.Descriptions, edits.Warnings), wantLines...)
 }
 
-// TestCommit_AfterForgottenPostmap ensures that the records of a migration and of a partial merge both leave the old difference to a repair.
+// TestCommit_AfterForgottenPostmap ensures that the records of a migration and of a partial merge both leave the dormant edit to a repair.
 func TestCommit_AfterForgottenPostmap(t *testing.T) {
 	t.Parallel()
 	h := migrateHiddenFile(t, "ann 1\ndesk new\n", "ann 1\ndesk old\n")

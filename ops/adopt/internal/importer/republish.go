@@ -82,7 +82,7 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 
 	edit := fileEdit{
 		original:      file,
-		facts:         adoptedfile.Facts{Text: inFile, Table: inTable, TableType: table.Type},
+		facts:         adoptedfile.Facts{File: inFile, Table: inTable, TableType: table.Type},
 		replacesTable: true,
 	}
 	if isNewlyWatchedTables(p, file.Table) {
@@ -97,7 +97,7 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 // addRestoredFile is addOverwrite for a file that Postfix has not read since an earlier run.
 func (o *OriginalEdits) addRestoredFile(p *plan.Plan, edit fileEdit) error {
 	file := edit.original
-	if lagsBehindText(file, edit.facts.Text) {
+	if lagsBehindText(file, edit.facts.File) {
 		return overwriteError(file, "that database differs from its text, so rebuild it with postmap or postalias, and repeat the command")
 	}
 	if p.IsWatchedHere(file.Table) {
@@ -112,7 +112,7 @@ func (o *OriginalEdits) addRestoredFile(p *plan.Plan, edit fileEdit) error {
 // addOverwrite adds an edit that makes a raft table equal to its file, or returns an error if the operator has not allowed that.
 func (o *OriginalEdits) addOverwrite(p *plan.Plan, edit fileEdit) error {
 	file := edit.original
-	changes := compareWithTable(edit.facts.TableType, edit.facts.Table, edit.facts.Text)
+	changes := compareWithTable(edit.facts.TableType, edit.facts.Table, edit.facts.File)
 	if err := checkConsent(p, file, slices.Concat(changes.Changed, changes.Deleted)); err != nil {
 		return err
 	}
