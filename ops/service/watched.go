@@ -35,7 +35,7 @@ func guardFileOwnership(r *inspection) error {
 			return nil
 		}
 		if r.plan.IsApply() {
-			return api.Classify(refusal).Advise("make any change in the watched file, and then export the table into the directory again, with --notes")
+			return api.Classify(refusal).Advise("change the watched file, and export the table into the directory again, with --notes")
 		}
 		return refusal
 	})
