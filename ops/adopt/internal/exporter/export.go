@@ -114,15 +114,7 @@ func (e *Export) Write(ctx context.Context, configDir string) error {
 		if isUpToDate(t) {
 			continue
 		}
-		databaseType, err := e.postfix.DatabaseType(ctx, t.Name)
-		if err != nil {
-			return err
-		}
-		databaseSuffix := dict.DatabaseSuffix(databaseType)
-		if err := e.backUpFiles(t, databaseSuffix); err != nil {
-			return err
-		}
-		if err := e.writeFiles(ctx, t, databaseSuffix, configDir); err != nil {
+		if err := e.replaceFiles(ctx, t, configDir); err != nil {
 			return err
 		}
 	}
@@ -139,6 +131,19 @@ func (e *Export) Write(ctx context.Context, configDir string) error {
 		t.Check = verify.FailedCheck(errors.New(api.Classify(err).Text))
 	}
 	return nil
+}
+
+// replaceFiles saves a copy of the text and the database of a table, and then writes both.
+func (e *Export) replaceFiles(ctx context.Context, t *plan.Table, configDir string) error {
+	databaseType, err := e.postfix.DatabaseType(ctx, t.Name)
+	if err != nil {
+		return err
+	}
+	databaseSuffix := dict.DatabaseSuffix(databaseType)
+	if err := e.backUpFiles(t, databaseSuffix); err != nil {
+		return err
+	}
+	return e.writeFiles(ctx, t, databaseSuffix, configDir)
 }
 
 // isUpToDate reports whether the files of a table need not be written.

@@ -1,8 +1,14 @@
 package exporter
 
-// "adopt --watch" can hand a migrated table back to its file; package importer decides that. The file is written as in a revert, with two
-// differences. It gets neither notes nor temporary entries, because the raft table keeps those. And it is never generated afresh, because
-// people are going to edit it, and need its comments.
+// "adopt --watch" makes Postfix read the file of a migrated table again, so that file must first get the changes of the raft table. After
+// "postraft put virtual ann 2", for example, the line "ann 1" in /etc/postfix/virtual becomes "ann 2". This write is called a hand-back:
+//
+//  1. Choose the entries. They are the permanent values only: the raft table remains, and keeps its temporary entries and annotations.
+//  2. Back up the source file and its database, and replace them. This step is that of a revert, for a single table.
+//  3. Read the result through Postfix, and compare it with the entries.
+//
+// Invariant: the file keeps its comments, because people are going to edit it. If it cannot be edited in place, a revert generates a new
+// file, but a hand-back fails in step 1.
 
 import (
 	"context"
@@ -10,8 +16,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
-	"strings"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -30,99 +34,91 @@ type Original struct {
 	IsAliasFile bool // it has the format of aliases(5)
 }
 
-// HandBack writes the permanent values of a raft table into the text of its original, and builds the database. It saves the previous files,
-// and returns notes that say where.
-func HandBack(ctx context.Context, p *plan.Plan, original Original, table *fsm.Table) (notes []string, err error) {
-	t := &plan.Table{Name: original.Name, RaftTable: original.RaftTable, IsAliasFile: original.IsAliasFile}
-	if i := slices.IndexFunc(p.Tables, func(planned *plan.Table) bool { return planned.Name == t.Name }); i >= 0 {
-		t.Uses = p.Tables[i].Uses // They say whether a new file must be private.
-	}
-	entries, err := entriesToHandBack(t, table)
+// HandBack writes the permanent values of a raft table into the source file of its original, and builds the database. It returns messages
+// for the operator, which say where the previous files are saved.
+func HandBack(ctx context.Context, p *plan.Plan, original Original, table *fsm.Table) (messages []string, err error) {
+	entries, err := entriesToHandBack(original, table)
 	if err != nil {
 		return nil, err
 	}
-	e := &Export{
-		revert:           &plan.Revert{Baseline: p.Baseline},
-		postfix:          postcmd.Commands(p.Settings.Dir()),
-		contents:         map[*plan.Table]*contents{t: {name: t.RaftTable, table: table, entries: entries}},
-		hasEntriesOnDisk: map[*plan.Table]bool{},
-	}
-	if err := e.compareEntries(ctx, t); err != nil {
+	wanted := &contents{name: original.RaftTable, table: table, entries: entries}
+	export, target := newSingleExport(p, original, wanted)
+
+	// The format and the permissions of the new files depend on the present ones. compareEntries stores those facts in export and target.
+	if err := export.compareEntries(ctx, target); err != nil {
 		return nil, err
 	}
-	databaseType, err := e.postfix.DatabaseType(ctx, t.Name)
+	if err := export.replaceFiles(ctx, target, p.Settings.Dir()); err != nil {
+		return nil, err
+	}
+
+	written, err := load.Table(ctx, export.postfix, original.Name, p.Settings.UTF8())
 	if err != nil {
-		return nil, err
+		return target.Notes, fmt.Errorf("%s was written, but cannot be read: %w", original.Name, err)
 	}
-	if err := e.backUpFiles(t, dict.DatabaseSuffix(databaseType)); err != nil {
-		return nil, err
-	}
-	if err := e.writeFiles(ctx, t, dict.DatabaseSuffix(databaseType), p.Settings.Dir()); err != nil {
-		return nil, err
-	}
-	return t.Notes, e.checkHandedBack(ctx, t)
+	return target.Notes, checkHandedBack(original.Name, written, wanted)
 }
 
-// entriesToHandBack returns what the file of a table gets. It fails if the text cannot be edited to have those entries.
-func entriesToHandBack(t *plan.Table, table *fsm.Table) (*packed.Table, error) {
-	text, err := os.ReadFile(t.Name.Map)
+// entriesToHandBack returns the entries that a file must get. It fails if the file cannot be edited in place to have them.
+func entriesToHandBack(original Original, table *fsm.Table) (*packed.Table, error) {
+	fileText, err := os.ReadFile(original.Name.Map)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	entries := table.Permanent()
+
+	// The entries of a pattern table are the lines of its file, so they must include the comments.
 	if dict.IsPattern(table.Type) {
-		return packed.Build(pattern.Entries([]byte(withComments(string(pattern.Text(entries.All())), string(text)))))
+		tableText := pattern.Text(entries.All())
+		merged := withComments(string(tableText), string(fileText))
+		return packed.Build(pattern.Entries([]byte(merged)))
 	}
-	format := dict.SourceOptions{Verbatim: true, NoUTF8: table.Settings.NoUTF8, Aliases: t.IsAliasFile}
-	if _, err := editText(text, format, entries, nil); err != nil {
-		return nil, api.Errorf(api.BadData, "edit %s: %v", t.Name.Map, err).
-			Advise("correct the file or the entry, and repeat the command; to compare them, run: postraft table diff %s FILE", t.RaftTable)
+
+	// This edit is only a dry run.
+	format := dict.SourceOptions{Verbatim: true, NoUTF8: table.Settings.NoUTF8, Aliases: original.IsAliasFile}
+	if _, err := editText(fileText, format, entries, nil); err != nil {
+		return nil, api.Errorf(api.BadData, "edit %s: %v", original.Name.Map, err).
+			Advise("correct the file or the entry, and repeat the command; to compare them, run: postraft table diff %s FILE", original.RaftTable)
 	}
 	return entries, nil
 }
 
-// withComments returns the lines of a pattern table, with those comments of its file that they lack. Each goes above the next line of the
-// file that the table still has.
-func withComments(table, file string) string {
-	tableLines := slices.Collect(strings.Lines(table))
-	isInTable := map[string]bool{}
-	for _, line := range tableLines {
-		isInTable[strings.TrimSpace(line)] = true
+// newSingleExport returns an Export that writes the wanted contents to one original, and the table to pass to its methods. The Export has
+// no copy of the cluster's state, because the contents are already chosen.
+func newSingleExport(p *plan.Plan, original Original, wanted *contents) (*Export, *plan.Table) {
+	target := &plan.Table{
+		Name:        original.Name,
+		RaftTable:   original.RaftTable,
+		IsAliasFile: original.IsAliasFile,
+		Uses:        usesInPlan(p, original.Name), // They say whether a new file must be private.
 	}
-
-	commentsAbove := map[string]string{}
-	var pending string
-	for line := range strings.Lines(file) {
-		trimmed := strings.TrimSpace(line)
-		if trimmed != "" && isInTable[trimmed] {
-			commentsAbove[trimmed] += pending
-			pending = ""
-		} else if strings.HasPrefix(trimmed, "#") {
-			pending += strings.TrimSuffix(line, "\n") + "\n"
-		}
+	export := &Export{
+		revert:           &plan.Revert{Baseline: p.Baseline},
+		postfix:          postcmd.Commands(p.Settings.Dir()),
+		contents:         map[*plan.Table]*contents{target: wanted},
+		hasEntriesOnDisk: map[*plan.Table]bool{},
 	}
-
-	var merged strings.Builder
-	for _, line := range tableLines {
-		trimmed := strings.TrimSpace(line)
-		merged.WriteString(commentsAbove[trimmed] + line)
-		delete(commentsAbove, trimmed) // A line such as "endif" may be repeated.
-	}
-	return merged.String() + pending
+	return export, target
 }
 
-// checkHandedBack returns an error unless Postfix finds the wanted entries in a table that was just written.
-func (e *Export) checkHandedBack(ctx context.Context, t *plan.Table) error {
-	written, err := load.Table(ctx, e.postfix, t.Name, e.revert.Settings.UTF8())
-	if err != nil {
-		return fmt.Errorf("%s was written, but cannot be read: %w", t.Name, err)
+// usesInPlan returns the places in which the configuration of Postfix mentions a table.
+func usesInPlan(p *plan.Plan, name dict.Name) []*plan.Use {
+	for _, t := range p.Tables {
+		if t.Name == name {
+			return t.Uses
+		}
 	}
-	differences, err := e.contents[t].differences(written)
+	return nil
+}
+
+// checkHandedBack returns an error unless a table that was just written has the wanted entries.
+func checkHandedBack(name dict.Name, written *load.Source, wanted *contents) error {
+	differences, err := wanted.differences(written)
 	if err != nil {
 		return err
 	}
 	if len(differences) > 0 {
-		return api.Errorf(api.BadData, "%s was written, but differs from the raft table in %q", t.Name, differences[0].Key).
+		return api.Errorf(api.BadData, "%s was written, but differs from the raft table in %q", name, differences[0].Key).
 			Advise("change that entry, which the file format cannot represent, and repeat the command")
 	}
 	return nil

@@ -7,29 +7,31 @@ package exporter
 //	ann@example.com   ann@example.com, eve@example.com   dropped: Ann is on holiday, and still has her mailbox
 //	bob@example.com   eve@example.com                    kept: Bob has left, and nothing else lists his address
 //
-// The fate of an address cannot always be predicted, for example while an SQL server is down. Its entry is then kept unless the value contains
-// the key, as that of a holiday forward does.
+// The choice has three steps:
+//
+//  1. findCandidates selects the entries that can make an address valid at all.
+//  2. predictEffect simulates a message to the address of each candidate, first without the candidates and then with them.
+//  3. If that is inconclusive, for example while an SQL server is down, seemsNeeded judges by the entry alone.
 
 import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/postfix/catalog"
 )
 
-// A temporaryEntry is a temporary value that may be what makes Postfix accept an address.
-type temporaryEntry struct {
-	key  string
-	item dict.Item
+// An effect is what the temporary entries do for the mail to one address.
+type effect int
 
-	isDomain     bool // the key is a domain for which Postfix accepts mail
-	isAccessRule bool // the value is the action OK in a table of check_recipient_access
-}
+const (
+	unknownEffect effect = iota // the fate of the mail without them cannot be predicted
+	arrivesAnyway               // the mail arrives without them
+	rescuesMail                 // the mail is lost without them, and may arrive with them
+	lostAnyway                  // the mail is lost even with them
+)
 
 // findNeededEntries returns the temporary entries of a raft table that its file must get.
 func (e *Export) findNeededEntries(ctx context.Context, name string, table *fsm.Table) []temporaryEntry {
@@ -37,84 +39,79 @@ func (e *Export) findNeededEntries(ctx context.Context, name string, table *fsm.
 	if table.TemporaryLen() == 0 || e.revert.IsWatchedHere(name) {
 		return nil
 	}
-	postfix := newSimulation(e.revert, e.cluster.State, e.postfix)
+	simulator := newSimulation(e.revert, e.cluster.State, e.postfix)
+	candidateValues := e.allCandidateValues(simulator)
 
-	// An address may depend on two entries, such as those for itself and for its domain, so the candidates of all tables are added together.
-	withCandidates := overlay{}
+	var needed []temporaryEntry
+	for _, entry := range findCandidates(table, simulator.usesOf(name)) {
+		if isNeeded(ctx, simulator, entry, candidateValues) {
+			needed = append(needed, entry)
+		}
+	}
+	return needed
+}
+
+// allCandidateValues returns the temporary values of the candidates in all exported tables. They are simulated together, because an
+// address may depend on two entries, such as one for itself and one for its domain.
+func (e *Export) allCandidateValues(simulator *simulation) overlay {
+	values := overlay{}
 	for _, t := range e.files {
-		for _, entry := range e.candidatesIn(t.RaftTable, postfix.usesOf(t.RaftTable)) {
-			withCandidates[tableKey{table: t.RaftTable, key: entry.key}] = string(entry.item.Temporary.Value)
+		table, exists := e.cluster.Table(t.RaftTable)
+		if !exists {
+			continue
+		}
+		for _, entry := range findCandidates(table, simulator.usesOf(t.RaftTable)) {
+			values[tableKey{table: t.RaftTable, key: entry.key}] = string(entry.item.Temporary.Value)
 		}
 	}
-	return slices.DeleteFunc(e.candidatesIn(name, postfix.usesOf(name)), func(entry temporaryEntry) bool {
-		return !isNeeded(ctx, postfix, entry, withCandidates)
-	})
-}
-
-// candidatesIn returns the temporary entries of a table that can make an address valid. A ban cannot.
-func (e *Export) candidatesIn(raftTable string, uses []catalog.Use) []temporaryEntry {
-	table, exists := e.cluster.Table(raftTable)
-	if !exists || dict.IsPattern(table.Type) {
-		return nil
-	}
-	var listsAddresses, listsDomains, isRecipientAccess bool
-	for _, use := range uses {
-		described := catalog.Of(use)
-		validates := described.Miss == catalog.RejectsRecipient || described.Miss == catalog.MayReject
-		listsAddresses = listsAddresses || validates || described.Role == catalog.LocalAliases
-		listsDomains = listsDomains || described.Role == catalog.Domains
-		isRecipientAccess = isRecipientAccess || described.Keys == catalog.RecipientKeys
-	}
-
-	var candidates []temporaryEntry
-	now := time.Now()
-	for key, item := range table.TemporaryItems() {
-		if !item.Expires.After(now) {
-			continue // Only a cluster with a leader removes an entry that has expired.
-		}
-		entry := temporaryEntry{key: string(key), item: item}
-		mayBeDomain := listsDomains && !strings.Contains(entry.key, "@")
-		entry.isDomain = mayBeDomain && (!listsAddresses || hasAddressIn(table, entry.key))
-		entry.isAccessRule = !listsAddresses && isRecipientAccess && strings.EqualFold(string(item.Temporary.Value), "OK")
-		if listsAddresses || entry.isDomain || entry.isAccessRule {
-			candidates = append(candidates, entry)
-		}
-	}
-	return candidates
-}
-
-// hasAddressIn reports whether a table has a key in a domain. In virtual(5), nothing else tells example.org from the user john.doe.
-func hasAddressIn(table *fsm.Table, domain string) bool {
-	for key := range table.All() {
-		if strings.HasSuffix(string(key), "@"+domain) {
-			return true
-		}
-	}
-	return false
+	return values
 }
 
 // isNeeded reports whether mail for the key of an entry depends on the temporary values.
-func isNeeded(ctx context.Context, postfix *simulation, entry temporaryEntry, withCandidates overlay) bool {
-	hasPermanentValue := entry.item.Permanent.Value != nil
-	if entry.isDomain {
-		return !hasPermanentValue
+func isNeeded(ctx context.Context, simulator *simulation, entry temporaryEntry, candidateValues overlay) bool {
+	if entry.kind == domainEntry {
+		return !entry.hasPermanentValue() // Postfix only checks that a domain is listed, and ignores the value.
 	}
 
-	// Some relays reject all mail from outside, so a client in mynetworks is tried too.
-	address := postfix.addressFor(entry.key)
-	for _, client := range []string{outsideClient, localClient} {
-		without := postfix.fateOf(ctx, address, client, nil)
-		if without == arrives {
-			return false
-		}
-		if without == unknownFate {
-			break
-		}
-		if postfix.fateOf(ctx, address, client, withCandidates) != lost {
-			return true
-		}
+	address := simulator.addressFor(entry.key)
+	predicted := predictEffect(ctx, simulator, address, outsideClient, candidateValues)
+	if predicted == lostAnyway {
+		// Some relays reject all mail from outside, so a client in mynetworks is tried too.
+		predicted = predictEffect(ctx, simulator, address, localClient, candidateValues)
 	}
-	return !hasPermanentValue && !entry.isAccessRule && !entry.keepsCopyFor(address)
+	switch predicted {
+	case rescuesMail:
+		return true
+	case arrivesAnyway:
+		return false
+	default:
+		return entry.seemsNeeded(address)
+	}
+}
+
+// predictEffect returns what some temporary values do for a message from an SMTP client to an address.
+func predictEffect(ctx context.Context, simulator *simulation, address, client string, values overlay) effect {
+	switch simulator.fateOf(ctx, address, client, nil) {
+	case arrives:
+		return arrivesAnyway
+	case unknownFate:
+		return unknownEffect
+	}
+	if simulator.fateOf(ctx, address, client, values) == lost {
+		return lostAnyway
+	}
+	return rescuesMail
+}
+
+// seemsNeeded guesses whether an entry is all that makes an address valid. It is not if the key also has a permanent value, or if the
+// entry delivers to the address itself, as a holiday forward does. An access rule is never kept on a guess.
+func (entry temporaryEntry) seemsNeeded(address string) bool {
+	return entry.kind == addressEntry && !entry.hasPermanentValue() && !entry.keepsCopyFor(address)
+}
+
+// hasPermanentValue reports whether the key of an entry remains in its table after the temporary value expires.
+func (entry temporaryEntry) hasPermanentValue() bool {
+	return entry.item.Permanent.Value != nil
 }
 
 // keepsCopyFor reports whether the value of an entry contains its own key, or the address for which that key stands.

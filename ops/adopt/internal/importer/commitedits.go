@@ -7,33 +7,16 @@ package importer
 //  2. The other edits become one change, of which the agent checks only the combined result.
 //  3. If the agent refuses that change, they are tried one by one, so that only those at fault stay behind.
 //
-// The guards of an ordinary import apply throughout, such as the removal limit.
+// This file only groups and orders the edits. commitAsOneChange commits each group.
 
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 
-	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/api"
-	"postraft/ops/client"
 	"postraft/ops/tables"
 )
-
-// mergeAttempts limits how often an edit is merged again because others have changed the table meanwhile.
-const mergeAttempts = 5
-
-// A Merge is the change that the edit of one file has made to its raft table.
-type Merge struct {
-	Path  string
-	Table string
-	Index uint64 // of the change in the Raft log; edits that were committed together share it
-	adoptedfile.Changes
-
-	KeyLines []string // the Changes for the operator, in the form of the plan
-}
 
 // A failedEdit is an edit that was not committed.
 type failedEdit struct {
@@ -41,7 +24,7 @@ type failedEdit struct {
 	cause error
 }
 
-// commitFileEdits commits the edits, and returns the first failure.
+// commitFileEdits commits as many edits as possible, and returns the first failure.
 func (o *OriginalEdits) commitFileEdits(ctx context.Context, progress Progress) error {
 	var merges, overwrites []fileEdit
 	for _, e := range o.fileEdits {
@@ -51,50 +34,66 @@ func (o *OriginalEdits) commitFileEdits(ctx context.Context, progress Progress) 
 			merges = append(merges, e)
 		}
 	}
-	failures := o.commitMerges(ctx, merges, progress)
-	failures = append(failures, o.commitEach(ctx, overwrites, progress)...) // An overwrite was planned for the table after its merge.
+
+	// A table can get both a merge and an overwrite. The plan has compared the overwrite with the merged table, so the merges go first.
+	postponed, failures := o.commitIndependent(ctx, merges, progress)
+	failures = append(failures, o.commitPostponed(ctx, postponed, progress)...)
+	failures = append(failures, o.commitOneByOne(ctx, overwrites, progress)...)
 	if len(failures) == 0 {
 		return nil
 	}
-	for _, failure := range failures {
-		refusal, isClassified := errors.AsType[*api.Error](failure.cause)
-		if isClassified && refusal.Review != nil {
-			progress.review(*refusal.Review)
-		}
-	}
+	reportRefusals(failures, progress)
 	return failures[0].explain()
 }
 
-// commitMerges takes the three steps.
-func (o *OriginalEdits) commitMerges(ctx context.Context, edits []fileEdit, progress Progress) []failedEdit {
-	var failures []failedEdit
+// commitIndependent is step 1. It commits the edits that need no other edit, and returns the postponed rest and the failures.
+func (o *OriginalEdits) commitIndependent(ctx context.Context, edits []fileEdit, progress Progress) ([]fileEdit, []failedEdit) {
 	var postponed []fileEdit
+	var failures []failedEdit
 	for _, e := range edits {
 		if len(edits) > 1 && o.causesProblems(ctx, e) {
 			postponed = append(postponed, e)
-		} else {
-			failures = append(failures, o.commitEach(ctx, []fileEdit{e}, progress)...)
+			continue
+		}
+		if err := o.commitAsOneChange(ctx, []fileEdit{e}, progress); err != nil {
+			failures = append(failures, failedEdit{edit: e, cause: err})
 		}
 	}
+	return postponed, failures
+}
 
-	if len(postponed) > 1 {
-		err := o.commit(ctx, postponed, progress)
+// commitPostponed is steps 2 and 3, for the edits that may depend on each other.
+func (o *OriginalEdits) commitPostponed(ctx context.Context, edits []fileEdit, progress Progress) []failedEdit {
+	if len(edits) > 1 {
+		err := o.commitAsOneChange(ctx, edits, progress)
 		if err == nil {
-			return failures
+			return nil
 		}
 	}
 
 	// An edit that is refused now may pass after another one, so the rounds continue while some edit gets through.
+	remaining := edits
 	for {
-		refused := o.commitEach(ctx, postponed, progress)
-		if len(refused) == len(postponed) {
-			return append(failures, refused...)
+		failures := o.commitOneByOne(ctx, remaining, progress)
+		if len(failures) == len(remaining) {
+			return failures
 		}
-		postponed = nil
-		for _, failure := range refused {
-			postponed = append(postponed, failure.edit)
+		remaining = nil
+		for _, failure := range failures {
+			remaining = append(remaining, failure.edit)
 		}
 	}
+}
+
+// commitOneByOne commits each edit as a change of its own, and continues after a failure.
+func (o *OriginalEdits) commitOneByOne(ctx context.Context, edits []fileEdit, progress Progress) []failedEdit {
+	var failures []failedEdit
+	for _, e := range edits {
+		if err := o.commitAsOneChange(ctx, []fileEdit{e}, progress); err != nil {
+			failures = append(failures, failedEdit{edit: e, cause: err})
+		}
+	}
+	return failures
 }
 
 // causesProblems reports whether a dry run of an edit finds a problem. It is false after an error, which the commit then reports.
@@ -110,95 +109,14 @@ func (o *OriginalEdits) causesProblems(ctx context.Context, e fileEdit) bool {
 	return err == nil && len(problems.Faults()) > 0
 }
 
-// commitEach commits each edit as a change of its own.
-func (o *OriginalEdits) commitEach(ctx context.Context, edits []fileEdit, progress Progress) []failedEdit {
-	var failures []failedEdit
-	for _, e := range edits {
-		if err := o.commit(ctx, []fileEdit{e}, progress); err != nil {
-			failures = append(failures, failedEdit{edit: e, cause: err})
+// reportRefusals shows the problems for which the agent has refused some edits.
+func reportRefusals(failures []failedEdit, progress Progress) {
+	for _, failure := range failures {
+		refusal, isAPIError := errors.AsType[*api.Error](failure.cause)
+		if isAPIError && refusal.Review != nil {
+			progress.review(*refusal.Review)
 		}
 	}
-	return failures
-}
-
-// commit commits some edits as one change. It starts again if somebody else changes one of their tables meanwhile.
-func (o *OriginalEdits) commit(ctx context.Context, edits []fileEdit, progress Progress) error {
-	for _, e := range edits {
-		progress.OnStep("carry over the edit of " + e.original.Path)
-	}
-	err := o.tryCommit(ctx, edits, progress)
-	for attempt := 1; api.HasKind(err, api.Changed) && attempt < mergeAttempts; attempt++ {
-		err = o.tryCommit(ctx, edits, progress)
-	}
-	return err
-}
-
-// tryCommit merges edits into the current versions of their tables, and then saves the next versions, so that they are not merged again.
-func (o *OriginalEdits) tryCommit(ctx context.Context, planned []fileEdit, progress Progress) error {
-	edits := slices.Clone(planned)
-	for i := range edits {
-		if err := edits[i].refresh(ctx, o.agent); err != nil {
-			return err
-		}
-	}
-
-	changing := slices.DeleteFunc(slices.Clone(edits), func(e fileEdit) bool { return !e.changesTable() })
-	index, err := o.importEdits(ctx, changing, progress)
-	if err != nil {
-		return err
-	}
-	for _, e := range changing {
-		changes := e.changes()
-		progress.merge(Merge{Path: e.original.Path, Table: e.original.Table, Index: index, Changes: changes, KeyLines: o.keyLines(changes)})
-	}
-
-	var saveErrs []error
-	for _, e := range edits {
-		progress.warn(o.unplannedConflictWarnings(e))
-		saveErrs = append(saveErrs, o.saveAndSend(ctx, fileRecord{file: e.original, saved: e.nextSaved()}))
-	}
-	return errors.Join(saveErrs...)
-}
-
-// importEdits gives the tables of some edits their new entries, and returns the index of that change. If a table is no longer the version
-// that its edit has read, the error has the kind api.Changed.
-func (o *OriginalEdits) importEdits(ctx context.Context, edits []fileEdit, progress Progress) (index uint64, err error) {
-	if len(edits) == 0 {
-		return 0, nil
-	}
-	var imports []client.TableImport
-	for _, e := range edits {
-		imports = append(imports, client.TableImport{
-			Table:    e.original.Table,
-			Type:     e.facts.TableType,
-			IfDigest: e.tableDigest,
-			Entries:  e.decide().Entries.All(),
-		})
-	}
-	agent := o.reviewedAgent(progress)
-	if len(imports) > 1 {
-		return agent.ImportTogether(ctx, imports)
-	}
-
-	only := imports[0]
-	options := tables.ImportOptions{Type: only.Type, IfDigest: only.IfDigest, Force: edits[0].replacesTable}
-	result, err := agent.Import(ctx, only.Table, options, only.Entries)
-	if err != nil {
-		return 0, err
-	}
-	return result.Version, nil // The version of a table is the index of its last change.
-}
-
-// reviewedAgent returns a client that passes all that the agent says about a change to progress.OnReview.
-func (o *OriginalEdits) reviewedAgent(progress Progress) *client.Client {
-	agent := o.agent.WithTimeout(load.TransferTimeout) // This is a copy, so that the other requests keep their callbacks.
-	if progress.OnReview != nil {
-		agent.OnReview = progress.OnReview
-		agent.Warn = func(text string) {
-			progress.OnReview(api.Review{Notices: strings.Split(text, api.WarningSeparator)})
-		}
-	}
-	return agent
 }
 
 // explain returns the error for the operator.

@@ -6,9 +6,9 @@ package importer
 //	"sales@example.com" is "bob, dave" in /etc/postfix/virtual, but "alice, bob" in the raft table virtual,
 //	changed by desk on mx1 at 2026-05-04 14:02 UTC (change 57)
 //
-// Every run repeats the warning, until a repair discards the value of the file.
+// Every run repeats the warning, until the operator corrects one side, or discards the value of the file with --repair.
 //
-// Invariant: a repair discards only the values of conflicts that its plan has shown. No warning has a value from a table of passwords.
+// Invariant: no warning shows a value from a table that may contain passwords.
 
 import (
 	"bytes"
@@ -22,6 +22,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/client"
 	"postraft/ops/route/conf"
 	"postraft/ops/tables"
 )
@@ -34,37 +35,52 @@ const (
 	maxTableChanges = 3
 )
 
-// warnOfConflicts adds one warning that lists the conflicts of an edit, and one with the values of each.
+// unknownAuthor ends the warning about a conflict if the history has nothing on it.
+const unknownAuthor = "and this node's history does not say who has changed it"
+
+// warnOfConflicts adds one warning that lists the conflicts of an edit, and then one for each conflict, with both values.
 func (o *OriginalEdits) warnOfConflicts(ctx context.Context, p *plan.Plan, e fileEdit, decision adoptedfile.Decision) {
 	file := e.original
-	advice := "if the text is right, use postraft put or delete"
-	if e.otherWatchers != "" {
-		advice = "if the text is right, copy its lines into the watched file"
-	} else if e.isDeployed {
-		advice = "if the text is right, copy its lines into the deployed directory"
-	} else if dict.IsPattern(e.facts.TableType) && e.facts.TableType != dict.TypeCIDR {
-		advice = "if the text is right, export the table, correct those rules, and import it"
-	}
-	if decision.StateAfterMerge.IsPartlyMerged {
-		advice += "; if the raft table is right, correct the text, or repeat the command with --repair"
-	}
 	o.warnf("%s is in conflict with the raft table %s, which has a change of its own, so these keys are NOT carried over: %s; %s",
-		file.Path, file.Table, o.listKeys(decision.Conflicts), advice)
+		file.Path, file.Table, o.listKeys(decision.Conflicts), conflictAdvice(e, decision))
 
 	conflicts := decision.ConflictValues(e.facts)
 	if !o.isVerbose && len(conflicts) > maxDetailedConflicts {
 		conflicts = conflicts[:maxDetailedConflicts]
 	}
 	describeValue := quoteValue
-	if o.mayHavePasswords(ctx, p, file.Table) {
+	if mayHavePasswords(ctx, o.agent, p, file.Table) {
 		describeValue = hideValue
 	}
 	for _, conflict := range conflicts {
-		o.warnf("%q is %s in %s, but %s in the raft table %s, %s", conflict.Key, describeValue(conflict.InText), file.Path,
-			describeValue(conflict.InTable), file.Table, o.describeAuthor(ctx, e, conflict.Key))
+		author := describeAuthor(ctx, o.agent, e, conflict.Key)
+		o.warnf("%q is %s in %s, but %s in the raft table %s, %s",
+			conflict.Key, describeValue(conflict.InText), file.Path, describeValue(conflict.InTable), file.Table, author)
 	}
 }
 
+// conflictAdvice says how the operator can resolve the conflicts of an edit. That depends on where the raft table is maintained.
+func conflictAdvice(e fileEdit, decision adoptedfile.Decision) string {
+	var advice string
+	switch {
+	case e.otherWatchers != "":
+		advice = "if the text is right, copy its lines into the watched file"
+	case e.isDeployed:
+		advice = "if the text is right, copy its lines into the deployed directory"
+	case dict.IsPattern(e.facts.TableType) && e.facts.TableType != dict.TypeCIDR:
+		advice = "if the text is right, export the table, correct those rules, and import it"
+	default:
+		advice = "if the text is right, use postraft put or delete"
+	}
+
+	// The warning returns at the next run only if the file remains partly merged.
+	if decision.StateAfterMerge.IsPartlyMerged {
+		advice += "; if the raft table is right, correct the text, or repeat the command with --repair"
+	}
+	return advice
+}
+
+// quoteValue formats one side of a conflict. A nil value means that this side lacks the key.
 func quoteValue(value *string) string {
 	if value == nil {
 		return "absent"
@@ -72,6 +88,7 @@ func quoteValue(value *string) string {
 	return strconv.Quote(*value)
 }
 
+// hideValue is quoteValue for a password.
 func hideValue(value *string) string {
 	if value == nil {
 		return "absent"
@@ -79,8 +96,8 @@ func hideValue(value *string) string {
 	return "(hidden)"
 }
 
-// mayHavePasswords reports whether some relay looks up passwords in a raft table, or the use of the table is unknown.
-func (o *OriginalEdits) mayHavePasswords(ctx context.Context, p *plan.Plan, raftTable string) bool {
+// mayHavePasswords reports whether some relay looks up passwords in a raft table. It is also true if nobody knows what the table is for.
+func mayHavePasswords(ctx context.Context, agent *client.Client, p *plan.Plan, raftTable string) bool {
 	isUsedHere := false
 	for _, t := range p.Tables {
 		if t.AnsweredBy() != raftTable {
@@ -91,41 +108,48 @@ func (o *OriginalEdits) mayHavePasswords(ctx context.Context, p *plan.Plan, raft
 		}
 		isUsedHere = true
 	}
-	purpose, err := o.agent.Purpose(ctx, raftTable)
+
+	// The agent knows the parameters in which the other relays use the table.
+	purpose, err := agent.Purpose(ctx, raftTable)
 	if err != nil {
 		return true
 	}
-	isUseKnown := isUsedHere || len(purpose.UsedBy) > 0
-	return !isUseKnown || slices.ContainsFunc(purpose.UsedBy, conf.IsSecret)
+	parameters := purpose.UsedBy
+	if len(parameters) == 0 {
+		return !isUsedHere
+	}
+	return slices.ContainsFunc(parameters, conf.IsSecret)
 }
 
-// describeAuthor says who has last changed a key of an edit's table. The history of a regexp or pcre table has no single rules, so for
-// those it lists the last changes of the table.
-func (o *OriginalEdits) describeAuthor(ctx context.Context, e fileEdit, key string) string {
-	const unknown = "and this node's history does not say who has changed it"
-	ofKey, err := o.agent.Changes(ctx, tables.Filter{Table: e.original.Table, Key: []byte(key)})
+// describeAuthor says who has last changed the permanent value of a key in the raft table of an edit.
+func describeAuthor(ctx context.Context, agent *client.Client, e fileEdit, key string) string {
+	changes, err := agent.Changes(ctx, tables.Filter{Table: e.original.Table, Key: []byte(key)})
 	if err != nil {
-		return unknown
+		return unknownAuthor
 	}
-	for _, change := range ofKey {
+	for _, change := range changes {
 		isPermanent := !bytes.Equal(change.OldItem().Permanent.Value, change.NewItem().Permanent.Value)
 		if isPermanent {
 			return "changed " + describeChange(change)
 		}
 	}
-	if !dict.IsPattern(e.facts.TableType) {
-		return unknown
+	if dict.IsPattern(e.facts.TableType) {
+		return describeLastAuthors(ctx, agent, e.original.Table) // The history of a regexp or pcre table has no single rules.
 	}
+	return unknownAuthor
+}
 
-	ofTable, err := o.agent.Changes(ctx, tables.Filter{Table: e.original.Table, Limit: maxTableChanges})
-	if err != nil || len(ofTable) == 0 {
-		return unknown
+// describeLastAuthors says who has made the last few changes to a raft table.
+func describeLastAuthors(ctx context.Context, agent *client.Client, raftTable string) string {
+	changes, err := agent.Changes(ctx, tables.Filter{Table: raftTable, Limit: maxTableChanges})
+	if err != nil || len(changes) == 0 {
+		return unknownAuthor
 	}
-	var changes []string
-	for _, change := range ofTable {
-		changes = append(changes, describeChange(change))
+	var phrases []string
+	for _, change := range changes {
+		phrases = append(phrases, describeChange(change))
 	}
-	return "whose last changes were made " + strings.Join(changes, ", ")
+	return "whose last changes were made " + strings.Join(phrases, ", ")
 }
 
 // describeChange returns a phrase such as "by desk on mx1 at 2026-05-04 14:02 UTC (change 57)".
@@ -138,47 +162,4 @@ func describeChange(change fsm.TableRecord) string {
 		phrase += "on " + change.Node + " "
 	}
 	return fmt.Sprintf("%sat %s (change %d)", phrase, change.Time.Local().Format("2006-01-02 15:04 MST"), change.Index)
-}
-
-// DiscardsValues reports whether Commit ends some conflict.
-func (o *OriginalEdits) DiscardsValues() bool {
-	return slices.ContainsFunc(o.fileEdits, func(e fileEdit) bool { return e.facts.IsRepair && len(e.shownConflicts) > 0 })
-}
-
-// LimitDiscardsTo keeps each conflict open that an earlier plan, which the operator has confirmed, has not shown.
-func (o *OriginalEdits) LimitDiscardsTo(confirmed *OriginalEdits) {
-	shownByTable := map[string][]string{}
-	for _, e := range confirmed.fileEdits {
-		shownByTable[e.original.Table] = append(shownByTable[e.original.Table], e.shownConflicts...)
-	}
-	for i, e := range o.fileEdits {
-		o.fileEdits[i].shownConflicts = shownByTable[e.original.Table]
-	}
-}
-
-// unplannedConflicts returns the conflicts of an edit that have arisen since the plan.
-func (e fileEdit) unplannedConflicts() []string {
-	wasShown := map[string]bool{}
-	for _, key := range e.shownConflicts {
-		wasShown[key] = true
-	}
-	return slices.DeleteFunc(e.decide().Conflicts, func(key string) bool { return wasShown[key] })
-}
-
-// unplannedConflictWarnings returns the warning about the unplanned conflicts of an edit, if it has any.
-func (o *OriginalEdits) unplannedConflictWarnings(e fileEdit) []string {
-	keys := e.unplannedConflicts()
-	if len(keys) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("%s has just come into conflict with the raft table %s, so these keys are NOT carried over: %s; "+
-		"to see their values, repeat the command", e.original.Path, e.original.Table, o.listKeys(keys))}
-}
-
-// nextSaved returns the versions to save after the merge. With an unplanned conflict, a repair leaves all conflicts open, as other runs do.
-func (e fileEdit) nextSaved() adoptedfile.MergeState {
-	if len(e.unplannedConflicts()) > 0 {
-		e.facts.IsRepair = false
-	}
-	return e.decide().StateAfterMerge
 }

@@ -6,7 +6,7 @@ package importer
 //   - The file is put back. An earlier run has replaced it in main.cf by the raft table, and this run reverses that.
 //   - Publishing is resumed. The file is still in main.cf, but the agent has lost its data, and so does not know which of the two is newer.
 //
-// A file that people edit is put back by handback.go. Any other may overwrite the raft table only with --replace, or with --keep if
+// A file that people edit is put back by handbackplan.go. Any other may overwrite the raft table only with --replace, or with --keep if
 // it does nothing but add entries.
 
 import (

@@ -40,8 +40,7 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 			"if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
 		b.adviseOfLaggingSources(tables)
 	}
-	values := b.renames.EditedValues()
-	b.addDeferrals(p.Observed.Settings, values)
+	values := b.addDeferrals(p.Observed.Settings, b.renames.EditedValues())
 	b.wanted.Values = allValuesAfterEdits(p.Observed.Settings, values)
 	return b.wanted
 }

@@ -12,65 +12,103 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
-	"postraft/dict"
-	"postraft/dict/maincf"
 	"postraft/dict/stale"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/migration"
 	"postraft/ops/postfix/catalog"
-	"postraft/ops/route/restriction"
 )
 
-// addDeferrals replaces reject_unauth_destination in the parameters of main.cf, and stores the results in values. values has the
-// unexpanded values of those parameters in settings whose tables were replaced. addDeferrals must follow the replacement of the tables.
-func (b *builder) addDeferrals(settings *observe.Settings, values map[*observe.Parameter]string) {
-	observed := b.plan.Observed
-	if observed.RejectsStaleRecipients() || !b.servesDomains() || !hasPermanentRejectCode(settings) {
-		return
-	}
-	var changed []string
-	for _, parameter := range settings.Parameters {
-		if parameter.Service != "" {
-			continue
-		}
-		before := cmp.Or(values[parameter], parameter.Raw)
-		after := withDeferrals(settings, parameter.Name, before)
-		if after == before {
-			continue
-		}
-		values[parameter] = after
-		deferral := migration.NewDeferral(parameter.Name, before)
-		b.wanted.Record.SetDeferral(deferral)
+// A deferralEdit replaces reject_unauth_destination by defer_unauth_destination in one parameter of main.cf.
+type deferralEdit struct {
+	parameter *observe.Parameter
+	before    string // the unexpanded value
+	after     string
+}
 
-		// A repeated migration derives the same value again, which is no news to the operator.
-		onDisk := observed.Settings.Parameter(parameter.Name).Raw
-		if withDeferrals(observed.Settings, parameter.Name, onDisk) != onDisk {
-			b.wanted.NewDeferrals = append(b.wanted.NewDeferrals, deferral)
-			changed = append(changed, parameter.Name)
+// addDeferrals returns edited with the values that get defer_unauth_destination, and records those changes in b.wanted. edited has the
+// new unexpanded values of some parameters in settings, and is not modified. Whether there are any deferrals depends on the tables that
+// postraft serves, so call it after the steps that add tables to b.
+func (b *builder) addDeferrals(settings *observe.Settings, edited map[*observe.Parameter]string) map[*observe.Parameter]string {
+	if b.plan.Observed.RejectsStaleRecipients() || !b.servesDomains() || !hasPermanentRejectCode(settings) {
+		return edited
+	}
+	edits := findDeferralEdits(settings, edited)
+	b.wanted.recordDeferrals(edits, b.plan.Observed.Settings)
+
+	values := maps.Clone(edited)
+	for _, edit := range edits {
+		values[edit.parameter] = edit.after
+	}
+	return values
+}
+
+// findDeferralEdits returns an edit for each parameter of main.cf that enforces reject_unauth_destination. A value in edited takes
+// precedence over the value in settings.
+func findDeferralEdits(settings *observe.Settings, edited map[*observe.Parameter]string) []deferralEdit {
+	var edits []deferralEdit
+	for _, parameter := range settings.Parameters {
+		isInMasterCF := parameter.Service != ""
+		if isInMasterCF {
+			continue
+		}
+		before := cmp.Or(edited[parameter], parameter.Raw)
+		after := withDeferrals(settings, parameter.Name, before)
+		if after != before {
+			edits = append(edits, deferralEdit{parameter: parameter, before: before, after: after})
 		}
 	}
-	if len(changed) > 0 {
-		b.wanted.Reasons = append(b.wanted.Reasons, fmt.Sprintf("%s becomes %s in %s, so that mail for a domain that this relay does not "+
+	return edits
+}
+
+// recordDeferrals stores all edits in the record, so that a revert can undo them. A repeated migration derives the same edits again, so
+// only those that are not yet on disk are explained to the operator.
+func (w *Wanted) recordDeferrals(edits []deferralEdit, onDisk *observe.Settings) {
+	var changedParams []string
+	for _, edit := range edits {
+		param := edit.parameter.Name
+		deferral := migration.NewDeferral(param, edit.before)
+		w.Record.SetDeferral(deferral)
+		if enforcesRejectUnauth(onDisk, param) {
+			w.NewDeferrals = append(w.NewDeferrals, deferral)
+			changedParams = append(changedParams, param)
+		}
+	}
+	if len(changedParams) > 0 {
+		w.Reasons = append(w.Reasons, fmt.Sprintf("%s becomes %s in %s, so that mail for a domain that this relay does not "+
 			"know yet is deferred, and does not bounce; an attempt to relay then gets a temporary error too",
-			migration.RejectUnauth, migration.DeferUnauth, strings.Join(changed, " and ")))
+			migration.RejectUnauth, migration.DeferUnauth, strings.Join(changedParams, " and ")))
 	}
 }
 
 // servesDomains reports whether postraft answers for a table in a parameter such as relay_domains, once the migration is complete.
 func (b *builder) servesDomains() bool {
-	served := slices.Clone(b.replaced)
+	if slices.ContainsFunc(b.replaced, isDomainLookup) {
+		return true
+	}
 	for _, t := range b.plan.Tables {
-		isMigrated := t.MigratedTo != "" && !stale.IsLastTable(t.MigratedTo)
+		isMigrated := t.MigratedTo != "" && !stale.IsLastTable(t.MigratedTo) // A last table is empty, so it lists no domain.
 		hasFallback := b.wanted.Record.Fallbacks[t.Name.String()] != ""
-		if isMigrated || hasFallback || b.plan.hasTableAlias(t) {
-			served = append(served, t.Uses...)
+		isServed := isMigrated || hasFallback || b.plan.hasTableAlias(t)
+		if isServed && slices.ContainsFunc(t.Uses, isDomainLookup) {
+			return true
 		}
 	}
-	listsDomains := func(parameter *observe.Parameter) bool { return catalog.Named(parameter.Name).Role == catalog.Domains }
-	return slices.ContainsFunc(served, func(u *Use) bool { return slices.ContainsFunc(u.ReadThrough, listsDomains) })
+	return false
+}
+
+// isDomainLookup reports whether Postfix looks up domains in a table. It may reach the table through another parameter, as with
+// "virtual_alias_domains = $virtual_alias_maps".
+func isDomainLookup(u *Use) bool {
+	for _, parameter := range u.ReadThrough {
+		if catalog.Named(parameter.Name).Role == catalog.Domains {
+			return true
+		}
+	}
+	return false
 }
 
 // hasPermanentRejectCode reports whether relay_domains_reject_code is 5xx for all services. defer_unauth_destination replies with that
@@ -82,46 +120,4 @@ func hasPermanentRejectCode(settings *observe.Settings) bool {
 		}
 	}
 	return true
-}
-
-// withDeferrals returns the unexpanded value of a parameter, with defer_unauth_destination wherever smtpd(8) enforces
-// reject_unauth_destination.
-//
-// The same text can also be the entry of an inline table, or follow a warn_if_reject in another parameter. To tell these cases apart, each
-// occurrence is replaced by a marker, which is then looked for among the parsed restrictions.
-func withDeferrals(settings *observe.Settings, param, value string) string {
-	const marker = "postraft_marker"
-	var edits []maincf.Replacement
-	for _, span := range migration.FindUnauthNames(value) {
-		if !strings.EqualFold(value[span.From:span.To], migration.RejectUnauth) {
-			continue
-		}
-		marked := value[:span.From] + marker + value[span.To:]
-		isEnforced := func(r restriction.Restriction) bool { return r.Name == marker && !r.WarnOnly }
-		normal := parseRestrictions(settings, map[string]string{param: marked})
-		underStress := parseRestrictions(settings, map[string]string{param: marked, "stress": "yes"})
-		if slices.ContainsFunc(normal, isEnforced) || slices.ContainsFunc(underStress, isEnforced) {
-			edits = append(edits, maincf.Replacement{From: span.From, To: span.To, Text: migration.DeferUnauth})
-		}
-	}
-	return maincf.Replace(value, edits)
-}
-
-// parseRestrictions returns the restrictions in all lists and classes of main.cf, as if some parameters had other unexpanded values.
-func parseRestrictions(settings *observe.Settings, assumed map[string]string) []restriction.Restriction {
-	rawValue := func(param string) (string, bool) {
-		return cmp.Or(assumed[param], settings.Parameter(param).Raw, settings.Unused[param]), true
-	}
-	expand := func(param string) string {
-		expansion, _ := maincf.ExpandValue("${"+param+"}", rawValue) // After an error, the text up to that point is all that is known.
-		return expansion.Text
-	}
-	var restrictions []restriction.Restriction
-	for _, list := range restriction.Lists() {
-		restrictions = append(restrictions, list.Parse(expand(list.Parameter))...)
-	}
-	for _, class := range dict.Words(expand("smtpd_restriction_classes")) {
-		restrictions = append(restrictions, restriction.RecipientList.Parse(expand(class))...)
-	}
-	return restrictions
 }

@@ -93,8 +93,7 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b.addFallbacks()
 
 	// These steps work on the values with the new names, so they come last.
-	values := b.renames.EditedValues()
-	b.addDeferrals(p.Settings, values)
+	values := b.addDeferrals(p.Settings, b.renames.EditedValues())
 	b.addOverrides(values)
 	b.wanted.Values = allValuesAfterEdits(p.Settings, values)
 	for _, replacement := range b.wanted.Replacements {

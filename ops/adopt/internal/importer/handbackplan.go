@@ -1,0 +1,238 @@
+package importer
+
+// "adopt --watch TABLE" makes Postfix read the file of a migrated table again. The raft table has probably changed since the migration, so
+// its entries must first be written back to the file. That write is called a hand-back:
+//
+//	file      raft table   both, afterwards
+//	ann  1    ann  2       ann  2             changed with "postraft put"
+//	bob  1    -            -                  deleted with "postraft delete"
+//	eve  1    -            eve  1             added to the file, and merged into the raft table before the hand-back
+//
+// Invariant: a hand-back overwrites no unmerged line, that is, no line that somebody has written and that the raft table has never received.
+//
+// Each file is planned in three steps:
+//
+//  1. findRestoredFile checks that this run switches Postfix from a raft table to the file.
+//  2. mayHandBack checks that postraft is allowed to write to the file.
+//  3. compareRestoredFile compares the file with the raft table. The result is to write it, to leave it alone, or to refuse the run.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/api"
+	"postraft/ops/host/fsutil"
+)
+
+// A restoredFile is a file that Postfix reads again after this run, in place of a raft table.
+type restoredFile struct {
+	name    dict.Name            // as in main.cf, such as hash:/etc/postfix/virtual
+	watched api.AdoptedFile      // the file that Postfix reads, such as /etc/postfix/virtual.db
+	source  adoptedfile.Original // the file that people edit, such as /etc/postfix/virtual
+	table   *fsm.Table           // the raft table
+}
+
+// A handBackAction is the result of comparing a restored file with its raft table.
+type handBackAction int
+
+const (
+	leaveFile handBackAction = iota
+	writeFile
+	refuseRun
+)
+
+// A fileComparison says how a restored file differs from its raft table, once the edits of this run have been merged into that table.
+type fileComparison struct {
+	sourceEntries     *packed.Table
+	tableEntries      *packed.Table
+	isDatabaseCurrent bool     // Postfix would already find exactly tableEntries
+	unmergedLines     []string // their keys, or the rules of a pattern table
+}
+
+// action returns what to do with the file.
+func (c fileComparison) action() handBackAction {
+	isSourceCurrent := c.sourceEntries.Digest() == c.tableEntries.Digest()
+	hasUnmergedLines := len(c.unmergedLines) > 0
+	switch {
+	case c.isDatabaseCurrent && isSourceCurrent:
+		return leaveFile
+	case c.isDatabaseCurrent && hasUnmergedLines:
+		return leaveFile // The lines take effect at the next run of postmap(1), as they would have before the migration.
+	case hasUnmergedLines:
+		return refuseRun
+	default:
+		return writeFile
+	}
+}
+
+// FindHandBacks divides watched files into those that get a hand-back, and the others. It writes nothing, but adds to the Descriptions and
+// Warnings of o. It fails if a necessary hand-back would overwrite an unmerged line.
+func (o *OriginalEdits) FindHandBacks(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) ([]*HandBack, []api.AdoptedFile, error) {
+	var handBacks []*HandBack
+	var others []api.AdoptedFile
+	for _, watched := range files {
+		file, isRestored, err := o.findRestoredFile(ctx, p, watched)
+		if err != nil {
+			return nil, nil, err
+		}
+		if isRestored {
+			o.warnOfTemporaryEntries(file)
+		}
+		if !isRestored || !mayHandBack(p, file) {
+			others = append(others, watched)
+			continue
+		}
+
+		comparison, err := o.compareRestoredFile(ctx, p, file)
+		if err != nil {
+			return nil, nil, err
+		}
+		switch comparison.action() {
+		case leaveFile:
+			others = append(others, watched)
+		case writeFile:
+			o.Descriptions = append(o.Descriptions, o.describeHandBack(file, comparison)...)
+			handBacks = append(handBacks, o.newHandBack(file.name, file.source.AdoptedFile, comparison.sourceEntries))
+		case refuseRun:
+			return nil, nil, unmergedLinesError(file, comparison.unmergedLines)
+		}
+	}
+	return handBacks, others, nil
+}
+
+// findRestoredFile reports whether this run switches Postfix from an existing raft table to a watched file, and if so describes that file.
+func (o *OriginalEdits) findRestoredFile(ctx context.Context, p *plan.Plan, watched api.AdoptedFile) (restoredFile, bool, error) {
+	name, err := dict.ParseName(p.Record.WatchedFiles[watched.Table])
+	if err != nil || !slices.Contains(p.NewlyWatchedTables, watched.Table) {
+		return restoredFile{}, false, nil
+	}
+	table, err := fetchTable(ctx, o.agent, watched.Table)
+	if api.HasKind(err, api.NoTable) {
+		return restoredFile{}, false, nil // A raft table that was dropped has no entries to hand back.
+	}
+	if err != nil {
+		return restoredFile{}, false, err
+	}
+	file := restoredFile{
+		name:    name,
+		watched: watched,
+		source:  findSourceFile(o.store, name, watched),
+		table:   table,
+	}
+	return file, true, nil
+}
+
+// findSourceFile returns the file from which a watched file is built. It prefers the agent's record, which says what has been merged.
+func findSourceFile(store adoptedfile.Store, name dict.Name, watched api.AdoptedFile) adoptedfile.Original {
+	originals, _ := store.Originals() // After an error, no line of the file counts as merged.
+	for _, original := range originals {
+		if original.Table == watched.Table && (original.Path == name.Map || original.Database != "") {
+			return original
+		}
+	}
+	if _, err := fsutil.StatOf(name.Map); err != nil {
+		return adoptedfile.Original{AdoptedFile: watched} // A database without a source file is its own source.
+	}
+	source := api.AdoptedFile{Table: watched.Table, Path: name.Map, Type: watched.Type, NoUTF8: watched.NoUTF8}
+	return adoptedfile.Original{AdoptedFile: source}
+}
+
+// mayHandBack reports whether postraft may write to a file. People must be its only authors, because a program or a deployment would
+// discard the written entries with its next version.
+func mayHandBack(p *plan.Plan, file restoredFile) bool {
+	raftTable := file.watched.Table
+	hasChosenSide := p.Options.Keep || p.Options.Replace
+	isAlreadyWatched := p.IsWatchedHere(raftTable) || p.DescribeOtherWatchers(raftTable) != ""
+	isDeployed := file.table.Base() != nil // "postraft apply" would revert each edit of the file.
+	return !hasChosenSide && !isAlreadyWatched && !isDeployed && p.IsEditedByPeople(file.source.AdoptedFile)
+}
+
+// compareRestoredFile reads the source file and the database, and compares them with the raft table.
+func (o *OriginalEdits) compareRestoredFile(ctx context.Context, p *plan.Plan, file restoredFile) (fileComparison, error) {
+	sourceEntries, err := readEntriesIfExists(file.source.AdoptedFile)
+	if err != nil {
+		return fileComparison{}, api.Errorf(api.Config, "--watch %s: read %s: %v", file.watched.Table, file.name.Map, err)
+	}
+	tableEntries := o.entriesAfterEdits(file.watched.Table, file.table)
+
+	// A database that is missing or damaged is no error, because the hand-back builds it again.
+	databaseEntries, err := adoptedfile.ReadOriginal(ctx, o.postfix, file.watched)
+	isDatabaseCurrent := err == nil && databaseEntries.Digest() == tableEntries.Digest()
+
+	facts := file.source.Facts(o.store.MergeState(file.source), sourceEntries)
+	facts.Table = tableEntries
+	facts.TableType = file.table.Type
+	facts.IsRepair = p.Options.Repair
+	comparison := fileComparison{
+		sourceEntries:     sourceEntries,
+		tableEntries:      tableEntries,
+		isDatabaseCurrent: isDatabaseCurrent,
+		unmergedLines:     findUnmergedLines(facts),
+	}
+	return comparison, nil
+}
+
+// findUnmergedLines returns the keys or rules of a source file that differ both from its last import and from its raft table.
+func findUnmergedLines(facts adoptedfile.Facts) []string {
+	decision := adoptedfile.Decide(facts)
+	if facts.IsRepair && len(decision.Conflicts)+len(decision.Skipped) > 0 {
+		return nil // The plan of the repair shows these lines, and the operator agrees to discard them.
+	}
+	imported := facts.Base
+	if imported == nil {
+		imported = new(packed.Table)
+	}
+	isEdited := map[string]bool{}
+	for _, line := range linesOnlyIn(facts.TableType, facts.File, imported) {
+		isEdited[line] = true
+	}
+	var unmerged []string
+	for _, line := range linesOnlyIn(facts.TableType, facts.File, facts.Table) {
+		if isEdited[line] {
+			unmerged = append(unmerged, line)
+		}
+	}
+	return unmerged
+}
+
+// linesOnlyIn returns the keys or rules in entries that other lacks, or has with a different value.
+func linesOnlyIn(tableType string, entries, other *packed.Table) []string {
+	changes := compareWithTable(tableType, other, entries)
+	return slices.Concat(changes.Added, changes.Changed)
+}
+
+// warnOfTemporaryEntries lists the entries that Postfix no longer finds, because a file cannot hold entries that expire.
+func (o *OriginalEdits) warnOfTemporaryEntries(file restoredFile) {
+	var keys []string
+	for key := range file.table.TemporaryItems() {
+		keys = append(keys, string(key))
+	}
+	if len(keys) > 0 {
+		o.warnf("Postfix on this relay will read %s, where these temporary entries do not apply: %s; add those that it needs to the file",
+			file.name, verify.Abridge(keys))
+	}
+}
+
+// describeHandBack returns the lines that show a hand-back in the plan.
+func (o *OriginalEdits) describeHandBack(file restoredFile, comparison fileComparison) []string {
+	changes := compareWithTable(file.table.Type, comparison.sourceEntries, comparison.tableEntries)
+	summary := fmt.Sprintf("the raft table %s back into %s, which keeps its comments: %s", file.source.Table, file.source.Path, changes.Counts())
+	return append([]string{summary}, o.keyLines(changes)...)
+}
+
+func unmergedLinesError(file restoredFile, lines []string) error {
+	repair := "run the command with --repair"
+	if dict.DatabaseSuffix(file.name.Type) != "" {
+		repair = "rebuild the database with postmap or postalias, and " + repair
+	}
+	return api.Errorf(api.BadData, "--watch %s: %s has lines that cannot be merged unattended, and that the raft table would overwrite: %s",
+		file.watched.Table, file.name.Map, verify.Abridge(lines)).
+		AdviseUnchanged("correct or remove those lines, and repeat the command; or, to review them, %s", repair)
+}
