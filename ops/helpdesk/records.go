@@ -59,7 +59,7 @@ func (d *Desk) PastChange(ctx context.Context, records []fsm.TableRecord) people
 	for _, record := range records {
 		entry, isKnown := byTable[record.Table]
 		if !isKnown {
-			entry = people.ChangedEntry{Table: roles.Of(record.Table), Uses: d.UsesOf(ctx, record.Table)}
+			entry = people.ChangedEntry{MainUse: roles.Of(record.Table), Uses: d.UsesOf(ctx, record.Table)}
 			byTable[record.Table] = entry
 		}
 		entry.Key = string(record.Key)

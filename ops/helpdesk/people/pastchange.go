@@ -1,10 +1,10 @@
 package people
 
-// The history stores the entries that a change has written, and not the form that it came from. A departure and a change of name leave
-// patterns that nothing else does, so pastdeparture.go and pastrename.go can recognize them afterwards. This file has their input.
+// The history stores which entries a change has written, but not why. To report "Carol has left" instead of five unrelated entries,
+// pastdeparture.go and pastrename.go infer the reason from those entries. This file has their input, and the tests that they share.
 //
-// Both work in two steps. They find the one address that the change is about, and then check that this address explains every entry of the
-// change. A change with an unrelated entry, such as a script's batch that also deletes a domain, is neither.
+// Both find the address that the change is about, and then check that this address explains every entry. For example, a script's batch
+// that deletes Carol's mailbox and also a domain is no departure.
 
 import (
 	"slices"
@@ -15,8 +15,8 @@ import (
 	"postraft/ops/postfix/catalog"
 )
 
-// A PastChange is one atomic change from the history, as far as one caller may see it. What its methods conclude comes from these
-// entries alone, so it reveals nothing about the hidden ones.
+// A PastChange is one atomic change from the history, without the entries that the caller may not see. Its methods read nothing else, so
+// their results cannot reveal a hidden entry.
 type PastChange struct {
 	Entries []ChangedEntry
 
@@ -30,49 +30,57 @@ type ChangedEntry struct {
 	Before dict.Item
 	After  dict.Item
 
-	Table catalog.Entry // the main use of its table
-	Uses  []catalog.Use // all uses of its table
+	MainUse catalog.Entry // what Postfix mainly uses the entry's table for, such as aliases or mailboxes
+	Uses    []catalog.Use // all places where Postfix uses that table
 }
 
 func (e ChangedEntry) isAlias() bool {
-	return e.Table.HoldsRecipientLists()
+	return e.MainUse.HoldsRecipientLists()
 }
 
 func (e ChangedEntry) addsMailbox() bool {
-	return e.Table.Role == catalog.Recipients && e.Before.Current().Value == nil && e.After.Current().Value != nil
+	return e.MainUse.Role == catalog.Recipients && e.Before.Current().Value == nil && e.After.Current().Value != nil
 }
 
 func (e ChangedEntry) deletesMailbox() bool {
-	return e.Table.Role == catalog.Recipients && e.Before.Current().Value != nil && e.After.Current().Value == nil
+	return e.MainUse.Role == catalog.Recipients && e.Before.Current().Value != nil && e.After.Current().Value == nil
 }
 
-// removedRecipients returns the addresses that the entry has named before the change, and no longer does.
+// removedRecipients returns the addresses that the change removes from the value of the entry.
 func (e ChangedEntry) removedRecipients() []string {
 	return without(allRecipientsOf(e.Before), distinct(allRecipientsOf(e.After)))
 }
 
-// has reports whether an entry with the given key passes a test.
-func (c PastChange) has(key string, test func(ChangedEntry) bool) bool {
+// hasEntry reports whether an entry with the given key passes a test.
+func (c PastChange) hasEntry(key string, test func(ChangedEntry) bool) bool {
 	return slices.ContainsFunc(c.Entries, func(entry ChangedEntry) bool { return entry.Key == key && test(entry) })
 }
 
-// isOnlyAbout reports whether each entry either belongs to one of some addresses, or has lost only those as recipients.
-func (c PastChange) isOnlyAbout(addresses []string) bool {
-	isUser := map[string]bool{}
+// concernsOnly reports whether the owners of some addresses explain every entry. Carol explains an entry for carol@, and a list that
+// loses carol@ and nobody else.
+func (c PastChange) concernsOnly(addresses []string) bool {
+	users := map[string]bool{}
 	for _, address := range addresses {
-		isUser[baseUser(address)] = true
+		users[baseUser(address)] = true
 	}
-	isSomebodyElse := func(address string) bool { return !isUser[baseUser(address)] }
 	for _, entry := range c.Entries {
-		if !isSomebodyElse(entry.Key) {
-			continue
-		}
-		removed := entry.removedRecipients()
-		if len(removed) == 0 || slices.ContainsFunc(removed, isSomebodyElse) {
+		isExplained := users[baseUser(entry.Key)] || entry.removesOnly(users)
+		if !isExplained {
 			return false
 		}
 	}
 	return true
+}
+
+// removesOnly reports whether the entry loses at least one recipient, and the baseUser of each is in users.
+func (e ChangedEntry) removesOnly(users map[string]bool) bool {
+	removed := e.removedRecipients()
+	for _, recipient := range removed {
+		if !users[baseUser(recipient)] {
+			return false
+		}
+	}
+	return len(removed) > 0
 }
 
 // baseUser returns what the spellings of an address have in common: "carol" for carol+news@example.com and for carol@old.example. It

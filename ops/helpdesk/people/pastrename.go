@@ -35,7 +35,7 @@ func (c PastChange) Rename() *PastRename {
 		}
 	}
 	for _, candidate := range candidates[:min(len(candidates), maxRenameCandidates)] {
-		if c.isOnlyAbout([]string{candidate.OldAddress, candidate.NewAddress}) && c.shows(candidate) {
+		if c.concernsOnly([]string{candidate.OldAddress, candidate.NewAddress}) && c.shows(candidate) {
 			return &candidate
 		}
 	}
@@ -44,12 +44,12 @@ func (c PastChange) Rename() *PastRename {
 
 // shows reports whether the new address has taken the place of the old one.
 func (c PastChange) shows(rename PastRename) bool {
-	if c.has(rename.OldAddress, ChangedEntry.deletesMailbox) {
+	if c.hasEntry(rename.OldAddress, ChangedEntry.deletesMailbox) {
 		// Without a new mailbox, the mail goes to a colleague.
-		return c.has(rename.NewAddress, ChangedEntry.addsMailbox)
+		return c.hasEntry(rename.NewAddress, ChangedEntry.addsMailbox)
 	}
-	if c.has(rename.OldAddress, func(old ChangedEntry) bool { return old.isAlias() && old.Before.Current().Value != nil }) {
-		return c.has(rename.OldAddress, func(old ChangedEntry) bool { return c.movesAlias(rename, old) })
+	if c.hasEntry(rename.OldAddress, func(old ChangedEntry) bool { return old.isAlias() && old.Before.Current().Value != nil }) {
+		return c.hasEntry(rename.OldAddress, func(old ChangedEntry) bool { return c.movesAlias(rename, old) })
 	}
 	// The mailbox needs no entry, or has it elsewhere, so only the lists show the change.
 	return slices.ContainsFunc(c.Entries, func(list ChangedEntry) bool {
@@ -68,7 +68,7 @@ func (c PastChange) movesAlias(rename PastRename, old ChangedEntry) bool {
 	isSame := func(before, after string) bool {
 		return before == after || baseUser(before) == baseUser(rename.OldAddress) && baseUser(after) == baseUser(rename.NewAddress)
 	}
-	return old.isAlias() && c.has(rename.NewAddress, func(moved ChangedEntry) bool {
+	return old.isAlias() && c.hasEntry(rename.NewAddress, func(moved ChangedEntry) bool {
 		return moved.isAlias() && slices.EqualFunc(allRecipientsOf(old.Before), allRecipientsOf(moved.After), isSame)
 	})
 }
