@@ -5,33 +5,30 @@ package engine
 //
 // Most deletions are harmless, so the cheapest step comes first:
 //
-//  1. Collect the domains of which a changed table has lost its last address.
-//  2. Keep those that are still hosted, and in which Postfix no longer knows a deleted address.
-//  3. Drop those that have recipients in another table.
+//  1. Take a few deleted addresses of each domain as samples.
+//  2. Keep the domains that have no address left in the changed table.
+//  3. Keep those that are still hosted, and in which Postfix now rejects a sample as an unknown user.
+//  4. Keep those that have no address in the other recipient tables either (absentdomains.go).
 
 import (
-	"bytes"
 	"context"
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 
 	"postraft/dict"
 	"postraft/dict/mailaddr"
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/postfix/catalog"
-	"postraft/ops/postfix/stamp"
 	"postraft/ops/route"
-	"postraft/ops/tables/textsearch"
 )
 
 // maxDeletedSamples is how many of a domain's deleted addresses are traced.
 const maxDeletedSamples = 10
 
-// deletedAddresses has some deleted addresses for each domain.
-type deletedAddresses map[string][]string
+// addressesByDomain has sample addresses, such as ann@example.org under the key example.org.
+type addressesByDomain map[string][]string
 
 // EmptiedDomains returns the sorted domains that some instance still hosts after a change which deletes all their recipients.
 func EmptiedDomains(ctx context.Context, site *model.Site, change Change) []string {
@@ -51,29 +48,35 @@ func listsRecipients(use model.Use) bool {
 
 // domainsEmptiedBy returns the hosted domains that lose their last recipients by the changes of one table.
 func (c *checker) domainsEmptiedBy(table string, changes iter.Seq[fsm.Change]) []string {
-	var deleted deletedAddresses
-	if before := c.Before(table); before != nil && dict.IsPattern(before.Type) {
-		deleted = c.domainsMatchedBy(before)
-	} else {
-		deleted = deletedByDomain(changes)
-	}
-	deleted.dropDomainsIn(c.After(table))
+	samples := c.sampleDeletions(table, changes)
+	candidates := domainsAbsentFromRaftTable(c.After(table), slices.Sorted(maps.Keys(samples)))
 
 	var emptied []string
-	for class, ofClass := range c.lostByClass(deleted) {
-		// A few aliases such as postmaster do not replace the mailboxes, so they count only if the changed table is one of aliases.
-		c.dropDomainsListedBy(class.Recipients, ofClass)
-		if !c.Uses[table].HasParameter(class.Recipients) {
-			c.dropDomainsListedBy(model.VirtualAliasMaps, ofClass)
+	for class, domains := range c.domainsWithLostAddress(candidates, samples) {
+		domains = c.domainsAbsentFromParameter(class.Recipients, domains)
+
+		// A few aliases such as postmaster do not replace deleted mailboxes, so aliases count only if the change is to aliases.
+		changesMailboxes := c.Uses[table].HasParameter(class.Recipients)
+		if !changesMailboxes {
+			domains = c.domainsAbsentFromParameter(model.VirtualAliasMaps, domains)
 		}
-		emptied = slices.AppendSeq(emptied, maps.Keys(ofClass))
+		emptied = append(emptied, domains...)
 	}
 	return emptied
 }
 
-// deletedByDomain returns the first addresses that some changes delete in each domain. An invented address stands for a catch-all.
-func deletedByDomain(changes iter.Seq[fsm.Change]) deletedAddresses {
-	deleted := deletedAddresses{}
+// sampleDeletions returns a few addresses of each domain that the changes of a table may have deleted.
+func (c *checker) sampleDeletions(table string, changes iter.Seq[fsm.Change]) addressesByDomain {
+	before := c.Before(table)
+	if before != nil && dict.IsPattern(before.Type) {
+		return c.sampleRules(before)
+	}
+	return sampleDeletedKeys(changes)
+}
+
+// sampleDeletedKeys returns the first addresses that some changes delete in each domain. An invented address stands for a catch-all.
+func sampleDeletedKeys(changes iter.Seq[fsm.Change]) addressesByDomain {
+	deleted := addressesByDomain{}
 	for change := range changes {
 		if change.New != nil {
 			continue
@@ -87,40 +90,23 @@ func deletedByDomain(changes iter.Seq[fsm.Change]) deletedAddresses {
 	return deleted
 }
 
-// domainsMatchedBy returns an invented address for each hosted domain whose addresses all match a table of rules. Nobody can tell which
-// other addresses a deleted rule has matched.
-func (c *checker) domainsMatchedBy(rules *fsm.Table) deletedAddresses {
-	matched := deletedAddresses{}
+// sampleRules returns an invented address for each hosted domain that a pattern table accepts as a whole, as /@example\.org$/ does. The
+// addresses that narrower rules match cannot be listed.
+func (c *checker) sampleRules(rules *fsm.Table) addressesByDomain {
+	matched := addressesByDomain{}
 	for _, domain := range c.ListedDomains() {
-		if address := model.SampleAddress(domain); model.MatchingLine(rules, address) > 0 {
+		address := model.SampleAddress(domain)
+		if model.MatchingLine(rules, address) > 0 {
 			matched[domain] = []string{address}
 		}
 	}
 	return matched
 }
 
-// dropDomainsIn removes the domains of which a raft table has an address or a catch-all. The table may be nil.
-func (d deletedAddresses) dropDomainsIn(table *fsm.Table) {
-	if table == nil || len(d) == 0 || dict.IsPattern(table.Type) {
-		return
-	}
-	entries := table.After(nil)
-	if len(d) == 1 {
-		// This is an ordinary deletion, which must not read every key of a large table.
-		domain := slices.Collect(maps.Keys(d))[0]
-		entries = table.Search(nil, textsearch.New([]byte("@"+domain)).MayBeIn)
-	}
-	for key := range entries {
-		delete(d, string(mailaddr.Domain(key)))
-		if len(d) == 0 {
-			return
-		}
-	}
-}
-
-// lostByClass returns the hosted domains in which Postfix no longer knows one of the deleted addresses, by their address class.
-func (c *checker) lostByClass(deleted deletedAddresses) map[route.Domain]deletedAddresses {
-	if len(deleted) == 0 {
+// domainsWithLostAddress returns the hosted domains in which the change makes Postfix reject a sample address as an unknown user. It
+// groups them by address class, such as relay_domains, because each class has its own recipient tables. It keeps their order.
+func (c *checker) domainsWithLostAddress(domains []string, samples addressesByDomain) map[route.Domain][]string {
+	if len(domains) == 0 {
 		return nil
 	}
 	before := c.OperatorTracerAt(c.Before)
@@ -129,18 +115,15 @@ func (c *checker) lostByClass(deleted deletedAddresses) map[route.Domain]deleted
 		return isUnknownUser(after.Hop(address)) && !isUnknownUser(before.Hop(address))
 	}
 
-	var byClass map[route.Domain]deletedAddresses
+	var byClass map[route.Domain][]string
 	c.Batch(func() {
-		byClass = map[route.Domain]deletedAddresses{} // Batch may repeat this function.
-		for domain, addresses := range deleted {
+		byClass = map[route.Domain][]string{} // Batch may repeat this function.
+		for _, domain := range domains {
 			class, isKnown := after.Classify(domain)
-			if !isKnown || class.Class == "" || !slices.ContainsFunc(addresses, isLost) {
-				continue
+			isHosted := isKnown && class.Class != ""
+			if isHosted && slices.ContainsFunc(samples[domain], isLost) {
+				byClass[class] = append(byClass[class], domain)
 			}
-			if byClass[class] == nil {
-				byClass[class] = deletedAddresses{}
-			}
-			byClass[class][domain] = addresses
 		}
 	})
 	return byClass
@@ -150,57 +133,4 @@ func (c *checker) lostByClass(deleted deletedAddresses) map[route.Domain]deleted
 func isUnknownUser(hop route.Hop) bool {
 	isForwarded := slices.ContainsFunc(hop.Next, func(next string) bool { return next != hop.Address })
 	return hop.Mailbox == route.MailboxAbsent && !isForwarded
-}
-
-// dropDomainsListedBy removes the domains that have an address in a table of a main.cf parameter, or that may have one.
-func (c *checker) dropDomainsListedBy(parameter string, deleted deletedAddresses) {
-	if parameter == "" {
-		return
-	}
-	for _, table := range dict.Words(c.Config.Value(parameter)) {
-		name := c.RaftTable(table)
-		switch {
-		case len(deleted) == 0:
-			return
-		case name == "":
-			c.dropDomainsInLocalTable(table, deleted)
-		case parameter == "local_recipient_maps" && hasBareKey(c.After(name)):
-			clear(deleted) // A key such as "ann" is a recipient in every domain of mydestination.
-		default:
-			deleted.dropDomainsIn(c.After(name))
-		}
-	}
-}
-
-// dropDomainsInLocalTable is dropDomainsIn for a table outside postraft. One that cannot be listed may have recipients in any domain.
-func (c *checker) dropDomainsInLocalTable(table string, deleted deletedAddresses) {
-	tableType, _, _ := strings.Cut(dict.TrimProxy(table), ":")
-	if dict.IsPattern(tableType) || stamp.Is(table) {
-		return // A stamp has no addresses, and the traces have shown that no rule accepts the whole domain.
-	}
-	if c.Addresses == nil || !model.HasSourceText(table) && !model.IsDatabase(table) {
-		clear(deleted)
-		return
-	}
-	addresses, err := c.Addresses(table, slices.Sorted(maps.Keys(deleted)))
-	if err != nil {
-		clear(deleted)
-		return
-	}
-	for _, address := range addresses {
-		delete(deleted, mailaddr.Domain(address))
-	}
-}
-
-// hasBareKey reports whether a table has a key without a domain. The table may be nil.
-func hasBareKey(table *fsm.Table) bool {
-	if table == nil || dict.IsPattern(table.Type) {
-		return false
-	}
-	for key := range table.After(nil) {
-		if !bytes.Contains(key, []byte("@")) {
-			return true
-		}
-	}
-	return false
 }
