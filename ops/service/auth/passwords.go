@@ -6,7 +6,7 @@ package auth
 //	postraft token create desk --write                          sees virtual, but not sasl_passwd
 //	postraft token create rotation --write --table sasl_passwd  sees sasl_passwd
 //
-// Invariant: a token cannot obtain that right by itself, so it cannot name such a table in a token that it creates or edits.
+// Invariant: a token cannot grant more than it has. So desk cannot create or edit a token that names sasl_passwd.
 
 import (
 	"slices"
@@ -34,28 +34,30 @@ func (r Rights) HidesPasswordsOf(table string) bool {
 	return newName != "" && r.holdsPasswords(newName)
 }
 
-// IsRestricted reports whether traces and checks must hide some of the entries that they look up.
-//
-// They never look up a password, so a hidden table of passwords matters only if Postfix also uses it for something else.
+// IsRestricted reports whether the caller may see only some of the entries that a trace or a check looks up.
 func (r Rights) IsRestricted() bool {
 	if !r.hasTokenForAllTables() {
 		return r.Caller.IsRestricted()
 	}
-	if r.HasDomains() {
-		return true
-	}
+	return r.HasDomains() || r.hasMixedPasswordTable()
+}
+
+// hasMixedPasswordTable reports whether Postfix uses a table of passwords for something else too, such as transport_maps. Traces and
+// checks never look up a password, so only a table like that can show them a hidden entry.
+func (r Rights) hasMixedPasswordTable() bool {
 	for table := range r.node.FSM().State().Each() {
-		users := catalog.Users(r.usesOf(table))
-		if conf.HoldsPasswords(table, users) && slices.ContainsFunc(users, isOrdinaryUser) {
+		parameters := r.parametersUsing(table)
+		if conf.HoldsPasswords(table, parameters) && slices.ContainsFunc(parameters, readsOtherData) {
 			return true
 		}
 	}
 	return false
 }
 
-// isOrdinaryUser reports whether Postfix looks up something other than passwords through a parameter or a restriction.
-func isOrdinaryUser(user string) bool {
-	return catalog.Lists(user) && !conf.ReadsPasswords(user)
+// readsOtherData reports whether a Postfix parameter is known to look up something other than passwords.
+func readsOtherData(parameter string) bool {
+	isKnown := catalog.Lists(parameter)
+	return isKnown && !conf.ReadsPasswords(parameter)
 }
 
 // requireGrantable returns an error if another token names a table of passwords that the caller cannot see.
@@ -75,5 +77,10 @@ func (r Rights) hasTokenForAllTables() bool {
 }
 
 func (r Rights) holdsPasswords(table string) bool {
-	return conf.HoldsPasswords(table, catalog.Users(r.usesOf(table)))
+	return conf.HoldsPasswords(table, r.parametersUsing(table))
+}
+
+// parametersUsing returns the Postfix parameters that use a table. A restriction such as check_sender_access counts as one.
+func (r Rights) parametersUsing(table string) []string {
+	return catalog.Users(r.usesOf(table))
 }
