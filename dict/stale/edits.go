@@ -29,51 +29,60 @@ type Edit struct {
 	Lookup func(key []byte) (value []byte, found bool)
 }
 
-// A Search is the state of one Postfix process in its search for a recipient. The zero value is ready for use. Once its buffers have
-// grown, it allocates nothing for ASCII keys. Repeating a call with the same miss has no further effect.
+// A Search is the state of one Postfix process in its search for a recipient. The zero value is ready for use. For each miss, call
+// RecordMiss, and then RecordEdit with each edit. Repeating these calls has no further effect.
+//
+// Once its buffers have grown, a Search allocates nothing for ASCII keys.
 type Search struct {
-	key    []byte // of the current miss, folded
-	user   []byte // of the recipient, without an extension
-	domain []byte // of the recipient
-	edits  []Edit // those that add the recipient
+	key []byte // of the last miss, folded
 
-	extended []byte // the whole address of the recipient, if it has an extension
+	// These describe the current recipient, such as jobs+cv@example.com.
+	user     []byte // jobs
+	domain   []byte // example.com
+	extended []byte // jobs+cv@example.com; empty if the address has no extension
+	edits    []Edit // the edits that add the recipient, at most one for each table
 }
 
-// Advance makes a miss the current one. A miss for another recipient begins a new search.
-func (s *Search) Advance(rule *Rule, miss Miss) {
+// RecordMiss notes the key of a miss. The address of another recipient begins a new search.
+func (s *Search) RecordMiss(rule *Rule, miss Miss) {
 	s.key = dict.AppendFoldAs(s.key[:0], miss.Key, rule.NoUTF8)
 	user, domain, _ := mailaddr.Cut(s.key)
 	if len(user) == 0 || len(domain) == 0 {
 		return // A partial key, such as "jobs" or "@example.com", continues the current search.
 	}
-	user = bytes.Trim(user, `"`)
-	extension := bytes.IndexAny(user, rule.Delimiters)
-	if extension > 0 {
-		user = user[:extension]
-	}
-	if !bytes.Equal(user, s.user) || !bytes.Equal(domain, s.domain) {
+	user, hasExtension := cutExtension(bytes.Trim(user, `"`), rule.Delimiters)
+	isSameRecipient := bytes.Equal(user, s.user) && bytes.Equal(domain, s.domain)
+	if !isSameRecipient {
 		s.End()
 		s.user = append(s.user, user...)
 		s.domain = append(s.domain, domain...)
 	}
-	if extension > 0 {
+	if hasExtension {
 		s.extended = append(s.extended[:0], s.key...)
 	}
 }
 
-// Compare remembers an edit if it adds the key of the current miss, which the caller has passed to Advance.
-//
-// The misses in the edited table itself are not enough. Postfix may read that table through a local copy, or reach it only after the miss
-// that must get RETRY. So the misses in a table that can reject a recipient are compared with every edit.
-func (s *Search) Compare(rule *Rule, miss Miss, edit Edit) {
-	if miss.RaftTable != edit.Table && !rule.canReject(miss.Table) {
-		return
+// cutExtension returns "jobs" for the local part "jobs+cv", if "+" is one of the delimiters.
+func cutExtension(localPart []byte, delimiters string) (user []byte, hasExtension bool) {
+	i := bytes.IndexAny(localPart, delimiters)
+	if i <= 0 {
+		return localPart, false
 	}
-	isRemembered := slices.ContainsFunc(s.edits, func(other Edit) bool { return other.Table == edit.Table })
-	if !isRemembered && rule.isAddedBy(edit, s.key) {
+	return localPart[:i], true
+}
+
+// RecordEdit remembers an edit if it adds the key of the miss that RecordMiss has just noted.
+func (s *Search) RecordEdit(rule *Rule, miss Miss, edit Edit) {
+	// The agent may see no miss in the edited table in time: Postfix may read a local copy of that table, or look there only later.
+	// So the misses in any table that can reject a recipient count too.
+	isRelevant := miss.RaftTable == edit.Table || rule.canReject(miss.Table)
+	if isRelevant && !s.hasEditOf(edit.Table) && rule.isAddedBy(edit, s.key) {
 		s.edits = append(s.edits, edit)
 	}
+}
+
+func (s *Search) hasEditOf(raftTable string) bool {
+	return slices.ContainsFunc(s.edits, func(edit Edit) bool { return edit.Table == raftTable })
 }
 
 // Edits returns the edits that add the current recipient. The result is valid until the next call of another method.
@@ -90,11 +99,12 @@ func (s *Search) End() {
 	s.extended = s.extended[:0]
 }
 
-// canReject reports whether RejectsOrBounces has a result for some misses in a table.
+// canReject reports whether a miss in a Postfix table can reject a recipient. RejectsOrBounces decides that for a particular key.
 func (r *Rule) canReject(table string) bool {
-	_, isDecider := r.Deciders[table]
+	_, validatesRecipients := r.Deciders[table]
 	_, isAccessList := r.AccessLists[table]
-	return isDecider || isAccessList || r.Unlisted != nil && r.Unlisted.Table == table
+	rejectsUnlisted := r.Unlisted != nil && r.Unlisted.Table == table
+	return validatesRecipients || isAccessList || rejectsUnlisted
 }
 
 // isAddedBy reports whether an edit adds a key, or the catch-all for its domain. An access rule that rejects the key adds no recipient.
@@ -105,7 +115,11 @@ func (r *Rule) isAddedBy(edit Edit, key []byte) bool {
 		catchAll := key[len(user):]
 		value, found = edit.Lookup(catchAll)
 	}
-	return found && !(r.isAccessList(edit.Table) && isPermanentRejection(value))
+	if !found {
+		return false
+	}
+	isBlocked := r.isAccessList(edit.Table) && isPermanentRejection(value)
+	return !isBlocked
 }
 
 func (r *Rule) isAccessList(raftTable string) bool {

@@ -55,9 +55,9 @@ func TestSearch(t *testing.T) {
 		for _, word := range strings.Fields(misses) {
 			table, key, _ := strings.Cut(word, ":")
 			miss := stale.Miss{Table: "raft:" + table, RaftTable: table, Key: []byte(key)}
-			search.Advance(rule, miss)
+			search.RecordMiss(rule, miss)
 			for _, edit := range edits {
-				search.Compare(rule, miss, edit)
+				search.RecordEdit(rule, miss, edit)
 			}
 		}
 		var got []string

@@ -1,17 +1,19 @@
 package staleness
 
-// This file defers a recipient whom Postfix would reject, although somebody has added the address to an original file on this host, such
-// as /etc/postfix/virtual. The edited table does not count as stale, because that would defer all unknown recipients for as long as the
-// edit waits for its merge.
+// Somebody adds jobs@example.com to /etc/postfix/virtual, which Postfix no longer reads. Until that edit is merged into the raft table,
+// Postfix would reject mail for the new address. This file defers that mail instead. For each lookup that finds nothing, it does this:
+//
+//  1. Record whether an edit adds the recipient whom Postfix is searching for.
+//  2. Check that this miss would reject the recipient, and that the edit would have prevented that.
+//  3. If so, return an error, which Postfix gets as RETRY.
+//
+// The edited table does not count as stale, because that would defer all unknown recipients until the merge.
 
 import (
 	"fmt"
 	"slices"
 
 	"postraft/dict/stale"
-	"postraft/ops/api"
-	"postraft/ops/relays/mta"
-	"postraft/ops/staleness/forecast"
 )
 
 // SetEdits replaces the unmerged edits of this host's original files. The caller must not modify the slice afterwards.
@@ -21,67 +23,57 @@ func (g *Guard) SetEdits(edits []stale.Edit) {
 
 // checkEdits returns an error if a miss rejects a recipient whom an unmerged edit adds. It allocates nothing for other recipients.
 func (g *Guard) checkEdits(instance string, miss stale.Miss) error {
-	// A search that has met an edit is followed to its end, because the merge may have come between two of its lookups.
-	edits := *g.edits.Load()
 	search := miss.Search
-	if search == nil || len(edits) == 0 && len(search.Edits()) == 0 {
+	if search == nil {
 		return nil
 	}
-	current := g.plans.Load()
-	plan := current.find(instance)
+	// A merge can come between two lookups for one recipient. The search then still remembers the edit, and must get its RETRY.
+	edits := *g.edits.Load()
+	if len(edits) == 0 && len(search.Edits()) == 0 {
+		return nil
+	}
+	allPlans := g.plans.Load()
+	plan := allPlans.find(instance)
 	if plan == nil {
 		return nil
 	}
 
-	search.Advance(&plan.Rule, miss)
+	search.RecordMiss(&plan.Rule, miss)
 	for _, edit := range edits {
 		if slices.Contains(plan.RecipientTables, edit.Table) {
-			search.Compare(&plan.Rule, miss, edit)
+			search.RecordEdit(&plan.Rule, miss, edit)
 		}
 	}
 	if len(search.Edits()) == 0 {
 		return nil
 	}
 
-	dependsOn := g.decisiveTables(current, instance, miss)
-	i := slices.IndexFunc(search.Edits(), func(edit stale.Edit) bool { return slices.Contains(dependsOn, edit.Table) })
-	if i < 0 || search.MayExpandAlias(&plan.Rule, miss, func() stale.Targets { return g.membersOfAliases(current, instance) }) {
+	edit, preventsRejection := firstEditOf(search.Edits(), g.decisiveTables(allPlans, instance, miss))
+	if !preventsRejection {
 		return nil
 	}
-	edit := search.Edits()[i]
+	// RETRY for one member of a list would defer the mail of all its members.
+	members := func() stale.Targets { return g.membersOfAliases(allPlans, instance) }
+	if search.MayExpandAlias(&plan.Rule, miss, members) {
+		return nil
+	}
 	return fmt.Errorf("an edit of %s has not been merged into table %s; %w", edit.Path, edit.Table, stale.ErrUnknownRecipient)
 }
 
-// membersOfAliases returns the addresses to which the aliases of an instance lead. It reads them again only after they have changed.
-func (g *Guard) membersOfAliases(current *plans, instance string) stale.Targets {
-	plan := current.findOrEmpty(instance)
-	tables := g.config.Node.FSM().State()
-	return g.members.get(current.setups[current.dirOf(instance)], plan, tables, func() stale.Targets { return plan.Rule.Members(tables) })
-}
-
-// ImpactOf returns what becomes of the mail for the recipients that an edit adds: ImpactNewDeferred, or ImpactRejected if some of it may
-// be lost. The result is ImpactOutdated for a table that makes no recipient valid, such as a blocklist.
-func (g *Guard) ImpactOf(edit stale.Edit) api.Impact {
-	current := g.plans.Load()
-	impact := api.ImpactOutdated
-	for dir, plan := range current.byDir {
-		setup := current.setups[dir]
-		if current.policy != Reject || hasRaftTable(setup, plan.Rule.RecipientTables, edit.Table) {
-			impact = impact.Worse(g.hostForecast().impactOf([]string{edit.Table}))
-		}
-
-		// The restrictions decide about a new domain. RETRY for its lookup would also defer all mail from that domain.
-		if edit.AddsDomain && hasRaftTable(setup, plan.Rule.DomainTables, edit.Table) {
-			impact = impact.Worse(api.ImpactNewDeferred)
-			if forecast.RejectsNewDomains(setup, plan, g.config.Node.FSM().State()) {
-				impact = api.ImpactRejected
-			}
+// firstEditOf returns the first edit that belongs to one of some raft tables.
+func firstEditOf(edits []stale.Edit, raftTables []string) (edit stale.Edit, found bool) {
+	for _, edit := range edits {
+		if slices.Contains(raftTables, edit.Table) {
+			return edit, true
 		}
 	}
-	return impact
+	return stale.Edit{}, false
 }
 
-// hasRaftTable reports whether a raft table answers for one of some Postfix tables, whose names lack "proxy:".
-func hasRaftTable(setup mta.Setup, tables []string, raftTable string) bool {
-	return slices.ContainsFunc(tables, func(table string) bool { return setup.RaftTableBehind("proxy:"+table) == raftTable })
+// membersOfAliases returns the addresses to which the aliases of an instance lead. It reads them again only after they have changed.
+func (g *Guard) membersOfAliases(allPlans *plans, instance string) stale.Targets {
+	plan := allPlans.findOrEmpty(instance)
+	setup := allPlans.setups[allPlans.dirOf(instance)]
+	tables := g.config.Node.FSM().State()
+	return g.members.get(setup, plan, tables, func() stale.Targets { return plan.Rule.Members(tables) })
 }
