@@ -79,7 +79,7 @@ func (s *State) LookupWithin(name string, key []byte, flags dict.Flags, budget i
 
 // LookupQuery is LookupWithin for a query, which may have a clock to ignore overdue bans.
 func (s *State) LookupQuery(name string, query dict.Query) (value []byte, found bool, err error) {
-	if s.tailChanges(name) {
+	if s.isChangedByTail(name) {
 		return s.lookupInAllPrefixes(name, query)
 	}
 	t, ok := s.tables[name]
@@ -92,7 +92,7 @@ func (s *State) LookupQuery(name string, query dict.Query) (value []byte, found 
 // Next returns the entry with the smallest key greater than after, or the first entry if after is nil. It fails as
 // Lookup does, and also if the uncommitted tail changes any other entry of the table.
 func (s *State) Next(name string, after []byte) (key, value []byte, found bool, err error) {
-	if s.tailChanges(name) {
+	if s.isChangedByTail(name) {
 		return nil, nil, false, errUncommittedTail
 	}
 	t, ok := s.tables[name]

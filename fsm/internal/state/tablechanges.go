@@ -1,12 +1,16 @@
 package state
 
-// A tail can have thousands of entries, for example after a flood of bans, so a lookup cannot try the table after each of them. It need
-// not: the first prefix with another answer ends with an entry that concerns the key. This file therefore indexes the entries by what
-// they change. A lookup of 192.0.2.7 tries only those that change a network with this address, and those that rewrite the table.
+// The uncommitted tail of the log can have thousands of entries, for example after a flood of bans, so a lookup cannot try the table after
+// each of them. Only an entry that concerns the key can change the answer. This file therefore files each entry under what it changes:
+//
+//	put ann@example.com in a hash table  byKey["ann@example.com"]
+//	ban 192.0.2.0/24 in a cidr table     byNetwork[192.0.2.0/24]
+//	new rules, or a large import         rewrites, which every lookup tries
+//	create or drop the table             lastBlockingLogIndex, for which every lookup waits
+//
+// answercheck.go reads the result.
 
 import (
-	"bytes"
-	"math"
 	"net/netip"
 
 	"postraft/dict"
@@ -21,56 +25,46 @@ const maxIndexedKeys = 4096
 
 // tableChanges has the entries of a tail that may change an answer of one table.
 type tableChanges struct {
-	lastIndex uint64 // of the last such entry
+	lastLogIndex uint64 // of the last such entry
 
-	// lastBlockingIndex is that of the last entry for which all lookups wait, such as a drop. It is 0 if there is none.
-	lastBlockingIndex uint64
+	// lastBlockingLogIndex is that of the last entry for which all lookups wait, such as a drop. It is 0 if there is none.
+	lastBlockingLogIndex uint64
 
-	// These have the result of each other entry, in the order of the log.
+	// These have the results of the entries that do not block, in the order of the log.
 	byKey     map[string][]itemVersion        // for a hash table
 	byNetwork map[netip.Prefix][]tableVersion // for the single networks of a cidr table
 	rewrites  []tableVersion                  // for new rules and large imports, which may change any answer
 }
 
-// An itemVersion is the item of a key after the log entry with an index.
+// An itemVersion is the item of a key after one log entry.
 type itemVersion struct {
-	index uint64
-	item  dict.ItemView
+	logIndex uint64
+	item     dict.ItemView
 }
 
-// A tableVersion is a table after the log entry with an index.
+// A tableVersion is a table after one log entry.
 type tableVersion struct {
-	index uint64
-	table *table.Table
-}
-
-// An answer is the result of a lookup that has not failed.
-type answer struct {
-	value []byte
-	found bool
-}
-
-func (a answer) equal(other answer) bool {
-	return a.found == other.found && bytes.Equal(a.value, other.value)
+	logIndex uint64
+	table    *table.Table
 }
 
 func newTableChanges() *tableChanges {
 	return &tableChanges{byKey: map[string][]itemVersion{}, byNetwork: map[netip.Prefix][]tableVersion{}}
 }
 
-// add records the log entry with an index, which turns one version of the table into the next. A table that does not exist is nil.
-func (c *tableChanges) add(index uint64, before, after *table.Table) {
+// add records one log entry, which turns one version of the table into the next. A table that does not exist is nil.
+func (c *tableChanges) add(logIndex uint64, before, after *table.Table) {
 	if blocksAllLookups(before, after) {
-		c.lastIndex = index
-		c.lastBlockingIndex = index
+		c.lastLogIndex = logIndex
+		c.lastBlockingLogIndex = logIndex
 		return
 	}
 	if !mayChangeAnswers(before, after) {
 		return
 	}
-	c.lastIndex = index
+	c.lastLogIndex = logIndex
 
-	version := tableVersion{index: index, table: after}
+	version := tableVersion{logIndex: logIndex, table: after}
 	keys, isIndexable := changedKeys(before, after)
 	if !isIndexable {
 		c.rewrites = append(c.rewrites, version)
@@ -84,7 +78,7 @@ func (c *tableChanges) add(index uint64, before, after *table.Table) {
 		}
 		// The item is encoded to get a copy. Otherwise it would keep a part of each version of the table in memory.
 		item, _ := dict.ViewItem(after.Item([]byte(key)).Encode())
-		c.byKey[key] = append(c.byKey[key], itemVersion{index: index, item: item})
+		c.byKey[key] = append(c.byKey[key], itemVersion{logIndex: logIndex, item: item})
 	}
 }
 
@@ -104,6 +98,7 @@ func blocksAllLookups(before, after *table.Table) bool {
 
 // mayChangeAnswers reports whether two versions of a table may answer some lookup differently.
 func mayChangeAnswers(before, after *table.Table) bool {
+	// ContentDigest covers all values: the entries or rules, and the single networks of a cidr table.
 	if before.ContentDigest() != after.ContentDigest() {
 		return true
 	}
@@ -115,7 +110,9 @@ func mayChangeAnswers(before, after *table.Table) bool {
 // changedKeys returns the keys, or the single networks, whose items differ between two versions of a table. isIndexable is false if there
 // are too many, or if the text of a pattern table differs.
 func changedKeys(before, after *table.Table) (keys map[string]bool, isIndexable bool) {
-	if dict.IsPattern(after.Type) && before.Digest() != after.Digest() {
+	// Digest leaves out the single networks, so in a pattern table it covers only the text of the rules.
+	hasNewRules := dict.IsPattern(after.Type) && before.Digest() != after.Digest()
+	if hasNewRules {
 		return nil, false
 	}
 	keys = map[string]bool{}
@@ -132,59 +129,4 @@ func changedKeys(before, after *table.Table) (keys map[string]bool, isIndexable 
 		}
 	}
 	return keys, true
-}
-
-// checkAnswer returns nil if a query has the same answer after each log entry that follows the applied index.
-func (c *tableChanges) checkAnswer(applied uint64, query dict.Query, want answer) error {
-	if c.lastBlockingIndex > applied {
-		return errUncommittedTail
-	}
-	for _, version := range c.byKey[string(query.Key)] {
-		value := version.item.WithoutOverdueBan(query.Key, query.Clock).Value()
-		if version.index > applied && !want.equal(answer{value: value, found: value != nil}) {
-			return errUncommittedTail
-		}
-	}
-	if err := c.checkNetworks(applied, query, want); err != nil {
-		return err
-	}
-	return checkVersions(c.rewrites, applied, query, want)
-}
-
-// checkNetworks is checkAnswer for the entries that change a network which contains the key.
-func (c *tableChanges) checkNetworks(applied uint64, query dict.Query, want answer) error {
-	if len(c.byNetwork) == 0 {
-		return nil
-	}
-	address, isAddress := pattern.ParseAddress(query.Key)
-	if !isAddress {
-		return nil
-	}
-	for length := range address.BitLen() + 1 {
-		network := netip.PrefixFrom(address, length).Masked()
-		if err := checkVersions(c.byNetwork[network], applied, query, want); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkVersions is checkAnswer for some versions of a table. They share the budget of the query.
-func checkVersions(versions []tableVersion, applied uint64, query dict.Query, want answer) error {
-	if query.Budget < math.MaxInt && len(versions) > 0 {
-		query.Budget /= len(versions)
-	}
-	for _, version := range versions {
-		if version.index <= applied {
-			continue
-		}
-		value, found, err := version.table.Lookup(query)
-		if err != nil {
-			return err
-		}
-		if !want.equal(answer{value: value, found: found}) {
-			return errUncommittedTail
-		}
-	}
-	return nil
 }

@@ -1,7 +1,10 @@
 package table
 
-// A table keeps an expired ban until a leader removes it, but lookups ignore the ban from its end on (see dict.Query). This file gives
-// the same view to readers that need more than the answer to one lookup.
+// A ban is a temporary value that blocks mail, such as "192.0.2.7 REJECT" until noon. After noon the ban is overdue: it stays in the
+// table until a leader removes it, but lookups ignore it (see dict.Query). This file gives other readers the same view.
+//
+// An item is all that a table holds for a key, and is stored in two places. The entry has the current value. The metadata has the rest:
+// the notes, the expiry, and the permanent value behind a temporary one.
 
 import (
 	"iter"
@@ -12,36 +15,42 @@ import (
 // ItemView returns what the table holds for a key, as Item does, but allocates no memory.
 func (t *Table) ItemView(key []byte) dict.ItemView {
 	value, _ := t.Get(key)
-	return t.viewWithValue(key, value)
+	return t.itemViewWith(key, value)
 }
 
-// viewWithValue is ItemView for a caller that has already read the entry of the key.
-func (t *Table) viewWithValue(key, value []byte) dict.ItemView {
-	var item dict.ItemView
-	if t.meta != nil {
-		encoded, found := t.meta.items.Get(key)
-		if found {
-			item = viewStored(encoded)
-		}
+// itemViewWith is ItemView for a caller that has already read the current value from the entry.
+func (t *Table) itemViewWith(key, current []byte) dict.ItemView {
+	item := t.metadataOf(key)
+	if t.Type == dict.TypeCIDR {
+		return item // A single network has no entry, so its metadata includes the values.
 	}
-	switch {
-	case t.Type == dict.TypeCIDR:
-		// The metadata has the values of a network. In other tables, the current value is only in the entry.
-	case item.IsTemporary():
-		item.Temporary.Value = value
-	default:
-		item.Permanent.Value = value
+	if item.IsTemporary() {
+		item.Temporary.Value = current
+	} else {
+		item.Permanent.Value = current
 	}
 	return item
 }
 
-// viewStored is like decodeStored, but allocates no memory.
-func viewStored(encoded []byte) dict.ItemView {
-	item, _ := dict.ViewItem(encoded)
+// metadataOf returns the part of an item that is stored in the metadata, or the zero ItemView if there is none.
+func (t *Table) metadataOf(key []byte) dict.ItemView {
+	if t.meta == nil {
+		return dict.ItemView{}
+	}
+	encoded, found := t.meta.items.Get(key)
+	if !found {
+		return dict.ItemView{}
+	}
+	return viewVerifiedItem(encoded)
+}
+
+// viewVerifiedItem decodes a stored item without allocating memory.
+func viewVerifiedItem(encoded []byte) dict.ItemView {
+	item, _ := dict.ViewItem(encoded) // The state machine has verified the item before storing it.
 	return item
 }
 
-// HasTemporaryValue reports whether lookups get a temporary value for a key, which they do not from an overdue ban. t may be nil.
+// HasTemporaryValue reports whether a key has a temporary value that is not an overdue ban. t may be nil.
 func (t *Table) HasTemporaryValue(key []byte, clock dict.Clock) bool {
 	if t == nil || t.TemporaryLen() == 0 {
 		return false
@@ -56,12 +65,15 @@ func (t *Table) OverdueBans(clock dict.Clock) iter.Seq[[]byte] {
 			return
 		}
 		now := clock.Now()
-		for deadline := range t.meta.deadlines.After(nil) {
+		earliestFirst := t.meta.deadlines.After(nil)
+		for deadline := range earliestFirst {
 			key, expires := splitDeadlineKey(deadline)
 			if expires.After(now) {
 				return
 			}
-			if !t.HasTemporaryValue(key, clock) && !yield(key) {
+			// An expired value that is no ban, such as a forward, still applies.
+			isBan := !t.HasTemporaryValue(key, clock)
+			if isBan && !yield(key) {
 				return
 			}
 		}

@@ -118,7 +118,7 @@ func (t *Table) findNetwork(query dict.Query) (best networkMatch, found bool) {
 		if !exists {
 			continue
 		}
-		item := viewStored(encoded).WithoutOverdueBan(key, query.Clock)
+		item := viewVerifiedItem(encoded).WithoutOverdueBan(key, query.Clock)
 		for _, layer := range []dict.LayerView{item.Permanent, item.Temporary} {
 			match := networkMatch{network: network, rank: layer.Rank, value: layer.Value}
 			if layer.Rank > 0 && match.precedes(best) {

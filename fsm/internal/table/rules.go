@@ -82,7 +82,7 @@ func (t *Table) lookupKey(query dict.Query) (value []byte, found bool) {
 	if !found || query.Clock == nil || t.TemporaryLen() == 0 {
 		return value, found
 	}
-	value = t.viewWithValue(query.Key, value).WithoutOverdueBan(query.Key, query.Clock).Value()
+	value = t.itemViewWith(query.Key, value).WithoutOverdueBan(query.Key, query.Clock).Value()
 	return value, value != nil
 }
 
