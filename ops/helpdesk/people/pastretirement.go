@@ -134,7 +134,7 @@ func (e ChangedEntry) forwardsToSuccessor() bool {
 	return hasNewExpiry || e.deletesPermanentAlias()
 }
 
-// deletesPermanentAlias reports whether a permanent alias is deleted. An alias to itself counts as deleted, since it only hides a catch-all.
+// deletesPermanentAlias reports whether a permanent alias is deleted. An alias to itself counts too, because it only hides a catch-all.
 func (e ChangedEntry) deletesPermanentAlias() bool {
 	hadAlias := e.isAlias() && e.Before.Permanent.Value != nil
 	return hadAlias && e.changesPermanentValue() && !e.leadsElsewhere(e.After.Permanent)
