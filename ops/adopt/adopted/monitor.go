@@ -106,7 +106,7 @@ func Open(config Config) *Monitor {
 
 		watchedFiles: watchedFiles{byTable: map[string]WatchedFile{}},
 	}
-	m.publishEditsLocked()
+	m.updateEditGuardLocked()
 	return m
 }
 

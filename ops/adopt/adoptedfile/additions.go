@@ -1,12 +1,11 @@
 package adoptedfile
 
-// Plain Postfix would accept mail for an address that somebody has added to an original file, so the relay must not reject it before the
-// merge. This file finds those additions in the tracker's decision:
+// Somebody adds jobs@example.com to /etc/postfix/virtual after the migration. Plain Postfix would accept mail for it, so the relay must
+// not reject that mail while the edit waits for its merge. This file computes the entries that the merge would add:
 //
-//	a new line in the text                         an addition
-//	a line that the database has always lacked     an addition once postmap has run again
-//	a changed or deleted line, or a conflict       none
-//	a file that the agent cannot read              none
+//  1. Take the keys that the table would gain by a merge. Changed lines, deleted lines and conflicts add none.
+//  2. Leave out dormant edits, which are old lines that postmap never put into virtual.db, unless postmap has run since.
+//  3. Build a table of the remaining keys, in which the relay can look up recipients.
 
 import (
 	"slices"
@@ -17,11 +16,11 @@ import (
 	"postraft/ops/host/fsutil"
 )
 
-// An additionsCache keeps the result of Additions for one version of the file, its database and its table.
+// An additionsCache keeps the result of Additions for one version of the file. It applies while the table and the database are unchanged.
 type additionsCache struct {
 	isValid      bool
 	tableVersion uint64
-	databaseStat fsutil.Stat
+	databaseStat fsutil.Stat // of postmap's output, such as virtual.db
 	entries      *fsm.Table
 }
 
@@ -37,53 +36,41 @@ func (f *TrackedFile) Additions() *fsm.Table {
 		return cached.entries
 	}
 
-	added := Compare(f.cache.facts.TableType, f.cache.facts.Table, f.cache.repair.Entries).Added
+	tableType := f.cache.facts.TableType
+	merged := f.cache.repair.Entries
+	added := Compare(tableType, f.cache.facts.Table, merged).Added
 	hasPostmapRun := f.WasRebuilt || databaseStat != f.DatabaseStat
 	if !hasPostmapRun {
-		added = slices.DeleteFunc(added, func(key string) bool {
-			_, isDormant := slices.BinarySearch(f.cache.repair.DormantEdits, key)
-			return isDormant
-		})
+		added = deleteDormantKeys(added, f.cache.repair.DormantEdits)
 	}
+	entries := tableOfAdditions(tableType, merged, added)
 
-	var entries *fsm.Table
-	switch {
-	case len(added) == 0:
-	case dict.IsPattern(f.cache.facts.TableType):
-		entries = fsm.DraftTable(f.cache.repair.Entries, f.cache.facts.TableType, dict.Settings{})
-		entries.Rules() // This compiles them, so that no lookup waits for that. After an error, they match nothing.
-	default:
-		entries = fsm.DraftTable(withValuesFrom(new(packed.Table), f.cache.repair.Entries, added), f.cache.facts.TableType, dict.Settings{})
+	f.cache.additions = additionsCache{
+		isValid:      true,
+		tableVersion: f.cache.tableVersion,
+		databaseStat: databaseStat,
+		entries:      entries,
 	}
-	f.cache.additions = additionsCache{isValid: true, tableVersion: f.cache.tableVersion, databaseStat: databaseStat, entries: entries}
 	return entries
 }
 
-// Stats are those of an original file and its database. An edit can only begin or end to add entries when they change, or the table does.
-type Stats struct {
-	Text     fsutil.Stat
-	Database fsutil.Stat // zero unless the file has a dormant edit, because postmap changes nothing otherwise
+// deleteDormantKeys removes the dormant keys, which must be sorted, from keys. It modifies keys, as slices.DeleteFunc does.
+func deleteDormantKeys(keys, dormant []string) []string {
+	return slices.DeleteFunc(keys, func(key string) bool {
+		_, isDormant := slices.BinarySearch(dormant, key)
+		return isDormant
+	})
 }
 
-// CurrentStats returns the stats that the files have now. It fails if the agent cannot see the text.
-func (o Original) CurrentStats() (Stats, error) {
-	text, err := fsutil.StatOf(o.Path)
-	if err != nil {
-		return Stats{}, err
+// tableOfAdditions returns the added keys with their values in the merged table, or all its rules. It returns nil if no key is added.
+func tableOfAdditions(tableType string, merged *packed.Table, added []string) *fsm.Table {
+	if len(added) == 0 {
+		return nil
 	}
-	stats := Stats{Text: text}
-	if o.HasDormantEdits() {
-		stats.Database, _ = statOfDatabase(o.IndexedAs)
+	if !dict.IsPattern(tableType) {
+		return fsm.DraftTable(withValuesFrom(new(packed.Table), merged, added), tableType, dict.Settings{})
 	}
-	return stats, nil
-}
-
-// MayHaveAdditions reports whether a check could find additions. It needs neither the table nor the entries of the file.
-func (o Original) MayHaveAdditions() bool {
-	stats, err := o.CurrentStats()
-	if err != nil {
-		return false
-	}
-	hasNewDatabase := o.HasDormantEdits() && stats.Database != o.DatabaseStat
-	return stats.Text != o.Stat || hasNewDatabase || o.WasRebuilt
+	rules := fsm.DraftTable(merged, tableType, dict.Settings{})
+	rules.Rules() // This compiles them, so that no lookup waits for that. After an error, they match nothing.
+	return rules
 }
