@@ -167,7 +167,7 @@ func (op *ImportTable) plan(p *Plan) error {
 	}
 	table.limits = newImportLimits(opts, before, op.loaded, changed)
 	p.result.Import.NoUTF8 = opts.NoUTF8
-	p.result.Import.Drift = op.findDrift(p, table)
+	p.result.Import.Drift = op.revertedChanges(p, table)
 
 	if opts.NewVersion && opts.Type == dict.TypeHash {
 		table.ensureNewVersion(before)

@@ -3,8 +3,13 @@ package tables
 // An import replaces a table, and so deletes what others have added since its file was written. Suppose that an operator exports the
 // aliases and edits the file, while a colleague puts jobs@example.com. The import of that file deletes the new alias.
 //
-// This file finds such changes by comparing the table with its state after the last import. The result only informs. Unlike an apply, an
-// import is never refused for it, because a nightly job would then stop after one put, and mail for new recipients would bounce.
+// Such changes of others are called drift. This file finds them in two steps:
+//
+//  1. Find the base, which is the table as the last import has left it, in the history.
+//  2. Compare the base, the current table and the new one, as an apply does (drift.go).
+//
+// The result only informs. An import is never refused for it, because a nightly job would then stop after one put, and mail for new
+// recipients would bounce.
 
 import (
 	"slices"
@@ -13,10 +18,11 @@ import (
 	"postraft/fsm"
 )
 
-// findDrift returns the changes of others that the import deletes or reverts. It returns nil if there are none, or if they are unknown.
-func (op *ImportTable) findDrift(p *Plan, table *TableChange) *Drift {
+// revertedChanges returns the changes of others that the import deletes or reverts. It returns nil if there are none, or none are known.
+func (op *ImportTable) revertedChanges(p *Plan, table *TableChange) *Drift {
 	// A source or a watched file owns its table, and reverts the changes of others on purpose.
-	if op.Options.Way != fsm.WayImport || table.Creates {
+	isOperatorImport := op.Options.Way == fsm.WayImport
+	if !isOperatorImport || table.Creates {
 		return nil
 	}
 	// The entries of a cache come and go without anybody's decision.
@@ -24,17 +30,12 @@ func (op *ImportTable) findDrift(p *Plan, table *TableChange) *Drift {
 	if current.Type != op.Options.Type || current.Settings.IsCache() {
 		return nil
 	}
-
-	history := p.node.FSM().History()
-	records, _ := history.Records(p.state, op.Table)
-	index := lastImport(records, p.way)
-	if index == 0 {
-		return nil
-	}
-	imported, _ := history.At(p.state, op.Table, index)
+	imported := p.tableAfterLastImport(op.Table)
 	if imported == nil || imported.Type != current.Type {
 		return nil
 	}
+
+	// A line of the file may have an expiry date. Its temporary value then belongs to the base. Any other one is somebody else's.
 	base := applyBase{table: imported, dated: map[string]dict.Item{}}
 	for key := range op.datedKeys(p.now) {
 		base.dated[string(key)] = imported.Item(key)
@@ -48,16 +49,33 @@ func (op *ImportTable) findDrift(p *Plan, table *TableChange) *Drift {
 	return &drift
 }
 
-// lastImport returns the index of the newest record that has created a table or filled it from a file or a source, or 0 if there is none.
-// way is that of the present import: a merge counts only for the next merge, because it keeps whatever people had changed before.
-func lastImport(records []fsm.Record, way fsm.Way) uint64 {
-	imports := []fsm.Way{way, fsm.WayImport, fsm.WayApply, fsm.WayWatchFile, fsm.WayServer}
+// tableAfterLastImport returns a table as its last import has left it, or nil if the history does not have that version.
+func (p *Plan) tableAfterLastImport(name string) *fsm.Table {
+	history := p.node.FSM().History()
+	records, _ := history.Records(p.state, name)
 	for i := range slices.Backward(records) {
 		record := &records[i]
-		isCreation := record.Whole && record.Before == nil && (record.Way == fsm.WayCommand || record.Way == fsm.WayMerge)
-		if isCreation || slices.Contains(imports, record.Way) {
-			return record.Index
+		if isImportBase(record, p.way) {
+			table, _ := history.At(p.state, name, record.Index)
+			return table
 		}
 	}
-	return 0
+	return nil
+}
+
+// isImportBase reports whether a record of the history has created a table, or filled it from a file or a source. A Way is the label of
+// a change in the history. The planned import has the label WayImport if it replaces the table, and WayMerge if it builds on its entries.
+func isImportBase(record *fsm.Record, planned fsm.Way) bool {
+	createsTable := record.Whole && record.Before == nil
+	switch record.Way {
+	case fsm.WayImport, fsm.WayApply, fsm.WayWatchFile, fsm.WayServer:
+		return true
+	case fsm.WayMerge:
+		// A merge keeps the earlier changes of others, which a replacing import would still revert.
+		return createsTable || planned == fsm.WayMerge
+	case fsm.WayCommand:
+		return createsTable
+	default:
+		return false
+	}
 }
