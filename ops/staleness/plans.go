@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
@@ -57,6 +58,7 @@ type plans struct {
 	mirrors       map[string]string
 	fallbacks     fallback.Copies
 	patternTables []string
+	watchedFiles  []cluster.WatchedFile
 }
 
 // find returns the plan of an instance, or nil.
@@ -214,6 +216,7 @@ func (g *Guard) newPlans() *plans {
 		setups:        map[string]mta.Setup{},
 		mirrors:       g.config.Mirrors(),
 		patternTables: g.patternTables(),
+		watchedFiles:  g.config.Node.WatchedFiles(),
 	}
 	if g.config.Fallbacks != nil {
 		p.fallbacks = g.config.Fallbacks()
@@ -246,7 +249,8 @@ func (p *plans) hasSameInputs(other *plans) bool {
 	return p.policy == other.policy &&
 		maps.Equal(p.mirrors, other.mirrors) &&
 		maps.Equal(p.fallbacks, other.fallbacks) &&
-		slices.Equal(p.patternTables, other.patternTables)
+		slices.Equal(p.patternTables, other.patternTables) &&
+		slices.Equal(p.watchedFiles, other.watchedFiles)
 }
 
 // patternTables returns the names of the raft tables that hold rules instead of keys.
@@ -267,6 +271,9 @@ func (p *plans) derive(instance *mta.Instance) *stalerule.Plan {
 		PatternTables: p.patternTables,
 		ReadFile:      os.ReadFile,
 		ReadSource:    instance.ReadSource,
+	}
+	for _, file := range p.watchedFiles {
+		input.WatchedFiles = append(input.WatchedFiles, file.Path)
 	}
 	plan := stalerule.Derive(input)
 	plan.AddFallbacks(input, p.fallbacks)

@@ -27,10 +27,11 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// An Instance is what a rule is derived from. All fields but PatternTables are required.
+// An Instance is what a rule is derived from. All fields but PatternTables and WatchedFiles are required.
 type Instance struct {
 	mta.Setup
 	PatternTables []string // the raft tables of the types cidr, regexp and pcre
+	WatchedFiles  []string // as in the setting watch_file, such as /etc/postfix/lists or hash:/etc/postfix/lists
 
 	// These read the local files that list domains. See mta.Instance.ReadSource.
 	ReadFile   func(path string) ([]byte, error)

@@ -53,6 +53,7 @@ func deriveWithService(t *testing.T, settings, service string) *stalerule.Plan {
 	return stalerule.Derive(stalerule.Instance{
 		Setup:         mta.Setup{Config: config, Mirrors: map[string]string{"hash:/mirror": "boxes"}},
 		PatternTables: []string{"patterns"},
+		WatchedFiles:  []string{"hash:/watched", "/text"},
 		ReadFile: func(path string) ([]byte, error) {
 			if files[path] == "" {
 				return nil, fs.ErrPermission
@@ -178,7 +179,9 @@ func TestDerive_Remedy(t *testing.T) {
 		unshare     = "replace any $relay_recipient_maps in recipient_bcc_maps"
 	)
 	for settings, want := range map[string][]string{
-		"relay_recipient_maps = hash:/a":        {appendTable, repair},
+		"relay_recipient_maps = hash:/a":        {appendTable},
+		"relay_recipient_maps = hash:/watched":  {appendTable, repair},
+		"relay_recipient_maps = texthash:/text": {appendTable, repair},
 		"recipient_bcc_maps = proxy:raft:users": {unshare, appendTable},
 		mailboxes + "hash:/a":                   {appendTable, repair, mirror},
 		mailboxes + "hash:/mirror":              {repair},

@@ -41,10 +41,17 @@ func (p *planner) remedy(s search, obstacle error) string {
 		steps = append(steps, repair+" at once if virtual(8) delivers your mail, because it needs a mirror of that table")
 	}
 	byHand := strings.Join(steps, ", then ")
-	if p.needsLastTable(s) {
-		return repair + " if the last table is a watched file, and otherwise " + byHand
+	if p.needsLastTable(s) && p.isWatched(last.name) {
+		return repair + ", or else " + byHand // adopt appends a table only behind a watched file.
 	}
 	return byHand
+}
+
+// isWatched reports whether a table, such as hash:/etc/postfix/lists, is a watched file.
+func (p *planner) isWatched(table string) bool {
+	return slices.ContainsFunc(p.WatchedFiles, func(file string) bool {
+		return table == file || strings.HasSuffix(table, ":"+file)
+	})
 }
 
 // needsLastTable reports whether a search lacks a decider only because its parameter in main.cf ends with a table outside postraft.
