@@ -119,10 +119,13 @@ func TestLoad_MixedEncodings(t *testing.T) {
 	t.Parallel()
 	saved := func(text string) string { return inUTF16(t, unicode.LittleEndian, unicode.UseBOM, text) }
 	const refusal = "line 2: the key has no ASCII character"
+	const oddLength = "line 2: the file is UTF-16, but ends in the middle of a character"
 	cases := []importCase{
-		{file: saved("a@x\r\n") + "team@x\r\nsales@x\r\n", refusal: refusal},
+		{file: saved("a@x\r\n") + "team@x\r\nsale@x\r\n", refusal: refusal},
+		{file: saved("a@x\r\n") + "team@x\r\nsales@x\r\n", refusal: oddLength},
 		{file: saved("Email\r\n") + "team@x\r\n", refusal: refusal},
-		{file: saved("a.test\r\n") + "b.test\n", refusal: refusal},
+		{file: saved("a.test\r\n") + "bb.test\n", refusal: refusal},
+		{file: saved("a.test\r\n") + "b.test\n", refusal: oddLength},
 		{file: saved("Email,Note\r\n") + "team@x,new\r\n", refusal: refusal},
 
 		{file: saved("иван\r\nпётр\r\n"), want: "иван=OK|пётр=OK"},

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"postraft/dict"
 )
 
 const (
@@ -103,6 +105,8 @@ func (s *scanner) nextLine() ([]byte, error) {
 		return nil, io.EOF
 	case errors.Is(err, bufio.ErrTooLong):
 		return nil, formatError(s.line+1, fmt.Sprintf("the line is longer than %d bytes", maxRecordSize))
+	case errors.Is(err, dict.ErrBadSource):
+		return nil, err // It names its line.
 	default:
 		return nil, fmt.Errorf("read line %d: %w", s.line+1, err)
 	}

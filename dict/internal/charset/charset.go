@@ -26,6 +26,8 @@ const (
 
 	// readSize keeps the decoder from reading a file in pieces of 4 KiB.
 	readSize = 64 << 10
+
+	utf8Mark = "\ufeff"
 )
 
 // A Text is a decoded file, without its byte order mark.
@@ -37,7 +39,7 @@ type Text struct {
 // Decode returns the text of a file. name is an encoding such as "windows-1252", or empty.
 //
 // A workbook is refused with a *dict.FormatError. UTF-32 is refused with a *dict.EncodingError, because its mark starts like that
-// of UTF-16.
+// of UTF-16. Reading the text fails with a *dict.FormatError if it is UTF-16 that is cut off, or has lines in another encoding.
 func Decode(file io.Reader, name string) (Text, error) {
 	signature, file, err := Peek(file, signatureSize)
 	if err != nil {
@@ -54,9 +56,13 @@ func Decode(file io.Reader, name string) (Text, error) {
 	if err != nil {
 		return Text{}, err
 	}
+	isWide := marked == dict.UTF16 || isUTF16(name) && !bytes.HasPrefix(signature, []byte(utf8Mark))
+	if isWide {
+		file = &utf16Checker{file: file}
+	}
 	return Text{
 		Reader:   transform.NewReader(bufio.NewReaderSize(file, readSize), unicode.BOMOverride(named)),
-		WasUTF16: marked == dict.UTF16 || isUTF16(name),
+		WasUTF16: isWide,
 	}, nil
 }
 

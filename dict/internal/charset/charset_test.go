@@ -27,6 +27,7 @@ func TestDecode(t *testing.T) {
 		"Latin-1 after a mark":  {file: "\ufeffj\xf6rg", want: "j\xf6rg"},
 		"named":                 {file: "j\xf6rg", encoding: "windows-1252", want: "jörg"},
 		"mark of UTF-8":         {file: "\ufeffjörg", encoding: "windows-1252", want: "jörg"},
+		"UTF-8 called UTF-16":   {file: "\ufeffa@x.test\n", encoding: "utf-16le", want: "a@x.test\n"},
 		"mark of UTF-16LE":      {file: "\xff\xfej\x00\xf6\x00", encoding: "windows-1252", want: "jö", wasUTF16: true},
 		"mark of UTF-16BE":      {file: "\xfe\xff\x00j\x00\xf6", want: "jö", wasUTF16: true},
 		"UTF-16 by name":        {file: "j\x00\xf6\x00", encoding: "ucs-2", want: "jö", wasUTF16: true},
