@@ -62,3 +62,36 @@ func TestAdoptLeave_KeepsForwardOfDepartedUser(t *testing.T) {
 		t.Errorf("the file does not say when the forward should end:\n%s", text)
 	}
 }
+
+// TestAdoptWatch_KeepsForwardOfDepartedUser ensures the same for a hand-back, even if the table has no other change, and for a file that
+// has the forward from the way back.
+func TestAdoptWatch_KeepsForwardOfDepartedUser(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	const (
+		migrate = "--yes --only virtual --only boxes"
+		watch   = migrate + " --watch virtual"
+		leave   = "--leave --yes"
+	)
+	for name, earlierRuns := range map[string][]string{"migrated": nil, "left": {leave}, "migrated again": {leave, migrate}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newFileSite(t, pipeLayout())
+			r.Start()
+			r.apply("", migrate, 0)
+			r.agent.Must("", "put", "virtual", "gone@box.test", "ann@box.test", "--expires", "90d")
+			r.agent.Must("", "put", "virtual", "ann@box.test", "beach@away.test", "--expires", "14d")
+			for _, flags := range earlierRuns {
+				r.apply("", flags, 0)
+			}
+
+			r.apply("", watch, 0, "until somebody deletes", `"gone@box.test"`)
+			r.wantDeliveries(r.postfix, "after --watch", map[string]string{"gone@box.test": "ann@box.test as " + pipeUser})
+			text := r.read(r.path("virtual"))
+			if strings.Count(text, "# temporary until ") != 1 || strings.Contains(text, "beach@away.test") {
+				t.Errorf("the file should have only the departed user's forward, with its end:\n%s", text)
+			}
+			r.apply("", watch, 0, "nothing to change")
+		})
+	}
+}

@@ -224,12 +224,23 @@ func (v Viewer) authorizeRoute(mail route.Mail) error {
 	}
 	// The outcome would reveal which senders, clients and logins other tables list.
 	if v.IsRestricted() && mail != (route.Mail{To: mail.To, Node: mail.Node}) {
-		return auth.Denied("the token %s is limited to tables or domains, so it can give only the recipient", v.Name())
+		return v.onlyRecipientError()
 	}
 	if v.IsForeignAddress(route.Bare(mail.To)) {
 		return auth.Denied("the token %s is restricted to addresses of %s", v.Name(), strings.Join(v.Domains(), ", "))
 	}
 	return nil
+}
+
+// onlyRecipientError says why a restricted caller can give only the recipient of a message.
+func (v Viewer) onlyRecipientError() error {
+	if v.Caller.IsRestricted() {
+		return auth.Denied("the token %s is limited to tables or domains, so it can give only the recipient", v.Name())
+	}
+	table, parameters := v.MixedPasswordTable()
+	return auth.Denied("the token %s can give only the recipient, because table %s holds passwords and is also used by %s",
+		v.Name(), table, strings.Join(parameters, ", ")).
+		Advise("move the passwords into a table of their own, or run the command on a relay without a token")
 }
 
 // lookupForRoute answers a query of a trace from a raft table. It ignores the caller's rights, because the

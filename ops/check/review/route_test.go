@@ -206,3 +206,24 @@ func TestRoute_AuthorOfRule(t *testing.T) {
 		}
 	})
 }
+
+// TestRoute_PasswordTable ensures that a table of passwords denies a token nothing, unless it has a second use, which the denial names.
+func TestRoute_PasswordTable(t *testing.T) {
+	const passwords = "smtp_sasl_auth_enable = yes\nsmtp_sasl_password_maps = proxy:raft:unused\n" +
+		"proxy_read_maps = proxy:raft:aliases proxy:raft:recipients proxy:raft:unused $smtp_sasl_password_maps\n"
+	for secondUse, wantCause := range map[string]string{
+		"": "",
+		"address_verify_transport_maps =\ntransport_maps = proxy:raft:unused\n": "table unused holds passwords and is also used by transport_maps",
+	} {
+		testkit.Simulate(t, func(t *testing.T) {
+			r := startRelays(t, passwords+secondUse)[0].as(auth.Holder(api.Token{Name: "desk"}))
+			_, err := r.Route(t.Context(), route.Mail{To: "ann@example.com", From: "bob@example.com"})
+			if wantCause == "" && err != nil {
+				t.Errorf("without a second use: %v", err)
+			}
+			if wantCause != "" && (!api.HasKind(err, api.Denied) || !strings.Contains(err.Error(), wantCause)) {
+				t.Errorf("got %v, want a denial because %s", err, wantCause)
+			}
+		})
+	}
+}

@@ -39,19 +39,21 @@ func (r Rights) IsRestricted() bool {
 	if !r.hasTokenForAllTables() {
 		return r.Caller.IsRestricted()
 	}
-	return r.HasDomains() || r.hasMixedPasswordTable()
+	mixedTable, _ := r.MixedPasswordTable()
+	return r.HasDomains() || mixedTable != ""
 }
 
-// hasMixedPasswordTable reports whether Postfix uses a table of passwords for something else too, such as transport_maps. Traces and
-// checks never look up a password, so only a table like that can show them a hidden entry.
-func (r Rights) hasMixedPasswordTable() bool {
-	for table := range r.node.FSM().State().Each() {
-		parameters := r.parametersUsing(table)
-		if conf.HoldsPasswords(table, parameters) && slices.ContainsFunc(parameters, readsOtherData) {
-			return true
+// MixedPasswordTable returns a table of passwords that Postfix uses for something else too, and those other parameters, such as
+// transport_maps. Both are empty if there is none. Traces and checks never look up a password, so only a table like that can show them a
+// hidden entry.
+func (r Rights) MixedPasswordTable() (table string, otherParameters []string) {
+	for name := range r.node.FSM().State().Each() {
+		parameters := r.parametersUsing(name)
+		if conf.HoldsPasswords(name, parameters) && slices.ContainsFunc(parameters, readsOtherData) {
+			return name, slices.DeleteFunc(parameters, func(parameter string) bool { return !readsOtherData(parameter) })
 		}
 	}
-	return false
+	return "", nil
 }
 
 // readsOtherData reports whether a Postfix parameter is known to look up something other than passwords.

@@ -12,6 +12,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/exporter"
 	"postraft/ops/adopt/internal/importer"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 )
@@ -49,8 +50,8 @@ func handBackLateChanges(ctx context.Context, p *plan.Plan, handBacks []*importe
 
 func commitHandBack(ctx context.Context, p *plan.Plan, handBack *importer.HandBack) (notes []string, err error) {
 	original := exporter.Original{Name: handBack.Original, RaftTable: handBack.RaftTable, IsAliasFile: handBack.IsAliasFile()}
-	err = handBack.Commit(ctx, func(table *fsm.Table) error {
-		written, err := exporter.HandBack(ctx, p, original, table)
+	err = handBack.Commit(ctx, func(table *fsm.Table, kept []load.KeptEntry) error {
+		written, err := exporter.HandBack(ctx, p, original, table, kept)
 		notes = append(notes, written...)
 		return err
 	})

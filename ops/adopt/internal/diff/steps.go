@@ -6,8 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/baseline"
+	"postraft/ops/adopt/internal/exporter"
 	"postraft/ops/adopt/internal/importer"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/migration"
@@ -141,7 +144,10 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if err != nil {
 		return nil, err
 	}
-	handBacks, otherWatches, err := originalEdits.FindHandBacks(ctx, p, wanted.Watches)
+	findKept := func(ctx context.Context, raftTable string, permanent *packed.Table) ([]load.KeptEntry, error) {
+		return exporter.FindKeptEntries(ctx, p, agent, raftTable, permanent)
+	}
+	handBacks, otherWatches, err := originalEdits.FindHandBacks(ctx, p, wanted.Watches, findKept)
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,7 @@ package exporter
 // "adopt --watch" makes Postfix read the file of a migrated table again, so that file must first get the changes of the raft table. After
 // "postraft put virtual ann 2", for example, the line "ann 1" in /etc/postfix/virtual becomes "ann 2". This write is called a hand-back:
 //
-//  1. Choose the entries. They are the permanent values only: the raft table remains, and keeps its temporary entries and annotations.
+//  1. Choose the entries. They are the permanent values, and the temporary ones without which mail would be rejected; see temporary.go.
 //  2. Back up the source file and its database, and replace them. This step is that of a revert, for a single table.
 //  3. Read the result through Postfix, and compare it with the entries.
 //
@@ -34,14 +34,17 @@ type Original struct {
 	IsAliasFile bool // it has the format of aliases(5)
 }
 
-// HandBack writes the permanent values of a raft table into the source file of its original, and builds the database. It returns messages
-// for the operator, which say where the previous files are saved.
-func HandBack(ctx context.Context, p *plan.Plan, original Original, table *fsm.Table) (messages []string, err error) {
-	entries, err := entriesToHandBack(original, table)
+// HandBack writes the permanent values of a raft table and the kept entries into the source file of its original, and builds the database.
+// It returns messages for the operator, which say where the previous files are saved.
+func HandBack(ctx context.Context, p *plan.Plan, original Original, table *fsm.Table, kept []load.KeptEntry) (messages []string, err error) {
+	entries, err := entriesToHandBack(original, table, kept)
 	if err != nil {
 		return nil, err
 	}
-	wanted := &contents{name: original.RaftTable, table: table, entries: entries}
+	wanted := &contents{name: original.RaftTable, table: table, entries: entries, notes: map[string]string{}}
+	for _, entry := range kept {
+		wanted.notes[entry.Key] = load.TemporaryComment(entry.Note, entry.End)
+	}
 	export, target := newSingleExport(p, original, wanted)
 
 	// The format and the permissions of the new files depend on the present ones. compareEntries stores those facts in export and target.
@@ -60,12 +63,12 @@ func HandBack(ctx context.Context, p *plan.Plan, original Original, table *fsm.T
 }
 
 // entriesToHandBack returns the entries that a file must get. It fails if the file cannot be edited in place to have them.
-func entriesToHandBack(original Original, table *fsm.Table) (*packed.Table, error) {
+func entriesToHandBack(original Original, table *fsm.Table, kept []load.KeptEntry) (*packed.Table, error) {
 	fileText, err := os.ReadFile(original.Name.Map)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	entries := table.Permanent()
+	entries := load.WithKeptEntries(table.Permanent(), kept)
 
 	// The entries of a pattern table are the lines of its file, so they must include the comments.
 	if dict.IsPattern(table.Type) {

@@ -34,7 +34,7 @@ func TestHandBack(t *testing.T) {
 		adopttest.Must(t, err)
 
 		raftTable := fsm.DraftTable(tableOf(test.entries), dict.TypeHash, dict.Settings{})
-		_, err = HandBack(t.Context(), p, Original{Name: table, RaftTable: "t"}, raftTable)
+		_, err = HandBack(t.Context(), p, Original{Name: table, RaftTable: "t"}, raftTable, nil)
 		adopttest.WantError(t, name, err, test.wantError)
 		text, err := os.ReadFile(table.Map)
 		adopttest.Must(t, err)

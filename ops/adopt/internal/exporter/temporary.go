@@ -1,7 +1,7 @@
 package exporter
 
-// Nothing expires in a file, so a revert must either drop a temporary entry or make it permanent. It keeps those without which mail would be
-// rejected or bounce:
+// Nothing expires in a file, so a revert or a hand-back must either drop a temporary entry or make it permanent. It keeps those without
+// which mail would be rejected or bounce:
 //
 //	192.0.2.7         REJECT                             dropped: a ban
 //	ann@example.com   ann@example.com, eve@example.com   dropped: Ann is on holiday, and still has her mailbox
@@ -20,7 +20,12 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/client"
+	"postraft/proxy/postcmd"
 )
 
 // An effect is what the temporary entries do for the mail to one address.
@@ -39,11 +44,52 @@ func (e *Export) findNeededEntries(ctx context.Context, name string, table *fsm.
 	if table.TemporaryLen() == 0 || e.revert.IsWatchedHere(name) {
 		return nil
 	}
+	var exported []string
+	for _, t := range e.files {
+		exported = append(exported, t.RaftTable)
+	}
 	simulator := newSimulation(e.revert, e.cluster.State, e.postfix)
-	candidateValues := e.allCandidateValues(simulator)
+	return selectNeeded(ctx, simulator, findCandidates(table, simulator.usesOf(name)), exported)
+}
 
+// FindKeptEntries returns the temporary entries of a raft table that its file must get in a hand-back. permanent has the other entries that
+// the file gets, which may include an edit that is not merged yet.
+func FindKeptEntries(ctx context.Context, p *plan.Plan, agent *client.Client, name string, permanent *packed.Table) ([]load.KeptEntry, error) {
+	state, err := load.FetchState(ctx, agent.WithTimeout(load.TransferTimeout))
+	if err != nil {
+		return nil, err
+	}
+	table, exists := state.Table(name)
+	if !exists {
+		return nil, nil
+	}
+
+	// The plan already names the file in place of the raft table, so the simulation starts from the configuration that a revert would find.
+	revert := &plan.Revert{Baseline: *baseline.ForRevert(p.Observed, baseline.Options{})}
+	simulator := newSimulation(revert, state, postcmd.Commands(p.Settings.Dir()))
+	simulator.permanent[name] = permanent
+	candidates := findCandidates(table, simulator.usesOf(name))
+	for i, entry := range candidates {
+		candidates[i].item.Permanent.Value, _ = permanent.Get([]byte(entry.key))
+	}
+	var allTables []string
+	for other := range state.Each() {
+		allTables = append(allTables, other)
+	}
+
+	var kept []load.KeptEntry
+	for _, entry := range selectNeeded(ctx, simulator, candidates, allTables) {
+		temporary := entry.item.Temporary
+		kept = append(kept, load.KeptEntry{Key: entry.key, Value: temporary.Value, Note: temporary.Note, End: entry.end()})
+	}
+	return kept, nil
+}
+
+// selectNeeded returns the candidates on which mail depends, given the raft tables whose temporary values Postfix may find too.
+func selectNeeded(ctx context.Context, simulator *simulation, candidates []temporaryEntry, raftTables []string) []temporaryEntry {
+	candidateValues := allCandidateValues(simulator, raftTables)
 	var needed []temporaryEntry
-	for _, entry := range findCandidates(table, simulator.usesOf(name)) {
+	for _, entry := range candidates {
 		if isNeeded(ctx, simulator, entry, candidateValues) {
 			needed = append(needed, entry)
 		}
@@ -51,17 +97,17 @@ func (e *Export) findNeededEntries(ctx context.Context, name string, table *fsm.
 	return needed
 }
 
-// allCandidateValues returns the temporary values of the candidates in all exported tables. They are simulated together, because an
+// allCandidateValues returns the temporary values of the candidates in some raft tables. They are simulated together, because an
 // address may depend on two entries, such as one for itself and one for its domain.
-func (e *Export) allCandidateValues(simulator *simulation) overlay {
+func allCandidateValues(simulator *simulation, raftTables []string) overlay {
 	values := overlay{}
-	for _, t := range e.files {
-		table, exists := e.cluster.Table(t.RaftTable)
+	for _, name := range raftTables {
+		table, exists := simulator.state.Table(name)
 		if !exists {
 			continue
 		}
-		for _, entry := range findCandidates(table, simulator.usesOf(t.RaftTable)) {
-			values[tableKey{table: t.RaftTable, key: entry.key}] = string(entry.item.Temporary.Value)
+		for _, entry := range findCandidates(table, simulator.usesOf(name)) {
+			values[tableKey{table: name, key: entry.key}] = string(entry.item.Temporary.Value)
 		}
 	}
 	return values

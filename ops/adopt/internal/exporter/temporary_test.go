@@ -56,6 +56,12 @@ func TestExport_TemporaryEntries(t *testing.T) {
 			path := postfix.Dir + "/table"
 			p, err := plan.ForRevert(postfix.Host(), plan.Options{Names: map[string]string{"hash:" + path: "t"}})
 			adopttest.Must(t, err)
+			migration, err := plan.New(postfix.Host(), plan.Options{})
+			adopttest.Must(t, err)
+			kept, err := FindKeptEntries(t.Context(), migration, agent, "t", tableOf(test.permanent))
+			adopttest.Must(t, err)
+			adopttest.WantEqual(t, "kept by a hand-back", len(kept) == 1, test.isKept)
+
 			export, err := Prepare(t.Context(), p, postfix.Run, agent)
 			adopttest.Must(t, err)
 			adopttest.Must(t, export.Write(t.Context(), postfix.Dir))

@@ -6,7 +6,7 @@ package importer
 //  1. Check that the file still has the entries that were last read from it. If not, stop and keep the edit.
 //  2. Write the current raft table into the file, and read the file again.
 //  3. Record the new content as merged, so that it is not mistaken for an edit.
-//  4. If the file spells some entry differently, such as "a, b" for "a,b", import that spelling into the raft table.
+//  4. If the file has kept a temporary entry, or spells some entry differently, such as "a, b" for "a,b", import it into the raft table.
 //
 // Step 4 is conditional on the version that step 2 has written. If the raft table has changed since, another attempt follows.
 
@@ -19,6 +19,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/tables"
@@ -30,8 +31,8 @@ const handBackAttempts = 5
 // ErrEditedMeanwhile means that somebody has edited a file while it was being handed back. The edit is left as it is.
 var ErrEditedMeanwhile error = api.Errorf(api.Retry, "the file was edited meanwhile").Advise("run the command again")
 
-// A FileWriter writes the permanent values of a raft table into a source file, and builds its database.
-type FileWriter func(table *fsm.Table) error
+// A FileWriter writes the permanent values of a raft table and the kept entries into a source file, and builds its database.
+type FileWriter func(table *fsm.Table, kept []load.KeptEntry) error
 
 // A HandBack writes the permanent values of a raft table into its original file. It is not safe for concurrent use.
 type HandBack struct {
@@ -41,19 +42,22 @@ type HandBack struct {
 	source     api.AdoptedFile // the file that people edit, such as /etc/postfix/virtual
 	agent      *client.Client
 	saveRecord func(context.Context, fileRecord) error
+	findKept   KeptFinder
 
-	lastRead      *packed.Table // the entries of source; any others mean that somebody has edited it
-	lastCommitted *packed.Table // the entries that both sides had after the last successful Commit; nil before the first
+	lastRead      *packed.Table    // the entries of source; any others mean that somebody has edited it
+	lastCommitted *packed.Table    // the entries that both sides had after the last successful Commit; nil before the first
+	lastKept      []load.KeptEntry // the temporary entries that were last written
 }
 
 // newHandBack returns the HandBack for a source file that currently has the given entries.
-func (o *OriginalEdits) newHandBack(original dict.Name, source api.AdoptedFile, entries *packed.Table) *HandBack {
+func (o *OriginalEdits) newHandBack(original dict.Name, source api.AdoptedFile, entries *packed.Table, findKept KeptFinder) *HandBack {
 	return &HandBack{
 		RaftTable:  source.Table,
 		Original:   original,
 		source:     source,
 		agent:      o.agent,
 		saveRecord: o.saveAndSend,
+		findKept:   findKept,
 		lastRead:   entries,
 	}
 }
@@ -82,13 +86,18 @@ func (h *HandBack) tryCommit(ctx context.Context, write FileWriter) error {
 	if h.lastCommitted != nil && h.lastCommitted.Digest() == table.Permanent().Digest() {
 		return nil
 	}
+	kept, err := h.entriesToKeep(ctx, table)
+	if err != nil {
+		return err
+	}
 	if err := checkUnedited(h.source, h.lastRead); err != nil {
 		return err
 	}
 
-	if err := write(table); err != nil {
+	if err := write(table, kept); err != nil {
 		return err
 	}
+	h.lastKept = kept
 	h.lastRead, err = adoptedfile.ReadEntries(h.source)
 	if err != nil {
 		return err
@@ -100,16 +109,33 @@ func (h *HandBack) tryCommit(ctx context.Context, write FileWriter) error {
 		return err
 	}
 
-	if err := h.importSpelling(ctx, table, h.lastRead); err != nil {
+	if err := h.importFile(ctx, table, h.lastRead); err != nil {
 		return err
 	}
 	h.lastCommitted = h.lastRead
 	return nil
 }
 
-// importSpelling makes a raft table exactly equal to the entries of the file that was written from it. The agent starts to watch a file
+// entriesToKeep returns the temporary entries that the file gets. Those that an earlier attempt has made permanent are among them, so that
+// they keep the comment with their end.
+func (h *HandBack) entriesToKeep(ctx context.Context, table *fsm.Table) ([]load.KeptEntry, error) {
+	permanent := table.Permanent()
+	kept, err := h.findKept.find(ctx, h.RaftTable, table, permanent)
+	if err != nil {
+		return nil, err
+	}
+	var earlier []load.KeptEntry
+	for _, entry := range h.lastKept {
+		if hasEntry(permanent, entry.Key, entry.Value) {
+			earlier = append(earlier, entry)
+		}
+	}
+	return append(earlier, kept...), nil
+}
+
+// importFile makes a raft table exactly equal to the entries of the file that was written from it. The agent starts to watch a file
 // only if the two are equal, including the comments of a pattern table.
-func (h *HandBack) importSpelling(ctx context.Context, table *fsm.Table, fileEntries *packed.Table) error {
+func (h *HandBack) importFile(ctx context.Context, table *fsm.Table, fileEntries *packed.Table) error {
 	if fileEntries.Digest() == table.Permanent().Digest() {
 		return nil
 	}

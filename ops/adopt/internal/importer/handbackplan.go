@@ -25,6 +25,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
@@ -37,6 +38,7 @@ type restoredFile struct {
 	watched api.AdoptedFile      // the file that Postfix reads, such as /etc/postfix/virtual.db
 	source  adoptedfile.Original // the file that people edit, such as /etc/postfix/virtual
 	table   *fsm.Table           // the raft table
+	kept    []load.KeptEntry     // its temporary entries without which Postfix would reject mail
 }
 
 // A handBackAction is the result of comparing a restored file with its raft table.
@@ -53,6 +55,7 @@ type fileComparison struct {
 	sourceEntries     *packed.Table
 	tableEntries      *packed.Table
 	isDatabaseCurrent bool     // Postfix would already find exactly tableEntries
+	hasKeptEntries    bool     // tableEntries has temporary entries, which only a hand-back makes permanent
 	unmergedLines     []string // their keys, or the rules of a pattern table
 }
 
@@ -60,10 +63,11 @@ type fileComparison struct {
 func (c fileComparison) action() handBackAction {
 	isSourceCurrent := c.sourceEntries.Digest() == c.tableEntries.Digest()
 	hasUnmergedLines := len(c.unmergedLines) > 0
+	mayLeave := c.isDatabaseCurrent && !c.hasKeptEntries
 	switch {
-	case c.isDatabaseCurrent && isSourceCurrent:
+	case mayLeave && isSourceCurrent:
 		return leaveFile
-	case c.isDatabaseCurrent && hasUnmergedLines:
+	case mayLeave && hasUnmergedLines:
 		return leaveFile // The lines take effect at the next run of postmap(1), as they would have before the migration.
 	case hasUnmergedLines:
 		return refuseRun
@@ -74,7 +78,8 @@ func (c fileComparison) action() handBackAction {
 
 // FindHandBacks divides watched files into those that get a hand-back, and the others. It writes nothing, but adds to the Descriptions and
 // Warnings of o. It fails if a necessary hand-back would overwrite an unmerged line.
-func (o *OriginalEdits) FindHandBacks(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) ([]*HandBack, []api.AdoptedFile, error) {
+func (o *OriginalEdits) FindHandBacks(ctx context.Context, p *plan.Plan, files []api.AdoptedFile,
+	findKept KeptFinder) ([]*HandBack, []api.AdoptedFile, error) {
 	var handBacks []*HandBack
 	var others []api.AdoptedFile
 	for _, watched := range files {
@@ -82,10 +87,19 @@ func (o *OriginalEdits) FindHandBacks(ctx context.Context, p *plan.Plan, files [
 		if err != nil {
 			return nil, nil, err
 		}
-		if isRestored {
-			o.warnOfTemporaryEntries(file)
+		if !isRestored {
+			others = append(others, watched)
+			continue
 		}
-		if !isRestored || !mayHandBack(p, file) {
+		file.kept, err = findKept.find(ctx, watched.Table, file.table, o.entriesAfterEdits(watched.Table, file.table))
+		if err != nil {
+			return nil, nil, err
+		}
+		if !mayHandBack(p, file) {
+			if err := checkNoneNeeded(p, file); err != nil {
+				return nil, nil, err
+			}
+			o.warnOfTemporaryEntries(file, file.table.Permanent())
 			others = append(others, watched)
 			continue
 		}
@@ -94,12 +108,13 @@ func (o *OriginalEdits) FindHandBacks(ctx context.Context, p *plan.Plan, files [
 		if err != nil {
 			return nil, nil, err
 		}
+		o.warnOfTemporaryEntries(file, comparison.tableEntries)
 		switch comparison.action() {
 		case leaveFile:
 			others = append(others, watched)
 		case writeFile:
 			o.Descriptions = append(o.Descriptions, o.describeHandBack(file, comparison)...)
-			handBacks = append(handBacks, o.newHandBack(file.name, file.source.AdoptedFile, comparison.sourceEntries))
+			handBacks = append(handBacks, o.newHandBack(file.name, file.source.AdoptedFile, comparison.sourceEntries, findKept))
 		case refuseRun:
 			return nil, nil, unmergedLinesError(file, comparison.unmergedLines)
 		}
@@ -160,7 +175,7 @@ func (o *OriginalEdits) compareRestoredFile(ctx context.Context, p *plan.Plan, f
 	if err != nil {
 		return fileComparison{}, api.Errorf(api.Config, "--watch %s: read %s: %v", file.watched.Table, file.name.Map, err)
 	}
-	tableEntries := o.entriesAfterEdits(file.watched.Table, file.table)
+	tableEntries := load.WithKeptEntries(o.entriesAfterEdits(file.watched.Table, file.table), file.kept)
 
 	// A database that is missing or damaged is no error, because the hand-back builds it again.
 	databaseEntries, err := adoptedfile.ReadOriginal(ctx, o.postfix, file.watched)
@@ -174,6 +189,7 @@ func (o *OriginalEdits) compareRestoredFile(ctx context.Context, p *plan.Plan, f
 		sourceEntries:     sourceEntries,
 		tableEntries:      tableEntries,
 		isDatabaseCurrent: isDatabaseCurrent,
+		hasKeptEntries:    len(file.kept) > 0,
 		unmergedLines:     findUnmergedLines(facts),
 	}
 	return comparison, nil
@@ -208,23 +224,11 @@ func linesOnlyIn(tableType string, entries, other *packed.Table) []string {
 	return slices.Concat(changes.Added, changes.Changed)
 }
 
-// warnOfTemporaryEntries lists the entries that Postfix no longer finds, because a file cannot hold entries that expire.
-func (o *OriginalEdits) warnOfTemporaryEntries(file restoredFile) {
-	var keys []string
-	for key := range file.table.TemporaryItems() {
-		keys = append(keys, string(key))
-	}
-	if len(keys) > 0 {
-		o.warnf("Postfix on this relay will read %s, where these temporary entries do not apply: %s; add those that it needs to the file",
-			file.name, verify.Abridge(keys))
-	}
-}
-
 // describeHandBack returns the lines that show a hand-back in the plan.
 func (o *OriginalEdits) describeHandBack(file restoredFile, comparison fileComparison) []string {
 	changes := compareWithTable(file.table.Type, comparison.sourceEntries, comparison.tableEntries)
 	summary := fmt.Sprintf("the raft table %s back into %s, which keeps its comments: %s", file.source.Table, file.source.Path, changes.Counts())
-	return append([]string{summary}, o.keyLines(changes)...)
+	return slices.Concat([]string{summary}, o.keyLines(changes), describeKeptEntries(file.kept))
 }
 
 func unmergedLinesError(file restoredFile, lines []string) error {

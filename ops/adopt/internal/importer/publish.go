@@ -39,10 +39,10 @@ func rulesOf(entries iter.Seq2[[]byte, []byte]) []string {
 	return slices.DeleteFunc(lines, isCommentOrEmpty)
 }
 
-// acceptAdditions reports whether a table that this run migrates is to be published with --keep, and only adds entries to its raft table.
-// If so, it lists those entries in the plan.
+// acceptAdditions reports whether a table that this run migrates is to be published, and only adds entries to its raft table. That takes
+// --keep, unless they are all temporary entries that a revert has kept. If so, it lists those entries in the plan.
 func acceptAdditions(ctx context.Context, p *plan.Plan, agent *client.Client, t *plan.Table) (bool, error) {
-	if !p.Options.Keep || !p.IsToBeWatched(t) || !t.HasOriginalFile() {
+	if !p.IsToBeWatched(t) || !t.HasOriginalFile() {
 		return false, nil
 	}
 	table, err := fetchTable(ctx, agent, t.RaftTable)
@@ -58,6 +58,14 @@ func acceptAdditions(ctx context.Context, p *plan.Plan, agent *client.Client, t 
 		return false, nil
 	}
 	added := verify.Abridge(changes.Added)
+	isOnlyWatcher := p.DescribeOtherWatchers(t.RaftTable) == ""
+	if len(changes.Added) > 0 && isOnlyWatcher && areKeptEntries(t, changes.Added) {
+		t.AddAdvice(fmt.Sprintf("the file has kept these temporary entries, and %s: %s", keptEntriesStay, added))
+		return true, nil
+	}
+	if !p.Options.Keep {
+		return false, nil
+	}
 	if t.HasPasswords() && dict.IsPattern(table.Type) {
 		added = "rules with passwords, which are not shown"
 	}

@@ -7,6 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
@@ -87,4 +88,44 @@ func TestAddWatchedFiles_AfterReset(t *testing.T) {
 		adopttest.Must(t, edits.Commit(t.Context(), Progress{OnStep: func(string) {}}))
 		adopttest.WantEqual(t, name, entriesOf(t, agent, name), test.want)
 	}
+}
+
+// TestCompare_WatchKeptForward ensures that a file with a forward that a revert has kept can be published, and no other differing file.
+func TestCompare_WatchKeptForward(t *testing.T) {
+	t.Parallel()
+	byRevert := load.TemporaryComment("", "2027-04-05 14:32 UTC")
+	agent := adopttest.Agent(t)
+	for name, test := range map[string]struct {
+		inFile, comment string
+		wantAccepted    bool
+	}{
+		"kept":     {inFile: "ann a bob eve", comment: byRevert, wantAccepted: true},
+		"unmarked": {inFile: "ann a bob eve"},
+		"changed":  {inFile: "ann b bob eve", comment: byRevert},
+		"lacking":  {inFile: "bob eve", comment: byRevert},
+	} {
+		fill(t, agent, name, "ann", "a")
+		adopttest.Must(t, agent.PutWithDetails(t.Context(), name, []byte("bob"), []byte("eve"), api.EntryDetails{Expires: "90d"}, false))
+		p := mustPlan(t, plan.Options{Watch: []string{name}}, "virtual_alias_maps = hash:/"+name)
+		p.Options.Apply = true
+		p.Tables[0].Source = &load.Source{
+			Type:     dict.TypeHash,
+			All:      opstest.Pairs(strings.Fields(test.inFile)...),
+			Comments: []dict.Annotation{{Key: []byte("bob"), Note: test.comment}},
+		}
+		adopttest.Must(t, Compare(t.Context(), p, agent))
+		isAccepted := p.KeepWatchedInUse() == nil && Import(t.Context(), p, agent) == nil
+		adopttest.WantEqual(t, name, isAccepted, test.wantAccepted)
+	}
+}
+
+// TestAddWatchedFiles_Deployed ensures that the refusal for a deployed table does not suggest --keep, which would revive deleted entries.
+func TestAddWatchedFiles_Deployed(t *testing.T) {
+	t.Parallel()
+	p := mustPlan(t, plan.Options{})
+	file := api.AdoptedFile{Table: "t", Path: "/virtual", Type: dict.TypeHash}
+	facts := adoptedfile.Facts{File: parseEntries(t, "ann 1\nbob 2"), Table: parseEntries(t, "ann 1"), TableType: dict.TypeHash}
+	err := new(OriginalEdits).addRestoredFile(p, fileEdit{original: file, facts: facts, isDeployed: true})
+	adopttest.WantError(t, "the refusal", err, "postraft table diff t /virtual")
+	adopttest.WantEqual(t, "suggests --keep", strings.Contains(err.Error(), "--keep"), false)
 }

@@ -15,6 +15,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
@@ -84,6 +85,7 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 		original:      file,
 		facts:         adoptedfile.Facts{File: inFile, Table: inTable, TableType: table.Type},
 		replacesTable: true,
+		isDeployed:    table.Base() != nil,
 	}
 	if isNewlyWatchedTables(p, file.Table) {
 		return o.addRestoredFile(p, edit)
@@ -106,7 +108,27 @@ func (o *OriginalEdits) addRestoredFile(p *plan.Plan, edit fileEdit) error {
 			file.Path, file.Table))
 		return nil
 	}
+	hasChosenFile := p.Options.Keep || p.Options.Replace
+	if edit.isDeployed && !hasChosenFile {
+		return deployedTableError(file)
+	}
 	return o.addOverwrite(p, edit)
+}
+
+// deployedTableError refuses a file that differs from a table which "postraft apply" deploys. It does not suggest --keep, because the
+// entries that only the file has are probably those that a deployment has deleted.
+func deployedTableError(file api.AdoptedFile) error {
+	text := file.Path
+	steps := "copy the deployed version over that file"
+	database, isDatabase := dbfile.ParseName(file.Database)
+	if isDatabase {
+		text = database.Map
+		steps += ", rebuild it with postmap or postalias"
+	}
+	advice := fmt.Sprintf(`"postraft apply" deploys this table, so %s is probably outdated; to maintain the table there from now on, `+
+		"%s, and repeat the command; to compare the two, run: postraft table diff %s %s",
+		text, steps, file.Table, tablefile.ShellQuote(text))
+	return overwriteError(file, advice)
 }
 
 // addOverwrite adds an edit that makes a raft table equal to its file, or returns an error if the operator has not allowed that.

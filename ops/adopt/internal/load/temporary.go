@@ -1,6 +1,6 @@
 package load
 
-// Nothing expires in a file, so a revert writes the end of a temporary entry into a comment above it:
+// Nothing expires in a file, so a revert or a hand-back writes the end of a temporary entry into a comment above it:
 //
 //	# left in May; temporary until 2027-04-05 14:32 UTC; delete it then
 //	bob@example.com   ann@example.com
@@ -10,6 +10,8 @@ package load
 import (
 	"regexp"
 	"strings"
+
+	"postraft/fsm/packed"
 )
 
 var temporaryComment = regexp.MustCompile(`temporary until \d{4}-\d\d-\d\d \d\d:\d\d \S+; delete it then$`)
@@ -26,4 +28,24 @@ func TemporaryComment(note, end string) string {
 // IsTemporaryComment reports whether a comment ends with a result of TemporaryComment.
 func IsTemporaryComment(comment string) bool {
 	return temporaryComment.MatchString(strings.TrimSpace(comment))
+}
+
+// A KeptEntry is a temporary entry that a file gets, because Postfix would reject an address without it.
+type KeptEntry struct {
+	Key   string
+	Value []byte
+	Note  string // may be empty
+	End   string // as for TemporaryComment
+}
+
+// WithKeptEntries returns the permanent entries of a table together with the kept ones, which take precedence.
+func WithKeptEntries(permanent *packed.Table, kept []KeptEntry) *packed.Table {
+	if len(kept) == 0 {
+		return permanent
+	}
+	editor := permanent.Edit()
+	for _, entry := range kept {
+		editor.Put([]byte(entry.Key), entry.Value)
+	}
+	return editor.Table()
 }
