@@ -213,7 +213,7 @@ func TestRoute_PasswordTable(t *testing.T) {
 		"proxy_read_maps = proxy:raft:aliases proxy:raft:recipients proxy:raft:unused $smtp_sasl_password_maps\n"
 	for secondUse, wantCause := range map[string]string{
 		"": "",
-		"address_verify_transport_maps =\ntransport_maps = proxy:raft:unused\n": "table unused holds passwords and is also used by transport_maps",
+		"address_verify_transport_maps =\ntransport_maps = proxy:raft:unused\n": "unused holds passwords and is also used by transport_maps",
 	} {
 		testkit.Simulate(t, func(t *testing.T) {
 			r := startRelays(t, passwords+secondUse)[0].as(auth.Holder(api.Token{Name: "desk"}))

@@ -36,7 +36,7 @@ type Original struct {
 
 // HandBack writes the permanent values of a raft table and the kept entries into the source file of its original, and builds the database.
 // It returns messages for the operator, which say where the previous files are saved.
-func HandBack(ctx context.Context, p *plan.Plan, original Original, table *fsm.Table, kept []load.KeptEntry) (messages []string, err error) {
+func HandBack(ctx context.Context, p *plan.Plan, original Original, table *fsm.Table, kept []load.KeptEntry) ([]string, error) {
 	entries, err := entriesToHandBack(original, table, kept)
 	if err != nil {
 		return nil, err

@@ -54,7 +54,8 @@ func (e *Export) findNeededEntries(ctx context.Context, name string, table *fsm.
 
 // FindKeptEntries returns the temporary entries of a raft table that its file must get in a hand-back. permanent has the other entries that
 // the file gets, which may include an edit that is not merged yet.
-func FindKeptEntries(ctx context.Context, p *plan.Plan, agent *client.Client, name string, permanent *packed.Table) ([]load.KeptEntry, error) {
+func FindKeptEntries(ctx context.Context, p *plan.Plan, agent *client.Client, name string,
+	permanent *packed.Table) ([]load.KeptEntry, error) {
 	state, err := load.FetchState(ctx, agent.WithTimeout(load.TransferTimeout))
 	if err != nil {
 		return nil, err
