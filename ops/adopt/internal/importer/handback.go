@@ -45,7 +45,7 @@ type HandBack struct {
 	findKept   KeptFinder
 
 	lastRead      *packed.Table    // the entries of source; any others mean that somebody has edited it
-	lastCommitted *packed.Table    // the entries that both sides had after the last successful Commit; nil before the first
+	lastCommitted *packed.Table    // the entries that both sides had after the last successful Commit; nil if the file may differ
 	lastKept      []load.KeptEntry // the temporary entries that were last written
 }
 
@@ -94,6 +94,8 @@ func (h *HandBack) tryCommit(ctx context.Context, write FileWriter) error {
 		return err
 	}
 
+	// If this attempt fails, the file may have any version, so the next one must write even if the raft table has changed back.
+	h.lastCommitted = nil
 	if err := write(table, kept); err != nil {
 		return err
 	}
