@@ -203,7 +203,7 @@ func TestAdopt(t *testing.T) {
 	if plan.Imported || nodes[0].Must("", "table", "list", "--json") != "[]\n" {
 		t.Error("without --yes something was imported")
 	}
-	done := adopt("--yes")
+	done := adopt("--yes", "--force") // The table of recipients has no text, so it seems to be generated.
 	shared := 0
 	for _, table := range done.Tables {
 		if table.Raft == "" {

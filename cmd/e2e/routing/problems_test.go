@@ -129,7 +129,9 @@ func (e *experiment) try(edits []edit, before map[string]experience) (after map[
 // judge returns what is wrong with the review of a change, or "". For a message that had failed before and now fails in
 // another way, both a report and silence are right.
 func (e *experiment) judge(edits []edit, before, after map[string]experience) string {
-	if e.review.Unchecked > 0 || len(e.review.Notices) > 0 {
+	// The warning about a domain without recipients is the only notice that does not report something unchecked.
+	reportsGap := func(notice string) bool { return !strings.Contains(notice, "deletes the last recipients of") }
+	if e.review.Unchecked > 0 || slices.ContainsFunc(e.review.Notices, reportsGap) {
 		return "the review is incomplete"
 	}
 	// This site's client may relay, so it cannot see a domain go. TestEffects_LikePostfix judges that.
