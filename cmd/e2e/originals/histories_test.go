@@ -225,6 +225,8 @@ func (s *site) observeStatus(r *relay) {
 		rt.checkReported(warnings)
 		rt.markSettled()
 		if _, isReported := warnings[rt.table]; !isReported && !rt.isHidden {
+			isPresumedImported := isEdited && rt.isDatabaseOnly && !rt.isReadableByAgent()
+			rt.isMergeUnknown = rt.isMergeUnknown || isPresumedImported
 			rt.markMerged()
 		}
 	}
@@ -286,6 +288,9 @@ func (s *site) repair(r *relay) {
 // finishRun brings the model up to date after a run of adopt. Call it after the checks, which need the state from before the run.
 func (rt *relayTable) finishRun(command string) {
 	rt.refreshRaftTable(rt.relay)
+	if !maps.Equal(rt.source(), rt.lastMerged) {
+		rt.isMergeUnknown = false
+	}
 	rt.markMerged()
 	rt.logStep(command)
 }

@@ -49,6 +49,10 @@ type relayTable struct {
 	lastMerged entries // the source at the migration, or at its last merge
 	wasMissing bool    // the source has been missing since its last merge
 
+	// The agent cannot read a private database. If its raft table changes later, the agent presumes that a job has imported it, and no
+	// longer knows what was merged. That lasts until adopt merges a later change of the database.
+	isMergeUnknown bool
+
 	isWoken    bool            // the source has been edited, or the database has been rebuilt from it
 	conflicts  entries         // the lines of the source that a run has left out because of the raft table, by key; "" is a removed line
 	wasLeftOut map[string]bool // the keys of all earlier conflicts
