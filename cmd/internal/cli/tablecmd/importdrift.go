@@ -120,7 +120,7 @@ func effectOf(reversal tables.Reversal) string {
 	case reversal.File == nil:
 		return "deletes"
 	case reversal.Now == nil:
-		return "brings back"
+		return "restores"
 	default:
 		return "overwrites"
 	}
