@@ -109,6 +109,13 @@ func TestProblems_OfOneChange(t *testing.T) {
 		}
 		for _, c := range problemCases {
 			review := s.must(s.write(c.change, true)).Review
+			if c.change == "aliases all@alias.example" {
+				// That deletes the only alias of its domain.
+				if len(review.Notices) == 0 || !strings.Contains(review.Notices[len(review.Notices)-1], "last recipients of alias.example") {
+					t.Fatalf("with %d more aliases, %q gives the notices %q", filler, c.change, review.Notices)
+				}
+				review.Notices = review.Notices[:len(review.Notices)-1]
+			}
 			// Only a large site may say that it has traced a sample.
 			if got := summarize(review); got != c.want || review.Unchecked != 0 || len(review.Notices) > min(filler, 1) {
 				t.Errorf("with %d more aliases, %q gives %+v, want %q", filler, c.change, review, c.want)

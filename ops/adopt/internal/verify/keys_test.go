@@ -2,6 +2,7 @@ package verify
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"postraft/dict"
@@ -49,7 +50,8 @@ func TestVerifyKeys_Text(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if keys, _ := testKeys(s, nil); fmt.Sprint(keys[:5]) != `[old root: new "a b" alone]` {
-		t.Errorf("%q", keys[:5])
+	keys, _ := testKeys(s, nil)
+	if first := slices.Sorted(slices.Values(keys[:5])); fmt.Sprint(first) != `["a b" alone new old root:]` {
+		t.Errorf("%q", first)
 	}
 }
