@@ -67,7 +67,8 @@ func (f *features) checkMigrations(ctx context.Context) {
 // createLastTables keeps creating the empty tables that "postraft adopt" has put into main.cf, if they are missing, until ctx ends. It is a
 // job of its own, because a write can wait for a leader.
 func (f *features) createLastTables(ctx context.Context) {
-	task.Every(ctx, cmp.Or(f.core.options.WatchPoll, migrationCheckInterval), func() { f.migrations.CreateLastTables(ctx, f.core.service) })
+	interval := cmp.Or(f.core.options.WatchPoll, migrationCheckInterval)
+	task.Every(ctx, interval, func() { f.migrations.CreateLastTables(ctx, f.core.service) })
 }
 
 // checkOriginalFiles keeps looking for addresses that somebody has added to a migrated file, until ctx ends.
