@@ -15,24 +15,18 @@
 //	maincf      the parser of main.cf and master.cf
 //	mailaddr    the syntax of addresses and host names
 //	stale       recognizes the lookup whose "not found" would reject a recipient
-//
-// Databases, which a site with files does not need:
-//
-//	source      reads a whole table from an SQL or LDAP server, or from a command
-//	fallback    answers lookups from a copy while such a server is down
-//	internal    the clients for those servers, and the analysis of their queries
+//	fallback    answers lookups from a copy while an SQL or LDAP server is down
 //
 // Helpers for all other packages:
 //
-//	budget      keeps the memory of a process below a limit
-//	private     files with secrets
-//	safefile    replaces a file atomically
-//	plural      makes a noun agree with a number
-//	spelling    recognizes typing errors
-//	textsearch  searches keys and values
-//	throttle    drops repeated warnings
-//	wait        locks and pauses that end with a context
-//	testkit     ports, certificates and waiting, for tests
+//	budget          keeps the memory of a process below a limit
+//	base/private    files with secrets
+//	base/safefile   replaces a file atomically
+//	base/plural     makes a noun agree with a number
+//	base/spelling   recognizes typing errors
+//	base/throttle   drops repeated warnings
+//	base/wait       locks and pauses that end with a context
+//	base/testkit    ports, certificates and waiting, for tests
 //
 // # Words
 //

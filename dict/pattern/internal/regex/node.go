@@ -2,6 +2,14 @@ package regex
 
 import "slices"
 
+// A Syntax is a parsed pattern. It is much larger than its Regex, so callers should not keep it.
+type Syntax struct {
+	root     *node
+	groups   int
+	posix    bool
+	anchored bool // matches only at the start of the key
+}
+
 // op is the kind of a node.
 type op uint8
 
