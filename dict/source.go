@@ -220,15 +220,13 @@ func keyEnd(text []byte) (end int, open bool) {
 	return end, open
 }
 
-// isDirective reports whether a comment starts like one that holds an entry.
-func isDirective(comment []byte) bool { return bytes.HasPrefix(comment, []byte(entryDirective)) }
-
 // parseDirective returns the entry of a comment. ok is false for an ordinary comment.
 func parseDirective(comment []byte) (key, value []byte, ok bool, err error) {
-	if !isDirective(comment) {
+	quoted, isDirective := bytes.CutPrefix(comment, []byte(entryDirective))
+	if !isDirective {
 		return nil, nil, false, nil
 	}
-	k, rest, okKey := cutQuoted(string(comment[len(entryDirective):]))
+	k, rest, okKey := cutQuoted(string(quoted))
 	v, rest, okValue := cutQuoted(rest)
 	if !okKey || !okValue || strings.Trim(rest, Blanks) != "" {
 		return nil, nil, true, fmt.Errorf("%s requires two quoted strings", entryDirective)

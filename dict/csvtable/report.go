@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/base/plural"
 )
 
 // maxListedRanges limits the line numbers that a Skip lists.
@@ -80,11 +81,7 @@ func (s Skip) String() string {
 		listed += r.last - r.first + 1
 	}
 
-	text := "lines "
-	if s.Count == 1 {
-		text = "line "
-	}
-	text += strings.Join(numbers, ", ")
+	text := plural.Form(s.Count, "line ", "lines ") + strings.Join(numbers, ", ")
 	if s.Count > listed {
 		text += fmt.Sprintf(" and %d more", s.Count-listed)
 	}

@@ -32,28 +32,19 @@ type decoder struct {
 	readErr error
 }
 
-func newDecoder() *decoder {
-	d := &decoder{}
-	d.content = copytable.New(d.get)
-	return d
-}
-
 // open returns a decoder for the copy in one version of the raft tables. It never blocks. The caller must release the decoder.
 func (c Copy) open(tables stale.Tables) *decoder {
-	d := c.idleOrNewDecoder()
+	var d *decoder
+	select {
+	case d = <-c.idleCh:
+	default: // The cache is empty, or there is none.
+		d = &decoder{}
+		d.content = copytable.New(d.get)
+	}
 	d.tables = tables
 	d.raftTable = c.Table
 	d.readErr = nil
 	return d
-}
-
-func (c Copy) idleOrNewDecoder() *decoder {
-	select {
-	case d := <-c.idleCh:
-		return d
-	default: // The cache is empty, or there is none.
-		return newDecoder()
-	}
 }
 
 // release keeps a decoder for another lookup, if the copy has a cache with room for it.

@@ -98,7 +98,6 @@ func (c Copy) Lookup(tables stale.Tables, key []byte) (Answer, error) {
 type State struct {
 	IsFinished bool   // the copy has been filled
 	Incomplete string // why the copy answers only the keys that it has asked; empty if it answers others too
-	ControlKey string // a key for which Postfix has to contact the server
 
 	// IsRefilling says that a finished copy lacks some answers until they have been looked up again, as after an upgrade of Postfix.
 	IsRefilling bool
@@ -115,7 +114,6 @@ func (c Copy) State(tables stale.Tables) State {
 	return State{
 		IsFinished:  header.Incomplete != copytable.Unfinished,
 		Incomplete:  header.Incomplete,
-		ControlKey:  header.ControlKey,
 		IsRefilling: header.Rule != nil && header.Rule.IsRefilling,
 	}
 }

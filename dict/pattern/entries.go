@@ -66,13 +66,8 @@ func checkText(memory *budget.Reservation, typ string, text []byte, lenient bool
 }
 
 // CheckEntries returns an ErrBadSource unless entries are the lines 1, 2, 3 and so on of a text that a raft table of
-// this type can hold.
-func CheckEntries(typ string, entries iter.Seq2[[]byte, []byte]) error {
-	return CheckEntriesWithin(nil, typ, entries)
-}
-
-// CheckEntriesWithin is CheckEntries, subject to a memory budget.
-func CheckEntriesWithin(memory *budget.Reservation, typ string, entries iter.Seq2[[]byte, []byte]) error {
+// this type can hold. memory may be nil.
+func CheckEntries(memory *budget.Reservation, typ string, entries iter.Seq2[[]byte, []byte]) error {
 	if err := checkLines(typ, entries); err != nil {
 		return err
 	}

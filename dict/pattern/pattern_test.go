@@ -217,15 +217,15 @@ func TestEntries(t *testing.T) {
 	if got := string(Text(Entries([]byte(text)))); got != text+"\n" {
 		t.Errorf("got %q", got)
 	}
-	if err := CheckEntries(dict.TypePCRE, Entries([]byte(text))); err != nil {
+	if err := CheckEntries(nil, dict.TypePCRE, Entries([]byte(text))); err != nil {
 		t.Error(err)
 	}
-	if err := CheckEntries(dict.TypePCRE, func(yield func(k, v []byte) bool) {
+	if err := CheckEntries(nil, dict.TypePCRE, func(yield func(k, v []byte) bool) {
 		yield([]byte("00000002"), nil)
 	}); !errors.Is(err, dict.ErrBadSource) {
 		t.Errorf("entries that begin with line 2: %v", err)
 	}
-	if err := CheckEntries(dict.TypePCRE, Entries([]byte("/a\x00/ b\n"))); !errors.Is(err, dict.ErrBadSource) {
+	if err := CheckEntries(nil, dict.TypePCRE, Entries([]byte("/a\x00/ b\n"))); !errors.Is(err, dict.ErrBadSource) {
 		t.Errorf("a NUL byte: %v", err)
 	}
 }

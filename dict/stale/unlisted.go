@@ -188,8 +188,6 @@ func (r *Rule) plainForm(address []byte) []byte {
 	if !hasAt {
 		domain = []byte(r.Unlisted.Origin)
 	}
-	if extension := bytes.IndexAny(user, r.Delimiters); extension > 0 {
-		user = user[:extension]
-	}
+	user, _ = cutExtension(user, r.Delimiters)
 	return slices.Concat(user, []byte("@"), domain)
 }

@@ -102,7 +102,7 @@ func (op *ImportTable) load(ctx context.Context, n Node) error {
 	}
 	opts := op.Options
 	if dict.IsPattern(opts.Type) {
-		err = pattern.CheckEntriesWithin(n.Memory, opts.Type, op.loaded.All())
+		err = pattern.CheckEntries(n.Memory, opts.Type, op.loaded.All())
 	} else if !opts.Force && !opts.isReplica {
 		err = dict.CheckNoRules(op.loaded.All(), op.loaded.Len())
 	}

@@ -291,7 +291,7 @@ func (n Node) restoreWriteOrder(ctx context.Context, name string, keys [][]byte)
 // checkEntries returns dict.ErrBadSource if the table has an invalid entry or rule.
 func checkEntries(memory *budget.Reservation, table *fsm.Table) error {
 	if dict.IsPattern(table.Type) {
-		return pattern.CheckEntriesWithin(memory, table.Type, table.All())
+		return pattern.CheckEntries(memory, table.Type, table.All())
 	}
 	for key, value := range table.All() {
 		if err := dict.CheckEntry(key, value); err != nil {

@@ -207,22 +207,17 @@ func (e *entry) syncDir() error {
 	}
 	dir := os.NewFile(uintptr(fd), e.dirPath)
 	defer dir.Close()
-	return syncIfSupported(dir)
+	err = dir.Sync()
+	if errors.Is(err, unix.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		return nil // The file system cannot sync a directory.
+	}
+	return err
 }
 
 func (e *entry) close() {
 	if e.dir != unix.AT_FDCWD {
 		unix.Close(e.dir)
 	}
-}
-
-// syncIfSupported syncs a file, unless it is of a kind that cannot be synced, such as a pipe.
-func syncIfSupported(file *os.File) error {
-	err := file.Sync()
-	if errors.Is(err, unix.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
-		return nil
-	}
-	return err
 }
 
 // openat is unix.Openat, but it continues after a signal, which interrupts the call on network file systems.

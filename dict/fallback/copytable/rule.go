@@ -162,7 +162,8 @@ func (r *Rule) PassesGate(domain string, words Index) bool {
 	if domain == "" || domain == AnyDomain {
 		return false
 	}
-	return r.isInGate(domain, words)
+	_, isInGate := r.findSalted(domain, words, gateSalt)
+	return isInGate
 }
 
 // isRegular reports whether a server must treat the key like any other with the same template. A collation may ignore case, white space or

@@ -2,28 +2,23 @@ package regex
 
 import "strings"
 
-// A bracketToken is a token of a bracket expression such as [a-z[:digit:]], as in glibc's peek_token_bracket.
-type bracketToken struct {
-	kind byte // tokByte, tokEnd, ']', '-', or the second byte of [. [= [:
-	c    byte
-	n    int
-}
-
-func (p *posix) peekBracket() bracketToken {
+// peekBracket returns the next token of a bracket expression such as [a-z[:digit:]], as glibc's peek_token_bracket does. Its kind is
+// tokByte, tokEnd, ']', '-', or the second byte of [. [= [:
+func (p *posix) peekBracket() token {
 	if p.pos >= len(p.src) {
-		return bracketToken{kind: tokEnd}
+		return token{kind: tokEnd}
 	}
 	c := p.src[p.pos]
 	switch {
 	case c == '[' && p.pos+1 < len(p.src):
 		switch c2 := p.src[p.pos+1]; c2 {
 		case '.', '=', ':':
-			return bracketToken{kind: c2, c: c2, n: 2}
+			return token{kind: c2, c: c2, n: 2}
 		}
 	case c == ']', c == '-':
-		return bracketToken{kind: c, c: c, n: 1}
+		return token{kind: c, c: c, n: 1}
 	}
-	return bracketToken{c: c, n: 1}
+	return token{c: c, n: 1}
 }
 
 // An element is one member of a bracket expression: the byte c, or a set of bytes.

@@ -30,7 +30,7 @@ func loadPatterns(ctx context.Context, postfix postcmd.Postfix, name dict.Name) 
 			name.Map, err)
 	}
 	if err == nil {
-		err = pattern.CheckEntries(name.Type, pattern.Entries(text))
+		err = pattern.CheckEntries(nil, name.Type, pattern.Entries(text))
 	}
 	if err != nil {
 		return nil, err
