@@ -39,12 +39,12 @@ func TestSite_MissingTable(t *testing.T) {
 		Dropped: map[string]bool{"senders": true, "spare": true},
 		Entries: map[string]iter.Seq[fsm.Change]{"senders": nil, "spare": nil},
 	}
-	if got := checktest.Summarize(opened.Review(t.Context(), drop)); got != "missing-table senders" {
+	if got := checktest.Summarize(check.Review(t.Context(), opened, drop)); got != "missing-table senders" {
 		t.Errorf("the review finds %q", got)
 	}
 
 	delete(tables, "senders")
-	if got := checktest.Summarize(opened.Audit(t.Context(), tables.Table, nil)); got != "missing-table senders" {
+	if got := checktest.Summarize(check.Audit(t.Context(), opened, tables.Table, nil)); got != "missing-table senders" {
 		t.Errorf("the audit finds %q", got)
 	}
 }
@@ -53,7 +53,7 @@ func TestSite_MissingTable(t *testing.T) {
 func TestSite_DroppedMirror(t *testing.T) {
 	opened, tables := checktest.Site{}.Open(t)
 	for table, want := range map[string]string{"senders": "defers mail", "local": "keeps its last entries"} {
-		report := opened.Review(t.Context(), check.Change{
+		report := check.Review(t.Context(), opened, check.Change{
 			Before:  tables.Table,
 			After:   tables.Table,
 			Dropped: map[string]bool{table: true},

@@ -28,10 +28,10 @@ type Change struct {
 	viewer   Viewer
 	started  time.Time
 
-	attempts int      // calls of Inspect so far
-	policy   policy   // for the latest plan
-	findings findings // for the latest plan
-	notices  []string // for the latest plan; see emptytable.go
+	attempts int         // calls of Inspect so far
+	policy   policy      // for the latest plan
+	findings examination // for the latest plan
+	notices  []string    // for the latest plan; see emptytable.go
 }
 
 // Advise starts the review of a change. It is a service.NewAdviser.

@@ -12,6 +12,9 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/check"
+	"postraft/ops/check/internal/findings"
+	"postraft/ops/check/internal/model"
+	"postraft/ops/check/internal/settings"
 	"postraft/ops/postfix/cachesettings"
 	"postraft/ops/postfix/dbfile"
 	"postraft/ops/relays/mta"
@@ -25,7 +28,7 @@ const hostsNotChecked = "the local tables and postraft.cf of the relays were not
 	`run "postraft check" on a node, without a token`
 
 // currentTables returns the tables that this node serves now.
-func (r *Reviewer) currentTables() (check.Tables, error) {
+func (r *Reviewer) currentTables() (model.Tables, error) {
 	state, err := r.config.Node.State()
 	if err != nil {
 		return nil, err
@@ -60,23 +63,23 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string) (ap
 		defer instance.Close()
 	}
 	opened.useOriginals(ctx, viewer, r.config.Node.ID(), instances)
-	var report check.Report
+	var report findings.Report
 	var ofHosts []api.Review
 	if len(names) == 0 && viewer.HasAllRights() {
 		// The first relay of a group must not stand for the others here, because their files can differ.
-		report = opened.AuditRaftTables(ctx, tables)
+		report = check.AuditRaftTables(ctx, opened.Site, tables)
 		ofHosts = r.checkHosts(ctx, opened.view)
 	} else {
-		report = opened.Audit(ctx, tables, names)
+		report = check.Audit(ctx, opened.Site, tables, names)
 	}
 	found := api.Review{
-		Problems:  check.Merge(report.Problems, viewer.unknownRelays(opened.view)),
+		Problems:  findings.Merge(report.Problems, viewer.unknownRelays(opened.view)),
 		Remarks:   report.Remarks,
 		Unchecked: report.Unchecked,
 	}
 	for _, ofHost := range ofHosts {
-		found.Problems = check.Merge(found.Problems, ofHost.Problems)
-		found.Remarks = check.Merge(found.Remarks, ofHost.Remarks)
+		found.Problems = findings.Merge(found.Problems, ofHost.Problems)
+		found.Remarks = findings.Merge(found.Remarks, ofHost.Remarks)
 		found.Unchecked += ofHost.Unchecked
 	}
 	found.Checked = totalCoverage(report.Checked, ofHosts)
@@ -97,17 +100,17 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string) (ap
 		}
 	}
 	if len(opened.instances) == 0 {
-		found.Problems = append(found.Problems, check.NotChecked("", noPostfix, `set postfix_config in postraft.cf, or run "postraft check --offline"`))
+		found.Problems = append(found.Problems, findings.NotChecked("", noPostfix, `set postfix_config in postraft.cf, or run "postraft check --offline"`))
 	}
 	if viewer.HasAllRights() {
-		found.Notices = append(found.Notices, opened.SlowTables(tables, names)...)
-		found.Notices = append(found.Notices, opened.UnlimitedCaches(tables, names, r.suggestedCacheEntries())...)
-		found.Notices = append(found.Notices, opened.MirrorAdvice(names)...)
+		found.Notices = append(found.Notices, settings.SlowTables(opened.Site, tables, names)...)
+		found.Notices = append(found.Notices, settings.UnlimitedCaches(opened.Site, tables, names, r.suggestedCacheEntries())...)
+		found.Notices = append(found.Notices, settings.MirrorAdvice(opened.Site, names)...)
 		found.Notices = append(found.Notices, r.fallbackNotices()...)
 	} else if len(names) == 0 && !viewer.IsRestricted() {
 		found.Notices = append(found.Notices, hostsNotChecked)
 	}
-	found.Problems = append(found.Problems, check.LeftOut(found.Unchecked)...)
+	found.Problems = append(found.Problems, findings.LeftOut(found.Unchecked)...)
 	found.Problems = namingRelays(found.Problems, opened.view)
 	found.Remarks = namingRelays(found.Remarks, opened.view)
 	return found, nil
@@ -175,42 +178,42 @@ func (r *Reviewer) CheckFiles(ctx context.Context) (api.Review, error) {
 
 	// The profile of this host says why the configuration of an instance cannot be read.
 	own, _ := r.config.Site.OpenOwn(ctx)
-	var instances []check.Instance
+	var instances []model.Description
 	for _, instance := range own {
 		defer instance.Close()
-		instances = append(instances, check.Instance{
+		instances = append(instances, model.Description{
 			Tracer:        instance.Tracer(ctx),
 			AskServer:     newServerLookup(ctx, instance),
 			RaftTable:     instance.RaftTableBehind,
 			Mentions:      func() map[string]string { return nil },
 			Batch:         func(work func()) { instance.Batch(ctx, work) },
-			Relays:        []check.Relay{{Name: r.config.Node.Name(), Config: instance.Config}},
-			ReadSource:    func(table string) (check.Source, error) { return r.readSource(ctx, instance, table) },
+			Relays:        []model.Relay{{Name: r.config.Node.Name(), Config: instance.Config}},
+			ReadSource:    func(table string) (model.Source, error) { return r.readSource(ctx, instance, table) },
 			LacksDefaults: instance.Snapshot != nil && !instance.Snapshot.Release.IsInstalled,
 		})
 	}
-	report := check.NewSite(instances, nil).AuditFiles(ctx, tables)
+	report := check.AuditFiles(ctx, model.NewSite(instances, nil), tables)
 	return api.Review{Problems: report.Problems, Unchecked: report.Unchecked, Remarks: report.Remarks, Checked: &report.Checked}, nil
 }
 
 // readSource returns the source text of a local table. The agent may read only the database of a watched table, and some programs write no
 // text at all. A listing of that database then takes the place of the text.
-func (r *Reviewer) readSource(ctx context.Context, instance *mta.Instance, table string) (check.Source, error) {
+func (r *Reviewer) readSource(ctx context.Context, instance *mta.Instance, table string) (model.Source, error) {
 	path, text, err := instance.ReadSource(table)
 	if err == nil || errors.Is(err, mta.ErrNewerSource) {
-		return check.Source{Path: path, Text: text}, nil // The audit reports a stale database, and checks the text that will replace it.
+		return model.Source{Path: path, Text: text}, nil // The audit reports a stale database, and checks the text that will replace it.
 	}
 	database, isWatched := r.watchedDatabase(table)
 	if !isWatched {
-		return check.Source{}, err
+		return model.Source{}, err
 	}
 	postfix := postcmd.Commands(instance.Config.Dir())
 	format := dict.SourceOptions{Verbatim: true, Aliases: dbfile.IsAliases(ctx, postfix, database)}
 	listing, listErr := dbfile.Text(ctx, postfix, database, format)
 	if listErr != nil {
-		return check.Source{}, err // The watcher reports why the database cannot be read.
+		return model.Source{}, err // The watcher reports why the database cannot be read.
 	}
-	return check.Source{Path: dbfile.FileOf(database.String()), Text: listing}, nil
+	return model.Source{Path: dbfile.FileOf(database.String()), Text: listing}, nil
 }
 
 // watchedDatabase returns the database that this node watches for a table of main.cf. Its type differs if Postfix redirects the table.

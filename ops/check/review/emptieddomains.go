@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"postraft/fsm"
+	"postraft/ops/check"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/relays/site"
 	"postraft/ops/tables"
@@ -33,7 +34,7 @@ func (c *Change) findEmptiedDomains(ctx context.Context, view *site.View, propos
 	defer cancel()
 	relays := c.viewer.open(ctx, view)
 	defer relays.close()
-	return relays.EmptiedDomains(ctx, proposed.immediateChange())
+	return check.EmptiedDomains(ctx, relays.Site, proposed.immediateChange())
 }
 
 // mayDeleteEntries reports whether a change deletes an entry of an existing table, or replaces that table as a whole.

@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict/fallback"
 	"postraft/ops/api"
-	"postraft/ops/check"
+	"postraft/ops/check/internal/findings"
 	"postraft/ops/relays/mta"
 	"postraft/ops/route"
 	"postraft/proxy"
@@ -65,9 +65,9 @@ func (r *Reviewer) fallbackStates() []api.FallbackState {
 func (r *Reviewer) notChecked(table string) api.Problem {
 	states := r.fallbackStates()
 	if i := slices.IndexFunc(states, func(state api.FallbackState) bool { return state.Copy == table }); i >= 0 {
-		return check.NotChecked(table, "it is the fallback copy of "+states[i].Table, `"postraft status" shows whether it can answer`)
+		return findings.NotChecked(table, "it is the fallback copy of "+states[i].Table, `"postraft status" shows whether it can answer`)
 	}
-	return check.NotChecked(table, "no relay uses it in a known role", "name it in main.cf")
+	return findings.NotChecked(table, "no relay uses it in a known role", "name it in main.cf")
 }
 
 // fallbackNotices describes the fallback copies of this relay that cannot replace their servers.

@@ -108,7 +108,7 @@ func (o *openedSite) useOriginals(ctx context.Context, viewer Viewer, nodeID str
 	o.Site = viewer.newSite(o.instances)
 }
 
-// newServerLookup returns the function for check.Instance.AskServer, or nil if the instance uses no original.
+// newServerLookup returns the function for model.Description.AskServer, or nil if the instance uses no original.
 func newServerLookup(ctx context.Context, instance *mta.Instance) func(raftTable, key string) (route.Answer, bool) {
 	hasOriginal := func(use catalog.Use) bool { return instance.OriginalOf(instance.RaftTable(use.Table)) != "" }
 	if !slices.ContainsFunc(instance.Uses(), hasOriginal) {

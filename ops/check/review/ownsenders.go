@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/ops/check"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/relays/site"
 	"postraft/ops/tables"
@@ -34,7 +35,7 @@ func (c *Change) findBlockedSenders(ctx context.Context, view *site.View, propos
 	// The viewer is the user who makes the change. The simulator reveals only what this user may see.
 	simulator := c.viewer.open(ctx, view)
 	defer simulator.close()
-	return simulator.BlockedSenders(ctx, proposed.immediateChange())
+	return check.BlockedSenders(ctx, simulator.Site, proposed.immediateChange())
 }
 
 // includesSenderTable reports whether Postfix looks up sender addresses in any of the changed tables.

@@ -31,7 +31,7 @@ func (c *Change) previewed(preview *api.Preview) api.Review {
 }
 
 // previewRoutes traces mail for the affected addresses before and after a change, as far as the caller may.
-func (c *Change) previewRoutes(ctx context.Context, found findings, change check.Change) tracedRoutes {
+func (c *Change) previewRoutes(ctx context.Context, found examination, change check.Change) tracedRoutes {
 	ctx, cancel := context.WithTimeout(ctx, site.WithinDeadline(ctx, editBudget))
 	defer cancel()
 	opened := c.viewer.open(ctx, found.view)
@@ -39,7 +39,7 @@ func (c *Change) previewRoutes(ctx context.Context, found findings, change check
 
 	// The review's addresses are traced first, because the search for others may use up the time.
 	routes := c.routesOf(opened, change, found.report.Affected)
-	rerouted := opened.ReroutedAddresses(ctx, change)
+	rerouted := check.ReroutedAddresses(ctx, opened.Site, change)
 	others := slices.DeleteFunc(slices.Clone(rerouted), func(address string) bool { return slices.Contains(found.report.Affected, address) })
 	return tracedRoutes{
 		routes:   append(routes, c.routesOf(opened, change, others)...),

@@ -14,7 +14,8 @@ import (
 
 	"postraft/dict/base/wait"
 	"postraft/ops/api"
-	"postraft/ops/check"
+	"postraft/ops/check/internal/findings"
+	"postraft/ops/check/internal/model"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/service/auth"
@@ -71,9 +72,9 @@ type Viewer struct {
 
 // An openedSite is the groups of relays, as one caller sees them.
 type openedSite struct {
-	*check.Site
+	*model.Site
 	view      *site.View
-	instances []check.Instance
+	instances []model.Description
 	readers   []*site.Reader
 }
 
@@ -82,7 +83,7 @@ func (v Viewer) open(ctx context.Context, view *site.View) *openedSite {
 	opened := &openedSite{view: view}
 	for _, group := range view.Groups {
 		reader := view.Open(ctx, group.Members...)
-		instance := check.Instance{
+		instance := model.Description{
 			Tracer:    v.restrict(group.Members[0].Setup, reader.Tracer()),
 			RaftTable: group.Members[0].RaftTableBehind,
 			Mentions:  group.Members[0].FirstParameters,
@@ -90,7 +91,7 @@ func (v Viewer) open(ctx context.Context, view *site.View) *openedSite {
 			Addresses: reader.Addresses,
 		}
 		for _, member := range group.Members {
-			instance.Relays = append(instance.Relays, check.Relay{Name: member.Name, Config: member.Config})
+			instance.Relays = append(instance.Relays, model.Relay{Name: member.Name, Config: member.Config})
 		}
 		opened.readers = append(opened.readers, reader)
 		opened.instances = append(opened.instances, instance)
@@ -100,12 +101,12 @@ func (v Viewer) open(ctx context.Context, view *site.View) *openedSite {
 }
 
 // newSite returns a site that shows only what the caller may see.
-func (v Viewer) newSite(instances []check.Instance) *check.Site {
+func (v Viewer) newSite(instances []model.Description) *model.Site {
 	var sees func(table, key string) bool
 	if v.IsRestricted() {
 		sees = func(table, key string) bool { return v.CanSeeKey(table, []byte(key)) }
 	}
-	return check.NewSite(instances, sees)
+	return model.NewSite(instances, sees)
 }
 
 func (o *openedSite) close() {
@@ -128,7 +129,7 @@ func (v Viewer) unknownRelays(view *site.View) api.Problems {
 		}
 		problems = append(problems, problem.OnNodes(name))
 	}
-	return check.Merge(problems)
+	return findings.Merge(problems)
 }
 
 // namingRelays adds the relays of each problem to its message, and says whether those are all.

@@ -13,13 +13,13 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/ops/api"
-	"postraft/ops/check"
+	"postraft/ops/check/offline"
 )
 
 // offlineFlags make check and route read plain files instead of asking an agent.
 type offlineFlags struct {
 	isSet bool
-	dirs  check.OfflineDirs
+	dirs  offline.Dirs
 }
 
 func (o *offlineFlags) addTo(flags *pflag.FlagSet) {
@@ -27,8 +27,8 @@ func (o *offlineFlags) addTo(flags *pflag.FlagSet) {
 	flags.StringVar(&o.dirs.Tables, "tables", "", "with --offline: a `directory` as for apply, which stands for the raft tables")
 }
 
-func (o *offlineFlags) open(ctx context.Context) (*check.Offline, error) {
-	site, err := check.OpenOffline(ctx, o.dirs)
+func (o *offlineFlags) open(ctx context.Context) (*offline.Site, error) {
+	site, err := offline.Open(ctx, o.dirs)
 	usesDefault := o.dirs.Config == "" && os.Getenv("MAIL_CONFIG") == ""
 	if missing, isOfFile := errors.AsType[*fs.PathError](err); isOfFile && usesDefault && isMissingMainCF(missing) {
 		return nil, api.Errorf(api.Config, "Postfix is not set up on this machine: %s does not exist", missing.Path).
@@ -46,6 +46,6 @@ func isMissingMainCF(err *fs.PathError) bool {
 }
 
 // stateAssumptions prints on standard error what an offline result takes for granted.
-func stateAssumptions(a *app.App, site *check.Offline) {
+func stateAssumptions(a *app.App, site *offline.Site) {
 	screen.PrintMessage(a.Stderr, "assumed: "+strings.Join(site.Assumed(), " "))
 }

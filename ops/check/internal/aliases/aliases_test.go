@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"postraft/ops/api"
+	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
 )
 
@@ -47,7 +48,7 @@ func TestReview_Aliases(t *testing.T) {
 	for name, s := range map[string]checktest.Site{"small": {}, "large": {More: checktest.Texts{"aliases": filler.String()}}} {
 		opened, tables := s.Open(t)
 		for write, want := range aliasWrites() {
-			report := opened.Review(t.Context(), checktest.ChangeOf(t, tables, write))
+			report := check.Review(t.Context(), opened, checktest.ChangeOf(t, tables, write))
 			if got := checktest.Summarize(report); got != want || report.Unchecked > 0 || report.Undecided > 0 {
 				t.Errorf("%s site, %s: got %q, want %q, in %+v", name, write, got, want, report)
 			}
@@ -90,7 +91,7 @@ func TestReview_Uncertainty(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	opened, tables := checktest.Site{}.Open(t)
-	report = opened.Review(ctx, checktest.ChangeOf(t, tables, write))
+	report = check.Review(ctx, opened, checktest.ChangeOf(t, tables, write))
 	if len(report.Problems) > 0 || report.Unchecked != 1 {
 		t.Errorf("without time: %+v", report)
 	}

@@ -1,7 +1,7 @@
 package aliases
 
-// This file is the interface of the package. The engine calls CheckEntry or CheckRemoval for each entry. Those only queue the entry, so
-// the engine must call Flush afterwards. A review then calls CheckDependents, which finds the unchanged aliases that the change breaks.
+// This file is the interface of the package. The caller passes each entry to CheckEntry or CheckRemoval. Those only queue the entry, so
+// the caller must call Flush afterwards. A review then calls CheckDependents, which finds the unchanged aliases that the change breaks.
 
 import (
 	"postraft/ops/check/internal/model"

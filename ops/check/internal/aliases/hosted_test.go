@@ -5,6 +5,7 @@ import (
 
 	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
+	"postraft/ops/check/internal/model"
 )
 
 // TestHosted_NamesOfEqualRelays ensures that the names of each relay count as hosted, although one configuration stands for all of them.
@@ -15,11 +16,11 @@ func TestHosted_NamesOfEqualRelays(t *testing.T) {
 	first := siteOf("mx1.site.test")
 	_, tables := first.Open(t)
 	instance := first.Instance(t)
-	instance.Relays = []check.Relay{
+	instance.Relays = []model.Relay{
 		{Name: "mx1", Config: instance.Tracer.Config},
 		{Name: "mx2", Config: siteOf("MX2.site.test").Instance(t).Tracer.Config},
 	}
-	site := check.NewSite([]check.Instance{instance}, nil)
+	site := model.NewSite([]model.Description{instance}, nil)
 
 	for domain, want := range map[string]string{
 		"mx1.site.test":       "",
@@ -29,7 +30,7 @@ func TestHosted_NamesOfEqualRelays(t *testing.T) {
 		"mx3.site.test":       "domain-not-hosted root@mx3.site.test",
 	} {
 		change := checktest.ChangeOf(t, tables, "aliases root@"+domain+" ann@example.com")
-		if got := checktest.Summarize(site.Review(t.Context(), change)); got != want {
+		if got := checktest.Summarize(check.Review(t.Context(), site, change)); got != want {
 			t.Errorf("%s: got %q, want %q", domain, got, want)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/check"
+	"postraft/ops/check/offline"
 )
 
 // CheckoutMainCF is the main.cf of the healthy checkout.
@@ -51,7 +51,7 @@ func SetAge(t testing.TB, path string, age time.Duration) {
 // AuditDir audits the configuration in a directory offline.
 func AuditDir(t testing.TB, dir string) (review api.Review, assumed []string) {
 	t.Helper()
-	site, err := check.OpenOffline(t.Context(), check.OfflineDirs{Config: dir})
+	site, err := offline.Open(t.Context(), offline.Dirs{Config: dir})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,8 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/check"
+	"postraft/ops/check/internal/findings"
+	"postraft/ops/check/internal/model"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
@@ -119,7 +121,7 @@ secret@other.example OK`,
 // A Version holds the raft tables at one time.
 type Version map[string]*fsm.Table
 
-// Table implements check.Tables.
+// Table implements model.Tables.
 func (v Version) Table(name string) *fsm.Table {
 	return v[name]
 }
@@ -148,17 +150,17 @@ type Site struct {
 	Params Params
 	More   Texts                        // further lines of the tables
 	Files  Texts                        // the local tables, by path
-	Sees   func(table, key string) bool // see check.NewSite
+	Sees   func(table, key string) bool // see model.NewSite
 }
 
 // Open returns the site and its tables.
-func (s Site) Open(t *testing.T) (*check.Site, Version) {
+func (s Site) Open(t *testing.T) (*model.Site, Version) {
 	t.Helper()
 	tables := Version{}
 	for _, name := range s.tableNames() {
 		tables[name] = parseTable(t, name, baseTexts()[name]+"\n"+s.More[name])
 	}
-	return check.NewSite([]check.Instance{s.Instance(t)}, s.Sees), tables
+	return model.NewSite([]model.Description{s.Instance(t)}, s.Sees), tables
 }
 
 func (s Site) tableNames() []string {
@@ -168,7 +170,7 @@ func (s Site) tableNames() []string {
 }
 
 // Instance returns the only Postfix instance of the site.
-func (s Site) Instance(t *testing.T) check.Instance {
+func (s Site) Instance(t *testing.T) model.Description {
 	t.Helper()
 	parameters := baseParams()
 	parameters["proxy_read_maps"] = "proxy:raft:" + strings.Join(s.tableNames(), " proxy:raft:")
@@ -177,7 +179,7 @@ func (s Site) Instance(t *testing.T) check.Instance {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return check.Instance{
+	return model.Description{
 		Tracer: route.Tracer{
 			Config:   config,
 			Lookup:   s.Files.lookUp,
@@ -190,7 +192,7 @@ func (s Site) Instance(t *testing.T) check.Instance {
 	}
 }
 
-// raftTable implements check.Instance.RaftTable. local(8) does not use proxymap for its aliases, so they are a mirror.
+// raftTable implements model.Description.RaftTable. local(8) does not use proxymap for its aliases, so they are a mirror.
 func raftTable(table string) string {
 	if table == "hash:/etc/aliases" {
 		return "local"
@@ -222,10 +224,10 @@ func (files Texts) read(path string) ([]byte, error) {
 	return []byte(files[path]), nil
 }
 
-// ReadSource implements check.Instance.ReadSource.
-func (files Texts) ReadSource(table string) (check.Source, error) {
+// ReadSource implements model.Description.ReadSource.
+func (files Texts) ReadSource(table string) (model.Source, error) {
 	_, path, _ := strings.Cut(table, ":")
-	return check.Source{Path: path, Text: []byte(files[path])}, nil
+	return model.Source{Path: path, Text: []byte(files[path])}, nil
 }
 
 // ChangeOf returns the change for the write "TABLE KEY VALUE", or the deletion "TABLE KEY". For a pattern table, KEY VALUE
@@ -254,21 +256,21 @@ func ChangeOf(t *testing.T, before Version, write string) check.Change {
 }
 
 // Review returns the report for a write; see ChangeOf.
-func (s Site) Review(t *testing.T, write string) check.Report {
+func (s Site) Review(t *testing.T, write string) findings.Report {
 	t.Helper()
 	opened, tables := s.Open(t)
-	return opened.Review(t.Context(), ChangeOf(t, tables, write))
+	return check.Review(t.Context(), opened, ChangeOf(t, tables, write))
 }
 
 // Audit returns the report for the named tables, or for all.
-func (s Site) Audit(t *testing.T, names ...string) check.Report {
+func (s Site) Audit(t *testing.T, names ...string) findings.Report {
 	t.Helper()
 	opened, tables := s.Open(t)
-	return opened.Audit(t.Context(), tables.Table, names)
+	return check.Audit(t.Context(), opened, tables.Table, names)
 }
 
 // Summarize returns "KIND KEY" for each problem, sorted and separated by commas. The table stands in for a missing key.
-func Summarize(report check.Report) string {
+func Summarize(report findings.Report) string {
 	var lines []string
 	for _, problem := range report.Problems {
 		subject := cmp.Or(problem.Key, problem.Table)
@@ -284,7 +286,7 @@ func CheckHints(t *testing.T, s Site, kind api.ProblemKind, hints map[string]str
 	t.Helper()
 	opened, tables := s.Open(t)
 	for write, hint := range hints {
-		problems := opened.Review(t.Context(), ChangeOf(t, tables, write)).Problems
+		problems := check.Review(t.Context(), opened, ChangeOf(t, tables, write)).Problems
 		switch {
 		case hint == "" && len(problems) > 0:
 			t.Errorf("%s: false alarm: %v", write, problems)

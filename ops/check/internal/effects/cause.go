@@ -6,7 +6,7 @@ package effects
 //	*             smtp:[gateway]        in transport_maps, sends the mail of the hosted domains away too
 //	example.com   REJECT                in check_recipient_access, refuses every address in the domain
 //
-// The engine shows each entry to one of the Note methods in this file, which keep the causes among them. ReviewCauses or AuditStanding
+// The caller shows each entry to one of the Note methods in this file, which keep the causes among them. ReviewCauses or AuditStanding
 // then tries all causes together on the addresses that exist.
 
 import (

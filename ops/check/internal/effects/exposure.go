@@ -94,7 +94,7 @@ func (c *Checker) compareExposed(domain string, addresses []sample) {
 
 // standingCausesFor returns the causes in raft tables that affect a domain. It needs only a few lookups.
 //
-// It also records the keys of those lookups in Found.ExposingKeys, so that the engine can search the relay's local tables for them.
+// It also records the keys of those lookups in Found.ExposingKeys, so that the caller can search the relay's local tables for them.
 func (c *Checker) standingCausesFor(domain string) []cause {
 	causes, isKnown := c.exposed.causes[domain]
 	if isKnown {

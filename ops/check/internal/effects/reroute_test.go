@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
 )
 
@@ -26,7 +27,7 @@ func TestReroutedAddresses(t *testing.T) {
 		"transport bob@example.com smtp:[new.test]": "",
 		"senders example.com REJECT":                "",
 	} {
-		addresses := opened.ReroutedAddresses(t.Context(), checktest.ChangeOf(t, tables, write))
+		addresses := check.ReroutedAddresses(t.Context(), opened, checktest.ChangeOf(t, tables, write))
 		if got := strings.Join(addresses, " "); got != want {
 			t.Errorf("%s: got %q, want %q", write, got, want)
 		}
@@ -39,7 +40,7 @@ func TestReroutedAddresses_RestrictedCaller(t *testing.T) {
 	s := checktest.Site{Sees: func(table, _ string) bool { return table == "transport" }}
 	opened, tables := s.Open(t)
 	change := checktest.ChangeOf(t, tables, "transport example.com smtp:[new.test]")
-	if addresses := opened.ReroutedAddresses(t.Context(), change); len(addresses) > 0 {
+	if addresses := check.ReroutedAddresses(t.Context(), opened, change); len(addresses) > 0 {
 		t.Errorf("got %q, want none", addresses)
 	}
 }

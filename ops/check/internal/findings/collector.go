@@ -36,7 +36,7 @@ type AuditTotals struct {
 	domains map[string]bool // the hosted domains
 }
 
-// FollowUp says what remains to be checked after a review, which follows only the changed entries. engine.ReviewFully acts on it.
+// FollowUp says what remains to be checked after a review, which follows only the changed entries. check.ReviewFully acts on it.
 type FollowUp struct {
 	// IsUnusual is true if some part of the change is not routine, so that the whole site needs an audit.
 	IsUnusual bool

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"postraft/ops/api"
-	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
+	"postraft/ops/check/internal/findings"
 )
 
 func TestReview_GroupsByCause(t *testing.T) {
@@ -35,7 +35,7 @@ func TestMerge(t *testing.T) {
 	t.Parallel()
 	loop := api.Problem{Kind: api.AliasLoop, Table: "t", Key: "a"}
 	other := api.Problem{Kind: api.AliasLoop, Table: "t", Key: "b"}
-	merged := check.Merge(api.Problems{loop.OnNodes("mx2")}, api.Problems{other, loop.OnNodes("mx1")})
+	merged := findings.Merge(api.Problems{loop.OnNodes("mx2")}, api.Problems{other, loop.OnNodes("mx1")})
 	if len(merged) != 2 || !slices.Equal(merged[0].NodeNames(), []string{"mx1", "mx2"}) {
 		t.Errorf("got %+v", merged)
 	}

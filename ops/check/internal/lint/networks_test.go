@@ -33,7 +33,7 @@ func TestReview_SingleNetwork(t *testing.T) {
 			after["networks"] = editor.Table()
 			changes := func(yield func(fsm.Change) bool) { yield(fsm.NewChange([]byte(network), dict.Item{}, item)) }
 			change := check.Change{Before: before.Table, After: after.Table, Entries: map[string]iter.Seq[fsm.Change]{"networks": changes}}
-			if got := checktest.Summarize(opened.Review(t.Context(), change)); got != want {
+			if got := checktest.Summarize(check.Review(t.Context(), opened, change)); got != want {
 				t.Errorf("%s with the expiry %v: got %q, want %q", network, item.Expires, got, want)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
 )
 
@@ -25,17 +26,17 @@ func TestReview_CoveredValuesAndNotes(t *testing.T) {
 		return item.PutTemporary([]byte("ben@mail.example"), time.Now().Add(time.Hour))
 	})
 	change := checktest.ChangeOf(t, tables, "mailboxes amy@mail.example")
-	if got := checktest.Summarize(opened.Review(t.Context(), change)); got != "unknown-recipient crew@mail.example" {
+	if got := checktest.Summarize(check.Review(t.Context(), opened, change)); got != "unknown-recipient crew@mail.example" {
 		t.Errorf("the deletion of a member of a covered value: %s", got)
 	}
-	if got := checktest.Summarize(opened.Audit(t.Context(), change.After, nil)); got != "unknown-recipient crew@mail.example" {
+	if got := checktest.Summarize(check.Audit(t.Context(), opened, change.After, nil)); got != "unknown-recipient crew@mail.example" {
 		t.Errorf("the audit afterwards: %s", got)
 	}
 
 	tables = edited(tables, "aliases", "crew@mail.example", func(item dict.Item) dict.Item {
 		return item.WithNote("Amy returns in May. nocheck: unknown-recipient")
 	})
-	if got := checktest.Summarize(opened.Review(t.Context(), checktest.ChangeOf(t, tables, "mailboxes amy@mail.example"))); got != "" {
+	if got := checktest.Summarize(check.Review(t.Context(), opened, checktest.ChangeOf(t, tables, "mailboxes amy@mail.example"))); got != "" {
 		t.Errorf("with a note that accepts it: %s", got)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
 )
 
@@ -42,7 +43,7 @@ func withLogins(pairs ...string) checktest.Params {
 func blockedBy(ctx context.Context, t *testing.T, s checktest.Site, write string) string {
 	t.Helper()
 	opened, tables := s.Open(t)
-	blocked := opened.BlockedSenders(ctx, checktest.ChangeOf(t, tables, write))
+	blocked := check.BlockedSenders(ctx, opened, checktest.ChangeOf(t, tables, write))
 	return strings.Join(slices.Sorted(maps.Keys(blocked)), " ")
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
+	"postraft/ops/check/internal/model"
 	"postraft/ops/postfix/parameter"
 	"postraft/ops/route/conf"
 )
@@ -32,7 +33,7 @@ func TestAuditFiles_WithoutPostfix(t *testing.T) {
 		instance.ReadSource = checktest.Texts{}.ReadSource
 		instance.LacksDefaults = true
 
-		report := check.NewSite([]check.Instance{instance}, nil).AuditFiles(t.Context(), checktest.Version{}.Table)
+		report := check.AuditFiles(t.Context(), model.NewSite([]model.Description{instance}, nil), checktest.Version{}.Table)
 		got := fmt.Sprint(report.Remarks)
 		if strings.Contains(got, "has no parameter") != (want != "") || !strings.Contains(got, want) {
 			t.Errorf("-o %s: got %s", option, got)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/check/internal/checktest"
+	"postraft/ops/check/internal/settings"
 )
 
 // TestSite_MirrorAdvice ensures that each unsuitable form of a table gets one notice, and the suitable ones get none.
@@ -34,11 +35,11 @@ func TestSite_MirrorAdvice(t *testing.T) {
 		{params: checktest.Params{"authorized_mailq_users": "proxy:raft:local"}, want: "postqueue fails"},
 	} {
 		opened, _ := checktest.Site{Params: test.params}.Open(t)
-		got := opened.MirrorAdvice(nil)
+		got := settings.MirrorAdvice(opened, nil)
 		if test.want == "" && len(got) > 0 || test.want != "" && (len(got) != 1 || !strings.Contains(got[0], test.want)) {
 			t.Errorf("%v: %q, want %q", test.params, got, test.want)
 		}
-		if got := opened.MirrorAdvice([]string{"transport"}); len(got) > 0 {
+		if got := settings.MirrorAdvice(opened, []string{"transport"}); len(got) > 0 {
 			t.Errorf("%v: another table gets %q", test.params, got)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
+	"postraft/ops/check/internal/model"
 )
 
 // TestAuditNextHops ensures that passwords and TLS policies which do not fit their relay host are reported, that the spellings which
@@ -73,7 +74,7 @@ func TestAuditNextHops(t *testing.T) {
 			_, tables := site.Open(t)
 			instance := site.Instance(t)
 			instance.ReadSource = site.Files.ReadSource
-			report := check.NewSite([]check.Instance{instance}, nil).Audit(t.Context(), tables.Table, nil)
+			report := check.Audit(t.Context(), model.NewSite([]model.Description{instance}, nil), tables.Table, nil)
 
 			problems := report.Problems.Faults()
 			if test.want == "" && len(problems) > 0 || test.want != "" && (len(problems) != 1 || !strings.Contains(problems[0].String(), test.want)) {

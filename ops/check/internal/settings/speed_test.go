@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/check/internal/checktest"
+	"postraft/ops/check/internal/settings"
 )
 
 // TestSite_SlowTables ensures that only a table with a clear gain in its other form gets a notice.
@@ -24,7 +25,7 @@ func TestSite_SlowTables(t *testing.T) {
 			Params: checktest.Params{"header_checks": test.table},
 			More:   checktest.Texts{"headers": strings.Repeat("/^X-Spam:/ REJECT\n", test.rules)},
 		}.Open(t)
-		got := opened.SlowTables(tables.Table, []string{"headers"})
+		got := settings.SlowTables(opened, tables.Table, []string{"headers"})
 		if test.want == "" && len(got) > 0 || test.want != "" && (len(got) != 1 || !strings.Contains(got[0], test.want)) {
 			t.Errorf("%s with %d rules: %q, want %q", test.table, test.rules, got, test.want)
 		}

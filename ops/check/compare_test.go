@@ -1,4 +1,4 @@
-package engine_test
+package check_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
+	"postraft/ops/check/internal/model"
 	"postraft/ops/route"
 )
 
@@ -52,7 +53,7 @@ func TestReviewFully_DistantEffects(t *testing.T) {
 			s.More[table] += "\n" + lines
 		}
 		opened, tables := s.Open(t)
-		if got := checktest.Summarize(opened.ReviewFully(t.Context(), checktest.ChangeOf(t, tables, tc.write))); got != tc.want {
+		if got := checktest.Summarize(check.ReviewFully(t.Context(), opened, checktest.ChangeOf(t, tables, tc.write))); got != tc.want {
 			t.Errorf("%+v: got %q", tc, got)
 		}
 	}
@@ -64,12 +65,12 @@ func TestReviewFully_FilesOfEachRelay(t *testing.T) {
 	plain := mixedSite()
 	plain.Files["/local/virtual"] = "new@file.example new@file.example\n@file.example all@far.test"
 	_, tables := plain.Open(t)
-	opened := check.NewSite([]check.Instance{plain.Instance(t), mixedSite().Instance(t)}, nil)
+	opened := model.NewSite([]model.Description{plain.Instance(t), mixedSite().Instance(t)}, nil)
 	for write, want := range map[string]string{
 		"mailboxes dan@mail.example":   "unknown-recipient desk@mail.example",
 		"mailboxes new@file.example x": "mail-diverted @file.example",
 	} {
-		if got := checktest.Summarize(opened.ReviewFully(t.Context(), checktest.ChangeOf(t, tables, write))); got != want {
+		if got := checktest.Summarize(check.ReviewFully(t.Context(), opened, checktest.ChangeOf(t, tables, write))); got != want {
 			t.Errorf("%s: got %q, want %q", write, got, want)
 		}
 	}
@@ -86,7 +87,7 @@ func TestReviewFully_FirstMailboxBehindBrokenTransport(t *testing.T) {
 		More: checktest.Texts{"mailboxes": "", "aliases": "info@mail.example friend@far.test"},
 	}
 	opened, tables := s.Open(t)
-	problems := opened.ReviewFully(t.Context(), checktest.ChangeOf(t, tables, "mailboxes amy@mail.example x")).Problems
+	problems := check.ReviewFully(t.Context(), opened, checktest.ChangeOf(t, tables, "mailboxes amy@mail.example x")).Problems
 	if len(problems) != 1 || problems[0].Kind != api.UnknownTransport {
 		t.Errorf("got %v", problems)
 	}
@@ -107,7 +108,7 @@ func TestReviewFully_RestrictedCaller(t *testing.T) {
 	s := mixedSite()
 	s.Sees = func(_, key string) bool { return strings.HasSuffix(key, "@mail.example") }
 	opened, tables := s.Open(t)
-	report := opened.ReviewFully(t.Context(), checktest.ChangeOf(t, tables, "mailboxes dan@mail.example"))
+	report := check.ReviewFully(t.Context(), opened, checktest.ChangeOf(t, tables, "mailboxes dan@mail.example"))
 	if report.Hidden != 1 || strings.Contains(fmt.Sprint(report), "desk@") {
 		t.Errorf("got %+v, want one hidden problem", report)
 	}
@@ -133,13 +134,13 @@ func compareRandomChanges(t *testing.T, random *rand.Rand) {
 	opened, tables := s.Open(t)
 	instance := s.Instance(t)
 	instance.ReadSource = s.Files.ReadSource
-	auditor := check.NewSite([]check.Instance{instance}, nil)
+	auditor := model.NewSite([]model.Description{instance}, nil)
 	var history []string
 	for range 20 {
 		write := randomWrite(random)
 		change := checktest.ChangeOf(t, tables, write)
-		reviewed := opened.ReviewFully(t.Context(), change).Problems.Faults()
-		audited := auditor.Audit(t.Context(), change.After, nil).Problems.Faults()
+		reviewed := check.ReviewFully(t.Context(), opened, change).Problems.Faults()
+		audited := check.Audit(t.Context(), auditor, change.After, nil).Problems.Faults()
 		for _, missed := range problemsNotIn(audited, reviewed) {
 			t.Errorf("%q after %q: only the audit finds %v", write, history, missed)
 		}
@@ -167,7 +168,7 @@ func problemsNotIn(problems, others api.Problems) api.Problems {
 }
 
 // redirectsWorkingMail reports whether a problem names an address that was deliverable before a change, and fares differently after it.
-func redirectsWorkingMail(t *testing.T, instance check.Instance, change check.Change, problem api.Problem) bool {
+func redirectsWorkingMail(t *testing.T, instance model.Description, change check.Change, problem api.Problem) bool {
 	t.Helper()
 	if problem.Kind != api.MailLost && problem.Kind != api.MailDiverted {
 		return false
@@ -176,7 +177,7 @@ func redirectsWorkingMail(t *testing.T, instance check.Instance, change check.Ch
 	if problem.Count > 0 {
 		address = problem.Scope.Examples[0]
 	}
-	trace := func(tables check.Tables) route.Result {
+	trace := func(tables model.Tables) route.Result {
 		result, err := instance.TracerAt(tables).TraceTables(route.Mail{To: address, Client: "mail.first.test[203.0.113.9]"})
 		if err != nil {
 			t.Fatal(err)

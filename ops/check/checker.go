@@ -1,4 +1,4 @@
-package engine
+package check
 
 import (
 	"postraft/ops/check/internal/aliases"
@@ -29,7 +29,7 @@ func newChecker(p *pass.Pass) *checker {
 	}
 }
 
-// CheckEntry checks an entry or a rule in each of its roles. An entry that can never match gets no further check.
+// checkEntry checks an entry or a rule in each of its roles. An entry that can never match gets no further check.
 func (c *checker) checkEntry(e model.Entry, uses model.Uses) {
 	if e.Origin == model.Added && !e.IsRule() && !c.lint.CheckKey(e) {
 		return

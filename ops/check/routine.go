@@ -1,4 +1,4 @@
-package engine
+package check
 
 // Most changes add a mailbox, write an alias or ban a client. Such a write is routine: its effects end at addresses that a review traces
 // anyway, so it need not wait for an audit of the site (compare.go). Whatever this file does not recognize is unusual, and is audited.

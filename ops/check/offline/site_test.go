@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
+	"postraft/ops/check/offline"
 	"postraft/proxy/postcmd"
 )
 
@@ -36,7 +36,7 @@ func TestOffline_SyntaxErrors(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		checktest.WriteFiles(t, dir, checktest.Texts{"main.cf": text})
-		_, err := check.OpenOffline(t.Context(), check.OfflineDirs{Config: dir})
+		_, err := offline.Open(t.Context(), offline.Dirs{Config: dir})
 		if !api.HasKind(err, api.Config) || api.Classify(err).Review.Problems[0].Line != line {
 			t.Errorf("%q: got %v, want an error in line %d", text, err, line)
 		}

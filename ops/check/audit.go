@@ -1,4 +1,4 @@
-package engine
+package check
 
 // An audit examines a site as it is, and treats every entry as if it had just been added. A site has raft tables, which all relays share,
 // and on each relay a Postfix configuration and local tables, such as hash:/etc/postfix/virtual. The audit takes these steps:

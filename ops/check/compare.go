@@ -1,4 +1,4 @@
-package engine
+package check
 
 // A change must be refused for the problems that an audit would newly report after it. Review follows only the changed entries, so it
 // can miss a distant effect. This file takes the definition literally instead:

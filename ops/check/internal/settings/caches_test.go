@@ -8,13 +8,14 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
+	"postraft/ops/check/internal/model"
+	"postraft/ops/check/internal/settings"
 	"postraft/ops/route/conf"
 )
 
 // gatewayWith returns an instance whose verify(8) and postscreen(8) both have a cache table and a cleanup interval.
-func gatewayWith(t *testing.T, table, interval string) check.Instance {
+func gatewayWith(t *testing.T, table, interval string) model.Description {
 	config, err := conf.Load(conf.Source{
 		Dir: "/nonexistent/postfix",
 		Parameters: checktest.Params{
@@ -48,22 +49,22 @@ func TestSite_UncleanedCaches(t *testing.T) {
 		{table: "btree:/var/cache", intervals: []string{"10h"}},
 		{table: "memcache:/etc/cache.cf", intervals: []string{"0"}},
 	} {
-		var instances []check.Instance
+		var instances []model.Description
 		for _, interval := range test.intervals {
 			instances = append(instances, gatewayWith(t, test.table, interval))
 		}
-		site := check.NewSite(instances, nil)
-		settings := dict.Settings{MaxEntries: 100, ExpireAfter: test.expireAfter}
-		tables := checktest.Version{"cache": fsm.DraftTable(&packed.Table{}, dict.TypeHash, settings)}
+		site := model.NewSite(instances, nil)
+		tableSettings := dict.Settings{MaxEntries: 100, ExpireAfter: test.expireAfter}
+		tables := checktest.Version{"cache": fsm.DraftTable(&packed.Table{}, dict.TypeHash, tableSettings)}
 
-		got := site.UnlimitedCaches(tables.Table, nil, 100)
+		got := settings.UnlimitedCaches(site, tables.Table, nil, 100)
 		if test.want == "" && len(got) > 0 {
 			t.Errorf("%+v: false alarm: %q", test, got)
 		}
 		if test.want != "" && strings.Count(strings.Join(got, "\n"), test.want) != 2 {
 			t.Errorf("%+v: got %q, want a notice for each daemon", test, got)
 		}
-		if got := site.UnlimitedCaches(tables.Table, []string{"aliases"}, 100); len(got) > 0 {
+		if got := settings.UnlimitedCaches(site, tables.Table, []string{"aliases"}, 100); len(got) > 0 {
 			t.Errorf("%+v: the check of another table has %q", test, got)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/check/internal/engine"
+	"postraft/ops/check"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/settings"
@@ -28,8 +28,8 @@ func (s *Site) Audit(ctx context.Context, names []string) (api.Review, error) {
 				Advise("give it with --tables, or name no table")
 		}
 	}
-	site := s.engineSite(ctx)
-	report := engine.Audit(ctx, site, s.raftTable, names)
+	site := s.checkedSite(ctx)
+	report := check.Audit(ctx, site, s.raftTable, names)
 	if err := context.Cause(ctx); err != nil {
 		return api.Review{}, fmt.Errorf("the check did not finish: %w", err)
 	}
@@ -59,8 +59,8 @@ func (s *Site) Audit(ctx context.Context, names []string) (api.Review, error) {
 	}, nil
 }
 
-// engineSite returns the site in the form that the engine audits.
-func (s *Site) engineSite(ctx context.Context) *model.Site {
+// checkedSite returns the site in the form that package check audits.
+func (s *Site) checkedSite(ctx context.Context) *model.Site {
 	instance := s.instance(ctx)
 	if s.IsCheckout() {
 		// The user accounts of this machine say nothing about those of the relay.
@@ -135,7 +135,7 @@ func (s *Site) unusedTableNotices() []string {
 	return notices
 }
 
-// noteUnreadable records as unknown what the engine's remarks say could not be read. Those remarks are not passed on, because their
+// noteUnreadable records as unknown what the remarks of an audit say could not be read. Those remarks are not passed on, because their
 // advice is meant for an agent.
 func (s *Site) noteUnreadable(remarks api.Problems) {
 	for _, remark := range remarks {

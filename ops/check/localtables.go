@@ -1,4 +1,4 @@
-package engine
+package check
 
 // A change of a raft table can harm mail through a table that has stayed on the relay: a catch-all in /etc/postfix/virtual takes the mail
 // of a new mailbox. Lookups alone do not show which entry is to blame, so this file fetches the text of such tables for ReviewFully.

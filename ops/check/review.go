@@ -1,4 +1,4 @@
-package engine
+package check
 
 // A review finds the problems that a change introduces, by following only the changed entries. For each Postfix instance, it shows every
 // changed entry to four steps:

@@ -1,4 +1,4 @@
-package engine
+package check
 
 // This file finds the hosted domains that a change leaves without recipients. For example, one table has the recipients of example.com and
 // example.org, and a new export lacks the few of example.org. No limit on deletions notices that, but Postfix rejects that domain's mail.

@@ -1,4 +1,4 @@
-package engine
+package check
 
 // This file loads the local tables of a relay, such as hash:/etc/postfix/virtual, so that an audit can check their entries like those of
 // raft tables. A table is parsed from its source text, not from the compiled file. It keeps the name type:path, which no raft table can

@@ -1,4 +1,4 @@
-package engine
+package check
 
 // A domain has lost its last recipient only if no table has an address in it. Each function here takes sorted domains, and returns those
 // that are certainly absent from a table. For example, if the table has ann@example.com, only example.org is left of example.com and

@@ -1,4 +1,4 @@
-package engine
+package check
 
 // This file reports two side effects of a change to the tables:
 //
