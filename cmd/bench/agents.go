@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"postraft/cluster/trust"
@@ -59,13 +58,6 @@ func (b *bench) formCluster(agents []*agent) {
 	b.awaitCluster(agents)
 }
 
-// stopAll ends agents before the end of the scenario, so that they do not disturb its later measurements.
-func stopAll(agents []*agent) {
-	for _, a := range agents {
-		a.End(syscall.SIGTERM)
-	}
-}
-
 func (a *agent) lookupClient() (requester, error) {
 	conn, err := dialProxymap(a.Socket("proxymap"), "raft:virtual")
 	return lookupClient{conn}, err
@@ -83,8 +75,8 @@ func (a *agent) postraft(args ...string) {
 }
 
 // adopt migrates a relay to this agent.
-func (a *agent) adopt(r *relay, args ...string) {
-	a.postraft(append([]string{"adopt", "--apply", "--yes", "--config-dir", r.Config()}, args...)...)
+func (a *agent) adopt(r *relay) {
+	a.postraft("adopt", "--apply", "--yes", "--config-dir", r.Config())
 }
 
 // importAll imports a source into the table virtual, and returns when all agents of the cluster show it.

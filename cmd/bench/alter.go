@@ -33,22 +33,10 @@ func alterDuringFill(b *bench) {
 	without := b.slowestLookupDuring(panel, func() { b.sleep(10 * alterPause) })
 	b.row("without an agent", without.Round(time.Millisecond))
 
-	b.printSlowestLookupOfFill("this version", b.bin, panel, without)
-	if !b.hasLastRelease() {
-		return
-	}
-	b.printSlowestLookupOfFill("the last release", b.releaseBin, panel, without)
-}
-
-// printSlowestLookupOfFill fills the copies of a panel with the programs in the directory bin, and prints a row.
-func (b *bench) printSlowestLookupOfFill(name, bin string, panel *panelDatabase, without time.Duration) {
-	version := b.withPrograms(fmt.Sprint("fill", len(b.cleanups)), bin)
-	agents := version.startAgents(1)
-	defer stopAll(agents)
-
 	// The agent takes its own files, so that the lookups never meet one that is being written.
-	slowest := b.slowestLookupDuring(panel, func() { version.fillCopies(panel.withOtherFiles("agent"), agents) })
-	b.row(name, slowest.Round(time.Millisecond), (slowest - without).Round(time.Millisecond))
+	agents := b.startAgents(1)
+	slowest := b.slowestLookupDuring(panel, func() { b.fillCopies(panel.withOtherFiles("agent"), agents) })
+	b.row("during the first fill", slowest.Round(time.Millisecond), (slowest - without).Round(time.Millisecond))
 }
 
 // slowestLookupDuring does some work while the table of mailboxes is altered and looked up, and returns the time of the slowest lookup.

@@ -16,7 +16,6 @@ import (
 )
 
 type options struct {
-	runs     int
 	rounds   int
 	time     time.Duration // of each measurement of lookups or updates
 	messages int           // of each measurement of mail
@@ -31,21 +30,8 @@ type options struct {
 type bench struct {
 	options
 	*scope
-	out     io.Writer
-	dir     string
-	summary *summary // of all runs of the scenario
-}
-
-// repeatScenario runs a scenario as often as the options say, and sums the runs up.
-func repeatScenario(ctx context.Context, s scenario, o options, out io.Writer) error {
-	ofRuns := newSummary()
-	for range o.runs {
-		if err := runScenario(s, &bench{options: o, scope: &scope{ctx: ctx}, out: out, summary: ofRuns}); err != nil {
-			return err
-		}
-	}
-	ofRuns.print(out)
-	return nil
+	out io.Writer
+	dir string
 }
 
 // runScenario runs a scenario in a directory of its own. The directory is kept if the scenario fails.
@@ -80,7 +66,7 @@ func (b *bench) hasLastRelease() bool {
 
 // withPrograms returns a bench with other programs and a subdirectory. Its processes end with those of b.
 func (b *bench) withPrograms(name, bin string) *bench {
-	other := &bench{options: b.options, scope: b.scope, out: b.out, dir: b.path(name), summary: b.summary}
+	other := &bench{options: b.options, scope: b.scope, out: b.out, dir: b.path(name)}
 	other.bin = bin
 	kit.Must(b, os.Mkdir(other.dir, 0o755))
 	return other

@@ -108,18 +108,10 @@ func spread(values []time.Duration) string {
 
 // ratio compares figures of the same rounds. It returns the median with the lowest and the highest ratio.
 func ratio[T float64 | time.Duration](ours, theirs []T) string {
-	return formatRatios(ratios(ours, theirs))
-}
-
-func ratios[T float64 | time.Duration](ours, theirs []T) []float64 {
-	all := make([]float64, len(ours))
+	ratios := make([]float64, len(ours))
 	for i := range ours {
-		all[i] = float64(ours[i]) / float64(theirs[i])
+		ratios[i] = float64(ours[i]) / float64(theirs[i])
 	}
-	return all
-}
-
-func formatRatios(ratios []float64) string {
 	return fmt.Sprintf("%.2f (%.2f to %.2f)", median(ratios), slices.Min(ratios), slices.Max(ratios))
 }
 

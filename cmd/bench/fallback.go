@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"syscall"
 )
 
@@ -11,43 +10,28 @@ func (o options) panelMessages() int {
 	return max(o.messages/slowdown, 1)
 }
 
-// fallbackCopies measures relays whose seven SQL tables have fallback copies. It compares one whose server is up, one whose server is down,
-// and one without copies, with the stock proxymap(8).
+// fallbackCopies compares a relay that answers from the fallback copies of its seven SQL tables with plain Postfix, whose server is up.
 func fallbackCopies(b *bench) {
 	if !b.canRunPanel() {
 		return
 	}
 	b.messages = b.panelMessages()
-	panel := b.startPanel("up", b.mailboxes)
-	a := b.startAgents(1)[0]
-	up := b.startPanelRelay("up", panel, a)
-	stock := b.startPanelRelay("stock", panel, nil)
-	// With --repair, adopt connects the relay to the agent, but makes no copies. Copies belong to files, so the relay needs its own.
-	noCopies := b.startPanelRelay("nocopies", panel.withOtherFiles("nocopies"), a, "--repair")
+	stock := b.startPanelRelay("stock", b.startPanel("up", b.mailboxes), nil)
 	doomed := b.startPanel("down", b.mailboxes)
-	down := b.startPanelRelay("down", doomed, a)
+	down := b.startPanelRelay("down", doomed, b.startAgents(1)[0])
 	doomed.server.End(syscall.SIGTERM)
 
-	b.measureInTurn([]*contender{stock, noCopies, up, down})
-	b.row("relay", "messages", "ratio to proxy:mysql:")
-	b.row("stock proxy:mysql:", fmt.Sprintf("%.0f/s", median(stock.rates)))
-	rows := []pairing{
-		{name: "no copies", ours: noCopies},
-		{name: "copies, server up", ours: up},
-		{name: "copies, server down", ours: down},
-	}
-	for _, row := range rows {
-		b.row(row.name, fmt.Sprintf("%.0f/s", median(row.ours.rates)), ratio(row.ours.rates, stock.rates))
-		b.summary.add("proxy:mysql:, "+row.name, ratios(row.ours.rates, stock.rates))
-	}
+	b.measureInTurn([]*contender{stock, down})
+	b.row("stock proxy:mysql:", "copies, server down", "ratio")
+	b.row(stock.rate(), down.rate(), ratio(down.rates, stock.rates))
 }
 
 // startPanelRelay starts a relay with the tables of a panel. Unless the agent is nil, it migrates the relay.
-func (b *bench) startPanelRelay(name string, panel *panelDatabase, a *agent, adoptArgs ...string) *contender {
+func (b *bench) startPanelRelay(name string, panel *panelDatabase, a *agent) *contender {
 	panel.writeFiles(b)
 	relay := b.startRelay(relayConfig{tablePrefix: noMailTables, proxymap: "proxymap", moreSettings: panel.settings()})
 	if a != nil {
-		a.adopt(relay, adoptArgs...)
+		a.adopt(relay)
 	}
 	return &contender{name: name, relay: relay, traffic: newTraffic(b.mailboxes)}
 }

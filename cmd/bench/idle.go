@@ -1,15 +1,13 @@
 package main
 
 // The scenario idle shows what the reader of a database costs while nothing happens, and what that cost buys: the time until a new row
-// has reached the relay. It runs the site of the scenario release twice, migrated by the last release and by this version.
+// has reached the relay. It runs the site of the scenario release.
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"strings"
-	"sync"
 	"time"
 
 	"postraft/cmd/internal/kit"
@@ -31,23 +29,19 @@ const (
 	loginsQuery = "SELECT address FROM mailbox WHERE address = '%s'"
 )
 
-// idleSite compares the reader of this version with that of the last release.
+// idleSite prints what a site consumes without mail and without changes, and then how long changes take to arrive.
 func idleSite(b *bench) {
-	if !b.canRunSQLSite() || !b.hasLastRelease() {
+	if !b.canRunSQLSite() {
 		return
 	}
-	last := b.startMigratedSite("last", b.releaseBin)
-	current := b.startMigratedSite("current", b.bin)
-	sites := []*healthySite{last, current}
-	b.settle(last, current)
+	site := b.startMigratedSite("current", b.bin)
+	b.settle(site)
+	idleTime := idleFactor * b.time
+	b.printSiteUsage("idle, each second", []*healthySite{site}, idleTime.Seconds(), func() { b.sleep(idleTime) })
 
-	b.row("", "the last release", "this version", "ratio")
-	b.compareIdleLoad(last, current)
-	for _, s := range sites {
-		s.addSourceOfMailboxes()
-	}
-	b.compareArrivals("new mailbox in a source", last, current, (*healthySite).timeNewMailbox)
-	b.compareArrivals("new domain in a copy", last, current, (*healthySite).timeNewDomain)
+	site.addSourceOfMailboxes()
+	b.printArrivals("new mailbox in a source", site.timeNewMailbox)
+	b.printArrivals("new domain in a copy", site.timeNewDomain)
 }
 
 // settle waits for the work that follows a migration. That would otherwise count as idle load of the site that was migrated last.
@@ -58,55 +52,15 @@ func (b *bench) settle(sites ...*healthySite) {
 	b.sleep(settleFactor * b.time)
 }
 
-// compareIdleLoad prints what the sites consume in each second without mail and without changes.
-func (b *bench) compareIdleLoad(last, current *healthySite) {
-	sites := []*healthySite{last, current}
-	before := b.usageOfSites(sites)
-	idleTime := idleFactor * b.time
-	b.sleep(idleTime)
-	after := b.usageOfSites(sites)
-
-	printRate := func(name string, total func(siteUsage) float64) {
-		ofLast := (total(after[0]) - total(before[0])) / idleTime.Seconds()
-		ofCurrent := (total(after[1]) - total(before[1])) / idleTime.Seconds()
-		b.printBesideLastRelease(name, "%.1f", ofLast, ofCurrent)
+// printArrivals prints how long changes take to reach the agent. timeChange adds the row with some number to the database, and returns
+// that time.
+func (b *bench) printArrivals(name string, timeChange func(number int) time.Duration) {
+	var times []time.Duration
+	for number := range changesPerRound * b.rounds {
+		b.sleep(rand.N(maxChangeDelay))
+		times = append(times, timeChange(number))
 	}
-	printRate("statements a second", func(u siteUsage) float64 { return float64(u.queries) })
-	printRate("database's CPU, ms/s", func(u siteUsage) float64 { return 1000 * u.databaseCPU.Seconds() })
-	printRate("agent's CPU, ms/s", func(u siteUsage) float64 { return 1000 * u.agent.cpu.Seconds() })
-}
-
-// printBesideLastRelease prints one figure of both versions, and their ratio.
-func (b *bench) printBesideLastRelease(name, format string, last, current float64) {
-	b.row(name, fmt.Sprintf(format, last), fmt.Sprintf(format, current), fmt.Sprintf("%.2f", current/last))
-	b.summary.add("the last release, "+name, []float64{current / last})
-}
-
-// A timedChange adds the row with some number to the database of a site, and returns how long it took to reach the agent.
-type timedChange func(s *healthySite, number int) (time.Duration, error)
-
-// compareArrivals makes the same changes on both sites at the same time, and prints how long they take to arrive.
-func (b *bench) compareArrivals(name string, last, current *healthySite, change timedChange) {
-	count := changesPerRound * b.rounds
-	ofLast := make([]time.Duration, count)
-	ofCurrent := make([]time.Duration, count)
-	for i := range count {
-		var lastErr, currentErr error
-		var changes sync.WaitGroup
-		changes.Go(func() {
-			b.sleep(rand.N(maxChangeDelay))
-			ofLast[i], lastErr = change(last, i)
-		})
-		changes.Go(func() {
-			b.sleep(rand.N(maxChangeDelay))
-			ofCurrent[i], currentErr = change(current, i)
-		})
-		changes.Wait()
-		kit.Must(b, errors.Join(lastErr, currentErr))
-	}
-	ofMedians := float64(median(ofCurrent)) / float64(median(ofLast))
-	b.row(name, spread(ofLast), spread(ofCurrent), fmt.Sprintf("%.2f", ofMedians))
-	b.summary.add("the last release, "+name, []float64{ofMedians})
+	b.row(name, spread(times))
 }
 
 // addSourceOfMailboxes gives the relay another table, whose query is simple enough for a source, and migrates it.
@@ -118,43 +72,36 @@ func (s *healthySite) addSourceOfMailboxes() {
 	a.adopt(s.relay)
 }
 
-func (s *healthySite) timeNewMailbox(number int) (time.Duration, error) {
+func (s *healthySite) timeNewMailbox(number int) time.Duration {
+	a := s.agents[0]
 	address := fmt.Sprintf("new%d@d1.example", number)
-	if _, err := querySQL(s.panel.socket, "INSERT INTO mail.mailbox (address) VALUES ('"+address+"')"); err != nil {
-		return 0, err
-	}
-	return s.agents[0].timeArrival(loginsTable, address, address)
+	a.bench.execSQL(s.panel.socket, "INSERT INTO mail.mailbox (address) VALUES ('"+address+"')")
+	return a.timeArrival(loginsTable, address, address)
 }
 
-func (s *healthySite) timeNewDomain(number int) (time.Duration, error) {
+func (s *healthySite) timeNewDomain(number int) time.Duration {
 	a := s.agents[0]
-	table, err := a.copyOf(s.panel.table("domains"))
-	if err != nil {
-		return 0, err
-	}
+	table := a.copyOf(s.panel.table("domains"))
 	domain := fmt.Sprintf("new%d.example", number)
-	if _, err := querySQL(s.panel.socket, "INSERT INTO mail.domain (name) VALUES ('"+domain+"')"); err != nil {
-		return 0, err
-	}
+	a.bench.execSQL(s.panel.socket, "INSERT INTO mail.domain (name) VALUES ('"+domain+"')")
 	return a.timeArrival(table, domain, "OK 1") // A copy stores the status with the value.
 }
 
 // copyOf returns the raft table that has the fallback copy of a Postfix table.
-func (a *agent) copyOf(postfixTable string) (string, error) {
+func (a *agent) copyOf(postfixTable string) string {
 	status, err := a.api.Status(a.bench.ctx)
-	if err != nil {
-		return "", err
-	}
+	kit.Must(a.bench, err)
 	for _, state := range status.Fallbacks {
 		if state.Table == postfixTable {
-			return state.Copy, nil
+			return state.Copy
 		}
 	}
-	return "", fmt.Errorf("%s has no fallback copy", postfixTable)
+	a.bench.Fatalf("%s has no fallback copy", postfixTable)
+	return ""
 }
 
 // timeArrival returns how long it takes until the entry of a key contains a value.
-func (a *agent) timeArrival(table, key, value string) (time.Duration, error) {
+func (a *agent) timeArrival(table, key, value string) time.Duration {
 	start := time.Now()
 	err := a.bench.poll(key+" in table "+table, 20*time.Millisecond, commandTimeout, func() error {
 		values, err := a.api.Lookup(a.bench.ctx, table, [][]byte{[]byte(key)})
@@ -166,5 +113,6 @@ func (a *agent) timeArrival(table, key, value string) (time.Duration, error) {
 		}
 		return nil
 	})
-	return time.Since(start), err
+	kit.Must(a.bench, err)
+	return time.Since(start)
 }

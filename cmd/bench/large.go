@@ -1,8 +1,7 @@
 package main
 
 // The scenario large shows what the fallback copies of a large site cost: the reader's memory, the statements for the first fill, and
-// those after an election and after a restart. Three agents define the copies. The last release and this version take turns on one
-// database, because the fill of one would slow down the other.
+// those after an election and after a restart. Three agents define the copies.
 
 import (
 	"fmt"
@@ -27,54 +26,27 @@ const (
 	fillTimeout = time.Hour
 )
 
-// A readerCost is what one version needs for the copies.
-type readerCost struct {
-	fillTime       time.Duration
-	idleMB, peakMB float64
-
-	// These are numbers of statements. All but the first are counted for the same time.
-	fill, idle, election, restart int
-}
-
-// largeSite compares the cost of large copies with that in the last release.
+// largeSite fills the copies of a large panel, and then disturbs the cluster.
 func largeSite(b *bench) {
-	if !b.canRunPanel() || !b.hasLastRelease() {
+	if !b.canRunPanel() {
 		return
 	}
 	panel := b.startPanel("large", largeFactor*b.mailboxes)
-	last := b.measureReader("last", b.releaseBin, panel)
-	current := b.measureReader("current", b.bin, panel)
+	agents := b.startAgents(3)
 
-	b.row(fmt.Sprint(largeFactor*b.mailboxes, " mailboxes"), "the last release", "this version", "ratio")
-	b.printBesideLastRelease("reader's memory, idle", "%.0f MB", last.idleMB, current.idleMB)
-	b.printBesideLastRelease("reader's memory, peak", "%.0f MB", last.peakMB, current.peakMB)
-	b.printBesideLastRelease("time for the first fill", "%.0f s", last.fillTime.Seconds(), current.fillTime.Seconds())
-	b.printBesideLastRelease("statements, first fill", "%.0f", float64(last.fill), float64(current.fill))
-	b.printBesideLastRelease("statements, idle", "%.0f", float64(last.idle), float64(current.idle))
-	b.printBesideLastRelease("statements, election", "%.0f", float64(last.election), float64(current.election))
-	b.printBesideLastRelease("statements, restart", "%.0f", float64(last.restart), float64(current.restart))
-	fmt.Fprintf(b.out, "The last three rows count until %v after all copies are current again.\n", watchFactor*b.time)
-}
-
-// measureReader fills the copies of a panel with the programs in the directory bin, and then disturbs the cluster.
-func (b *bench) measureReader(name, bin string, panel *panelDatabase) readerCost {
-	version := b.withPrograms(name, bin)
-	agents := version.startAgents(3)
-	defer stopAll(agents)
-
-	var cost readerCost
+	b.row("mailboxes", largeFactor*b.mailboxes)
 	start := time.Now()
-	cost.fill = panel.countQueriesDuring(b, func() { version.fillCopies(panel, agents) })
-	cost.fillTime = time.Since(start)
+	b.row("statements, first fill", panel.countQueriesDuring(b, func() { b.fillCopies(panel, agents) }))
+	b.row("time for the first fill", time.Since(start).Round(time.Second))
 
-	cost.idle = version.countQueriesAfter(panel, agents, func([]*agent) {})
-	cost.idleMB = largestMemory(agents, "VmRSS:")
-	cost.peakMB = largestMemory(agents, "VmHWM:")
+	b.row("statements, idle", b.countQueriesAfter(panel, agents, func([]*agent) {}))
+	b.row("reader's memory, idle", fmt.Sprintf("%.0f MB", largestMemory(agents, "VmRSS:")))
+	peakMB := largestMemory(agents, "VmHWM:") // A restart resets it.
 
-	cost.election = version.countQueriesAfter(panel, agents, version.replaceLeader)
-	cost.restart = version.countQueriesAfter(panel, agents, version.restartReader)
-	cost.peakMB = max(cost.peakMB, largestMemory(agents, "VmHWM:"))
-	return cost
+	b.row("statements, election", b.countQueriesAfter(panel, agents, b.replaceLeader))
+	b.row("statements, restart", b.countQueriesAfter(panel, agents, b.restartReader))
+	b.row("reader's memory, peak", fmt.Sprintf("%.0f MB", max(peakMB, largestMemory(agents, "VmHWM:"))))
+	fmt.Fprintf(b.out, "After the fill, statements count until %v after all copies are current again.\n", watchFactor*b.time)
 }
 
 // fillCopies defines the fallback copies of a panel on all agents, and waits until they are filled.

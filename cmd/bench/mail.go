@@ -61,6 +61,11 @@ type contender struct {
 	totalCPU []time.Duration // as cpu, but with all processes of Postfix
 }
 
+// rate returns the median of the messages a second, for a table.
+func (c *contender) rate() string {
+	return fmt.Sprintf("%.0f/s", median(c.rates))
+}
+
 // mail sends real messages through smtpd(8) and cleanup(8). Unlike a tight loop of lookups, that includes the cost of waking the
 // table service up for each lookup.
 func mail(b *bench) {
@@ -72,20 +77,10 @@ func mail(b *bench) {
 	b.measureInTurn(contenders)
 
 	ours := contenders[0]
-	b.row("tables", "messages", "ratio of postraft", "service's CPU a message", "ratio of postraft")
-	for _, c := range contenders {
-		cells := []any{c.name, fmt.Sprintf("%.0f/s", median(c.rates)), "", "", ""}
-		if c != ours {
-			cells[2] = ratio(ours.rates, c.rates)
-			b.summary.add(c.name, ratios(ours.rates, c.rates))
-		}
-		if c.tableCPU != nil {
-			cells[3] = round3(median(c.cpu))
-		}
-		if c.tableCPU != nil && c != ours {
-			cells[4] = ratio(ours.cpu, c.cpu)
-		}
-		b.row(cells...)
+	b.row("tables", "messages", "ratio of postraft")
+	b.row(ours.name, ours.rate())
+	for _, c := range contenders[1:] {
+		b.row(c.name, c.rate(), ratio(ours.rates, c.rates))
 	}
 
 	minimal, local := contenders[1], contenders[3]
@@ -103,7 +98,7 @@ func (b *bench) startContenders() []*contender {
 	}
 
 	frontEnd := "postraft_proxymap -n proxymap --run-dir " + agent.Path("run")
-	stock := "proxymap -o max_use=1000000 -o max_idle=1h" // A process that exits would take its CPU time with it.
+	stock := "proxymap -o max_use=1000000 -o max_idle=1h" // The same processes serve all rounds, as with the other servers.
 	databases := "lmdb:" + b.dir + string(filepath.Separator)
 	ours := b.startRelay(relayConfig{tablePrefix: "proxy:raft:", proxymap: frontEnd})
 	minimal := b.startRelay(relayConfig{
@@ -111,13 +106,13 @@ func (b *bench) startContenders() []*contender {
 		proxymap:     stock,
 		moreSettings: "proxymap_service_name = minimal\n",
 	})
-	server := b.startMinimalServer(minimal.Path("q/private/minimal"), sources...)
+	b.startMinimalServer(minimal.Path("q/private/minimal"), sources...)
 	proxied := b.startRelay(relayConfig{tablePrefix: "proxy:" + databases, proxymap: stock})
 	local := b.startRelay(relayConfig{tablePrefix: databases, proxymap: stock})
 	return []*contender{
-		{name: "proxy:raft:", relay: ours, tableCPU: func() time.Duration { return cpuTime(agent.Cmd.Process.Pid) }},
-		{name: "minimal server", relay: minimal, tableCPU: func() time.Duration { return cpuTime(server.Cmd.Process.Pid) }},
-		{name: "proxy:lmdb:", relay: proxied, tableCPU: func() time.Duration { return proxied.cpuTimeOf("proxymap") }},
+		{name: "proxy:raft:", relay: ours},
+		{name: "minimal server", relay: minimal},
+		{name: "proxy:lmdb:", relay: proxied},
 		{name: "lmdb:", relay: local},
 	}
 }
@@ -156,7 +151,7 @@ func (c *contender) measure(b *bench, warmUp bool) error {
 	if c.tableCPU != nil {
 		cpuBefore = c.tableCPU()
 	}
-	postfixBefore := c.relay.cpuTimeOf(allDaemons)
+	postfixBefore := c.relay.cpuTime()
 	began := time.Now()
 	err := c.send(b, messages)
 	took := time.Since(began)
@@ -167,7 +162,7 @@ func (c *contender) measure(b *bench, warmUp bool) error {
 		return err
 	}
 	c.rates = append(c.rates, float64(messages)/took.Seconds())
-	total := c.relay.cpuTimeOf(allDaemons) - postfixBefore
+	total := c.relay.cpuTime() - postfixBefore
 	if c.tableCPU != nil {
 		ofTables := c.tableCPU() - cpuBefore
 		c.cpu = append(c.cpu, ofTables/time.Duration(messages))

@@ -29,17 +29,17 @@ var scenarios = []scenario{
 	{"postfixadmin", "the same for a postfixadmin site after a default migration, with and without no_confirmation", postfixadminSite},
 	{"fallback", "messages a second with fallback copies of seven SQL tables, beside proxy:mysql:", fallbackCopies},
 	{"release", "replies, bounces and costs of a healthy SQL site, beside the last release and plain Postfix", release},
-	{"idle", "load of an idle SQL site, and the time until a change reaches a source or a copy, beside the last release", idleSite},
-	{"large", "memory and statements for the fallback copies of 200000 mailboxes, beside the last release", largeSite},
+	{"idle", "load of an idle SQL site, and the time until a change reaches a source or a copy", idleSite},
+	{"large", "memory and statements for the fallback copies of 200000 mailboxes", largeSite},
 	{"alter", "slowest lookup of a plain Postfix while ALTER TABLE meets the first fill of 20000 mailboxes", alterDuringFill},
 	{"soak", "memory of the agent of an SQL site during ten minutes of mail, changed rows and temporary entries", soak},
 	{"propagation", "time until a change of one alias in 100000 has reached three relays, beside rsync(1) and postmap(1)", propagation},
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb and a minimal server", lookups},
-	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},
+	{"patterns", "lookups a second in large cidr and pcre tables, beside the stock proxymap(8)", patterns},
 	{"updates", "updates a second that two of three servers have on disk, beside etcd", updates},
 	{"caches", "new clients of postscreen(8) and new addresses of verify(8) a second, with a distant leader, beside btree:", sharedCaches},
 	{"import", "time to import a million lines into three agents, beside postmap(1), which makes one lmdb database", importTable},
-	{"export", "time and memory to export a million entries from a snapshot file, beside their import", exportSnapshot},
+	{"export", "time to export a million entries from a snapshot file, beside their import", exportSnapshot},
 	{"memory", "memory of an agent whose table has a million entries", memory},
 	{"restart", "time from the start of an agent with a million entries until it answers a lookup", restart},
 	{"standby", "messages a second while the agent is stopped, beside the same relay with its agent", standbyMail},
@@ -63,7 +63,6 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags := pflag.NewFlagSet("postraft-bench", pflag.ContinueOnError)
 	only := flags.StringSlice("only", nil, "`names` of the scenarios to run (default all)")
 	flags.IntVar(&o.rounds, "rounds", 5, "how often each figure is measured")
-	flags.IntVar(&o.runs, "runs", 1, "how often each scenario is run, with new processes and files")
 	flags.DurationVar(&o.time, "time", 1500*time.Millisecond, "how long lookups and updates are counted in each round")
 	flags.IntVar(&o.messages, "messages", 3000, "how many messages are sent in each round; site and caches send a third of that")
 	flags.IntVar(&o.mailboxes, "mailboxes", 20_000, "how many mailboxes an SQL site has; large has ten times that")
@@ -81,8 +80,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	} else if err != nil {
 		return err
 	}
-	if o.runs < 1 || o.rounds < 1 || o.time <= 0 || o.messages < 1 || o.messages >= entries {
-		return fmt.Errorf("--runs, --rounds, --time and --messages must be above 0, and --messages below %d", entries)
+	if o.rounds < 1 || o.time <= 0 || o.messages < 1 || o.messages >= entries {
+		return fmt.Errorf("--rounds, --time and --messages must be above 0, and --messages below %d", entries)
 	}
 	if o.mailboxes < minMailboxes {
 		return fmt.Errorf("--mailboxes must be at least %d", minMailboxes)
@@ -101,7 +100,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 			continue
 		}
 		fmt.Fprintf(out, "\n%s: %s\n", s.name, s.measures)
-		err := repeatScenario(ctx, s, o, out)
+		err := runScenario(s, &bench{options: o, scope: &scope{ctx: ctx}, out: out})
 		if ctx.Err() != nil {
 			return errors.New("interrupted")
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"syscall"
 	"time"
 
@@ -40,6 +41,39 @@ func importTable(b *bench) {
 	}
 	b.row("postraft", "postmap", "ratio")
 	b.row(spread(ours), spread(theirs), ratio(ours, theirs))
+}
+
+// exportSnapshot compares "snapshot export" with the import of the same table into a single agent.
+func exportSnapshot(b *bench) {
+	node := b.startAgents(1)[0]
+	source := b.path("virtual")
+	backup := b.path("backup")
+	b.writeSource(source, million, 0)
+
+	var imports, exports []time.Duration
+	for range b.rounds {
+		took := timed(func() { node.postraft("table", "import", "virtual", source) })
+		imports = append(imports, took)
+		node.postraft("snapshot", "save", backup)
+		node.postraft("table", "drop", "virtual")
+		took = timeExport(node, backup)
+		exports = append(exports, took)
+	}
+	b.row("export", "import", "ratio")
+	b.row(spread(exports), spread(imports), ratio(exports, imports))
+}
+
+// timeExport returns how long it takes to write the table virtual of a snapshot file to another file.
+func timeExport(node *agent, backup string) time.Duration {
+	b := node.bench
+	output, err := os.Create(b.path("output"))
+	kit.Must(b, err)
+	defer output.Close()
+
+	cmd := exec.CommandContext(b.ctx, node.Program, "--run-dir", node.Path("run"), "--timeout", "10m", "snapshot", "export", backup, "virtual")
+	cmd.Stdout = output
+	cmd.Stderr = b.out
+	return timed(func() { kit.Must(b, cmd.Run()) })
 }
 
 // timed returns how long f takes. It first syncs the disks, so that f does not wait for earlier writes of other programs.

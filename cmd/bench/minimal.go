@@ -22,7 +22,7 @@ const (
 )
 
 // startMinimalServer starts a server for some source files. Its socket accepts clients at once.
-func (b *bench) startMinimalServer(socket string, sources ...string) *kit.Child {
+func (b *bench) startMinimalServer(socket string, sources ...string) {
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket})
 	kit.Must(b, err)
 	b.Cleanup(func() { listener.Close() })
@@ -35,7 +35,7 @@ func (b *bench) startMinimalServer(socket string, sources ...string) *kit.Child 
 	kit.Must(b, err)
 	cmd := exec.Command(program, append([]string{minimalCommand}, sources...)...)
 	cmd.ExtraFiles = []*os.File{file}
-	return kit.StartChild(b, nil, cmd)
+	kit.StartChild(b, nil, cmd)
 }
 
 // runMinimalServer is the process that startMinimalServer starts. It returns only if it fails.

@@ -8,13 +8,12 @@ import (
 	"postraft/cmd/internal/kit"
 )
 
-// A patternWorkload is a cidr, regexp or pcre table with the keys that clients look up in it.
+// A patternWorkload is a cidr or pcre table with the keys that clients look up in it.
 type patternWorkload struct {
 	title   string
 	typ     string
 	rules   []byte
 	queries []query
-	clients []int
 }
 
 // A query is a key with its expected value, which is empty if no rule matches.
@@ -26,7 +25,7 @@ type query struct {
 // patterns compares the agent with the stock proxymap(8), which reads the same rules from a file.
 func patterns(b *bench) {
 	agents := b.startAgents(1)
-	workloads := patternWorkloads()
+	workloads := []patternWorkload{networkWorkload(), hostNameWorkload(), headerWorkload()}
 	var stockTables []string
 	for i, w := range workloads {
 		file := b.path(patternTableName(i))
@@ -46,7 +45,7 @@ func patterns(b *bench) {
 			servers = append(servers, w.server("stock proxymap", stockSocket, stockTables[i]))
 		}
 		fmt.Fprintln(b.out, w.title)
-		if err := b.compare(w.clients, servers); err != nil {
+		if err := b.compare([]int{1, 8}, servers); err != nil {
 			b.row("failed")
 			failures = append(failures, fmt.Errorf("%s: %w", w.title, err))
 		}

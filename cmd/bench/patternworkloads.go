@@ -1,33 +1,17 @@
 package main
 
 import (
-	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 
 	"postraft/dict"
 )
 
-// longHeaderSize is about the size of a spam filter's report or of a To: header with 800 addresses.
-const longHeaderSize = 33_000
-
-func patternWorkloads() []patternWorkload {
-	return []patternWorkload{
-		networkWorkload(),
-		hostNameWorkload(),
-		headerWorkload(),
-		longHeaderWorkload(),
-		leadingWildcardWorkload(),
-	}
-}
-
 // networkWorkload is a block list of networks in random order, a tenth of them IPv6. Half of the clients are listed.
 func networkWorkload() patternWorkload {
 	w := patternWorkload{
-		title:   "cidr, 100000 rules",
-		typ:     dict.TypeCIDR,
-		clients: []int{1, 8},
+		title: "cidr, 100000 rules",
+		typ:   dict.TypeCIDR,
 	}
 	random := rand.New(rand.NewPCG(1, 1))
 	for line, n := range random.Perm(100_000) {
@@ -49,9 +33,8 @@ func networkWorkload() patternWorkload {
 // hostNameWorkload recognizes the names of dial-up and broadband clients. Half of the clients have such a name.
 func hostNameWorkload() patternWorkload {
 	w := patternWorkload{
-		title:   "pcre, 2000 anchored rules for client host names",
-		typ:     dict.TypePCRE,
-		clients: []int{1, 8},
+		title: "pcre, 2000 anchored rules for client host names",
+		typ:   dict.TypePCRE,
 	}
 	shapes := []struct{ pattern, name string }{
 		{pattern: `^dsl-[0-9]+-[0-9]+\.isp%d\.example\.net$`, name: "dsl-17-203.isp%d.example.net"},
@@ -70,27 +53,22 @@ func hostNameWorkload() patternWorkload {
 	return w
 }
 
-// headerRules rejects messages that have passed through one of 10000 domains.
-func headerRules() []byte {
-	var rules []byte
-	for n := range 10_000 {
-		rules = fmt.Appendf(rules, "/^Received:.*\\.sender%d\\.example\\.net/ REJECT relay %d\n", n, n)
-	}
-	return rules
-}
-
 func receivedHeader(host string) string {
 	return "Received: from " + host + " (" + host + " [192.0.2.25])\n\tby mx.example.com (Postfix) with ESMTPS id 4F2A81C0042\n" +
 		"\tfor <ann@example.com>; Mon, 5 Jan 2026 09:14:07 +0100 (CET)"
 }
 
-// headerWorkload looks up the headers of an ordinary message, and one that is rejected.
+// headerWorkload rejects messages that have passed through one of 10000 domains. It looks up the headers of an ordinary message, and one
+// that is rejected.
 func headerWorkload() patternWorkload {
+	var rules []byte
+	for n := range 10_000 {
+		rules = fmt.Appendf(rules, "/^Received:.*\\.sender%d\\.example\\.net/ REJECT relay %d\n", n, n)
+	}
 	return patternWorkload{
-		title:   "pcre, 10000 header rules",
-		typ:     dict.TypePCRE,
-		rules:   headerRules(),
-		clients: []int{1, 8},
+		title: "pcre, 10000 header rules",
+		typ:   dict.TypePCRE,
+		rules: rules,
 		queries: []query{
 			{key: receivedHeader("out.partner.example.org")},
 			{key: receivedHeader("out.sender5000.example.net"), value: "REJECT relay 5000"},
@@ -101,45 +79,5 @@ func headerWorkload() patternWorkload {
 			{key: "Message-ID: <20260105081402.GA4711@partner.example.org>"},
 			{key: "Content-Type: text/plain; charset=utf-8"},
 		},
-	}
-}
-
-// longHeaders returns a header of base64 lines and a header with many addresses. One address is in the domain .top.
-func longHeaders() []query {
-	data := make([]byte, longHeaderSize*3/4)
-	rand.NewChaCha8([32]byte{}).Read(data)
-	var report strings.Builder
-	report.WriteString("X-Filter-Data:")
-	for rest := base64.StdEncoding.EncodeToString(data); len(rest) > 76; rest = rest[76:] {
-		report.WriteString(" " + rest[:76] + "\n")
-	}
-	report.WriteString(" top")
-
-	var recipients strings.Builder
-	recipients.WriteString("To: <first@example.top>")
-	for n := 0; recipients.Len() < longHeaderSize; n++ {
-		fmt.Fprintf(&recipients, ",\n \"Person %d\" <person%d@example.com>", n, n)
-	}
-	return []query{{key: report.String()}, {key: recipients.String()}}
-}
-
-func longHeaderWorkload() patternWorkload {
-	return patternWorkload{
-		title:   "pcre, 10000 header rules, headers of 33 kB",
-		typ:     dict.TypePCRE,
-		rules:   headerRules(),
-		clients: []int{1},
-		queries: longHeaders(),
-	}
-}
-
-// leadingWildcardWorkload has one rule, which takes quadratic time in an engine that restarts at every position.
-func leadingWildcardWorkload() patternWorkload {
-	return patternWorkload{
-		title:   `regexp, /.*@.*\.(top|xyz)>?$/, headers of 33 kB`,
-		typ:     dict.TypeRegexp,
-		rules:   []byte(`/.*@.*\.(top|xyz)>?$/ REJECT unwanted domain` + "\n"),
-		clients: []int{1},
-		queries: longHeaders(),
 	}
 }

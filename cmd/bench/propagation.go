@@ -29,27 +29,23 @@ func propagation(b *bench) {
 		b.prepareCopies()
 	}
 
-	var plain, ours, theirs []time.Duration
+	var ours, theirs []time.Duration
 	for entry := range b.rounds {
-		took := timePut(follower, b.rounds+entry)
-		plain = append(plain, took)
-		took = b.changeInCluster(follower, agents, entry)
+		took := b.changeInCluster(follower, agents, entry)
 		ours = append(ours, took)
 		if hasPeer {
 			took = b.changeInFiles(entry)
 			theirs = append(theirs, took)
 		}
 	}
-	b.row("postraft put --wait-all", "postraft put", "times as long")
-	b.row(spread(ours), spread(plain), ratio(ours, plain))
-	b.summary.add("a plain put (times as long)", ratios(ours, plain))
 	if !hasPeer {
+		b.row("postraft put --wait-all")
+		b.row(spread(ours))
 		fmt.Fprintln(b.out, "LEFT OUT: rsync and postmap, which need rsync, postfix and postfix-lmdb")
 		return
 	}
 	b.row("postraft put --wait-all", "rsync and postmap", "times as fast")
 	b.row(spread(ours), spread(theirs), ratio(theirs, ours))
-	b.summary.add("rsync and postmap", ratios(theirs, ours))
 }
 
 // changedValue is the value that an entry gets.
@@ -57,30 +53,20 @@ func changedValue(entry int) string {
 	return fmt.Sprintf(valueFormat, entries+entry)
 }
 
-// timePut returns how long the command takes that changes an entry.
-func timePut(at *agent, entry int, flags ...string) time.Duration {
-	args := append([]string{"put", "virtual", fmt.Sprintf(keyFormat, entry), changedValue(entry)}, flags...)
-	return timed(func() { at.postraft(args...) })
-}
-
 // changeInCluster changes an entry at one agent, and returns how long it takes until all have it.
 func (b *bench) changeInCluster(at *agent, agents []*agent, entry int) time.Duration {
-	took := timePut(at, entry, "--wait-all")
-	b.verifyChanged(agents, entry)
-	return took
-}
-
-// verifyChanged looks a changed entry up at each agent.
-func (b *bench) verifyChanged(agents []*agent, entry int) {
+	key := fmt.Sprintf(keyFormat, entry)
+	took := timed(func() { at.postraft("put", "virtual", key, changedValue(entry), "--wait-all") })
 	for _, a := range agents {
 		conn, err := dialProxymap(a.Socket("proxymap"), "raft:virtual")
 		kit.Must(b, err)
-		err = conn.lookUp(fmt.Sprintf(keyFormat, entry), changedValue(entry))
+		err = conn.lookUp(key, changedValue(entry))
 		conn.Close()
 		if err != nil {
 			b.Fatalf("%s: %v", a.Name, err)
 		}
 	}
+	return took
 }
 
 // copyOn returns the file of one relay. That of the first is the original.

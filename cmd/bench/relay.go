@@ -95,9 +95,6 @@ func (r *relay) awaitDeliveries(b *bench, messages int) error {
 	})
 }
 
-// allDaemons makes cpuTimeOf count every process of the instance, also those that have exited.
-const allDaemons = ""
-
 // Positions in /proc/PID/stat, counted from the field after the name of the command; see proc(5).
 const (
 	statParent         = 1
@@ -106,8 +103,8 @@ const (
 	statTick           = 10 * time.Millisecond
 )
 
-// cpuTimeOf returns the CPU time of the instance's running processes of a daemon.
-func (r *relay) cpuTimeOf(daemon string) time.Duration {
+// cpuTime returns the CPU time of all processes of the instance, also those that have exited.
+func (r *relay) cpuTime() time.Duration {
 	pidFile, _ := os.ReadFile(r.Path("q/pid/master.pid")) // After an error, no process matches.
 	master := strings.TrimSpace(string(pidFile))
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
@@ -115,16 +112,16 @@ func (r *relay) cpuTimeOf(daemon string) time.Duration {
 	for _, path := range stats {
 		stat, _ := os.ReadFile(path) // The process may have exited.
 		pid, rest, _ := strings.Cut(string(stat), " (")
-		command, rest, _ := strings.Cut(rest, ") ")
+		_, rest, _ = strings.Cut(rest, ") ")
 		fields := strings.Fields(rest)
 		if len(fields) <= statChildrenSystem {
 			continue
 		}
-		if fields[statParent] == master && (daemon == allDaemons || daemon == command) {
+		if fields[statParent] == master {
 			number, _ := strconv.Atoi(pid)
 			total += cpuTime(number)
 		}
-		if pid == master && daemon == allDaemons {
+		if pid == master {
 			user, _ := strconv.Atoi(fields[statChildrenUser])
 			system, _ := strconv.Atoi(fields[statChildrenSystem])
 			total += time.Duration(user+system) * statTick

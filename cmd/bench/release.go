@@ -63,11 +63,9 @@ func (b *bench) compareCosts(plain, last, current *healthySite) {
 
 	b.row("mail", "messages", "ratio of this version", "agent's memory")
 	for _, s := range sites {
-		b.row(s.name, fmt.Sprintf("%.0f/s", median(s.rates)), ratio(current.rates, s.rates),
+		b.row(s.name, s.rate(), ratio(current.rates, s.rates),
 			fmt.Sprintf("%.0f MB", largestMemory(s.agents, "VmRSS:")))
 	}
-	b.summary.add("plain Postfix", ratios(current.rates, plain.rates))
-	b.summary.add("the last release", ratios(current.rates, last.rates))
 }
 
 // startMigratedSite starts a site, and migrates it with the programs in the directory bin.

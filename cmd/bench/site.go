@@ -35,9 +35,8 @@ func site(b *bench) {
 
 	b.row("rules, compared with", "after adopt", "the other", "ratio", "agent's CPU a message", "ratio of all CPU time")
 	for _, p := range pairings {
-		b.row(p.name, fmt.Sprintf("%.0f/s", median(p.ours.rates)), fmt.Sprintf("%.0f/s", median(p.theirs.rates)),
+		b.row(p.name, p.ours.rate(), p.theirs.rate(),
 			ratio(p.ours.rates, p.theirs.rates), round3(median(p.ours.cpu)), ratio(p.ours.totalCPU, p.theirs.totalCPU))
-		b.summary.add(p.name, ratios(p.ours.rates, p.theirs.rates))
 	}
 	fmt.Fprintln(b.out, "few: 20 header rules and 20 body rules; many: 2000 header rules and 20000 client networks")
 }

@@ -72,9 +72,8 @@ func (b *bench) compareWithPlain(name string, plain, ours *contender) {
 		c.totalCPU = nil
 	}
 	b.measureInTurn([]*contender{plain, ours})
-	b.row(name, fmt.Sprintf("%.0f/s", median(plain.rates)), fmt.Sprintf("%.0f/s", median(ours.rates)), ratio(ours.rates, plain.rates),
+	b.row(name, plain.rate(), ours.rate(), ratio(ours.rates, plain.rates),
 		ratio(ours.totalCPU, plain.totalCPU))
-	b.summary.add("plain Postfix, server "+name, ratios(ours.rates, plain.rates))
 }
 
 // moveServer points a symbolic link to another socket, and makes the relays connect again.

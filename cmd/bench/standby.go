@@ -40,9 +40,7 @@ func standbyMail(b *bench) {
 		kit.Must(b, b.waitFor("the end of the standby", r.checkAgentServes))
 	}
 	b.row("on standby", "with the agent", "ratio")
-	b.row(fmt.Sprintf("%.0f/s", median(onStandby.rates)), fmt.Sprintf("%.0f/s", median(withAgent.rates)),
-		ratio(onStandby.rates, withAgent.rates))
-	b.summary.add("the agent", ratios(onStandby.rates, withAgent.rates))
+	b.row(onStandby.rate(), withAgent.rate(), ratio(onStandby.rates, withAgent.rates))
 }
 
 // warmUpAndMeasure measures one round. The warm-up absorbs the change from one server to the other.
