@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,11 +37,8 @@ type bench struct {
 
 // runScenario runs a scenario in a directory of its own. The directory is kept if the scenario fails.
 func runScenario(s scenario, b *bench) error {
-	parent := os.Getenv("TMPDIR")
-	if parent == "" {
-		parent = "/var/tmp" // /tmp may be in memory
-	}
-	dir, err := os.MkdirTemp(parent, "pb") // a short name: the path of a unix socket has 107 bytes at most
+	parent := cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") // /tmp may be in memory
+	dir, err := os.MkdirTemp(parent, "pb")            // a short name: the path of a unix socket has 107 bytes at most
 	if err != nil {
 		return err
 	}

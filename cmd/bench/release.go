@@ -24,7 +24,8 @@ type healthySite struct {
 
 // A siteUsage is what the agent and the database of a site have consumed.
 type siteUsage struct {
-	agent       usage
+	agentCPU    time.Duration
+	bytesToDisk float64 // by the agent, in whole pages
 	databaseCPU time.Duration
 	queries     int
 }
@@ -114,10 +115,9 @@ func (b *bench) printSiteUsage(subject string, sites []*healthySite, count float
 	}
 	b.row(subject, "agent's CPU time", "agent's bytes to disk", "database's CPU time", "queries")
 	for i, s := range sites {
-		ofAgent := after[i].agent.since(before[i].agent)
 		b.row(s.name,
-			each(ofAgent.cpu),
-			fmt.Sprintf("%.0f", ofAgent.bytesToDisk/count),
+			each(after[i].agentCPU-before[i].agentCPU),
+			fmt.Sprintf("%.0f", (after[i].bytesToDisk-before[i].bytesToDisk)/count),
 			each(after[i].databaseCPU-before[i].databaseCPU),
 			fmt.Sprintf("%.1f", float64(after[i].queries-before[i].queries)/count))
 	}
@@ -126,8 +126,12 @@ func (b *bench) printSiteUsage(subject string, sites []*healthySite, count float
 func (b *bench) usageOfSites(sites []*healthySite) []siteUsage {
 	var all []siteUsage
 	for _, s := range sites {
-		queries := s.panel.countQueries(b)
-		all = append(all, siteUsage{agent: usageOf(s.agents), databaseCPU: cpuTime(s.panel.server.Cmd.Process.Pid), queries: queries})
+		usage := siteUsage{queries: s.panel.countQueries(b), databaseCPU: cpuTime(s.panel.server.Cmd.Process.Pid)}
+		for _, a := range s.agents {
+			usage.agentCPU += cpuTime(a.Cmd.Process.Pid)
+			usage.bytesToDisk += a.readCounter("io", "\nwrite_bytes:")
+		}
+		all = append(all, usage)
 	}
 	return all
 }
