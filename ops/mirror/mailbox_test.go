@@ -32,13 +32,10 @@ func TestMayHaveMailbox(t *testing.T) {
 		{masterCF: virtual + " -o recipient_delimiter=.", delimiter: "+", address: "bob.news@example.com", want: true},
 		{masterCF: "local unix - n n - - local", address: "obb@example.com", want: true},
 	} {
-		instance, err := conf.Load(conf.Source{
+		instance := conf.Load(conf.Source{
 			Parameters: map[string]string{"recipient_delimiter": test.delimiter, "owner_request_special": "yes"},
 			MasterCF:   test.masterCF + "\n",
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 		if got := mayHaveMailbox(instance, boxes, test.address); got != test.want {
 			t.Errorf("%+v: got %v", test, got)
 		}

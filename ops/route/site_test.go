@@ -171,13 +171,10 @@ func (s site) tracer(t testing.TB) route.Tracer {
 	allTables := baseTables()
 	maps.Copy(allTables, s.tables)
 
-	config, err := conf.Load(conf.Source{
+	config := conf.Load(conf.Source{
 		Parameters: allParams,
 		MasterCF:   baseMasterCF + s.master,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	tracer := route.Tracer{
 		Config:         config,
 		Lookup:         allTables.lookup,

@@ -21,10 +21,7 @@ import (
 func instanceWith(t *testing.T, dir string, parameters map[string]string) instance {
 	t.Helper()
 	const masterCF = "smtp inet n - n - - smtpd\nrewrite unix - - n - - trivial-rewrite\nvirtual unix - n n - - virtual\n"
-	config, err := conf.Load(conf.Source{Dir: dir, Parameters: parameters, MasterCF: masterCF})
-	if err != nil {
-		t.Fatal(err)
-	}
+	config := conf.Load(conf.Source{Dir: dir, Parameters: parameters, MasterCF: masterCF})
 	return instance{dir: dir, setup: mta.Setup{Config: config}}
 }
 

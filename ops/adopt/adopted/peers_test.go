@@ -21,7 +21,7 @@ func setupOf(dir, text string) mta.Setup {
 		name, value, _ := strings.Cut(setting, "=")
 		parameters[name] = value
 	}
-	return mta.Setup{Config: conf.Assume(parameters, nil, false)}
+	return mta.Setup{Config: conf.Load(conf.Source{Parameters: parameters})}
 }
 
 // TestPeers ensures that a local file is reported where a relay for the same domains has a raft table, and that relays which differ on

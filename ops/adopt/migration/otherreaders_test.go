@@ -29,10 +29,7 @@ func TestOriginalsReadBy(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		opstest.WriteOldFile(t, filepath.Join(dir, RecordFile), string(test.record.Bytes()), 0o644)
-		config, err := conf.Load(conf.Source{Dir: dir, Parameters: map[string]string{test.parameter: "proxy:" + table}, MasterCF: masterCF})
-		if err != nil {
-			t.Fatal(err)
-		}
+		config := conf.Load(conf.Source{Dir: dir, Parameters: map[string]string{test.parameter: "proxy:" + table}, MasterCF: masterCF})
 		if got := originalsReadBy(config, originals); !maps.Equal(got, test.want) {
 			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}

@@ -55,10 +55,7 @@ func setupUsing(t *testing.T, use, table string) mta.Setup {
 		parameters[use] = table
 	}
 	const agents = "local unix - n n - - local\nvirtual unix - n n - - virtual\n"
-	config, err := conf.Load(conf.Source{Parameters: parameters, MasterCF: opstest.SiteMasterCF + agents})
-	if err != nil {
-		t.Fatal(err)
-	}
+	config := conf.Load(conf.Source{Parameters: parameters, MasterCF: opstest.SiteMasterCF + agents})
 	return mta.Setup{Config: config}
 }
 

@@ -167,12 +167,11 @@ func newConfig(snapshot *postfix.Snapshot, settings Settings, faults ...conf.Pro
 		parameters = maps.Clone(parameters)
 		parameters["mail_version"] = settings.MailVersion
 	}
-	// Load fails only if Expand does.
-	config, _ := conf.Load(conf.Source{
+	return conf.Load(conf.Source{
 		Dir:            snapshot.Dir,
 		Parameters:     parameters,
 		MasterCF:       snapshot.MasterCF,
-		Expand:         func(options []string) (map[string]string, error) { return snapshot.Overrides(options), nil },
+		Expand:         snapshot.Overrides,
 		TableTypes:     snapshot.TableTypes,
 		Interfaces:     interfaceAddresses(),
 		Aliases:        settings.Aliases,
@@ -180,7 +179,6 @@ func newConfig(snapshot *postfix.Snapshot, settings Settings, faults ...conf.Pro
 		SocketApproval: settings.SocketApproval,
 		ProxyFaults:    faults,
 	})
-	return config
 }
 
 // interfaceAddresses returns the IP addresses of this host, or none if they are not available.

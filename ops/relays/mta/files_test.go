@@ -35,7 +35,7 @@ func TestInstance_RedirectedTables(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, tc.file), nil, 0o644); err != nil {
 			t.Fatal(err)
 		}
-		config := conf.Assume(map[string]string{"non_bdb_migration_level": tc.level}, nil, false)
+		config := conf.Load(conf.Source{Parameters: map[string]string{"non_bdb_migration_level": tc.level}})
 		instance := inputs{}.newInstance(model{config: config}, nil)
 
 		instance.commands = func(context.Context, string, io.Reader, ...string) ([]byte, string, error) {

@@ -16,7 +16,7 @@ import (
 
 // instanceWith returns an instance with the stock services and some parameters.
 func instanceWith(parameters map[string]string) *Instance {
-	return inputs{}.newInstance(model{config: conf.Assume(parameters, nil, false)}, nil)
+	return inputs{}.newInstance(model{config: conf.Load(conf.Source{Parameters: parameters})}, nil)
 }
 
 // TestInstance_Lookup ensures that a trace gets an answer of postmap(1) only where a daemon would get the same.

@@ -30,7 +30,7 @@ func TestBatch_FailingTable(t *testing.T) {
 		},
 		"for one key": {fails: func(_ int, input string) bool { return strings.Contains(input, "key100\n") }, wantErrors: 1, maxRuns: keys + 1},
 	} {
-		instance := inputs{}.newInstance(model{config: conf.Assume(nil, nil, false)}, nil)
+		instance := inputs{}.newInstance(model{config: conf.Load(conf.Source{})}, nil)
 		runs := 0
 		instance.postmap.postfix = func(_ context.Context, _ string, stdin io.Reader, _ ...string) ([]byte, string, error) {
 			runs++

@@ -17,7 +17,7 @@ import (
 // TestLookup_SharedAnswers ensures that a request uses the answer of an earlier one only while the table is known to be unchanged.
 func TestLookup_SharedAnswers(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
-		m := model{config: conf.Assume(nil, nil, false), recent: &recentAnswers{}}
+		m := model{config: conf.Load(conf.Source{}), recent: &recentAnswers{}}
 		var failure error
 		askTwice := func(what, table string, wantRuns int) {
 			t.Helper()

@@ -41,10 +41,7 @@ func TestFindRoutes(t *testing.T) {
 		{parameter: "smtpd_client_restrictions", value: "check_client_access mysql:/unlisted"},
 	} {
 		parameters := map[string]string{"virtual_transport": "virtual", test.parameter: test.value}
-		config, err := conf.Load(conf.Source{Dir: "/nonexistent", Parameters: parameters, MasterCF: masterCF})
-		if err != nil {
-			t.Fatal(err)
-		}
+		config := conf.Load(conf.Source{Dir: "/nonexistent", Parameters: parameters, MasterCF: masterCF})
 		routes := FindRoutes(config, list)
 		if routes.Reach(config.Transport("virtual")) != test.reaches || routes.IsComplete == test.isUnknown ||
 			!slices.Equal(routes.NextHops(), test.nextHops) {
@@ -61,10 +58,7 @@ func TestHasAliasFormat(t *testing.T) {
 		"alias_maps":      "hash:/nonexistent/own, hash:/nonexistent/aliases",
 		"alias_database":  "hash:/nonexistent/aliases",
 	}
-	config, err := conf.Load(conf.Source{Dir: "/nonexistent", Parameters: parameters, MasterCF: "local unix - n n - - local\n"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	config := conf.Load(conf.Source{Dir: "/nonexistent", Parameters: parameters, MasterCF: "local unix - n n - - local\n"})
 	for _, test := range []struct {
 		path, text string
 		want       bool

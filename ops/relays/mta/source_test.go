@@ -12,7 +12,7 @@ import (
 
 // TestInstance_ReadSource ensures that a text is reported as newer only if postmap(1) has not run since its last edit.
 func TestInstance_ReadSource(t *testing.T) {
-	instance := inputs{}.newInstance(model{config: conf.Assume(nil, nil, false)}, nil)
+	instance := inputs{}.newInstance(model{config: conf.Load(conf.Source{})}, nil)
 	path := filepath.Join(t.TempDir(), "table")
 	compiled := time.Now()
 	for offset, want := range map[time.Duration]error{-time.Minute: nil, 0: nil, time.Minute: ErrNewerSource} {

@@ -12,7 +12,7 @@ import (
 // TestSetup_RaftTableUses ensures that each place in which Postfix reads a table is found, also if the catalog lacks it, and that
 // variables and approvals do not count.
 func TestSetup_RaftTableUses(t *testing.T) {
-	config, err := conf.Load(conf.Source{
+	config := conf.Load(conf.Source{
 		MasterCF: "submission inet n - n - - smtpd -o smtpd_sender_login_maps=proxy:raft:virtual\n",
 		Parameters: map[string]string{
 			"my_aliases":                "proxy:raft:virtual",
@@ -25,9 +25,6 @@ func TestSetup_RaftTableUses(t *testing.T) {
 			"smtpd_sender_restrictions": "permit_mynetworks proxy:raft:senders check_ccert_access { proxy:raft:certs, { a = b } }",
 		},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	setup := mta.Setup{Config: config, Mirrors: map[string]string{"hash:/mirror": "local"}}
 
 	var got []string
@@ -65,10 +62,7 @@ func TestSetup_UsesAmongEmptyTables(t *testing.T) {
 		"proxy:raft:new unionmap:{proxy:raft:empty}":                        true,
 		"proxy:raft:empty":                                                  false,
 	} {
-		config, err := conf.Load(conf.Source{Parameters: map[string]string{"virtual_mailbox_maps": value}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		config := conf.Load(conf.Source{Parameters: map[string]string{"virtual_mailbox_maps": value}})
 		uses := mta.Setup{Config: config}.UsesAmongEmptyTables("new", func(table string) bool { return table == "empty" })
 		if (len(uses) > 0) != wantUse {
 			t.Errorf("%s: got %+v", value, uses)

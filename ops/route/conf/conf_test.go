@@ -30,15 +30,12 @@ func load(t *testing.T, mainCF, masterCF string) *conf.Config {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		parameters[name] = value
 	}
-	config, err := conf.Load(conf.Source{
+	config := conf.Load(conf.Source{
 		Parameters: parameters,
 		MasterCF:   internalServices + masterCF,
 		TableTypes: []string{"hash", "lmdb", "socketmap"},
 		Interfaces: []netip.Addr{netip.MustParseAddr("192.0.2.25")},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	return config
 }
 

@@ -27,7 +27,7 @@ type Source struct {
 
 	// Expand returns Parameters as they are with the given name=value options, or only those that the options change. If it is nil,
 	// an option replaces only its own parameter, and references in its value are not expanded.
-	Expand func(options []string) (map[string]string, error)
+	Expand func(options []string) map[string]string
 
 	// TableTypes lists the types that "postconf -m" prints. If it is nil, every type of Postfix is available.
 	TableTypes []string
@@ -77,35 +77,22 @@ type Config struct {
 	externalProxymap bool
 }
 
-// Load builds a Config. It fails only if source.Expand does. Faults of the configuration become problems of the Config.
-func Load(source Source) (*Config, error) {
+// Load builds a Config. Faults of the configuration become problems of the Config.
+func Load(source Source) *Config {
 	c := newConfig(source)
 	c.hasMasterCF = source.MasterCF != ""
 	if c.hasMasterCF {
 		c.parseMasterCF(source.MasterCF)
 		c.fileFaults = c.master.Faults()
 	} else {
-		c.assumeServices(nil, false)
+		c.assumeServices()
 	}
 
 	for _, service := range c.services {
-		if err := service.applyOptions(source.Expand); err != nil {
-			return nil, err
-		}
+		service.applyOptions(source.Expand)
 	}
 	c.link()
-	c.check(source)
-	return c, nil
-}
-
-// Assume returns the Config of an instance with the stock services, without options. Only the given transports exist, or
-// all if the list is nil. If screened is true, postscreen(8) answers on port 25.
-func Assume(parameters map[string]string, transports []string, screened bool) *Config {
-	source := Source{Parameters: parameters}
-	c := newConfig(source)
-	c.assumeServices(transports, screened)
-	c.link()
-	c.check(source)
+	c.check(source.ProxyFaults)
 	return c
 }
 
@@ -126,20 +113,12 @@ func newConfig(source Source) *Config {
 	return c
 }
 
-// assumeServices adds the services that Assume describes.
-func (c *Config) assumeServices(transports []string, screened bool) {
+// assumeServices adds the stock services, and lets every other transport exist too.
+func (c *Config) assumeServices() {
 	c.parseMasterCF(stockServices)
-	if screened {
-		c.parseMasterCF(postscreenServices)
-	}
-	if transports == nil {
-		transports = slices.Sorted(maps.Keys(stockAgents))
-		c.anyTransport = c.newService("", TypeUnix, "smtp")
-	}
-	for _, name := range transports {
-		if c.transports[name] == nil {
-			c.register(c.newService(name, TypeUnix, cmp.Or(stockAgents[name], "smtp")))
-		}
+	c.anyTransport = c.newService("", TypeUnix, "smtp")
+	for _, name := range slices.Sorted(maps.Keys(stockAgents)) {
+		c.register(c.newService(name, TypeUnix, stockAgents[name]))
 	}
 }
 

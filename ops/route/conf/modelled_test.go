@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/ops/postfix/parameter"
 	"postraft/proxy/postcmd"
 )
 
@@ -68,7 +69,7 @@ func TestIsModelled(t *testing.T) {
 		"insiders_only":                       false,
 		"":                                    false,
 	} {
-		if IsModelled(name) != want {
+		if parameter.IsModelled(name) != want {
 			t.Errorf("IsModelled(%q) = %v, want %v", name, !want, want)
 		}
 	}
@@ -86,7 +87,7 @@ func TestIsModelled_Daemons(t *testing.T) {
 			names += " " + more
 		}
 		for _, name := range strings.Fields(names) {
-			if !IsModelled(name) {
+			if !parameter.IsModelled(name) {
 				t.Errorf("a daemon reads %s: %s", name, addToList)
 			}
 		}
@@ -187,7 +188,7 @@ func (s *sourceScan) requireComposed(node ast.Node, pattern string) {
 
 func (s *sourceScan) require(node ast.Node, name string) {
 	s.checked++
-	if !IsModelled(name) {
+	if !parameter.IsModelled(name) {
 		s.t.Errorf("%s reads %s: %s", s.files.Position(node.Pos()), name, addToList)
 	}
 }

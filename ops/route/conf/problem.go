@@ -129,21 +129,21 @@ func (c *Config) isUsed(s *Service) bool {
 }
 
 // check finds the problems of all services that do not depend on whether a table exists.
-func (c *Config) check(source Source) {
-	readProxy := c.findProxy(source, "proxymap_service_name", "proxymap", "proxy_read_maps")
-	writeProxy := c.findProxy(source, "proxywrite_service_name", "proxywrite", "proxy_write_maps")
+func (c *Config) check(proxyFaults []ProxyFault) {
+	readProxy := c.findProxy("proxymap_service_name", "proxymap", "proxy_read_maps")
+	writeProxy := c.findProxy("proxywrite_service_name", "proxywrite", "proxy_write_maps")
 	c.stockProxymap = readProxy.isStock
 	c.externalProxymap = c.transports[readProxy.name] == nil && !readProxy.missing
 
 	c.master.checkSettings()
-	for _, fault := range source.ProxyFaults {
+	for _, fault := range proxyFaults {
 		c.master.add(fault.problem())
 	}
 	for _, s := range c.services {
 		s.checkSettings()
 		s.findTables()
 		for _, use := range s.tables {
-			s.applyProxyFaults(use, source.ProxyFaults)
+			s.applyProxyFaults(use, proxyFaults)
 			if use.Write {
 				s.checkApproval(use, writeProxy)
 			} else {
@@ -170,7 +170,6 @@ func (s *Service) addBadValue(parameter, want string) {
 	s.addFatal(parameter, message, "use "+want)
 }
 
-// add records a problem of the service.
 func (s *Service) add(problem Problem) {
 	problem.Service = s.String()
 	s.problems = AddProblems(s.problems, []Problem{problem})

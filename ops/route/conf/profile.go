@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/postfix/parameter"
 	"postraft/proxy"
 )
 
@@ -116,7 +117,7 @@ func (c *Config) newPublisher() func(parameters map[string]string) map[string]st
 	return func(parameters map[string]string) map[string]string {
 		published := map[string]string{}
 		for name, value := range parameters {
-			if !IsModelled(name) && !isClass[name] && !strings.Contains(value, "proxy:") {
+			if !parameter.IsModelled(name) && !isClass[name] && !strings.Contains(value, "proxy:") {
 				continue
 			}
 			if name == "mailbox_command" {
@@ -162,7 +163,7 @@ func (p Profile) Config() *Config {
 	}
 	c.link()
 	if len(p.Parameters) > 0 { // An unreadable configuration has none.
-		c.check(source)
+		c.check(nil)
 	}
 	return c
 }

@@ -20,9 +20,8 @@ const (
 	TypePass     = "pass"
 )
 
-// The services that are assumed without a master.cf.
-const (
-	stockServices = `
+// stockServices are assumed without a master.cf.
+const stockServices = `
 smtp inet n - n - - smtpd
 pickup unix n - n 60 1 pickup
 cleanup unix n - n - 0 cleanup
@@ -31,11 +30,6 @@ rewrite unix - - n - - trivial-rewrite
 proxymap unix - - n - 1 postraft_proxymap --passthrough proxymap-local
 proxywrite unix - - n - 1 postraft_proxymap --passthrough proxywrite-local
 `
-	postscreenServices = `
-smtp inet n - n - 1 postscreen
-smtpd pass - - n - - smtpd
-`
-)
 
 // stockAgents gives the daemon of each transport in an unmodified master.cf.
 var stockAgents = map[string]string{
@@ -149,7 +143,7 @@ func (s *Service) hasOption(name string) bool {
 }
 
 // applyOptions computes the parameters that the -o options change. See Source.Expand.
-func (s *Service) applyOptions(expand func([]string) (map[string]string, error)) error {
+func (s *Service) applyOptions(expand func([]string) map[string]string) {
 	s.overrides = make(map[string]string)
 	for _, option := range s.options {
 		name, value, _ := strings.Cut(option, "=")
@@ -157,21 +151,16 @@ func (s *Service) applyOptions(expand func([]string) (map[string]string, error))
 	}
 
 	if expand == nil || len(s.options) == 0 {
-		return nil
+		return
 	}
 
 	// All parameters are expanded again, because others may refer to the overridden ones.
-	expanded, err := expand(s.options)
-	if err != nil {
-		return err
-	}
-	for name, value := range expanded {
+	for name, value := range expand(s.options) {
 		_, isOption := s.overrides[name]
 		if isOption || value != s.config.parameters[name] {
 			s.overrides[name] = value
 		}
 	}
-	return nil
 }
 
 // parseMasterCF adds the services in the text of master.cf. A malformed entry is a fatal problem of master(8).
@@ -191,7 +180,6 @@ func (c *Config) parseMasterCF(text string) {
 	}
 }
 
-// addService adds the service of an entry.
 func (c *Config) addService(entry maincf.Service) {
 	s := c.newService(entry.Name, entry.Type, path.Base(entry.Command))
 	s.arguments = entry.Arguments

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/postfix/catalog"
+	"postraft/ops/postfix/parameter"
 	"postraft/ops/route/restriction"
 	"postraft/proxy"
 )
@@ -32,17 +34,17 @@ func Members(table string) []string {
 
 // findTables records the tables that the daemon opens, in the parameters that a Profile has.
 func (s *Service) findTables() {
-	for _, parameter := range catalog.OpenedBy(s.command) {
-		if !IsModelled(parameter) || parameter == "smtpd_reject_filter_maps" && !s.FiltersRejections() {
+	for _, name := range catalog.OpenedBy(s.command) {
+		if !parameter.IsModelled(name) || name == "smtpd_reject_filter_maps" && !s.FiltersRejections() {
 			continue
 		}
-		client, isPasswords := strings.CutSuffix(parameter, "_sasl_password_maps")
+		client, isPasswords := strings.CutSuffix(name, "_sasl_password_maps")
 		if isPasswords && !s.enabled(client+"_sasl_auth_enable") {
 			continue
 		}
 
-		for _, table := range s.tablesIn(parameter) {
-			s.addTable(TableUse{Parameter: parameter}, table)
+		for _, table := range s.tablesIn(name) {
+			s.addTable(TableUse{Parameter: name}, table)
 		}
 	}
 	if s.command == "smtpd" {
@@ -222,13 +224,10 @@ type proxyService struct {
 }
 
 // findProxy returns the proxymap or proxywrite service.
-func (c *Config) findProxy(source Source, nameParameter, defaultName, parameter string) proxyService {
+func (c *Config) findProxy(nameParameter, defaultName, parameter string) proxyService {
 	p := proxyService{
-		name:      c.Value(nameParameter),
+		name:      cmp.Or(c.Value(nameParameter), defaultName),
 		parameter: parameter,
-	}
-	if p.name == "" {
-		p.name = defaultName
 	}
 
 	service := c.transports[p.name]
@@ -237,11 +236,11 @@ func (c *Config) findProxy(source Source, nameParameter, defaultName, parameter 
 		p.approval = service.approval(parameter)
 		p.isStock = service.command == "proxymap"
 		p.raftOnly = strings.HasPrefix(service.command, "postraft") && !service.hasPassthrough()
-	case !source.OwnSockets:
+	case !c.ownSockets:
 		// A name with a slash is a socket outside master(8)'s directories, which another agent may provide.
 		p.missing = !strings.Contains(p.name, "/")
-	case parameter == "proxy_read_maps" && source.SocketApproval != nil:
-		p.approval = source.SocketApproval
+	case parameter == "proxy_read_maps" && c.socketApproval != nil:
+		p.approval = c.socketApproval
 		p.byAgent = true
 	case parameter == "proxy_read_maps":
 		p.approval = c.master.approval(parameter)

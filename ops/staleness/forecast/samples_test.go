@@ -59,7 +59,7 @@ func TestNearbyClients(t *testing.T) {
 		"192.0.2.0/24 127.0.0.0/8": "[127.0.0.1]",
 		"192.0.2.7 192.0.2.8":      "[127.0.0.1 192.0.2.7]",
 	} {
-		config := conf.Assume(map[string]string{"mynetworks": networks}, nil, false)
+		config := conf.Load(conf.Source{Parameters: map[string]string{"mynetworks": networks}})
 		if got := fmt.Sprint(nearbyClients(config.Master())); got != want {
 			t.Errorf("%s: got %s, want %s", networks, got, want)
 		}

@@ -45,10 +45,7 @@ func deriveWithService(t *testing.T, settings, service string) *stalerule.Plan {
 		name, value, _ := strings.Cut(setting, "=")
 		parameters[strings.TrimSpace(name)] = strings.TrimSpace(value)
 	}
-	config, err := conf.Load(conf.Source{Parameters: parameters, MasterCF: masterCF + service})
-	if err != nil {
-		t.Fatal(err)
-	}
+	config := conf.Load(conf.Source{Parameters: parameters, MasterCF: masterCF + service})
 	files := map[string]string{"/list": "# ours\n!no.test\nListed.test", "/loop": "/loop"}
 	return stalerule.Derive(stalerule.Instance{
 		Setup:         mta.Setup{Config: config, Mirrors: map[string]string{"hash:/mirror": "boxes"}},

@@ -14,12 +14,9 @@ import (
 func TestAddFallbacks(t *testing.T) {
 	const table, copyTable = "mysql:/boxes.cf", "fallback.boxes"
 	for _, recipients := range []string{"proxy:" + table, "proxy:" + table + " hash:/more"} {
-		config, err := conf.Load(conf.Source{MasterCF: masterCF, Parameters: map[string]string{
+		config := conf.Load(conf.Source{MasterCF: masterCF, Parameters: map[string]string{
 			"mydestination": "", "relay_domains": "relay.test", "relay_recipient_maps": recipients,
 		}})
-		if err != nil {
-			t.Fatal(err)
-		}
 		instance := stalerule.Instance{Setup: mta.Setup{Config: config}}
 		plan := stalerule.Derive(instance)
 		plan.AddFallbacks(instance, fallback.Copies{table: {Table: copyTable}})

@@ -11,7 +11,7 @@ import (
 // TestCompareWith ensures that a migration fails if virtual(8) gets mail and can no longer read its mailboxes, and only then.
 func TestCompareWith(t *testing.T) {
 	model := func(mailboxes, transports string) *deliveryModel {
-		config, err := conf.Load(conf.Source{
+		config := conf.Load(conf.Source{
 			Dir: "/nonexistent",
 			Parameters: map[string]string{
 				"virtual_mailbox_maps": mailboxes,
@@ -21,7 +21,6 @@ func TestCompareWith(t *testing.T) {
 			},
 			MasterCF: "rewrite unix - - n - - trivial-rewrite\nvirtual unix - n n - - virtual\n",
 		})
-		adopttest.Must(t, err)
 		return &deliveryModel{setup: mta.Setup{Config: config}}
 	}
 	const (

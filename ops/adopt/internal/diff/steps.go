@@ -122,9 +122,7 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if err := p.KeepWatchedInUse(); err != nil {
 		return nil, err
 	}
-	if err := p.AddLastTables(p.Applicable()); err != nil {
-		return nil, err
-	}
+	p.AddLastTables(p.Applicable())
 	wanted := p.Wanted(p.Applicable())
 	if err := p.AddLostSettings(ctx, agent, wanted); err != nil {
 		return nil, err

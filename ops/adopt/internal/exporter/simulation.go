@@ -80,16 +80,15 @@ func configOf(settings *observe.Settings, masterCF []byte) *conf.Config {
 			parameters[parameter.Name] = parameter.Expanded
 		}
 	}
-	expand := func(options []string) (map[string]string, error) {
+	expand := func(options []string) map[string]string {
 		overrides := map[string]string{}
 		for _, option := range options {
 			name, value, _ := strings.Cut(option, "=")
 			overrides[strings.TrimSpace(name)], _ = settings.Expand(strings.TrimSpace(value)) // A value that cannot be expanded stays.
 		}
-		return overrides, nil
+		return overrides
 	}
-	config, _ := conf.Load(conf.Source{Parameters: parameters, MasterCF: string(masterCF), Expand: expand}) // Load fails only if expand does.
-	return config
+	return conf.Load(conf.Source{Parameters: parameters, MasterCF: string(masterCF), Expand: expand})
 }
 
 // raftTableOf returns the raft table that answers for a table in the configuration, or "" if there is none.

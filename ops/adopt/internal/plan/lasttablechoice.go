@@ -27,25 +27,19 @@ type lastTable struct {
 }
 
 // chooseLastTables returns the last tables that are needed after the migration of the given tables, sorted by parameter.
-func (p *Plan) chooseLastTables(migrated []*Table) ([]lastTable, error) {
+func (p *Plan) chooseLastTables(migrated []*Table) []lastTable {
 	hasWatchedFile := slices.ContainsFunc(p.Tables, isWatchedFile)
 	if !hasWatchedFile || p.Observed.RejectsStaleRecipients() {
-		return nil, nil
+		return nil
 	}
 	wanted := p.Wanted(migrated)
-	proposals, err := p.proposeLastTables(wanted)
-	if err != nil {
-		return nil, err
-	}
+	proposals := p.proposeLastTables(wanted)
 	return p.keepUsefulLastTables(wanted, proposals)
 }
 
 // proposeLastTables returns a last table for each parameter that lacks one in a wanted configuration, sorted by parameter.
-func (p *Plan) proposeLastTables(wanted *Wanted) ([]lastTable, error) {
-	outage, err := p.deriveStaleRule(wanted)
-	if err != nil {
-		return nil, err
-	}
+func (p *Plan) proposeLastTables(wanted *Wanted) []lastTable {
+	outage := p.deriveStaleRule(wanted)
 	var params []string
 	for _, gap := range outage.Gaps {
 		if gap.NeedsLastTable && p.endsWithWatchedFile(gap.Parameter) {
@@ -58,20 +52,17 @@ func (p *Plan) proposeLastTables(wanted *Wanted) ([]lastTable, error) {
 	for _, param := range slices.Compact(params) {
 		proposals = append(proposals, lastTable{param: param, raftTable: p.unusedLastTableName(param)})
 	}
-	return proposals, nil
+	return proposals
 }
 
 // keepUsefulLastTables returns the proposed tables whose lookups the agent would fail during an outage, if all of them were appended.
-func (p *Plan) keepUsefulLastTables(wanted *Wanted, proposals []lastTable) ([]lastTable, error) {
+func (p *Plan) keepUsefulLastTables(wanted *Wanted, proposals []lastTable) []lastTable {
 	trial := *wanted
 	trial.Values = maps.Clone(wanted.Values)
 	for _, proposal := range proposals {
 		trial.Values[proposal.param] = withLastTable(trial.Values[proposal.param], proposal.raftTable)
 	}
-	outage, err := p.deriveStaleRule(&trial)
-	if err != nil {
-		return nil, err
-	}
+	outage := p.deriveStaleRule(&trial)
 
 	var useful []lastTable
 	for _, proposal := range proposals {
@@ -80,7 +71,7 @@ func (p *Plan) keepUsefulLastTables(wanted *Wanted, proposals []lastTable) ([]la
 			useful = append(useful, proposal)
 		}
 	}
-	return useful, nil
+	return useful
 }
 
 // endsWithWatchedFile reports whether the final word of a parameter is a watched file, or a unionmap or pipemap that contains one. It

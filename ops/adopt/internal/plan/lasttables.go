@@ -19,15 +19,10 @@ import (
 
 // AddLastTables appends a last table to each parameter that needs one after the migration of the given tables. Call it after
 // KeepWatchedInUse, once it is known which files are watched. A second call with the same tables changes nothing.
-func (p *Plan) AddLastTables(migrated []*Table) error {
-	chosen, err := p.chooseLastTables(migrated)
-	if err != nil {
-		return err
-	}
-	for _, last := range chosen {
+func (p *Plan) AddLastTables(migrated []*Table) {
+	for _, last := range p.chooseLastTables(migrated) {
 		p.appendLastTable(last)
 	}
-	return nil
 }
 
 // appendLastTable adds a last table to p.Settings and p.Tables, unless some daemon would be unable to open it. Only a scan of the changed

@@ -32,8 +32,8 @@ func listHost(t *testing.T, lines ...string) *observe.Host {
 func wantWithLastTables(t *testing.T, host *observe.Host, options Options) (*Plan, *Wanted) {
 	t.Helper()
 	p := mustPlanForApply(t, host, options)
-	adopttest.Must(t, p.AddLastTables(nil))
-	adopttest.Must(t, p.AddLastTables(nil))
+	p.AddLastTables(nil)
+	p.AddLastTables(nil)
 	return p, p.Wanted(nil)
 }
 

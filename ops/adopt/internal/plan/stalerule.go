@@ -20,11 +20,8 @@ import (
 
 // deriveStaleRule returns the rule for a wanted configuration, with its gaps. It takes all local lists of domains as empty, because they
 // do not affect which table gets the last lookup.
-func (p *Plan) deriveStaleRule(wanted *Wanted) (*stalerule.Plan, error) {
-	config, err := loadConfig(p.Settings, wanted.Values)
-	if err != nil {
-		return nil, fmt.Errorf("evaluate the planned configuration of Postfix: %w", err)
-	}
+func (p *Plan) deriveStaleRule(wanted *Wanted) *stalerule.Plan {
+	config := loadConfig(p.Settings, wanted.Values)
 	mirrors := maps.Clone(wanted.Record.Mirrors)
 	for _, mirror := range p.Mirrors {
 		mirrors[mirror.Target] = mirror.Table
@@ -34,7 +31,7 @@ func (p *Plan) deriveStaleRule(wanted *Wanted) (*stalerule.Plan, error) {
 		PatternTables: p.patternTables(),
 		ReadFile:      func(string) ([]byte, error) { return nil, nil },
 		ReadSource:    func(string) (string, []byte, error) { return "", nil, nil },
-	}), nil
+	})
 }
 
 // patternTables returns the raft tables of the types cidr, regexp and pcre, including those that the plan creates.
@@ -54,8 +51,8 @@ func (p *Plan) patternTables() []string {
 }
 
 // loadConfig returns the configuration that has the services of settings, and the unexpanded values of Wanted.Values.
-func loadConfig(settings *observe.Settings, values map[string]string) (*conf.Config, error) {
-	expandAll := func(options []string) (map[string]string, error) { return expandValues(settings, values, options), nil }
+func loadConfig(settings *observe.Settings, values map[string]string) *conf.Config {
+	expandAll := func(options []string) map[string]string { return expandValues(settings, values, options) }
 	return conf.Load(conf.Source{
 		Dir:        settings.Dir(),
 		Parameters: expandValues(settings, values, nil),

@@ -175,10 +175,7 @@ func (s Site) Instance(t *testing.T) model.Description {
 	parameters := baseParams()
 	parameters["proxy_read_maps"] = "proxy:raft:" + strings.Join(s.tableNames(), " proxy:raft:")
 	maps.Copy(parameters, s.Params)
-	config, err := conf.Load(conf.Source{Dir: "/nonexistent/postfix", Parameters: parameters, MasterCF: masterCF})
-	if err != nil {
-		t.Fatal(err)
-	}
+	config := conf.Load(conf.Source{Dir: "/nonexistent/postfix", Parameters: parameters, MasterCF: masterCF})
 	return model.Description{
 		Tracer: route.Tracer{
 			Config:   config,

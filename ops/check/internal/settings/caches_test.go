@@ -16,7 +16,7 @@ import (
 
 // gatewayWith returns an instance whose verify(8) and postscreen(8) both have a cache table and a cleanup interval.
 func gatewayWith(t *testing.T, table, interval string) model.Description {
-	config, err := conf.Load(conf.Source{
+	config := conf.Load(conf.Source{
 		Dir: "/nonexistent/postfix",
 		Parameters: checktest.Params{
 			"address_verify_map":                    table,
@@ -25,9 +25,6 @@ func gatewayWith(t *testing.T, table, interval string) model.Description {
 		},
 		MasterCF: "verify unix - - n - 1 verify\nsmtp inet n - n - 1 postscreen -o postscreen_cache_cleanup_interval=" + interval + "\n",
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	instance := checktest.Site{}.Instance(t)
 	instance.Tracer.Config = config
 	return instance

@@ -24,10 +24,7 @@ func TestAuditFiles_WithoutPostfix(t *testing.T) {
 		dir := t.TempDir()
 		masterCF := "relay unix - - y - - smtp\n  -o " + option + "\n"
 		checktest.WriteFiles(t, dir, checktest.Texts{"main.cf": "", "master.cf": masterCF})
-		config, err := conf.Load(conf.Source{Dir: dir, Parameters: parameter.Defaults(), MasterCF: masterCF})
-		if err != nil {
-			t.Fatal(err)
-		}
+		config := conf.Load(conf.Source{Dir: dir, Parameters: parameter.Defaults(), MasterCF: masterCF})
 		instance := checktest.Site{}.Instance(t)
 		instance.Tracer.Config = config
 		instance.ReadSource = checktest.Texts{}.ReadSource
