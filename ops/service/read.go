@@ -76,7 +76,7 @@ type TableView struct {
 
 // Entries yields the entries of the table in key order.
 func (v TableView) Entries() iter.Seq2[[]byte, []byte] {
-	return v.session.node.PartEntries(v.Info.Name, v.table)
+	return v.session.node.OwnEntries(v.Info.Name, v.table.Listing().All())
 }
 
 // Text returns the caller's part of the table as source text.
@@ -226,7 +226,7 @@ func (s *Session) Diff(ctx context.Context, table string, entries iter.Seq2[[]by
 	if err := s.Require(auth.ReadTable, table); err != nil {
 		return nil, err
 	}
-	return s.node.DiffAnnotated(ctx, table, entries, annotations)
+	return s.node.Diff(ctx, table, entries, annotations)
 }
 
 // TableNotFound returns the error for a read of a table that does not exist.

@@ -96,7 +96,7 @@ func (f *Feed) Next() (tables.Step, error) {
 	f.memory = f.session.NewReservation()
 	// The table may recover while the step is made, but the step would still lack the entries that the recovery has brought.
 	_, isStale := f.session.StaleTable(f.table)
-	step, err := f.stepper.NextWithin(f.memory)
+	step, err := f.stepper.Next(f.memory)
 	if err != nil {
 		return tables.Step{}, err
 	}

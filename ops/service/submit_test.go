@@ -46,7 +46,7 @@ func everyChange(t *testing.T, node tables.Node) map[string]func(*Session) error
 	}
 	before := node.FSM().State().Index
 	index := opstest.Execute(t, node, &tables.WriteEntry{Table: "t", Key: key, Value: []byte("x@y.org")}).Index
-	whole, err := node.NewStepperFor(tables.FlatCopy, "t", "", 0).Next()
+	whole, err := node.NewStepperFor(tables.FlatCopy, "t", "", 0).Next(nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -152,11 +152,6 @@ func (n Node) partWithin(name string, table *fsm.Table) (*fsm.Table, error) {
 	return withItemsOf(part, table, n.Owner(name), n.Now()), nil
 }
 
-// PartEntries yields the own entries of a version of a table. It does not copy them.
-func (n Node) PartEntries(name string, table *fsm.Table) iter.Seq2[[]byte, []byte] {
-	return n.OwnEntries(name, table.Listing().All())
-}
-
 // PartDigest returns the digest of the own entries of a version of a table. It does not copy them.
 func (n Node) PartDigest(name string, table *fsm.Table) packed.Digest {
 	if !n.hasDomains() {

@@ -13,15 +13,6 @@ type WriteEntry struct {
 	Key   []byte // already folded
 	Value []byte // nil deletes the entry
 	Details
-
-	// Accept and If are preconditions, like those of IfEntry. Accept is called with the current value, or with nil if there is none.
-	Accept func(current []byte) bool
-	If     fsm.Condition
-
-	// AllowEmpty permits an empty key or value, which only Postfix itself has a use for.
-	AllowEmpty bool
-
-	way fsm.Way // zero means fsm.WayCommand
 }
 
 // Targets implements Operation.
@@ -30,15 +21,7 @@ func (op *WriteEntry) Targets() []Target {
 }
 
 func (op *WriteEntry) request() Request {
-	request := Request{isSmall: true}
-	if op.Accept != nil {
-		accept := func(item dict.Item) bool { return op.Accept(item.Current().Value) }
-		request.preconditions = append(request.preconditions, IfEntry(op.Table, op.Key, accept))
-	}
-	if op.If != "" {
-		request.preconditions = append(request.preconditions, IfEntry(op.Table, op.Key, op.If.Holds))
-	}
-	return request
+	return Request{isSmall: true}
 }
 
 func (op *WriteEntry) validate() error {
@@ -48,16 +31,13 @@ func (op *WriteEntry) validate() error {
 	if err := op.check(op.Key, op.Value); err != nil {
 		return err
 	}
-	if op.Value == nil || op.AllowEmpty {
+	if op.Value == nil {
 		return nil
 	}
 	return dict.CheckUseful(op.Key, op.Value)
 }
 
 func (op *WriteEntry) plan(p *Plan) error {
-	if op.way != fsm.WayUnknown {
-		p.way = op.way
-	}
 	table := p.Peek(op.Table)
 	switch {
 	case table == nil:

@@ -33,7 +33,6 @@ func TestExecute_BesideOtherKeys(t *testing.T) {
 		node := on(newCluster(t, 1).Leader())
 		execute(t, node, importOp(t, "", "a 1\nb 1\n", tables.ImportOptions{}))
 		conditional := writeOp("a", "2", tables.Details{})
-		conditional.If = fsm.IfValue([]byte("1"))
 		sync := importOp(t, "", "a 5\n", tables.ImportOptions{})
 
 		// The operations change the key "a" in turn. Each may lose one attempt to the other writer, but must win the second.
@@ -51,6 +50,9 @@ func TestExecute_BesideOtherKeys(t *testing.T) {
 				written = append(written, fmt.Sprint("other", i, attempt))
 				return writeOp(written[len(written)-1], "x", tables.Details{})
 			})
+			if op == conditional {
+				opts.If = tables.IfEntry("t", conditional.Key, fsm.IfValue([]byte("1")).Holds)
+			}
 			result, err := node.Execute(t.Context(), op, opts)
 			if err != nil || !result.Changed || len(written) > 2 {
 				t.Fatalf("%T: %+v, %v after %d attempts", op, result, err, len(written))

@@ -17,17 +17,10 @@ const historyLossPeriod = 24 * time.Hour
 // Status returns the status of the node, including warnings about its tables.
 func (n Node) Status() cluster.Status {
 	status := n.Node.Status()
-	status.Warnings = append(status.Warnings, n.TableWarnings(status)...)
-	return status
-}
-
-// TableWarnings returns TableConditions as text.
-func (n Node) TableWarnings(status cluster.Status) []string {
-	var warnings []string
 	for _, condition := range n.TableConditions(status) {
-		warnings = append(warnings, condition.String())
+		status.Warnings = append(status.Warnings, condition.String())
 	}
-	return warnings
+	return status
 }
 
 // TableConditions returns what is wrong with the tables of a node with the given status.

@@ -24,11 +24,7 @@ const (
 	LayeredCopy = replica.LayeredCopy // as temporary ones
 )
 
-// Signature returns a string that is equal for tables that give equal answers. It is empty for nil.
-// The digest of a cidr table covers only its text, so pass t.Listing() if single networks matter.
-func Signature(t *fsm.Table) string { return replica.Signature(t) }
-
-// CopySignature returns the Signature of what a table has received from another cluster, apart from temporary values.
+// CopySignature returns a string that identifies what a table has received from another cluster, apart from temporary values.
 func CopySignature(t *fsm.Table) string { return replica.CopySignature(t) }
 
 // NewStepperFor returns the Stepper for a replica with the given CopySignature, whose last step had the index from. Its steps contain only

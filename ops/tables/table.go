@@ -22,8 +22,7 @@ type Table struct {
 	name string
 	way  fsm.Way
 
-	// mayBeStale reports whether the caller copes with stale answers from a table. It is nil for the handles of Node.Table.
-	mayBeStale func(table string) bool
+	isForPostfix bool // the handle comes from ProxymapTable
 }
 
 // The proxymap server finds these by type assertion. Without them, it would fold keys and match patterns differently than Postfix.
@@ -42,21 +41,12 @@ func (n Node) Table(name string, way fsm.Way) *Table {
 // ProxymapTable returns the handle for the proxymap server, which applies the rule for stale tables. Its lookups continue while the node
 // is behind. The server's proxy.MissChecker must therefore decide whether a miss means "not found".
 func (n Node) ProxymapTable(name string) *Table {
-	return n.PostfixTable(name, func(string) bool { return true })
-}
-
-// PostfixTable is like ProxymapTable, but a node that is behind answers only while isCovered returns true for the table.
-func (n Node) PostfixTable(name string, isCovered func(table string) bool) *Table {
-	return &Table{node: n, name: name, way: fsm.WayProxywrite, mayBeStale: isCovered}
-}
-
-func (t *Table) isForPostfix() bool {
-	return t.mayBeStale != nil
+	return &Table{node: n, name: name, way: fsm.WayProxywrite, isForPostfix: true}
 }
 
 // checkServing returns an error while lookups in the table must not be answered.
 func (t *Table) checkServing() error {
-	if t.isForPostfix() && t.mayBeStale(t.name) {
+	if t.isForPostfix {
 		return t.node.CheckServingStale(t.name)
 	}
 	return t.node.CheckServing(t.name)
@@ -84,7 +74,7 @@ func (t *Table) lookupWithin(key []byte, flags dict.Flags, budget int) (value []
 	}
 	query := dict.Query{Key: key, Flags: flags, Budget: budget, Clock: t.node.BanClock()}
 	value, found, err = t.node.FSM().State().LookupQuery(t.name, query)
-	if err == nil && !found && !t.isForPostfix() {
+	if err == nil && !found && !t.isForPostfix {
 		err = t.node.CheckComplete()
 	}
 	return value, found, err

@@ -61,13 +61,6 @@ type Node struct {
 	Memory *budget.Reservation
 }
 
-// Apply adds the token and the user to a command and calls cluster.Node.Apply.
-func (n Node) Apply(ctx context.Context, command *fsm.Command) (fsm.Result, error) {
-	command.Origin.Token = n.Token
-	command.Origin.User = n.User
-	return n.Node.Apply(ctx, command)
-}
-
 // Tables describes all tables. It fails whenever a lookup would fail, because a node that has not
 // caught up does not know which tables exist.
 func (n Node) Tables(context.Context) ([]fsm.TableInfo, error) {
@@ -171,13 +164,9 @@ func (n Node) Fold(table string, key []byte) []byte {
 	return dict.AppendFoldAs(nil, key, n.SettingsOf(table).NoUTF8)
 }
 
-// Diff returns what an import of entries would change. A missing table counts as empty.
-func (n Node) Diff(ctx context.Context, name string, entries iter.Seq2[[]byte, []byte]) (iter.Seq[fsm.Change], error) {
-	return n.DiffAnnotated(ctx, name, entries, nil)
-}
-
-// DiffAnnotated is Diff for an import with annotations. It yields the changes of permanent and of temporary values separately.
-func (n Node) DiffAnnotated(ctx context.Context, name string, entries iter.Seq2[[]byte, []byte],
+// Diff returns what an import of entries and annotations would change. A missing table counts as empty. The changes of permanent and of
+// temporary values are yielded separately.
+func (n Node) Diff(ctx context.Context, name string, entries iter.Seq2[[]byte, []byte],
 	annotations []dict.Annotation) (iter.Seq[fsm.Change], error) {
 	next, err := n.build(ctx, entries)
 	if err != nil {
@@ -249,16 +238,11 @@ func (n Node) Explain(table string, key []byte, exact bool) (Explanation, error)
 			return Explanation{}, n.otherDomain("this key is not among them")
 		}
 	}
+	flags := dict.FoldFix
 	if exact {
-		return n.ExplainFlags(table, key, 0)
+		flags = 0
 	}
-	return n.ExplainFlags(table, key, dict.FoldFix)
-}
-
-// ExplainFlags is like Explain, for a lookup with Postfix's flags FoldFix and NoRegSub. It ignores
-// Node.Domains.
-func (n Node) ExplainFlags(name string, key []byte, flags dict.Flags) (Explanation, error) {
-	explanation, err := n.Probe(name, key, flags)
+	explanation, err := n.Probe(table, key, flags)
 	if explanation.Table == "" {
 		return Explanation{}, err
 	}
@@ -269,7 +253,8 @@ func (n Node) ExplainFlags(name string, key []byte, flags dict.Flags) (Explanati
 	return explanation, err
 }
 
-// Probe is like ExplainFlags, but omits the fields about the node, which cost much more than the lookup.
+// Probe is Explain for a lookup with Postfix's flags FoldFix and NoRegSub. It ignores Node.Domains, and omits the fields about the node,
+// which cost much more than the lookup.
 func (n Node) Probe(name string, key []byte, flags dict.Flags) (Explanation, error) {
 	if err := n.CheckServing(name); err != nil {
 		return Explanation{}, err

@@ -27,7 +27,7 @@ func (s slowSource) Next() (tables.Step, error) {
 // TestSteps_SlowWork ensures that a client hears from a relay that is still computing a step, and gets the step afterwards.
 func TestSteps_SlowWork(t *testing.T) {
 	t.Parallel()
-	sent, err := opstest.NewNode(t, nil).NewStepperFor(tables.FlatCopy, "t", "", 0).Next()
+	sent, err := opstest.NewNode(t, nil).NewStepperFor(tables.FlatCopy, "t", "", 0).Next(nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ func TestSteps_ForcedEntries(t *testing.T) {
 	n := opstest.NewNode(t, nil)
 	_, svc := newSyncer(n)
 	take := func(name string, from *tables.Stepper) error {
-		step, err := from.Next()
+		step, err := from.Next(nil)
 		if err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func TestSteps_ForcedEntries(t *testing.T) {
 		for name, from := range map[string]*tables.Stepper{"copy": changes, fmt.Sprint("whole", i): n.NewStepperFor(tables.FlatCopy, "t", "", 0)} {
 			err := take(name, from)
 			want, _ := n.FSM().State().Table("t")
-			if got, _ := n.FSM().State().Table(name); err != nil || tables.Signature(got) != tables.Signature(want) {
+			if got, _ := n.FSM().State().Table(name); err != nil || tables.CopySignature(got) != tables.CopySignature(want) {
 				t.Errorf("%s differs from %q: %v", name, entries, err)
 			}
 		}

@@ -69,7 +69,7 @@ func (l *link) connect(form tables.CopyForm) {
 }
 
 func (l *link) trySync() error {
-	step, err := l.stepper.Next()
+	step, err := l.stepper.Next(nil)
 	if err != nil {
 		return err
 	}

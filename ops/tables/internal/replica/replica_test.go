@@ -59,7 +59,7 @@ func TestStepper_KeepsCopyEqual(t *testing.T) {
 			if round%10 == 9 {
 				stepper = NewStepper(original, LayeredCopy, CopySignature(copied), lastIndex)
 			}
-			step, err := stepper.Next()
+			step, err := stepper.Next(nil)
 			if err != nil || step.Whole != (round == 0) {
 				t.Fatalf("round %d: %+v, %v", round, step, err)
 			}

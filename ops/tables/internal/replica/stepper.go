@@ -100,13 +100,8 @@ func (s *Stepper) resume(table *fsm.Table, index uint64, signature string) (matc
 	return true
 }
 
-// Next returns the step from the previous call to the current content of the table.
-func (s *Stepper) Next() (Step, error) {
-	return s.NextWithin(nil)
-}
-
-// NextWithin is Next, subject to a memory budget.
-func (s *Stepper) NextWithin(memory *budget.Reservation) (Step, error) {
+// Next returns the step from the previous call to the current content of the table. Nil memory means no limit.
+func (s *Stepper) Next(memory *budget.Reservation) (Step, error) {
 	node := s.original.Node
 	state, err := node.State()
 	if err != nil {
