@@ -68,7 +68,7 @@ func (op *Ban) write(item dict.Item) *WriteEntry {
 }
 
 func (op *Ban) plan(p *Plan) error {
-	table, err := tableForBans(p, op.Table)
+	table, err := p.tableWithKeys(op.Table)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (op *Unban) validate() error {
 }
 
 func (op *Unban) plan(p *Plan) error {
-	table, err := tableForBans(p, op.Table)
+	table, err := p.tableWithKeys(op.Table)
 	if err != nil {
 		return err
 	}
@@ -125,39 +125,19 @@ func (op *Unban) plan(p *Plan) error {
 	owns := p.node.Owner(op.Table)
 	for key, item := range items {
 		remaining, wasHeld := hold.Lift(item, op.Jail, p.now)
-		if wasHeld && owns(key) {
-			changes = append(changes, fsm.NewChange(bytes.Clone(key), item, remaining))
+		if !wasHeld || !owns(key) {
+			continue
 		}
+		// The remaining value was taken from a note, which may come from an imported file.
+		if remaining.IsTemporary() {
+			if err := changeset.CheckTemporary(table.Type, key, remaining); err != nil {
+				return fmt.Errorf("key %.200q: the note lists an invalid ban: %w", key, err)
+			}
+		}
+		changes = append(changes, fsm.NewChange(bytes.Clone(key), item, remaining))
 	}
-	if err := checkRestoredHolds(table.Type, changes); err != nil {
-		return err
-	}
+
 	p.result.Lifted = len(changes)
 	p.addEdit(op.Table, slices.Values(changes))
 	return nil
-}
-
-// checkRestoredHolds validates the values and notes that an Unban has taken from notes, which may come from an imported file.
-func checkRestoredHolds(typ string, changes []fsm.Change) error {
-	for _, change := range changes {
-		if item := change.NewItem(); item.IsTemporary() {
-			if err := changeset.CheckTemporary(typ, change.Key, item); err != nil {
-				return fmt.Errorf("key %.200q: the note lists an invalid ban: %w", change.Key, err)
-			}
-		}
-	}
-	return nil
-}
-
-// tableForBans returns a table if it can have temporary values.
-func tableForBans(p *Plan, name string) (*fsm.Table, error) {
-	table := p.Peek(name)
-	switch {
-	case table == nil:
-		return nil, noTableError(name)
-	case hasExpressions(table.Type):
-		return nil, readOnlyError(name)
-	default:
-		return table, nil
-	}
 }

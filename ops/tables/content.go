@@ -142,7 +142,7 @@ func (p *Plan) renewAfterCommit(name string, imported *packed.Table) {
 	if before := p.Peek(name); imported == nil || before == nil || before.Settings.ExpireAfter == 0 {
 		return
 	}
-	p.hooks.afterCommit = func(ctx context.Context) error {
+	p.afterCommit = func(ctx context.Context) error {
 		if err := p.node.renew(ctx, name, p.way, imported); err != nil {
 			return fmt.Errorf("%w: the table has all entries, but some may expire too early: %v", dict.ErrUnknownOutcome, err)
 		}

@@ -200,7 +200,7 @@ func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {
 	applied := AppliedTable{
 		Table:     file.Table,
 		Created:   before == nil,
-		Modified:  table.needsCommit(),
+		Modified:  table.payload.HasWork(),
 		Added:     changed.Added,
 		Changed:   changed.Changed,
 		Removed:   changed.Removed,

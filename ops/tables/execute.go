@@ -129,15 +129,6 @@ type Result struct {
 	SkippedTokens bool            // LoadSnapshot: the cluster keeps its tokens, although the snapshot has different ones
 }
 
-// setIndex records the index of the commit, which the result of each kind of operation repeats.
-func (r *Result) setIndex(index uint64) {
-	r.Index = index
-	r.Replaced.Index = index
-	r.Undone.Index = index
-	r.Applied.Index = index
-	r.Import.Version = index
-}
-
 // Execute carries out an operation atomically. If the check refuses the plan, the result describes the refused change.
 func (n Node) Execute(ctx context.Context, op Operation, opts ExecuteOptions) (Result, error) {
 	if err := op.validate(); err != nil {
@@ -252,8 +243,8 @@ func (e execution) attempt(ctx context.Context, kind attemptKind) (Result, error
 			return Result{}, err
 		}
 	}
-	if plan.hooks.afterCommit != nil {
-		if err := plan.hooks.afterCommit(ctx); err != nil {
+	if plan.afterCommit != nil {
+		if err := plan.afterCommit(ctx); err != nil {
 			return plan.result, err
 		}
 	}

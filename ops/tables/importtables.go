@@ -49,7 +49,7 @@ func (op *ImportTables) load(ctx context.Context, n Node) error {
 }
 
 func (op *ImportTables) plan(p *Plan) error {
-	// Each import overwrites the result, the way and the hooks of the plan, so the first one is planned last.
+	// Each import overwrites the result, the way and the callbacks of the plan, so the first one is planned last.
 	for _, imported := range slices.Backward(op.Imports) {
 		if err := imported.plan(p); err != nil {
 			return err

@@ -147,7 +147,8 @@ func (m *maintainer) expire(ctx context.Context) {
 func (m *maintainer) expireTable(ctx context.Context, name string, table *fsm.Table, reading clockReading) {
 	clock := reading.clock
 	elapsed := time.Since(reading.since)
-	if table.Settings.ExpireAfter > 0 && table.Len() > 0 && elapsed >= clockInterval(table.Settings.ExpireAfter) {
+	interval := min(max(table.Settings.ExpireAfter/clockStepsPerLifetime, maintenanceInterval), maxClockInterval)
+	if table.Settings.ExpireAfter > 0 && table.Len() > 0 && elapsed >= interval {
 		if !m.moveClock(ctx, name, clock, clock+elapsed) {
 			return
 		}
@@ -175,10 +176,4 @@ func (m *maintainer) moveClock(ctx context.Context, name string, from, to time.D
 func (m *maintainer) hasOverdue(name string, clock time.Duration) bool {
 	table, exists := m.node.FSM().State().Table(name)
 	return exists && table.Overdue() && table.Clock() == clock
-}
-
-// clockInterval returns the time between two steps of the clock of a table.
-func clockInterval(expireAfter time.Duration) time.Duration {
-	interval := expireAfter / clockStepsPerLifetime
-	return min(max(interval, maintenanceInterval), maxClockInterval)
 }

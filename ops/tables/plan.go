@@ -41,7 +41,6 @@ type Plan struct {
 	bases        map[string]*fsm.Base // to store, by table name
 	way          fsm.Way              // the label of the change in the history, such as "import" or "undo"
 	result       Result               // the commit adds the raft index
-	hooks        commitHooks
 	privilege    Privilege
 
 	// command is set only by AlterTable, whose changes are not about entries. It is committed instead of Tables, which then only describe it.
@@ -49,15 +48,11 @@ type Plan struct {
 
 	// dropsOthers is set only by LoadSnapshot. The commit then drops every table that the snapshot lacks.
 	dropsOthers bool
-}
 
-// commitHooks let an operation take part in the commit. Either may be nil.
-type commitHooks struct {
-	// releaseEntries is called once no further attempt can follow. It drops the operation's reference to a large upload, so that the memory
-	// is freed while the upload is sent.
-	releaseEntries func()
-
-	// afterCommit is called once the tables are as planned, even if there was nothing to commit.
+	// onRelease, unless nil, is called once no further attempt can follow. It drops the operation's reference to a large upload, so that the
+	// memory is freed while the upload is sent.
+	onRelease func()
+	// afterCommit, unless nil, is called once the tables are as planned, even if there was nothing to commit.
 	afterCommit func(ctx context.Context) error
 }
 
@@ -155,5 +150,18 @@ func (p *Plan) Preview() iter.Seq2[string, fsm.Change] {
 
 // needsCommit reports whether the plan has anything to commit.
 func (p *Plan) needsCommit() bool {
-	return len(p.bases) > 0 || slices.ContainsFunc(p.Tables, (*TableChange).needsCommit)
+	return len(p.bases) > 0 || slices.ContainsFunc(p.Tables, func(table *TableChange) bool { return table.payload.HasWork() })
+}
+
+// tableWithKeys is Peek for a table whose keys can be written one by one: a hash table or a cidr table.
+func (p *Plan) tableWithKeys(name string) (*fsm.Table, error) {
+	table := p.Peek(name)
+	switch {
+	case table == nil:
+		return nil, noTableError(name)
+	case hasExpressions(table.Type):
+		return nil, readOnlyError(name)
+	default:
+		return table, nil
+	}
 }

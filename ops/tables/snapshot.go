@@ -140,8 +140,8 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 		p.addRestoredTable(info.Name, content)
 	}
 
-	p.hooks.releaseEntries = func() { op.content = nil }
-	p.hooks.afterCommit = func(ctx context.Context) error {
+	p.onRelease = func() { op.content = nil }
+	p.afterCommit = func(ctx context.Context) error {
 		for _, name := range op.restored {
 			if err := p.node.restoreWriteOrder(ctx, name, op.writeOrders[name]); err != nil {
 				return fmt.Errorf("restore snapshot: %w: all entries are restored, but not the order of the cache %s: %v",

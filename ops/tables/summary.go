@@ -28,8 +28,9 @@ func (e summarizedError) Summary() (cause, hint string) {
 	return e.cause, e.hint
 }
 
-// withHint returns an error whose text and summary both end with a hint. That hint precedes any that the error has already.
-func withHint(err error, hint string) error {
+// withKeepModifiedHint returns an error whose text and summary both end with that hint. It precedes any hint that the error has already.
+func withKeepModifiedHint(err error) error {
+	const hint = "to keep the later changes and undo the rest, add --keep-modified"
 	hinted := summarizedError{error: fmt.Errorf("%w; %s", err, hint), cause: err.Error(), hint: hint}
 	var summarized interface{ Summary() (cause, hint string) }
 	if errors.As(err, &summarized) {

@@ -42,13 +42,11 @@ func (op *UndoEntry) validate() error {
 }
 
 func (op *UndoEntry) plan(p *Plan) error {
-	table := p.Peek(op.Table)
-	if table == nil {
-		return noTableError(op.Table)
+	table, err := p.tableWithKeys(op.Table)
+	if err != nil {
+		return err
 	}
-	if hasExpressions(table.Type) {
-		return readOnlyError(op.Table)
-	}
+
 	// A later attempt must not pick a newer change, which would be somebody else's.
 	if op.event == nil {
 		event, err := op.findEvent(p, table)
@@ -124,7 +122,9 @@ func (op *UndoEntry) findEvent(p *Plan, table *fsm.Table) (Event, error) {
 	if event.EndsTemporary() {
 		return Event{}, undoExpiryError(event.Index)
 	}
-	if op.Index == 0 && history.Superseded && canUndo(event, table.Item(event.Key).Current().Value) {
+	current := table.Item(event.Key).Current().Value
+	canUndo := changeset.SameValue(event.New, current) && !changeset.SameValue(event.Old, current)
+	if op.Index == 0 && history.Superseded && canUndo {
 		return Event{}, &Refusal{
 			Reason: ErrNewestEvicted,
 			Text:   incompleteHistoryError("the newest change of this key may be", history.Begin).Error(),
@@ -138,12 +138,6 @@ func (op *UndoEntry) findEvent(p *Plan, table *fsm.Table) (Event, error) {
 // undoExpiryError returns the refusal to undo the expiry of a temporary value.
 func undoExpiryError(index uint64) error {
 	return refusedError(fmt.Sprintf("change %d is the expiry of a temporary entry, which cannot be undone", index), "write the entry again")
-}
-
-// canUndo reports whether an event changed the value of its entry, and the entry still has the new one.
-// now is the current value, or nil if there is no entry.
-func canUndo(e Event, now []byte) bool {
-	return changeset.SameValue(e.New, now) && !changeset.SameValue(e.Old, now)
 }
 
 // findChange returns the change of a key at an index, or the newest one if index is 0. A write of

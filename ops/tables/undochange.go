@@ -138,14 +138,12 @@ func (op *UndoChange) prepareUndo(p *Plan, part tablePart) (tableUndo, Undone, e
 	return undo, outcome, nil
 }
 
-const keepModifiedHint = "to keep the later changes and undo the rest, add --keep-modified"
-
 // adviseKeepModified adds the remedy to the error about a part, if KeepModified would avoid that error.
 func (op *UndoChange) adviseKeepModified(part tablePart, err error) error {
 	_, isAboutEntry := errors.AsType[entryChangedError](err)
 	isLaterChange := errors.Is(err, ErrChanged) || errors.Is(err, dict.ErrNoTable)
 	if isAboutEntry || isLaterChange && part.isMergeable() {
-		return withHint(err, keepModifiedHint)
+		return withKeepModifiedHint(err)
 	}
 	return err
 }
@@ -269,7 +267,7 @@ func (op *UndoChange) checkMissingParts(p *Plan, parts []tablePart) error {
 	case !parts[0].isMergeable() || !p.renameExplainsMissingParts(parts):
 		return err
 	case !op.KeepModified:
-		return withHint(err, keepModifiedHint)
+		return withKeepModifiedHint(err)
 	default:
 		return nil
 	}

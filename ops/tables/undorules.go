@@ -82,7 +82,7 @@ func (p *Plan) withoutNetworks(lines *packed.Table, networks []netip.Prefix) (*p
 
 // revertedText returns the previous text of a cidr table, with the networks that others have rewritten in the text since.
 func (part tablePart) revertedText(p *Plan) (*packed.Table, error) {
-	if part.after.Digest() == part.current.Digest() {
+	if !part.hasEditedText() {
 		return part.before.Table, nil
 	}
 	rules, err := p.compareRules(dict.TypeCIDR, part.after.Table, part.current.Table, part.before.Table)

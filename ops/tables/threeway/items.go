@@ -15,10 +15,10 @@
 package threeway
 
 import (
-	"bytes"
 	"time"
 
 	"postraft/dict"
+	"postraft/ops/tables/changeset"
 )
 
 // A Verdict says who has changed one value.
@@ -97,7 +97,7 @@ func (i Items) Merged() dict.Item {
 }
 
 func sameValue(a, b dict.Layer) bool {
-	return bytes.Equal(a.Value, b.Value) && (a.Value == nil) == (b.Value == nil) && a.Rank == b.Rank
+	return changeset.SameValue(a.Value, b.Value) && a.Rank == b.Rank
 }
 
 func sameNote(a, b dict.Layer) bool {
