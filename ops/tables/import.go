@@ -11,6 +11,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/tables/changeset"
 )
 
 // ImportTable is the Operation that replaces the content of a table, or adds to it with
@@ -186,4 +187,19 @@ func (t *TableChange) ensureNewVersion(visible *fsm.Table) {
 	}
 	item := visible.Item(key)
 	t.payload.Writes = slices.Values([]fsm.Change{fsm.NewChange(key, item, item)})
+}
+
+// build is changeset.Pack for entries from outside. It fails if ctx has ended, because entries may then be missing.
+func (n Node) build(ctx context.Context, entries iter.Seq2[[]byte, []byte]) (*packed.Table, error) {
+	table, err := changeset.Pack(n.Memory, entries)
+	if refusal := n.Memory.Err(); refusal != nil {
+		return nil, refusal
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", dict.ErrBadSource, err)
+	}
+	return table, nil
 }

@@ -104,3 +104,17 @@ func (op *RestoreTable) findVersion(p *Plan) (*fsm.Table, error) {
 	}
 	return previous, nil
 }
+
+// withItemsOf returns a table that has no metadata with the items that source has for some keys, as they are at a time.
+func withItemsOf(table, source *fsm.Table, isWanted func(key []byte) bool, now time.Time) *fsm.Table {
+	if !source.HasMetadata() {
+		return table
+	}
+	editor := table.EditSorted()
+	for key, item := range source.AnnotatedItems() {
+		if isWanted(key) {
+			editor.Set(key, item.At(now))
+		}
+	}
+	return editor.Table()
+}
