@@ -23,7 +23,6 @@ type applyBase struct {
 	dated map[string]dict.Item // by key: the temporary values that came from the file
 }
 
-// item returns the base of one key.
 func (b applyBase) item(key []byte) dict.Item {
 	item := b.dated[string(key)]
 	item.Permanent = b.table.Item(key).Permanent

@@ -105,7 +105,6 @@ func (m *domainMatcher) matchesASCII(key []byte) bool {
 	return false
 }
 
-// otherDomain returns ErrOtherDomain with the domains and an explanation.
 func (n Node) otherDomain(why string) error {
 	return fmt.Errorf("%w %s: %s", ErrOtherDomain, strings.Join(n.Domains, ", "), why)
 }
@@ -125,7 +124,6 @@ func (n Node) OwnEntries(table string, entries iter.Seq2[[]byte, []byte]) iter.S
 	}
 }
 
-// countOwn returns the number of own entries in content.
 func (n Node) countOwn(table string, content *packed.Table) int {
 	count := 0
 	for range n.OwnEntries(table, content.After(nil)) {

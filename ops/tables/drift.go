@@ -50,7 +50,6 @@ type Reversal struct {
 	User  string    `json:"user,omitempty"`
 }
 
-// findDrift adds what the change of a table reverts to drift.
 func (p *Plan) findDrift(table *TableChange, base applyBase, drift *Drift) error {
 	if table.Creates {
 		return nil

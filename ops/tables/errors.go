@@ -92,7 +92,6 @@ func (r *Refusal) Unwrap() error {
 	return r.Reason
 }
 
-// noTableError returns dict.ErrNoTable with the name of the table.
 func noTableError(name string) error {
 	return summarizedError{
 		error: fmt.Errorf("table %s: %w", name, dict.ErrNoTable),

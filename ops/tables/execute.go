@@ -68,7 +68,6 @@ type Target struct {
 	Key   []byte // nil if the request names only the table
 }
 
-// tableTargets returns one Target for each table name.
 func tableTargets(names ...string) []Target {
 	targets := make([]Target, len(names))
 	for i, name := range names {

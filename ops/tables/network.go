@@ -22,7 +22,6 @@ import (
 // highest rank, and a network that the text already has is changed there. A temporary rule counts as new when its value or its expiry
 // changes, or when a permanent rule is added underneath it.
 
-// planNetwork plans the write of one network.
 func (op *WriteEntry) planNetwork(p *Plan, table *fsm.Table) error {
 	if p.MayBeStale() {
 		return fsm.ErrConflict // A new rule must outrank all that were acknowledged before.

@@ -15,8 +15,6 @@ import (
 // A Plan is the effect that an operation will have if it is committed. It says for each table which keys get which items, and what
 // that decision depends on. Previews, counts, checks and the commit all use the same plan.
 //
-// An item is all that a table has for one key: a permanent value, a temporary value that covers it until it expires, and their notes.
-//
 // Invariant: the commit fails with a conflict if anything that the plan depends on has changed. Whoever decides something from a table
 // must therefore call Read or a dependOn method. A dependency that is wider than necessary makes the plan conflict with unrelated
 // writers, so a check that only informs uses Peek.
@@ -148,7 +146,6 @@ func (p *Plan) Preview() iter.Seq2[string, fsm.Change] {
 	}
 }
 
-// needsCommit reports whether the plan has anything to commit.
 func (p *Plan) needsCommit() bool {
 	return len(p.bases) > 0 || slices.ContainsFunc(p.Tables, func(table *TableChange) bool { return table.payload.HasWork() })
 }

@@ -30,7 +30,6 @@ func (u TableUse) IsPostfixCache(settings dict.Settings) bool {
 	return u == CacheUse
 }
 
-// tableUse returns what the relays do with a table.
 func (p *Plan) tableUse(name string) TableUse {
 	if p.useOf == nil {
 		return UnknownUse

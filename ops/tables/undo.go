@@ -135,7 +135,6 @@ func (op *UndoEntry) findEvent(p *Plan, table *fsm.Table) (Event, error) {
 	return event, nil
 }
 
-// undoExpiryError returns the refusal to undo the expiry of a temporary value.
 func undoExpiryError(index uint64) error {
 	return refusedError(fmt.Sprintf("change %d is the expiry of a temporary entry, which cannot be undone", index), "write the entry again")
 }

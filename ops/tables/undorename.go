@@ -58,7 +58,6 @@ func hasRenameAfter(records []fsm.Record, index uint64) bool {
 	})
 }
 
-// partOf returns the part for the table with a name.
 func partOf(parts []tablePart, name string) (part tablePart, found bool) {
 	for _, part := range parts {
 		if part.name == name {

@@ -9,9 +9,6 @@ package tables
 //   - the caches of Postfix;
 //   - the entries of a table that its source or watched file has imported again, because those are newer than what the undo would write;
 //   - the tokens, because an undo of other tables must not change who has access.
-//
-// A "part" is what the restore has done to one table; see tablePart.
-
 import (
 	"cmp"
 	"slices"

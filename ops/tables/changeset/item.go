@@ -1,7 +1,6 @@
 package changeset
 
-// A change of a key has two sides: its item before, and its item after. This file reads such an item from one version of a table. An item
-// is all that the table holds for the key: a permanent value, a temporary value that applies instead until it expires, and their notes.
+// A change of a key has two sides: its item before, and its item after. This file reads such an item from one version of a table.
 //
 // For most tables, fsm.Table.Item is enough. But a cidr table has two parts, which a lookup tries in this order:
 //

@@ -1,13 +1,9 @@
 package hold
 
-// This file defines a set of holders.
-//
-// A "holder" is whoever has given a key its temporary value. It is either a fail2ban jail, such as Jail{Name: "sasl", Host: "mx1"}, or the
-// "manual holder", who stands for anybody who runs a put with an expiry. The manual holder is the zero Jail.
-
 import "slices"
 
-// Holders is a set of holders. Nil is the empty set.
+// Holders is a set of those who have a hold on a key. Nil is the empty set. Besides jails, it can have the "manual holder": the zero Jail,
+// which stands for anybody who runs a put with an expiry.
 type Holders []Jail
 
 // Manual returns the set that contains only the manual holder.

@@ -2,8 +2,7 @@ package hold
 
 // This file compares and merges two versions of a key, so that the undo of a restore can treat each ban separately.
 //
-// A "hold" is one reason for the temporary value of a key, such as a ban until 12:00. Its "holder" is the fail2ban jail that has set the
-// ban, or the operator. For example, with the jails sasl and recidive:
+// For example, with the jails sasl and recidive:
 //
 //	target                             sasl until 12:00, recidive until 18:00
 //	source                             sasl until 14:00

@@ -9,7 +9,8 @@
 //	repair   a file as it was migrated     that file now            never; theirs wins a conflict
 //
 // The unit of comparison is one value: the permanent or the temporary value of a key (Items), or one rule of a pattern table (Rules).
-// So a ban never conflicts with a change of the permanent value underneath it.
+// So a ban never conflicts with a change of the permanent value underneath it. dict.Item defines the two values, and package hold how
+// several bans and a person's forward share the temporary one.
 //
 // The undo of a restore also keeps a value that others have written without changing it in the end; see restore.go.
 package threeway

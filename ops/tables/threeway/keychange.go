@@ -2,9 +2,6 @@ package threeway
 
 // This file works out what one change in the history of a table has written to one key, so that an undo does not overwrite it.
 //
-// A key has a permanent value, such as the target of an alias. It may also have temporary values, which hide the permanent one until they
-// expire: a holiday forward that a person has set, or the bans that fail2ban has set.
-//
 // A command can write a value without changing it. For example, whoever deletes an alias also wants it to have no holiday forward, even
 // if it had none. An undo that brought an older forward back would revive the deleted address.
 
@@ -57,7 +54,6 @@ func kindOf(record *fsm.Record) changeKind {
 	}
 }
 
-// changedValues returns the values that differ before and after the change.
 func (c keyChange) changedValues() valueSet {
 	return differingValues(c.before, c.after, c.record.Time)
 }

@@ -2,8 +2,7 @@ package threeway
 
 // This file decides what the undo of a restore does to one key.
 //
-// A key has a permanent value, and may have a temporary value, such as a ban, which hides the permanent one until it expires. The undo
-// returns each of the two to its state before the restore, unless a later change has written it:
+// The undo returns the permanent and the temporary value each to its state before the restore, unless a later change has written it:
 //
 //	before the restore   after the restore   later changes        after the undo         reported as
 //	ann                  bob                 none                 ann

@@ -1,11 +1,5 @@
 package threeway
 
-// This file names the values of a key that a change has touched.
-//
-// A key has a permanent value and a temporary one. Several "holders" can share the temporary value: each fail2ban jail that bans the key,
-// and the "manual" holder, who stands for a put with an expiry. For example, a ban by the jail sasl touches the set
-// {permanent: false, temporary: [sasl]}.
-
 import (
 	"time"
 
@@ -14,7 +8,8 @@ import (
 	"postraft/ops/tables/hold"
 )
 
-// A valueSet selects some of the values of a key. The zero value selects none.
+// A valueSet selects some of the values of a key. The zero value selects none. For example, a ban by the jail sasl touches the set
+// {permanent: false, temporary: [sasl]}.
 type valueSet struct {
 	permanent bool
 	temporary hold.Holders

@@ -11,7 +11,6 @@ import (
 
 // This file encodes the changes of a change as the parts of a stage, for formEdit and formCommit. See fsm.Commit for their layout.
 
-// editStage returns the commands for formEdit.
 func (c *Change) editStage() (*stage, error) {
 	stage, err := c.commitStage()
 	if err != nil {
@@ -21,7 +20,6 @@ func (c *Change) editStage() (*stage, error) {
 	return stage, nil
 }
 
-// commitStage returns the commands for formCommit.
 func (c *Change) commitStage() (*stage, error) {
 	stage := c.newStage()
 	commit := &fsm.Commit{ID: stage.id, Tables: map[string]fsm.TableCommit{}}

@@ -10,7 +10,6 @@ import (
 
 // This file expresses a change as an fsm.StageCommit. Its only condition is the version of a table.
 
-// differenceStage returns the commands for formDifference.
 func (c *Change) differenceStage() (*stage, error) {
 	table := c.Tables[0]
 	changes, err := c.packChanges(table)
