@@ -6,7 +6,6 @@ import (
 
 	"postraft/cluster"
 	"postraft/fsm"
-	"postraft/ops/autosave"
 	"postraft/ops/service"
 	"postraft/ops/tables"
 )
@@ -16,9 +15,6 @@ type snapshotSource struct {
 	node    tables.Node
 	service *service.Service
 }
-
-// Package autosave finds this by type assertion. Without it, temporary entries would push older snapshots out of the directory.
-var _ autosave.PermanenceSource = snapshotSource{}
 
 func (s snapshotSource) Status() cluster.Status {
 	return s.node.Status()

@@ -47,10 +47,7 @@ const (
 type Source interface {
 	Status() cluster.Status
 	SaveSnapshot(ctx context.Context, w io.Writer) error
-}
 
-// A PermanenceSource is a Source that can tell permanent values from temporary ones. For any other, every value counts as permanent.
-type PermanenceSource interface {
 	// PermanentTables describes the tables of one state. Each Digest covers only the permanent values.
 	PermanentTables() []fsm.TableInfo
 }
@@ -136,10 +133,7 @@ func (s *Saver) check(ctx context.Context, status cluster.Status) error {
 		return nil
 	}
 	now := time.Now()
-	tables := status.Tables
-	if source, ok := s.Source.(PermanenceSource); ok {
-		tables = source.PermanentTables()
-	}
+	tables := s.Source.PermanentTables()
 	fingerprint := tablesFingerprint(tables)
 	isSaved := !newest.savedAt.IsZero() && newest.fingerprint == fingerprint
 	if isSaved || s.awaitsRestore(tables, newest) {

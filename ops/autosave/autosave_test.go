@@ -37,6 +37,12 @@ func (s *source) Status() cluster.Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asked++
+	return cluster.Status{Name: "n1", State: "follower", Leader: "n2", Ready: s.ready}
+}
+
+func (s *source) PermanentTables() []fsm.TableInfo {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	tables := []fsm.TableInfo{{Name: "t", Version: s.version, Entries: 1, Digest: fmt.Sprint(s.version - s.bans)}, {Name: "u", Version: 1}}
 	if s.dropped {
 		tables = tables[:1]
@@ -44,7 +50,7 @@ func (s *source) Status() cluster.Status {
 	if s.empty {
 		tables = []fsm.TableInfo{{Name: "t", Version: s.version}, {Name: dict.TokenTable, Version: 1, Entries: 1}}
 	}
-	return cluster.Status{Name: "n1", State: "follower", Leader: "n2", Ready: s.ready, Tables: tables}
+	return tables
 }
 
 func (s *source) SaveSnapshot(_ context.Context, w io.Writer) error {
