@@ -22,9 +22,9 @@ import (
 	"postraft/cluster"
 	"postraft/dict/base/testkit"
 	"postraft/fsm/standby"
-	"postraft/ops/agent/internal/config"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/postfix/frontend"
 	"postraft/ops/route"
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
@@ -89,7 +89,7 @@ func (s *featureSite) awaitReplyToStandby(t *testing.T, want error) {
 }
 
 func (s *featureSite) handoffSocket() string {
-	return filepath.Join(s.relay.dir, "run", config.HandoffSocket)
+	return filepath.Join(s.relay.dir, "run", frontend.HandoffSocket)
 }
 
 func (s *featureSite) checkStandbyFiles(t *testing.T) {

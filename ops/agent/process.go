@@ -77,8 +77,7 @@ func runProcess(ctx context.Context, settings *config.Settings, options Options)
 	defer signal.Stop(hangupCh)
 
 	if p.fixed.Reset {
-		terminal := datadir.Terminal{Input: options.Terminal, Output: options.Stderr}
-		if err := datadir.Reset(p.fixed.Node, terminal, p.log); err != nil {
+		if err := datadir.Reset(p.fixed.Node, options.Terminal, options.Stderr, p.log); err != nil {
 			return err
 		}
 	}

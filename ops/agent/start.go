@@ -18,6 +18,7 @@ import (
 	"postraft/ops/autosave"
 	"postraft/ops/host/fsutil"
 	"postraft/ops/host/task"
+	"postraft/ops/postfix/frontend"
 	"postraft/ops/relays/site"
 	"postraft/ops/server"
 	"postraft/ops/server/apicert"
@@ -188,7 +189,7 @@ func (a *agent) openHandoff() error {
 
 	// Every user may connect, because a front end that has dropped its privileges waits here for
 	// the agent. Listening sockets are only accepted from root.
-	handoff, err := fsutil.ListenUnix(filepath.Join(a.fixed.RunDir, config.HandoffSocket), 0o666)
+	handoff, err := fsutil.ListenUnix(filepath.Join(a.fixed.RunDir, frontend.HandoffSocket), 0o666)
 	if err != nil {
 		return config.Errorf("listen for front ends: %v", err)
 	}

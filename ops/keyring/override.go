@@ -152,13 +152,7 @@ func (r *Ring) recordLocked(o order) error {
 	return r.writeOverride(saved.validFor(inFile))
 }
 
-// Warning returns a message for the operator if the secret file still contains a removed key, and otherwise "".
-func (r *Ring) Warning() string {
-	condition, _ := r.Outdated()
-	return condition.String()
-}
-
-// Outdated is Warning with the advice apart from the facts.
+// Outdated returns a message for the operator if the secret file still contains a removed key.
 func (r *Ring) Outdated() (condition cluster.Condition, isOutdated bool) {
 	saved, err := r.readOverride()
 	if err != nil || len(saved.Removed) == 0 {

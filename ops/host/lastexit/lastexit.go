@@ -9,14 +9,12 @@ package lastexit
 
 import (
 	"encoding/json"
-	"errors"
 	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"time"
 
 	"postraft/dict/base/safefile"
+	"postraft/ops/host/fsutil"
 )
 
 const (
@@ -71,9 +69,5 @@ func Read(runDir string) (record Record, ok bool) {
 
 // Remove removes the record from a run directory, if there is one.
 func Remove(runDir string) error {
-	err := os.Remove(filepath.Join(runDir, fileName))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
+	return fsutil.Remove(filepath.Join(runDir, fileName))
 }

@@ -15,16 +15,12 @@ import (
 	"postraft/ops/agent/internal/memory"
 	"postraft/ops/api"
 	"postraft/ops/host/hostmemory"
-	"postraft/ops/postfix/frontend"
 )
 
 const (
 	// DefaultFile and DefaultDataDir are the defaults of --config and --data-dir.
 	DefaultFile    = "/etc/postraft/postraft.cf"
 	DefaultDataDir = "/var/lib/postraft"
-
-	// HandoffSocket is the socket in the run directory to which the front ends connect.
-	HandoffSocket = frontend.HandoffSocket
 
 	// EnvPrefix is the prefix of the environment variables that hold settings.
 	EnvPrefix = "POSTRAFT_"

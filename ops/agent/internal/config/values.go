@@ -16,6 +16,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/host/fsutil"
+	"postraft/ops/postfix/frontend"
 )
 
 const (
@@ -213,7 +214,7 @@ func checkNodeName(name string) error {
 
 // CheckSocketDir returns an error if the paths of the sockets in a run directory would be too long.
 func CheckSocketDir(dir string) error {
-	const maxLength = fsutil.MaxSocketPath - len("/"+HandoffSocket)
+	const maxLength = fsutil.MaxSocketPath - len("/"+frontend.HandoffSocket)
 	if len(dir) > maxLength {
 		return fmt.Errorf("longer than %d bytes: the paths of its sockets would not fit", maxLength)
 	}
