@@ -20,6 +20,7 @@ import (
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
+	"postraft/ops/opstest"
 )
 
 // checking prepares a configuration file and returns a cli, the file's path, and what checks it.
@@ -85,7 +86,7 @@ func TestCheckConfig_InEffect(t *testing.T) {
 			t.Errorf("%s was made", made)
 		}
 	}
-	var out, errOut clitest.Output
+	var out, errOut opstest.Log
 	config := cli.Config{Stdout: &out, Stderr: &errOut, Environ: []string{"POSTRAFT_VOTERS=5", "POSTRAFT_CHECK_CONFIG=yes"}}
 	if code := cli.Run(t.Context(), []string{"agent", "--check-config", "--config", conf, "--run-dir", c.RunDir, "--data-dir",
 		dir, "--secret-file", filepath.Join(dir, "secret"), "--name", "n1"}, config); code != 0 {

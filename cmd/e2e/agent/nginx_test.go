@@ -12,6 +12,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
+	"postraft/ops/opstest"
 )
 
 const nginxProgram = "/usr/sbin/nginx"
@@ -89,7 +90,7 @@ func startNginx(t *testing.T, site string, apis []string, relaysCA string) rever
 	clitest.WriteFile(t, filepath.Join(dir, "site.conf"), []byte(site))
 	clitest.WriteFile(t, filepath.Join(dir, "nginx.conf"), []byte(nginxMain))
 
-	var log clitest.Output
+	var log opstest.Log
 	nginx := exec.CommandContext(t.Context(), nginxProgram, "-p", dir, "-c", "nginx.conf", "-e", "stderr")
 	nginx.Stderr = &log
 	if err := nginx.Start(); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/ops/opstest"
 )
 
 // TestRemote_Token ensures that a token is never sent in clear.
@@ -34,7 +35,7 @@ func TestRemote_Environment(t *testing.T) {
 		{"agent", "--check-config", "--data-dir", t.TempDir()},
 		{"status", "--timeout", "100ms", "--run-dir", t.TempDir()},
 	} {
-		var out, err clitest.Output
+		var out, err opstest.Log
 		config := cli.Config{Stdout: &out, Stderr: &err, Environ: []string{"POSTRAFT_API=127.0.0.1:7953"}}
 		code := cli.Run(t.Context(), args, config)
 		if code == cli.ExitUsage || args[0] == "agent" && !strings.Contains(out.String(), "api = 127.0.0.1:7953") {

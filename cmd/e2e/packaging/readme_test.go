@@ -17,6 +17,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict/base/testkit"
+	"postraft/ops/opstest"
 )
 
 // The tests in this file take the shell commands from the README and the pages on installation, and run them as they are printed.
@@ -198,7 +199,7 @@ func TestReadme_FirstMinutes(t *testing.T) {
 		t.Errorf("%s misses a typo: %v\n%s", lint, err, output)
 	}
 
-	var printed clitest.Output
+	var printed opstest.Log
 	cmd := c.shell(commandFor(t, demo))
 	cmd.Stdout = &printed
 	cmd.Stderr = &printed

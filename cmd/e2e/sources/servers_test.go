@@ -24,6 +24,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
+	"postraft/ops/opstest"
 )
 
 // A server is a genuine SQL or LDAP server of the test's own, which runs as an unprivileged user.
@@ -88,7 +89,7 @@ func (s *server) start() {
 	s.t.Helper()
 	s.cmd = exec.Command(s.args[0], s.args[1:]...)
 	s.cmd.Dir, s.cmd.SysProcAttr = s.dir, s.attr
-	var said clitest.Output
+	var said opstest.Log
 	s.cmd.Stdout, s.cmd.Stderr = &said, &said
 	if err := s.cmd.Start(); err != nil {
 		s.t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
+	"postraft/ops/opstest"
 )
 
 // TestSnapshotSave_RebuiltCluster ensures that neither an empty cluster nor one with only bans and caches replaces a real backup.
@@ -176,7 +177,7 @@ func TestInput_Limit(t *testing.T) {
 	} {
 		input := &runaway{format: test.line}
 		for _, name := range []string{"-", huge} {
-			var out clitest.Output
+			var out opstest.Log
 			args := append(strings.Fields(test.command), name, "--run-dir", n.RunDir)
 			code := cli.Run(t.Context(), args, cli.Config{Stdin: input, Stdout: &out, Stderr: &out})
 			if code != cli.ExitTempFail || !strings.Contains(out.String(), "the limit of 18.0 MB") || input.bytes > limit+8<<20 {

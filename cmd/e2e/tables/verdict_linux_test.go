@@ -20,6 +20,7 @@ import (
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/kit"
+	"postraft/ops/opstest"
 )
 
 // TestDryRun_SameVerdict runs a harmless, a harmful and some refused changes of each command both ways, and compares what they say.
@@ -144,7 +145,7 @@ func (s verdictSite) runBothWays(command string, args []string) (dryRun, actual 
 
 // runInPipe runs a command without a terminal. It avoids s.Run, which fails the test if a command prints a warning before its error.
 func (s verdictSite) runInPipe(args []string) clitest.Result {
-	var stdout, stderr clitest.Output
+	var stdout, stderr opstest.Log
 	code := cli.Run(s.t.Context(), args, cli.Config{
 		Stdin:   strings.NewReader(""),
 		Stdout:  &stdout,

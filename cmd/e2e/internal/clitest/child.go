@@ -1,33 +1,13 @@
 package clitest
 
 import (
-	"bytes"
 	"os"
 	"os/exec"
-	"sync"
 	"syscall"
 	"testing"
 
 	"postraft/cmd/internal/kit"
 )
-
-// An Output collects what a process says.
-type Output struct {
-	mu  sync.Mutex // guards buf
-	buf bytes.Buffer
-}
-
-func (o *Output) Write(b []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.buf.Write(b)
-}
-
-func (o *Output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.buf.String()
-}
 
 // StartChild starts the test binary as a postraft process.
 func StartChild(t *testing.T, env []string, args ...string) *kit.Child {

@@ -12,6 +12,7 @@ import (
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
+	"postraft/ops/opstest"
 )
 
 // A Result is what a command left behind.
@@ -36,7 +37,7 @@ func NewCLI(t *testing.T, runDir string) CLI {
 
 func (c CLI) RunIn(stdin string, args ...string) Result {
 	c.t.Helper()
-	var out, err Output
+	var out, err opstest.Log
 	code := cli.Run(context.Background(), args, cli.Config{
 		Stdin:   strings.NewReader(stdin),
 		Stdout:  &out,
@@ -62,6 +63,18 @@ func (c CLI) RunIn(stdin string, args ...string) Result {
 		c.t.Errorf("%v: the error is not one line of the form postraft: what: why:\n%s", args, r.Err)
 	}
 	return r
+}
+
+// noPostfixWarning is what every change rightly prints on a host without Postfix.
+const noPostfixWarning = "postraft: warning: could not check for problems, because no node of the cluster can read a Postfix configuration\n"
+
+// withoutHostWarning lets tests expect the same standard error on any host. Where Postfix is installed, the warning would be a fault,
+// and stays.
+func withoutHostWarning(stderr string) string {
+	if kit.HasPostfix() {
+		return stderr
+	}
+	return strings.ReplaceAll(stderr, noPostfixWarning, "")
 }
 
 func (c CLI) Run(args ...string) Result { c.t.Helper(); return c.RunIn("", args...) }

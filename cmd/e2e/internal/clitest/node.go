@@ -151,14 +151,8 @@ func (n *Node) Warns(words ...string) {
 			n.CLI.t.Fatalf("the password is shown: %s", out)
 		}
 		for line := range strings.Lines(out) {
-			if !strings.HasPrefix(line, "WARNING: source: ") {
-				continue
-			}
-			missing := len(words) == 0
-			for _, w := range words {
-				missing = missing || !strings.Contains(line, w)
-			}
-			if !missing {
+			isMissing := func(word string) bool { return !strings.Contains(line, word) }
+			if len(words) > 0 && strings.HasPrefix(line, "WARNING: source: ") && !slices.ContainsFunc(words, isMissing) {
 				return nil
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
+	"postraft/ops/opstest"
 )
 
 // A Terminal is a pseudo-terminal.
@@ -18,7 +19,7 @@ type Terminal struct {
 	Program *os.File // the end that a program uses
 
 	user   *os.File
-	shown  Output
+	shown  opstest.Log
 	doneCh chan struct{} // closed once Program is closed, and shown is complete
 }
 
