@@ -36,7 +36,8 @@ func referToModels(cmd *cobra.Command, flags []*pflag.Flag) (own []*pflag.Flag, 
 			}
 		}
 		if len(shared) > 0 {
-			references = append(references, fmt.Sprintf("Flags as for %s: %s.", commandLink(model), strings.Join(shared, ", ")))
+			link := fmt.Sprintf("[%s](#%s)", cmderr.CommandName(model), commandAnchor(model))
+			references = append(references, fmt.Sprintf("Flags as for %s: %s.", link, strings.Join(shared, ", ")))
 		}
 		own = remaining
 	}

@@ -30,16 +30,7 @@ type node struct {
 	settings   *agent.Settings
 }
 
-// loadNode returns the node that a configuration file describes.
-func loadNode(path string) (node, error) {
-	return newNode(path, nil)
-}
-
-// describeNode returns the node that a file with these settings would describe.
-func describeNode(settings Settings) (node, error) {
-	return newNode(os.DevNull, settings)
-}
-
+// newNode returns the node that a configuration file describes, after some settings have been overridden.
 func newNode(path string, overrides Settings) (node, error) {
 	loaded := agent.NewSettings()
 	for name, value := range overrides {

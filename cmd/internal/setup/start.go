@@ -80,7 +80,7 @@ func (p *Plan) startAgent(ctx context.Context) error {
 			return err
 		}
 	}
-	return enableService(ctx)
+	return systemctl(ctx, "enable", "--now", "postraft")
 }
 
 // followInvitation tells an agent without a cluster where the inviting node is, because its configuration may name another node or none.
