@@ -16,28 +16,16 @@ import (
 	"postraft/ops/source/internal/reader"
 )
 
-// A Pool keeps the connection to one SQL or LDAP database between its readings, while Run is running. It also remembers which hosts are down,
-// and a login that was refused. The zero value is ready to use, and it is safe for concurrent use.
-type Pool struct {
-	hosts conn.Pool
-}
-
-// Run maintains the connections until ctx ends, and then closes them. The Pool still remembers which hosts are down, and may be run again.
-func (p *Pool) Run(ctx context.Context) {
-	p.hosts.Run(ctx)
-}
-
-// LastRefusal returns when a server has last refused the login of the latest reading, or the zero time if the Pool remembers none.
-func (p *Pool) LastRefusal() time.Time {
-	return p.hosts.LastRefusal()
-}
+// A Pool keeps the connection to one SQL or LDAP database between its readings. It also remembers which hosts are down, and a login that was
+// refused.
+type Pool = conn.Pool
 
 // hosts returns the source's pool, or else one that keeps no connection.
 func (s Source) hosts() *conn.Pool {
 	if s.Pool == nil {
 		return new(conn.Pool)
 	}
-	return &s.Pool.hosts
+	return s.Pool
 }
 
 // A Reader reads the tables of one database. The zero value is ready to use, and it is safe for concurrent use. The caller should run one
@@ -108,7 +96,7 @@ type Outcome = reader.Outcome
 // Read runs one round. A table that fails does not keep the others from being read.
 func (r *Reader) Read(ctx context.Context, round Round) RoundResult {
 	request := reader.Request{
-		Pool:           &r.Pool.hosts,
+		Pool:           &r.Pool,
 		Find:           round.Find,
 		Effort:         round.Effort,
 		UnreadSources:  round.UnreadSources,

@@ -46,18 +46,15 @@ type Config struct {
 // A Manager prepares for a standby, and decides when the agent takes over again.
 type Manager struct {
 	config         Config
-	source         *agentSource
 	copyWriter     *Keeper
 	standbyEndedCh chan struct{} // wakes removeStandbyRecords; its capacity is 1
 }
 
 // NewManager returns a Manager, which writes no copy until Run is called.
 func NewManager(config Config) *Manager {
-	source := &agentSource{config: config}
 	return &Manager{
 		config:         config,
-		source:         source,
-		copyWriter:     NewKeeper(source, config.DataDir, config.Warnings),
+		copyWriter:     NewKeeper(&agentSource{config: config}, config.DataDir, config.Warnings),
 		standbyEndedCh: make(chan struct{}, 1),
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/postfix/frontend"
 	"postraft/ops/relays/mta"
+	"postraft/ops/source/internal/conn"
 	"postraft/ops/source/internal/dependency"
 	"postraft/ops/source/internal/rehearsal"
 )
@@ -115,12 +116,7 @@ func (m *Manager) isReachableFrom(instance *mta.Instance) bool {
 
 // maxStalenessOf returns the stricter of the limits of the node and of a table, or zero if neither has one.
 func (m *Manager) maxStalenessOf(table string) time.Duration {
-	ofNode := m.config.MaxStaleness
-	ofTable := m.node.SettingsOf(table).MaxStaleness
-	if ofNode == 0 || ofTable == 0 {
-		return max(ofNode, ofTable)
-	}
-	return min(ofNode, ofTable)
+	return conn.StricterLimit(m.config.MaxStaleness, m.node.SettingsOf(table).MaxStaleness)
 }
 
 // originalsOf returns the originals that an instance uses, by raft table.

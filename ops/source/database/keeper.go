@@ -8,35 +8,26 @@ import (
 	"slices"
 
 	"postraft/dict/fallback"
+	"postraft/fsm/standby"
 	"postraft/ops/host/task"
 	"postraft/ops/source"
+	"postraft/ops/source/dbsettings"
+	"postraft/ops/source/sourcesync"
 	"postraft/ops/tables"
 	"postraft/proxy"
 )
 
 // keeperRelay implements fallbacks.Relay: it describes the SQL and LDAP tables of this mail relay.
 type keeperRelay struct {
-	manager *Manager
-}
+	*sourcesync.Syncer  // has FallbackSources and IsEmptied
+	*dbsettings.Watcher // has RejectedSource
 
-// FallbackSources returns the queries that fill the copies of tables which are still in main.cf, by raft table.
-func (r keeperRelay) FallbackSources() map[string]source.Source {
-	return r.manager.syncer.FallbackSources()
+	manager *Manager
 }
 
 // MigratedSources returns the queries that fill the raft tables which have an original, by raft table.
 func (r keeperRelay) MigratedSources() map[string]source.Source {
 	return r.manager.settings.Load().sourcesWithOriginals(r.manager.store)
-}
-
-// RejectedSource returns the query that is now in Postfix's file, if the agent has not accepted that edit.
-func (r keeperRelay) RejectedSource(raftTable string) (edited source.Source, exists bool) {
-	return r.manager.watcher.RejectedSource(raftTable)
-}
-
-// IsEmptied reports whether the table in the database has lost its rows, as during a restore.
-func (r keeperRelay) IsEmptied(raftTable string) bool {
-	return r.manager.syncer.IsEmptied(raftTable)
 }
 
 // HasMirror reports whether this host also writes a raft table to a local file.
@@ -59,4 +50,22 @@ type keeperNode struct {
 // State returns all raft tables, and an error if the named one must not answer now.
 func (n keeperNode) State(raftTable string) (fallback.Tables, error) {
 	return n.FSM().State(), n.CheckServingStale(raftTable)
+}
+
+// savedDeletedDomains returns the recently deleted domains that the previous run has left in the standby copy, so that a restart does not
+// end their deferral. An unreadable copy has none, and needs no report, because this run replaces it.
+func savedDeletedDomains(config Config) fallback.DeletedDomains {
+	if len(config.Settings.Sources) == 0 {
+		return nil // A relay without a database need not read the file.
+	}
+	file, err := standby.Open(config.DataDir)
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+	settings, err := file.Settings()
+	if err != nil {
+		return nil
+	}
+	return settings.DeletedDomains
 }

@@ -120,12 +120,12 @@ func (m *Manager) Attach(to Attachment) {
 		Test:             m.testSources,
 		IsFailing:        m.coordinator.IsReaderFailing,
 		RefusedNodes:     m.coordinator.RefusedNodes,
-		LastRefusal:      func(table string) time.Time { return m.coordinator.LastRefusal(table) },
+		LastRefusal:      m.coordinator.LastRefusal,
 		UseOf:            m.keeper.UseOf,
 		NoteWorkingLogin: m.coordinator.NoteWorkingLogin,
 	})
 	m.keeper.Attach(fallbacks.Parts{
-		Relay:   keeperRelay{manager: m},
+		Relay:   keeperRelay{Syncer: m.syncer, Watcher: m.watcher, manager: m},
 		Node:    keeperNode{Node: to.Node},
 		Logins:  m.watcher,
 		Readers: m.coordinator,

@@ -9,7 +9,7 @@ import (
 
 // A Database is a set of servers, each with the tables domain, mailbox, alias and twin. It takes the files of mysql_table(5).
 type Database struct {
-	driver *memdb.Database
+	*memdb.Database
 }
 
 // A Server is one host of a Database.
@@ -17,17 +17,12 @@ type Server = memdb.Server
 
 // NewDatabase returns a database without servers.
 func NewDatabase() *Database {
-	return &Database{driver: memdb.NewDatabase()}
-}
-
-// Server returns the server with a host name. The first call creates it, with empty tables.
-func (d *Database) Server(host string) *Server {
-	return d.driver.Server(host)
+	return &Database{Database: memdb.NewDatabase()}
 }
 
 // Attach makes a source or a fallback copy read from this database.
 func (d *Database) Attach(from *source.Source) {
-	from.Driver = d.driver
+	from.Driver = d.Database
 }
 
 // Login returns the lines of a table's file that reach the servers with some host names.
