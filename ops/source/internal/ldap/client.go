@@ -12,7 +12,8 @@ import (
 	"postraft/ops/source/internal/tablecf"
 )
 
-// A client makes the searches of one table on a session. Its methods find and findAll are safe for concurrent use.
+// A client makes the searches of one table on a session. It implements conn.TableReader. Its methods find and findAll are safe for
+// concurrent use.
 type client struct {
 	session  *session
 	file     *tablecf.File
@@ -131,12 +132,18 @@ func isServerLimit(err error) bool {
 // concurrentSearches is the number of small searches that are in flight on one connection, to hide the network's latency.
 const concurrentSearches = 8
 
-// searchConcurrently calls searchOne with each index below count. It returns the first error, and skips the calls that remain.
-func searchConcurrently(count int, searchOne func(index int) error) error {
+// searchEach calls searchOne for each key or reference, and returns the results in the same order. After an error, it skips the calls
+// that remain.
+func searchEach(names []string, searchOne func(name string) ([]*entryResult, error)) ([][]*entryResult, error) {
+	found := make([][]*entryResult, len(names))
 	searches, ctx := errgroup.WithContext(context.Background())
 	searches.SetLimit(concurrentSearches)
-	for index := 0; index < count && ctx.Err() == nil; index++ {
-		searches.Go(func() error { return searchOne(index) })
+	for i := 0; i < len(names) && ctx.Err() == nil; i++ {
+		searches.Go(func() (err error) {
+			found[i], err = searchOne(names[i])
+			return err
+		})
 	}
-	return searches.Wait()
+	err := searches.Wait()
+	return found, err
 }

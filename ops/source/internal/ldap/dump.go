@@ -40,26 +40,26 @@ type dumper struct {
 }
 
 // Dump implements conn.TableReader.
-func (r *reader) Dump(ctx context.Context, sink conn.Sink) error {
-	stop := r.closeOnCancel(ctx)
+func (c *client) Dump(ctx context.Context, sink conn.Sink) error {
+	stop := c.closeOnCancel(ctx)
 	defer stop()
-	if _, hasKey := constantBase(r.file); hasKey {
+	if _, hasKey := constantBase(c.file); hasKey {
 		return errors.New("search_base must not contain a part of the key")
 	}
-	keys, err := newKeyFinder(r.client)
+	keys, err := newKeyFinder(c)
 	if err != nil {
 		return err
 	}
 	if err := keys.readOptionalFilters(); err != nil {
 		return err
 	}
-	attributes := resultAttributesOf(r.file)
+	attributes := resultAttributesOf(c.file)
 	d := &dumper{
-		client:      r.client,
+		client:      c,
 		keys:        keys,
 		attributes:  attributes,
-		groups:      newGroupExpander(r.client, attributes),
-		sizeLimit:   tablecf.NewLimit(r.file, sizeLimitSetting(r.file), r.notes),
+		groups:      newGroupExpander(c, attributes),
+		sizeLimit:   tablecf.NewLimit(c.file, sizeLimitSetting(c.file), c.notes),
 		sink:        sink,
 		seed:        maphash.MakeSeed(),
 		firstValues: map[uint64]uint64{},
@@ -171,12 +171,7 @@ func (d *dumper) orderSharedKeys() error {
 		keys = keys[:maxOrderQueries]
 	}
 
-	found := make([][]*entryResult, len(keys))
-	err := searchConcurrently(len(keys), func(i int) error {
-		var err error
-		found[i], err = d.lookUp(keys[i])
-		return err
-	})
+	found, err := searchEach(keys, d.lookUp)
 	if err != nil {
 		return err
 	}
@@ -209,10 +204,5 @@ func (d *dumper) lookUp(key string) ([]*entryResult, error) {
 	if err != nil {
 		return nil, err
 	}
-
-	results := make([]*entryResult, len(found.Entries))
-	for i, entry := range found.Entries {
-		results[i] = d.attributes.resultOf(entry)
-	}
-	return results, nil
+	return d.attributes.resultsOf(found.Entries), nil
 }

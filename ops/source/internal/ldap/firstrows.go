@@ -41,9 +41,9 @@ func namedAttributes(file *tablecf.File) []string {
 }
 
 // NamedTables implements conn.TableReader.
-func (r *reader) NamedTables(context.Context, queryshape.Shape) ([]conn.NamedTable, error) {
-	base, _ := constantBase(r.file)
-	attributes := slices.DeleteFunc(namedAttributes(r.file), hasNoAddresses)
+func (c *client) NamedTables(context.Context, queryshape.Shape) ([]conn.NamedTable, error) {
+	base, _ := constantBase(c.file)
+	attributes := slices.DeleteFunc(namedAttributes(c.file), hasNoAddresses)
 	return []conn.NamedTable{{Name: base, Columns: attributes}}, nil
 }
 
@@ -53,13 +53,13 @@ func hasNoAddresses(attribute string) bool {
 }
 
 // FirstRows implements conn.TableReader. A row has the first values of each attribute.
-func (r *reader) FirstRows(ctx context.Context, table conn.NamedTable, limit int) ([][]string, error) {
-	stop := r.closeOnCancel(ctx)
+func (c *client) FirstRows(ctx context.Context, table conn.NamedTable, limit int) ([][]string, error) {
+	stop := c.closeOnCancel(ctx)
 	defer stop()
 
-	query := r.entriesWith(table.Columns)
+	query := c.entriesWith(table.Columns)
 	query.sizeLimit = limit
-	result, err := r.send(query)
+	result, err := c.send(query)
 	if err != nil && !isServerLimit(err) {
 		return nil, err
 	}
@@ -79,9 +79,9 @@ func (r *reader) FirstRows(ctx context.Context, table conn.NamedTable, limit int
 }
 
 // entriesWith returns the search for some attributes, in all entries that have one of them and that a lookup can reach.
-func (r *reader) entriesWith(attributes []string) search {
-	base, hasKey := constantBase(r.file)
-	query := search{base: base, scope: scopeOf(r.file), filter: anyPresentFilter(attributes), attributes: attributes}
+func (c *client) entriesWith(attributes []string) search {
+	base, hasKey := constantBase(c.file)
+	query := search{base: base, scope: scopeOf(c.file), filter: anyPresentFilter(attributes), attributes: attributes}
 	if hasKey { // For ou=users,dc=%d,o=mail, an entry may be anywhere below o=mail.
 		query.scope = goldap.ScopeWholeSubtree
 	}

@@ -116,12 +116,7 @@ func (g *groupExpander) resolveUnknown(references []string) error {
 		}
 	}
 
-	found := make([][]*entryResult, len(unknown))
-	err := searchConcurrently(len(unknown), func(i int) error {
-		var err error
-		found[i], err = g.resolve(unknown[i])
-		return err
-	})
+	found, err := searchEach(unknown, g.resolve)
 	if err != nil {
 		return err
 	}
@@ -162,12 +157,7 @@ func (g *groupExpander) resolve(reference string) ([]*entryResult, error) {
 	case err != nil:
 		return nil, fmt.Errorf("read the members of a group: %w", err)
 	}
-
-	results := make([]*entryResult, len(entries))
-	for i, entry := range entries {
-		results[i] = g.attributes.resultOf(entry)
-	}
-	return results, nil
+	return g.attributes.resultsOf(entries), nil
 }
 
 // skip reports a reference that can never be resolved. It must not keep the rest of the table from being synchronized.

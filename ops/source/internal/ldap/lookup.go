@@ -16,16 +16,16 @@ import (
 )
 
 // Values implements conn.TableReader. It expands groups, as Postfix does for special_result_attribute.
-func (r *reader) Values(ctx context.Context, _ queryshape.Shape, key string) ([]string, error) {
-	stop := r.closeOnCancel(ctx)
+func (c *client) Values(ctx context.Context, _ queryshape.Shape, key string) ([]string, error) {
+	stop := c.closeOnCancel(ctx)
 	defer stop()
-	entries, err := r.entriesFor(key)
+	entries, err := c.entriesFor(key)
 	if err != nil {
 		return nil, err
 	}
 
-	attributes := resultAttributesOf(r.file)
-	groups := newGroupExpander(r.client, attributes)
+	attributes := resultAttributesOf(c.file)
+	groups := newGroupExpander(c, attributes)
 	var values []string
 	for _, entry := range entries {
 		members, err := groups.values(attributes.resultOf(entry))
@@ -43,28 +43,28 @@ func (r *reader) Values(ctx context.Context, _ queryshape.Shape, key string) ([]
 }
 
 // entriesFor returns the entries that Postfix finds for a key.
-func (r *reader) entriesFor(key string) ([]*goldap.Entry, error) {
-	filter, err := tablecf.ExpandQuery(queryFilter(r.file), key, goldap.EscapeFilter)
+func (c *client) entriesFor(key string) ([]*goldap.Entry, error) {
+	filter, err := tablecf.ExpandQuery(queryFilter(c.file), key, goldap.EscapeFilter)
 	if err != nil {
 		return nil, err
 	}
-	base, err := tablecf.ExpandQuery(r.file.Get("search_base"), key, goldap.EscapeDN)
+	base, err := tablecf.ExpandQuery(c.file.Get("search_base"), key, goldap.EscapeDN)
 	if err != nil {
 		return nil, err
 	}
-	_, baseHasKey := constantBase(r.file)
+	_, baseHasKey := constantBase(c.file)
 	if filter == nil || baseHasKey && base == nil {
 		return nil, nil // Postfix does not ask for a key that lacks a part.
 	}
 
 	query := search{
 		base:       string(base),
-		scope:      scopeOf(r.file),
+		scope:      scopeOf(c.file),
 		filter:     string(filter),
-		attributes: resultAttributesOf(r.file).all(),
+		attributes: resultAttributesOf(c.file).all(),
 	}
-	query.sizeLimit, _ = strconv.Atoi(r.file.Get(sizeLimitSetting(r.file))) // The default is no limit.
-	result, err := r.find(query)
+	query.sizeLimit, _ = strconv.Atoi(c.file.Get(sizeLimitSetting(c.file))) // The default is no limit.
+	result, err := c.find(query)
 	switch {
 	case baseHasKey && goldap.IsErrorWithCode(err, goldap.LDAPResultNoSuchObject):
 		return nil, nil
@@ -74,7 +74,7 @@ func (r *reader) entriesFor(key string) ([]*goldap.Entry, error) {
 		return nil, conn.ErrKeyFails
 	case err != nil:
 		return nil, fmt.Errorf("look up a key: %w", err)
-	case len(result.Referrals) > 0 && r.file.IsYes("chase_referrals"):
+	case len(result.Referrals) > 0 && c.file.IsYes("chase_referrals"):
 		return nil, conn.ErrKeyFails // Postfix may find more on the other server.
 	}
 	return result.Entries, nil

@@ -30,7 +30,7 @@ const (
 
 // A memberLister holds the state of readMembers. All its DNs are results of normalDN.
 type memberLister struct {
-	*reader
+	*client
 	query  search
 	layout entryLayout
 	add    rowFunc
@@ -40,10 +40,10 @@ type memberLister struct {
 }
 
 // readMembers lists the entries that can add a value to a group.
-func (r *reader) readMembers(query search, layout entryLayout, add rowFunc) error {
+func (c *client) readMembers(query search, layout entryLayout, add rowFunc) error {
 	query.scope = goldap.ScopeWholeSubtree
-	query.filter = anyPresentFilter(resultAttributesOf(r.file).all())
-	l := &memberLister{reader: r, query: query, layout: layout, add: add, parents: map[string]bool{}}
+	query.filter = anyPresentFilter(resultAttributesOf(c.file).all())
+	l := &memberLister{client: c, query: query, layout: layout, add: add, parents: map[string]bool{}}
 	if err := l.listSubtree(query.base); err != nil {
 		return err
 	}

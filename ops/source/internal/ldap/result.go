@@ -88,6 +88,14 @@ func (r resultAttributes) resultOf(entry *goldap.Entry) *entryResult {
 	return result
 }
 
+func (r resultAttributes) resultsOf(entries []*goldap.Entry) []*entryResult {
+	results := make([]*entryResult, len(entries))
+	for i, entry := range entries {
+		results[i] = r.resultOf(entry)
+	}
+	return results
+}
+
 func (r *entryResult) add(attribute *goldap.EntryAttribute, kind itemKind) {
 	for _, value := range attribute.ByteValues {
 		value, _, _ = bytes.Cut(value, []byte{0}) // Postfix treats the value as a C string.

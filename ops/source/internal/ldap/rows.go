@@ -40,37 +40,37 @@ const keysAreHidden = "bind_dn may search for names that it may not read"
 type rowFunc = func(cells iter.Seq2[int, []byte]) error
 
 // Plan implements conn.TableReader.
-func (r *reader) Plan(ctx context.Context, shape queryshape.Shape) (queryshape.Plan, error) {
-	stop := r.closeOnCancel(ctx)
+func (c *client) Plan(ctx context.Context, shape queryshape.Shape) (queryshape.Plan, error) {
+	stop := c.closeOnCancel(ctx)
 	defer stop()
-	schema, err := r.readSchema()
+	schema, err := c.readSchema()
 	if err != nil {
 		return queryshape.Plan{}, err
 	}
 
-	all := r.allEntries(shape)
-	attributes := resultAttributesOf(r.file)
-	entryListName := fmt.Sprint(all.base, all.scope, all.filter, keyAttributes(shape), r.file.Get("dereference"))
+	all := c.allEntries(shape)
+	attributes := resultAttributesOf(c.file)
+	entryListName := fmt.Sprint(all.base, all.scope, all.filter, keyAttributes(shape), c.file.Get("dereference"))
 	directory := queryshape.Directory{
 		EntriesTable:     entryListName,
 		MemberAttributes: attributes.special,
-		FollowsAliases:   dereferenceOf(r.file) != goldap.NeverDerefAliases,
+		FollowsAliases:   dereferenceOf(c.file) != goldap.NeverDerefAliases,
 		Schema:           schema,
 	}
-	directory.HidesAttributes, err = r.hidesAny(all, shape.TestedAttributes())
+	directory.HidesAttributes, err = c.hidesAny(all, shape.TestedAttributes())
 	if err != nil {
 		return queryshape.Plan{}, err
 	}
 	if len(attributes.special) > 0 {
-		directory.MembersTable = memberListName(all.base, attributes)
+		directory.MembersTable = fmt.Sprint(membersPrefix, all.base, attributes.all())
 	}
 	return shape.PlanLDAP(directory), nil
 }
 
 // hidesAny reports whether the account may search for one of some attributes, but may not read it.
-func (r *reader) hidesAny(all search, attributes []string) (bool, error) {
+func (c *client) hidesAny(all search, attributes []string) (bool, error) {
 	for _, attribute := range attributes {
-		_, isHidden, err := r.typesOf(all, attribute)
+		_, isHidden, err := c.typesOf(all, attribute)
 		if isHidden || err != nil {
 			return isHidden, err
 		}
@@ -78,16 +78,8 @@ func (r *reader) hidesAny(all search, attributes []string) (bool, error) {
 	return false, nil
 }
 
-func memberListName(base string, attributes resultAttributes) string {
-	return fmt.Sprint(membersPrefix, base, attributes.all())
-}
-
-func isMemberList(table conn.ServerTable) bool {
-	return strings.HasPrefix(table.Name, membersPrefix)
-}
-
 // HasPatterns implements conn.TableReader. The patterns of a filter are in its own text, and never in the entries.
-func (r *reader) HasPatterns(context.Context, copyfill.Query, map[string]*copyfill.Rows) (bool, error) {
+func (c *client) HasPatterns(context.Context, copyfill.Query, map[string]*copyfill.Rows) (bool, error) {
 	return false, nil
 }
 
@@ -104,9 +96,9 @@ func keyAttributes(shape queryshape.Shape) []string {
 }
 
 // allEntries returns the search for all entries that some key may find, without attributes.
-func (r *reader) allEntries(shape queryshape.Shape) search {
-	base, baseContainsKey := constantBase(r.file)
-	all := search{base: base, scope: scopeOf(r.file), filter: anyEntry}
+func (c *client) allEntries(shape queryshape.Shape) search {
+	base, baseContainsKey := constantBase(c.file)
+	all := search{base: base, scope: scopeOf(c.file), filter: anyEntry}
 	if baseContainsKey { // For ou=users,dc=%d,o=mail, an entry may be anywhere below o=mail.
 		all.scope = goldap.ScopeWholeSubtree
 	} else if shape.RequiresKeyAttribute() {
@@ -121,11 +113,11 @@ func anyPresentFilter(attributes []string) string {
 }
 
 // ReadRows implements conn.TableReader.
-func (r *reader) ReadRows(ctx context.Context, table conn.ServerTable, add rowFunc) (whyHidden string, err error) {
-	stop := r.closeOnCancel(ctx)
+func (c *client) ReadRows(ctx context.Context, table conn.ServerTable, add rowFunc) (whyHidden string, err error) {
+	stop := c.closeOnCancel(ctx)
 	defer stop()
 
-	query := r.allEntries(table.Shape)
+	query := c.allEntries(table.Shape)
 	for _, column := range table.Columns {
 		if column != queryshape.DNColumn && column != queryshape.DNValuesColumn {
 			query.attributes = append(query.attributes, column)
@@ -134,16 +126,16 @@ func (r *reader) ReadRows(ctx context.Context, table conn.ServerTable, add rowFu
 	query.attributes = append(query.attributes, "objectClass") // An empty list would ask for all attributes.
 
 	layout := newEntryLayout(table.Columns)
-	if isMemberList(table) {
-		return "", r.readMembers(query, layout, add)
+	if strings.HasPrefix(table.Name, membersPrefix) {
+		return "", c.readMembers(query, layout, add)
 	}
-	return r.readKeyedEntries(query, layout, keyAttributes(table.Shape), add)
+	return c.readKeyedEntries(query, layout, keyAttributes(table.Shape), add)
 }
 
 // readKeyedEntries lists the entries that a key may find.
-func (r *reader) readKeyedEntries(query search, layout entryLayout, keyAttributes []string, add rowFunc) (whyHidden string, err error) {
+func (c *client) readKeyedEntries(query search, layout entryLayout, keyAttributes []string, add rowFunc) (whyHidden string, err error) {
 	for _, attribute := range keyAttributes {
-		types, isHidden, err := r.typesOf(query, attribute)
+		types, isHidden, err := c.typesOf(query, attribute)
 		if err != nil {
 			return "", fmt.Errorf("read the attribute %s: %w", attribute, err)
 		}
@@ -153,7 +145,7 @@ func (r *reader) readKeyedEntries(query search, layout entryLayout, keyAttribute
 		layout.addKeyAttribute(attribute, types)
 	}
 
-	err = r.scan(query, keyAttributes, func(entry *goldap.Entry) error {
+	err = c.scan(query, keyAttributes, func(entry *goldap.Entry) error {
 		// An entry that has matched (mail=*) and comes without that attribute has a key that we cannot see.
 		if query.filter != anyEntry && !layout.hasKeyAttribute(entry) {
 			whyHidden = keysAreHidden
@@ -168,18 +160,18 @@ func (r *reader) readKeyedEntries(query search, layout entryLayout, keyAttribute
 
 // typesOf returns the types under which the server returns an attribute, such as "mail" for its synonym rfc822Mailbox. isHidden says that an
 // entry has the attribute, but that the server does not return it.
-func (r *reader) typesOf(all search, attribute string) (types []string, isHidden bool, err error) {
+func (c *client) typesOf(all search, attribute string) (types []string, isHidden bool, err error) {
 	query := all.and(prefixFilter(attribute, ""))
 	query.attributes = []string{attribute}
 	query.sizeLimit = 1
 	// Only types that were found are remembered. An attribute that is hidden or unused is asked about again, because that may change.
 	cacheKey := fmt.Sprint(query)
-	if known := r.session.returnedTypes[cacheKey]; known != nil {
+	if known := c.session.returnedTypes[cacheKey]; known != nil {
 		return known, false, nil
 	}
 
 	// One entry is enough, so "size limit exceeded" is expected. An error counts only if it comes without a result.
-	result, err := r.find(query)
+	result, err := c.find(query)
 	if result == nil {
 		return nil, false, err
 	}
@@ -188,6 +180,6 @@ func (r *reader) typesOf(all search, attribute string) (types []string, isHidden
 			types = append(types, attributeType(returned))
 		}
 	}
-	r.session.returnedTypes[cacheKey] = types
+	c.session.returnedTypes[cacheKey] = types
 	return types, len(result.Entries) > 0 && len(types) == 0, nil
 }

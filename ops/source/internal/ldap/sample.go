@@ -18,15 +18,15 @@ import (
 var comparedAttribute = regexp.MustCompile(`\(([\w.;-]+)[:~<>=][^()]*%[sudSUD1-9]`)
 
 // Sample implements conn.TableReader.
-func (r *reader) Sample(ctx context.Context, add func(value string)) error {
-	stop := r.closeOnCancel(ctx)
+func (c *client) Sample(ctx context.Context, add func(value string)) error {
+	stop := c.closeOnCancel(ctx)
 	defer stop()
 
 	var attributes []string
-	if slices.Contains(namedAttributes(r.file), "mail") {
+	if slices.Contains(namedAttributes(c.file), "mail") {
 		attributes = []string{"mail"} // Its addresses supply the domains if the filter compares only local parts.
 	}
-	for _, match := range comparedAttribute.FindAllStringSubmatch(queryFilter(r.file), -1) {
+	for _, match := range comparedAttribute.FindAllStringSubmatch(queryFilter(c.file), -1) {
 		attributes = append(attributes, match[1])
 	}
 	slices.Sort(attributes)
@@ -35,7 +35,7 @@ func (r *reader) Sample(ctx context.Context, add func(value string)) error {
 		return errors.New("query_filter compares no readable attribute with the key")
 	}
 
-	return r.scan(r.entriesWith(attributes), attributes, func(entry *goldap.Entry) error {
+	return c.scan(c.entriesWith(attributes), attributes, func(entry *goldap.Entry) error {
 		for _, attribute := range entry.Attributes {
 			for _, value := range attribute.ByteValues {
 				add(string(value))
@@ -46,6 +46,6 @@ func (r *reader) Sample(ctx context.Context, add func(value string)) error {
 }
 
 // AccentBlindCollations implements conn.TableReader. No standard matching rule ignores accents.
-func (r *reader) AccentBlindCollations(context.Context) []string {
+func (c *client) AccentBlindCollations(context.Context) []string {
 	return nil
 }

@@ -13,11 +13,11 @@ import (
 const maxSchemaAge = time.Hour
 
 // readSchema returns the schema, or the zero value if the server does not show it.
-func (r *reader) readSchema() (queryshape.Schema, error) {
-	if time.Since(r.session.schemaReadAt) < maxSchemaAge {
-		return r.session.schema, nil
+func (c *client) readSchema() (queryshape.Schema, error) {
+	if time.Since(c.session.schemaReadAt) < maxSchemaAge {
+		return c.session.schema, nil
 	}
-	names, err := r.valuesOf(entrySearch("", "subschemaSubentry"))
+	names, err := c.valuesOf(entrySearch("", "subschemaSubentry"))
 	if err != nil {
 		return queryshape.Schema{}, err
 	}
@@ -25,18 +25,18 @@ func (r *reader) readSchema() (queryshape.Schema, error) {
 	// A server may hide its root entry, and still show the schema under OpenLDAP's name for it.
 	query := entrySearch(append(names, "cn=Subschema")[0], "attributeTypes")
 	query.filter = "(objectClass=subschema)"
-	descriptions, err := r.valuesOf(query)
+	descriptions, err := c.valuesOf(query)
 	if err != nil || len(descriptions) == 0 {
 		return queryshape.Schema{}, err
 	}
-	r.session.schema = queryshape.ParseSchema(descriptions)
-	r.session.schemaReadAt = time.Now()
-	return r.session.schema, nil
+	c.session.schema = queryshape.ParseSchema(descriptions)
+	c.session.schemaReadAt = time.Now()
+	return c.session.schema, nil
 }
 
 // valuesOf returns the values that a search finds, or none if the server denies it.
-func (r *reader) valuesOf(query search) ([]string, error) {
-	result, err := r.find(query)
+func (c *client) valuesOf(query search) ([]string, error) {
+	result, err := c.find(query)
 	if isDenied(err) {
 		return nil, nil
 	}

@@ -24,9 +24,9 @@ type session struct {
 	host string
 
 	timeLimit     int                 // of each search, in seconds; 0 for none
-	returnedTypes map[string][]string // the results of reader.typesOf
+	returnedTypes map[string][]string // the results of client.typesOf
 
-	schema       queryshape.Schema // the result of reader.readSchema
+	schema       queryshape.Schema // the result of client.readSchema
 	schemaReadAt time.Time
 }
 
@@ -61,12 +61,12 @@ func (s *session) Begin(_ context.Context, options conn.Transaction) error {
 
 // Table implements conn.Session.
 func (s *session) Table(work conn.Work) conn.TableReader {
-	return &reader{client: &client{
+	return &client{
 		session:  s,
 		file:     work.File,
 		notes:    work.Notes,
 		received: work.Received,
-	}}
+	}
 }
 
 // Verify implements conn.Session.
@@ -82,12 +82,7 @@ func (s *session) Close() {
 	s.conn.Close()
 }
 
-// A reader implements conn.TableReader.
-type reader struct {
-	*client
-}
-
 // closeOnCancel closes the session if ctx ends before stop is called. A search takes no context, so that is the only way to interrupt it.
-func (r *reader) closeOnCancel(ctx context.Context) (stop func() bool) {
-	return context.AfterFunc(ctx, r.session.Close)
+func (c *client) closeOnCancel(ctx context.Context) (stop func() bool) {
+	return context.AfterFunc(ctx, c.session.Close)
 }

@@ -64,7 +64,7 @@ func (Driver) Lookup(file *tablecf.File) (conn.Lookup, error) {
 	if err != nil {
 		return conn.Lookup{}, err
 	}
-	lookup := sqltable.DescribeLookup(file, query, dialect(), file.Get("dbname"))
+	lookup := sqltable.DescribeLookup(file, query, queryshape.MySQL{}, file.Get("dbname"))
 	if conversion.MatchString(query) {
 		lookup.DependsOnEncoding = true
 	}
@@ -77,12 +77,12 @@ var conversion = regexp.MustCompile(`(?i)\b(cast|convert)\s*\(`)
 
 // Dump implements conn.Driver.
 func (Driver) Dump(file *tablecf.File) (conn.Dump, error) {
-	return sqltable.DescribeDump(file, dialect(), file.Get("dbname"), file.Get("charset"))
+	return sqltable.DescribeDump(file, queryshape.MySQL{}, file.Get("dbname"), file.Get("charset"))
 }
 
 // DeriveDump implements conn.Driver.
 func (Driver) DeriveDump(file *tablecf.File) (lines string, err error) {
-	return sqltable.DeriveDump(file, dialect())
+	return sqltable.DeriveDump(file, queryshape.MySQL{})
 }
 
 // NoticeDeviations implements conn.Driver.
@@ -95,13 +95,9 @@ func (Driver) NoticeDeviations(file *tablecf.File, notes *tablecf.Notes) {
 	}
 }
 
-func dialect() queryshape.Dialect {
-	return queryshape.MySQL{}
-}
-
 func language() sqltable.Language {
 	return sqltable.Language{
-		Dialect:      dialect(),
+		Dialect:      queryshape.MySQL{},
 		NameQuote:    "`",
 		CatalogQuery: catalogQuery,
 		AccentTest:   "COLLATION(k), CONCAT(LEFT(k, 0), 'e') = CONCAT(LEFT(k, 0), _utf8mb4 X'C3A9')",

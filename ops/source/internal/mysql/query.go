@@ -1,7 +1,5 @@
 package mysql
 
-// This file implements sqltable.Querier.
-
 import (
 	"bytes"
 	"context"
@@ -45,7 +43,7 @@ func (s *session) Values(ctx context.Context, query string) ([]string, error) {
 
 // Dump implements sqltable.Querier.
 func (s *session) Dump(ctx context.Context, work conn.Work, query string, take sqltable.RowFunc) error {
-	if sqltable.IsRepeatableDump(query, dialect()) {
+	if sqltable.IsRepeatableDump(query, queryshape.MySQL{}) {
 		return s.dumpTrimmed(ctx, work, query, take)
 	}
 
@@ -53,7 +51,7 @@ func (s *session) Dump(ctx context.Context, work conn.Work, query string, take s
 	// most such cases. For those inside a stored function, the server's counters of statements do.
 	countsBefore := s.statementCounts(ctx)
 	err := s.dumpTrimmed(ctx, work, query, take)
-	if s.statementCounts(ctx) != countsBefore || queryshape.MayChangeSession(query, dialect()) {
+	if s.statementCounts(ctx) != countsBefore || queryshape.MayChangeSession(query, queryshape.MySQL{}) {
 		s.mayHaveState = true
 	}
 	return err

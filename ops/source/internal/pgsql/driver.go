@@ -97,7 +97,7 @@ func (d Driver) Lookup(file *tablecf.File) (conn.Lookup, error) {
 	if err != nil {
 		return conn.Lookup{}, err
 	}
-	return sqltable.DescribeLookup(file, query, dialect(), d.databases(file)), nil
+	return sqltable.DescribeLookup(file, query, queryshape.PostgreSQL{}, d.databases(file)), nil
 }
 
 // lookupQuery is sqltable.LookupQuery, but also knows the obsolete setting select_function.
@@ -114,7 +114,7 @@ func usesSelectFunction(file *tablecf.File) bool {
 
 // Dump implements conn.Driver.
 func (d Driver) Dump(file *tablecf.File) (conn.Dump, error) {
-	return sqltable.DescribeDump(file, dialect(), d.databases(file), cmp.Or(file.Get("encoding"), defaultEncoding))
+	return sqltable.DescribeDump(file, queryshape.PostgreSQL{}, d.databases(file), cmp.Or(file.Get("encoding"), defaultEncoding))
 }
 
 // DeriveDump implements conn.Driver.
@@ -122,7 +122,7 @@ func (Driver) DeriveDump(file *tablecf.File) (lines string, err error) {
 	if usesSelectFunction(file) {
 		return "", errors.New("select_function takes one key")
 	}
-	return sqltable.DeriveDump(file, dialect())
+	return sqltable.DeriveDump(file, queryshape.PostgreSQL{})
 }
 
 // NoticeDeviations implements conn.Driver.
@@ -130,13 +130,9 @@ func (Driver) NoticeDeviations(file *tablecf.File, notes *tablecf.Notes) {
 	sqltable.NoticeCharacterSet(notes, "encoding", file.Get("encoding"))
 }
 
-func dialect() queryshape.Dialect {
-	return queryshape.PostgreSQL{}
-}
-
 func language() sqltable.Language {
 	return sqltable.Language{
-		Dialect:      dialect(),
+		Dialect:      queryshape.PostgreSQL{},
 		NameQuote:    `"`,
 		CatalogQuery: catalogQuery,
 		AccentTest:   `pg_collation_for(k), (left(k, 0) || 'e' = left(k, 0) || U&'\00E9')::int`,

@@ -41,7 +41,7 @@ func (s *session) Rows(ctx context.Context, query string, take sqltable.RowFunc)
 // Values implements sqltable.Querier. It returns the values of the last statement of a query, as libpq does for Postfix.
 func (s *session) Values(ctx context.Context, query string) ([]string, error) {
 	// After a COMMIT, the remaining statements would run outside our read-only transaction.
-	if strings.Contains(query, ";") && queryshape.MayChangeSession(query, dialect()) {
+	if strings.Contains(query, ";") && queryshape.MayChangeSession(query, queryshape.PostgreSQL{}) {
 		return nil, fmt.Errorf("%w: it has a statement that a rollback would not undo", dberr.ErrWrites)
 	}
 
@@ -94,7 +94,7 @@ func (s *session) Dump(ctx context.Context, work conn.Work, query string, take s
 		})
 	}
 
-	if queryshape.MayChangeSession(query, dialect()) {
+	if queryshape.MayChangeSession(query, queryshape.PostgreSQL{}) {
 		s.mayHaveState = true // End then closes the connection, instead of keeping it for the next transaction.
 	}
 	encoding := s.dumpEncoding(work)
