@@ -9,7 +9,6 @@ import (
 	"os"
 
 	"postraft/dict/base/private"
-	"postraft/ops/host/fsutil"
 )
 
 // A backlogFile is the path of the file that keeps the changes of a Queue across a crash.
@@ -57,8 +56,4 @@ func (f backlogFile) markOldestDone() error {
 		return err
 	}
 	return file.Sync()
-}
-
-func (f backlogFile) remove() error {
-	return fsutil.Remove(string(f))
 }

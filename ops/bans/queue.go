@@ -7,6 +7,7 @@ import (
 
 	"postraft/dict/base/wait"
 	"postraft/ops/api"
+	"postraft/ops/host/fsutil"
 	"postraft/ops/host/task"
 )
 
@@ -184,7 +185,7 @@ func (q *Queue) finishFirst(done outcome) {
 	if q.hasBacklog && len(q.requests) == 0 {
 		q.hasBacklog = false
 		q.report(effectWaiting, nil)
-		q.report(effectUnsaved, q.file.remove())
+		q.report(effectUnsaved, fsutil.Remove(string(q.file)))
 	} else if q.hasBacklog && q.file.markOldestDone() != nil {
 		q.keepBacklogLocked() // This rewrites the file, or reports why that fails.
 	}

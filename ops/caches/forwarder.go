@@ -58,10 +58,6 @@ func (f *failure) advice() string {
 	return "check the connection to the leader and the disks of the voters: postraft status --all"
 }
 
-func newForwarder(node *cluster.Node, buffer *proxy.CacheBuffer) *forwarder {
-	return &forwarder{node: node, buffer: buffer, missing: map[string]bool{}}
-}
-
 // run works until ctx has ended, and the buffer has drained or stopTimeout has passed.
 func (f *forwarder) run(ctx context.Context) {
 	sending, stopSending := context.WithCancel(context.WithoutCancel(ctx))

@@ -48,26 +48,19 @@ func (g *Guard) checkEdits(instance string, miss stale.Miss) error {
 		return nil
 	}
 
-	edit, preventsRejection := firstEditOf(search.Edits(), g.decisiveTables(allPlans, instance, miss))
-	if !preventsRejection {
-		return nil
+	decisive := g.decisiveTables(allPlans, instance, miss)
+	first := slices.IndexFunc(search.Edits(), func(edit stale.Edit) bool { return slices.Contains(decisive, edit.Table) })
+	if first < 0 {
+		return nil // No edit would have prevented a rejection.
 	}
+	edit := search.Edits()[first]
+
 	// RETRY for one member of a list would defer the mail of all its members.
 	members := func() stale.Targets { return g.membersOfAliases(allPlans, instance) }
 	if search.MayExpandAlias(&plan.Rule, miss, members) {
 		return nil
 	}
 	return fmt.Errorf("an edit of %s has not been merged into table %s; %w", edit.Path, edit.Table, stale.ErrUnknownRecipient)
-}
-
-// firstEditOf returns the first edit that belongs to one of some raft tables.
-func firstEditOf(edits []stale.Edit, raftTables []string) (edit stale.Edit, found bool) {
-	for _, edit := range edits {
-		if slices.Contains(raftTables, edit.Table) {
-			return edit, true
-		}
-	}
-	return stale.Edit{}, false
 }
 
 // membersOfAliases returns the addresses to which the aliases of an instance lead. It reads them again only after they have changed.

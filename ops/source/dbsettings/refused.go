@@ -11,7 +11,7 @@ package dbsettings
 // start is the moment at which this agent first saw the refusal.
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -78,8 +78,8 @@ func (w *Watcher) observeRefusals() map[refusalReport]time.Time {
 
 // refusalTimes remembers when each report was first observed. Its zero value is empty, and it is safe for concurrent use.
 type refusalTimes struct {
-	mu        sync.Mutex // guards firstSeen
-	firstSeen map[refusalReport]time.Time
+	mu        sync.Mutex                  // guards firstSeen
+	firstSeen map[refusalReport]time.Time // it is replaced, and never modified
 }
 
 // update records the present reports, and returns their times. It forgets all others, so a later refusal of the same login is new again.
@@ -90,14 +90,10 @@ func (t *refusalTimes) update(reports []refusalReport) map[refusalReport]time.Ti
 		t.firstSeen = nil
 		return nil
 	}
-	if t.firstSeen == nil {
-		t.firstSeen = map[refusalReport]time.Time{}
-	}
-	maps.DeleteFunc(t.firstSeen, func(report refusalReport, _ time.Time) bool { return !slices.Contains(reports, report) })
+	present := map[refusalReport]time.Time{}
 	for _, report := range reports {
-		if _, isKnown := t.firstSeen[report]; !isKnown {
-			t.firstSeen[report] = time.Now()
-		}
+		present[report] = cmp.Or(t.firstSeen[report], time.Now())
 	}
-	return maps.Clone(t.firstSeen)
+	t.firstSeen = present
+	return present
 }

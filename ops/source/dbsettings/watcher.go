@@ -139,11 +139,10 @@ func (w *Watcher) checkOriginal(table string, duplicate source.Duplicate) {
 	switch {
 	case latest == nil:
 		delete(w.edits, duplicate.Path)
-	case previous == nil:
-		latest.postfixLogin = parsePostfixLogin(latest.duplicate.Original, latest.original.Text)
-		w.edits[duplicate.Path] = latest
-	case previous.isSupersededBy(latest):
-		latest.login = previous.login // merge compares the new login with this one.
+	case previous == nil || previous.isSupersededBy(latest):
+		if previous != nil {
+			latest.login = previous.login // merge compares the new login with this one.
+		}
 		latest.postfixLogin = parsePostfixLogin(latest.duplicate.Original, latest.original.Text)
 		w.edits[duplicate.Path] = latest
 	case previous.state == settling:

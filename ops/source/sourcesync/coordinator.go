@@ -75,7 +75,7 @@ func (s *Syncer) Join(svc *service.Service, b *board.Board) *Coordinator {
 func (c *Coordinator) Run(ctx context.Context) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
-	asking.Go(func() { task.Every(ctx, c.syncer.compareInterval(), func() { c.askOthers(ctx) }) })
+	asking.Go(func() { task.Every(ctx, c.syncer.config.CompareEvery, func() { c.askOthers(ctx) }) })
 	defer c.forwarded.stop()
 
 	var definitions task.Jobs[*trackedSource]
@@ -109,10 +109,6 @@ func (c *Coordinator) pause() time.Duration {
 		return observerInterval
 	}
 	return stepInterval
-}
-
-func (s *Syncer) compareInterval() time.Duration {
-	return cmp.Or(s.config.CompareEvery, defaultCompareInterval)
 }
 
 // askOthers fetches what is not on the board. After a failure, the previous answers remain.

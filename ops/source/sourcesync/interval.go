@@ -1,8 +1,11 @@
 package sourcesync
 
 import (
+	"context"
 	"slices"
 	"time"
+
+	"postraft/ops/api"
 )
 
 // A changed or deleted entry is served until the next sync, so an adaptive source is read as often as its server can afford.
@@ -95,4 +98,18 @@ func (o *trackedSource) usualInterval() time.Duration {
 		return o.table.Every
 	}
 	return min(IntervalFor(o.readCost()), o.table.Every)
+}
+
+// minSyncTimeout limits one sync, so that a server which hangs is given up. A table with a longer interval gets that interval instead.
+const minSyncTimeout = 2 * time.Minute
+
+// syncTimeout returns how long one sync of the table may take.
+func (t Table) syncTimeout() time.Duration {
+	return max(minSyncTimeout, t.Every)
+}
+
+func (t Table) withSyncTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	timeout := t.syncTimeout()
+	tooSlow := api.Errorf(api.Retry, "timed out after %v", timeout).Advise("increase source_interval to allow more time")
+	return context.WithTimeoutCause(ctx, timeout, tooSlow)
 }

@@ -232,6 +232,6 @@ func (c *Coordinator) watchDefinition(ctx context.Context, src *trackedSource) {
 			latest = *parsed
 			src.setDigest(parsed.digest, nil)
 		}
-		wait.Sleep(ctx, c.syncer.compareInterval())
+		wait.Sleep(ctx, c.syncer.config.CompareEvery)
 	}
 }

@@ -129,20 +129,19 @@ func readError(table source.RoundTable, outcome source.Outcome) error {
 	if refusal := table.Source.Memory.Err(); refusal != nil {
 		return api.Classify(refusal)
 	}
-	if errors.Is(outcome.Err, budget.ErrExhausted) {
+	switch {
+	case outcome.Err == nil:
+		return nil
+	case errors.Is(outcome.Err, budget.ErrExhausted):
 		return api.Classify(outcome.Err) // A step of the read has had a reservation of its own.
-	}
-	if errors.Is(outcome.Err, source.ErrLoginRefused) {
+	case errors.Is(outcome.Err, source.ErrLoginRefused):
 		return api.Errorf(api.Retry, "%v", outcome.Err).
 			Advise("to avoid a lockout, a refused login is repeated only once an hour; "+
 				"correct the table's file or the account; to try again now, run: postraft source sync %s", table.Name)
-	}
-	if errors.Is(outcome.Err, source.ErrWrites) {
+	case errors.Is(outcome.Err, source.ErrWrites):
 		return api.Errorf(api.Config, "%v", outcome.Err).
 			Advise("leave the table on its server, or add a dump_query that only reads to its file")
-	}
-	if outcome.Err != nil {
+	default:
 		return ClassifyError(outcome.Err)
 	}
-	return nil
 }

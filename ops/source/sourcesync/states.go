@@ -99,10 +99,7 @@ func (c *Coordinator) states(readers *readerStates) []api.SourceState {
 		readers.addProgress(&state)
 		byTable[table] = state
 	}
-	return sortedStates(byTable)
-}
 
-func sortedStates(byTable map[string]api.SourceState) []api.SourceState {
 	states := []api.SourceState{}
 	for _, table := range slices.Sorted(maps.Keys(byTable)) {
 		states = append(states, byTable[table])

@@ -24,23 +24,7 @@ func StoredSources(dataDir string) (map[string]string, error) {
 		return nil, fmt.Errorf("%s does not list them", path)
 	}
 
-	// The later loops take precedence, as they do in a running agent.
-	sources := registeredSources(records)
-	for _, posted := range records {
-		for table, file := range posted.Files {
-			sources[table] = api.WatchedFilePrefix + file.Path
-		}
-	}
-	for _, posted := range records {
-		for table, report := range posted.Sources {
-			sources[table] = report.Source
-		}
-	}
-	return sources, nil
-}
-
-// registeredSources returns the sources that the cluster remembers, even if no node defines them any more; see vanished.go.
-func registeredSources(records []record) map[string]string {
+	// The cluster remembers a source even if no node defines it any more; see vanished.go.
 	newest := map[string]registration{}
 	for _, posted := range records {
 		keepNewest(newest, posted.Registrations, compareRegistrations)
@@ -53,5 +37,17 @@ func registeredSources(records []record) map[string]string {
 			sources[table] = api.WatchedFilePrefix + registered.File
 		}
 	}
-	return sources
+
+	// The later loops take precedence, as they do in a running agent.
+	for _, posted := range records {
+		for table, file := range posted.Files {
+			sources[table] = api.WatchedFilePrefix + file.Path
+		}
+	}
+	for _, posted := range records {
+		for table, report := range posted.Sources {
+			sources[table] = report.Source
+		}
+	}
+	return sources, nil
 }

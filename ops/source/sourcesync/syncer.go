@@ -33,6 +33,7 @@
 package sourcesync
 
 import (
+	"cmp"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -107,6 +108,7 @@ type Syncer struct {
 
 // New returns a Syncer. It synchronizes only on request, until the Coordinator from Join runs.
 func New(config Config) *Syncer {
+	config.CompareEvery = cmp.Or(config.CompareEvery, defaultCompareInterval)
 	s := &Syncer{config: config, configuredCh: make(chan struct{}, 1)}
 	s.tracked.Store(&map[string]*trackedSource{})
 	s.Configure(config.Tables, config.PostfixConfigDir)

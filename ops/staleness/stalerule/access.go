@@ -6,6 +6,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/stale"
 	"postraft/ops/postfix/catalog"
+	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )
 
@@ -21,8 +22,7 @@ const recipientAccess = "check_recipient_access"
 // addAccessLists adds a rule for each raft table in check_recipient_access that can safely answer RETRY.
 func (p *planner) addAccessLists() {
 	// The rule removes address extensions, and cannot tell which service is asking.
-	_, isUniform := p.commonValue("recipient_delimiter")
-	if !isUniform {
+	if p.servicesDifferInDelimiter() {
 		return
 	}
 	for _, use := range p.uses {
@@ -102,13 +102,7 @@ func hasNoAddressKeys(use catalog.Use) bool {
 	return keys == catalog.DomainKeys || keys == catalog.HostKeys
 }
 
-// commonValue returns the value that all services have for a parameter, and whether there is one.
-func (p *planner) commonValue(parameter string) (value string, isUniform bool) {
-	value = p.Config.Value(parameter)
-	for _, service := range p.Config.Services() {
-		if service.Value(parameter) != value {
-			return "", false
-		}
-	}
-	return value, true
+func (p *planner) servicesDifferInDelimiter() bool {
+	inMainCF := p.Config.Value("recipient_delimiter")
+	return slices.ContainsFunc(p.Config.Services(), func(service *conf.Service) bool { return service.Value("recipient_delimiter") != inMainCF })
 }

@@ -103,7 +103,7 @@ func patternsOf(class Class) stale.DomainList {
 // newUnlisted returns the rule without its classes. knownIn has the raft tables in which an entry makes an address of any class valid.
 func (p *planner) newUnlisted() (unlisted stale.Unlisted, knownIn []string, err error) {
 	unlisted.Origin = p.origin()
-	if _, isUniform := p.commonValue("recipient_delimiter"); !isUniform {
+	if p.servicesDifferInDelimiter() {
 		return unlisted, nil, errors.New("give all services in master.cf the same recipient_delimiter")
 	}
 	aliases := p.newSearch(p.Config.Master(), aliasMaps)

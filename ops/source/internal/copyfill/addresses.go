@@ -61,8 +61,8 @@ func comparedCells(plan queryshape.Plan, tables map[string]*Rows) iter.Seq[strin
 		isDone := map[queryshape.Column]bool{} // A query may use a table several times.
 		for _, use := range plan.Uses {
 			rows := tables[use.Table]
-			isCompared := make([]bool, len(rows.Columns()))
-			for i, name := range rows.Columns() {
+			isCompared := make([]bool, len(rows.columns))
+			for i, name := range rows.columns {
 				column := queryshape.Column{Table: use.Table, Name: name}
 				isCompared[i] = use.Columns[name]&queryshape.Name != 0 && !isDone[column]
 				isDone[column] = isDone[column] || isCompared[i]

@@ -43,7 +43,7 @@ func newNameReader(queries []Query, tables map[string]*Rows) *nameReader {
 		domainsAt: map[queryshape.Column]domainsByValue{},
 	}
 	for table, rows := range tables {
-		r.roles[table] = make([]queryshape.Role, len(rows.Columns()))
+		r.roles[table] = make([]queryshape.Role, len(rows.columns))
 	}
 	for _, query := range queries {
 		r.addRoles(query.Plan)
@@ -61,7 +61,7 @@ func newNameReader(queries []Query, tables map[string]*Rows) *nameReader {
 
 func (r *nameReader) addRoles(plan queryshape.Plan) {
 	for _, use := range plan.Uses {
-		for i, column := range r.tables[use.Table].Columns() {
+		for i, column := range r.tables[use.Table].columns {
 			r.roles[use.Table][i] |= use.Columns[column]
 		}
 	}

@@ -23,8 +23,8 @@ type rowHasher struct {
 }
 
 func newRowHasher(use queryshape.Use, rows *Rows, joined []joinIndex) rowHasher {
-	roles := make([]queryshape.Role, len(rows.Columns()))
-	for i, name := range rows.Columns() {
+	roles := make([]queryshape.Role, len(rows.columns))
+	for i, name := range rows.columns {
 		roles[i] = use.Columns[name]
 	}
 	return rowHasher{rows: rows, roles: roles, joined: joined}
@@ -39,7 +39,7 @@ func (h rowHasher) hash(row []Cell) uint64 {
 	var sum uint64
 	for _, cell := range row {
 		if h.roles[cell.Column] != 0 {
-			column := h.rows.Columns()[cell.Column]
+			column := h.rows.columns[cell.Column]
 			sum += xxh3.HashStringSeed(cell.Stored, xxh3.HashString(column))
 		}
 	}
@@ -58,10 +58,6 @@ func (h rowHasher) hash(row []Cell) uint64 {
 type joinIndex struct {
 	parentColumn string
 	sums         map[uint64]uint64 // by joinKeys
-}
-
-func newJoinIndex(parentColumn string) joinIndex {
-	return joinIndex{parentColumn: parentColumn, sums: map[uint64]uint64{}}
 }
 
 // add adds the hash of a row, given the values of its joined column.

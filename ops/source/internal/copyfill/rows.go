@@ -29,7 +29,7 @@ const (
 
 // A Cell is one value of a row. A NULL has no cell, and an LDAP attribute has one for each value.
 type Cell struct {
-	Column int    // an index of Rows.Columns
+	Column int    // an index of the columns from NewRows
 	Stored string // as the server has it
 
 	// Value is Stored without the control characters that a Unicode collation ignores. Such a server finds the row "ct\x01l" for the key
@@ -40,11 +40,6 @@ type Cell struct {
 // NewRows returns an empty table with some columns.
 func NewRows(columns []string) *Rows {
 	return &Rows{columns: columns}
-}
-
-// Columns returns the names of the columns.
-func (r *Rows) Columns() []string {
-	return r.columns
 }
 
 // Len returns the number of rows.

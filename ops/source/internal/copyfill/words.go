@@ -146,7 +146,7 @@ func (c *wordCollector) addTable(use queryshape.Use, rows *Rows, joined []joinIn
 	joins := make([]joinIndex, len(use.Paths))
 	for i, path := range use.Paths {
 		if path.IsJoin() {
-			joins[i] = newJoinIndex(path.ParentColumn)
+			joins[i] = joinIndex{parentColumn: path.ParentColumn, sums: map[uint64]uint64{}}
 		}
 	}
 

@@ -15,8 +15,8 @@ import (
 	"postraft/ops/source/internal/tablecf"
 )
 
-// WithDump appends a derived dump to the text of the original.
-func (p Pair) WithDump(original []byte) ([]byte, error) {
+// withDump appends a derived dump to the text of the original.
+func (p Pair) withDump(original []byte) ([]byte, error) {
 	file, err := tablecf.Parse(p.Original, original)
 	if err != nil {
 		return nil, err

@@ -76,7 +76,7 @@ func (p Pair) Derive() ([]byte, error) {
 	if p.Purpose == ForFallback {
 		return text, nil
 	}
-	return p.WithDump(text)
+	return p.withDump(text)
 }
 
 // IsRewrittenSince reports whether the original has been written since a version of the duplicate was taken from it. That needs no right

@@ -139,6 +139,6 @@ func (a *attempt) finish(t *task) {
 	t.outcome = Outcome{Err: t.Notes.Redact(t.outcome.Err)}
 	a.connection.NoteFailure()
 	if t.isCopy() {
-		a.history.forgetCopy(t) // Its plan may be outdated, so the next round makes a new one.
+		delete(a.history.copies, t.Name) // Its plan may be outdated, so the next round makes a new one.
 	}
 }

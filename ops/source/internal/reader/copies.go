@@ -21,7 +21,6 @@ import (
 	"slices"
 	"sync"
 
-	"postraft/dict"
 	"postraft/ops/source/internal/copyfill"
 )
 
@@ -85,19 +84,14 @@ func (a *attempt) updateCopy(ctx context.Context, t *task, siteNames func() *cop
 		return err
 	}
 
-	past.recordUpdate(job, result)
-	past.inputChecksum = a.inputChecksum(t) // This reads usesSiteNames, which recordUpdate has set.
+	past.isCurrent = true
+	past.usesSiteNames = result.UsesSiteNames
+	past.pending = result.Pending
+	past.challenge = result.Challenge
+	past.renewal.record(job, result)
+	past.inputChecksum = a.inputChecksum(t) // This reads usesSiteNames.
 	t.outcome.Update = &result
 	return nil
-}
-
-// recordUpdate remembers an update of the copy for the next round.
-func (h *copyHistory) recordUpdate(job copyfill.Job, result copyfill.Result) {
-	h.isCurrent = true
-	h.usesSiteNames = result.UsesSiteNames
-	h.pending = result.Pending
-	h.challenge = result.Challenge
-	h.renewal.record(job, result)
 }
 
 // collectSiteNames returns the users and domains of the whole database. A query such as that for alias domains can find addresses that
@@ -107,8 +101,7 @@ func (a *attempt) collectSiteNames() *copyfill.Names {
 	for _, t := range workingTasks(a.copies) {
 		queries = append(queries, t.query)
 	}
-	var sources []dict.Content
-	sources = slices.AppendSeq(sources, maps.Values(a.request.UnreadSources))
+	sources := slices.Collect(maps.Values(a.request.UnreadSources))
 	for _, t := range a.tasks {
 		if t.outcome.Reading != nil {
 			sources = append(sources, t.outcome.Reading)

@@ -61,14 +61,16 @@ func newHistory() *history {
 	}
 }
 
-// record stores a reading in sources or serverTables, and reports whether it has fewer rows than the previous one.
-func (h *history) record(contents map[string]contentHistory, name string, reading contentHistory) (hasShrunk bool) {
+// recordReading stores a reading in history.sources or history.serverTables, and notes how it differs from the previous one.
+func (a *attempt) recordReading(contents map[string]contentHistory, name string, reading contentHistory) {
 	previous := contents[name]
 	contents[name] = reading
 	if reading.checksum != previous.checksum {
-		h.changes++
+		a.history.changes++
 	}
-	return reading.rows < previous.rows
+	if reading.rows < previous.rows {
+		a.hasShrunk = true
+	}
 }
 
 // copyOf returns the history of a fallback copy.
@@ -79,8 +81,4 @@ func (h *history) copyOf(t *task) *copyHistory {
 		h.copies[t.Name] = known
 	}
 	return known
-}
-
-func (h *history) forgetCopy(t *task) {
-	delete(h.copies, t.Name)
 }

@@ -88,9 +88,7 @@ func (a *attempt) readTable(ctx context.Context, t *task, table conn.ServerTable
 		latest:    rows,
 		serial:    a.transaction.serial,
 	}
-	if a.history.record(a.history.serverTables, table.Name, contentHistory{rows: rows.Len(), checksum: rows.Checksum()}) {
-		a.hasShrunk = true
-	}
+	a.recordReading(a.history.serverTables, table.Name, contentHistory{rows: rows.Len(), checksum: rows.Checksum()})
 	return nil
 }
 

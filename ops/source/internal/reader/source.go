@@ -66,10 +66,7 @@ func (a *attempt) readSource(ctx context.Context, t *task) error {
 	if hasCopies {
 		summary.checksum = checksumOf(t.sink.entries)
 	}
-	hasShrunk := a.history.record(a.history.sources, t.Name, summary)
-	if hasShrunk {
-		a.hasShrunk = true
-	}
+	a.recordReading(a.history.sources, t.Name, summary)
 	return nil
 }
 
