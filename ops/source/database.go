@@ -20,15 +20,6 @@ import (
 	"postraft/ops/source/internal/tablecf"
 )
 
-// driverFor returns the driver for one of Postfix's table types.
-func driverFor(tableType string) (conn.Driver, error) {
-	driver, ok := drivers.For(tableType)
-	if !ok {
-		return nil, fmt.Errorf("postraft cannot read tables of the type %q: want %s", tableType, serverForms())
-	}
-	return driver, nil
-}
-
 // postfixName returns the type and the path of the file that a source or a fallback copy names.
 func (s Source) postfixName() dict.Name {
 	if s.IsFallback() {
@@ -40,7 +31,7 @@ func (s Source) postfixName() dict.Name {
 // parseTable parses the settings of a source or a fallback copy. For a copy, an error names Postfix's file, which the operator would correct.
 func (s Source) parseTable(text []byte) (conn.Table, error) {
 	name := s.postfixName()
-	driver, err := driverFor(name.Type)
+	driver, err := drivers.Require(name.Type)
 	if err != nil {
 		return conn.Table{}, err
 	}

@@ -1,14 +1,5 @@
 package source
 
-// The agent usually may not read Postfix's file for an SQL or LDAP table, and it needs settings that Postfix does not know. So a migration
-// writes a second file. Postfix's file is called the original, and the agent's file its duplicate:
-//
-//	/etc/postfix/alias.cf                     the original, with a login and a query for one key
-//	/etc/postfix/alias.cf.postraft            the duplicate for a source, which adds a query for all entries
-//	/etc/postfix/alias.cf.postraft-fallback   the duplicate for a fallback copy, which needs no further query
-//
-// This file connects a Source with its duplicate. Package duplicate applies the edits of either file.
-
 import (
 	"errors"
 	"io/fs"
@@ -19,6 +10,9 @@ import (
 	"postraft/ops/source/internal/duplicate"
 	"postraft/ops/source/internal/tablecf"
 )
+
+// This file connects a Source with its duplicate, which is the agent's version of Postfix's file for an SQL or LDAP table. Package duplicate
+// has an example, and applies the edits of either file.
 
 const (
 	// CopySuffix is appended to the path of Postfix's file to name the duplicate for a source. The name dates from when a
@@ -45,35 +39,24 @@ type Store interface {
 
 // A Duplicate names the agent's file of settings, and the original from which it is derived. Neither file need exist.
 type Duplicate struct {
-	Original dict.Name // Postfix's table
-	Path     string
-
-	purpose duplicate.Purpose
+	duplicate.Pair
 }
 
 // Duplicate returns the duplicate that a source reads. ok is false if the source is not derived from a file of Postfix.
 func (s Source) Duplicate() (d Duplicate, ok bool) {
 	if s.IsFallback() {
-		return Duplicate{Original: s.FallbackFor(), Path: s.FallbackFile(), purpose: duplicate.ForFallback}, true
+		return Duplicate{Pair: duplicate.Pair{Original: s.FallbackFor(), Path: s.FallbackFile(), Purpose: duplicate.ForFallback}}, true
 	}
 	original, hasSuffix := strings.CutSuffix(s.what, CopySuffix)
 	if !s.IsServer() || !hasSuffix {
 		return Duplicate{}, false
 	}
-	return Duplicate{Original: dict.Name{Type: s.kind, Map: original}, Path: s.what}, true
-}
-
-func (d Duplicate) pair() (duplicate.Pair, error) {
-	driver, err := driverFor(d.Original.Type)
-	if err != nil {
-		return duplicate.Pair{}, err
-	}
-	return duplicate.Pair{Driver: driver, Original: d.Original.Map, Duplicate: d.Path, Purpose: d.purpose}, nil
+	return Duplicate{Pair: duplicate.Pair{Original: dict.Name{Type: s.kind, Map: original}, Path: s.what}}, true
 }
 
 // Source returns the source that has the duplicate's settings. It takes them from text, or from the file if text is empty.
 func (d Duplicate) Source(text []byte) Source {
-	if d.purpose == duplicate.ForFallback {
+	if d.Purpose == duplicate.ForFallback {
 		return Source{kind: kindFallback, what: d.Original.String(), Text: string(text)}
 	}
 	return Source{kind: d.Original.Type, what: d.Path, Text: string(text)}
@@ -86,15 +69,6 @@ func (d Duplicate) Read() (Version, error) {
 		return Version{}, err
 	}
 	return Version{Text: text, Modified: info.ModTime()}, nil
-}
-
-// Derive returns the text of a new duplicate.
-func (d Duplicate) Derive() ([]byte, error) {
-	pair, err := d.pair()
-	if err != nil {
-		return nil, err
-	}
-	return pair.Derive()
 }
 
 // Update returns the source that the duplicate should describe, and the names of the settings that it takes from an edit of the original.
@@ -129,33 +103,6 @@ func (d Duplicate) mergePresentOriginal(current Version) (text []byte, edited []
 		return nil, nil, err
 	}
 	return d.MergeOriginal(current, original)
-}
-
-// MergeOriginal applies the edits of the original to current, which has the settings in use. It returns their new text, and the names of
-// the edited ones. It refuses an edit by another user than root that would give that user a right of the agent.
-func (d Duplicate) MergeOriginal(current, original Version) (text []byte, edited []string, err error) {
-	pair, err := d.pair()
-	if err != nil {
-		return nil, nil, err
-	}
-	return pair.MergeOriginal(current, original)
-}
-
-// MergeDuplicate applies the change from one version of the duplicate to the next to current, which has the settings in use. It returns
-// their new text.
-func (d Duplicate) MergeDuplicate(current, before, after Version) ([]byte, error) {
-	pair, err := d.pair()
-	if err != nil {
-		return nil, err
-	}
-	return pair.MergeDuplicate(current, before, after)
-}
-
-// IsRewrittenSince reports whether the original has been written since a version of the duplicate was taken from it. That needs no right
-// to read the original. The result is false if it is missing.
-func (d Duplicate) IsRewrittenSince(taken Version) bool {
-	pair := duplicate.Pair{Original: d.Original.Map}
-	return pair.IsRewrittenSince(taken)
 }
 
 // isOutdated reports whether the original has an edit that the duplicate's file lacks. If the caller cannot read the original, any rewrite

@@ -3,10 +3,12 @@ package source
 import (
 	"os"
 	"path/filepath"
-	"postraft/dict"
 	"strings"
 	"testing"
 	"time"
+
+	"postraft/dict"
+	"postraft/ops/source/internal/duplicate"
 )
 
 // TestDuplicate_UpdateFromFile ensures that an edit of an original is noticed and taken over, and that what was written into the copy survives.
@@ -46,7 +48,7 @@ func TestDuplicate_UpdateFromFile(t *testing.T) {
 				}
 			}
 			path := filepath.Join(t.TempDir(), "alias.cf")
-			c := Duplicate{Original: dict.Name{Type: "mysql", Map: path}, Path: path + CopySuffix}
+			c := Duplicate{Pair: duplicate.Pair{Original: dict.Name{Type: "mysql", Map: path}, Path: path + CopySuffix}}
 			write(path, original)
 			created, _, err := c.Update()
 			if err != nil {

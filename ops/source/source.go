@@ -88,24 +88,15 @@ func Parse(text string) (Source, error) {
 	source := Source{kind: kind, what: what}
 	if source.IsFallback() {
 		if server, err := Parse(what); err != nil || !server.IsServer() {
-			return Source{}, fmt.Errorf("want fallback: before one of %s, with an absolute path", serverForms())
+			return Source{}, fmt.Errorf("want fallback: before one of %s, with an absolute path", drivers.Forms())
 		}
 		return source, nil
 	}
 	isKnown := source.IsServer() || source.IsRemote() || kind == kindCommand
 	if !isKnown || !filepath.IsAbs(what) {
-		return Source{}, fmt.Errorf("want %s, postraft:FILE or command:PROGRAM, with an absolute path", serverForms())
+		return Source{}, fmt.Errorf("want %s, postraft:FILE or command:PROGRAM, with an absolute path", drivers.Forms())
 	}
 	return source, nil
-}
-
-// serverForms returns the syntax of the sources on a server, as in "mysql:FILE, pgsql:FILE".
-func serverForms() string {
-	var forms []string
-	for _, driver := range drivers.All() {
-		forms = append(forms, driver.Traits().Type+":FILE")
-	}
-	return strings.Join(forms, ", ")
 }
 
 // IsServerType reports whether postraft can read the SQL or LDAP tables of one of Postfix's types, such as "mysql".

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"postraft/dict"
+	"postraft/ops/source/internal/duplicate"
 )
 
 // TestDuplicate_DeriveDump ensures that a query for one key becomes one for all entries, and that a query which then could miss some is
@@ -60,7 +61,7 @@ func TestDuplicate_DeriveDump(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text+"\n\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		d := Duplicate{Original: dict.Name{Type: c.kind, Map: path}, Path: path + ".copy"}
+		d := Duplicate{Pair: duplicate.Pair{Original: dict.Name{Type: c.kind, Map: path}, Path: path + ".copy"}}
 		derived, err := d.Derive()
 		s := d.Source(derived)
 		_, withoutStamp, _ := strings.Cut(s.Text, "\n")

@@ -75,7 +75,9 @@ func (f sqlFile) compare(t *testing.T, cases ...sqlCase) {
 		text := "hosts = " + f.address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = " + f.dbname +
 			"\nquery = SELECT goto FROM alias WHERE address = '%s' ORDER BY goto\n" + c.lines + "\n"
 		path := f.write("table.cf", text)
-		duplicate := source.Duplicate{Original: dict.Name{Type: f.kind, Map: path}, Path: path}
+		var duplicate source.Duplicate
+		duplicate.Original = dict.Name{Type: f.kind, Map: path}
+		duplicate.Path = path
 		derived, err := duplicate.Derive()
 		s := duplicate.Source(derived)
 		if err != nil || strings.Contains(text, "dump_query") {

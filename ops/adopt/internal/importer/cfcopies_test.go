@@ -66,10 +66,8 @@ func TestUpdateCFCopies_Private(t *testing.T) {
 	const text = "password = new\n"
 	path := filepath.Join(t.TempDir(), "virtual.cf.postraft")
 	adopttest.Must(t, os.WriteFile(path, nil, 0o644))
-	update := cfCopyUpdate{
-		cfCopy:  source.Duplicate{Path: path},
-		updated: source.Source{Text: text},
-	}
+	update := cfCopyUpdate{updated: source.Source{Text: text}}
+	update.cfCopy.Path = path
 	edits := OriginalEdits{runDir: t.TempDir(), cfCopyUpdates: []cfCopyUpdate{update}}
 	ignoreProgress := func(string) {}
 

@@ -16,19 +16,19 @@ import (
 )
 
 // withDump appends a derived dump to the text of the original.
-func (p Pair) withDump(original []byte) ([]byte, error) {
-	file, err := tablecf.Parse(p.Original, original)
+func (p Pair) withDump(driver conn.Driver, original []byte) ([]byte, error) {
+	file, err := tablecf.Parse(p.Original.Map, original)
 	if err != nil {
 		return nil, err
 	}
-	table := conn.Table{Driver: p.Driver, File: file}
+	table := conn.Table{Driver: driver, File: file}
 	if err := table.Format().Check(); err != nil {
 		return nil, err
 	}
-	lines, err := p.Driver.DeriveDump(file)
+	lines, err := driver.DeriveDump(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot be turned into a query for all entries: %w; write a copy with %s to %s: "+
-			"see SQL AND LDAP TABLES in postraft.cf(5)", p.Original, err, p.Driver.Traits().Dump[0], p.Duplicate)
+			"see SQL AND LDAP TABLES in postraft.cf(5)", p.Original.Map, err, driver.Traits().Dump[0], p.Path)
 	}
 	return withLines(original, lines), nil
 }

@@ -17,7 +17,8 @@ import (
 	"os"
 	"time"
 
-	"postraft/ops/source/internal/conn"
+	"postraft/dict"
+	"postraft/ops/source/internal/drivers"
 	"postraft/ops/source/internal/tablecf"
 )
 
@@ -56,19 +57,22 @@ const (
 
 // A Pair names an original and its duplicate. Neither file need exist.
 type Pair struct {
-	Driver    conn.Driver
-	Original  string // a path
-	Duplicate string // a path
-	Purpose   Purpose
+	Original dict.Name // Postfix's table
+	Path     string    // of the duplicate
+	Purpose  Purpose
 }
 
 // Derive returns the text of a new duplicate.
 func (p Pair) Derive() ([]byte, error) {
-	original, err := ReadVersion(p.Original)
+	driver, err := drivers.Require(p.Original.Type)
 	if err != nil {
 		return nil, err
 	}
-	file, err := tablecf.Parse(p.Original, original.Text)
+	original, err := ReadVersion(p.Original.Map)
+	if err != nil {
+		return nil, err
+	}
+	file, err := tablecf.Parse(p.Original.Map, original.Text)
 	if err != nil {
 		return nil, err
 	}
@@ -76,13 +80,13 @@ func (p Pair) Derive() ([]byte, error) {
 	if p.Purpose == ForFallback {
 		return text, nil
 	}
-	return p.withDump(text)
+	return p.withDump(driver, text)
 }
 
 // IsRewrittenSince reports whether the original has been written since a version of the duplicate was taken from it. That needs no right
 // to read the original. The result is false if it is missing.
 func (p Pair) IsRewrittenSince(taken Version) bool {
-	info, err := os.Stat(p.Original)
+	info, err := os.Stat(p.Original.Map)
 	if err != nil {
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/dict"
 	"postraft/ops/source/internal/conn"
 	"postraft/ops/source/internal/drivers"
 	"postraft/ops/source/internal/duplicate"
@@ -32,10 +33,10 @@ type editCase struct {
 func (c editCase) merge(t *testing.T, mode os.FileMode) (*tablecf.File, error) {
 	t.Helper()
 	dir := t.TempDir()
-	driver, _ := drivers.For(c.kind)
-	pair := duplicate.Pair{Driver: driver, Original: filepath.Join(dir, "alias.cf"), Duplicate: "alias.cf.x", Purpose: duplicate.ForFallback}
+	path := filepath.Join(dir, "alias.cf")
+	pair := duplicate.Pair{Original: dict.Name{Type: c.kind, Map: path}, Path: "alias.cf.x", Purpose: duplicate.ForFallback}
 	write := func(text string) duplicate.Version {
-		err := errors.Join(os.WriteFile(pair.Original, []byte(text), 0o600), os.Chmod(pair.Original, mode),
+		err := errors.Join(os.WriteFile(path, []byte(text), 0o600), os.Chmod(path, mode),
 			os.Chmod(dir, 0o700), os.Chmod(filepath.Dir(dir), 0o700))
 		if err != nil {
 			t.Fatal(err)

@@ -17,11 +17,14 @@ import (
 	"fmt"
 	"slices"
 
+	"postraft/ops/source/internal/conn"
+	"postraft/ops/source/internal/drivers"
 	"postraft/ops/source/internal/tablecf"
 )
 
 // An edit is a change of an original, on its way into the settings in use.
 type edit struct {
+	driver   conn.Driver
 	inUse    *tablecf.File // before the edit
 	original *tablecf.File // after the edit
 	names    []string      // the settings to take from the original
@@ -42,7 +45,7 @@ func (e edit) changesAny(names ...string) bool {
 }
 
 // MergeOriginal applies the edits of the original to current, which has the settings in use. It returns their new text, and the names of
-// the edited ones.
+// the edited ones. It refuses an edit by a user other than root that would give that user a right of the agent.
 func (p Pair) MergeOriginal(current, original Version) (text []byte, edited []string, err error) {
 	e, err := p.findEdit(current, original)
 	if err != nil {
@@ -53,12 +56,12 @@ func (p Pair) MergeOriginal(current, original Version) (text []byte, edited []st
 	}
 
 	merged := e.merged()
-	traits := p.Driver.Traits()
+	traits := e.driver.Traits()
 	if p.Purpose == ForSource && e.changesAny(traits.Lookup...) {
-		merged, err = renewDump(p.Driver, e.inUse, merged)
+		merged, err = renewDump(e.driver, e.inUse, merged)
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s has a new query, but %w; put that query and a matching %s into %s",
-				p.Original, err, traits.Dump[0], p.Duplicate)
+				p.Original.Map, err, traits.Dump[0], p.Path)
 		}
 	}
 
@@ -69,16 +72,20 @@ func (p Pair) MergeOriginal(current, original Version) (text []byte, edited []st
 
 // findEdit finds out which settings differ because somebody has edited the original.
 func (p Pair) findEdit(current, original Version) (edit, error) {
-	inUse, err := tablecf.Parse(p.Duplicate, current.Text)
+	driver, err := drivers.Require(p.Original.Type)
 	if err != nil {
 		return edit{}, err
 	}
-	inOriginal, err := tablecf.Parse(p.Original, original.Text)
+	inUse, err := tablecf.Parse(p.Path, current.Text)
+	if err != nil {
+		return edit{}, err
+	}
+	inOriginal, err := tablecf.Parse(p.Original.Map, original.Text)
 	if err != nil {
 		return edit{}, err
 	}
 
-	e := edit{inUse: inUse, original: inOriginal}
+	e := edit{driver: driver, inUse: inUse, original: inOriginal}
 	differing := tablecf.Differences(inOriginal, inUse)
 	base, hasStamp := parseStamp(current.Text)
 	switch {
@@ -87,18 +94,18 @@ func (p Pair) findEdit(current, original Version) (edit, error) {
 		e.names = slices.DeleteFunc(differing, func(name string) bool { return digests[name] == base.Settings[name] })
 	case original.Modified.After(current.Modified):
 		// Without a stamp, any difference in a setting that Postfix knows may be an edit.
-		e.names = slices.DeleteFunc(differing, func(name string) bool { return slices.Contains(p.Driver.Traits().Dump, name) })
+		e.names = slices.DeleteFunc(differing, func(name string) bool { return slices.Contains(e.driver.Traits().Dump, name) })
 	default:
 		// The original is the older file, so all differences are on purpose.
 	}
-	e.names = p.withoutProtected(e)
+	e.names = e.withoutProtected()
 	return e, nil
 }
 
 // withoutProtected returns the names of an edit without those that must not be applied: one that turns secret_values off, and a new password
 // for Postfix's account if the agent has an account of its own.
-func (p Pair) withoutProtected(e edit) []string {
-	traits := p.Driver.Traits()
+func (e edit) withoutProtected() []string {
+	traits := e.driver.Traits()
 	hasOwnAccount := e.inUse.Get(traits.Account) != e.original.Get(traits.Account) && !e.changesAny(traits.Account)
 	return slices.DeleteFunc(slices.Clone(e.names), func(name string) bool {
 		isOtherPassword := name == traits.Password && hasOwnAccount
@@ -110,11 +117,11 @@ func (p Pair) withoutProtected(e edit) []string {
 // MergeDuplicate applies the change from one version of the duplicate to the next to current, which has the settings in use. It returns
 // their new text.
 func (p Pair) MergeDuplicate(current, before, after Version) ([]byte, error) {
-	inAfter, err := tablecf.Parse(p.Duplicate, after.Text)
+	inAfter, err := tablecf.Parse(p.Path, after.Text)
 	if err != nil {
 		return nil, err
 	}
-	inBefore, err := tablecf.Parse(p.Duplicate, before.Text)
+	inBefore, err := tablecf.Parse(p.Path, before.Text)
 	isEditedByHand := err == nil && haveSameStamp(before, after)
 	if isEditedByHand {
 		if bytes.Equal(current.Text, before.Text) {
@@ -124,7 +131,7 @@ func (p Pair) MergeDuplicate(current, before, after Version) ([]byte, error) {
 	}
 
 	// A migration has written the duplicate again from the present original, or the previous one was unusable. So it replaces the settings.
-	inUse, err := tablecf.Parse(p.Duplicate, current.Text)
+	inUse, err := tablecf.Parse(p.Path, current.Text)
 	if err == nil && inUse.IsYes(tablecf.SecretValues) {
 		return withSettings(after.Text, []string{tablecf.SecretValues}, inUse), nil
 	}

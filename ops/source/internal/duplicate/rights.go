@@ -23,13 +23,13 @@ import (
 
 // checkRights returns an error if an edit could give its author a right of the agent.
 func (p Pair) checkRights(e edit) error {
-	if len(e.names) == 0 || tablecf.IsTrustedFile(p.Original) {
+	if len(e.names) == 0 || tablecf.IsTrustedFile(p.Original.Map) {
 		return nil
 	}
 	for _, name := range e.names {
-		if why := p.whyUnsafe(e, name); why != "" {
+		if why := e.whyUnsafe(name); why != "" {
 			err := fmt.Errorf("other users than root can change %s, and its new %s %s; if that is intended, put the same setting into %s",
-				p.Original, name, why, p.Duplicate)
+				p.Original.Map, name, why, p.Path)
 			return dberr.WithKind(dberr.ErrUnsafeEdit, err)
 		}
 	}
@@ -37,8 +37,8 @@ func (p Pair) checkRights(e edit) error {
 }
 
 // whyUnsafe says how one setting of an edit would use the agent's rights, or returns "".
-func (p Pair) whyUnsafe(e edit, name string) string {
-	traits := p.Driver.Traits()
+func (e edit) whyUnsafe(name string) string {
+	traits := e.driver.Traits()
 	merged := e.merged()
 	value := merged.Get(name)
 	loginSettings := slices.Concat([]string{traits.Account, traits.Password}, traits.Address, traits.Files)
@@ -53,9 +53,9 @@ func (p Pair) whyUnsafe(e edit, name string) string {
 		return "selects a file, which the agent would read with its own rights"
 	case name == "domain" && addsFileOrTable(e.inUse.Get(name), value):
 		return "names a file or a table, which the agent would read with its own rights"
-	case isLoginSetting && p.Driver.UsesAmbientCredentials(merged):
+	case isLoginSetting && e.driver.UsesAmbientCredentials(merged):
 		return "would let the agent log in as its own user, or with its own files"
-	case p.hasOwnLogin(e, loginSettings):
+	case e.hasOwnLogin(loginSettings):
 		return "would apply to the login that the operator has chosen for the agent"
 	}
 	return ""
@@ -73,9 +73,9 @@ func addsFileOrTable(before, after string) bool {
 }
 
 // hasOwnLogin reports whether the agent logs in otherwise than Postfix does, even after an edit.
-func (p Pair) hasOwnLogin(e edit, loginSettings []string) bool {
+func (e edit) hasOwnLogin(loginSettings []string) bool {
 	merged := e.merged()
-	logsInAsProcess := merged.Get(p.Driver.Traits().Account) == "" && p.Driver.UsesAmbientCredentials(merged)
+	logsInAsProcess := merged.Get(e.driver.Traits().Account) == "" && e.driver.UsesAmbientCredentials(merged)
 	return logsInAsProcess || slices.ContainsFunc(loginSettings, func(name string) bool {
 		return merged.Get(name) != e.original.Get(name)
 	})
