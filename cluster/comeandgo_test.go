@@ -14,6 +14,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/cluster/internal/event"
 	"postraft/dict/base/testkit"
 )
 
@@ -83,7 +84,7 @@ func TestNode_LeaveBesideFailedDisk(t *testing.T) {
 		disks[failed].Fail(syscall.EIO)
 		leaving.Put("t", "before", "1") // A node notices the failure only when it writes.
 		c.Eventually("the voter notices that its disk fails", func() error {
-			if failed.Status().Events[cluster.EventDiskFailing] == 0 {
+			if failed.Status().Events[event.DiskFailing] == 0 {
 				return errors.New("it has not recorded a failure")
 			}
 			return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/membership"
 	"postraft/fsm"
 )
@@ -46,7 +47,7 @@ func (l *leader) noteDifferences(found map[string][]fsm.Checkpoint) {
 			}
 		}
 		if l.differing[id] != 0 {
-			l.events.Add(EventDigestMismatch)
+			l.events.Add(event.DigestMismatch)
 		}
 	}
 }
@@ -90,7 +91,7 @@ func findWrongTables(found map[string][]fsm.Checkpoint, voters []string) map[str
 // leadership; the next leader does the rest.
 func (l *leader) replaceTables(ctx context.Context, id string, index uint64) {
 	reason := fmt.Sprintf("tables of %s differ from those of the majority at index %d", nameOf(id), index)
-	l.events.Add(EventDigestMismatch)
+	l.events.Add(event.DigestMismatch)
 	l.setWrongTables(id, reason)
 	l.logger.Error("tables have diverged", "member", nameOf(id), "id", id, "index", index)
 	if id == l.id {

@@ -17,6 +17,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/cluster/internal/event"
 	"postraft/cluster/store"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
@@ -79,7 +80,7 @@ func TestNode_DiskFull(t *testing.T) {
 		}
 		c.Eventually("the node warns of its disk", func() error {
 			warned := strings.Contains(fmt.Sprint(old.Status().Disk), "no space left in")
-			if !warned || old.Status().Events[cluster.EventDiskFailing] == 0 {
+			if !warned || old.Status().Events[event.DiskFailing] == 0 {
 				return fmt.Errorf("warnings: %q, events %v", troubles(old), old.Status().Events)
 			}
 			return nil
@@ -172,7 +173,7 @@ func TestNode_SlowDisk(t *testing.T) {
 			disks[old].Heal()
 			c.Agree()
 			e := old.Status().Events
-			if e[cluster.EventDiskSlow]+e[cluster.EventDiskStuck] == 0 {
+			if e[event.DiskSlow]+e[event.DiskStuck] == 0 {
 				t.Errorf("events: %v", e)
 			}
 		})
@@ -200,7 +201,7 @@ func TestNode_Diverged(t *testing.T) {
 		if err := bad.Err(); !errors.Is(err, cluster.ErrRestart) {
 			t.Fatalf("it ended because: %v", err)
 		}
-		if c.Leader().Status().Events[cluster.EventDigestMismatch] == 0 {
+		if c.Leader().Status().Events[event.DigestMismatch] == 0 {
 			t.Error("not counted")
 		}
 		bad.Start()

@@ -15,6 +15,7 @@ import (
 
 	"postraft/cluster/internal/clock"
 	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/membership"
 	"postraft/cluster/store"
 	"postraft/dict/base/wait"
@@ -91,7 +92,7 @@ func (l *leader) commitFirst(ctx context.Context) error {
 	for {
 		err := l.commitEmpty(ctx)
 		if err == nil {
-			l.events.Add(EventElection)
+			l.events.Add(event.Election)
 			return nil
 		}
 		// This can fail while the leadership continues: the disk may fail for a while, or a leadership transfer may not
@@ -124,7 +125,7 @@ func (l *leader) run(ctx context.Context) {
 		}
 		// A new leader waits before it judges its disk. So the leadership does not go round all the time if all disks are slow.
 		if time.Since(began) >= store.SlowestWindow && l.raft.disk.Health().Slowest > l.cfg.leaderLease() {
-			l.events.Add(EventDiskSlow)
+			l.events.Add(event.DiskSlow)
 			l.handOver(ctx, "disk writes take longer than the leader lease")
 		} else if l.isUnreachable() {
 			l.handOver(ctx, "most voters cannot reach this node's port")

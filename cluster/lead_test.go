@@ -13,6 +13,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/cluster/internal/event"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 )
@@ -98,7 +99,7 @@ func TestNode_TransferToSilent(t *testing.T) {
 		if err := leader.TransferLeader(t.Context(), ""); err != nil {
 			t.Errorf("to any voter: %v", err)
 		}
-		if events := leader.Status().Events; events[cluster.EventTransferStuck] > 0 || c.Leader() == silent {
+		if events := leader.Status().Events; events[event.TransferStuck] > 0 || c.Leader() == silent {
 			t.Errorf("events %v, %s leads", events, c.Leader().Config.Name)
 		}
 	})

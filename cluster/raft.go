@@ -14,6 +14,7 @@ import (
 
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/disk"
+	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/logbridge"
 	"postraft/cluster/peer"
 	"postraft/dict/base/wait"
@@ -263,7 +264,7 @@ func (r *raftNode) propose(ctx context.Context, command []byte) (consensus.Posit
 	future := r.Apply(command, enqueueTimeout)
 	err := r.await(ctx, future)
 	if stuck := r.transfers.add(err); stuck != nil {
-		r.events.Add(EventTransferStuck)
+		r.events.Add(event.TransferStuck)
 		r.fail(stuck)
 	}
 	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrEnqueueTimeout) ||

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/event"
 	"postraft/dict/base/wait"
 )
 
@@ -177,7 +178,7 @@ func (t *transport) installSnapshot(r raft.RPC, m *raft.InstallSnapshotRequest) 
 	case a := <-answered:
 		r.RespChan <- a
 		if done, ok := a.Response.(*raft.InstallSnapshotResponse); ok && done.Success && t.raft.LastIndex() > m.LastLogIndex {
-			t.raft.events.Add(EventSnapshotLoop)
+			t.raft.events.Add(event.SnapshotLoop)
 			t.raft.fail(fmt.Errorf("a snapshot has replaced a longer log: %w", ErrRestart))
 		}
 	case <-t.raft.ctx.Done():

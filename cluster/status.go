@@ -108,7 +108,7 @@ func (n *Node) Status() Status {
 		s.Ready = false
 		s.NotReady = err.Error()
 	}
-	s.Behind, s.Events[EventStranger] = s.CommitIndex-s.AppliedIndex, s.Strangers.Count
+	s.Behind, s.Events[event.Stranger] = s.CommitIndex-s.AppliedIndex, s.Strangers.Count
 	s.ClockOffset = n.clockOffset()
 	s.Refusal = n.survey.activeRefusal()
 	s.Waiting = n.describeWaiting()
@@ -261,18 +261,3 @@ func (n *Node) WatchedFiles() []WatchedFile { return n.report.Load().AllWatched 
 
 // SetWatchedFiles replaces Config.WatchedFiles. The slice must not be modified afterwards.
 func (n *Node) SetWatchedFiles(files []WatchedFile) { n.watched.Store(&files) }
-
-// Names of the events that a node counts.
-const (
-	EventDiskFailing    = event.DiskFailing    // writes began to fail
-	EventDiskSlow       = event.DiskSlow       // leadership was transferred because of slow writes
-	EventDiskStuck      = event.DiskStuck      // a write took so long that the node stopped leading
-	EventTransferStuck  = event.TransferStuck  // the node was restarted because a leadership transfer did not end
-	EventSnapshotLoop   = event.SnapshotLoop   // the node was restarted, as it would have needed one snapshot after the other
-	EventDigestMismatch = event.DigestMismatch // the tables of a node differed from the majority's at the same index
-	EventHealed         = event.Healed         // this node discarded its tables, to get them from the cluster again
-	EventVoterReplaced  = event.VoterReplaced  // a dead voter was demoted after another one was promoted
-	EventVoterPromoted  = event.VoterPromoted  // a nonvoter became a voter
-	EventElection       = event.Election       // this node became the leader
-	EventStranger       = event.Stranger       // a connection was refused: its other end did not prove membership
-)

@@ -3,19 +3,19 @@ package event
 
 import "sync/atomic"
 
-// These are the names of the events. Package cluster exports and explains them. They appear in metrics, so they must not change.
+// These are the names of the events. They appear in metrics, so they must not change.
 const (
-	DiskFailing    = "disk_failing"
-	DiskSlow       = "disk_slow"
-	DiskStuck      = "disk_stuck"
-	TransferStuck  = "transfer_stuck"
-	SnapshotLoop   = "snapshot_loop"
-	DigestMismatch = "digest_mismatch"
-	Healed         = "healed"
-	VoterReplaced  = "voter_replaced"
-	VoterPromoted  = "voter_promoted"
-	Election       = "election"
-	Stranger       = "stranger"
+	DiskFailing    = "disk_failing"    // writes began to fail
+	DiskSlow       = "disk_slow"       // leadership was transferred because of slow writes
+	DiskStuck      = "disk_stuck"      // a write took so long that the node stopped leading
+	TransferStuck  = "transfer_stuck"  // the node was restarted because a leadership transfer did not end
+	SnapshotLoop   = "snapshot_loop"   // the node was restarted, as it would have needed one snapshot after the other
+	DigestMismatch = "digest_mismatch" // the tables of a node differed from the majority's at the same index
+	Healed         = "healed"          // this node discarded its tables, to get them from the cluster again
+	VoterReplaced  = "voter_replaced"  // a dead voter was demoted after another one was promoted
+	VoterPromoted  = "voter_promoted"  // a nonvoter became a voter
+	Election       = "election"        // this node became the leader
+	Stranger       = "stranger"        // a connection was refused: its other end did not prove membership
 )
 
 var names = []string{
