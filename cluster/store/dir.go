@@ -88,12 +88,9 @@ func (d Dir) IsFull() bool {
 	return IsFull(errors.Join(err, probe.Close()))
 }
 
-// Prepare makes the directory, and discards the data in it if Discard was called. It returns the reason for that, "" if
+// Prepare makes the directory private, and discards its data if Discard was called. It returns the reason for that, "" if
 // nothing was discarded.
 func (d Dir) Prepare(logger *slog.Logger) (discardedFor string, err error) {
-	if err := os.MkdirAll(string(d), 0o700); err != nil {
-		return "", fmt.Errorf("create data directory: %w", err)
-	}
 	// The log contains all table entries, and its files rely on the mode of the directory.
 	if info, err := os.Stat(string(d)); err == nil && info.Mode().Perm()&0o007 != 0 {
 		if err := os.Chmod(string(d), info.Mode().Perm()&^0o007); err != nil {
@@ -108,17 +105,8 @@ func (d Dir) Prepare(logger *slog.Logger) (discardedFor string, err error) {
 	return discardedFor, nil
 }
 
-// ServerID returns the server id of the node with this name, and creates it at the first start. A host with a new disk gets
+// NewServerID returns a new server id for a node: NAME/RANDOM. A host with a new disk gets
 // a new id, so that it cannot vote twice in one term under the same id.
-func (d Dir) ServerID(name string) (string, error) {
-	if id, err := d.ReadID(name); err != nil || id != "" {
-		return id, err
-	}
-	id := NewServerID(name)
-	return id, d.Write(IDFile, id)
-}
-
-// NewServerID returns a new server id for a node: NAME/RANDOM.
 func NewServerID(name string) string { return fmt.Sprintf("%s/%016x", name, rand.Uint64()) }
 
 // ReadID returns the server id, or "" if there is none yet. It fails if the directory belongs to a node of another name.
