@@ -45,9 +45,7 @@ func (n *Node) MembersAt(ctx context.Context, index uint64) ([]Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	return n.listMembers(func(ids []string) map[string]answer[memberProgress] {
-		return askAll[memberProgress](ctx, n.peers, ids, askAwait, request)
-	}), nil
+	return n.listMembers(ctx, askAwait, request), nil
 }
 
 // serveAwait answers askAwait. A wait that runs out is no error, because the answer shows how far the node is.

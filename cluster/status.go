@@ -140,6 +140,16 @@ func (n *Node) Contact() Contact {
 	}
 }
 
+// LastContact returns the time from which max-staleness counts: that of the last contact with a leader, or the present on the leader.
+// It is zero if the node has had no contact since it was opened.
+func (n *Node) LastContact() time.Time {
+	since := n.raft.sinceContact()
+	if since > n.uptime() {
+		return time.Time{}
+	}
+	return time.Now().Add(-since)
+}
+
 // reportedState returns the value of Status.State.
 func (r *raftNode) reportedState() string {
 	state := r.State()
@@ -203,9 +213,7 @@ type Member struct {
 // Members lists the servers of the newest raft configuration and the members that gossip calls alive, sorted by name. It
 // asks each alive member for its applied index.
 func (n *Node) Members(ctx context.Context) ([]Member, error) {
-	return n.listMembers(func(ids []string) map[string]answer[memberProgress] {
-		return askAll[memberProgress](ctx, n.peers, ids, askStatus, nil)
-	}), nil
+	return n.listMembers(ctx, askStatus, nil), nil
 }
 
 // memberProbeValidFor is how long Status relies on a memberProbe.
@@ -223,14 +231,14 @@ func (p *memberProbe) hasFoundDown(id string) bool {
 	return p != nil && time.Since(p.finished) < memberProbeValidFor && nodeIsGone(p.answers[id].err)
 }
 
-// listMembers lists the members. ask returns the progress of those with the given server ids.
-func (n *Node) listMembers(ask func(ids []string) map[string]answer[memberProgress]) []Member {
+// listMembers lists the members. It asks them for their progress with askStatus or askAwait.
+func (n *Node) listMembers(ctx context.Context, kind byte, payload []byte) []Member {
 	alive := n.members.Alive()
 	for _, id := range n.survey.foreignMembers() {
 		delete(alive, id)
 	}
 	toAsk := slices.Collect(maps.Keys(alive))
-	answers := ask(toAsk)
+	answers := askAll[memberProgress](ctx, n.peers, toAsk, kind, payload)
 	n.lastProbe.Store(&memberProbe{finished: time.Now(), answers: answers})
 	leader := n.lookups.reportedLeader()
 	members := []Member{}
