@@ -74,9 +74,6 @@ func (n *Node) askGossipAddress(ctx context.Context, address string) (string, er
 	if err := json.Unmarshal(body, &status); err != nil {
 		return "", fmt.Errorf("decode the status of %s: %w", nameOf(id), err)
 	}
-	if status.Gossip == "" {
-		return "", fmt.Errorf("%s runs a version that does not report its gossip address", nameOf(id))
-	}
 	return status.Gossip, nil
 }
 
