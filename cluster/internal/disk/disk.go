@@ -27,8 +27,7 @@ type Config struct {
 	Dir         store.Dir
 	NodeName    string
 	LeaderLease time.Duration // sets how long a write may take before the disk counts as stuck
-	LogFault    func() error  // see store.Options
-	TermFault   func() error  // see store.Options
+	Stores      store.Options
 	Events      *event.Counters
 	Logger      *slog.Logger
 	Tables      fsm.Options // for Disk.Tables; OnApplied is ignored
@@ -108,8 +107,7 @@ func (d *Disk) openStores() (err error) {
 	clusterID, _ := d.Dir.Read(store.ClusterFile) // After an error, the next leader sends the id again.
 	d.clusterID.Store(&clusterID)
 
-	options := store.Options{LogFault: d.cfg.LogFault, TermFault: d.cfg.TermFault}
-	d.Stores, err = store.Open(string(d.Dir), options, logbridge.Raft(d.cfg.Logger), d.cfg.Logger)
+	d.Stores, err = store.Open(string(d.Dir), d.cfg.Stores, logbridge.Raft(d.cfg.Logger), d.cfg.Logger)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"syscall"
 	"time"
+
+	"postraft/dict/base/wait"
 )
 
 const (
@@ -85,13 +87,11 @@ func (h Host) Dial(ctx context.Context, address string) (net.Conn, error) {
 		there, requestArrives := h.network.route(Packet{From: local, To: remote, Opens: true})
 		back, replyArrives := h.network.route(Packet{From: remote, To: local})
 		reachable := requestArrives && replyArrives
-		wait := there + back
+		delay := there + back
 		if !reachable {
-			wait = synRetransmit
+			delay = synRetransmit
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, delay) {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
 		}
 		if reachable {
