@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"io"
 	"iter"
 
 	"postraft/dict"
@@ -38,21 +37,6 @@ func Diff(from, to *packed.Table) iter.Seq[Change] { return diff.Entries(from, t
 
 // ByLayer splits each change into that of the permanent value and that of the temporary one, and yields those that are not empty.
 func ByLayer(changes iter.Seq[Change]) iter.Seq[Change] { return diff.ByLayer(changes) }
-
-// Additions returns entries as changes that add them.
-func Additions(entries iter.Seq2[[]byte, []byte]) iter.Seq[Change] { return diff.Additions(entries) }
-
-// StreamBufferSize is the size of the buffers for a stream of changes, in bytes.
-const StreamBufferSize = diff.StreamBufferSize
-
-// WriteChanges writes a stream of changes. The agent's API sends whole tables and the differences between tables in this form.
-func WriteChanges(to io.Writer, changes iter.Seq[Change]) error {
-	return diff.WriteChanges(to, changes)
-}
-
-// ReadChanges calls emit for each change until the end of a stream. The slices are valid only during the call. If
-// from is a *bufio.Reader of at least StreamBufferSize, it is left at the end of the stream.
-func ReadChanges(from io.Reader, emit func(Change) error) error { return diff.ReadChanges(from, emit) }
 
 // An Entry is an entry in JSON. Text that is not UTF-8 is there in base64 too.
 type Entry = entryjson.Entry

@@ -1,4 +1,4 @@
-// Package diff has the Change of one key. It finds the changes between two packed tables, and sends changes as a stream.
+// Package diff has the Change of one key. It finds the changes between two packed tables.
 //
 // Nil stands for "no entry" everywhere, and differs from an empty value.
 package diff
