@@ -19,11 +19,6 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// frameSum returns the checksum of a frame. start is all that precedes the payload.
-func frameSum(start, payload []byte) uint32 {
-	return crc32.Update(crc32.Checksum(start, castagnoli), castagnoli, payload)
-}
-
 // An Appendix passes what follows the JSON of the head to emit, in parts that are valid during the call. It is called twice, and must
 // emit the same bytes both times.
 type Appendix func(emit func(part []byte))
@@ -59,19 +54,13 @@ func NewWriter(out io.Writer) *Writer {
 // Flush ends the snapshot.
 func (w *Writer) Flush() error { return w.out.Flush() }
 
-func encodeLength(length int) []byte {
-	return binary.LittleEndian.AppendUint32(nil, uint32(length))
-}
-
 // block writes a frame of format 1.
 func (w *Writer) block(payload []byte) error {
-	return w.frame(binary.LittleEndian.AppendUint32(w.number[:0], uint32(len(payload))), payload)
-}
-
-func (w *Writer) frame(start, payload []byte) error {
-	w.out.Write(start)
+	length := binary.LittleEndian.AppendUint32(w.number[:0], uint32(len(payload)))
+	sum := crc32.Update(crc32.Checksum(length, castagnoli), castagnoli, payload)
+	w.out.Write(length)
 	w.out.Write(payload)
-	_, err := w.out.Write(binary.LittleEndian.AppendUint32(w.number[:0], frameSum(start, payload)))
+	_, err := w.out.Write(binary.LittleEndian.AppendUint32(w.number[:0], sum))
 	return err
 }
 
@@ -84,7 +73,7 @@ func (w *Writer) head(inJSON []byte, appendix Appendix) {
 		w.out.Write(part)
 		sum = crc32.Update(sum, castagnoli, part)
 	}
-	write(encodeLength(length))
+	write(binary.LittleEndian.AppendUint32(nil, uint32(length)))
 	write(inJSON)
 	appendix(write)
 	w.out.Write(binary.LittleEndian.AppendUint32(nil, sum))
