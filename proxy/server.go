@@ -117,12 +117,15 @@ func New(cfg Config) *Server {
 		warnings: throttle.New(maxCauses),
 		counters: counters{services: map[string]*serviceCounters{}, instances: map[string]*atomic.Uint64{}},
 		denials:  denials{byKey: map[denialKey]Denial{}},
-		failover: failover.Site{Catalog: catalogFor(cfg), NoSharing: cfg.NoSharing},
+		failover: failover.Site{Catalog: cfg.Catalog, NoSharing: cfg.NoSharing},
+	}
+	if cfg.Catalog == nil {
+		s.failover.Catalog = noFallbacks{}
 	}
 	if cfg.Misses != nil {
 		s.failover.ExtraMissCheck = cfg.Misses.CheckMiss
 	}
-	s.patterns.load()
+	s.patterns.names, _ = loadJSON[[]string](cfg.PatternsFile) // Without the file, all raft tables count as tables of fixed keys.
 	s.SetAliases(nil)
 	return s
 }

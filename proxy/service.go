@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"cmp"
-	"context"
 	"sync/atomic"
 	"time"
 
@@ -13,11 +12,7 @@ import (
 )
 
 // A Passthrough sends requests for tables that are not raft tables to the stock proxymap(8).
-type Passthrough interface {
-	// Forward sends a request, which is one attribute list, and appends the reply to dst. On error it appends nothing.
-	// master.ErrGone means that the client must connect again.
-	Forward(ctx context.Context, dst, request []byte) ([]byte, error)
-}
+type Passthrough = stock.Forwarder
 
 // A Stock is a client of the stock proxymap(8), which runs under another service name. It implements Passthrough with a pool of
 // connections, and is safe for concurrent use. Set its fields Dial and Announce before the first request, and call Close in the end.

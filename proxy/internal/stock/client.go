@@ -24,6 +24,7 @@ const (
 // A Forwarder is a Client, or a replacement for one.
 type Forwarder interface {
 	// Forward sends a request, which is one attribute list, and appends the reply to dst. On error it appends nothing.
+	// master.ErrGone means that the client must connect again.
 	Forward(ctx context.Context, dst, request []byte) ([]byte, error)
 }
 
