@@ -11,14 +11,7 @@ package cachebuffer
 //
 // An outdated entry is neither read nor sent, so verify(8) probes the address again.
 
-// A FreshnessReporter is a Tables whose relay can be stale. The rules for the methods of Tables apply.
-type FreshnessReporter interface {
-	// Freshness returns how often the relay has caught up after being stale, and whether it is stale now. tablesVersion changes whenever
-	// the relay applies a change of a table other than a cache.
-	Freshness() (catchUps uint64, isStale bool, tablesVersion uint64)
-}
-
-// A freshness is one result of FreshnessReporter.Freshness.
+// A freshness is one result of Tables.Freshness.
 type freshness struct {
 	catchUps      uint64
 	isStale       bool
@@ -26,11 +19,7 @@ type freshness struct {
 }
 
 func (b *Buffer) currentFreshness() freshness {
-	reporter, canBeStale := b.tables.(FreshnessReporter)
-	if !canBeStale {
-		return freshness{}
-	}
-	catchUps, isStale, tablesVersion := reporter.Freshness()
+	catchUps, isStale, tablesVersion := b.tables.Freshness()
 	return freshness{catchUps: catchUps, isStale: isStale, tablesVersion: tablesVersion}
 }
 

@@ -2,8 +2,6 @@ package cachebuffer
 
 // Tables are this relay's raft tables, which lie behind a Buffer. The methods may be called from any goroutine. They must not wait for the
 // network or call the Buffer. A table that is missing or unusable counts as empty.
-//
-// The Tables of a cluster node must also implement FreshnessReporter.
 type Tables interface {
 	// Get returns the value of a key. The generation of a table changes whenever an operator drops, imports or restores it.
 	Get(table, key string) (value []byte, found bool, generation uint64)
@@ -16,6 +14,10 @@ type Tables interface {
 
 	// CheckWrite returns an error if Postfix may not write to a table.
 	CheckWrite(table string) error
+
+	// Freshness returns how often the relay has caught up after being stale, and whether it is stale now. tablesVersion changes whenever
+	// the relay applies a change of a table other than a cache.
+	Freshness() (catchUps uint64, isStale bool, tablesVersion uint64)
 }
 
 // noTables are the Tables of a relay whose agent is down.
@@ -25,3 +27,4 @@ func (noTables) Get(string, string) ([]byte, bool, uint64)  { return nil, false,
 func (noTables) Next(string, []byte) ([]byte, []byte, bool) { return nil, nil, false }
 func (noTables) CheckRead(string) error                     { return nil }
 func (noTables) CheckWrite(string) error                    { return nil }
+func (noTables) Freshness() (uint64, bool, uint64)          { return 0, false, 0 }
