@@ -20,25 +20,12 @@ type facts struct {
 	// isLoginRefused says that the server has failed, and is known to refuse Postfix's login.
 	isLoginRefused bool
 
-	// The remaining facts are known once the stand-in has answered.
-
-	// contradiction says whether the server has given this relay another answer for the key, and which.
-	contradiction contradiction
-
-	// isDeletedDomain says that the key is a domain which a sync has recently deleted. The operator may have stopped the server because
-	// that deletion was a mistake.
-	isDeletedDomain bool
-
-	// isMissChecked says that it is known how Postfix uses the table. Session.CheckMiss can then defer just those misses that would
-	// reject a recipient.
-	isMissChecked bool
+	standInChecks // known once the stand-in has answered
 }
 
 func (f *facts) addStandInAnswer(answer standInAnswer) {
 	f.standIn = answer.outcome
-	f.contradiction = answer.contradiction
-	f.isDeletedDomain = answer.isDeletedDomain
-	f.isMissChecked = answer.isMissChecked
+	f.standInChecks = answer.standInChecks
 }
 
 // A standInKind says how a stand-in relates to the table that Postfix has asked for.

@@ -4,7 +4,7 @@ package failover
 // stand-in of mysql:/etc/postfix/aliases.cf has the aliases that MySQL had when they were last copied.
 //
 // A stand-in may be out of date, and a wrong answer misroutes or bounces mail. So each answer comes with the results of three checks,
-// which standInAnswer describes. This file only makes those checks. The caller decides whether to use the answer or to defer the mail.
+// which standInChecks describes. This file only makes those checks. The caller decides whether to use the answer or to defer the mail.
 
 import (
 	"slices"
@@ -33,6 +33,11 @@ type standInAnswer struct {
 	reply   wire.Reply // the same result as a reply to Postfix
 	err     error      // why the stand-in has no answer
 
+	standInChecks
+}
+
+// standInChecks are the reasons to doubt an answer of a stand-in.
+type standInChecks struct {
 	// contradiction says whether the server gave another answer for this key before it failed. If it did, the stand-in has missed a change.
 	contradiction contradiction
 
@@ -40,7 +45,7 @@ type standInAnswer struct {
 	// to undo that deletion, and "not found" would reject all mail for the domain meanwhile.
 	isDeletedDomain bool
 
-	// isMissChecked says that a later step can tell whether "not found" from this table would reject a recipient. That step then defers
+	// isMissChecked says that Session.CheckMiss can tell whether "not found" from this table would reject a recipient. It then defers
 	// the mail, because the recipient may be newer than the stand-in. Without it, no "not found" is safe.
 	isMissChecked bool
 }
