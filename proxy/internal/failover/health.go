@@ -24,7 +24,7 @@ const maxLookupsPerServer = 32
 type serverHealth struct {
 	breaker    breaker.Breaker
 	slotsCh    chan struct{} // the semaphore; it holds one element for each running lookup
-	lastAnswer timestamp     // see answeredAt
+	lastAnswer timestamp     // in any of its tables; zero if a lookup has failed since
 }
 
 func newServerHealth() *serverHealth {
@@ -50,19 +50,9 @@ func (s *serverHealth) releaseSlot() {
 	<-s.slotsCh
 }
 
-// recordAnswer notes that the server has answered a lookup in any of its tables.
-func (s *serverHealth) recordAnswer(at time.Time) {
-	s.lastAnswer.store(at)
-}
-
 // recordFailure notes that a lookup has got no answer from the server.
 func (s *serverHealth) recordFailure() {
 	s.lastAnswer.store(time.Time{})
-}
-
-// answeredAt returns when the server last answered a lookup, or the zero time if a lookup has failed since.
-func (s *serverHealth) answeredAt() time.Time {
-	return s.lastAnswer.load()
 }
 
 // A serverRegistry has the health of all servers. It is safe for concurrent use, and its zero value is empty.

@@ -20,11 +20,6 @@ type lookupStats struct {
 	deferred       atomic.Uint64
 }
 
-// recordServerAnswer notes that the server has answered a lookup.
-func (s *lookupStats) recordServerAnswer(at time.Time) {
-	s.lastServerAnswer.store(at)
-}
-
 // recordCopyAnswer notes that the server has failed, and that the local copy has answered instead.
 func (s *lookupStats) recordCopyAnswer(at time.Time) {
 	s.lastFailure.store(at)
@@ -37,25 +32,9 @@ func (s *lookupStats) recordDeferral(at time.Time) {
 	s.deferred.Add(1)
 }
 
-// recordRefusedLogin notes that a refused login is the reason for a deferral. The caller also calls recordDeferral.
-func (s *lookupStats) recordRefusedLogin(at time.Time) {
-	s.lastRefusedLogin.store(at)
-}
-
 // hasRefusedLoginSinceAnswer reports whether the server has refused a login, and has answered no lookup since.
 func (s *lookupStats) hasRefusedLoginSinceAnswer() bool {
 	return s.lastRefusedLogin.load().After(s.lastServerAnswer.load())
-}
-
-// report returns the statistics for the status. It leaves out the fields that concern the whole server.
-func (s *lookupStats) report() Use {
-	return Use{
-		LastAnswer:        s.lastServerAnswer.load(),
-		LastUsed:          s.lastFailure.load(),
-		LastLoginDeferral: s.lastRefusedLogin.load(),
-		Answered:          s.answeredByCopy.Load(),
-		Deferred:          s.deferred.Load(),
-	}
 }
 
 // A timestamp is a time that is safe for concurrent use. Unlike an atomic pointer, it allocates nothing when it is stored.

@@ -15,6 +15,7 @@ package failover
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"postraft/dict/fallback"
@@ -131,4 +132,26 @@ func (s *Site) decisiveTables(instance string, miss stale.Miss, findTargets Targ
 	// A fallback copy is stored in a compressed form, but the rule must see it as Postfix does.
 	tables := s.Catalog.Copies().Resolving(stored)
 	return rule.RejectsOrBounces(miss, tables, func() stale.Targets { return findTargets(rule, stored) }), nil
+}
+
+// targetLifetime is how long a targetCache keeps a result. Aliases hardly change while their server is down.
+const targetLifetime = time.Minute
+
+// A targetCache keeps the addresses to which the aliases of one Postfix instance point, because finding them means reading whole tables.
+type targetCache struct {
+	mu      sync.Mutex // guards the fields below
+	rule    *stale.Rule
+	readAt  time.Time
+	targets stale.Targets
+}
+
+func (c *targetCache) get(rule *stale.Rule, tables stale.Lister) stale.Targets {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if rule != c.rule || time.Since(c.readAt) > targetLifetime {
+		c.rule = rule
+		c.readAt = time.Now()
+		c.targets = rule.Targets(tables)
+	}
+	return c.targets
 }

@@ -165,7 +165,7 @@ func (q *Query) lookUp(ctx context.Context, mode nonblock.Mode) (Result, error) 
 		case useOverride:
 			return Result{Origin: NotForwarded}, nil
 		case deferRefusedLogin:
-			q.table.state.stats.recordRefusedLogin(q.request.Arrived)
+			q.table.state.stats.lastRefusedLogin.store(q.request.Arrived)
 			return q.deferLookup(errLoginRefused), nil
 		case deferContradicted:
 			return q.deferLookup(errContradicted), nil

@@ -29,10 +29,16 @@ type Use struct {
 // UseOf returns how a stand-in has been used since the Site was created.
 func (s *Site) UseOf(standIn fallback.Copy) Use {
 	server := s.servers.get(standIn.Server)
-	use := s.stateOf(standIn.Table).stats.report()
-	use.FailingSince = server.breaker.OpenSince(standIn.Table)
-	use.LastServerAnswer = server.answeredAt()
-	return use
+	stats := &s.stateOf(standIn.Table).stats
+	return Use{
+		FailingSince:      server.breaker.OpenSince(standIn.Table),
+		LastAnswer:        stats.lastServerAnswer.load(),
+		LastUsed:          stats.lastFailure.load(),
+		Answered:          stats.answeredByCopy.Load(),
+		Deferred:          stats.deferred.Load(),
+		LastServerAnswer:  server.lastAnswer.load(),
+		LastLoginDeferral: stats.lastRefusedLogin.load(),
+	}
 }
 
 // HasNewKeySince reports whether, after a given time, a server has found a key that is missing from a raft table with a mirror. A mirror

@@ -68,15 +68,10 @@ func (t *serverTable) isHealthy() bool {
 	return !t.config.IsEmptied && t.server.breaker.IsClosed(t.config.Table)
 }
 
-// failingSince returns the zero time unless the table's last lookup has failed.
-func (t *serverTable) failingSince() time.Time {
-	return t.server.breaker.OpenSince(t.config.Table)
-}
-
 // recordServerAnswer records an answer that has certainly come from the server, and not from Postfix itself.
 func (t *serverTable) recordServerAnswer(at time.Time) {
-	t.state.stats.recordServerAnswer(at)
-	t.server.recordAnswer(at)
+	t.state.stats.lastServerAnswer.store(at)
+	t.server.lastAnswer.store(at)
 }
 
 // appendLookup appends a lookup in this table, with the protocol version and the flags of a client's request. proxymap(8) then uses the
