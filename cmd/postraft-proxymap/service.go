@@ -165,9 +165,9 @@ func (s *service) serveAgent(ctx context.Context, agent *master.Agent) error {
 	if !s.opts.Chroot { // A chroot jail has neither the program nor main.cf.
 		private := newPrivateProxymaps(s.instance.DaemonDirectory, s.opts.Parameters)
 		defer private.close()
-		agent.Private = private
+		agent.Private = private.Dial
 	}
-	agent.RequestLog = s.log
+	agent.RequestLog = s.log.PrintRequests
 	agent.Serve(ctx, dial, s.warn, s.recordDeferral)
 	return nil
 }

@@ -25,22 +25,15 @@ var ErrNotReady = errors.New("the agent has not caught up with its cluster yet")
 // front end's listening sockets.
 type Agent struct {
 	// Private answers FrontEnd.DialPrivate. If it is nil when Serve is called, such requests fail.
-	Private Dialer
+	// It must not block, because the requests for Postfix's mail wait meanwhile.
+	Private func() (net.Conn, error)
 
 	// RequestLog gets the lines that Hello.Verbose asks for, and the number of lines that the agent has dropped since the previous call.
 	// It must not block. If it is nil when Serve is called, the lines are discarded.
-	RequestLog interface {
-		PrintRequests(lines []string, dropped int)
-	}
+	RequestLog func(lines []string, dropped int)
 
 	link       link
 	maxSilence time.Duration // see the constant; tests shorten it
-}
-
-// A Dialer connects to a proxymap(8).
-type Dialer interface {
-	// Dial must not block, because the requests for Postfix's mail wait meanwhile.
-	Dial() (net.Conn, error)
 }
 
 // FindAgent connects to the agent at path and sends it the listening sockets. It tries until ctx ends or the agent
@@ -158,7 +151,7 @@ func (a *Agent) Serve(ctx context.Context, dial func() (net.Conn, error), warn f
 		case m.Log != "":
 			warn(m.Log)
 		case len(m.Requests) > 0 && a.RequestLog != nil:
-			a.RequestLog.PrintRequests(m.Requests, m.DroppedRequests)
+			a.RequestLog(m.Requests, m.DroppedRequests)
 		case m.Dial != 0 && m.Private:
 			a.sendStockConn(m.Dial, a.dialPrivate)
 		case m.Dial != 0:
@@ -173,7 +166,7 @@ func (a *Agent) dialPrivate() (net.Conn, error) {
 	if a.Private == nil {
 		return nil, errNoPrivate
 	}
-	return a.Private.Dial()
+	return a.Private()
 }
 
 // sendStockConn sends the agent a connection to the stock service, or the error.

@@ -154,7 +154,7 @@ func TestAgent_Verbose(t *testing.T) {
 	atAgent.CloseWrite()
 
 	var requests recordedRequests
-	agent := &Agent{RequestLog: &requests, link: link{conn: atFrontEnd}, maxSilence: testkit.Patience}
+	agent := &Agent{RequestLog: requests.PrintRequests, link: link{conn: atFrontEnd}, maxSilence: testkit.Patience}
 	// The handshake sends the Hello, and reads the first message of the agent. Serve reads the rest.
 	if err := agent.offer(&Hello{Verbose: true}, nil); err != nil {
 		t.Fatal(err)
