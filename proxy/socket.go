@@ -82,21 +82,11 @@ func (s *socket) applyLocked() {
 	case s.stream == nil:
 		wait.Wake(s.recallCh)
 	case s.closed:
-		shutDown(s.stream)
+		// This ends the connection for the client at once, although a front end may still hold a duplicate of it.
+		nonblock.WithDescriptor(s.stream, func(fd int) error { return syscall.Shutdown(fd, syscall.SHUT_RDWR) })
 		s.stream.Close()
 	default:
 		s.stream.SetReadDeadline(s.drainedAt.Add(stopReadTimeout))
 		s.stream.SetWriteDeadline(s.drainedAt.Add(stopWriteTimeout))
-	}
-}
-
-// shutDown ends a connection for the client at once, although a front end may still hold a duplicate of it.
-func shutDown(s nonblock.Stream) {
-	socket, ok := s.(syscall.Conn)
-	if !ok {
-		return
-	}
-	if raw, err := socket.SyscallConn(); err == nil {
-		raw.Control(func(fd uintptr) { syscall.Shutdown(int(fd), syscall.SHUT_RDWR) })
 	}
 }

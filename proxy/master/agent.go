@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"postraft/dict/base/wait"
+	"postraft/proxy/internal/nonblock"
 )
 
 // dialInterval is the pause between two attempts to connect to the agent.
@@ -174,7 +175,7 @@ func (a *Agent) sendStockConn(number int, dial func() (net.Conn, error)) {
 	conn, err := dial()
 	if err == nil {
 		defer conn.Close()
-		err = withDescriptor(conn, func(fd int) error { return a.link.send(&message{Dial: number}, fd) })
+		err = nonblock.WithDescriptor(conn, func(fd int) error { return a.link.send(&message{Dial: number}, fd) })
 	}
 	if err != nil {
 		a.link.send(&message{Dial: number, Error: err.Error()})

@@ -16,6 +16,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"postraft/proxy/internal/nonblock"
 )
 
 // ShareClient gives the front end a duplicate of a client's connection, unless the front end has long stopped reading. It never blocks.
@@ -30,7 +32,7 @@ func (f *FrontEnd) ShareClient(conn net.Conn) (release func()) {
 	}
 
 	var duplicate int
-	err := withDescriptor(conn, func(fd int) (err error) {
+	err := nonblock.WithDescriptor(conn, func(fd int) (err error) {
 		duplicate, err = unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
 		return err
 	})

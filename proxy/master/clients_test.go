@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/dict/base/testkit"
+	"postraft/proxy/internal/nonblock"
 )
 
 // socketPair returns the two ends of a connection.
@@ -61,7 +62,7 @@ func shareClient(ctx context.Context, t *testing.T, silence time.Duration) *shar
 	s.release = s.front.ShareClient(s.accepted)
 
 	// The silence must not begin before the duplicate has arrived.
-	err := withDescriptor(atFrontEnd, func(fd int) error {
+	err := nonblock.WithDescriptor(atFrontEnd, func(fd int) error {
 		for {
 			_, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, -1)
 			if err != unix.EINTR {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"postraft/proxy/internal/nonblock"
 )
 
 const (
@@ -135,7 +137,7 @@ func (l *link) sendBefore(deadline time.Time, m *message, fds []int) error {
 // hasEnded reports whether either side has closed the link. It asks the socket, so it never lags behind the other process.
 func (l *link) hasEnded() bool {
 	polled := []unix.PollFd{{Events: unix.POLLIN}}
-	err := withDescriptor(l.conn, func(fd int) error {
+	err := nonblock.WithDescriptor(l.conn, func(fd int) error {
 		polled[0].Fd = int32(fd)
 		_, err := unix.Poll(polled, 0)
 		return err

@@ -3,13 +3,15 @@ package master
 import (
 	"net"
 	"syscall"
+
+	"postraft/proxy/internal/nonblock"
 )
 
 // Peer returns the user ID and the process ID of the process at the other end of a Unix connection. It fails for other
 // connections.
 func Peer(conn net.Conn) (uid, pid int, err error) {
 	var cred *syscall.Ucred
-	err = withDescriptor(conn, func(fd int) (err error) {
+	err = nonblock.WithDescriptor(conn, func(fd int) (err error) {
 		cred, err = syscall.GetsockoptUcred(fd, syscall.SOL_SOCKET, syscall.SO_PEERCRED)
 		return err
 	})

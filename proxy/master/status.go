@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"syscall"
+
+	"postraft/proxy/internal/nonblock"
 )
 
 // A Status is the status socket, on which a process tells master(8) whether it is available.
@@ -45,7 +47,7 @@ func (s *Status) Done() <-chan struct{} { return s.done }
 
 // IsDone reports whether this process must finish. It asks the socket, so unlike Done it never lags behind master(8).
 func (s *Status) IsDone() bool {
-	err := withDescriptor(s.file, func(fd int) error {
+	err := nonblock.WithDescriptor(s.file, func(fd int) error {
 		_, _, err := syscall.Recvfrom(fd, make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
 		return err
 	})

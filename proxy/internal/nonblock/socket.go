@@ -4,6 +4,8 @@ package nonblock
 // loop needs a Socket, which that poller does not watch, because it would otherwise wake up for each message as well.
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"syscall"
@@ -35,4 +37,19 @@ func (s *Socket) Attach() Stream {
 // Close closes the descriptor.
 func (s *Socket) Close() error {
 	return syscall.Close(s.fd)
+}
+
+// WithDescriptor calls use with the descriptor of a connection or a file, which is valid only during the call.
+func WithDescriptor(conn io.ReadWriter, use func(fd int) error) error {
+	socket, ok := conn.(syscall.Conn)
+	if !ok {
+		return fmt.Errorf("%T is not a socket", conn)
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var useErr error
+	err = raw.Control(func(fd uintptr) { useErr = use(int(fd)) })
+	return errors.Join(err, useErr)
 }

@@ -4,9 +4,7 @@ package nonblock
 // thread, which costs more than a lookup. Raw calls are safe here, because these never block.
 
 import (
-	"errors"
 	"io"
-	"syscall"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -15,24 +13,13 @@ import (
 // Detach takes a stream from Go's network poller. That poller watches a descriptor until it is closed, so Detach duplicates the
 // descriptor and closes the stream. After an error the stream is still open.
 func Detach(stream Stream) (*Socket, error) {
-	conn, hasDescriptor := stream.(syscall.Conn)
-	if !hasDescriptor {
-		return nil, errors.ErrUnsupported
-	}
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		return nil, err
-	}
 	var fd int
-	var dupErr error
-	err = raw.Control(func(original uintptr) {
-		fd, dupErr = unix.FcntlInt(original, unix.F_DUPFD_CLOEXEC, 0)
+	err := WithDescriptor(stream, func(original int) (err error) {
+		fd, err = unix.FcntlInt(uintptr(original), unix.F_DUPFD_CLOEXEC, 0)
+		return err
 	})
 	if err != nil {
 		return nil, err
-	}
-	if dupErr != nil {
-		return nil, dupErr
 	}
 	stream.Close()
 	return &Socket{fd: fd}, nil
