@@ -109,7 +109,7 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 		tables = stored.load(s.env.ConfigDir)
 		tables.originals = s.loadOriginals(stored)
 		outage.Outage = tables.describe(outage.Since)
-		s.warnIfUnrecorded(outage.Save())
+		s.warnIfUnrecorded("the standby", outage.Save())
 		s.warn(outage.String() + "; " + withAdvice(why))
 	case s.opts.Standby:
 		caches = proxy.NewCacheBuffer(nil, proxy.DefaultCacheBufferBytes)

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"postraft/proxy/master"
+)
+
+// This file leaves the records from which "postraft status" learns of a standby, of deferred lookups, and of a front end without an
+// agent. Mail does not depend on them, so a failure is only logged.
+
+func (s *service) warnIfUnrecorded(what string, err error) {
+	if err != nil {
+		s.warn("postraft status will not report " + what + ": " + err.Error())
+	}
+}
+
+// beginOutage records the standby for "postraft status". It needs root.
+func (s *service) beginOutage() *master.OutageRecord {
+	dirErr := restoreRunDir(s.runDir(), s.dataDir())
+	outage, err := master.BeginOutage(s.runDir())
+	if err != nil {
+		s.warnIfUnrecorded("the standby", errors.Join(dirErr, err))
+	}
+	return outage
+}
+
+// restoreRunDir creates the run directory if no agent has started since the host booted. The directory gets the owner of the data
+// directory, because the agent runs as that user.
+func restoreRunDir(runDir, dataDir string) error {
+	var data syscall.Stat_t
+	if err := syscall.Stat(dataDir, &data); err != nil {
+		return fmt.Errorf("find the owner of %s: %w", dataDir, err)
+	}
+	err := os.Mkdir(runDir, 0o755)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	dir, err := os.OpenFile(runDir, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	if err := dir.Chmod(0o755); err != nil { // master(8) sets the umask 077.
+		return err
+	}
+	return dir.Chown(int(data.Uid), int(data.Gid))
+}
+
+// openDeferralFile opens the record of deferred lookups while the process is still root. The record is beside the
+// process ID files in queue_directory, because the agent's run directory may not exist during an outage.
+func (s *service) openDeferralFile(status *master.Status) {
+	path := filepath.Join("pid", "postraft."+filepath.Base(s.opts.Name))
+	deferrals, err := master.OpenDeferralFile(path, status)
+	// A site may have renamed process_id_directory.
+	if !errors.Is(err, fs.ErrNotExist) {
+		s.warnIfUnrecorded("deferred lookups", err)
+	}
+	s.deferrals = deferrals
+}
+
+// recordDeferral notes a deferred lookup. It writes in the background, because the client is still waiting for its reply.
+func (s *service) recordDeferral(at time.Time) {
+	s.firstDeferral.Do(func() {
+		s.recording.Go(func() {
+			s.warnIfUnrecorded("deferred lookups", s.deferrals.Record(at))
+		})
+	})
+}
+
+// announceDetached leaves a sign in Postfix's queue that this process has found no agent, until withdraw is called. An agent that is
+// running after all, but in another directory, can then report the fault. It must be called while the process is still root.
+func (s *service) announceDetached() (withdraw func()) {
+	queueDir := s.instance.QueueDirectory
+	detached := master.Detached{RunDir: s.runDir(), HasStandby: s.hello.Standby}
+	if !filepath.IsAbs(detached.RunDir) {
+		detached.RunDir = filepath.Join(queueDir, detached.RunDir)
+	}
+	announcement, err := detached.Announce(queueDir, s.opts.Name)
+	if err == nil {
+		return func() { announcement.Close() }
+	}
+	// A site may have renamed process_id_directory.
+	if !errors.Is(err, fs.ErrNotExist) {
+		s.warnIfUnrecorded("that this service finds no agent", err)
+	}
+	return func() {}
+}
