@@ -176,7 +176,6 @@ type lasting struct {
 	since map[string]time.Time // guarded by mu
 }
 
-// set replaces the ids.
 func (l *lasting) set(ids []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -83,7 +83,6 @@ func (s *serverHealth) update(a answer[peerStatus], commit uint64) {
 	}
 }
 
-// healthOf returns what is known about a server.
 func (l *leader) healthOf(id string) serverHealth {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -80,7 +80,6 @@ func (g *lookupGuard) isKnownBehind() bool {
 
 func (g *lookupGuard) tables() freshness.TablesState { return g.view.Load().Tables() }
 
-// tickUntilEnd calls tick until the node ends.
 func (g *lookupGuard) tickUntilEnd() {
 	for ; g.ctx.Err() == nil; wait.Sleep(g.ctx, freshness.TickInterval) {
 		g.tick()

@@ -10,12 +10,10 @@ import (
 // A server id is NAME/RANDOM. Operators use the names, which are unique unless the stored configuration repeats one
 // from nodes with the same name. Commands therefore accept a server id wherever they accept a name.
 
-// nameOf returns the node name in a server id.
 func nameOf(id string) string {
 	return trust.NameOf(id)
 }
 
-// groupByName returns the server ids by their node name.
 func groupByName(ids []string) map[string][]string {
 	byName := map[string][]string{}
 	for _, id := range ids {

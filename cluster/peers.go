@@ -136,7 +136,6 @@ func (p *peers) mayVote() []string {
 	})
 }
 
-// votersToKeep returns how many voters the cluster should have.
 func (p *peers) votersToKeep() int {
 	members := map[string]int{}
 	for _, id := range p.mayVote() {

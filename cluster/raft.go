@@ -139,7 +139,6 @@ func (r *raftNode) leaderID() string {
 	return string(id)
 }
 
-// leads reports whether this node is the leader.
 func (r *raftNode) leads() bool { return r.State() == raft.Leader }
 
 // backOff waits a moment before another attempt. It returns early when the leader changes, and fails when ctx or the node
@@ -158,7 +157,6 @@ func (r *raftNode) backOff(ctx context.Context) error {
 	return nil
 }
 
-// waitForLeader returns when a leader is known.
 func (r *raftNode) waitForLeader(ctx context.Context) error {
 	for id, _, leadership := r.leader(); id == ""; id, _, leadership = r.leader() {
 		select {

@@ -87,7 +87,6 @@ func (n *Node) serveStatus(from string, payload []byte) ([]byte, error) {
 	return json.Marshal(status)
 }
 
-// takeNotice takes the notice in a leader's status request.
 func (n *Node) takeNotice(from string, told notice) {
 	n.disk.SetClusterID(told.Cluster)
 	n.setEpoch(told.Time)

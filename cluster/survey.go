@@ -193,7 +193,6 @@ func claimOf(id, address string, status peerStatus) conflict.Claim {
 	}
 }
 
-// stopNode stops this node because of a conflict.
 func (s *survey) stopNode(reason error) {
 	switch {
 	case errors.Is(reason, conflict.ErrAdmissionLost):
@@ -217,7 +216,6 @@ func (s *survey) rejoin(reason error) {
 	}
 }
 
-// noteLeaderAnswer takes the outcome of the request to the leader.
 func (s *survey) noteLeaderAnswer(leader string, err error) {
 	if err == nil {
 		s.leaderFault.Store(nil)

@@ -66,7 +66,6 @@ func (f *FSM) snapshotLocked(s *State) *raftSnapshot {
 	return &raftSnapshot{head: head, body: body}
 }
 
-// addStage adds the tables of a stage to body.
 func addStage(body *snapshot.Body, id ID, s *stage) stageHead {
 	head := stageHead{ID: id, Chunks: s.chunks, Index: s.index}
 	for _, t := range s.tables {

@@ -89,7 +89,6 @@ func (c *StageCommit) isDifference(staged []stagedTable) bool {
 	return c.IfVersion != 0 && !c.Restore && len(staged) > 0 && !hasPatterns
 }
 
-// installAll puts the staged tables in place.
 func (c *StageCommit) installAll(b *batch, staged []stagedTable, items map[string]*packed.Table) {
 	action := ActionImport
 	if c.Restore {

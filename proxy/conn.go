@@ -225,7 +225,6 @@ func (c *conn) received(n int) {
 	c.batch.arrived = time.Now()
 }
 
-// flush sends the replies.
 func (c *conn) flush() error {
 	if len(c.out) == 0 {
 		return nil

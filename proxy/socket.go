@@ -33,7 +33,6 @@ func newSocket(s nonblock.Stream) *socket {
 	return &socket{recallCh: make(chan struct{}, 1), stream: s}
 }
 
-// close ends the connection.
 func (s *socket) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -49,7 +48,6 @@ func (s *socket) drain() {
 	s.applyLocked()
 }
 
-// isEnding reports whether close or drain was called.
 func (s *socket) isEnding() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -36,7 +36,6 @@ func (m *Members) Remember(id, address string) {
 	m.known[id] = address
 }
 
-// loadKnown reads the addresses that the previous run has saved.
 func (m *Members) loadKnown() {
 	known, err := ReadKnown(m.cfg.KnownFile)
 	if err != nil {

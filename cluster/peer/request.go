@@ -208,7 +208,6 @@ func (c *client) release(idle chan *client) {
 	}
 }
 
-// hasEnded reports whether an idle connection has ended.
 func (c *client) hasEnded() bool {
 	select {
 	case <-c.answers:

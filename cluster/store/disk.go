@@ -131,7 +131,6 @@ func (d *Disk) recordWrite(began time.Time, what string, err error) {
 	}
 }
 
-// isDiskError reports whether an error came from the file system.
 func isDiskError(err error) bool { return errors.As(err, new(syscall.Errno)) }
 
 // IsFull reports whether a write has failed for lack of room.

@@ -53,12 +53,10 @@ func newQueuedLog(write func(level slog.Level, text string)) *queuedLog {
 	return l
 }
 
-// print logs a message.
 func (l *queuedLog) print(level slog.Level, text string) {
 	l.messages.Add(logLine{level: level, text: text}, len(text))
 }
 
-// printRequest logs a line about a request.
 func (l *queuedLog) printRequest(text string) {
 	l.requests.Add(logLine{level: slog.LevelInfo, text: text}, len(text))
 }

@@ -186,7 +186,6 @@ func (s *service) untilOutdated(parent context.Context) (ctx context.Context, st
 	}
 }
 
-// dialStock connects to the stock proxymap(8).
 func (s *service) dialStock() (net.Conn, error) {
 	if !s.hello.Passthrough {
 		return nil, errors.New("this service has no --passthrough in master.cf")

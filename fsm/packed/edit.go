@@ -126,7 +126,6 @@ func (e *Editor) put(n *node, key, value []byte) (left, right *node) {
 	return e.split(n)
 }
 
-// loadEntries sets e.entries to the entries of the leaves.
 func (e *Editor) loadEntries(leaves ...leaf) {
 	e.entries, e.keys = e.entries[:0], e.keys[:0]
 	for _, l := range leaves {

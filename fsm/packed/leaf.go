@@ -50,7 +50,6 @@ const maxOneByteUvarint = 0x7f
 // A leaf holds a run of neighbouring entries of a table, in the format above.
 type leaf []byte
 
-// count returns the number of entries.
 func (l leaf) count() int {
 	return int(binary.LittleEndian.Uint16(l))
 }
@@ -149,7 +148,6 @@ func (l leaf) middleOf(key []byte) []byte {
 	return key[l.prefixLen() : len(key)-l.suffixLen()]
 }
 
-// tagOf returns the tag of the entry with this middle.
 func tagOf(middle []byte) byte {
 	return byte(xxh3.Hash(middle))
 }

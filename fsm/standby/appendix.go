@@ -81,7 +81,6 @@ func encodeJournalSettings(settings Settings) []byte {
 	return slices.Concat(wire.JSON(settings), settings.encodeServerSettings())
 }
 
-// decodeJournalSettings is the inverse of encodeJournalSettings.
 func decodeJournalSettings(encoded []byte) (Settings, error) {
 	in := json.NewDecoder(bytes.NewReader(encoded))
 	in.DisallowUnknownFields()

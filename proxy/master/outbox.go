@@ -105,7 +105,6 @@ func (f *FrontEnd) sendMessages() {
 	}
 }
 
-// sendOutbox sends messages until the outbox is empty.
 func (f *FrontEnd) sendOutbox() {
 	for next, ok := f.outbox.take(); ok; next, ok = f.outbox.take() {
 		f.link.sendBefore(time.Time{}, next.message, next.fds)

@@ -100,7 +100,6 @@ func (v *View) leastUseful(voters []string) string {
 	return others[len(others)-1]
 }
 
-// planPromotion returns the promotion that is due.
 func (v *View) planPromotion(voters []string) Change {
 	id := v.nextVoter(voters)
 	switch {
@@ -153,7 +152,6 @@ func (v *View) planRemoval() Change {
 	return Change{}
 }
 
-// without returns a copy of ids that lacks one id.
 func without(ids []string, unwanted string) []string {
 	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id == unwanted })
 }

@@ -62,7 +62,6 @@ func (n *Network) SetName(name string, ips ...string) {
 	n.names[name] = ips
 }
 
-// route applies the current Policy to a packet.
 func (n *Network) route(p Packet) (delay time.Duration, arrives bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

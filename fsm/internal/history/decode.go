@@ -90,7 +90,6 @@ func (d *decoder) table(index uint64) *decodedTable {
 	return t
 }
 
-// record reads the next record of t.
 func (d *decoder) record(t *decodedTable) Record {
 	var r Record
 	flags := d.uint()

@@ -29,7 +29,6 @@ func (v victims) markRecordsBefore(t *tableHistory, index uint64) {
 	}
 }
 
-// removeLocked removes records from the history.
 func (h *History) removeLocked(v victims) {
 	if len(v) == 0 {
 		return

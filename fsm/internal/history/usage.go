@@ -24,7 +24,6 @@ type protectedChange struct {
 	newestOf int             // how many of these have no newer change
 }
 
-// classOfLocked returns the class of a record of t.
 func (h *History) classOfLocked(t *tableHistory, r *Record) class {
 	switch {
 	case r.ByCache():

@@ -29,7 +29,6 @@ func deadlineKey(key []byte, expires time.Time) []byte {
 	return append(binary.BigEndian.AppendUint64(nil, uint64(expires.Unix())), key...)
 }
 
-// splitDeadlineKey is the inverse of deadlineKey.
 func splitDeadlineKey(deadline []byte) (key []byte, expires time.Time) {
 	return deadline[8:], time.Unix(int64(binary.BigEndian.Uint64(deadline)), 0)
 }

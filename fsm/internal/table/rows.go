@@ -70,7 +70,6 @@ func newRowCursor(t *Table) *rowCursor {
 	return c
 }
 
-// advance moves to the next row.
 func (c *rowCursor) advance() {
 	if c.row.value != nil {
 		c.entries.advance()

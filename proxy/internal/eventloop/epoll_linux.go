@@ -94,7 +94,6 @@ func (p *epoller) interrupt() {
 	unix.Write(p.interruptFD, binary.NativeEndian.AppendUint64(nil, 1))
 }
 
-// isInterrupt reports whether an event was caused by interrupt.
 func (p *epoller) isInterrupt(event unix.EpollEvent) bool {
 	return int(event.Fd) == p.interruptFD
 }

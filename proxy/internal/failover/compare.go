@@ -1,10 +1,8 @@
 package failover
 
-// A stand-in is a raft table that answers for an SQL or LDAP table while the server is down. It is filled by periodic syncs, so it lags
-// behind. While the server works, this file repeats each lookup in the stand-in, and records where the two differ. For example, if the
+// A stand-in is filled by periodic syncs, so it lags behind the server.
+// While the server works, this file repeats each lookup in the stand-in, and records where the two differ. For example, if the
 // server finds a new alias that the stand-in lacks, a lookup of that alias is deferred in an outage, instead of bouncing mail.
-//
-// A stand-in is either a migrated table, which has replaced the server's table in main.cf, or a fallback copy, which main.cf does not name.
 
 import (
 	"errors"

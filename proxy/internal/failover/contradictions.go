@@ -1,6 +1,6 @@
 package failover
 
-// A stand-in is a raft table that answers while an SQL or LDAP server is down. It lags behind that server by seconds, or for as long as the
+// A stand-in lags behind its server by seconds, or for as long as the
 // cluster has no quorum. Suppose that an alias is changed, the server tells this relay its new target, and then fails before the next sync.
 // The stand-in must not send mail to the previous target again.
 //

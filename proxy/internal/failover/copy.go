@@ -12,8 +12,7 @@ import (
 
 var errCopyUnavailable = errors.New("its fallback copy is unavailable")
 
-// A copyStandIn implements StandIn with a fallback copy: a raft table that stores the answers of an SQL or LDAP table, such as
-// mysql:/etc/postfix/boxes.cf. Package fallback decodes them.
+// A copyStandIn implements StandIn with a fallback copy, whose stored answers package fallback decodes.
 type copyStandIn struct {
 	session *Session
 	copy    fallback.Copy

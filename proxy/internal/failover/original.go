@@ -1,7 +1,5 @@
 package failover
 
-// An original is the SQL or LDAP table that a raft table has replaced in main.cf, as raft:boxes replaces mysql:/etc/postfix/boxes.cf.
-//
 // Package stale defers an unknown recipient if a raft table that could list it may be outdated. That is unnecessary while the original can
 // vouch for the answer, so that package asks the two questions in this file.
 

@@ -2,8 +2,8 @@ package failover
 
 // This file tells a simulation, such as "postraft route", whether Postfix would get an answer or a deferral while a database is down.
 //
-// Suppose that the server of mysql:/etc/postfix/boxes.cf fails. The simulation then reads the stand-in of that table, which is the
-// replicated table that answers in its place. It passes that answer to Predict, which asks two questions:
+// Suppose that the server of mysql:/etc/postfix/boxes.cf fails. The simulation then reads the stand-in of that table.
+// It passes that answer to Predict, which asks two questions:
 //
 //  1. Is there a reason to doubt the answer? The server may have given another one just before it failed, for example.
 //  2. If the answer is "not found", would Postfix reject the recipient? That mailbox may be newer than the stand-in.

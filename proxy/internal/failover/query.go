@@ -1,9 +1,5 @@
 package failover
 
-// This file runs one request for a table that may be on an SQL or LDAP server. If the table has a stand-in, which is a raft table that can
-// answer in the server's place, the function decide chooses each step. Any other request is simply forwarded to the stock service,
-// Postfix's own proxymap(8).
-
 import (
 	"context"
 	"errors"
@@ -14,6 +10,9 @@ import (
 	"postraft/proxy/internal/stock"
 	"postraft/proxy/internal/wire"
 )
+
+// This file runs one request for a table that may be on an SQL or LDAP server. If the table has a stand-in, the function decide
+// chooses each step. Any other request is simply forwarded to the stock service.
 
 // ErrInterrupted means that the context has ended, or that the front end which connects to the stock service has exited. The client should
 // be disconnected without a reply. It then repeats its request to the next process, whereas RETRY would defer mail.
@@ -187,7 +186,6 @@ func (q *Query) askStandIn() {
 	q.facts.addStandInAnswer(answer)
 }
 
-// useStandIn ends the lookup with the answer of the stand-in.
 func (q *Query) useStandIn() Result {
 	q.table.server.recordFailure()
 	q.table.state.stats.recordCopyAnswer(q.request.Arrived)

@@ -1,7 +1,5 @@
 package failover
 
-// This file reports what the lookups have shown about the stand-ins, the raft tables that answer while an SQL or LDAP server is down.
-
 import (
 	"time"
 

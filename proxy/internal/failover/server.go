@@ -1,7 +1,6 @@
 package failover
 
-// This file asks the SQL or LDAP server of a table that has a stand-in, which is a raft table that can answer in its place. It establishes
-// what the server says, or that it fails; decide.go draws the conclusion.
+// This file establishes what the server of a table with a stand-in says, or that it fails; decide.go draws the conclusion.
 //
 // A lookup passes these stages, each of which can end it:
 //
@@ -72,7 +71,6 @@ func (q *Query) setServerReply(reply wire.Reply, origin Origin) {
 	}
 }
 
-// useServer ends the lookup with the reply of the server.
 func (q *Query) useServer() Result {
 	reply := q.fromServer.Reply
 	if q.fromServer.Origin == FromStock && reply.Status.IsAnswer() {

@@ -1,8 +1,5 @@
 package failover
 
-// This file looks a key up in a stand-in: a replicated table that answers Postfix while an SQL or LDAP server is down. For example, the
-// stand-in of mysql:/etc/postfix/aliases.cf has the aliases that MySQL had when they were last copied.
-//
 // A stand-in may be out of date, and a wrong answer misroutes or bounces mail. So each answer comes with the results of three checks,
 // which standInChecks describes. This file only makes those checks. The caller decides whether to use the answer or to defer the mail.
 
@@ -108,7 +105,6 @@ func (r standInReader) findContradiction(key []byte, reply wire.Reply) contradic
 	return uncontradicted
 }
 
-// isKnownToRecipientRule reports whether the rule takes this stand-in into account.
 func (r standInReader) isKnownToRecipientRule() bool {
 	if r.recipientRule == nil {
 		return false

@@ -9,8 +9,8 @@ import (
 	"postraft/proxy/internal/wire"
 )
 
-// A serverTable is an SQL or LDAP table that has a stand-in, which is a raft table that can answer while the server is down. Each request
-// gets a new one from the Catalog, so a changed configuration applies to open connections too.
+// A serverTable is an SQL or LDAP table that has a stand-in.
+// Each request gets a new one from the Catalog, so a changed configuration applies to open connections too.
 type serverTable struct {
 	name      string        // the maptype:mapname under which Postfix's own proxymap(8) knows it
 	config    fallback.Copy // names the stand-in, of either kind, and the server
