@@ -46,7 +46,7 @@
 // as proof. Before the proof, a connection can use only a bounded amount of memory, time and log lines.
 //
 // A node that has proved its identity is trusted fully, because raft has no partial trust. Secrets and certificates can change
-// while the node runs (Keys). New connections use the new ones at once. Open connections are closed if the
+// while the node runs (keys.go). New connections use the new ones at once. Open connections are closed if the
 // secret or certificate that they were opened with is removed.
 //
 // # Internal packages

@@ -27,7 +27,7 @@ func setSecrets(t *testing.T, c *clustertest.Cluster, secrets ...string) {
 	t.Helper()
 	for _, n := range c.Nodes {
 		n.Config.Secrets = secrets
-		if err := n.Keys().SetSecrets(secrets); err != nil {
+		if err := n.SetSecrets(secrets); err != nil {
 			t.Fatal(err)
 		}
 	}

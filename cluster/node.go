@@ -112,7 +112,7 @@ func (n *Node) start() (err error) {
 	}
 	n.id = n.disk.ServerID
 	n.fsm = n.disk.Tables
-	// Lookups need no certificate. After an error the node accepts no other one, until Keys.ReloadCertificates has worked.
+	// Lookups need no certificate. After an error the node accepts no other one, until ReloadCertificates has worked.
 	n.identity, _ = trust.New(n.cfg.trustConfig(n.id))
 	n.port, err = n.listen(n.identity)
 	if err != nil {
@@ -130,7 +130,7 @@ func (n *Node) start() (err error) {
 	cacheSender := newSender(n, n.cacheQueue)
 	for _, task := range []func(){
 		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run,
-		n.Keys().watchCertificate, n.bootstrap.run, n.raft.limitLog, n.raft.keepSnapshotReadable,
+		n.watchCertificate, n.bootstrap.run, n.raft.limitLog, n.raft.keepSnapshotReadable,
 		func() { n.raft.watchLeader(n.port) },
 		func() { n.disk.Watch(n.ctx) },
 		func() { n.disk.SaveClusterID(n.ctx) },

@@ -62,7 +62,7 @@ func TestNode_OperatorCertificates(t *testing.T) {
 			install(t, n.Config.Certificates, issue(n.Config.Name), cas...)
 		}
 		for _, n := range c.Nodes {
-			if err := n.Keys().ReloadCertificates(); err != nil {
+			if err := n.ReloadCertificates(); err != nil {
 				t.Fatal(err)
 			}
 		}

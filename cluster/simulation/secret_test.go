@@ -22,7 +22,7 @@ func (w *world) setSecrets(agents []*agent, secrets ...string) {
 	w.t.Helper()
 	w.record("change the secrets of %v", agents)
 	for _, a := range agents {
-		if err := a.node.Keys().SetSecrets(secrets); err != nil {
+		if err := a.node.SetSecrets(secrets); err != nil {
 			w.t.Fatal(err)
 		}
 	}

@@ -138,7 +138,7 @@ func (r *Ring) Answer(n *cluster.Node, from string, question []byte) []byte {
 func (r *Ring) Reload(n *cluster.Node) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err := n.Keys().ReloadCertificates(); err != nil {
+	if err := n.ReloadCertificates(); err != nil {
 		return err
 	}
 	secrets, err := r.loadLocked()
@@ -146,16 +146,16 @@ func (r *Ring) Reload(n *cluster.Node) error {
 		return fmt.Errorf("reload secrets: %w", err)
 	}
 	r.staleSecrets = ""
-	return n.Keys().SetSecrets(secrets)
+	return n.SetSecrets(secrets)
 }
 
 // change applies an order to the secrets of the node, and then to the secret file if this agent may write it.
 func (r *Ring) change(n *cluster.Node, o order) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	next, err := o.apply(n.Keys().Secrets())
+	next, err := o.apply(n.Secrets())
 	if err == nil {
-		err = n.Keys().SetSecrets(next)
+		err = n.SetSecrets(next)
 	}
 	if err != nil {
 		return err
@@ -180,7 +180,7 @@ func (r *Ring) change(n *cluster.Node, o order) error {
 func (r *Ring) describe(n *cluster.Node) Member {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	accepted := n.Keys().Secrets().Fingerprints()
+	accepted := n.Secrets().Fingerprints()
 	member := Member{
 		Name:    n.Name(),
 		ID:      n.Status().ID,

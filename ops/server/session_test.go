@@ -87,11 +87,11 @@ func TestSession_SecretRotation(t *testing.T) {
 	local, r := serveRemote(t, node, nil)
 	secret := token(t, local, api.Token{Name: "desk"})
 	setSecrets := func(secrets ...string) {
-		if err := node.Keys().SetSecrets(secrets); err != nil {
+		if err := node.SetSecrets(secrets); err != nil {
 			t.Fatal(err)
 		}
 	}
-	previous := node.Keys().Secrets()[0]
+	previous := node.Secrets()[0]
 	next := trust.NewSecret()
 
 	before := r.logIn(secret)

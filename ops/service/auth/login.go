@@ -61,7 +61,7 @@ func (v Verifier) AuthenticateSession(ctx context.Context, credential string) (C
 // sessionKeys returns the key that signs credentials, followed by the others that are accepted while
 // the cluster secret is being rotated.
 func (v Verifier) sessionKeys() [][]byte {
-	return v.Node.Keys().Secrets().DeriveKeys(sessionKeyPurpose)
+	return v.Node.Secrets().DeriveKeys(sessionKeyPurpose)
 }
 
 // signSession returns the credential for a token's name and hash.
