@@ -53,10 +53,9 @@ First steps:
 		return a.CheckGlobalFlags(cmd, args)
 	}
 	wantsVersion := root.Flags().Bool("version", false, "print the version of this program")
-	root.RunE = func(cmd *cobra.Command, args []string) error {
+	root.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *wantsVersion {
-			version := &versionCommand{App: a}
-			return version.run(cmd.Context(), args)
+			return printVersion(a)
 		}
 		return cmd.Help()
 	}

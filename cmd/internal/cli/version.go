@@ -17,28 +17,24 @@ type versionResult struct {
 	Platform string `json:"platform"`
 }
 
-// versionCommand implements "postraft version".
-type versionCommand struct {
-	*app.App
-}
-
 func newVersionCommand(a *app.App) *cobra.Command {
-	c := &versionCommand{App: a}
 	return &cobra.Command{
 		Use:     "version",
 		Short:   "Print the version of this program",
 		Example: "  postraft version",
 		Args:    app.ExactArgs(0),
-		RunE:    a.RunE(c.run),
+		RunE: a.RunE(func(context.Context, []string) error {
+			return printVersion(a)
+		}),
 	}
 }
 
-func (c *versionCommand) run(context.Context, []string) error {
+func printVersion(a *app.App) error {
 	result := versionResult{
-		Version:  c.Config.Version,
-		Commit:   c.Config.Commit,
+		Version:  a.Config.Version,
+		Commit:   a.Config.Commit,
 		Go:       runtime.Version(),
 		Platform: runtime.GOOS + "/" + runtime.GOARCH,
 	}
-	return c.PrintResult(result, "postraft %s (commit %s, %s, %s)", result.Version, result.Commit, result.Go, result.Platform)
+	return a.PrintResult(result, "postraft %s (commit %s, %s, %s)", result.Version, result.Commit, result.Go, result.Platform)
 }

@@ -15,14 +15,8 @@ import (
 	"postraft/ops/api"
 )
 
-// joinCommand implements "postraft join".
-type joinCommand struct {
-	*app.App
-}
-
 // NewJoin returns the command "postraft join".
 func NewJoin(a *app.App) *cobra.Command {
-	c := &joinCommand{App: a}
 	return &cobra.Command{
 		Use:   "join HOST[:PORT]...",
 		Short: "Join this node to a cluster",
@@ -32,7 +26,9 @@ Give a member's gossip address, whose default port is 7951, or the address that 
 The cluster must exist already. To form one, see "postraft init --help" or "postraft agent --help".`,
 		Example: "  postraft join mx1.example.com mx2.example.com",
 		Args:    cobra.MatchAll(app.RangeArgs(1, math.MaxInt), refuseInvitation),
-		RunE:    a.RunE(c.run),
+		RunE: a.RunE(func(ctx context.Context, args []string) error {
+			return joinCluster(ctx, a, args)
+		}),
 	}
 }
 
@@ -48,15 +44,15 @@ func refuseInvitation(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-func (c *joinCommand) run(ctx context.Context, addresses []string) error {
-	agent := c.Client()
+func joinCluster(ctx context.Context, a *app.App, addresses []string) error {
+	agent := a.Client()
 	if err := agent.Join(ctx, addresses); err != nil {
 		return explainJoinError(err, addresses)
 	}
 	isReady := func(status api.Status) bool {
 		return status.Ready && status.Leader != ""
 	}
-	status, err := c.WaitForStatus(ctx, agent, isReady)
+	status, err := a.WaitForStatus(ctx, agent, isReady)
 	if err != nil {
 		return err
 	}
@@ -67,25 +63,25 @@ func (c *joinCommand) run(ctx context.Context, addresses []string) error {
 	case isOnlySelf && !isReady(status):
 		return ownAddressError(addresses[0])
 	case !isReady(status):
-		return c.unfinishedJoinError(status)
+		return unfinishedJoinError(a, status)
 	case isOnlySelf:
 		// This is no error, because a script may run the same command on every node.
 		done = app.Confirmationf("Nothing was changed, because %s is this node's own address. %s", addresses[0], screen.AsHint(joinAnotherNode))
-		if !c.ShowsConfirmations() {
-			c.Warnf("%v", ownAddressError(addresses[0]))
+		if !a.ShowsConfirmations() {
+			a.Warnf("%v", ownAddressError(addresses[0]))
 		}
 	}
-	return c.PrintChange(done, status, "%s belongs to the cluster of %s, led by %s", status.Name, strings.Join(status.Voters, ", "), status.Leader)
+	return a.PrintChange(done, status, "%s belongs to the cluster of %s, led by %s", status.Name, strings.Join(status.Voters, ", "), status.Leader)
 }
 
 // unfinishedJoinError explains why a node that has reached another agent is not ready.
-func (c *joinCommand) unfinishedJoinError(status api.Status) error {
+func unfinishedJoinError(a *app.App, status api.Status) error {
 	if status.Leader == "" && len(status.Warnings) > 0 {
 		// The agent lists the lack of a cluster or of a leader first, together with its advice.
 		return api.Errorf(api.Retry, "%s", status.Warnings[0])
 	}
 	return api.Errorf(api.Retry, "the node has joined, but is still fetching the tables").
-		Advise("to follow its progress, run: %s", c.Suggest("status"))
+		Advise("to follow its progress, run: %s", a.Suggest("status"))
 }
 
 // listMemberNames returns a list such as "mx1 (leader), mx2, mx3".

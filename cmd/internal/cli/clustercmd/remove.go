@@ -13,14 +13,8 @@ type removeResult struct {
 	Removed string `json:"removed"`
 }
 
-// removeCommand implements "postraft remove".
-type removeCommand struct {
-	*app.App
-}
-
 // NewRemove returns the command "postraft remove".
 func NewRemove(a *app.App) *cobra.Command {
-	c := &removeCommand{App: a}
 	return &cobra.Command{
 		Use:   "remove NAME|ID",
 		Short: "Remove a node that is permanently down",
@@ -28,15 +22,16 @@ func NewRemove(a *app.App) *cobra.Command {
 "postraft members --verbose" shows. To remove a running node, run "postraft leave" on it.`,
 		Example: "  postraft remove mx3",
 		Args:    app.ExactArgs(1),
-		RunE:    a.RunE(c.run),
+		RunE: a.RunE(func(ctx context.Context, args []string) error {
+			return removeMember(ctx, a, args[0])
+		}),
 	}
 }
 
-func (c *removeCommand) run(ctx context.Context, args []string) error {
-	member := args[0]
-	if err := c.Client().Remove(ctx, member); err != nil {
+func removeMember(ctx context.Context, a *app.App, member string) error {
+	if err := a.Client().Remove(ctx, member); err != nil {
 		return err
 	}
 	done := app.Confirmationf("Removed node %s from the cluster.", member)
-	return c.PrintChange(done, removeResult{Removed: member}, "%s is no member any more", member)
+	return a.PrintChange(done, removeResult{Removed: member}, "%s is no member any more", member)
 }

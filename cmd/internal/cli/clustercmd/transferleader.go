@@ -15,30 +15,26 @@ type transferResult struct {
 	Leader string `json:"leader"`
 }
 
-// transferLeaderCommand implements "postraft transfer-leader".
-type transferLeaderCommand struct {
-	*app.App
-}
-
 // NewTransferLeader returns the command "postraft transfer-leader".
 func NewTransferLeader(a *app.App) *cobra.Command {
-	c := &transferLeaderCommand{App: a}
 	return &cobra.Command{
 		Use:     "transfer-leader [NAME|ID]",
 		Short:   "Transfer the leadership to another voter",
 		Long:    `Transfers the leadership to the given voter. Without an argument, the leader chooses its successor.`,
 		Example: "  postraft transfer-leader mx2",
 		Args:    app.RangeArgs(0, 1),
-		RunE:    a.RunE(c.run),
+		RunE: a.RunE(func(ctx context.Context, args []string) error {
+			return transferLeader(ctx, a, args)
+		}),
 	}
 }
 
-func (c *transferLeaderCommand) run(ctx context.Context, args []string) error {
+func transferLeader(ctx context.Context, a *app.App, args []string) error {
 	var target string
 	if len(args) > 0 {
 		target = args[0]
 	}
-	agent := c.Client()
+	agent := a.Client()
 	before, err := agent.Status(ctx)
 	if err != nil {
 		return err
@@ -54,7 +50,7 @@ func (c *transferLeaderCommand) run(ctx context.Context, args []string) error {
 		// The term distinguishes the new leader from the previous one if both have the same name.
 		return status.Leader != "" && (status.Leader != before.Leader || status.Term != before.Term)
 	}
-	status, err := c.WaitForStatus(ctx, agent, isTransferred)
+	status, err := a.WaitForStatus(ctx, agent, isTransferred)
 	if err != nil {
 		return err
 	}
@@ -63,5 +59,5 @@ func (c *transferLeaderCommand) run(ctx context.Context, args []string) error {
 			Because(api.ReasonMembersUnconfirmed)
 	}
 	done := app.Confirmationf("Node %s is now the leader.", status.Leader)
-	return c.PrintChange(done, transferResult{Leader: status.Leader}, "%s leads", status.Leader)
+	return a.PrintChange(done, transferResult{Leader: status.Leader}, "%s leads", status.Leader)
 }

@@ -8,28 +8,24 @@ import (
 	"postraft/cmd/internal/cli/app"
 )
 
-// inspectCommand implements "postraft snapshot inspect".
-type inspectCommand struct {
-	*app.App
-}
-
 func newInspectCommand(a *app.App) *cobra.Command {
-	c := &inspectCommand{App: a}
 	cmd := &cobra.Command{
 		Use:     "inspect FILE|-",
 		Short:   "Verify a snapshot file and list its tables",
 		Example: "  postraft snapshot inspect /var/backups/postraft.snap",
 		Args:    app.ExactArgs(1),
-		RunE:    a.RunE(c.run),
+		RunE: a.RunE(func(_ context.Context, args []string) error {
+			return inspectFile(a, args[0])
+		}),
 	}
 	a.AddVerboseFlag(cmd, app.DigestsHelp)
 	return cmd
 }
 
-func (c *inspectCommand) run(_ context.Context, args []string) error {
-	snapshot, err := readSnapshotFile(c.App, args[0])
+func inspectFile(a *app.App, name string) error {
+	snapshot, err := readSnapshotFile(a, name)
 	if err != nil {
 		return err
 	}
-	return printSnapshotInfo(c.App, describeSnapshot(args[0], snapshot))
+	return printSnapshotInfo(a, describeSnapshot(name, snapshot))
 }

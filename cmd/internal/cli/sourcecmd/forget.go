@@ -8,13 +8,7 @@ import (
 	"postraft/cmd/internal/cli/app"
 )
 
-// forgetCommand implements "postraft source forget".
-type forgetCommand struct {
-	*app.App
-}
-
 func newForgetCommand(a *app.App) *cobra.Command {
-	c := &forgetCommand{App: a}
 	return &cobra.Command{
 		Use:   "forget TABLE",
 		Short: "Keep a table without its source",
@@ -25,7 +19,9 @@ First remove the source from the settings of every node, and reload their agents
 		Example:           "  postraft source forget virtual_alias",
 		Args:              app.ExactArgs(1),
 		ValidArgsFunction: a.CompleteTable,
-		RunE:              a.RunE(c.run),
+		RunE: a.RunE(func(ctx context.Context, args []string) error {
+			return forgetSource(ctx, a, args[0])
+		}),
 	}
 }
 
@@ -34,11 +30,10 @@ type forgetResult struct {
 	Forgotten string `json:"forgotten"` // the name of the table
 }
 
-func (c *forgetCommand) run(ctx context.Context, args []string) error {
-	table := args[0]
-	if err := c.Client().ForgetSource(ctx, table); err != nil {
+func forgetSource(ctx context.Context, a *app.App, table string) error {
+	if err := a.Client().ForgetSource(ctx, table); err != nil {
 		return err
 	}
 	done := app.Confirmationf("Forgot the source of %s, which keeps its entries.", table)
-	return c.PrintChange(done, forgetResult{Forgotten: table}, "%s: the table keeps its entries, and has no source any more", table)
+	return a.PrintChange(done, forgetResult{Forgotten: table}, "%s: the table keeps its entries, and has no source any more", table)
 }

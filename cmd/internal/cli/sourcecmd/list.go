@@ -11,30 +11,26 @@ import (
 	"postraft/ops/api"
 )
 
-// listCommand implements "postraft source list".
-type listCommand struct {
-	*app.App
-}
-
 func newListCommand(a *app.App) *cobra.Command {
-	c := &listCommand{App: a}
 	return &cobra.Command{
 		Use:     "list",
 		Short:   "List the tables that have a source, and the state of each sync",
 		Long:    `Lists the tables that have a source. READER is the node that reads it. The state "follows" means that the last sync has succeeded.`,
 		Example: "  postraft source list",
 		Args:    app.ExactArgs(0),
-		RunE:    a.RunE(c.run),
+		RunE: a.RunE(func(ctx context.Context, _ []string) error {
+			return listSources(ctx, a)
+		}),
 	}
 }
 
-func (c *listCommand) run(ctx context.Context, _ []string) error {
-	states, err := c.Client().SourceStates(ctx)
+func listSources(ctx context.Context, a *app.App) error {
+	states, err := a.Client().SourceStates(ctx)
 	if err != nil {
 		return err
 	}
-	if c.JSON {
-		return c.PrintJSON(states)
+	if a.JSON {
+		return a.PrintJSON(states)
 	}
 
 	g := screen.NewGrid("TABLE", "SOURCE", "EVERY", "READ", "ENTRIES", "READER", "STATE")
@@ -46,7 +42,7 @@ func (c *listCommand) run(ctx context.Context, _ []string) error {
 		g.Add(state.Table, state.Source, screen.TextOrDash(state.Every), lastSync, state.Entries,
 			screen.TextOrDash(state.Reader), describeSourceState(state))
 	}
-	c.PrintFittedGrid(g)
+	a.PrintFittedGrid(g)
 	return nil
 }
 

@@ -16,29 +16,25 @@ type infoResult struct {
 	Aliases []string `json:"aliases"` // other names under which this agent serves the table
 }
 
-// infoCommand implements "postraft table info".
-type infoCommand struct {
-	*app.App
-}
-
 func newInfoCommand(a *app.App) *cobra.Command {
-	c := &infoCommand{App: a}
 	cmd := &cobra.Command{
 		Use:               "info NAME",
 		Short:             "Show the size and settings of a table",
 		Example:           "  postraft table info virtual_alias",
 		Args:              app.ExactArgs(1),
 		ValidArgsFunction: a.CompleteTable,
-		RunE:              a.RunE(c.run),
+		RunE: a.RunE(func(ctx context.Context, args []string) error {
+			return showInfo(ctx, a, args[0])
+		}),
 	}
 	a.AddLocalFlag(cmd)
 	a.AddVerboseFlag(cmd, "the digest")
 	return cmd
 }
 
-func (c *infoCommand) run(ctx context.Context, args []string) error {
-	agent := c.Client()
-	table, err := agent.Table(ctx, args[0])
+func showInfo(ctx context.Context, a *app.App, name string) error {
+	agent := a.Client()
+	table, err := agent.Table(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -52,8 +48,8 @@ func (c *infoCommand) run(ctx context.Context, args []string) error {
 			aliases = append(aliases, alias.Name)
 		}
 	}
-	if c.JSON {
-		return c.PrintJSON(infoResult{TableInfo: table, Aliases: aliases})
+	if a.JSON {
+		return a.PrintJSON(infoResult{TableInfo: table, Aliases: aliases})
 	}
 
 	g := &screen.Grid{}
@@ -65,13 +61,13 @@ func (c *infoCommand) run(ctx context.Context, args []string) error {
 	}
 	g.Add("bytes", table.Bytes)
 	g.Add("version", table.Version)
-	if !c.WantsShortForm() {
+	if !a.WantsShortForm() {
 		g.Add("digest", table.Digest)
 	}
 	addSettingRows(g, table)
 	for _, alias := range aliases {
 		g.Add("alias", alias)
 	}
-	c.PrintGrid(g)
+	a.PrintGrid(g)
 	return nil
 }

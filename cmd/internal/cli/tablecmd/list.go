@@ -21,13 +21,7 @@ import (
 	"postraft/ops/api"
 )
 
-// listCommand implements "postraft table list".
-type listCommand struct {
-	*app.App
-}
-
 func newListCommand(a *app.App) *cobra.Command {
-	c := &listCommand{App: a}
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List all tables",
@@ -35,38 +29,40 @@ func newListCommand(a *app.App) *cobra.Command {
 the table is synchronized.`,
 		Example: "  postraft table list",
 		Args:    app.ExactArgs(0),
-		RunE:    a.RunE(c.run),
+		RunE: a.RunE(func(ctx context.Context, _ []string) error {
+			return listTables(ctx, a)
+		}),
 	}
 	a.AddLocalFlag(cmd)
 	a.AddVerboseFlag(cmd, app.DigestsHelp)
 	return cmd
 }
 
-func (c *listCommand) run(ctx context.Context, _ []string) error {
-	tables, err := c.Client().Tables(ctx)
+func listTables(ctx context.Context, a *app.App) error {
+	tables, err := a.Client().Tables(ctx)
 	switch {
 	case err != nil:
 		return err
-	case c.JSON:
-		return c.PrintJSON(tables)
-	case !screen.IsTerminal(c.Stdout):
-		describe.PrintTables(c.Screen, tables)
+	case a.JSON:
+		return a.PrintJSON(tables)
+	case !screen.IsTerminal(a.Stdout):
+		describe.PrintTables(a.Screen, tables)
 		return nil
 	case len(tables) == 0:
-		c.PrintWrappedf("There are no tables yet. To migrate those of Postfix, run: %s", c.Suggest("adopt"))
+		a.PrintWrappedf("There are no tables yet. To migrate those of Postfix, run: %s", a.Suggest("adopt"))
 		return nil
 	}
 
-	purposes, err := c.Client().Purposes(ctx)
+	purposes, err := a.Client().Purposes(ctx)
 	if err != nil {
-		describe.PrintTables(c.Screen, tables)
-		c.Warnf("what uses these tables is not known: %v", err)
+		describe.PrintTables(a.Screen, tables)
+		a.Warnf("what uses these tables is not known: %v", err)
 		return nil
 	}
-	c.PrintFittedGrid(purposesGrid(tables, purposes))
-	if c.Verbose {
-		c.PrintBlankLine()
-		describe.PrintTables(c.Screen, tables)
+	a.PrintFittedGrid(purposesGrid(tables, purposes))
+	if a.Verbose {
+		a.PrintBlankLine()
+		describe.PrintTables(a.Screen, tables)
 	}
 	return nil
 }

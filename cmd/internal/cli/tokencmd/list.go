@@ -10,13 +10,7 @@ import (
 	"postraft/cmd/internal/cli/screen"
 )
 
-// listCommand implements "postraft token list".
-type listCommand struct {
-	*app.App
-}
-
 func newListCommand(a *app.App) *cobra.Command {
-	c := &listCommand{App: a}
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List the tokens, their rights and their last use",
@@ -30,17 +24,19 @@ func newListCommand(a *app.App) *cobra.Command {
 BY is who created the token, and USED is its last use, up to five minutes late.`,
 		Example: "  postraft token list",
 		Args:    app.ExactArgs(0),
-		RunE:    a.RunE(c.run),
+		RunE: a.RunE(func(ctx context.Context, _ []string) error {
+			return listTokens(ctx, a)
+		}),
 	}
 }
 
-func (c *listCommand) run(ctx context.Context, _ []string) error {
-	tokens, err := c.Client().Tokens(ctx)
+func listTokens(ctx context.Context, a *app.App) error {
+	tokens, err := a.Client().Tokens(ctx)
 	if err != nil {
 		return err
 	}
-	if c.JSON {
-		return c.PrintJSON(tokens)
+	if a.JSON {
+		return a.PrintJSON(tokens)
 	}
 	g := screen.NewGrid("TOKEN", "MAY", "TABLES", "CREATED", "EXPIRES", "DOMAINS", "BY", "USED")
 	for _, token := range tokens {
@@ -48,6 +44,6 @@ func (c *listCommand) run(ctx context.Context, _ []string) error {
 			screen.TimeOrDash(token.Created), screen.TimeOrDash(token.Expires), describe.TokenScope(token.Domains), screen.TextOrDash(token.By),
 			screen.TimeOrDash(token.LastUsed))
 	}
-	c.PrintGrid(g)
+	a.PrintGrid(g)
 	return nil
 }
