@@ -5,6 +5,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/cmd/internal/cli/app"
+	"postraft/ops/keyring"
 )
 
 // New returns the command "postraft keyring" with its subcommands.
@@ -21,10 +22,10 @@ use and remove are its individual steps; they exit 1 if the members do not agree
 	}
 	cmd.AddCommand(
 		newRotateCommand(a),
-		newListCommand(a),
-		newReloadCommand(a),
-		newUseCommand(a),
-		newRemoveCommand(a),
+		newOperationCommand(a, keyring.List, "Show which keys each member uses and accepts"),
+		newOperationCommand(a, keyring.Reload, "Make every member reload its secret file and certificates"),
+		newKeyCommand(a, keyring.Use, "Make every member use a key that all members accept"),
+		newKeyCommand(a, keyring.Remove, "Make every member drop a key that no member uses"),
 	)
 	return cmd
 }

@@ -1,7 +1,7 @@
 package keyringcmd
 
 // The subcommands list, reload, use and remove each send one operation to all members, and print the keys that those have afterwards.
-// This file has that common part.
+// Each is named after its operation.
 
 import (
 	"context"
@@ -25,9 +25,31 @@ type keyringCommand struct {
 	force     bool
 }
 
-func (c *keyringCommand) addForceFlag(cmd *cobra.Command) {
+// newOperationCommand returns the subcommand for an operation that takes no argument.
+func newOperationCommand(a *app.App, operation, short string) *cobra.Command {
+	c := &keyringCommand{App: a, operation: operation}
+	return &cobra.Command{
+		Use:     operation,
+		Short:   short,
+		Example: "  postraft keyring " + operation,
+		Args:    app.ExactArgs(0),
+		RunE:    a.RunE(c.run),
+	}
+}
+
+// newKeyCommand returns the subcommand for an operation on one key.
+func newKeyCommand(a *app.App, operation, short string) *cobra.Command {
+	c := &keyringCommand{App: a, operation: operation}
+	cmd := &cobra.Command{
+		Use:     operation + " FINGERPRINT",
+		Short:   short,
+		Example: "  postraft keyring " + operation + " f54bfdbeb61d5989",
+		Args:    app.ExactArgs(1),
+		RunE:    a.RunE(c.run),
+	}
 	cmd.Flags().BoolVar(&c.force, "force", false,
 		"change the keys even if another member is unreachable, or would be cut off from the cluster by the change")
+	return cmd
 }
 
 func (c *keyringCommand) run(ctx context.Context, args []string) error {
