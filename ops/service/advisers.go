@@ -53,7 +53,7 @@ func (s *Session) newAdvisers(opts WriteOptions) []Adviser {
 		Reporter(s.reportOverwrites),
 		Reporter(reportEvictions),
 	}
-	for _, newAdviser := range s.service.advisers {
+	for _, newAdviser := range s.service.config.Advisers {
 		advisers = append(advisers, newAdviser(s, opts))
 	}
 	return advisers

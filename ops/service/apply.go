@@ -63,7 +63,7 @@ func (s *Session) Apply(ctx context.Context, dir Directory, req ApplyRequest) (a
 	if req.DryRun {
 		err = s.listPlan(result.Review.Preview, result.plan)
 	} else if result.Changed {
-		s.service.logger.Info("directory applied", "tables", result.Tables, "index", result.Index, "reverted", result.Applied.Drift.Len())
+		s.service.config.Logger.Info("directory applied", "tables", result.Tables, "index", result.Index, "reverted", result.Applied.Drift.Len())
 	}
 	reading.Warnings = append(reading.Warnings, s.service.strayFileWarnings(ctx, result.Applied)...)
 	return api.ApplyReply{
@@ -191,7 +191,7 @@ func (s *Session) tablesBesides(targets []tables.Target) []string {
 // newestMarks returns the newest mark that any node has for each table.
 func (s *Service) newestMarks() map[string]tables.Mark {
 	newest := map[string]tables.Mark{}
-	for _, marks := range board.Posts[map[string]tables.Mark](s.board, marksSubject) {
+	for _, marks := range board.Posts[map[string]tables.Mark](s.config.Board, marksSubject) {
 		for table, mark := range marks {
 			if mark.Index > newest[table].Index {
 				newest[table] = mark
@@ -208,7 +208,7 @@ func (s *Service) strayFileWarnings(ctx context.Context, applied tables.Applied)
 		if !table.Created {
 			continue
 		}
-		relays := s.relays.Usage(ctx)
+		relays := s.config.Relays.Usage(ctx)
 		ending := path.Ext(table.Table)
 		// A cluster without Postfix uses no table, so there only an unknown ending is suspicious.
 		if len(relays.Uses(table.Table)) > 0 || relays.LacksPostfix() && ending == "" {

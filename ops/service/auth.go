@@ -23,7 +23,7 @@ func (s *Service) verifier() auth.Verifier {
 // rightsOf returns the rights of a caller. They read the configurations of Postfix at most once, and only if a decision needs them.
 func (s *Service) rightsOf(caller auth.Caller) auth.Rights {
 	usage := sync.OnceValue(func() catalog.Usage {
-		return s.relays.Usage(context.Background()) // Usage has a time limit of its own.
+		return s.config.Relays.Usage(context.Background()) // Usage has a time limit of its own.
 	})
 	return auth.RightsOf(caller, s.node, func(table string) []catalog.Use { return usage().Uses(table) })
 }

@@ -21,7 +21,7 @@ func (s *Session) CachedRejectionWarnings(ctx context.Context, table string, cha
 	if !s.rights.CanSeeTable(table) {
 		return nil
 	}
-	uses := s.service.relays.Usage(ctx).Uses(table)
+	uses := s.service.config.Relays.Usage(ctx).Uses(table)
 	if warnings := newDomainWarnings(table, uses, changes); warnings != nil {
 		return warnings
 	}

@@ -41,7 +41,7 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 	if err := s.Require(auth.Authenticated, ""); err != nil {
 		return api.Status{}, err
 	}
-	status := s.service.status()
+	status := s.service.config.Status()
 	s.correctVersionsToRestore(&status)
 	if !s.rights.IsRestricted() {
 		s.hidePasswordsIn(&status)

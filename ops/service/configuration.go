@@ -20,17 +20,17 @@ func (s *Session) Configuration() (api.AgentConfiguration, error) {
 	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return api.AgentConfiguration{}, err
 	}
-	if s.service.configuration == nil {
+	if s.service.config.Configuration == nil {
 		return api.AgentConfiguration{Fixed: []string{}}, nil
 	}
-	described, err := s.service.configuration.Describe()
+	described, err := s.service.config.Configuration.Describe()
 	if err != nil {
 		return api.AgentConfiguration{}, err
 	}
 	described.Watchers = map[string][]string{}
 	described.OtherUsers = map[string][]string{}
 	for _, file := range s.node.WatchedFiles() {
-		described.OtherUsers[file.Table] = s.service.relays.OtherUsersOf(file.Table)
+		described.OtherUsers[file.Table] = s.service.config.Relays.OtherUsersOf(file.Table)
 		described.Watchers[file.Table] = append(described.Watchers[file.Table], file.Node)
 	}
 	return described, nil
@@ -41,8 +41,8 @@ func (s *Session) Reload(ctx context.Context) error {
 	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return err
 	}
-	if s.service.configuration == nil {
+	if s.service.config.Configuration == nil {
 		return api.Errorf(api.Config, "this node has no configuration file")
 	}
-	return s.service.configuration.Reload(ctx)
+	return s.service.config.Configuration.Reload(ctx)
 }

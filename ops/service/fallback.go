@@ -58,7 +58,7 @@ func (s *Service) refuseNewAnswers(plan *tables.Plan, table *tables.TableChange)
 
 // hasFallbackSource reports whether some node fills a table as a fallback copy.
 func (s *Service) hasFallbackSource(table string) bool {
-	state, hasSource := s.sources.SourceOf(table)
+	state, hasSource := s.config.Sources.SourceOf(table)
 	return hasSource && strings.HasPrefix(state.Source, "fallback:")
 }
 
@@ -93,13 +93,13 @@ func (s *Service) EndTemporaryValues(ctx context.Context, name string) error {
 			return err
 		}
 	}
-	s.logger.Warn("deleted temporary values from a fallback copy; they may have misdirected mail", "table", name, "entries", len(edits))
+	s.config.Logger.Warn("deleted temporary values from a fallback copy; they may have misdirected mail", "table", name, "entries", len(edits))
 	return nil
 }
 
 // HasSecretValues reports whether a Postfix instance of this host uses an SQL or LDAP table for secrets, or for an unknown purpose.
 func (s *Service) HasSecretValues(ctx context.Context, table dict.Name) bool {
-	uses, err := s.relays.LocalUses(ctx, table.String())
+	uses, err := s.config.Relays.LocalUses(ctx, table.String())
 	return err != nil || catalog.HoldSecrets(uses...)
 }
 
@@ -115,8 +115,8 @@ func (s *Service) ValidatesRecipients(ctx context.Context, table dict.Name) bool
 
 func (s *Service) usesOfName(ctx context.Context, table dict.Name) []catalog.Use {
 	if table.Type == dict.RaftType {
-		return s.relays.Usage(ctx).Uses(table.Map)
+		return s.config.Relays.Usage(ctx).Uses(table.Map)
 	}
-	uses, _ := s.relays.LocalUses(ctx, table.String()) // After an error, no use is known.
+	uses, _ := s.config.Relays.LocalUses(ctx, table.String()) // After an error, no use is known.
 	return uses
 }

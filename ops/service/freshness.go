@@ -108,10 +108,10 @@ func (s *Session) barrierWithin(ctx context.Context, timeout time.Duration) erro
 
 // StaleTable reports whether a table that the caller can see may lack recent changes, why, and since when.
 func (s *Session) StaleTable(table string) (state api.StaleTable, isStale bool) {
-	if s.service.staleTable == nil || !s.rights.CanSeeTable(table) {
+	if s.service.config.StaleTable == nil || !s.rights.CanSeeTable(table) {
 		return api.StaleTable{}, false
 	}
-	return s.service.staleTable(table)
+	return s.service.config.StaleTable(table)
 }
 
 // Staleness reports whether a request should stop waiting for a leader, and returns the warning for its reply. A person waits here,

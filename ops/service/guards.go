@@ -96,7 +96,7 @@ func (s *Service) checkNotSourceOwned(table string) error {
 // sourceWarning returns the warning for a change of a table that is synchronized from a source. ok is
 // false if the table has no source.
 func (s *Service) sourceWarning(table string) (warning api.Warning, ok bool) {
-	source, ok := s.sources.SourceOf(table)
+	source, ok := s.config.Sources.SourceOf(table)
 	if !ok {
 		return api.Warning{}, false
 	}

@@ -155,7 +155,7 @@ func (s *Session) ApplyStep(ctx context.Context, req ImportRequest, step tables.
 // LogImport logs an import that has changed its table or has been refused.
 func (s *Service) LogImport(req ImportRequest, result tables.ImportResult, err error) {
 	way := cmp.Or(req.Options.Way, fsm.WayImport)
-	logger := s.logger.With("table", req.Table, "way", way.String())
+	logger := s.config.Logger.With("table", req.Table, "way", way.String())
 	switch {
 	case req.DryRun:
 		// A preview changes nothing, and its caller sees any refusal at once.
@@ -175,7 +175,7 @@ func (s *Session) SyncSource(ctx context.Context, table string, opts tables.Impo
 	}
 	// A new version keeps older syncs, which may still be running on other nodes, from undoing this one.
 	opts.NewVersion = true
-	return s.service.sources.Sync(ctx, s.service, table, opts, rows)
+	return s.service.config.Sources.Sync(ctx, s.service, table, opts, rows)
 }
 
 // SourceStates returns the state of all sources in the cluster.
@@ -183,7 +183,7 @@ func (s *Session) SourceStates(ctx context.Context) ([]api.SourceState, error) {
 	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return nil, err
 	}
-	return s.service.sources.AskStates(ctx), nil
+	return s.service.config.Sources.AskStates(ctx), nil
 }
 
 // ForgetSource ends a source that no node defines any more.
@@ -191,13 +191,13 @@ func (s *Session) ForgetSource(table string) error {
 	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return err
 	}
-	return s.service.sources.Forget(table)
+	return s.service.config.Sources.Forget(table)
 }
 
 // SourceProblems returns the failing sources of the named tables, or of all.
 func (s *Session) SourceProblems(names []string) api.Problems {
 	var problems api.Problems
-	for _, problem := range s.service.sources.Problems() {
+	for _, problem := range s.service.config.Sources.Problems() {
 		isAsked := len(names) == 0 || slices.Contains(names, problem.Table)
 		if !isAsked || s.rights.IsRestricted() && !s.rights.CanSeeTable(problem.Table) {
 			continue

@@ -26,7 +26,7 @@ func guardLocalTargets(r *inspection) error {
 	if !isOrdinaryToken && !r.session.rights.IsJob() {
 		return nil
 	}
-	relays := r.session.service.relays.Usage(r.ctx)
+	relays := r.session.service.config.Relays.Usage(r.ctx)
 	if r.ctx.Err() != nil {
 		return context.Cause(r.ctx)
 	}
@@ -50,7 +50,7 @@ func guardLocalTargets(r *inspection) error {
 
 // localTargetWarnings returns a warning for each table in which a plan writes local targets.
 func (s *Session) localTargetWarnings(ctx context.Context, plan *tables.Plan) []api.Warning {
-	relays := s.service.relays.Usage(ctx)
+	relays := s.service.config.Relays.Usage(ctx)
 	var warnings []api.Warning
 	for _, table := range plan.Tables {
 		keys := newLocalTargets(relays, plan, table)

@@ -68,13 +68,13 @@ func (s *Session) Memory() *budget.Reservation {
 
 // NewReservation returns a reservation that counts toward the caller's share of the budget. The caller must release it.
 func (s *Session) NewReservation() *budget.Reservation {
-	return s.service.budget.NewReservation(s.rights.Name())
+	return s.service.config.Budget.NewReservation(s.rights.Name())
 }
 
 // LimitWarnings reports the recent refusals for lack of memory or connections.
 func (s *Service) LimitWarnings() []api.Warning {
 	var warnings []api.Warning
-	refusal := s.budget.LastRefusal()
+	refusal := s.config.Budget.LastRefusal()
 	if time.Since(refusal.Time) < refusalWarningPeriod {
 		warnings = append(warnings, refusalWarning(api.WarnMemory, "work has been refused for lack of memory", refusal))
 	}

@@ -17,7 +17,7 @@ func (s *Session) Purposes(ctx context.Context) ([]api.TablePurpose, error) {
 	if err := s.Require(auth.Authenticated, ""); err != nil {
 		return nil, err
 	}
-	usage := s.service.relays.Usage(ctx)
+	usage := s.service.config.Relays.Usage(ctx)
 	purposes := []api.TablePurpose{}
 	for _, table := range s.TableNames() {
 		purposes = append(purposes, s.purposeOf(table, usage))
@@ -30,7 +30,7 @@ func (s *Session) Purpose(ctx context.Context, table string) (api.TablePurpose, 
 	if err := s.Require(auth.ReadTable, table); err != nil {
 		return api.TablePurpose{}, err
 	}
-	return s.purposeOf(table, s.service.relays.Usage(ctx)), nil
+	return s.purposeOf(table, s.service.config.Relays.Usage(ctx)), nil
 }
 
 func (s *Session) purposeOf(table string, usage catalog.Usage) api.TablePurpose {
@@ -67,7 +67,7 @@ func (s *Session) correctVersionsToRestore(status *api.Status) {
 		if warning.Kind != api.WarnMissingTable || warning.Version == LastVersionWithEntries(s.node.FSM(), warning.Table) {
 			continue
 		}
-		usage := s.service.relays.Usage(context.Background()) // Usage has a time limit of its own.
+		usage := s.service.config.Relays.Usage(context.Background()) // Usage has a time limit of its own.
 		corrected := slices.Clone(status.TypedWarnings)
 		corrected[i].Version = s.purposeOf(warning.Table, usage).VersionToRestore
 		status.SetWarnings(corrected)
@@ -106,7 +106,7 @@ func LastVersionWithEntries(machine *fsm.FSM, table string) uint64 {
 
 // sourceType returns api.TablePurpose.Source. It leaves out paths and servers, which a restricted token must not learn.
 func (s *Service) sourceType(table string) string {
-	if state, hasSource := s.sources.SourceOf(table); hasSource {
+	if state, hasSource := s.config.Sources.SourceOf(table); hasSource {
 		sourceType, _, _ := strings.Cut(state.Source, ":")
 		return sourceType
 	}

@@ -43,7 +43,7 @@ func (noRelays) LacksPostfix() bool                                       { retu
 
 // AllRelaysFoldUTF8 is Relays.AllFoldUTF8.
 func (s *Service) AllRelaysFoldUTF8(ctx context.Context) bool {
-	return s.relays.AllFoldUTF8(ctx)
+	return s.config.Relays.AllFoldUTF8(ctx)
 }
 
 // UsedBy names the Postfix instances that depend on this agent, so that nobody removes the node from under them.
@@ -54,11 +54,11 @@ func (s *Session) UsedBy(ctx context.Context) ([]string, error) {
 	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return nil, err
 	}
-	users, isComplete, err := s.service.relays.Dependents(ctx)
+	users, isComplete, err := s.service.config.Relays.Dependents(ctx)
 	if err != nil || isComplete {
 		return users, err
 	}
-	for _, service := range s.service.status().Proxymap.Services {
+	for _, service := range s.service.config.Status().Proxymap.Services {
 		if slices.ContainsFunc(service.Tables, wasUsedRecently) {
 			users = append(users, "a client of the service "+service.Name)
 		}

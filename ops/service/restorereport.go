@@ -16,7 +16,7 @@ import (
 // markSynchronized sets RestoredTable.Synchronized.
 func (s *Service) markSynchronized(restored []tables.RestoredTable) {
 	for i, table := range restored {
-		_, hasSource := s.sources.SourceOf(table.Table)
+		_, hasSource := s.config.Sources.SourceOf(table.Table)
 		restored[i].Synchronized = hasSource || s.watchedFilesOf(table.Table) != ""
 	}
 }

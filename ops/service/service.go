@@ -99,54 +99,37 @@ type Config struct {
 
 // A Service provides the operations of one node. It is safe for concurrent use.
 type Service struct {
-	node          tables.Node
-	sources       Sources
-	relays        Relays
-	logger        *slog.Logger
-	guards        []guard
-	advisers      []NewAdviser
-	status        func() api.Status
-	configuration Configuration
-	budget        *budget.Budget
-	requests      *auth.RequestCounter
-	board         *board.Board
-	staleTable    func(table string) (api.StaleTable, bool)
-	watchedFiles  func() []cluster.WatchedFile
-	started       time.Time
-	tokenUses     tokenUses
+	config    Config // with the defaults in place of nil
+	node      tables.Node
+	guards    []guard
+	requests  *auth.RequestCounter
+	started   time.Time
+	tokenUses tokenUses
 }
 
 // New returns a Service. It starts no goroutines and needs no closing.
 func New(config Config) *Service {
-	s := &Service{
-		node:          tables.Node{Node: config.Node},
-		sources:       config.Sources,
-		relays:        config.Relays,
-		logger:        cmp.Or(config.Logger, slog.New(slog.DiscardHandler)),
-		guards:        standardGuards(),
-		advisers:      config.Advisers,
-		status:        config.Status,
-		configuration: config.Configuration,
-		budget:        config.Budget,
-		requests:      auth.NewRequestCounter(config.RequestLimits),
-		board:         config.Board,
-		staleTable:    config.StaleTable,
-		watchedFiles:  config.WatchedFiles,
-		started:       time.Now(),
+	node := tables.Node{Node: config.Node}
+	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
+	if config.Status == nil {
+		config.Status = func() api.Status { return api.NewStatus(node) }
 	}
-	if s.status == nil {
-		s.status = func() api.Status { return api.NewStatus(s.node) }
+	if config.WatchedFiles == nil {
+		config.WatchedFiles = config.Node.WatchedFiles
 	}
-	if s.watchedFiles == nil {
-		s.watchedFiles = config.Node.WatchedFiles
+	if config.Relays == nil {
+		config.Relays = noRelays{}
 	}
-	if s.relays == nil {
-		s.relays = noRelays{}
+	if config.Board == nil {
+		config.Board = board.Open(config.Node, "", config.Logger)
 	}
-	if s.board == nil {
-		s.board = board.Open(config.Node, "", s.logger)
+	return &Service{
+		config:   config,
+		node:     node,
+		guards:   standardGuards(),
+		requests: auth.NewRequestCounter(config.RequestLimits),
+		started:  time.Now(),
 	}
-	return s
 }
 
 // Node returns the node, for background jobs that read tables directly.

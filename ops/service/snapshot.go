@@ -42,9 +42,9 @@ func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names
 	if !isForced || opts.DryRun {
 		result.Warnings = append(result.Warnings, s.service.resyncWarnings(result.Tables)...)
 	}
-	remember := s.service.sources.Remember
+	remember := s.service.config.Sources.Remember
 	if opts.DryRun {
-		remember = s.service.sources.WouldRemember
+		remember = s.service.config.Sources.WouldRemember
 	}
 	result.Warnings = append(result.Warnings, lostSourceWarnings(op.Sources(), remember)...)
 	return result, nil
@@ -68,7 +68,7 @@ func (s *Service) resyncWarnings(restored []string) []api.Warning {
 	var synchronized []string
 	var subject string
 	for _, table := range restored {
-		if source, hasSource := s.sources.SourceOf(table); hasSource {
+		if source, hasSource := s.config.Sources.SourceOf(table); hasSource {
 			synchronized = append(synchronized, table)
 			subject = fmt.Sprintf("table %s is synchronized from %s, which replaces", table, source.Source)
 		}
@@ -129,7 +129,7 @@ func (s *Service) SaveSnapshot(_ context.Context, w io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("save snapshot: %w", err)
 	}
-	return fsm.WriteSnapshotWithSources(w, state, s.node.SnapshotHeader(), s.sources.Registered())
+	return fsm.WriteSnapshotWithSources(w, state, s.node.SnapshotHeader(), s.config.Sources.Registered())
 }
 
 // SaveSnapshot writes a snapshot of all tables to w.

@@ -139,7 +139,7 @@ func (s *Session) submitWith(ctx context.Context, op tables.Operation, opts Writ
 		DryRun: opts.DryRun,
 		If:     opts.If,
 		Check:  check,
-		UseOf:  func(table string) tables.TableUse { return UseOf(s.service.relays.Usage(ctx), table) },
+		UseOf:  func(table string) tables.TableUse { return UseOf(s.service.config.Relays.Usage(ctx), table) },
 	})
 	if err != nil {
 		return Result{}, err

@@ -25,7 +25,7 @@ func guardTenant(r *inspection) error {
 	if !session.rights.HasDomains() {
 		return nil
 	}
-	relays := session.service.relays.Usage(r.ctx)
+	relays := session.service.config.Relays.Usage(r.ctx)
 	if r.ctx.Err() != nil {
 		return context.Cause(r.ctx) // some uses may be missing
 	}

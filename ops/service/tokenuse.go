@@ -49,8 +49,8 @@ func (s *Service) recordUse(caller auth.Caller, err error) (auth.Caller, error) 
 
 	s.forgetRevoked(uses.latest)
 	uses.published = maps.Clone(uses.latest)
-	if err := board.Post(s.board, tokenUseSubject, uses.published); err != nil {
-		s.logger.Warn("cannot publish the use of a token", "err", err)
+	if err := board.Post(s.config.Board, tokenUseSubject, uses.published); err != nil {
+		s.config.Logger.Warn("cannot publish the use of a token", "err", err)
 	}
 	return caller, nil
 }
@@ -80,7 +80,7 @@ func (s *Service) lastUses() lastUses {
 // publishedUses returns the newest uses that the wanted nodes have published.
 func (s *Service) publishedUses(isWanted func(board.Entry) bool) lastUses {
 	newest := lastUses{}
-	for _, entry := range s.board.Read(tokenUseSubject) {
+	for _, entry := range s.config.Board.Read(tokenUseSubject) {
 		var uses lastUses
 		if isWanted(entry) && json.Unmarshal(entry.Content, &uses) == nil {
 			newest.add(uses)

@@ -69,7 +69,7 @@ func (s *Service) watchedFileWarning(table string) (warning api.Warning, ok bool
 // watchedFilesOf names the files from which nodes import a table, as in "/etc/postfix/virtual on mx1". It returns "" if there are none.
 func (s *Service) watchedFilesOf(table string) string {
 	var files []string
-	for _, file := range s.watchedFiles() {
+	for _, file := range s.config.WatchedFiles() {
 		if file.Table == table {
 			files = append(files, file.Path+" on "+file.Node)
 		}
