@@ -3,14 +3,12 @@ package service
 import (
 	"bytes"
 	"context"
-	"errors"
 	"slices"
 
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/service/auth"
-	"postraft/ops/tables"
 )
 
 // A Delegate is a token that is limited to some domains, including one that is to be removed.
@@ -28,10 +26,7 @@ func (s *Session) Delegates(spellings []string) ([]Delegate, error) {
 	if err := s.Require(auth.WriteSomething, ""); err != nil {
 		return nil, err
 	}
-	entries, err := s.service.node.Entries(dict.TokenTable, nil)
-	if errors.Is(err, dict.ErrNoTable) {
-		return nil, nil
-	}
+	entries, err := s.service.storedTokens()
 	if err != nil {
 		return nil, err
 	}
@@ -72,9 +67,7 @@ func (s *Session) EndDelegations(ctx context.Context, spellings []string) error 
 		if err != nil {
 			return err
 		}
-		write := &tables.WriteEntry{Table: dict.TokenTable, Key: []byte(delegate.Name), Value: rest}
-		isUnchanged := tables.IfEntry(write.Table, write.Key, fsm.IfValue(delegate.stored).Holds)
-		if _, err := s.tokenWriter().Submit(ctx, write, WriteOptions{If: isUnchanged}); err != nil {
+		if err := s.writeToken(ctx, delegate.Name, rest, fsm.IfValue(delegate.stored).Holds); err != nil {
 			return explainUnknown(err, api.ReasonTokensUnconfirmed)
 		}
 	}

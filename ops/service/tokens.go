@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"strings"
 
@@ -18,15 +19,12 @@ func (s *Session) Tokens() ([]api.Token, error) {
 	if err := s.Require(auth.ManageTokens, ""); err != nil {
 		return nil, err
 	}
-	tokens := []api.Token{}
-	entries, err := s.service.node.Entries(dict.TokenTable, nil)
-	if errors.Is(err, dict.ErrNoTable) {
-		return tokens, nil
-	}
+	entries, err := s.service.storedTokens()
 	if err != nil {
 		return nil, err
 	}
 
+	tokens := []api.Token{}
 	lastUses := s.service.lastUses()
 	for _, stored := range entries {
 		token, err := auth.DecodeToken(stored)
@@ -39,6 +37,15 @@ func (s *Session) Tokens() ([]api.Token, error) {
 		}
 	}
 	return tokens, nil
+}
+
+// storedTokens returns the entries of the token table. There are none until the first token has created that table.
+func (s *Service) storedTokens() (iter.Seq2[[]byte, []byte], error) {
+	entries, err := s.node.Entries(dict.TokenTable, nil)
+	if errors.Is(err, dict.ErrNoTable) {
+		return func(func(key, value []byte) bool) {}, nil
+	}
+	return entries, err
 }
 
 // CreateToken stores a new token and returns its secret, of which only a hash is kept; see auth.Rights.IssueToken.
@@ -58,13 +65,11 @@ func (s *Session) CreateToken(ctx context.Context, token api.Token) (secret stri
 
 // storeToken adds a token to the token table, which it creates if necessary.
 func (s *Session) storeToken(ctx context.Context, name string, encoded []byte) error {
-	writer := s.tokenWriter()
-	if _, err := writer.AlterTable(ctx, &fsm.Create{Table: dict.TokenTable, Type: dict.TypeHash}, WriteOptions{}); err != nil {
+	if _, err := s.tokenWriter().AlterTable(ctx, &fsm.Create{Table: dict.TokenTable, Type: dict.TypeHash}, WriteOptions{}); err != nil {
 		return err
 	}
 
-	write := &tables.WriteEntry{Table: dict.TokenTable, Key: []byte(name), Value: encoded}
-	_, err := writer.Submit(ctx, write, WriteOptions{If: tables.IfEntry(write.Table, write.Key, fsm.IfAbsent.Holds)})
+	err := s.writeToken(ctx, name, encoded, fsm.IfAbsent.Holds)
 	if errors.Is(err, tables.ErrChanged) {
 		return api.Errorf(api.Exists, "token %s already exists", name).
 			WithCause("there is already a token %q", name).
@@ -93,9 +98,7 @@ func (s *Session) EditToken(ctx context.Context, name string, change api.TokenCh
 		return api.Token{}, err
 	}
 
-	write := &tables.WriteEntry{Table: dict.TokenTable, Key: []byte(name), Value: edited}
-	_, err = s.tokenWriter().Submit(ctx, write, WriteOptions{If: tables.IfEntry(write.Table, write.Key, fsm.IfValue(stored).Holds)})
-	if err != nil {
+	if err := s.writeToken(ctx, name, edited, fsm.IfValue(stored).Holds); err != nil {
 		return api.Token{}, explainUnknown(err, api.ReasonTokensUnconfirmed)
 	}
 	return auth.DecodeToken(edited)
@@ -110,13 +113,19 @@ func (s *Session) RevokeToken(ctx context.Context, name string) error {
 	if err := s.Require(auth.ManageTokens, ""); err != nil {
 		return err
 	}
-	deletion := &tables.WriteEntry{Table: dict.TokenTable, Key: []byte(name)}
-	isRevocable := tables.IfEntry(deletion.Table, deletion.Key, func(item dict.Item) bool { return s.rights.MayRevoke(item.Current().Value) })
-	_, err := s.tokenWriter().Submit(ctx, deletion, WriteOptions{If: isRevocable})
+	isRevocable := func(item dict.Item) bool { return s.rights.MayRevoke(item.Current().Value) }
+	err := s.writeToken(ctx, name, nil, isRevocable)
 	if errors.Is(err, tables.ErrChanged) || errors.Is(err, dict.ErrNoTable) {
 		return unknownTokenError(name)
 	}
 	return explainUnknown(err, api.ReasonTokensUnconfirmed)
+}
+
+// writeToken stores a token, or deletes it if value is nil. It fails with tables.ErrChanged unless the condition holds for its entry.
+func (s *Session) writeToken(ctx context.Context, name string, value []byte, condition func(dict.Item) bool) error {
+	write := &tables.WriteEntry{Table: dict.TokenTable, Key: []byte(name), Value: value}
+	_, err := s.tokenWriter().Submit(ctx, write, WriteOptions{If: tables.IfEntry(write.Table, write.Key, condition)})
+	return err
 }
 
 // tokenWriter returns a session that may write to the token table, which no token may do directly. The
@@ -134,10 +143,7 @@ func (s *Session) TokensNamed(names []string) ([]api.PersonToken, error) {
 	if err := s.Require(auth.WriteSomething, ""); err != nil {
 		return nil, err
 	}
-	entries, err := s.service.node.Entries(dict.TokenTable, nil)
-	if errors.Is(err, dict.ErrNoTable) {
-		return nil, nil
-	}
+	entries, err := s.service.storedTokens()
 	if err != nil {
 		return nil, err
 	}

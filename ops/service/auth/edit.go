@@ -31,13 +31,7 @@ func (r Rights) EditToken(value []byte, change api.TokenChange) ([]byte, error) 
 	stored.Domains = lowercaseASCII(stored.Domains)
 	stored.Hash = stored.markedHash([sha256.Size]byte(stored.Hash))
 
-	if err := validateToken(stored.public()); err != nil {
-		return nil, err
-	}
-	if err := r.RequireCovered(stored.public()); err != nil {
-		return nil, err
-	}
-	if err := r.requireGrantable(stored.public()); err != nil {
+	if err := r.requireIssuable(stored.public()); err != nil {
 		return nil, err
 	}
 	// Otherwise the caller could pass its rights on to a token that outlives them.
@@ -57,4 +51,18 @@ func setIfGiven[T any](field, given *T) {
 func haveSameRights(a, b api.Token) bool {
 	return slices.Equal(a.Tables, b.Tables) && slices.Equal(a.Domains, b.Domains) && a.Write == b.Write && a.Admin == b.Admin &&
 		a.Manage == b.Manage
+}
+
+// WithoutDomains returns a value of dict.TokenTable without some of the token's domains. It returns nil if none would be left, because
+// a token without domains has all keys.
+func WithoutDomains(value []byte, isRemoved func(domain string) bool) ([]byte, error) {
+	var stored storedToken
+	if err := json.Unmarshal(value, &stored); err != nil {
+		return nil, api.Errorf(api.BadData, "table %s: %v", dict.TokenTable, err)
+	}
+	stored.Domains = slices.DeleteFunc(stored.Domains, isRemoved)
+	if len(stored.Domains) == 0 {
+		return nil, nil
+	}
+	return json.Marshal(stored)
 }

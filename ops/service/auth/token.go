@@ -3,6 +3,7 @@ package auth
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"regexp"
 	"strings"
@@ -74,13 +75,7 @@ func DecodeToken(value []byte) (api.Token, error) {
 // outlive the caller's own token. If it has no expiry, it inherits the caller's.
 func (r Rights) IssueToken(token api.Token) (secret string, value []byte, err error) {
 	token.Domains = lowercaseASCII(token.Domains)
-	if err := validateToken(token); err != nil {
-		return "", nil, err
-	}
-	if err := r.RequireCovered(token); err != nil {
-		return "", nil, err
-	}
-	if err := r.requireGrantable(token); err != nil {
+	if err := r.requireIssuable(token); err != nil {
 		return "", nil, err
 	}
 	// Behind a proxy, the name of a token is the login of whoever has that name. A bare name such as "ceo" belongs to no domain, so the
@@ -115,6 +110,17 @@ func (r Rights) IssueToken(token api.Token) (secret string, value []byte, err er
 		return "", nil, api.Errorf(api.Usage, "the expiry of the token is out of range")
 	}
 	return secret, value, nil
+}
+
+// requireIssuable returns an error unless a token is valid, and has no right that the caller lacks.
+func (r Rights) requireIssuable(token api.Token) error {
+	if err := validateToken(token); err != nil {
+		return err
+	}
+	if err := r.RequireCovered(token); err != nil {
+		return err
+	}
+	return r.requireGrantable(token)
 }
 
 // MayRevoke reports whether the caller may delete a value of dict.TokenTable. An operator may even delete one that cannot be decoded.
@@ -186,4 +192,31 @@ func lowercaseASCII(domains []string) []string {
 		lowered = append(lowered, string(dict.AppendFoldAs(nil, []byte(domain), true)))
 	}
 	return lowered
+}
+
+// A TokenID tells a token from all others, also from an earlier one of the same name. It stays when the rights are edited, and is no
+// secret.
+type TokenID string
+
+// TokenID returns the ID of the caller's token, or "" if it has none.
+func (c Caller) TokenID() TokenID {
+	return idOfHash(c.hash)
+}
+
+// IDOfToken returns the ID of a value of dict.TokenTable, or "" if that is damaged.
+func IDOfToken(value []byte) TokenID {
+	var stored storedToken
+	if json.Unmarshal(value, &stored) != nil {
+		return ""
+	}
+	return idOfHash(stored.Hash)
+}
+
+func idOfHash(hash []byte) TokenID {
+	if len(hash) < sha256.Size {
+		return ""
+	}
+	const idBytes = 8
+	id := sha256.Sum256(hash[:sha256.Size])
+	return TokenID(hex.EncodeToString(id[:idBytes]))
 }
