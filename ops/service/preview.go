@@ -34,17 +34,13 @@ func AddToPreview(preview *api.Preview, table string, change fsm.Change) {
 	case change.IsEmpty() || dict.IsReserved(table):
 		// A reserved table holds postraft's own data, such as the tokens, which a preview must not reveal.
 	case len(preview.Entries) >= maxPreviewEntries:
-		addUnlisted(preview, table, change)
+		preview.MoreEntries++
+		// The first deletions are kept nevertheless, because a person must see those first.
+		if change.New == nil && len(preview.MoreDeletions) < maxPreviewEntries {
+			preview.MoreDeletions = append(preview.MoreDeletions, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
+		}
 	default:
 		preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
-	}
-}
-
-// addUnlisted counts a change for which the list has no room. It keeps the first deletions, because a person must see those first.
-func addUnlisted(preview *api.Preview, table string, change fsm.Change) {
-	preview.MoreEntries++
-	if change.New == nil && len(preview.MoreDeletions) < maxPreviewEntries {
-		preview.MoreDeletions = append(preview.MoreDeletions, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
 	}
 }
 
@@ -64,7 +60,8 @@ func fillInPermanentValues(preview *api.Preview, plan *tables.Plan) {
 func fillInList(entries []api.PreviewEntry, plan *tables.Plan, plannedTables map[string]*fsm.Table) {
 	for i := range entries {
 		entry := &entries[i]
-		if !endsTemporaryValue(*entry) {
+		endsTemporaryValue := !entry.OldExpires.IsZero() && entry.New == nil
+		if !endsTemporaryValue {
 			continue
 		}
 		if i > 0 && haveSameKey(entries[i-1], *entry) {
@@ -78,10 +75,6 @@ func fillInList(entries []api.PreviewEntry, plan *tables.Plan, plannedTables map
 		}
 		setNewValue(entry, table)
 	}
-}
-
-func endsTemporaryValue(entry api.PreviewEntry) bool {
-	return !entry.OldExpires.IsZero() && entry.New == nil
 }
 
 // setNewValue gives an entry the value and the note that a table has for its key.

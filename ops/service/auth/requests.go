@@ -71,13 +71,6 @@ func (c *RequestCounter) Begin(caller Caller, kind RequestKind) (end func(), err
 		return func() {}, nil
 	}
 	requests := tokenRequests{token: caller.Name(), kind: kind}
-	if err := c.begin(requests); err != nil {
-		return nil, err
-	}
-	return func() { c.end(requests) }, nil
-}
-
-func (c *RequestCounter) begin(requests tokenRequests) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.checkLocked(requests); err != nil {
@@ -86,11 +79,11 @@ func (c *RequestCounter) begin(requests tokenRequests) error {
 			Owner: requests.token,
 			Err:   err,
 		}
-		return err
+		return nil, err
 	}
 	c.byToken[requests]++
-	c.byKind[requests.kind]++
-	return nil
+	c.byKind[kind]++
+	return func() { c.end(requests) }, nil
 }
 
 func (c *RequestCounter) checkLocked(requests tokenRequests) error {

@@ -184,8 +184,7 @@ func (r Rights) CanSeeKey(table string, key []byte) bool {
 
 // OtherDomainError returns the error for a key outside the caller's domains.
 func (r Rights) OtherDomainError() error {
-	token := r.token
-	return Denied("the token %s is restricted to keys of %s", token.Name, strings.Join(token.Domains, ", "))
+	return Denied("the token %s is restricted to keys of %s", r.token.Name, strings.Join(r.token.Domains, ", "))
 }
 
 // RequireCovered returns an error if a token has a right that the caller lacks. Callers may only

@@ -61,7 +61,7 @@ func moveToFront(warnings []api.Warning, kind api.WarningKind) []api.Warning {
 func originIn(status api.Status, warning api.Warning) api.Origin {
 	origin := originOf(warning)
 	isLeaderless := slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool { return isAboutLeader(w.Kind) })
-	hasDiskFailure := slices.ContainsFunc(status.TypedWarnings, isOwnDisk)
+	hasDiskFailure := slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool { return w.Kind == api.WarnDisk })
 	hasLostLeader := !hasDiskFailure && slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool {
 		return originOf(w).Kind == api.OriginLeader
 	})
@@ -112,16 +112,12 @@ func isLostMigration(warning api.Warning) bool {
 	return warning.Kind == api.WarnAdoptedFile && warning.Table == "" && warning.Impact == api.ImpactDeferred
 }
 
-func isOwnDisk(warning api.Warning) bool {
-	return warning.Kind == api.WarnDisk
-}
-
 // originOf returns the origin that follows from a warning alone.
 func originOf(warning api.Warning) api.Origin {
 	switch {
 	case isAboutLeader(warning.Kind):
 		return api.Origin{Kind: api.OriginLeader}
-	case isOwnDisk(warning):
+	case warning.Kind == api.WarnDisk:
 		return api.Origin{Kind: api.OriginDisk}
 	case warning.Kind == api.WarnUnreachable, warning.Kind == api.WarnQuorumAtRisk:
 		return api.Origin{Kind: api.OriginMembers}

@@ -263,7 +263,10 @@ func impactOf(warning api.Warning) api.Impact {
 	case api.WarnNoLeader, api.WarnRefused, api.WarnDisk, api.WarnMirrorNotLoaded:
 		return api.ImpactOutdated
 	case api.WarnFallback:
-		return impactOfFallback(warning)
+		if listsFallbacksInUse(warning) {
+			return api.ImpactNewDeferred
+		}
+		return api.ImpactNone // See addUnusableCopy.
 	case api.WarnMissingTable, api.WarnDeniedTable:
 		return api.ImpactDeferred
 	case api.WarnStaleRejects:
@@ -273,13 +276,6 @@ func impactOf(warning api.Warning) api.Impact {
 	default:
 		return api.ImpactUnknown
 	}
-}
-
-func impactOfFallback(warning api.Warning) api.Impact {
-	if listsFallbacksInUse(warning) {
-		return api.ImpactNewDeferred
-	}
-	return api.ImpactNone // See addUnusableCopy.
 }
 
 // impactOfTask returns the impact of a background task that fails, by its setting in postraft.cf.
