@@ -125,14 +125,11 @@ func putEntry(r *gate.Request) error {
 		return err
 	}
 	details.KeepTemporary = body.KeepTemporary
-	result, err := writeEntry(r, value, details)
+	result, err := submitForEntry(r, &tables.WriteEntry{Table: r.Table, Key: r.FoldedKey(), Value: value, Details: details})
 	if err != nil {
 		return err
 	}
-	if !r.Flag("dry_run") {
-		r.Writer.Header().Set("ETag", strconv.Quote(result.Tag))
-	}
-	writeChangeReply(r, result)
+	writeEntryReply(r, result)
 	return nil
 }
 
@@ -158,10 +155,7 @@ func editMembers(r *gate.Request) error {
 	if !result.Found {
 		return entryNotFound(r)
 	}
-	if !r.Flag("dry_run") {
-		r.Writer.Header().Set("ETag", strconv.Quote(result.Tag))
-	}
-	writeChangeReply(r, result)
+	writeEntryReply(r, result)
 	return nil
 }
 
@@ -177,7 +171,8 @@ func parseDetails(r *gate.Request, details api.EntryDetails) (tables.Details, er
 
 // deleteEntry deletes one entry, or only its temporary value. A missing entry is an error, unless a precondition has allowed for that.
 func deleteEntry(r *gate.Request) error {
-	result, err := writeEntry(r, nil, tables.Details{OnlyTemporary: r.Flag("temporary")})
+	details := tables.Details{OnlyTemporary: r.Flag("temporary")}
+	result, err := submitForEntry(r, &tables.WriteEntry{Table: r.Table, Key: r.FoldedKey(), Details: details})
 	if err != nil {
 		return err
 	}
@@ -199,11 +194,6 @@ func nothingToDelete(r *gate.Request, warnings []api.Warning) error {
 	return entryNotFound(r)
 }
 
-// writeEntry submits the change of the request's entry. A nil value deletes the entry.
-func writeEntry(r *gate.Request, value []byte, details tables.Details) (service.Result, error) {
-	return submitForEntry(r, &tables.WriteEntry{Table: r.Table, Key: r.FoldedKey(), Value: value, Details: details})
-}
-
 // submitForEntry submits an operation on the request's entry, subject to its If-Match and If-None-Match headers.
 func submitForEntry(r *gate.Request, op tables.Operation) (service.Result, error) {
 	key := r.FoldedKey()
@@ -221,6 +211,14 @@ func submitForEntry(r *gate.Request, op tables.Operation) (service.Result, error
 	}
 	r.SetWarnings(result.Warnings)
 	return result, nil
+}
+
+// writeEntryReply answers a write with the new ETag of its entry.
+func writeEntryReply(r *gate.Request, result service.Result) {
+	if !r.Flag("dry_run") {
+		r.Writer.Header().Set("ETag", strconv.Quote(result.Tag))
+	}
+	writeChangeReply(r, result)
 }
 
 // checkKeyLength rejects a key that is too long with the status 400. The usual 422 is about the body, and the key

@@ -173,7 +173,9 @@ func (g *Gate) authenticate(r *Request) error {
 		return nil
 	}
 
-	caller, err := g.identify(r)
+	start := time.Now()
+	caller, err := g.verifyCredential(r)
+	delayRejection(start, err)
 	if err != nil {
 		return err
 	}

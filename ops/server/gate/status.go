@@ -32,12 +32,7 @@ func StatusOf(err error) int {
 	if override, ok := errors.AsType[*statusError](err); ok {
 		return override.status
 	}
-	return statusOfKind(api.Classify(err).Kind)
-}
-
-// statusOfKind returns the HTTP status for a kind of error.
-func statusOfKind(kind api.Kind) int {
-	switch kind {
+	switch api.Classify(err).Kind {
 	case api.Usage:
 		return http.StatusBadRequest
 	case api.NoToken:
