@@ -224,3 +224,8 @@ func (c *Client) Route(ctx context.Context, mail route.Mail) (route.Result, erro
 func (c *Client) Relays(ctx context.Context) (api.Relays, error) {
 	return call[api.Relays](ctx, c, request{path: apiPath("relays")})
 }
+
+// Check returns the problems of the named tables, or of the whole site if there are no names.
+func (c *Client) Check(ctx context.Context, tables []string) (api.Review, error) {
+	return call[api.Review](ctx, c, request{path: apiPath("check"), query: url.Values{"table": tables}})
+}

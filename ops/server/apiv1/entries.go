@@ -233,3 +233,24 @@ func checkKeyLength(key []byte) error {
 func entryNotFound(r *gate.Request) *api.Error {
 	return api.Errorf(api.NotFound, "table %s has no entry for %q", r.Table, r.Key)
 }
+
+// findEntries returns one page of the entries whose key or value contains a text.
+func findEntries(r *gate.Request) (tables.Found, error) {
+	limit, err := pageSize(r)
+	if err != nil {
+		return tables.Found{}, err
+	}
+	found, err := r.Session.Find(r.Context(), tables.Search{
+		Scope: tables.Scope{Tables: r.URL.Query()["table"]},
+		Text:  r.Query("text"),
+		After: r.Query("after"),
+		Limit: limit,
+	})
+	if err != nil {
+		return tables.Found{}, err
+	}
+	if found.Next != "" {
+		linkToNextPage(r, found.Next)
+	}
+	return found, nil
+}
