@@ -165,7 +165,10 @@ func warningAdvice(w Warning) string {
 	case WarnNoCluster:
 		return "check that the members in join are reachable, and have a leader and the same secret"
 	case WarnNoLeader:
-		return startVotersAdvice(w) + "; " + quorumLossAdvice(w)
+		if w.isOneOfTwoVoters {
+			return "start the other voter, or repair the network to it: systemctl start postraft; " + quorumLossAdvice(w)
+		}
+		return "start the other voters, or repair the network to them: systemctl start postraft; " + quorumLossAdvice(w)
 	case WarnRefused:
 		return "compare the secrets on both sides with: postraft keyring list; correct the file that is wrong, and run there: " +
 			"systemctl reload postraft; but if the other side was reinstalled, keep this node's secret and data: " + quorumLossAdvice(w)
@@ -175,7 +178,10 @@ func warningAdvice(w Warning) string {
 	case WarnMissingTable:
 		return missingTableAdvice(w)
 	case WarnDeniedTable:
-		return deniedTableAdvice(w)
+		if w.ConfigDir == "" { // The agent has its own sockets, and its own list of approved tables.
+			return "make that change; then run: systemctl restart postraft"
+		}
+		return "make that change in main.cf; then run: " + postfixReloadCommand(w.ConfigDir)
 	case WarnEviction:
 		return evictionAdvice(w)
 	case WarnWatchedFile:
@@ -188,26 +194,12 @@ func warningAdvice(w Warning) string {
 	return ""
 }
 
-func deniedTableAdvice(w Warning) string {
-	if w.ConfigDir == "" { // The agent has its own sockets, and its own list of approved tables.
-		return "make that change; then run: systemctl restart postraft"
-	}
-	return "make that change in main.cf; then run: " + postfixReloadCommand(w.ConfigDir)
-}
-
 func evictionAdvice(w Warning) string {
 	advice := fmt.Sprintf("to remove the limit: postraft table set %s --max-entries 0", w.Table)
 	if w.Version != 0 {
 		advice += fmt.Sprintf("; to revert this change: postraft undo --index %d", w.Version)
 	}
 	return advice
-}
-
-func startVotersAdvice(w Warning) string {
-	if w.isOneOfTwoVoters {
-		return "start the other voter, or repair the network to it: systemctl start postraft"
-	}
-	return "start the other voters, or repair the network to them: systemctl start postraft"
 }
 
 func quorumLossAdvice(w Warning) string {

@@ -25,12 +25,13 @@ const (
 // nodeWarnings derives the warnings about a node and its cluster from the node's status, with the
 // most urgent first.
 func nodeWarnings(status cluster.Status) []Warning {
-	warnings := slices.Concat(
-		membershipWarnings(status),
-		storageWarnings(status),
-		memberWarnings(status),
-		voterWarnings(status),
-	)
+	warnings := membershipWarnings(status)
+	if status.Disk != nil {
+		warnings = append(warnings, newWarning(WarnDisk, "%v", status.Disk))
+	}
+	warnings = append(warnings, discardWarnings(status)...)
+	warnings = append(warnings, memberWarnings(status)...)
+	warnings = append(warnings, voterWarnings(status)...)
 	if time.Since(status.Strangers.Last) < rejectedPeerWarningPeriod {
 		warnings = append(warnings, newWarning(WarnRejectedPeer,
 			"a connection from %s was refused at %s: the peer does not have this cluster's secret, or its certificate is not accepted",
@@ -100,15 +101,6 @@ func refusalWarning(refusal cluster.Refusal) Warning {
 	return warning
 }
 
-// storageWarnings reports problems with the node's own data directory.
-func storageWarnings(status cluster.Status) []Warning {
-	var warnings []Warning
-	if status.Disk != nil {
-		warnings = append(warnings, newWarning(WarnDisk, "%v", status.Disk))
-	}
-	return append(warnings, discardWarnings(status)...)
-}
-
 // discardWarnings reports that the node has discarded its tables by itself. That lasts for a day, and for as long as a file with those
 // tables awaits the operator.
 func discardWarnings(status cluster.Status) []Warning {
@@ -136,7 +128,7 @@ func memberWarnings(status cluster.Status) []Warning {
 	var warnings []Warning
 	for _, id := range slices.Sorted(maps.Keys(status.Faults)) {
 		if id == status.ID && status.Disk != nil {
-			continue // storageWarnings has reported it
+			continue // nodeWarnings has reported it
 		}
 		name := trust.NameOf(id)
 		text, advice, _ := strings.Cut(status.Faults[id], "; ") // The leader sends both as one line, which Warning.String restores.

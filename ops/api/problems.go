@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"postraft/dict/base/plural"
 )
 
 // A ProblemKind classifies a Problem. Its values are part of the API.
@@ -172,11 +174,7 @@ func (p Problems) Summary() string {
 		kinds = append(kinds, string(problem.Kind))
 	}
 	slices.Sort(kinds)
-	noun := "problems"
-	if len(p) == 1 {
-		noun = "problem"
-	}
-	return fmt.Sprintf("%d %s (%s)", len(p), noun, strings.Join(slices.Compact(kinds), ", "))
+	return fmt.Sprintf("%s (%s)", plural.Count(len(p), "problem", "problems"), strings.Join(slices.Compact(kinds), ", "))
 }
 
 // A Review is the outcome of looking for problems: those that a change introduces, or all of a site. The reply to a
