@@ -1,5 +1,8 @@
 package cluster
 
+// This file changes the secrets and certificates with which a node proves its identity. New connections use changed keys at once. Open
+// connections are closed only if the secret or CA that they were opened with was removed. Make one change at a time.
+
 import (
 	"fmt"
 	"slices"
@@ -8,9 +11,6 @@ import (
 	"postraft/cluster/trust"
 	"postraft/dict/base/wait"
 )
-
-// This file changes the secrets and certificates with which a node proves its identity. New connections use changed keys at once. Open
-// connections are closed only if the secret or CA that they were opened with was removed. Make one change at a time.
 
 // Secrets returns the secrets. The caller must not change them.
 func (n *Node) Secrets() trust.Secrets { return n.identity.Secrets() }

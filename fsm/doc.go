@@ -22,7 +22,7 @@
 //	state       all tables as of one log entry, and lookups
 //	table       one version of a table, with its metadata, rules and editors
 //	writeorder  which entries a cache removes
-//	diff        changes between packed tables, and their stream
+//	diff        changes between packed tables
 //	entryjson   an entry in JSON
 //	wire        lengths, varints and strict JSON
 //

@@ -61,7 +61,7 @@ func (l *queuedLog) printRequest(text string) {
 	l.requests.Add(logLine{level: slog.LevelInfo, text: text}, len(text))
 }
 
-// PrintRequests logs the lines that the agent has sent, and counts those that it has dropped. It implements master.Agent.RequestLog.
+// PrintRequests logs the lines that the agent has sent, and counts those that it has dropped. It serves as master.Agent.RequestLog.
 func (l *queuedLog) PrintRequests(lines []string, dropped int) {
 	l.requests.CountDropped(dropped)
 	for _, text := range lines {

@@ -1,5 +1,8 @@
 package main
 
+// This file leaves the records from which "postraft status" learns of a standby, of deferred lookups, and of a front end without an
+// agent. Mail does not depend on them, so a failure is only logged.
+
 import (
 	"errors"
 	"fmt"
@@ -11,9 +14,6 @@ import (
 
 	"postraft/proxy/master"
 )
-
-// This file leaves the records from which "postraft status" learns of a standby, of deferred lookups, and of a front end without an
-// agent. Mail does not depend on them, so a failure is only logged.
 
 func (s *service) warnIfUnrecorded(what string, err error) {
 	if err != nil {

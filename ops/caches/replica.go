@@ -65,7 +65,7 @@ func (r *replica) CheckWrite(name string) error {
 	return nil
 }
 
-// Freshness lets the buffer discard what verify(8) has learned while the node was stale. It implements cachebuffer.FreshnessReporter.
+// Freshness lets the buffer discard what verify(8) has learned while the node was stale.
 func (r *replica) Freshness() (catchUps uint64, isStale bool, tablesVersion uint64) {
 	endedOutages := r.node.Outages()
 	_, isStale = r.node.Outage()

@@ -1,13 +1,13 @@
 package table
 
+// A ban is a temporary value that blocks mail, such as "192.0.2.7 REJECT" until noon. After noon the ban is overdue: it stays in the
+// table until a leader removes it, but lookups ignore it (see dict.Query). This file gives other readers the same view.
+
 import (
 	"iter"
 
 	"postraft/dict"
 )
-
-// A ban is a temporary value that blocks mail, such as "192.0.2.7 REJECT" until noon. After noon the ban is overdue: it stays in the
-// table until a leader removes it, but lookups ignore it (see dict.Query). This file gives other readers the same view.
 
 // ItemView returns what the table holds for a key, as Item does, but allocates no memory.
 func (t *Table) ItemView(key []byte) dict.ItemView {

@@ -1,5 +1,8 @@
 package failover
 
+// This file runs one request for a table that may be on an SQL or LDAP server. If the table has a stand-in, the function decide
+// chooses each step. Any other request is simply forwarded to the stock service.
+
 import (
 	"context"
 	"errors"
@@ -10,9 +13,6 @@ import (
 	"postraft/proxy/internal/stock"
 	"postraft/proxy/internal/wire"
 )
-
-// This file runs one request for a table that may be on an SQL or LDAP server. If the table has a stand-in, the function decide
-// chooses each step. Any other request is simply forwarded to the stock service.
 
 // ErrInterrupted means that the context has ended, or that the front end which connects to the stock service has exited. The client should
 // be disconnected without a reply. It then repeats its request to the next process, whereas RETRY would defer mail.
