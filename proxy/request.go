@@ -60,10 +60,6 @@ func (s *session) answer(r *request, mode nonblock.Mode) (wire.Reply, error) {
 		return wire.Reply{}, nonblock.ErrWouldBlock
 	}
 
-	if s.service.RetryAll {
-		s.noteDeferral(r)
-		return s.unavailable(&r.Request), nil
-	}
 	r.table = s.tables.open(r.Table)
 	switch {
 	case r.Op.IsWrite() && !s.service.Write:

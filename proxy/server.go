@@ -50,9 +50,9 @@ type MissChecker interface {
 
 // Config has the settings of a Server. A zero value means the default.
 type Config struct {
-	Tables       Tables        // may be nil if all services have RetryAll
+	Tables       Tables        // may be nil if no raft table is requested
 	Misses       MissChecker   // nil: every miss is answered with NOKEY
-	PatternsFile string        // see patterns; a Server with RetryAll only reads it
+	PatternsFile string        // see patterns
 	Logger       *slog.Logger  // should not block; default: no log
 	WriteTimeout time.Duration // maximum time for a write, see also Table.WriteWithin; default 4.5 s
 	MaxClients   int           // maximum number of connections; default: half of the descriptors of the process, at most 8192
@@ -164,7 +164,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener, svc *Service) error
 
 // acquireLoop returns the event loop, which the caller must release. It returns nil if the service does without one.
 func (s *Server) acquireLoop(svc *Service) *eventloop.Loop {
-	if s.cfg.NoEventLoop || svc.RetryAll {
+	if s.cfg.NoEventLoop {
 		return nil
 	}
 	loop, err := s.loopFor(svc).Acquire()

@@ -416,9 +416,13 @@ func TestServer_RefreshApproval(t *testing.T) {
 	c.want("status|4|flags|0||")
 }
 
-// TestServer_RetryAll ensures that without the agent every table is there and none has an answer.
-func TestServer_RetryAll(t *testing.T) {
-	h := serve(t, proxy.Config{}, func(svc *proxy.Service) { svc.RetryAll = true; svc.Approve(nil) })
+// TestServer_AllUnavailable ensures that while all tables fail, every table is there and none has an answer.
+func TestServer_AllUnavailable(t *testing.T) {
+	h := serve(t, proxy.Config{}, func(svc *proxy.Service) {
+		svc.Approve(proxy.ParseApproval("proxy:raft:t proxy:cidr:/x"))
+		svc.Passthrough = passthroughFunc(func(context.Context) (string, error) { return "", dict.ErrRetry })
+	})
+	h.tables.set("t", table{err: dict.ErrRetry})
 	c := h.dial()
 	c.send("request|open|table|raft:t|flags|0||request|open|table|proxy:cidr:/x|flags|0||" + lookupA)
 	c.want("status|0|flags|16||status|0|flags|32||status|2|value|||")
@@ -744,18 +748,22 @@ func TestServer_PatternsRemembered(t *testing.T) {
 			return nil
 		})
 	}
-	retryAll := func(svc *proxy.Service) { svc.RetryAll = true }
+	frontEnd := func() *harness {
+		h := serve(t, proxy.Config{PatternsFile: cfg.PatternsFile, PatternsReadOnly: true}, nil)
+		h.tables.set("t", table{err: dict.ErrRetry})
+		return h
+	}
 	agent := serve(t, cfg, nil)
 	agent.tables.set("t", table{kind: dict.Pattern, entries: map[string]string{}})
-	opened(serve(t, cfg, retryAll), "16")
+	opened(frontEnd(), "16")
 	opened(agent, "32")
 	awaitFile(`["raft:t"]`)
-	opened(serve(t, cfg, retryAll), "32")
+	opened(frontEnd(), "32")
 	again := serve(t, cfg, nil)
 	again.tables.set("t", table{err: dict.ErrRetry})
 	opened(again, "32")
 	again.tables.set("t", table{entries: map[string]string{}})
 	opened(again, "16")
 	awaitFile(`[]`)
-	opened(serve(t, cfg, retryAll), "16")
+	opened(frontEnd(), "16")
 }

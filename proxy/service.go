@@ -27,7 +27,6 @@ type Service struct {
 	Announce    bool        // for Postfix 3.6 and later: send the announcement
 	Postfix311  bool        // for Postfix 3.11 and later; used only for malformed requests that do not show the version
 	SMTPUTF8    bool        // smtputf8_enable in main.cf
-	RetryAll    bool        // answer OK to each open and RETRY to all other requests
 	Passthrough Passthrough // nil: deny all tables but raft tables
 	Hint        string      // tells the operator in the log how to configure a Passthrough
 

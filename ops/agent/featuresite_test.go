@@ -67,7 +67,7 @@ func startFeatureSite(t *testing.T) *featureSite {
 	opstest.WriteOldFile(t, s.path("lists"), "staff@example.com ann@example.com\n", 0o644)
 	opstest.WriteOldFile(t, s.path("dump"), "#!/bin/sh\necho example.net OK\n", 0o755)
 	must(t, os.Mkdir(s.path("mirrors"), 0o755))
-	serveFailingProxymap(t, s.path("stock"))
+	serveFailingProxymap(t, s.path("stock"), s.mysqlTable)
 
 	s.leader = newTestAgent(t, "mx1", "address_verify_map = proxy:raft:verify_cache\n",
 		"--bootstrap-expect", "1",
@@ -100,11 +100,15 @@ func (s *featureSite) path(name string) string {
 }
 
 // serveFailingProxymap plays Postfix's own proxymap(8) on a host that cannot reach its database.
-func serveFailingProxymap(t *testing.T, socket string) {
+func serveFailingProxymap(t *testing.T, socket, table string) {
+	service := &proxy.Service{Passthrough: &proxy.Stock{
+		Dial: func(context.Context) (net.Conn, error) { return nil, net.ErrClosed },
+	}}
+	service.Approve(proxy.ParseApproval("proxy:" + table))
 	listener, err := net.Listen("unix", socket)
 	must(t, err)
 	opstest.RunJobs(t, func(ctx context.Context) {
-		if err := proxy.New(proxy.Config{}).Serve(ctx, listener, &proxy.Service{RetryAll: true}); err != nil {
+		if err := proxy.New(proxy.Config{}).Serve(ctx, listener, service); err != nil {
 			t.Errorf("serve %s: %v", socket, err)
 		}
 	})
