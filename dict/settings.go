@@ -219,3 +219,11 @@ func FormatDuration(d time.Duration) string {
 	}
 	return text
 }
+
+// StricterLimit returns the shorter of two time limits, where zero means no limit.
+func StricterLimit(a, b time.Duration) time.Duration {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}

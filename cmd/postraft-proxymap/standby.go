@@ -109,20 +109,12 @@ func (c *standbyTables) describe(since time.Time) master.Outage {
 	outage.DefersNone = len(c.rule.Deciders) == 0 && len(c.rule.AccessLists) == 0 && c.rule.Unlisted == nil
 	limit := c.copy.MaxStaleness
 	for _, table := range c.copy.State.Each() {
-		limit = stricterLimit(limit, table.Settings.MaxStaleness)
+		limit = dict.StricterLimit(limit, table.Settings.MaxStaleness)
 	}
 	if limit > 0 {
 		outage.Expires = c.copy.Confirmed.Add(limit)
 	}
 	return outage
-}
-
-// stricterLimit returns the shorter of two limits, where zero means no limit.
-func stricterLimit(a, b time.Duration) time.Duration {
-	if a == 0 || b == 0 {
-		return max(a, b)
-	}
-	return min(a, b)
 }
 
 // CheckMiss implements proxy.MissChecker.
@@ -153,7 +145,7 @@ func (c *standbyTables) Table(name string) proxy.Table {
 		name:      name,
 		isPattern: dict.IsPattern(table.Type),
 		noUTF8:    table.Settings.NoUTF8,
-		maxAge:    stricterLimit(c.copy.MaxStaleness, table.Settings.MaxStaleness),
+		maxAge:    dict.StricterLimit(c.copy.MaxStaleness, table.Settings.MaxStaleness),
 	}
 }
 

@@ -25,7 +25,7 @@ func TestStricterLimit(t *testing.T) {
 		{agent: time.Hour, table: time.Minute, want: time.Minute},
 		{agent: time.Minute, table: time.Hour, want: time.Minute},
 	} {
-		if got := stricterLimit(test.agent, test.table); got != test.want {
+		if got := dict.StricterLimit(test.agent, test.table); got != test.want {
 			t.Errorf("%+v: got %v", test, got)
 		}
 	}

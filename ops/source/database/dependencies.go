@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/postfix/frontend"
 	"postraft/ops/relays/mta"
-	"postraft/ops/source/internal/conn"
 	"postraft/ops/source/internal/dependency"
 	"postraft/ops/source/internal/rehearsal"
 )
@@ -116,7 +116,7 @@ func (m *Manager) isReachableFrom(instance *mta.Instance) bool {
 
 // maxStalenessOf returns the stricter of the limits of the node and of a table, or zero if neither has one.
 func (m *Manager) maxStalenessOf(table string) time.Duration {
-	return conn.StricterLimit(m.config.MaxStaleness, m.node.SettingsOf(table).MaxStaleness)
+	return dict.StricterLimit(m.config.MaxStaleness, m.node.SettingsOf(table).MaxStaleness)
 }
 
 // originalsOf returns the originals that an instance uses, by raft table.

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"postraft/dict"
 )
 
 // TestAccountLimits ensures that the reader takes a quarter of the hourly statements, and advises a limit that would suffice.
@@ -28,7 +30,7 @@ func TestAccountLimits(t *testing.T) {
 // TestStricterLimit ensures that the reader never lifts a time limit that the server's administrator has set.
 func TestStricterLimit(t *testing.T) {
 	for _, test := range []struct{ a, b, want time.Duration }{{0, 0, 0}, {0, 2, 2}, {3, 0, 3}, {3, 2, 2}, {1, 2, 1}} {
-		if got := StricterLimit(test.a, test.b); got != test.want {
+		if got := dict.StricterLimit(test.a, test.b); got != test.want {
 			t.Errorf("%d and %d give %d", test.a, test.b, got)
 		}
 	}

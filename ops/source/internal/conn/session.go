@@ -170,11 +170,3 @@ type RepeatError struct {
 }
 
 func (e *RepeatError) Error() string { return e.Cause.Error() }
-
-// StricterLimit returns the shorter of two time limits, of which zero means none.
-func StricterLimit(a, b time.Duration) time.Duration {
-	if a == 0 || b == 0 {
-		return max(a, b)
-	}
-	return min(a, b)
-}

@@ -18,6 +18,7 @@ import (
 	"strconv"
 	"time"
 
+	"postraft/dict"
 	"postraft/ops/source/internal/conn"
 	"postraft/ops/source/internal/sqltable"
 )
@@ -143,7 +144,7 @@ func (s *session) Begin(ctx context.Context, options conn.Transaction) error {
 
 // limitStatements sets the time after which the server aborts a statement, unless the session has that limit already.
 func (s *session) limitStatements(ctx context.Context, limit time.Duration) error {
-	limit = conn.StricterLimit(limit, s.accountsTimeLimit)
+	limit = dict.StricterLimit(limit, s.accountsTimeLimit)
 	variable := s.statementVariable
 	if variable.name == "" || limit == s.statementLimit {
 		return nil

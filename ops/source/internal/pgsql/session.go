@@ -21,6 +21,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"postraft/dict"
 	"postraft/ops/source/internal/conn"
 	"postraft/ops/source/internal/sqltable"
 )
@@ -129,7 +130,7 @@ func (s *session) Begin(ctx context.Context, options conn.Transaction) error {
 
 // setAllLimits returns the statements that set the limits of the current transaction.
 func (s *session) setAllLimits() string {
-	limit := conn.StricterLimit(s.transaction.StatementLimit, s.accountsTimeLimit)
+	limit := dict.StricterLimit(s.transaction.StatementLimit, s.accountsTimeLimit)
 	return s.setLimits + setLocal("statement_timeout", limit.Milliseconds())
 }
 

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/dict"
 	"postraft/ops/source/internal/conn"
 )
 
@@ -41,7 +42,7 @@ func newRound(ctx context.Context, request Request, seen *history) *round {
 	r := &round{
 		request:        request,
 		history:        seen,
-		statementLimit: conn.StricterLimit(request.StatementLimit, timeLeft(ctx)),
+		statementLimit: dict.StricterLimit(request.StatementLimit, timeLeft(ctx)),
 	}
 	for _, table := range request.Tables {
 		r.tasks = append(r.tasks, &task{Table: table})
