@@ -17,12 +17,8 @@ import (
 	"postraft/ops/staleness/stalerule"
 )
 
-// While a raft table is stale, a missing key may only be missing on this node. This file keeps, for each Postfix instance of the host,
-// what is needed to answer such a lookup. Its terms are:
-//
-//   - The policy is the operator's setting: whether unknown recipients are deferred or rejected while a table is stale.
-//   - A rule says which misses to defer in one instance, such as the last lookup before smtpd(8) would reject a recipient.
-//   - A plan is a rule together with what is known about it, such as the tables that it covers.
+// While a raft table is stale, a missing key may only be missing on this node. This file keeps, for each Postfix instance of the host, what
+// is needed to answer such a lookup: a plan, which is a rule together with what is known about it, such as the tables that it covers.
 //
 // One goroutine derives the plans from the last good version of each instance's configuration, and publishes them atomically. So an
 // instance whose files become broken or unreadable keeps its plan, as its daemons keep their settings.

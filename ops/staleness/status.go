@@ -12,9 +12,8 @@ import (
 	"postraft/ops/staleness/forecast"
 )
 
-// This file adds staleness to the status of the agent. A raft table is stale while it may lack recent changes. Postfix's lookups then
-// defer unknown recipients instead of rejecting them, but some configurations have gaps: cases in which that does not work.
-// Package forecast finds them. A minor gap neither refuses an SMTP client nor certainly bounces its mail.
+// This file adds staleness to the status of the agent. Package forecast finds the gaps. A minor gap neither refuses an SMTP client nor
+// certainly bounces its mail.
 //
 // A gap is reported according to the tables on which it depends:
 //

@@ -1,7 +1,5 @@
 package standbycopy
 
-// This file collects the content of the standby copy, which is the file from which Postfix is answered while the agent is down.
-
 import (
 	"context"
 

@@ -2,7 +2,7 @@ package database
 
 // This file tells the status what each Postfix instance depends on: for example, that mail to existing recipients is accepted without the
 // MySQL server, but not without the agent. Package dependency derives that from the configuration, and package rehearsal tests it with
-// sample messages. An original is an SQL or LDAP table that a raft table has replaced in main.cf.
+// sample messages.
 
 import (
 	"context"

@@ -1,6 +1,7 @@
 // Package database is the agent's care for the SQL and LDAP tables of its relay, and for its other sources. A source is a query or a
 // command from which a raft table is synchronized. A fallback copy is a raft table with the answers of an SQL or LDAP table, for the time
-// that its server is down.
+// that its server is down. If main.cf has raft:alias in place of mysql:/etc/postfix/alias.cf, the latter is called the original of that
+// raft table.
 //
 // A Manager owns these packages' parts, and connects them:
 //

@@ -1,8 +1,5 @@
 package database
 
-// This file supplies the fallbacks.Keeper, which knows the raft table that answers while the server of an SQL or LDAP table is down. If
-// main.cf has raft:alias in place of mysql:/etc/postfix/alias.cf, the latter is called the original of that raft table.
-
 import (
 	"maps"
 	"slices"

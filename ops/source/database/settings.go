@@ -1,8 +1,7 @@
 package database
 
-// This file interprets the settings for sources. A source is the query from which a raft table is synchronized. When "postraft adopt"
-// replaces mysql:/etc/postfix/alias.cf with raft:alias, it writes such a source into postraft-adopt.cf. The replaced table is called the
-// original, and Postfix keeps getting its answers while its server works.
+// When "postraft adopt" replaces mysql:/etc/postfix/alias.cf with raft:alias, it writes a source into postraft-adopt.cf. Postfix keeps
+// getting the answers of the original while its server works.
 
 import (
 	"cmp"

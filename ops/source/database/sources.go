@@ -1,8 +1,5 @@
 package database
 
-// This file examines the sources of this node. A source is what a raft table is filled from, such as the query in
-// mysql:/etc/postfix/alias.cf, or a command.
-
 import (
 	"context"
 

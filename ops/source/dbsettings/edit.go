@@ -1,7 +1,6 @@
 package dbsettings
 
-// Postfix's file for an SQL or LDAP table is called the original. The agent reads the same table with settings of its own, which began as a
-// duplicate of that file. This file describes one edit of an original, such as a new password, on its way into the agent's settings:
+// This file describes one edit of an original, such as a new password, on its way into the agent's settings:
 //
 //	settling ─> awaitingTest ─> finished
 //

@@ -1,8 +1,7 @@
 package dbsettings
 
-// When somebody edits Postfix's file for an SQL or LDAP table, which is called the original, the agent takes the edit over only after a test.
-// Until then Postfix and the agent use different settings, such as two passwords. This file tells the rest of the agent about those edits, so
-// that "postraft status" can name them.
+// The agent takes over an edit of an original only after a test. Until then Postfix and the agent use different settings, such as two
+// passwords. This file tells the rest of the agent about those edits, so that "postraft status" can name them.
 
 import (
 	"bytes"

@@ -2,10 +2,6 @@ package dbsettings
 
 // The agent pauses after a server has refused a login, so that the account is not locked. This file ends such a pause when Postfix's own
 // lookups show that the login works again; see package loginpause.
-//
-// A login is the hosts, the account and the password in Postfix's file for an SQL or LDAP table, such as /etc/postfix/alias.cf. That file
-// is the original, and the agent uses a duplicate of it. An edit is one version of the original, which the agent tests on the server
-// before it takes the changes into its duplicate.
 
 import (
 	"context"

@@ -1,10 +1,6 @@
 package dbsettings
 
-// This file keeps track of the login in each of Postfix's SQL and LDAP files. A login is the hosts, the account and the password:
-//
-//	hosts = db.example.com
-//	user = postfix
-//	password = secret
+// This file keeps track of the login in each original.
 //
 // The agent may use another login for the same table, because it has its own account, or has not accepted an edit yet. But only Postfix's
 // login decides whether Postfix's lookups can work.

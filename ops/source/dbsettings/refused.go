@@ -1,7 +1,7 @@
 package dbsettings
 
-// Postfix does not say why a lookup in an SQL or LDAP table has failed. This file finds out whether the reason may be a refused login, that
-// is, the hosts, the account and the password in Postfix's file. The evidence is that the server has refused the same login to an agent:
+// Postfix does not say why a lookup in an SQL or LDAP table has failed. This file finds out whether the reason may be a refused login. The
+// evidence is that the server has refused the same login to an agent:
 //
 //	the password was changed first   the agent notices
 //	on the server                    that the syncs fail, on this node or on another

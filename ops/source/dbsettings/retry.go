@@ -1,7 +1,6 @@
 package dbsettings
 
-// The agent tests an edit of Postfix's SQL or LDAP file on the server before it uses the new settings. This file decides when a test that has
-// failed is repeated.
+// This file decides when the failed test of an edit is repeated.
 //
 // Servers lock an account after a few failed logins, and Postfix uses the same account. So a refused login is repeated only if there is a
 // reason to expect another result:

@@ -10,6 +10,8 @@
 //
 // Invariant: an edit of an original never replaces the settings in effect with some that have not worked, and neither does the loss of a
 // file. An edit of the duplicate takes effect at once, because the operator has written it for the agent.
+//
+// A login is the hosts, the account and the password in one of these files.
 package dbsettings
 
 import (

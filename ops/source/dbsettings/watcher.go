@@ -1,8 +1,7 @@
 package dbsettings
 
-// Postfix has a file with the host, password and query of each SQL or LDAP table, which is called the original here. The agent reads the
-// same table with settings of its own, which began as a duplicate of that file. When an operator or a control panel edits the original, the
-// agent must take the edit over, or it would lose access after a change of the password. Once a second, a Watcher takes these steps:
+// When an operator or a control panel edits an original, the agent must take the edit over, or it would lose access after a change of the
+// password. Once a second, a Watcher takes these steps:
 //
 //  1. It reads each original. A new version starts an edit (edit.go).
 //  2. If that version is still there in the next check, it merges the changed settings into those in effect. The wait keeps it from using a

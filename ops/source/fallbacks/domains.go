@@ -2,10 +2,7 @@ package fallbacks
 
 // While an SQL or LDAP server is down, a raft table answers in its place. That raft table must not report a recently deleted domain as
 // missing, because the operator may have stopped the server to undo the deletion. Package deleteddomains records those domains. This file
-// selects the raft tables for it, of which there are two kinds:
-//
-//   - main.cf has raft:domains in place of mysql:/etc/postfix/domains.cf. The replaced table is called the original.
-//   - main.cf still has the mysql: table. The raft table that stores its answers is called its fallback copy.
+// selects the stand-ins for it.
 
 import (
 	"slices"

@@ -1,8 +1,7 @@
 package fallbacks
 
-// After a migration, Postfix's lookups in a table such as raft:aliases still go to the SQL or LDAP server from which that table is
-// synchronized. "postraft delete --force" removes an entry only from the raft table, so the address keeps receiving mail. This file warns
-// the operator, who would otherwise believe that the deletion has worked.
+// Postfix's lookups in a table such as raft:aliases go to its original. "postraft delete --force" removes an entry only from the raft
+// table, so the address keeps receiving mail. This file warns the operator, who would otherwise believe that the deletion has worked.
 
 import (
 	"context"

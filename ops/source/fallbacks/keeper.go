@@ -3,6 +3,14 @@
 // the servers (disputes.go), and describes them in the status (status.go). It also tells the proxymap server which SQL and
 // LDAP tables answer for raft tables (originals.go), where an operator has overridden those (overrides.go), and when a refused login
 // keeps all of them from answering (refusal.go).
+//
+// These terms are about a table such as mysql:/etc/postfix/alias.cf:
+//
+//	fallback copy   the raft table that stores its answers for an outage, if main.cf still has the mysql: table
+//	original        the mysql: table, if main.cf has raft:alias in its place; Postfix gets its answers while the server works
+//	stand-in        either of these raft tables
+//	source          the query from which a stand-in is synchronized
+//	reader          the node that runs those syncs
 package fallbacks
 
 import (

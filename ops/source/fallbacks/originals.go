@@ -1,9 +1,5 @@
 package fallbacks
 
-// This file describes the originals of a relay. An original is the SQL or LDAP table that a migration has replaced with a raft table and its
-// source, as mysql:/etc/postfix/alias.cf is replaced with raft:alias. A source is the query from which a raft table is synchronized.
-// Postfix gets the answers of the original, and the raft table stands in for it while its server fails, just as a fallback copy does.
-
 import (
 	"maps"
 	"slices"

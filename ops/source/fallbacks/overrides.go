@@ -1,7 +1,6 @@
 package fallbacks
 
-// Postfix gets the answers for a raft table such as raft:alias from its original, mysql:/etc/postfix/alias.cf, for as long as that server
-// works. An operator can override the server for one key in two ways, and the raft table then answers:
+// An operator can override an original for one key in two ways, and the raft table then answers:
 //
 //   - A temporary value, as from "postraft put --expires 1h", lasts until it expires.
 //   - A forced value, from "postraft put --force", lasts until a sync has seen it.

@@ -1,9 +1,5 @@
 package fallbacks
 
-// This file says what a Keeper needs from the rest of the agent. A source is the query from which a raft table is synchronized. For a table
-// such as mysql:/etc/postfix/alias.cf, that raft table is either a fallback copy, which main.cf does not mention, or it has replaced the
-// table in main.cf. The replaced table is then called its original.
-
 import (
 	"context"
 	"time"
@@ -74,7 +70,7 @@ type Logins interface {
 	TablesWithSameLogin(raftTable string) []string
 }
 
-// Readers reaches the reader of each raft table, which is the node that runs its syncs.
+// Readers reaches the reader of each raft table.
 type Readers interface {
 	// ReportToReader passes on keys whose answers are wrong, and returns the number of syncs that the reader has made.
 	ReportToReader(ctx context.Context, raftTable string, keys []string) (syncs uint64, err error)

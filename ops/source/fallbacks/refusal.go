@@ -4,8 +4,8 @@ package fallbacks
 // refuses the login is up: its rows change, and the copy cannot be updated. So the copy must not answer, and mail waits as it would with
 // plain Postfix. This file decides when a login counts as refused, and says so in the status.
 //
-// The evidence is that the server has refused Postfix's login to an agent, usually the reader, which is the node that updates the copy. The
-// reader repeats a refused login only once an hour, so the evidence can be outdated. A successful lookup by Postfix therefore overrules it:
+// The evidence is that the server has refused Postfix's login to an agent, usually the reader. The reader repeats a refused login only once
+// an hour, so the evidence can be outdated. A successful lookup by Postfix therefore overrules it:
 //
 //	10:00   the reader is refused                          a failed lookup is deferred
 //	10:05   the server answers one of Postfix's lookups    a failed lookup is an outage, and the copy answers

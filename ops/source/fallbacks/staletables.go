@@ -1,8 +1,8 @@
 package fallbacks
 
 // A raft table is stale while it may lack changes, for example without a quorum, or while the node that reads its database cannot do so.
-// That matters only if Postfix gets its answers from the raft table. But for raft:alias, Postfix usually gets those of the table that it has
-// replaced, such as mysql:/etc/postfix/alias.cf, which is called its original. This file tells the status which tables matter.
+// That matters only if Postfix gets its answers from the raft table. But Postfix usually gets those of the original. This file tells the
+// status which tables matter.
 
 import (
 	"fmt"

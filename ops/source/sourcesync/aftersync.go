@@ -1,13 +1,7 @@
 package sourcesync
 
-// A batch is one sync of the tables of a database. When it has committed them, this file passes its findings on: to the guards of the next
-// sync, which compare the database with what it has delivered before, and to "postraft status". The terms are:
-//
-//	source          a query whose rows become the entries of a table, such as SELECT address, goto FROM alias
-//	fallback copy   a table with the stored answers to one of Postfix's queries, for the time when the database is down
-//	fill            the batches that a new fallback copy needs until it has all its answers
-//	loss            a mass deletion of keys, as when the database is being restored; deletions.go says when a sync refuses it
-//	lineage         the record of which database host has delivered a table's entries, so that a lagging replica cannot remove them
+// When a batch has committed its tables, this file passes its findings on: to the guards of the next sync, which compare the database with
+// what it has delivered before, and to "postraft status".
 
 import (
 	"errors"

@@ -15,10 +15,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// A sync brings a raft table up to date with an outside database or command. The table is either a source, which has all entries, or a
-// fallback copy, which has the answers that Postfix gets while the database is down. A batch is one sync of the tables of a database that are
-// due together. The output of a command has a batch of its own.
-//
 // runOnce takes the steps of a batch. Each adds its findings to the syncState of a table, and reads only those of the earlier steps:
 //
 //  1. read reads all tables in one round of a source.Reader, so that they show one moment of the database (read.go).

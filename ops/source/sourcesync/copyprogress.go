@@ -1,7 +1,6 @@
 package sourcesync
 
-// A fallback copy is a raft table with the answers of an SQL or LDAP table. The node that reads the database synchronizes it every few
-// seconds, in a batch. Each batch computes an update, which is a set of edits that builds on the result of the previous one. This file has
+// For a fallback copy, each batch computes an update, which is a set of edits that builds on the result of the previous one. This file has
 // what the node must remember in between.
 
 import (

@@ -12,8 +12,7 @@ import (
 	"postraft/ops/source/internal/loginpause"
 )
 
-// A database is a list of hosts with one login. This file finds the tables that share one, so that a node reads them with one connection.
-// assign.go makes one node read them all.
+// This file finds the tables that share a database, so that a node reads them with one connection. assign.go makes one node read them all.
 
 // A databaseReader reads the tables in one lane of a database for this node.
 type databaseReader struct {

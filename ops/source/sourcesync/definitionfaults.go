@@ -1,8 +1,8 @@
 package sourcesync
 
-// Several nodes may define the source of one table, and one of them, the reader, synchronizes it for all. An operator changes a query on
-// one relay after the other, so the definitions differ for a while. This file reports that. If this node has seen the edit, it says who
-// still needs it: "mx2 and mx3 still have the previous query". Otherwise it can only say who differs from the reader.
+// An operator changes a query on one relay after the other, so the definitions of a source differ for a while. This file reports that. If
+// this node has seen the edit, it says who still needs it: "mx2 and mx3 still have the previous query". Otherwise it can only say who
+// differs from the reader.
 
 import (
 	"fmt"

@@ -1,8 +1,8 @@
 package sourcesync
 
-// A fallback copy is a raft table with the answers of an SQL or LDAP table, which Postfix gets while the server is down. Each batch reads
-// an update for it: the entries to add, change and delete. This file decides whether that update is committed, because a copy that has lost
-// answers would reject valid mail in the next outage. The copy keeps its present answers in three cases:
+// Each batch reads an update for a fallback copy: the entries to add, change and delete. This file decides whether that update is
+// committed, because a copy that has lost answers would reject valid mail in the next outage. The copy keeps its present answers in three
+// cases:
 //
 //  1. The update deletes all answers, or more than the operator allows. The sync fails (deletions.go).
 //  2. The update comes from another database host than before, and deletes answers that this host has never had. The host may be a replica

@@ -6,8 +6,8 @@ import (
 	"postraft/fsm/packed"
 )
 
-// One node, the reader, imports a table from its database. If it fails, another node takes over until the original reader returns. That
-// node first makes trials, which read the database without importing anything, and then gets the table back.
+// If the reader of a table fails, another node takes over until the original reader returns. That node first makes trials, which read the
+// database without importing anything, and then gets the table back.
 //
 // A new reader may be connected to a replica that lags. So it removes an entry only if its own database host has delivered that entry
 // before. Any other entry that the host lacks is held: it stays in the table, with a warning (origin.go). By that rule alone, the entry x

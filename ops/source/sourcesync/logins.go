@@ -1,7 +1,7 @@
 package sourcesync
 
-// The reader is the node that queries a database for the cluster. It repeats a refused login only once an hour, so that the account is not
-// locked. This file ends that pause when Postfix on any relay gets answers with the same login; see package loginpause.
+// The reader repeats a refused login only once an hour, so that the account is not locked. This file ends that pause when Postfix on any
+// relay gets answers with the same login; see package loginpause.
 
 import (
 	"context"

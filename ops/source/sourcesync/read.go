@@ -14,8 +14,6 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// This file has the first step of a batch, which sets the outcome or the error of each table.
-
 func (b *batch) read(ctx context.Context) {
 	for _, t := range b.tables {
 		t.src.beginRead()

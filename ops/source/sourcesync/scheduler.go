@@ -1,7 +1,7 @@
 package sourcesync
 
-// The node that reads a database synchronizes several of its tables together, in a batch (batch.go). This file decides when a batch begins,
-// and which tables it has. A table is outdated until its next sync, but each sync loads the server, and too many failed logins lock the account.
+// This file decides when a batch begins, and which tables it has. A table is outdated until its next sync, but each sync loads the server,
+// and too many failed logins lock the account.
 //
 //  1. Each sync of a table sets the time of its next one (interval.go).
 //  2. A batch begins when the first table is due. It includes the other tables with the same source_interval, so that they show the same

@@ -10,8 +10,7 @@ import (
 	"postraft/ops/api"
 )
 
-// A table is stale until this node knows that it has all changes of its source or watched file. Meanwhile the relay defers unknown
-// recipients instead of rejecting them.
+// While a table is stale, the relay defers unknown recipients instead of rejecting them.
 //
 // The Coordinator updates the state of each table in the background (stalestate.go), and publishes a staleList, which lookups read without
 // a lock. A lookup can come between an outage or a restore and the next update, so StaleTables itself checks that there has been neither.

@@ -8,8 +8,7 @@ import (
 	"postraft/ops/api"
 )
 
-// Some tables are synchronized from a source, such as an SQL database, by one node: their importer. This file is the state machine with
-// which each node decides whether such a table is stale, which means that it may lack recent changes. A table becomes stale in two ways:
+// This file is the state machine with which each node decides whether a synchronized table is stale. A table becomes stale in two ways:
 //
 //   - It has a cause, which is a present fault such as a failing source (causes.go).
 //   - There was an interruption, during which the node may have missed a cause: it has started, or was cut off from the cluster, or a

@@ -10,9 +10,9 @@ import (
 	"postraft/ops/api"
 )
 
-// This file describes the sources of the cluster, as "postraft source list" shows them. Each source has a reader, which is the node that
-// imports it. Every node knows the definitions and the readers (Coordinator.site). But only a reader knows its progress, such as "1,200
-// entries, read at 12:00:05", because that changes with every sync. The leader asks for it regularly, and any other node on request.
+// This file describes the sources of the cluster, as "postraft source list" shows them. Every node knows the definitions and the readers
+// (Coordinator.site). But only a reader knows its progress, such as "1,200 entries, read at 12:00:05", because that changes with every
+// sync. The leader asks for it regularly, and any other node on request.
 
 // readerStates holds the answers of the readers at one moment. The zero value has none. It is immutable, so that a caller who has asked
 // the readers keeps their answers, even if the Coordinator replaces or forgets its own meanwhile.

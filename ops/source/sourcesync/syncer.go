@@ -4,6 +4,14 @@
 // A sync never overwrites a change that was made after it started to read; it reads the source again instead. A failed sync leaves the
 // last good version in place.
 //
+// These terms are used throughout:
+//
+//	source          a query or a command whose rows become the entries of a table, such as SELECT address, goto FROM alias
+//	fallback copy   a table with the answers to one of Postfix's queries, which Postfix gets while the database is down
+//	database        a list of hosts with one login
+//	batch           one sync of those tables of a database that are due together; a command has a batch of its own
+//	importer        the node that reads a source, or one that watches a file
+//
 // # Who reads a source
 //
 // A source belongs to the nodes that define it, and only one of them, its reader, synchronizes it. The sources and fallback copies of one

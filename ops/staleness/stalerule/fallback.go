@@ -20,8 +20,6 @@ import (
 // Derive can already do this for table aliases (proxy.Aliases), under whose name a raft table always answers. So AddFallbacks calls it for
 // an instance in which each copy is such a table alias. The result is kept as a separate rule, because a working server may have a
 // catch-all that its copy lacks.
-//
-// A decider is the table whose miss becomes RETRY. A gap is a parameter for which Derive has found no safe decider.
 
 // AddFallbacks sets Rule.WithCopies, the rule that applies while fallback copies answer, and adds its gaps to the plan.
 func (plan *Plan) AddFallbacks(instance Instance, fallbacks fallback.Copies) {

@@ -23,8 +23,6 @@ import (
 // recipients are all in raft tables with fixed keys (not patterns).
 //
 // Terms:
-//   - A stale.Decider is the simpler rule. It gives RETRY in the last table that smtpd(8) searches before it rejects a recipient.
-//   - A Gap is a parameter for which a stale table can still cause a rejection.
 //   - The KnownIn tables of a class are those in which an entry makes an address valid.
 //   - Its DependsOn tables are those whose staleness activates the rule.
 //

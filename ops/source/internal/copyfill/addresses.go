@@ -1,8 +1,7 @@
 package copyfill
 
-// A fallback copy stores the answers of a query. If that query compares a local part only together with a domain, the copy also stores
-// which such pairs it can find. All other addresses of a domain then share one answer, and need not be asked. This file lists those pairs.
-// For example, with the query
+// If a query compares a local part only together with a domain, the copy also stores which such pairs it can find. All other addresses of a
+// domain then share one answer, and need not be asked. This file lists those pairs. For example, with the query
 //
 //	SELECT 1 FROM box WHERE address = '%s' OR address IN (SELECT CONCAT('%u', '@', target) FROM alias_domain WHERE name = '%d')
 //
@@ -11,9 +10,6 @@ package copyfill
 //	alias_domain   name old.example, target example.com     ann, old.example
 //
 // Invariant: the list has each address whose answer may differ from that of an unknown user of its domain.
-//
-// The plan of a query has a use for each occurrence of a table in it, and gives the role Name to each column that it compares with the key.
-// The rule says how the copy splits keys and cells into words, such as "ann" and "example.com".
 
 import (
 	"iter"

@@ -1,7 +1,6 @@
 package copyfill
 
-// This file gets the answer for one probe from the server. A probe is a key, such as ann@example.com, or a template, such as
-// {user}@example.com, which stands for all users that occur in no row.
+// This file gets the answer for one probe from the server.
 //
 // The server knows nothing of templates. So a template is asked as a key with invented words, such as postraftprobe7q@example.com. If the
 // result contains those words, they are turned back into markers. A second set of words must then give the same result, which shows that the

@@ -1,8 +1,7 @@
 package copyfill
 
-// A fallback copy answers for a database that is down, with the answers that it has fetched before. This file chooses the keys to fetch.
-// Besides real keys, it names templates: {user}@example.com stands for all users that are in no row. The caller replaces each key with its
-// template if one applies, so naming a needless key costs no statement. A copy with a doubt about its query has no templates.
+// This file chooses the keys and templates to fetch. The caller replaces each key with its template if one applies, so naming a needless
+// key costs no statement.
 //
 // A query that compares whole keys can only find the names in its own cells. One that takes addresses apart also finds addresses that no
 // row contains. For example, these rows make ann@old.example valid:

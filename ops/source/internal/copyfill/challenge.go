@@ -7,14 +7,8 @@ package copyfill
 //  2. The values in those rows become keys, such as ann@example.com for the cells "ann" and "example.com" (challengekeys.go).
 //  3. The server is asked for each key whose answer the copy would infer.
 //
-// A key for which the server gives another answer is a witness. While a copy has one, it answers only the keys that it has asked.
-//
 // A new copy is challenged before it is filled, and does not count as finished until then. Later challenges are small, and each continues
 // in the list of keys where the previous one has stopped.
-//
-// The copy stands in for the database while that is down, and the reader is the node that keeps it up to date. An update is one pass over
-// the copy, with a budget of lookups. A template is the stored answer for all unknown keys of one shape, such as {user}@example.com. A
-// doubt is the reason why a copy may not use its templates, for example a witness.
 
 import (
 	"math/rand/v2"

@@ -3,8 +3,8 @@ package copyfill
 // A database that comes back empty must not wipe its fallback copies. So this file tells the caller of Update what the edits do to the
 // answers, and the caller refuses an update that loses too many.
 //
-// An answer belongs to a probe, which is a key or a template such as {user}@example.com. It is positive if the server has found the probe.
-// The functions here must run while the edits have only answers, and not yet the copy's other entries.
+// An answer is positive if the server has found its probe. The functions here must run while the edits have only answers, and not yet the
+// copy's other entries.
 
 import "postraft/dict/fallback/copytable"
 

@@ -13,9 +13,6 @@ import (
 	"postraft/ops/source/internal/queryshape"
 )
 
-// This file has the input and the output of Update. They speak of probes, which are the keys and templates for which a fallback copy stores
-// an answer: ann@example.com is a key, and {user}@example.com is the template for all users that occur in no row. update.go has an example.
-
 // A Query describes the lookups in one Postfix table.
 type Query struct {
 	queryshape.Shape

@@ -1,8 +1,7 @@
 package copyfill
 
-// This file is step 4 of the update of a fallback copy (update.go): it looks up probes on the server. A probe is a key, or a template such
-// as {user}@example.com, which stands for many keys. Each answer is stored with a proof, a hash that stops matching when the rows behind
-// the answer change. An update has a budget for lookups, so the most urgent probes come first:
+// This file is step 4 of an update (update.go): it looks up probes on the server. An update has a budget for lookups, so the most urgent
+// probes come first:
 //
 //  1. Reported probes, for which the server has contradicted the copy. They are looked up whatever the budget says.
 //  2. Pending probes, which have no matching proof, so that the copy has no answer for them.

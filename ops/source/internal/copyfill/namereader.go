@@ -9,8 +9,7 @@ package copyfill
 // of the queries to the domains that belong to it. What a column holds is taken from its role in those queries: one that is compared with
 // the local part of the key, for example, has local parts.
 //
-// A name is an address (ann@example.com), a local part (ann) or a domain (example.com). A fallback copy stores the answers for the keys
-// that it makes from those names, and gives them to Postfix while the database is down.
+// A name is an address (ann@example.com), a local part (ann) or a domain (example.com).
 
 import (
 	"slices"

@@ -1,8 +1,7 @@
 package copyfill
 
-// A fallback copy stores the answers of a database for the time when that is down, so it must guess which keys Postfix will look up. Most
-// of those are the site's own addresses and domains. This file collects them from the rows of all queries, and from the sources, which are
-// the tables that are listed in full. For example:
+// A fallback copy must guess which keys Postfix will look up. Most of those are the site's own addresses and domains. This file collects
+// them from the rows of all queries, and from the sources, which are the tables that are listed in full. For example:
 //
 //	row                                      what it adds
 //	mailbox ann@example.com                  the local part "ann" in example.com

@@ -1,8 +1,7 @@
 package copyfill
 
-// A fallback copy fetches the answers of a database in advance. One answer covers all users of a domain whose names are in no row. It does
-// not cover a namesake: an address that no row has, although the rows have both its local part and its domain. If a site has
-// info@example.com, then info@example.net is one, and a query with "login = '%u'" might find it.
+// A template does not cover a namesake: an address that no row has, although the rows have both its local part and its domain. If a site
+// has info@example.com, then info@example.net is one, and a query with "login = '%u'" might find it.
 //
 // A large site has too many namesakes to ask for them all, and mail for the others is deferred in an outage. This file chooses those that
 // occur in real mail, with the most common local parts first:

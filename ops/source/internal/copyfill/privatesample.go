@@ -1,9 +1,5 @@
 package copyfill
 
-// A fallback copy answers for a database while its server is down. It stores some of the server's answers, and infers the others from the
-// rows. To test that inference, an update makes challenge keys from sample rows, such as "ann" from the cell "ann@example.com", and looks
-// them up on the server. A key for which the server contradicts the copy is a witness. A copy with a witness infers nothing.
-//
 // A stored copy without column types has an unfiltered sample: one of all columns, including private ones that no query names. Their
 // values can be in three places of that copy. Its first update removes them, without sending them to the server again:
 //

@@ -1,11 +1,9 @@
 package copyfill
 
-// A fallback copy stores one answer for each probe. A probe is a key, such as ann@example.com, or a template, such as {user}@example.com,
-// which stands for all users that occur in no row. This file lists the probes. They come from the keys that the rows suggest, and from the
-// answers that the copy already has.
+// This file lists the probes. They come from the keys that the rows suggest, and from the answers that the copy already has.
 //
-// Each stored answer has a proof, which is a hash of the probe, the answer and the rows that can affect it. A probe whose proof still matches
-// the rows needs no lookup. Any other is pending, and so is one whose answer may differ because Postfix now uses another encoding.
+// A probe whose proof still matches the rows needs no lookup. Any other is pending, and so is one whose answer may differ because Postfix
+// now uses another encoding.
 
 import (
 	"strings"

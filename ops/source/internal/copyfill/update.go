@@ -1,19 +1,13 @@
 package copyfill
 
-// A fallback copy stores the answers of an SQL or LDAP server, for the time when that server is down. An update brings it in line with the
-// server's present rows, with as few lookups as possible.
+// An update brings a copy in line with the server's present rows, with as few lookups as possible. Take the query SELECT goto FROM alias
+// WHERE user = '%u' AND domain = '%d', and a table with the one row (ann, example.com, bob).
 //
-// Take the query SELECT goto FROM alias WHERE user = '%u' AND domain = '%d', and a table with the one row (ann, example.com, bob).
-//
-//  1. The update indexes the rows by their words, which are the names in them: "ann" and "example.com" (words.go). Only a key with one of
-//     those words can find the row.
-//  2. It tests the keys for which the server has ever contradicted the copy, which are called witnesses (verify.go), and looks for more
-//     among the values that the query names (challenge.go). A witness causes a doubt, and so does a query with LIKE, for example. A copy
-//     with a doubt answers only for the very keys that it has asked.
-//  3. It lists the probes, for which the copy stores answers (probes.go). A probe is a key, such as ann@example.com, or a template, such as
-//     {user}@example.com, which stands for all users that occur in no row. A copy with a doubt has no templates.
-//  4. It asks the server for each probe that lacks a valid proof, and for a few old ones (lookups.go). A proof is a hash of the probe, its
-//     answer, and the rows with its words. If the row's target changes from bob to eve, the proof of ann@example.com no longer matches.
+//  1. The update indexes the rows by their words (words.go). Only a key with "ann" or "example.com" can find the row.
+//  2. It tests the keys that have ever been witnesses (verify.go), and looks for more in a challenge (challenge.go).
+//  3. It lists the probes (probes.go). A copy with a doubt has no templates, and answers only for the very keys that it has asked.
+//  4. It asks the server for each probe that lacks a valid proof, and for a few old ones (lookups.go). If the row's target changes from
+//     bob to eve, the proof of ann@example.com no longer matches.
 //  5. It tests variations of the keys that were found, such as annq@example.com, which may turn out to be new witnesses.
 //  6. It adds the words and the proofs to the edits, so that a lookup in the copy can check them.
 //

@@ -11,8 +11,6 @@ import (
 	"postraft/dict/mailaddr"
 )
 
-// A fallback copy answers for unknown keys with templates, such as {user}@example.com for all users that occur in no row.
-//
 // A template is right only if the server compares keys with the rows as the text of the query suggests. It may instead cut the key to the
 // length of a type, or take it for a number. So the server is also asked for sample keys, and for those that relays have reported.
 //

@@ -1,10 +1,10 @@
 package copyfill
 
-// A fallback copy stores the answers of an SQL or LDAP query. When a row of the database changes, the copy must stop giving each answer
-// that the row could affect, but it does not know what the query means. This file gives it an index for that purpose.
+// When a row of the database changes, a copy must stop giving each answer that the row could affect, but it does not know what the query
+// means. This file gives it an index for that purpose.
 //
-// A word is a name that occurs in the rows, such as "ann" or "example.com". Each word has a digest, which is a sum of hashes of rows. An
-// answer is valid only while the words of its key have the digests that they had when the server gave it.
+// Each word has a digest, which is a sum of hashes of rows. An answer is valid only while the words of its key have the digests that they
+// had when the server gave it.
 //
 // Invariant: if a row can affect the answer for a key, then changing the row changes the digest of at least one word of that key. A row
 // that shares no word with such keys goes into Rule.CommonRows instead, a digest on which all answers depend. Adding a row to more digests

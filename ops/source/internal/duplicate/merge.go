@@ -1,7 +1,6 @@
 package duplicate
 
-// The agent takes the settings of an SQL or LDAP table from a duplicate of Postfix's file, the original. This file applies an edit of either
-// file to the settings in use.
+// This file applies an edit of the original or of the duplicate to the settings in use.
 //
 // Those settings may differ from the original on purpose. So they carry a stamp, with a digest of each setting of the original that they were
 // taken from. A setting counts as edited if the original no longer matches its digest:

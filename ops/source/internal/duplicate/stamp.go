@@ -1,8 +1,7 @@
 package duplicate
 
-// The agent's duplicate of one of Postfix's files may differ from that original on purpose. So a comparison of the two does not show what
-// somebody has edited in the original. The first line of a duplicate is therefore a comment with a stamp, which describes the version of the
-// original from which it was taken:
+// A duplicate may differ from its original on purpose. So a comparison of the two does not show what somebody has edited in the original.
+// The first line of a duplicate is therefore a comment with a stamp, which describes the version of the original from which it was taken:
 //
 //	# postraft adopt has copied this version of the original: {"size":96,"modified":1798533455040000000,"settings":{"hosts":"7bdc25",…}}
 

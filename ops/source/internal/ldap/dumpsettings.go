@@ -1,7 +1,6 @@
 package ldap
 
-// A dump is one search that lists all keys of a table, whereas Postfix searches for one key at a time. This file reads and writes the
-// settings that describe a dump. They have two forms:
+// This file reads and writes the settings that describe a dump. They have two forms:
 //
 //	explicit   dump_filter = (mail=*)      selects the entries
 //	           key_attribute = mail        has their keys

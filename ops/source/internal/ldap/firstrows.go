@@ -1,8 +1,7 @@
 package ldap
 
-// A fallback copy infers that the server finds nothing for most keys. To test that, the reader needs keys that do not depend on what it has
-// understood of the filter. This file presents the search base as a table, whose columns are the attributes that Postfix's settings name.
-// No other attribute is requested, because its values would become keys, which the server may log.
+// For a challenge (package copyfill), this file presents the search base as a table, whose columns are the attributes that Postfix's
+// settings name. No other attribute is requested, because its values would become keys, which the server may log.
 
 import (
 	"context"

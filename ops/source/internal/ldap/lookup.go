@@ -1,7 +1,7 @@
 package ldap
 
-// This file makes Postfix's own search for one key, so that a fallback copy can store the answer. Wherever Postfix would get an error for
-// that key, or another answer than this code can compute, the result is conn.ErrKeyFails. The copy then defers the key's mail in an outage.
+// This file makes a lookup. Wherever Postfix would get an error for that key, or another answer than this code can compute, the result is
+// conn.ErrKeyFails. A fallback copy then defers the key's mail in an outage.
 
 import (
 	"context"

@@ -12,8 +12,7 @@ package ldap
 // The reader reads each table once for all copies that name it. So the name of a list spells out all that selects its entries, and two
 // copies share a list only if they select the same. Only membersPrefix is ever read back from a name.
 //
-// The shape of a search is what its text shows. It gives the role queryshape.Name to the key attributes, which are those that the filter
-// compares with the lookup key. A key is hidden if the account may search for it, but cannot read it.
+// A key is hidden if the account may search for it, but cannot read it.
 
 import (
 	"context"

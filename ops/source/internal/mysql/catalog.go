@@ -1,7 +1,5 @@
 package mysql
 
-// This file has the query for information_schema, which lists only the columns that the account may use.
-
 import (
 	"strings"
 
@@ -9,8 +7,8 @@ import (
 	"postraft/ops/source/internal/sqltable"
 )
 
-// catalogQuery is sqltable.Language.CatalogQuery. It has one SELECT for each schema that a query may use, because the server opens the
-// tables of all databases unless the schema is a single constant.
+// catalogQuery is sqltable.Language.CatalogQuery. information_schema lists only the columns that the account may use. The query has one
+// SELECT for each schema that a query may use, because the server opens the tables of all databases unless the schema is a single constant.
 //
 // A number with ZEROFILL counts as a type of its own, because the client library may drop the zeros that the server compares.
 func catalogQuery(shape queryshape.Shape) string {

@@ -1,16 +1,13 @@
 package pgsql
 
-// This file has the query for the server's catalog, which describes its tables and columns. Its parameter is the shape of one of
-// Postfix's queries: what its text shows. shape.Tables has the names of both its tables and their schemas, in lower case, such as "mail"
-// and "alias" for FROM mail.alias.
-
 import (
 	"postraft/ops/source/internal/queryshape"
 	"postraft/ops/source/internal/sqltable"
 )
 
-// catalogQuery is sqltable.Language.CatalogQuery. For each readable column of the tables in a shape, it selects the schema, the table, the
-// name, the type, and the collation if that is nondeterministic. It covers the search path, and the schemas that the shape names.
+// catalogQuery is sqltable.Language.CatalogQuery. For each readable column of the tables in shape.Tables, which also has their schemas, it
+// selects the schema, the table, the name, the type, and the collation if that is nondeterministic. It covers the search path, and the
+// schemas that the shape names.
 //
 // A domain has the type on which it is based. The columns of pg_collation differ between versions, so they are read through JSON, where a
 // missing one is NULL. The values of relkind stand for a table (r), a view (v), a materialized view (m), a foreign table (f) and a

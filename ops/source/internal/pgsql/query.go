@@ -7,9 +7,8 @@ package pgsql
 //	the setting "encoding"    for a dump, if the table's file has that setting, and until a row turns out not to fit it
 //	UTF8                      otherwise
 //
-// A dump is the query that lists all entries of a table, such as SELECT address, goto FROM alias. defaultEncoding is UTF8. The session's
-// loginEncoding is the one with which it has logged in, and so reflects the setting "encoding". Its lookupEncoding is the same, except that
-// Postfix before 3.8 always uses LATIN1.
+// The session's loginEncoding is the one with which it has logged in, and so reflects the setting "encoding". Its lookupEncoding is the
+// same, except that Postfix before 3.8 always uses LATIN1.
 
 import (
 	"bytes"

@@ -7,10 +7,6 @@ package queryshape
 // The key info@example.net then finds a row only if that address is stored, or info@example.com is and alias_domain leads from the one
 // domain to the other. It makes no difference that other domains have an "info". A fallback copy that knows this need not ask for each
 // combination of a local part and a domain. This file recognizes such queries.
-//
-// A fallback copy answers Postfix's lookups while the database is down. A form is one side of a comparison, as a text with marks for the
-// key and for columns: CONCAT('%u', '@', target) is localPartMark + "@" + columnMark. A path is a column through which the key selects the
-// rows of a table, such as "name" above.
 
 import "strings"
 

@@ -1,15 +1,7 @@
 package queryshape
 
-// A fallback copy answers Postfix's lookups while the database is down. It can infer that a key is not found only if it has read every
-// column that the query compares with the key. The analysis finds those columns. This file walks the queries and their clauses, and
-// expression.go the expressions in them. The terms are:
-//
-//	form       one text that an expression can yield, with marks for the key and for columns: <%u>@<base> for CONCAT('%u', '@', base)
-//	value      all forms of an expression: COALESCE(alias, 'nobody') has two
-//	relation   the columns of a table or of a query's result, each with its value
-//	scope      the tables and columns that one SELECT can name
-//	role       why the copy reads a column: in address = '%s', address has the role Name, which means "compared with the key"
-//	doubt      a sentence that says why the copy cannot infer answers, as for address > '%s'
+// A fallback copy can infer that a key is not found only if it has read every column that the query compares with the key. The analysis
+// finds those columns. This file walks the queries and their clauses, and expression.go the expressions in them.
 //
 // Invariant: a value that contains the key ends up in a supported comparison (comparison.go), or in the result of the query, or it causes a
 // doubt. So the walk visits every expression, and passes each one that is used in any other way to forbidKey.

@@ -9,7 +9,7 @@ package queryshape
 
 import "strings"
 
-// A comparison is a test whether two forms are equal. A form is a text with marks in place of the key and of columns (value.go).
+// A comparison is a test whether two forms are equal.
 type comparison struct {
 	left  form
 	right form

@@ -11,4 +11,15 @@
 //
 // The analysis has two stages. A Shape is what the text alone shows, such as the names of its tables. With the server's description of
 // those tables, it yields a Plan, which has the columns to read and the doubt, if there is one.
+//
+// The other terms are:
+//
+//	mark       one byte that stands for the key, a part of it, or a column; comments show it as <%u> or <base>
+//	form       one text that an expression can yield: <%u>@<base> for CONCAT('%u', '@', base)
+//	value      all forms of an expression: COALESCE(alias, 'nobody') has two
+//	relation   the columns of a table or of a query's result, each with its value
+//	scope      the tables and columns that one SELECT can name
+//	use        one occurrence of a table in a query
+//	role       why a copy reads a column: Name if it is compared with the key, and Watched if a change of it matters
+//	path       a column through which a key, or a row of another use, selects rows: address in address = '%s'
 package queryshape

@@ -1,12 +1,9 @@
 package queryshape
 
-// A fallback copy answers Postfix's lookups while the database is down. It can infer that a key is not found only if the query compares the
-// key for equality with columns that the copy has read. This file has the supported operators and conversions, through which the key may
-// pass on its way to such a comparison. Functions are in function.go, and comparisons in comparison.go.
+// This file has the supported operators and conversions, through which the key may pass on its way to a comparison for equality. Functions
+// are in function.go, and comparisons in comparison.go.
 //
-// To evaluate an expression is to compute its value: a description of the texts that it can yield, such as <%u>@<base> for '%u' || '@' ||
-// base. Each of those texts is a form. Every evaluate method may also record comparisons and a doubt in the analysis. A doubt is a sentence
-// that says why the copy cannot infer answers, as for address > '%s'.
+// To evaluate an expression is to compute its value. Every evaluate method may also record comparisons and a doubt in the analysis.
 
 import (
 	"strings"

@@ -1,16 +1,15 @@
 package queryshape
 
 // This file reads the FROM clause of a SELECT into its scope: the tables, subqueries and functions whose columns the other clauses may
-// name. A relation describes the columns of one of them.
+// name.
 //
-// It also records how the stored tables are joined. A fallback copy, which answers lookups while the database is down, learns from that
-// which answers a changed row can affect (paths.go). A condition is required if each row of the result meets it:
+// It also records how the stored tables are joined. A fallback copy learns from that which answers a changed row can affect (paths.go). A
+// condition is required if each row of the result meets it:
 //
 //	FROM box JOIN zone ON zone.id = box.zone_id        the ON is required
 //	FROM box LEFT JOIN zone ON zone.id = box.zone_id   it only limits the rows of zone, which is nullable: NULLs may replace its row
 //
 // Invariant: recording less about a join is safe. If no condition is known to limit the rows of a table, each of them counts for every key.
-// A doubt is a sentence that says why the copy cannot infer answers at all.
 
 import (
 	"slices"

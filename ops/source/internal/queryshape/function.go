@@ -1,12 +1,8 @@
 package queryshape
 
-// A fallback copy answers Postfix's lookups while the database is down. It infers that a key is not found if no cell contains it, which is
-// right only if the functions of the query keep the names in their arguments recognizable. This file has those supported functions. They
-// change the case of names, join them, cut them at a separator, or choose one of them.
-//
-// Arguments and results are values (value.go): descriptions of the texts that an expression can yield, such as <%u>@<base> for CONCAT('%u',
-// '@', base). Passing the key to an unsupported function, as in REVERSE('%s'), records a doubt: a sentence that says why the copy cannot
-// infer answers. With a doubt, it answers only the keys that it has looked up before.
+// A fallback copy infers that a key is not found if no cell contains it, which is right only if the functions of the query keep the names
+// in their arguments recognizable. This file has those supported functions. They change the case of names, join them, cut them at a
+// separator, or choose one of them. Passing the key to any other function, as in REVERSE('%s'), records a doubt.
 
 import (
 	"regexp"

@@ -7,10 +7,6 @@ package queryshape
 //	members   uid=ann   mail: ann@example.com
 //
 // When the address of that member changes, the join shows that the answer for "team" must be withdrawn.
-//
-// A fallback copy answers Postfix's lookups while the database is down. A use is one occurrence of a table in the plan, and a path is a
-// column through which a key, or a row of another use, selects its rows. A column has the role Name if it is compared with the key, and
-// Watched if a change of it matters. A doubt is a sentence that says why the copy cannot infer answers.
 
 import (
 	"maps"

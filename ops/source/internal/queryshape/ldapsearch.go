@@ -8,14 +8,9 @@ package queryshape
 //	(mail=*@%s)               finds only the domains of those addresses
 //	(mail=%u*)                finds keys that no entry has, so the copy gets a doubt, and answers only the keys that it has asked
 //
-// A fallback copy answers Postfix's lookups while the directory is down, and a doubt is a sentence that says why it cannot infer answers.
-//
 // The file also finds the paths of the filter: the attributes through which a key selects entries. (|(mail=%s)(uid=%u)) has the paths mail
 // and uid. When the entry with the uid "ann" changes, the copy withdraws only the answers for keys that have a word of those attributes,
 // such as "ann". A filter without paths, such as (!(mail=%s)), makes it withdraw all answers, which is always safe.
-//
-// A role says why the copy reads an attribute: Name if it is compared with the key, and Watched if a change of it matters. In the texts
-// below, each placeholder such as %s has been replaced with a one-byte mark.
 
 import (
 	"regexp"

@@ -1,10 +1,10 @@
 package queryshape
 
-// A fallback copy caches the answers of an SQL query by their lookup key. When a row changes, it must withdraw the answers that the row
-// could affect, and should keep the others. This file finds out from the query's conditions which keys can affect which rows.
+// When a row changes, a fallback copy must withdraw the answers that the row could affect, and should keep the others. This file finds out
+// from the query's conditions which keys can affect which rows.
 //
-// A path is a column through which the key selects the rows of a table. It is compared either with the key (%s, or its parts %u and %d), or
-// with a column of a table that has a path itself. For example:
+// The column of a path is compared either with the key (%s, or its parts %u and %d), or with a column of a table that has a path itself.
+// For example:
 //
 //	WHERE address = '%s' AND active        one path: address
 //	WHERE address = '%s' OR alias = '%s'   two paths: address and alias

@@ -7,9 +7,7 @@ package queryshape
 //	address LIKE '%s'    is an equality, unless the key contains a wildcard
 //	'%s' REGEXP pattern  matches keys that cannot be listed
 //
-// A fallback copy answers Postfix's lookups while the database is down. It infers the answer for an unknown key from a template: the stored
-// answer for all keys of one shape, such as {user}@example.com. A doubt is a sentence that says why it cannot do so. A form is one text
-// that an expression can yield, with marks for the key and for columns, and a value has all its forms.
+// A copy infers the answer for an unknown key from a template: the stored answer for all keys of one shape, such as {user}@example.com.
 //
 // Postfix writes %% for a percent sign. In the texts below, that has become %, and the placeholders have become marks.
 

@@ -1,7 +1,7 @@
 package queryshape
 
-// A fallback copy answers Postfix's lookups while the database is down. It watches the cells on which the answers depend, and looks keys up
-// again when those change. This file makes the Plan of an SQL query, which lists those cells. For
+// A fallback copy watches the cells on which the answers depend, and looks keys up again when those change. This file makes the Plan of an
+// SQL query, which lists those cells. For
 //
 //	SELECT goto FROM alias WHERE address = '%s' AND active = 1
 //
@@ -12,8 +12,6 @@ package queryshape
 //  2. A condition on a single row, here "active = 1", becomes a filter. The copy reads its outcome instead of its columns (filter.go).
 //  3. Each use gets its paths: the columns through which a key selects rows, here "address" (paths.go). Each column whose changes
 //     matter gets the role Watched, here "address" and "goto".
-//
-// A doubt is a sentence that says why the copy cannot infer the answers for keys that it has not looked up.
 //
 // A stored copy has a hash of each row that it has read. If the columns, filters or paths of a query change, all its keys are asked again.
 

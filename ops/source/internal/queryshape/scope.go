@@ -5,7 +5,7 @@ package queryshape
 //
 //	SELECT 1 FROM box b WHERE address = '%s' AND EXISTS (SELECT 1 FROM zone WHERE id = b.zone_id)
 //
-// has an outer scope with "b", and an inner one with "zone". The result for a name is a value (value.go), which describes its texts.
+// has an outer scope with "b", and an inner one with "zone".
 
 import (
 	"maps"

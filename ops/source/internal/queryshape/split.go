@@ -1,17 +1,15 @@
 package queryshape
 
 // This file has the supported ways in which an SQL query may cut the lookup key, or a text that it compares with the key. A fallback copy
-// answers Postfix's lookups while the database is down. It splits keys and cells into words, such as "ann" and "example.com", and infers
-// that a key is not found if it has a word that no cell has. It splits at the same characters as the query, so a piece consists of whole
-// words:
+// splits keys and cells into words, such as "ann" and "example.com", and infers that a key is not found if it has a word that no cell has.
+// It splits at the same characters as the query, so a piece consists of whole words:
 //
 //	SUBSTRING_INDEX('%s', '@', -1)     the domain of the key
 //	SUBSTRING_INDEX('%u', '+', 1)      its user without an extension; "+" is recorded as a delimiter
 //	string_to_array(members, ',')      the items of a stored list
 //	TRIM(TRAILING '.' FROM name)       no split; the copy adds the trimmed words instead
 //
-// Any other cut, such as SUBSTRING_INDEX('%u', '+', -1) for the extension itself, gives a doubt: a sentence that says why the copy cannot
-// infer answers. A form is one text that an expression can yield, with a one-byte mark for the key or a column. A value has all its forms.
+// Any other cut, such as SUBSTRING_INDEX('%u', '+', -1) for the extension itself, gives a doubt.
 
 import (
 	"regexp"

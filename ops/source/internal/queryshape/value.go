@@ -1,7 +1,7 @@
 package queryshape
 
 // The analysis of an SQL query computes with descriptions of texts instead of the texts themselves. It describes each expression by the
-// forms that its result can take. A form is a text with marks in place of the key and of columns, shown here in angle brackets:
+// forms that its result can take. For example:
 //
 //	expression                    forms
 //	LOWER(address)                <address>
@@ -9,9 +9,7 @@ package queryshape
 //	COALESCE(alias, 'nobody')     <alias>, or nobody
 //	REVERSE(address)              an unknown text, with the doubt "its query calls reverse()"
 //
-// A fallback copy answers lookups while the database is down, and infers that a key is not found if it has a word, such as "ann", that no
-// cell has. A doubt is a sentence that says why that inference may be wrong. The doubt of a form counts only once the form is compared
-// with the key. A query may do anything with texts that the key never meets.
+// The doubt of a form counts only once the form is compared with the key. A query may do anything with texts that the key never meets.
 
 import (
 	"cmp"

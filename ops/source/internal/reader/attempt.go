@@ -1,8 +1,5 @@
 package reader
 
-// An attempt reads a group of tables from one host of their database. A task is the work on one table: either a source, whose entries are
-// listed by one query, or a fallback copy, which is filled by running Postfix's own query for each key.
-//
 // All work on a table goes through the method step, which tells two kinds of failure apart:
 //
 //   - The connection still works, for example after a syntax error. Only that table fails, and step returns nil.

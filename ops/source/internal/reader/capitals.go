@@ -10,8 +10,6 @@ package reader
 //
 // With smtputf8_enable = no, Postfix converts only the letters A to Z, and so does find a row for groß@example.com. We store that row as
 // gross@example.com in any case. Unless that setting is ruled out, an entry therefore keeps the answers for both of these keys.
-//
-// An attempt is one reading of a database, a task is its work on one table, and the sink of the task holds the rows that were read.
 
 import (
 	"context"

@@ -1,18 +1,10 @@
 package reader
 
-// A fallback copy has the server's answers to one of Postfix's queries. The snapshot of a round has shown which copies are outdated
-// (outdated.go). This file lets package copyfill compute their edits, and shares the round's budget for lookups among them.
+// The snapshot of a round has shown which copies are outdated (outdated.go). This file lets package copyfill compute their edits, and
+// shares the round's budget for lookups among them.
 //
 // Most copies take their keys from the rows of their own query. One whose keys cannot be told from those, for example because of a pattern,
 // instead looks up the site names: the users and domains in all tables of the database.
-//
-// The other terms are:
-//
-//	round       one reading of a database; an attempt is its part on one host, and a task its work on one table of ours
-//	snapshot    the transaction in which a round sees all tables at one moment
-//	challenge   a test of the answers that a copy infers, with keys from a sample: the first rows of its tables (firstrows.go)
-//	renewal     the repeated lookup of each answer once in a period, in case it depends on more than the rows (renewal.go)
-//	doubt       the reason why a copy may not infer answers, such as a row with a pattern
 
 import (
 	"cmp"

@@ -1,7 +1,7 @@
 package reader
 
-// A fallback copy stores the answers to one of Postfix's queries, and infers "not found" for the keys that it has not asked. Package
-// copyfill challenges that inference with keys from a sample of the database. This file takes the sample. For
+// A fallback copy infers "not found" for the keys that it has not asked. Package copyfill challenges that inference with keys from a sample
+// of the database. This file takes the sample. For
 //
 //	SELECT goto FROM alias WHERE address = '%s'
 //
@@ -10,8 +10,6 @@ package reader
 //
 // The database belongs to somebody else, and the server may log each key. So the sample has no column that the query does not name, and
 // no secret even if the query names it.
-//
-// A task is the work on one copy. An attempt is the work on one host, and a.copies has its tasks.
 
 import (
 	"context"

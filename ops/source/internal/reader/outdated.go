@@ -1,7 +1,7 @@
 package reader
 
-// A fallback copy has the server's answers to one of Postfix's queries. A round runs every few seconds, and usually nothing has changed.
-// Looking up every key again would cost far too much, so this file finds out cheaply which copies are outdated:
+// A round runs every few seconds, and usually nothing has changed. Looking up every key again would cost far too much, so this file finds
+// out cheaply which copies are outdated:
 //
 //  1. Each copy gets the plan of its query, which lists the server's tables and columns that the query uses.
 //  2. The small ones among those tables are read. If they are as before, and nothing else is due, no copy is outdated.

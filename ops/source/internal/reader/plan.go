@@ -1,8 +1,7 @@
 package reader
 
-// A fallback copy has the server's answers to one of Postfix's queries. The plan of that query says which of the server's tables and columns
-// it uses, and whether their rows tell all the keys that it can find. For SELECT goto FROM alias WHERE address = '%s', those keys are the
-// values of alias.address. This file gets the plan from the driver, and checks the part of it that depends on the rows.
+// A plan also says whether the rows tell all the keys that the query can find. For SELECT goto FROM alias WHERE address = '%s', those keys
+// are the values of alias.address. This file gets the plan from the driver, and checks the part of it that depends on the rows.
 
 import (
 	"context"

@@ -1,8 +1,8 @@
 package reader
 
-// A fallback copy stores the answers that a database gives to Postfix's query, so that a relay can use them while the database is down. The
-// answers are valid only for the settings that produced them: after an edit of the query or of result_format, the copy must be filled again.
-// This file collects those settings from the table's file, and computes the digest by which a copy is matched with them.
+// The answers in a fallback copy are valid only for the settings that produced them: after an edit of the query or of result_format, the
+// copy must be filled again. This file collects those settings from the table's file, and computes the digest by which a copy is matched
+// with them.
 
 import (
 	"crypto/sha256"

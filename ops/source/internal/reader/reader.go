@@ -16,6 +16,15 @@
 // seconds, a silent transaction after 15, and a query after 10, or else at the deadline of a slow table's sync.
 //
 // The caller decides when a round runs, guards its outcomes, and commits them.
+//
+// The other terms are:
+//
+//	attempt   the part of a round on one host
+//	task      the work of a round on one table
+//	snapshot  the transaction in which an attempt sees all tables at one moment
+//	plan      the server's tables and columns that the query of a copy uses, such as alias.address and alias.goto
+//
+// Package copyfill defines the terms for filling a copy, such as probe, doubt and challenge.
 package reader
 
 import (

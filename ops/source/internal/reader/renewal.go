@@ -1,8 +1,7 @@
 package reader
 
-// A fallback copy stores the server's answer for each of its probes, which are keys and templates for keys. It asks for a probe again when
-// the rows behind the answer change. But a query may also depend on something else, such as the date. So this file renews every answer once
-// in a period, and spreads that work evenly.
+// A fallback copy asks for a probe again when the rows behind the answer change. But a query may also depend on something else, such as the
+// date. So this file renews every answer once in a period, and spreads that work evenly.
 //
 // The hash of each probe gives it a position on a circle of 2^64 numbers. A cursor moves around that circle once in each period, and the
 // probes that it passes are renewed. With a period of a day, six hours thus stand for a quarter of the numbers. The cursor starts where

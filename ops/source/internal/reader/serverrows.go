@@ -1,8 +1,7 @@
 package reader
 
-// A fallback copy has the server's answers to one of Postfix's queries. Those answers depend on the rows of some tables on the server, such
-// as "mailbox" and "domain", which the plan of the query lists. This file reads those rows. Each table is read once, with the columns that any
-// of the copies needs.
+// The answers in a fallback copy depend on the rows of some tables on the server, such as "mailbox" and "domain", which the plan of the
+// query lists. This file reads those rows. Each table is read once, with the columns that any of the copies needs.
 
 import (
 	"context"

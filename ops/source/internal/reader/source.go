@@ -9,12 +9,6 @@ package reader
 //	domain           keys in other domains are left out
 //	result_format    formats each value
 //	expansion_limit  causes a notice if a key has more values
-//
-// An attempt is one reading of a database on one host, and a task is its work on one table. Besides the entries, a reading has messages:
-//
-//	notice      says where the table differs from what Postfix would do, such as "domain has no effect"; it has no keys, and is logged
-//	deviation   a notice that concerns the answers, and not only the connection
-//	remark      helps a person to interpret a comparison with Postfix; it may name entries, so it is never logged
 
 import (
 	"bytes"

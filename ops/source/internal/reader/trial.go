@@ -1,7 +1,6 @@
 package reader
 
-// Most reading is done in rounds, which cover all tables of a database. This file serves the callers that ask a single table outside of a
-// round, such as the test of a new password before it takes effect.
+// This file serves the callers that ask a single table outside of a round, such as the test of a new password before it takes effect.
 
 import (
 	"context"

@@ -1,8 +1,8 @@
 package sqltable
 
-// A fallback copy infers that the server finds nothing for most keys. To test that, the reader needs keys that do not depend on what it has
-// understood of the query. This file takes the words of the query's text, and reads the first rows of the tables and columns that have such a
-// name. It reads no other column, because its values would become keys, which the server may log.
+// A challenge (package copyfill) needs keys that do not depend on the analysis of the query. So this file takes the words of the query's
+// text, and reads the first rows of the tables and columns that have such a name. It reads no other column, because its values would become
+// keys, which the server may log.
 
 import (
 	"context"
