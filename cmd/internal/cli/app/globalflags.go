@@ -67,3 +67,12 @@ func (a *App) CheckGlobalFlags(cmd *cobra.Command, _ []string) error {
 	}
 	return nil
 }
+
+// TokenName returns the name of the token that the command uses, or "" if it uses none. A secret is that name, a dot and a random part.
+func (a *App) TokenName() string {
+	end := strings.LastIndex(a.token, ".")
+	if end < 0 {
+		return ""
+	}
+	return a.token[:end]
+}

@@ -150,3 +150,8 @@ func (a *App) programName() string {
 	}
 	return absolutePath(a.Config.Program)
 }
+
+// SuggestOnRelay is like App.Suggest, for a command that the present token cannot run, so that an operator must run it on a relay.
+func SuggestOnRelay(command string, args ...string) Suggestion {
+	return Suggestion{program: "postraft", command: command, args: args}
+}
