@@ -69,11 +69,9 @@ the address has several recipients, "delivered" must hold for all of them, where
 
 func (c *routeCommand) run(ctx context.Context, args []string) error {
 	c.mail.To = args[0]
-	var isExpected expectation
 	if c.expected != "" {
-		var err error
-		isExpected, err = parseExpectation(c.expected)
-		if err != nil {
+		// A mistyped value must fail before the trace, which may take long.
+		if _, err := hasResult(route.Result{}, c.expected); err != nil {
 			return err
 		}
 	}
@@ -97,12 +95,13 @@ func (c *routeCommand) run(ctx context.Context, args []string) error {
 		c.printTrace(trace)
 	}
 
-	if isExpected != nil {
-		if !isExpected(trace) {
-			c.Warnf("%s: expected %s, but: %s", screen.OneLine(c.mail.To), screen.OneLine(c.expected), screen.OneLine(trace.Verdict))
-			return cmderr.SilentExit(cmderr.ExitNotFound)
+	if c.expected != "" {
+		isExpected, err := hasResult(trace, c.expected)
+		if err != nil || isExpected {
+			return err
 		}
-		return nil
+		c.Warnf("%s: expected %s, but: %s", screen.OneLine(c.mail.To), screen.OneLine(c.expected), screen.OneLine(trace.Verdict))
+		return cmderr.ErrDifferent
 	}
 	outcome := trace.Outcome
 	if c.assumePass {
