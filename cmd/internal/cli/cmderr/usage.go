@@ -139,7 +139,7 @@ func ExplainFlagError(cmd *cobra.Command, err error) error {
 // CheckFlagConflicts returns an error that says why two of the given flags exclude each other, if they do.
 func CheckFlagConflicts(cmd *cobra.Command) error {
 	isGiven := cmd.Flags().Changed
-	for _, conflict := range hint.Conflicts(CommandName(cmd)) {
+	for _, conflict := range hint.Conflicts[CommandName(cmd)] {
 		position := slices.IndexFunc(conflict.Others, isGiven)
 		if isGiven(conflict.Flag) && position >= 0 {
 			return &Usage{

@@ -10,47 +10,9 @@ type Conflict struct {
 	Hint   string // may be empty
 }
 
-// Conflicts returns the conflicts among the flags of a command.
-func Conflicts(command string) []Conflict {
-	switch command {
-	case "put":
-		return putConflicts()
-	case "delete":
-		return []Conflict{{
-			Flag:   "member",
-			Others: []string{"temporary"},
-			Reason: "--member removes one recipient, and --temporary ends the whole temporary value",
-		}}
-	case "get":
-		return []Conflict{
-			{Flag: "consistent", Others: []string{"local"}, Reason: "--consistent needs the leader, and --local does not contact it"},
-			{Flag: "consistent", Others: []string{"explain"}, Reason: "--explain also answers without a leader, and shows the age of the data"},
-		}
-	case "table import":
-		return []Conflict{{Flag: "utf8", Others: []string{"no-utf8"}, Reason: "the keys of a table are either UTF-8 or plain bytes"}}
-	case "table export", "snapshot export":
-		return []Conflict{{
-			Flag:   "all",
-			Others: []string{"format", "separator"},
-			Reason: "--all chooses the format of each file itself",
-			Hint:   "for CSV, export one table at a time",
-		}}
-	case "token set":
-		return []Conflict{
-			{Flag: "table", Others: []string{"all-tables"}, Reason: "a token is either restricted to some tables or not"},
-			{Flag: "domain", Others: []string{"all-domains"}, Reason: "a token is either restricted to some domains or not"},
-		}
-	case "status":
-		return statusConflicts()
-	case "adopt":
-		return adoptConflicts()
-	default:
-		return nil
-	}
-}
-
-func putConflicts() []Conflict {
-	return []Conflict{
+// Conflicts has the conflicts among the flags of each command.
+var Conflicts = map[string][]Conflict{
+	"put": {
 		{
 			Flag:   "member",
 			Others: []string{"expires"},
@@ -63,22 +25,32 @@ func putConflicts() []Conflict {
 			Reason: "a note belongs to the whole entry, and not to one of its recipients",
 			Hint:   "give all recipients as the value, with --note",
 		},
-	}
-}
-
-func statusConflicts() []Conflict {
-	return []Conflict{
+	},
+	"delete": {{
+		Flag:   "member",
+		Others: []string{"temporary"},
+		Reason: "--member removes one recipient, and --temporary ends the whole temporary value",
+	}},
+	"get": {
+		{Flag: "consistent", Others: []string{"local"}, Reason: "--consistent needs the leader, and --local does not contact it"},
+		{Flag: "consistent", Others: []string{"explain"}, Reason: "--explain also answers without a leader, and shows the age of the data"},
+	},
+	"table import":    {{Flag: "utf8", Others: []string{"no-utf8"}, Reason: "the keys of a table are either UTF-8 or plain bytes"}},
+	"table export":    exportConflicts,
+	"snapshot export": exportConflicts,
+	"token set": {
+		{Flag: "table", Others: []string{"all-tables"}, Reason: "a token is either restricted to some tables or not"},
+		{Flag: "domain", Others: []string{"all-domains"}, Reason: "a token is either restricted to some domains or not"},
+	},
+	"status": {
 		{
 			Flag:   "ready",
 			Others: []string{"all", "check", "wait-index"},
 			Reason: "--ready only tests whether this node serves lookups now, and prints nothing",
 		},
 		{Flag: "check", Others: []string{"all", "verbose"}, Reason: "--check prints only the verdict and the problems"},
-	}
-}
-
-func adoptConflicts() []Conflict {
-	return []Conflict{
+	},
+	"adopt": {
 		{Flag: "keep", Others: []string{"replace"}, Reason: "an existing raft table is either kept or overwritten"},
 		{Flag: "apply", Others: []string{"lines"}, Reason: "--apply makes the changes, and --lines only prints them"},
 		{Flag: "mirror-dir", Others: []string{"no-mirrors"}, Reason: "that directory is only for mirrors"},
@@ -93,5 +65,13 @@ func adoptConflicts() []Conflict {
 			Others: []string{"watch", "repair", "prefix", "alias", "caches", "replace", "keep", "no-notes", "mirror-dir", "no-mirrors"},
 			Reason: "--leave ends a migration, and the other flag says how to carry one out",
 		},
-	}
+	},
 }
+
+// exportConflicts are those of both commands that export tables.
+var exportConflicts = []Conflict{{
+	Flag:   "all",
+	Others: []string{"format", "separator"},
+	Reason: "--all chooses the format of each file itself",
+	Hint:   "for CSV, export one table at a time",
+}}
