@@ -59,7 +59,20 @@ func describePlannedImport(result tables.ImportResult) string {
 // DescribeImport returns the confirmation of an import or a restore, with its undo. action starts the sentence, as in "Imported FILE into
 // TABLE". undoFlags are added if the undo is "undo --index".
 func (a *App) DescribeImport(action string, result tables.ImportResult, undoFlags ...string) Confirmation {
-	return summarizeImport(action, result).WithUndo(a.undoOfImport(result, undoFlags...))
+	done := summarizeImport(action, result)
+	isNewTable := result.Was == 0 // Was is the version before the import.
+	importIndex := result.Version // The version of a table is the raft index of its last change.
+	switch {
+	case !hasChangedTable(result):
+		return done
+	case isNewTable:
+		return done.WithUndo(a.Suggest("table drop", result.Table))
+	case dict.IsReserved(result.Table):
+		// "undo --index" refuses to change the table of tokens, so that is restored as it was just before the import.
+		return done.WithUndo(a.RestoreByVersion(result.Table, importIndex-1))
+	default:
+		return done.WithUndo(a.UndoByIndex(importIndex).With(undoFlags...))
+	}
 }
 
 func summarizeImport(action string, result tables.ImportResult) Confirmation {
@@ -68,23 +81,6 @@ func summarizeImport(action string, result tables.ImportResult) Confirmation {
 	}
 	counts := describe.CountsOfImport(result)
 	return Confirmationf("%s: %s.", action, counts)
-}
-
-// undoOfImport returns the command that reverts an import, or zero if there is nothing to revert. flags are for "undo --index".
-func (a *App) undoOfImport(result tables.ImportResult, flags ...string) Suggestion {
-	isNewTable := result.Was == 0 // Was is the version before the import.
-	importIndex := result.Version // The version of a table is the raft index of its last change.
-	switch {
-	case !hasChangedTable(result):
-		return Suggestion{}
-	case isNewTable:
-		return a.Suggest("table drop", result.Table)
-	case dict.IsReserved(result.Table):
-		// "undo --index" refuses to change the table of tokens, so that is restored as it was just before the import.
-		return a.RestoreByVersion(result.Table, importIndex-1)
-	default:
-		return a.UndoByIndex(importIndex).With(flags...)
-	}
 }
 
 // hasChangedTable reports whether an import had any effect. Modified only counts entries, while Differs covers the table as a whole.

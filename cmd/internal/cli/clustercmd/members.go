@@ -73,18 +73,12 @@ func (c *membersCommand) run(ctx context.Context, _ []string) error {
 
 // printMembers prints one row for each member, followed by their faults.
 func (c *membersCommand) printMembers(members []cluster.Member) {
-	hasZones := slices.ContainsFunc(members, func(member cluster.Member) bool { return member.Zone != "" })
-	headings := []string{"NAME", "ROLE", "LEADER", "ALIVE", "APPLIED", "ADDRESS", "VERSION", "ID"}
-	if hasZones {
-		headings = append(headings, "ZONE")
-	}
-	g := screen.NewGrid(headings...)
+	g := screen.NewGrid("NAME", "ROLE", "LEADER", "ALIVE", "APPLIED", "ADDRESS", "VERSION", "ID", "ZONE")
 	for _, m := range members {
-		cells := []any{m.Name, m.Role, describe.LeaderCell(m), m.Alive, m.AppliedIndex, m.Address, m.Version, m.ID}
-		if hasZones {
-			cells = append(cells, m.Zone)
-		}
-		g.Add(cells...)
+		g.Add(m.Name, m.Role, describe.LeaderCell(m), m.Alive, m.AppliedIndex, m.Address, m.Version, m.ID, m.Zone)
+	}
+	if !slices.ContainsFunc(members, func(member cluster.Member) bool { return member.Zone != "" }) {
+		g.DropColumns("ZONE")
 	}
 	if c.WantsShortForm() {
 		g.DropColumns("APPLIED", "ID")

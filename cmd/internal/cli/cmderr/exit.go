@@ -97,7 +97,11 @@ func Describe(cmd *cobra.Command, err error) (message string, code int) {
 	}
 	failure, ok := errors.AsType[*Failure](err)
 	if !ok {
-		return describeUsageError(cmd, err), ExitUsage
+		prefix := "postraft"
+		if cmd.HasParent() {
+			prefix += ": " + CommandName(cmd)
+		}
+		return fmt.Sprintf("%s: %v; see: %s --help", prefix, err, cmd.CommandPath()), ExitUsage
 	}
 
 	described := *api.ForOperator(failure.Err)
@@ -111,14 +115,6 @@ func Describe(cmd *cobra.Command, err error) (message string, code int) {
 		described.Next += ": " + strings.Join(advised.Commands, "; ")
 	}
 	return "postraft: " + withHint(failure.withSubject(described.Error()), failure.Hint), ExitCode(described.Kind)
-}
-
-func describeUsageError(cmd *cobra.Command, err error) string {
-	prefix := "postraft"
-	if cmd.HasParent() {
-		prefix += ": " + CommandName(cmd)
-	}
-	return fmt.Sprintf("%s: %v; see: %s --help", prefix, err, cmd.CommandPath())
 }
 
 // defaultAdvice returns the advice for an error that has none of its own.

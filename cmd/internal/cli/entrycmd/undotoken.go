@@ -14,19 +14,15 @@ import (
 
 // warnOfTokenUndo says what the undo of a change in the table of tokens does to the token.
 func (c *undoCommand) warnOfTokenUndo(reverted tables.Event) {
-	for _, change := range tokenChangesOfUndo(reverted) {
-		c.Warnf("the undo %s", describe.TokenChange(change))
-	}
-}
-
-// tokenChangesOfUndo returns two changes if the undo replaces one secret with another, and otherwise one.
-func tokenChangesOfUndo(reverted tables.Event) []api.RestoredToken {
 	before := decodeToken(reverted.Key, reverted.New)
 	after := decodeToken(reverted.Key, reverted.Old)
+	changes := []api.RestoredToken{{Before: before, After: after}}
 	if before != nil && after != nil && !bytes.Equal(before.Hash, after.Hash) {
-		return []api.RestoredToken{{Before: before}, {After: after}}
+		changes = []api.RestoredToken{{Before: before}, {After: after}} // The undo replaces one secret with another.
 	}
-	return []api.RestoredToken{{Before: before, After: after}}
+	for _, change := range changes {
+		c.Warnf("the undo %s", describe.TokenChange(change))
+	}
 }
 
 // decodeToken returns nil if stored is nil. A damaged token is only named.

@@ -6,7 +6,6 @@ package snapshotcmd
 import (
 	"context"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -71,9 +70,6 @@ func (c *exportCommand) exportAll(snapshot *fsm.Snapshot, dir string, write tabl
 	selection, err := tableexport.Select(exportableTables(snapshot), tableexport.Exclusions{Sources: snapshot.Sources})
 	if err != nil {
 		return cmderr.AsMissingTable(err)
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
 	}
 	// Overwrite keeps a new file from inheriting the permissions of the one that it replaces.
 	options := safefile.Options{IfExists: safefile.Overwrite, Mode: 0o600}

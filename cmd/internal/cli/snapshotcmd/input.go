@@ -38,18 +38,14 @@ func readSnapshotFile(a *app.App, name string) (*fsm.Snapshot, error) {
 		return nil, err
 	}
 	if errors.Is(err, fsm.ErrBadSnapshot) {
-		return nil, invalidSnapshotError(name, err)
+		invalid := api.Errorf(api.BadData, "%s: %v", name, err).Because(api.ReasonBadSnapshot)
+		invalid.Summary = api.Classify(err).Summary
+		return nil, invalid
 	}
 	if err != nil {
 		return nil, err
 	}
 	return snapshot, nil
-}
-
-func invalidSnapshotError(name string, cause error) error {
-	invalid := api.Errorf(api.BadData, "%s: %v", name, cause).Because(api.ReasonBadSnapshot)
-	invalid.Summary = api.Classify(cause).Summary
-	return invalid
 }
 
 // openSnapshotFile returns the unpacked content of the file that an argument names. The caller must close it.

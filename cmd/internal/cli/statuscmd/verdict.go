@@ -44,6 +44,10 @@ func (c *statusCommand) agentIncident(err error) api.Incident {
 	incident := newIncident("the agent does not answer", api.ImpactUnknown)
 	incident.Cause = failure.Text
 	incident.Action = failure.Next
+	if classified := api.Classify(err); classified.Reason == api.ReasonNodeLeft {
+		incident.Summary = classified.Text
+		incident.Cause = ""
+	}
 
 	outage, isOnStandby := master.ReadOutage(c.RunDir)
 	if !isOnStandby || c.APIURL != "" {

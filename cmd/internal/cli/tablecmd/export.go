@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"io"
-	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -83,9 +82,6 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string, write tableex
 	}
 	selection, err := tableexport.Select(infos, tableexport.Exclusions{Sources: sources, Passwords: passwords})
 	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	return tableexport.WriteDir(c.App, dir, selection, safefile.Options{Mode: 0o600, MayTakeOver: true}, write)

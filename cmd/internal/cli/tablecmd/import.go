@@ -117,9 +117,7 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	result, wasUnknown, err := retryBulk(ctx, c.BulkTimeout(content.Bytes()), "import", func(timeout time.Duration) (tables.ImportResult, error) {
-		return c.importOnce(ctx, c.Reviewed(c.Client()).WithTimeout(timeout), name, c.options, content)
-	})
+	result, wasUnknown, err := c.send(ctx, c.Reviewed(c.Client()), name, c.options, content)
 	if err != nil {
 		return err
 	}
@@ -162,15 +160,18 @@ func (c *importCommand) adaptOptions(current fsm.TableInfo) {
 	c.textOptions.NoUTF8 = c.options.TakesBytes(current.Settings.Settings)
 }
 
-func (c *importCommand) importOnce(ctx context.Context, agent *client.Client, name string, options tables.ImportOptions,
-	content dict.Content) (tables.ImportResult, error) {
-	bar := c.StartProgress("sending", int64(content.Len()), screen.CountItems)
-	defer bar.Finish()
-	importer := client.ChangeLimit{
-		Importer: agent,
-		Percent:  c.maxChange,
-	}
-	return importer.Import(ctx, name, options, withProgress(content.All(), bar))
+// send imports the content, and retries as retryBulk does.
+func (c *importCommand) send(ctx context.Context, agent *client.Client, name string, options tables.ImportOptions,
+	content dict.Content) (result tables.ImportResult, wasUnknown bool, err error) {
+	return retryBulk(ctx, c.BulkTimeout(content.Bytes()), "import", func(timeout time.Duration) (tables.ImportResult, error) {
+		bar := c.StartProgress("sending", int64(content.Len()), screen.CountItems)
+		defer bar.Finish()
+		importer := client.ChangeLimit{
+			Importer: agent.WithTimeout(timeout),
+			Percent:  c.maxChange,
+		}
+		return importer.Import(ctx, name, options, withProgress(content.All(), bar))
+	})
 }
 
 // withProgress advances a progress bar while entries are read.

@@ -14,7 +14,6 @@ import (
 	"context"
 	"errors"
 	"reflect"
-	"time"
 
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
@@ -66,9 +65,7 @@ func (c *importCommand) previewDrift(ctx context.Context, name string, content d
 
 	options := c.options
 	options.DryRun = true
-	trial, _, err := retryBulk(ctx, c.BulkTimeout(content.Bytes()), "import", func(timeout time.Duration) (tables.ImportResult, error) {
-		return c.importOnce(ctx, agent.WithTimeout(timeout), name, options, content)
-	})
+	trial, _, err := c.send(ctx, agent, name, options, content)
 	if api.HasKind(err, api.Full) {
 		return nil, nil // The import may still fit, because unlike a dry run it can evict old versions of the table.
 	}

@@ -78,21 +78,18 @@ func (c *restoreCommand) run(ctx context.Context, args []string) error {
 
 // undoFlags returns the flags with which neither a later change nor a guard of the table blocks the undo of the restore.
 func (c *restoreCommand) undoFlags(ctx context.Context, table string) []string {
+	if !c.ShowsConfirmations() {
+		return nil
+	}
 	if c.force || c.refusesProblems(ctx, table) {
 		// The earlier state may have had problems, and it is still the state to return to.
 		return []string{"--keep-modified", "--force"}
 	}
-	if !c.ShowsConfirmations() {
-		return nil
-	}
 	return append([]string{"--keep-modified"}, c.UndoFlags(ctx, table)...)
 }
 
-// refusesProblems reports whether a table is known to have the setting "--on-problem refuse". It asks the agent only for a terminal.
+// refusesProblems reports whether a table is known to have the setting "--on-problem refuse".
 func (c *restoreCommand) refusesProblems(ctx context.Context, table string) bool {
-	if !c.ShowsConfirmations() {
-		return false
-	}
 	info, err := c.DetailsClient().Table(ctx, table)
 	return err == nil && info.Settings.OnProblem == dict.RefuseProblems
 }

@@ -7,6 +7,7 @@ package tablecmd
 
 import (
 	"context"
+	"slices"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/describe"
@@ -77,15 +78,13 @@ func differOnlyInLimits(current, previous dict.Settings) bool {
 
 // flagsToRestore returns the flags of "table set" that turn the current settings into the previous ones, or nil if no flags can.
 func flagsToRestore(current, previous dict.Settings) []string {
-	var flags []string
-	for _, setting := range describe.SettingsToChange(current, previous) {
-		if setting.Value == describe.NotSet {
-			// No flag can unset max-removal again. Naming its default of 50% would not be the same, because the import of a watched file
-			// may exceed the default, but not an explicit limit.
-			return nil
-		}
-		flags = append(flags, "--"+setting.Flag, setting.Value)
+	settings := describe.SettingsToChange(current, previous)
+	if slices.ContainsFunc(settings, func(setting describe.Setting) bool { return setting.Value == describe.NotSet }) {
+		// No flag can unset max-removal again. Naming its default of 50% would not be the same, because the import of a watched file
+		// may exceed the default, but not an explicit limit.
+		return nil
 	}
+	flags := describe.Flags(settings)
 	if current.ExpireAfter != previous.ExpireAfter && previous.ExpireAfter > 0 {
 		// The undo may shorten the lifetime of the entries. The agent treats that like the deletion of all of them, which needs --force.
 		flags = append(flags, "--force")

@@ -72,8 +72,11 @@ func (s Selection) leftOut() []string {
 	return append([]string{}, slices.Concat(s.automatic, s.passwords)...)
 }
 
-// WriteDir writes the selected files into an existing directory, and prints the result.
+// WriteDir writes the selected files into a directory, which it creates if necessary, and prints the result.
 func WriteDir(a *app.App, dir string, selection Selection, options safefile.Options, write TableWriter) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
 	if err := checkOtherFiles(a, dir, selection.files); err != nil {
 		return err
 	}
