@@ -96,8 +96,8 @@ func (p *batchPreview) commitEdits(r *request, path string, query url.Values) (r
 	return redirectWithDone(path, query, result.Index), nil
 }
 
-// commitToEntry is commitEdits for a form that leads to the entry of its first edit.
-func (p *batchPreview) commitToEntry(r *request) (response, error) {
+// commit is commitEdits for a form that leads to the entry of its first edit. Any other form has its own commit.
+func (p *batchPreview) commit(r *request) (response, error) {
 	first := p.edits[0]
 	return p.commitEdits(r, "/tables/"+first.Table+"/entry", url.Values{"key": {string(first.Key)}})
 }
@@ -137,17 +137,17 @@ func changeOfEntry(r *request, table string, layer fsm.Change) fsm.Change {
 }
 
 // warnOfRemoval adds a warning if a change deletes more of a table than an import may.
-func (v *review) warnOfRemoval(r *request, changes difference) error {
+func (p *entriesPreview) warnOfRemoval(r *request) error {
 	excessive := &warning{Field: "force", Title: "This deletes much of the table", Confirm: "Delete that many entries"}
-	for _, table := range slices.Sorted(maps.Keys(changes.deleted)) {
+	for _, table := range slices.Sorted(maps.Keys(p.Difference.deleted)) {
 		all, err := r.desk().Select(table, listing.Filter{})
 		if err != nil {
 			return err
 		}
-		if excess := r.desk().Settings(table).TooMuchRemoved(min(changes.deleted[table], all.Len()), all.Len()); excess != "" {
+		if excess := r.desk().Settings(table).TooMuchRemoved(min(p.Difference.deleted[table], all.Len()), all.Len()); excess != "" {
 			excessive.add(wording.Sentence("in " + table + ", it would delete " + excess))
 		}
 	}
-	v.warnIfAny(excessive)
+	p.warnIfAny(excessive)
 	return nil
 }

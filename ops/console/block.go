@@ -74,10 +74,6 @@ func (p *blockPage) preview(r *request) (*review, error) {
 	return current, nil
 }
 
-func (p *blockPage) commit(r *request) (response, error) {
-	return p.commitToEntry(r)
-}
-
 // parseSender returns the access(5) key for an address or a domain, as a person would type it.
 func parseSender(text string) (key string, ok bool) {
 	// In access(5), a domain is written without a leading "@".

@@ -27,7 +27,7 @@ type newDomainPage struct {
 
 	Addable          []domainClass
 	CanRelay         bool // the class Relay is among Addable
-	ChecksRecipients bool // see domains.Site.ChecksRelayRecipients
+	ChecksRecipients bool // a relay domain needs entries for its recipients, in a table that the caller may change
 }
 
 func (*newDomainPage) template() string { return "domain-new" }
@@ -45,9 +45,11 @@ func addDomain(r *request) (response, error) {
 		},
 	}
 	err := r.desk().WithDomains(r.Context(), func(site domains.Site) error {
-		page.Addable = describeClasses(site.AddableClasses())
+		for _, class := range site.AddableClasses() {
+			page.Addable = append(page.Addable, describeClass(class))
+		}
 		page.CanRelay = slices.Contains(site.AddableClasses(), domains.Relay)
-		page.ChecksRecipients = site.ChecksRelayRecipients()
+		page.ChecksRecipients = site.FirstWritable(domains.RelayRecipientMaps) != ""
 		return nil
 	})
 	if err != nil {

@@ -24,10 +24,7 @@ func (p *eventPreview) previewEvent(r *request, event people.Event, input ...str
 	if err != nil {
 		return nil, err
 	}
-	if err := p.showResult(r, result, people.Plan{PersonReport: p.Report, Intent: p.intent}, input...); err != nil {
-		return nil, err
-	}
-	return &p.review, nil
+	return &p.review, p.showResult(r, result, people.Plan{PersonReport: p.Report, Intent: p.intent}, input...)
 }
 
 // commitEvent makes the previewed change, and redirects to the page of an address.

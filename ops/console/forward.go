@@ -69,5 +69,5 @@ func (p *forwardPage) preview(r *request) (*review, error) {
 
 func (p *forwardPage) commit(r *request) (response, error) {
 	p.Zone.remember(r)
-	return p.commitToEntry(r)
+	return p.batchPreview.commit(r)
 }

@@ -16,12 +16,11 @@ const membersTimeout = time.Second
 type relaysPage struct {
 	Members   []cluster.Member
 	Answering int      // number of members that are alive
-	HasLeader bool     // changes can be saved
 	Warnings  []string // for the person to pass on to an operator
 
 	Impact api.Impact // the worst one behind Warnings
 
-	health api.Status
+	Health api.Status // of the relay that serves the page
 
 	Configurations api.Relays // only on the page of the relays
 }
@@ -32,16 +31,6 @@ func (relaysPage) title() string    { return "Relays" }
 // AllWell reports whether nothing needs attention.
 func (p relaysPage) AllWell() bool {
 	return len(p.Warnings) == 0 && p.Answering == len(p.Members)
-}
-
-// Name returns the name of the relay that serves the page.
-func (p relaysPage) Name() string {
-	return p.health.Name
-}
-
-// Postfix returns the Postfix instances of that relay.
-func (p relaysPage) Postfix() []api.PostfixState {
-	return p.health.Postfix
 }
 
 // showRelays shows the members of the cluster and the warnings of this relay. It works without a leader.
@@ -75,11 +64,10 @@ func newRelaysPage(r *request) (relaysPage, error) {
 	}
 
 	page := relaysPage{
-		Members:   members,
-		HasLeader: health.Leader != "",
-		Warnings:  wording.Incidents(health.Incidents),
-		Impact:    api.WorstImpact(health.Incidents),
-		health:    health,
+		Members:  members,
+		Warnings: wording.Incidents(health.Incidents),
+		Impact:   api.WorstImpact(health.Incidents),
+		Health:   health,
 	}
 	for _, member := range members {
 		if member.Alive == cluster.Alive {

@@ -33,7 +33,3 @@ func (p *renamePage) preview(r *request) (*review, error) {
 	addition := plan.Edits[0]
 	return p.previewPlan(r, plan, string(addition.Key))
 }
-
-func (p *renamePage) commit(r *request) (response, error) {
-	return p.commitToEntry(r)
-}

@@ -27,11 +27,6 @@ type deletionPage struct {
 func (*deletionPage) template() string { return "deletion" }
 func (*deletionPage) title() string    { return "Delete entries" }
 
-// selectionValue returns the value of the checkbox that selects a key. A browser would alter a key that is not UTF-8.
-func selectionValue(key []byte) string {
-	return base64.RawURLEncoding.EncodeToString(key)
-}
-
 // deleteEntries previews or makes the deletion.
 func deleteEntries(r *request) (response, error) {
 	page := &deletionPage{tableContext: newTableContext(r), Selection: url.Values{}}
@@ -62,7 +57,7 @@ func (p *deletionPage) preview(r *request) (*review, error) {
 		return current, err
 	}
 
-	return current, p.warnOfRemoval(r, p.Difference)
+	return current, p.warnOfRemoval(r)
 }
 
 // selectedKeys returns the keys of the ticked rows, or those of all matches if the form has the field "all".

@@ -104,7 +104,7 @@ func (o *overview) countProblems(r *request) {
 	defer cancel()
 	found, err := r.reviewer().Check(ctx, nil)
 	o.IsChecked = err == nil
-	o.Findings = found.Problems.Beside(o.Relays.health)
+	o.Findings = found.Problems.Beside(o.Relays.Health)
 	o.IsPartial = len(found.Problems) > len(found.Problems.Faults()) || len(found.Remarks) > len(found.Remarks.Faults())
 }
 

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"encoding/base64"
 	"io"
 	"net/url"
 	"slices"
@@ -107,7 +108,7 @@ type entryList struct {
 type entryRow struct {
 	tables.Hit
 	Excerpt  *excerpt
-	Selector string // see selectionValue
+	Selector string // the value of its checkbox: the key in base64, because a browser would alter a key that is not UTF-8
 	Network  string // of a rule in a cidr table that has a page of its own; otherwise empty
 }
 
@@ -115,7 +116,7 @@ func (l *entryList) add(r *request, hit tables.Hit) {
 	row := entryRow{
 		Hit:      hit,
 		Excerpt:  searchExcerpt(hit.Value, l.Search),
-		Selector: selectionValue(fsm.ToBytes(hit.Key, hit.KeyBase64)),
+		Selector: base64.RawURLEncoding.EncodeToString(fsm.ToBytes(hit.Key, hit.KeyBase64)),
 	}
 	if words := strings.Fields(hit.Value); len(words) > 1 && r.Session.TypeOf(hit.Table) == dict.TypeCIDR && isNetwork(words[0]) {
 		row.Network = words[0]

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"postraft/ops/api"
@@ -38,7 +37,7 @@ func showTokenRights(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	r.Form = url.Values{"table": token.Tables, "domains": {strings.Join(token.Domains, " ")}}
+	r.Form = formWithLimits(token)
 	for field, isTicked := range map[string]bool{"write": token.Write, "manage": token.Manage, "admin": token.Admin} {
 		if isTicked {
 			r.Form.Set(field, "on")

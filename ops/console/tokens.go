@@ -51,19 +51,15 @@ func tableChoices(r *request) map[string]bool {
 	return choices
 }
 
-// resetTokenForm fills the form with the restrictions of the caller's own token, which a new one must have too.
-func resetTokenForm(r *request) {
-	own := r.token()
-	r.Form = url.Values{
-		"table":   own.Tables,
-		"domains": {strings.Join(own.Domains, " ")},
-	}
+// formWithLimits returns the fields for the tables and domains of a token. A new token must have at least the limits of the caller's own.
+func formWithLimits(token api.Token) url.Values {
+	return url.Values{"table": token.Tables, "domains": {strings.Join(token.Domains, " ")}}
 }
 
 // showTokens shows the tokens and an empty form.
 func showTokens(r *request) (response, error) {
 	edited := r.field("edited")
-	resetTokenForm(r)
+	r.Form = formWithLimits(r.token())
 	page, err := newTokensPage(r)
 	if slices.ContainsFunc(page.Tokens, func(token api.Token) bool { return token.Name == edited }) {
 		page.Edited = edited
@@ -153,7 +149,7 @@ func revokeToken(r *request) (response, error) {
 		return redirectTo("/login"), nil
 	}
 
-	resetTokenForm(r)
+	r.Form = formWithLimits(r.token())
 	page, err := newTokensPage(r)
 	page.Revoked = question.Name
 	page.Created = api.TokensCreatedBy(question.Name, page.Tokens)

@@ -95,7 +95,7 @@ func (p *undoPage) preview(r *request) (*review, error) {
 	if refusal != nil || p.IsSingle || intent.Undo == people.UndoNewest {
 		return &p.review, refusal
 	}
-	return &p.review, p.warnOfRemoval(r, p.Difference)
+	return &p.review, p.warnOfRemoval(r)
 }
 
 // warnOfLargerChange adds a warning if the entry was written together with others that it may depend on. For example, the undo of only

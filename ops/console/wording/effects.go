@@ -29,10 +29,11 @@ func Confirmation(effect api.Effect, expiry time.Time) string {
 			until += ", and then goes to " + fewRecipients(later.Recipients)
 		}
 	}
+	changes := len(now.Gains) + len(now.Loses)
 	switch {
 	case effect.Unknown:
 		return "Where the mail for " + Addressee(effect) + " goes now is not known here."
-	case len(now.Gains)+len(now.Loses) == 0 || len(now.Recipients) > maxConfirmedRecipients && hasFewChanges(now):
+	case changes == 0 || len(now.Recipients) > maxConfirmedRecipients && changes <= maxNamedInSummary:
 		return PastSummary([]api.Effect{effect}, Expiries{effect.Address: expiry})
 	case now.Internal && len(now.Recipients) == 0:
 		return mail + " is now refused if a stranger sends it" + until + "."
@@ -62,10 +63,6 @@ func fewRecipients(addresses []string) string {
 		return Number(len(addresses)) + " recipients"
 	}
 	return recipients(addresses)
-}
-
-func hasFewChanges(shift api.Shift) bool {
-	return len(shift.Gains)+len(shift.Loses) <= maxNamedInSummary
 }
 
 // Outcome says where the mail for an address would go after a planned change.
