@@ -21,7 +21,6 @@ type arrivalPage struct {
 func (*arrivalPage) template() string { return "arrival" }
 func (*arrivalPage) title() string    { return "New person" }
 
-// addPerson shows the form, previews an arrival, or carries it out.
 func addPerson(r *request) (response, error) {
 	page := &arrivalPage{Arrival: people.Arrival{
 		Address:   r.field("address"),

@@ -97,7 +97,6 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 	return view
 }
 
-// summarize sets What, Outcome and Keys.
 func (v *changeView) summarize(r *request, records []fsm.TableRecord) {
 	event := describeEvent(r, records)
 	if event == nil {
@@ -138,7 +137,6 @@ func isTableOvertaken(r *request, records []fsm.TableRecord) bool {
 	return compared > 0
 }
 
-// addRecord adds the entry of a record to the view.
 func (v *changeView) addRecord(r *request, record fsm.TableRecord, maxRows int) {
 	if record.Old == nil && record.New == nil {
 		return // the record is about the table, not about an entry

@@ -64,7 +64,6 @@ func newConfirmation(r *request) *confirmation {
 	return done
 }
 
-// tablesOf returns the names of the tables that a change concerns.
 func tablesOf(records []fsm.TableRecord) []string {
 	var names []string
 	for _, record := range records {

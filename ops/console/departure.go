@@ -39,7 +39,6 @@ type checkbox struct {
 func (*departurePage) template() string { return "departure" }
 func (*departurePage) title() string    { return "Departing user" }
 
-// removePerson shows the form, previews a departure, or carries it out.
 func removePerson(r *request) (response, error) {
 	page := &departurePage{
 		lastDay: readLastDay(r),

@@ -33,7 +33,6 @@ type newDomainPage struct {
 func (*newDomainPage) template() string { return "domain-new" }
 func (*newDomainPage) title() string    { return "Add a domain" }
 
-// addDomain shows the form, previews the entries for a new domain, or adds them.
 func addDomain(r *request) (response, error) {
 	page := &newDomainPage{
 		NextHop: r.field("nexthop"),

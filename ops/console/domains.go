@@ -29,7 +29,6 @@ func describeClass(class domains.Class) domainClass {
 	return domainClass{Class: class, Name: words[0], Description: words[1]}
 }
 
-// domainsPage lists the domains.
 type domainsPage struct {
 	pager
 	Rows   []domainRow
@@ -37,7 +36,6 @@ type domainsPage struct {
 	CanAdd bool
 }
 
-// A domainRow is one domain of the list.
 type domainRow struct {
 	domains.Domain
 	Class domainClass

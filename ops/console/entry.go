@@ -39,7 +39,6 @@ func (p entryPage) title() string {
 	return cmp.Or(p.Entry.Asked, "Empty key")
 }
 
-// showEntry shows the entry for the key in the query.
 func showEntry(r *request) (response, error) {
 	// A table can contain keys that are not folded. A link to such an entry must not lead to another one.
 	lookup, err := r.Session.Get(r.Table, r.Key, true)

@@ -21,7 +21,6 @@ type forwardPage struct {
 func (*forwardPage) template() string { return "forward" }
 func (*forwardPage) title() string    { return "Holiday forward" }
 
-// forwardMail shows the form, or saves the forward.
 func forwardMail(r *request) (response, error) {
 	page := &forwardPage{
 		tableContext: newTableContext(r),

@@ -119,7 +119,6 @@ func (c *columnChoice) readOption(r *request, name string) string {
 	return r.field(name)
 }
 
-// addSample sets Titles and Rows.
 func (c *columnChoice) addSample(sample csvtable.Sample) {
 	width := len(sample.Header)
 	for _, row := range sample.Rows {

@@ -29,7 +29,6 @@ const (
 // host matches, and no path that leads out of the console with "..".
 var localPath = regexp.MustCompile(`^(/|(/\.?[\w-][\w.-]*)+)(\?[!-~]*)?$`)
 
-// loginPage asks for a token.
 type loginPage struct {
 	// Fields are those of a form that was sent after its session had ended. They are sent again with the token.
 	Fields url.Values
@@ -44,7 +43,6 @@ func (p loginPage) title() string {
 	return "Log in"
 }
 
-// showLogin shows the login form.
 func (c *console) showLogin(w http.ResponseWriter, httpReq *http.Request) {
 	c.render(c.newRequest(w, httpReq), loginPage{}, nil)
 }
@@ -65,7 +63,6 @@ func (c *console) logIn(w http.ResponseWriter, httpReq *http.Request) {
 	c.respond(r, redirectTo(next), nil)
 }
 
-// logOut deletes the session cookie.
 func logOut(w http.ResponseWriter, r *http.Request) {
 	setCookie(w, SessionCookie, "", -time.Second)
 	redirect(w, r, "/login")

@@ -11,7 +11,6 @@ type nameChangePage struct {
 func (*nameChangePage) template() string { return "name-change" }
 func (*nameChangePage) title() string    { return "Change of name" }
 
-// renamePerson shows the form, previews a change of name, or carries it out.
 func renamePerson(r *request) (response, error) {
 	page := &nameChangePage{NameChange: people.NameChange{Address: r.field("address"), NewAddress: r.field("new_address")}}
 	if !r.isPost() {

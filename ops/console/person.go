@@ -73,7 +73,6 @@ type membership struct {
 func (*personPage) template() string { return "person" }
 func (p *personPage) title() string  { return p.Address }
 
-// showPerson shows the person with the address in the query.
 func showPerson(r *request) (response, error) {
 	address, err := people.ParseAddress(r.field("address"))
 	if err != nil {

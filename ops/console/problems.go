@@ -21,7 +21,6 @@ type problemsView struct {
 	Unchecked int // entries that were not checked
 }
 
-// A problemView is one problem.
 type problemView struct {
 	api.Problem
 	wording.Explanation

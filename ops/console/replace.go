@@ -26,7 +26,6 @@ type replacePage struct {
 func (*replacePage) template() string { return "replace" }
 func (*replacePage) title() string    { return "Remove or replace a recipient" }
 
-// replaceRecipient shows the form, previews a replacement, or carries it out.
 func replaceRecipient(r *request) (response, error) {
 	page := &replacePage{}
 	page.Old = r.corrected(r.field("old"))

@@ -87,7 +87,6 @@ var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(templateFuncs()).ParseFS(assets, "assets/*.html"))
 })
 
-// templateFuncs returns the functions that templates can call.
 func templateFuncs() template.FuncMap {
 	funcs := theme.Funcs()
 	funcs["number"] = wording.Number

@@ -165,7 +165,6 @@ func NewHandler(g *gate.Gate, config Config) http.Handler {
 	return mux
 }
 
-// serveProtected serves a page that needs a login.
 func (c *console) serveProtected(r *request, route protectedRoute) {
 	resp, err := c.runHandler(r, route)
 	switch {

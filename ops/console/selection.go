@@ -27,7 +27,6 @@ type deletionPage struct {
 func (*deletionPage) template() string { return "deletion" }
 func (*deletionPage) title() string    { return "Delete entries" }
 
-// deleteEntries previews or makes the deletion.
 func deleteEntries(r *request) (response, error) {
 	page := &deletionPage{tableContext: newTableContext(r), Selection: url.Values{}}
 	if page.Rules {

@@ -117,7 +117,6 @@ func (p *startPage) title() string {
 	return "Trace a message"
 }
 
-// showStart shows the start page.
 func showStart(r *request) (response, error) {
 	page := &startPage{
 		Relays:  relaysToTrace(r),

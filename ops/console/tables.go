@@ -37,7 +37,6 @@ type tableSummary struct {
 func (tablesPage) template() string { return "tables" }
 func (tablesPage) title() string    { return "Tables" }
 
-// showTables lists the tables.
 func showTables(r *request) (response, error) {
 	summaries, err := summarizeTables(r)
 	if err != nil {
@@ -104,7 +103,6 @@ type entryList struct {
 	Search string // the search text; may be empty
 }
 
-// An entryRow is one entry of a list.
 type entryRow struct {
 	tables.Hit
 	Excerpt  *excerpt
@@ -132,7 +130,6 @@ func (l entryList) Address() string {
 	return l.Search
 }
 
-// tablePage shows the entries of one table.
 type tablePage struct {
 	tableContext
 	entryList
@@ -206,7 +203,6 @@ func sortHeadings(filter string, order listing.Order) map[string]heading {
 	return headings
 }
 
-// searchPage shows the results of a search in all tables.
 type searchPage struct {
 	entryList
 	People        []searchMatch // the addresses that match the text as a name; only on the first page
@@ -260,7 +256,6 @@ func showSearch(r *request) (response, error) {
 	return show(page), err
 }
 
-// addPeople fills in the people and lists that match the search text.
 func (p *searchPage) addPeople(directory *people.Directory) {
 	addresses := directory.Search(p.Search, maxPeople+1)
 	// An address can exist without an entry of its own, for example through an alias domain.

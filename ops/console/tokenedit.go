@@ -31,7 +31,6 @@ func findToken(r *request) (api.Token, error) {
 	return tokens[i], nil
 }
 
-// showTokenRights shows the form with the present rights of a token.
 func showTokenRights(r *request) (response, error) {
 	token, err := findToken(r)
 	if err != nil {
@@ -46,7 +45,6 @@ func showTokenRights(r *request) (response, error) {
 	return show(tokenEditPage{Token: token, Tables: tableChoices(r)}), nil
 }
 
-// saveTokenRights processes that form.
 func saveTokenRights(r *request) (response, error) {
 	stored, err := findToken(r)
 	if err != nil {

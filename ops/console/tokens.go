@@ -56,7 +56,6 @@ func formWithLimits(token api.Token) url.Values {
 	return url.Values{"table": token.Tables, "domains": {strings.Join(token.Domains, " ")}}
 }
 
-// showTokens shows the tokens and an empty form.
 func showTokens(r *request) (response, error) {
 	edited := r.field("edited")
 	r.Form = formWithLimits(r.token())
@@ -76,7 +75,6 @@ type tokenPage struct {
 func (tokenPage) template() string { return "token" }
 func (p tokenPage) title() string  { return "Token for " + p.Token.Name }
 
-// createToken processes the form for a new token.
 func createToken(r *request) (response, error) {
 	// After a failure, the form matters more than the list, so an error of the list is ignored.
 	form, _ := newTokensPage(r)
@@ -97,7 +95,6 @@ func createToken(r *request) (response, error) {
 	return show(tokenPage{Secret: secret, Token: token}), nil
 }
 
-// parseTokenForm returns the token that the form describes.
 func parseTokenForm(r *request) (api.Token, error) {
 	token := api.Token{
 		Name:    r.field("name"),
