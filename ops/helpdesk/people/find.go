@@ -45,7 +45,7 @@ type entrySelector func(matches []*Entry) []*Entry
 func (d *Directory) searchInRounds(id identity, toTrace entrySelector) Person {
 	var person Person
 	stems := d.stemsOf(id.roots)
-	owners := d.newOwnership(id)
+	owners := &ownership{Directory: d, identity: id, verdicts: map[string]owner{}, isDirect: map[string]bool{}}
 	for {
 		person = d.searchRound(owners, stems, toTrace)
 		owners = person.owners
