@@ -11,8 +11,7 @@ import (
 	"postraft/ops/route"
 )
 
-// This file decides which effects of a change are surprises, and has the rules for those in which somebody gains mail. An effect says who
-// gains and who loses the mail for one address. It is a surprise if the intent of the change does not cover it. The other rules are in:
+// This file decides which effects of a change are surprises, and has the rules for those in which somebody gains mail. The others are in:
 //
 //   - losses.go: somebody loses mail, or an address ends;
 //   - protection.go: strangers can write to a protected address, or read its mail;
@@ -21,9 +20,6 @@ import (
 //
 // For example, a new alias "ann@ bob@" is valid. But if Ann has a mailbox, she loses her mail to Bob, and the effect for ann@ gets the
 // caution TakesOver.
-//
-// The rules use two versions of the tables: before.Current is the one without the change, and after.Current the one with it. A hop is the
-// first step of an address in a version: its mailbox, and the alias that applies.
 
 // A cautionReview applies the rules to the effects of one planned change.
 type cautionReview struct {

@@ -12,11 +12,8 @@ import (
 // Adding a person and renaming one both give somebody a new address. This file has their common steps: claim makes the address
 // available, keepOwnMail stops other entries from diverting its mail, and requireDeliverable verifies the result.
 //
-// The steps examine the first hop of the address (route.Hop): whether it has a mailbox, and which alias Postfix would apply to it. For
-// ann@example.com under the catch-all "@example.com office@example.com", the hop has the Key "@example.com", and office@ as Next.
-//
-// They see the tables with the planned changes, in one of two versions: draft.Current is in effect right after the change, and
-// draft.Permanent once temporary values, such as holiday forwards, have expired.
+// The steps examine the hop of the address in the draft. For ann@example.com under the catch-all "@example.com office@example.com", it has
+// the Key "@example.com", and office@ as Next.
 
 // claim deletes the entries with which an earlier departure has closed an address. It returns the first hop of the address after that,
 // from which the caller decides whether it is in use. It fails for an address that cannot be given to anybody.

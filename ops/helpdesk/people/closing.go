@@ -202,7 +202,6 @@ func (p *departurePlanner) arrivesIndirectly(address string) bool {
 	return slices.ContainsFunc(p.indirectTo[address], p.arrives)
 }
 
-// indexIndirectAddresses sets p.indirectTo.
 func (p *departurePlanner) indexIndirectAddresses() {
 	p.indirectTo = map[string][]string{}
 	for _, indirect := range p.person.indirect {

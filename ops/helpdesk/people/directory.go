@@ -4,6 +4,14 @@
 // Postfix has no table of people, and one mailbox has many spellings: carol, carol+news@example.com, carol@old.example.com. So a text
 // search only proposes entries (references.go), and the tracer decides whose they are (owner.go).
 //
+// These terms recur in its files:
+//
+//   - The stem of an address is its local part without an extension: "carol" for each of the spellings above.
+//   - The hop of an address is its first step (route.Hop): whether it has a mailbox, and which alias Postfix applies to it.
+//   - A Draft has the items that a change writes. Its Version Current is in effect right after the change, and Permanent once temporary
+//     values, such as holiday forwards, have expired; see dict.Item.
+//   - An effect says who gains and who loses the mail for one address. It is a surprise if the Intent of the change does not cover it.
+//
 // This package validates requests and computes edits, for the console and the API alike. It neither authorizes nor commits them.
 package people
 

@@ -82,7 +82,6 @@ func (p *planner) keepMailboxesWithoutTwin(domain, target string) {
 	p.Batch(func() {
 		kept = nil // Batch repeats this function until all lookups have real answers. Only the last call counts.
 		for _, mailbox := range mailboxes {
-			// A permanent hop is the first step of alias expansion, without the temporary values.
 			hasAlias := p.permanentHop(mailbox.Key).HasOwnAlias()
 			twin := p.permanentHop(mailaddr.LocalPart(mailbox.Key) + "@" + target)
 			if !hasAlias && !p.isInUse(unchanged.Permanent, twin) {

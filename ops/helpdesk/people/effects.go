@@ -272,7 +272,7 @@ func (c *comparison) addReferrers(ctx context.Context, addresses []string) {
 
 // aliasesTo returns the addresses whose entries may have an address as a recipient.
 func (c *comparison) aliasesTo(address string) []string {
-	// Values may spell the address with an extension or without a domain, so the search is for its stem, the bare user name.
+	// Values may spell the address with an extension or without a domain, so the search is for its stem.
 	stem := c.stemOf(address)
 	mayBeAddress := func(recipient string) bool {
 		domain := mailaddr.Domain(recipient)

@@ -11,8 +11,7 @@ import (
 // Postfix has no record of a person, so the search rests on this model:
 //
 //   - A person owns the address that the caller has named, and each alias that has no mailbox and leads to nobody else.
-//   - An address has many spellings, such as carol, carol+news@example.com and carol@old.example.com. All of them have the same stem,
-//     which is the local part without an extension.
+//   - All spellings of an address have the same stem.
 //   - An entry concerns the person if its key or one of its recipients is a spelling of an address that the person owns.
 //
 // Only a trace can tell who owns a spelling, and tracing every alias of a large site would take minutes. So each round searches the
@@ -63,7 +62,6 @@ func (d *Directory) searchInRounds(id identity, toTrace entrySelector) Person {
 	return person
 }
 
-// stemsOf returns the distinct stems of some addresses.
 func (d *Directory) stemsOf(addresses []string) []string {
 	var stems []string
 	for _, address := range addresses {

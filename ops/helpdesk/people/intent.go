@@ -14,9 +14,6 @@ import (
 // An entry can be valid and still achieve nothing, because another table or rule decides first. This file compares the traced effect of
 // a change with what the change is for. For example, a forward from ann@ to her stand-in Bob misses its intent if an earlier table in
 // virtual_alias_maps has an entry for ann@ too, or if Bob's own mail is forwarded elsewhere.
-//
-// Traces use one of three versions of the tables: before.Current is without the change, after.Current is with it, and after.Permanent is
-// with it once all temporary values, such as holiday forwards, have expired.
 
 // An Intent says what a change is for. Every difference in mail that it does not cover is a Surprise. With the zero Intent, the change is
 // for the addresses whose entries it writes or deletes. All addresses are folded.

@@ -7,8 +7,7 @@ import (
 	"postraft/ops/api"
 )
 
-// This file finds the losses of mail that the purpose of a change, its Intent, does not cover. An Effect describes one address. It has two
-// Shifts, which list who gains and who loses its mail: one for now, and one for the time after temporary values have expired.
+// This file finds the losses of mail that the Intent of a change does not cover.
 //
 // A loss is intended if the change targets the address, or if the loser is expected: somebody who is leaving, or whose mail is diverted.
 //
@@ -88,7 +87,7 @@ func (r *cautionReview) endedAliasTarget(address string) string {
 // losesMail reports whether an address that the change does not target loses a recipient who is not an expected loser.
 func (r *cautionReview) losesMail(effect api.Effect) bool {
 	isUnexpected := func(loser string) bool {
-		// A hop is one step of alias expansion. Its Address lacks the extension of ann+news@, but keeps that of the colleague ann-marie@.
+		// The Address of a hop lacks the extension of ann+news@, but keeps that of the colleague ann-marie@.
 		withoutExtension := r.hop(r.before.Current, loser).Address
 		return !r.expectedLosers[loser] && !r.expectedLosers[withoutExtension]
 	}

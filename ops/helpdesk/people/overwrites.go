@@ -7,11 +7,9 @@ import (
 	"postraft/ops/api"
 )
 
-// A surprise is a consequence of a change that its purpose, the Intent, does not cover. Most are found by tracing mail before and after the
-// change. This file finds those that the changed entries show by themselves, so they are also found if no relay has Postfix, or if a table
-// cannot be read. For example, a holiday forward for ann@ overwrites the one that a colleague has entered.
-//
-// An entry has a permanent value, and may have a temporary one that overrides it until it expires.
+// Most surprises are found by tracing mail before and after a change. This file finds those that the changed entries show by themselves,
+// so they are also found if no relay has Postfix, or if a table cannot be read. For example, a holiday forward for ann@ overwrites the one
+// that a colleague has entered.
 
 // surprisesOfEntries returns those of all changed entries. traced has the surprises that the traces have found.
 func (r *cautionReview) surprisesOfEntries(traced []Surprise) []Surprise {

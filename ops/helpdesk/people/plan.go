@@ -135,8 +135,7 @@ func (p *planner) finish() Plan {
 
 // newEdit returns the edit that replaces the item before by the item after. It fails on commit unless the entry still has before.
 //
-// An item can have a permanent value, and a temporary one that hides it until an expiry. An edit has the value that Postfix finds now,
-// and describes the hidden one separately.
+// An edit has the value that Postfix finds now, and describes a hidden permanent one separately.
 func newEdit(at api.Place, before, after dict.Item) tables.Edit {
 	current := after.Current()
 	edit := tables.Edit{

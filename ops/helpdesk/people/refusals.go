@@ -20,8 +20,6 @@ import (
 //
 // A postmaster can also block an address in transport_maps, for example after abuse. A new person may get a closed address, but must not
 // lift a block in passing. The value of the transport tells the two apart.
-//
-// An entry has a permanent value, and may have a temporary one that overrides it until it expires.
 
 // The values that a Departure writes to transport_maps and to an access table. They are stored, so they must not change.
 const (

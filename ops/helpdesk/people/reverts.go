@@ -1,7 +1,6 @@
 package people
 
-// An alias has a permanent value, and may have a temporary one that overrides it until it expires. An edit changes only the temporary value,
-// so its effect ends with that, which the user may not expect:
+// The edit of a temporary alias changes only the temporary value, so its effect ends with that, which the user may not expect:
 //
 //	permanent   team@ -> ann, bob
 //	temporary   team@ -> ann, bob, intern

@@ -8,9 +8,7 @@ import (
 
 // This file finds the aliases that lead to a recipient, so that the recipient can be replaced in all of them. A text search would find
 // erin@example.com in a list, but not her other spellings (erin, erin+press@example.com, erin@old.example), nor a nickname such as
-// jobs@ that leads only to her.
-//
-// Directory.Find follows all of those. Addresses are compared by their stem, which is "erin" for each of the spellings above.
+// jobs@ that leads only to her. Directory.Find follows all of those.
 
 // Mentions has the aliases that lead to a recipient.
 type Mentions struct {
