@@ -137,6 +137,7 @@ func (part tablePart) withVersions(before, after *fsm.Table) tablePart {
 	return part
 }
 
+// index returns the index of the log entry.
 func (part tablePart) index() uint64 {
 	return part.records[0].Index
 }

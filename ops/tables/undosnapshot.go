@@ -9,6 +9,7 @@ package tables
 //   - the caches of Postfix;
 //   - the entries of a table that its source or watched file has imported again, because those are newer than what the undo would write;
 //   - the tokens, because an undo of other tables must not change who has access.
+
 import (
 	"cmp"
 	"slices"
