@@ -52,6 +52,15 @@ func newRelay(config RelayConfig, host *observe.Host) *Relay {
 	}
 }
 
+// ReadInstance reads only the settings of the Postfix instance in a directory, or of the default instance if configDir is empty.
+func ReadInstance(ctx context.Context, configDir string) (*Settings, error) {
+	settings, err := observe.ReadInstance(ctx, configDir)
+	if err != nil {
+		return nil, apply.ExplainUnreadable(err)
+	}
+	return settings, nil
+}
+
 // Close lets other migrations run.
 func (r *Relay) Close() {
 	if r.locked != nil {

@@ -7,6 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/tables"
 )
 
@@ -53,7 +54,7 @@ type Table struct {
 	// These are the results of the methods of Migration. A Revert gets them from its Export.
 	State    plan.State          `json:"state"`              // Compare: how the raft table relates to it
 	Counts   tables.ImportResult `json:"import"`             // Compare: what an import would do; Import: what it has done
-	Check    *Check              `json:"check"`              // Verify: the result of looking up the same keys in both
+	Check    *verify.Check       `json:"check"`              // Verify: the result of looking up the same keys in both
 	Conflict *plan.Conflict      `json:"conflict,omitempty"` // Compare: nil unless the raft table has other entries
 
 	// MissingNotes is, in a revert, the number of notes of the raft table that the file lacks as comments.

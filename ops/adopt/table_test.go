@@ -9,7 +9,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 )
 
 // TestDescribeTable_Passwords ensures that no description of a table of passwords has one, and that other tables keep their values.

@@ -4,7 +4,6 @@ package adoptcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -284,18 +283,6 @@ func (c *adoptCommand) approvedTables(ctx context.Context, overrides []string) (
 		return nil, nil, api.Errorf(api.Config, "%v", err)
 	}
 	return proxy.ParseApproval(instance.ReadMaps).Allows, proxy.ParseApproval(instance.WriteMaps).Allows, nil
-}
-
-// readPostfixSettings reads main.cf and master.cf.
-func (c *adoptCommand) readPostfixSettings(ctx context.Context) (*adopt.Settings, error) {
-	settings, err := adopt.ReadInstance(ctx, c.configDir)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, api.Errorf(api.Config, "%v", err).Advise("this command needs Postfix on this host")
-	}
-	if err != nil {
-		return nil, api.Errorf(api.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
-	}
-	return settings, nil
 }
 
 // runByHand plans a migration by hand, and with --yes imports them.

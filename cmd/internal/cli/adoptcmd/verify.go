@@ -7,6 +7,7 @@ import (
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/describe"
 	"postraft/ops/adopt"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/api"
 )
 
@@ -15,9 +16,9 @@ const maxShownDifferences = 20
 
 // runVerify implements "postraft adopt --verify". Each argument is TABLE=NAME.
 func (c *adoptCommand) runVerify(ctx context.Context, args []string) error {
-	var pairs []*adopt.Pair
+	var pairs []*verify.Pair
 	for _, arg := range args {
-		pair, err := adopt.ParsePair(arg)
+		pair, err := verify.ParsePair(arg)
 		if err != nil {
 			return err
 		}
@@ -26,11 +27,11 @@ func (c *adoptCommand) runVerify(ctx context.Context, args []string) error {
 		}
 		pairs = append(pairs, pair)
 	}
-	settings, err := c.readPostfixSettings(ctx)
+	settings, err := adopt.ReadInstance(ctx, c.configDir)
 	if err != nil {
 		return err
 	}
-	if err := adopt.VerifyPairs(ctx, c.postfix, pairs, settings.UTF8()); err != nil {
+	if err := verify.Pairs(ctx, c.postfix, pairs, settings.UTF8()); err != nil {
 		return api.Errorf(api.Retry, "%v", err).Advise("for details, see Postfix's log, and run: %s", c.Suggest("status"))
 	}
 
@@ -43,14 +44,14 @@ func (c *adoptCommand) runVerify(ctx context.Context, args []string) error {
 			describe.PrintComparison(c.Screen, pair.New, pair.Old, pair.Check, maxShownDifferences)
 		}
 	}
-	if slices.ContainsFunc(pairs, func(pair *adopt.Pair) bool { return !pair.Check.Equal() }) {
+	if slices.ContainsFunc(pairs, func(pair *verify.Pair) bool { return !pair.Check.Equal() }) {
 		return cmderr.ErrDifferent
 	}
 	return nil
 }
 
 // checkAliasExists returns an error if a pair relies on an alias that the agent does not have.
-func (c *adoptCommand) checkAliasExists(ctx context.Context, pair *adopt.Pair) error {
+func (c *adoptCommand) checkAliasExists(ctx context.Context, pair *verify.Pair) error {
 	if !pair.NeedsAlias() {
 		return nil
 	}

@@ -2,11 +2,11 @@ package describe
 
 import (
 	"postraft/cmd/internal/cli/screen"
-	"postraft/ops/adopt"
+	"postraft/ops/adopt/verify"
 )
 
 // PrintComparison prints whether a table answers like the original, with up to limit differences.
-func PrintComparison(s *screen.Screen, name, original string, check *adopt.Check, limit int) {
+func PrintComparison(s *screen.Screen, name, original string, check *verify.Check, limit int) {
 	if check.Equal() && check.Found == 0 {
 		s.PrintWrappedf("%s: %d keys asked of both, none returned a value: nothing to compare, so it rests on the content of the file",
 			name, check.Keys)

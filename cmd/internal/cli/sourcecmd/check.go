@@ -11,7 +11,7 @@ import (
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/ops/adopt"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/api"
 	"postraft/ops/source"
 	"postraft/ops/source/sourcesync"
@@ -56,7 +56,7 @@ func (c *checkCommand) run(ctx context.Context, args []string) error {
 
 // checkServer compares an SQL or LDAP source with Postfix.
 func (c *checkCommand) checkServer(ctx context.Context, setting string, keys []string) error {
-	result, err := adopt.CheckSource(ctx, postcmd.Commands(c.configDir), setting, keys)
+	result, err := verify.Server(ctx, postcmd.Commands(c.configDir), setting, keys)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 )
 
 // A migration and a revert both test a running Postfix with lookups, under the names that main.cf has or is about to get, such as

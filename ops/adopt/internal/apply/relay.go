@@ -93,14 +93,19 @@ func Observe(ctx context.Context, config Config) (*observe.Host, error) {
 		DataDir:   config.DataDir,
 		Client:    config.Agent,
 	})
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, api.Errorf(api.Config, "%v", err).Advise("this command needs Postfix on this host")
-	}
 	if err != nil {
-		return nil, api.Errorf(api.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
+		return nil, ExplainUnreadable(err)
 	}
 	host.Virtual = findVirtualUse(ctx, host, config.Agent)
 	return host, nil
+}
+
+// ExplainUnreadable adds advice to the error of a configuration that cannot be read.
+func ExplainUnreadable(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return api.Errorf(api.Config, "%v", err).Advise("this command needs Postfix on this host")
+	}
+	return api.Errorf(api.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
 }
 
 // Close lets other migrations run.

@@ -25,7 +25,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 )
 
 // switchToOriginals describes the switch of a revert.

@@ -13,7 +13,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/mirror"
 	"postraft/ops/tables"
 	"postraft/ops/tables/changeset"

@@ -20,7 +20,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 )
 
 // keysOfLostLines returns the keys of the lost lines of a table. The result is empty if the imported entries are unknown, and for a table of

@@ -9,7 +9,7 @@ import (
 
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 )
 
 // An SQL or LDAP table gets no entries in a revert, because its server has them. But Postfix has not used its file for that table

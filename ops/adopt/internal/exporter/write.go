@@ -19,7 +19,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/api"
 	"postraft/ops/mirror"
 )

@@ -25,7 +25,7 @@ import (
 	"strings"
 
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
 	"postraft/ops/source"

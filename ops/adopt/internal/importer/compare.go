@@ -12,7 +12,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/source/sourcesync"

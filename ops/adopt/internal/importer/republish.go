@@ -20,7 +20,7 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/api"
 	"postraft/ops/postfix/dbfile"
 )

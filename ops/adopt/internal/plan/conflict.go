@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/base/plural"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/api"
 )
 

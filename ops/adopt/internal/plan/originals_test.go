@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/adopt/migration"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/api"
 )
 

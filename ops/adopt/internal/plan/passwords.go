@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 )
 
 // hidden is shown in place of a password.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/api"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/api"
 	"postraft/ops/source/sourcesync"
 	"postraft/proxy/postcmd"

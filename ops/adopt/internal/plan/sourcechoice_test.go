@@ -5,8 +5,8 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/adopt/migration"
+	"postraft/ops/adopt/verify"
 )
 
 // TestPlan_FollowsCopyOfCluster ensures that a relay gives a table the copy that another relay has, unless the operator wants a source.

@@ -7,7 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/usage"
-	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/adopt/verify"
 	"postraft/ops/tables"
 )
 
