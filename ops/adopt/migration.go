@@ -23,8 +23,10 @@ import (
 //  2. Import fills the raft tables, and Verify compares the answers. RecordFiles and WriteCopies tell the agent about the originals.
 //  3. Steps works out the changes of the configuration, and Apply makes them. An operator can run StepsByHand instead.
 type Migration struct {
+	// Plan has the decisions. A caller may change Watch and Force in its Options, to decide about its GeneratedFiles.
+	Plan *plan.Plan
+
 	relay *Relay
-	plan  *plan.Plan
 
 	// tables are the ones that the operator sees. Steps may append an empty table to the plan, and then sorts the plan's own list again.
 	tables []*plan.Table
@@ -58,17 +60,7 @@ func (r *Relay) NewMigrationByHand(options Options) (*Migration, error) {
 }
 
 func (r *Relay) newMigration(planned *plan.Plan) *Migration {
-	return &Migration{relay: r, plan: planned, tables: slices.Clone(planned.Tables)}
-}
-
-// Settings returns the configuration from which the migration starts.
-func (m *Migration) Settings() *Settings {
-	return m.plan.Settings
-}
-
-// Options returns the choices of the operator. A caller may change Watch and Force, to decide about the GeneratedFiles.
-func (m *Migration) Options() *Options {
-	return &m.plan.Options
+	return &Migration{Plan: planned, relay: r, tables: slices.Clone(planned.Tables)}
 }
 
 // Tables describes the present state of all tables, ordered by parameter name. Those that only master.cf uses are last.
@@ -78,12 +70,12 @@ func (m *Migration) Tables() []*Table {
 
 // Shared describes the tables that become raft tables.
 func (m *Migration) Shared() []*Table {
-	return describeTables(m.inShownOrder(m.plan.Shared()))
+	return describeTables(m.inShownOrder(m.Plan.Shared()))
 }
 
 // Verified describes the shared tables without a known difference.
 func (m *Migration) Verified() []*Table {
-	return describeTables(m.inShownOrder(m.plan.Verified()))
+	return describeTables(m.inShownOrder(m.Plan.Verified()))
 }
 
 // inShownOrder returns some tables of the plan in the order of m.tables.
@@ -94,7 +86,7 @@ func (m *Migration) inShownOrder(some []*plan.Table) []*plan.Table {
 // TotalBytes returns the size of the content of all shared tables.
 func (m *Migration) TotalBytes() int64 {
 	var total int64
-	for _, source := range m.plan.Sources() {
+	for _, source := range m.Plan.Sources() {
 		total += source.Bytes
 	}
 	return total
@@ -103,78 +95,62 @@ func (m *Migration) TotalBytes() int64 {
 // Load reads the content of the tables. A table stays as it is if its content cannot be read or verified, if it is private, or if the agent
 // already answers for it through an alias.
 func (m *Migration) Load(ctx context.Context, postfix postcmd.Postfix) error {
-	if err := m.plan.Load(ctx, postfix); err != nil {
+	if err := m.Plan.Load(ctx, postfix); err != nil {
 		return err
 	}
-	m.plan.ExcludeAliased(m.relay.Status.Aliases)
+	m.Plan.ExcludeAliased(m.relay.Status.Aliases)
 	return nil
-}
-
-// SelectionWarnings returns a warning for each word of Options.Only that selects no table to migrate. Call it after Load.
-func (m *Migration) SelectionWarnings() []string {
-	return m.plan.SelectionWarnings()
 }
 
 // Compare sets the State of each shared table, and the Conflict of those that differ.
 func (m *Migration) Compare(ctx context.Context, agent *client.Client) error {
-	return importer.Compare(ctx, m.plan, agent)
-}
-
-// CheckConflicts returns an error for the first raft table that can be neither used nor replaced.
-func (m *Migration) CheckConflicts() error {
-	return m.plan.CheckConflicts()
+	return importer.Compare(ctx, m.Plan, agent)
 }
 
 // ConflictAdvice says what becomes of a table with a Conflict, and what else the operator can choose.
 func (m *Migration) ConflictAdvice(t *Table) string {
-	return m.plan.ConflictAdvice(t.planned)
+	return m.Plan.ConflictAdvice(t.planned)
 }
 
-// GeneratedFiles returns the files of other programs that Postfix would stop reading. The operator should put each into Options.Watch or
-// Options.Except, or set Options.Force. Call it after Compare.
-func (m *Migration) GeneratedFiles() []GeneratedFile {
-	return m.plan.GeneratedFiles()
-}
-
-// Import creates the raft tables. It changes nothing if CheckConflicts fails.
+// Import creates the raft tables. It changes nothing if Plan.CheckConflicts fails.
 func (m *Migration) Import(ctx context.Context, agent *client.Client) error {
-	return importer.Import(ctx, m.plan, agent)
+	return importer.Import(ctx, m.Plan, agent)
 }
 
 // Verify sets the Check of each table whose entries have been copied, by looking up the same keys in both tables.
 func (m *Migration) Verify(ctx context.Context, postfix postcmd.Postfix, agent *client.Client) error {
-	return importer.Verify(ctx, m.plan, postfix, agent)
+	return importer.Verify(ctx, m.Plan, postfix, agent)
 }
 
 // RecordFiles tells the agent which files the verified tables came from, so that it can warn when one of them changes. A failure
 // only adds a note to the tables.
 func (m *Migration) RecordFiles(ctx context.Context, agent *client.Client) {
-	importer.RecordFiles(ctx, m.plan, agent)
+	importer.RecordFiles(ctx, m.Plan, agent)
 }
 
 // WriteCopies writes the agent's copies of the .cf files of SQL and LDAP tables. The group of runDir can read them.
 func (m *Migration) WriteCopies(runDir string) error {
-	return importer.WriteCFCopies(m.plan, runDir)
+	return importer.WriteCFCopies(m.Plan, runDir)
 }
 
 // StepsByHand returns the commands with which an operator migrates the verified tables. They set up no mirrors and no fallback copies.
 func (m *Migration) StepsByHand(ctx context.Context) (*Steps, error) {
-	return diff.ByHand(ctx, m.plan, m.inShownOrder(m.plan.Verified()), m.relay.config.Steps)
+	return diff.ByHand(ctx, m.Plan, m.inShownOrder(m.Plan.Verified()), m.relay.config.Steps)
 }
 
 // Steps returns what Apply would change. If Apply would certainly fail, that is an error, or in a preview a note.
 func (m *Migration) Steps(ctx context.Context) (*Steps, error) {
-	steps, err := diff.ForApply(ctx, m.plan, m.relay.config.Agent, m.relay.config.Steps)
+	steps, err := diff.ForApply(ctx, m.Plan, m.relay.config.Agent, m.relay.config.Steps)
 	if err != nil {
 		return nil, err
 	}
-	return m.relay.afterPreflight(steps, apply.PreflightMigration(m.plan, steps))
+	return m.relay.afterPreflight(steps, apply.PreflightMigration(m.Plan, steps))
 }
 
 // TemplateLines returns the parameters and services that these steps or an earlier migration have set, as main.cf and master.cf have them
 // afterwards.
 func (m *Migration) TemplateLines(steps *Steps) []string {
-	return diff.TemplateLines(&m.plan.Baseline, steps)
+	return diff.TemplateLines(&m.Plan.Baseline, steps)
 }
 
 // Apply changes and reloads the configurations, once the tables have been imported and verified. Mail keeps flowing meanwhile. If Apply
@@ -183,7 +159,7 @@ func (m *Migration) Apply(ctx context.Context, steps *Steps) (*Outcome, error) {
 	if err := m.relay.checkLocked(); err != nil {
 		return nil, err
 	}
-	outcome, err := m.relay.locked.Migrate(ctx, m.plan, steps)
+	outcome, err := m.relay.locked.Migrate(ctx, m.Plan, steps)
 	unfillable, isUnfillable := errors.AsType[*apply.UnfillableError](err)
 	if isUnfillable {
 		outcome, err = m.applyWithout(ctx, steps, unfillable)
@@ -198,10 +174,10 @@ func (m *Migration) Apply(ctx context.Context, steps *Steps) (*Outcome, error) {
 // applyWithout repeats Apply without the fallback copies that the agent cannot fill. It replaces the steps by those that it carries out.
 func (m *Migration) applyWithout(ctx context.Context, steps *Steps, unfillable *apply.UnfillableError) (*Outcome, error) {
 	var notes []string
-	for _, t := range m.plan.Tables {
+	for _, t := range m.Plan.Tables {
 		cause := unfillable.Causes[t]
 		if cause != nil {
-			notes = append(notes, m.plan.WithdrawFallback(t, cause))
+			notes = append(notes, m.Plan.WithdrawFallback(t, cause))
 		}
 	}
 	remaining, err := m.Steps(ctx)
@@ -209,7 +185,7 @@ func (m *Migration) applyWithout(ctx context.Context, steps *Steps, unfillable *
 		return nil, err
 	}
 	*steps = *remaining
-	outcome, err := m.relay.locked.Migrate(ctx, m.plan, steps)
+	outcome, err := m.relay.locked.Migrate(ctx, m.Plan, steps)
 	if err != nil {
 		return nil, err
 	}
@@ -223,5 +199,5 @@ func (m *Migration) Discard(ctx context.Context) []string {
 	if m.relay.locked == nil {
 		return nil
 	}
-	return m.relay.locked.Discard(ctx, m.plan)
+	return m.relay.locked.Discard(ctx, m.Plan)
 }

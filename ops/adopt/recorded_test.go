@@ -39,7 +39,7 @@ func TestRelay_RecordedMigrations(t *testing.T) {
 			adopttest.Must(t, p.Load(t.Context(), silentPostfix()))
 			steps, err := p.Steps(t.Context())
 			adopttest.Must(t, err)
-			wantRecorded(t, name, describePlan(t, &p.plan.Baseline, p.Tables(), steps))
+			wantRecorded(t, name, describePlan(t, &p.Plan.Baseline, p.Tables(), steps))
 		})
 	}
 }
@@ -54,7 +54,7 @@ func TestRelay_RecordedByHand(t *testing.T) {
 			adopttest.Must(t, p.Load(t.Context(), silentPostfix()))
 			steps, err := p.StepsByHand(t.Context())
 			adopttest.Must(t, err)
-			wantRecorded(t, name, describePlan(t, &p.plan.Baseline, p.Tables(), steps))
+			wantRecorded(t, name, describePlan(t, &p.Plan.Baseline, p.Tables(), steps))
 		})
 	}
 }
@@ -77,7 +77,7 @@ func TestRelay_RecordedReverts(t *testing.T) {
 			relay := inspect(t, test.site)
 			p, err := relay.NewRevert(Options{Names: test.names})
 			adopttest.Must(t, err)
-			wantRecorded(t, name, describePlan(t, &p.plan.Baseline, p.Tables(), p.StepsByHand()))
+			wantRecorded(t, name, describePlan(t, &p.Plan.Baseline, p.Tables(), p.StepsByHand()))
 		})
 	}
 }

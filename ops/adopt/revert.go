@@ -22,8 +22,8 @@ import (
 //  2. Export.Write writes the files, and Export.Verify compares the answers.
 //  3. Steps works out the changes of the configuration, and Apply makes them. An operator can run StepsByHand instead.
 type Revert struct {
+	Plan  *plan.Revert
 	relay *Relay
-	plan  *plan.Revert
 }
 
 // NewRevert plans a revert. Of the options, it uses Names, with which the operator chooses original tables, and Force.
@@ -32,43 +32,33 @@ func (r *Relay) NewRevert(options Options) (*Revert, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Revert{relay: r, plan: planned}, nil
-}
-
-// Settings returns the configuration from which the revert starts.
-func (r *Revert) Settings() *Settings {
-	return r.plan.Settings
+	return &Revert{Plan: planned, relay: r}, nil
 }
 
 // Tables describes the present state of the original tables.
 func (r *Revert) Tables() []*Table {
-	return describeTables(r.plan.Tables)
+	return describeTables(r.Plan.Tables)
 }
 
 // Verified describes the original tables without a known difference.
 func (r *Revert) Verified() []*Table {
-	return describeTables(r.plan.Verified())
+	return describeTables(r.Plan.Verified())
 }
 
 // PrepareExport reads the raft tables, and compares the original tables with them, including those on SQL and LDAP servers.
 func (r *Revert) PrepareExport(ctx context.Context, postfix postcmd.Postfix, agent *client.Client) (*Export, error) {
-	return exporter.Prepare(ctx, r.plan, postfix, agent)
-}
-
-// CheckOriginals returns an error for the first original table that has failed its verification, unless Options.Force is set.
-func (r *Revert) CheckOriginals() error {
-	return r.plan.CheckOriginals()
+	return exporter.Prepare(ctx, r.Plan, postfix, agent)
 }
 
 // StepsByHand returns the commands that make Postfix use the original tables, without postraft. Postfix works after each of them.
 func (r *Revert) StepsByHand() *Steps {
-	return diff.ForRevert(r.plan, r.relay.config.Steps)
+	return diff.ForRevert(r.Plan, r.relay.config.Steps)
 }
 
 // Steps returns what Apply would change. If Apply would certainly fail, that is an error, or in a preview a note.
 func (r *Revert) Steps() (*Steps, error) {
 	steps := r.StepsByHand()
-	return r.relay.afterPreflight(steps, apply.PreflightRevert(r.plan, steps))
+	return r.relay.afterPreflight(steps, apply.PreflightRevert(r.Plan, steps))
 }
 
 // Apply changes and reloads the configurations, once the export has been written and verified. Mail keeps flowing meanwhile. If Apply
@@ -77,7 +67,7 @@ func (r *Revert) Apply(ctx context.Context, export *Export, steps *Steps) (*Outc
 	if err := r.relay.checkLocked(); err != nil {
 		return nil, err
 	}
-	outcome, err := r.relay.locked.Revert(ctx, r.plan, steps)
+	outcome, err := r.relay.locked.Revert(ctx, r.Plan, steps)
 	if err != nil {
 		return nil, err
 	}
@@ -87,5 +77,5 @@ func (r *Revert) Apply(ctx context.Context, export *Export, steps *Steps) (*Outc
 
 // Leftovers returns notes about the files that Postfix needs after the revert, and that still depend on postraft.
 func (r *Revert) Leftovers(ctx context.Context, postfix postcmd.Postfix) []string {
-	return apply.Leftovers(ctx, r.plan, postfix, r.relay.config.Steps, r.relay.Status.Mirrors)
+	return apply.Leftovers(ctx, r.Plan, postfix, r.relay.config.Steps, r.relay.Status.Mirrors)
 }

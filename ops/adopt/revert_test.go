@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/verify"
 )
 
 // TestRevert_Verified ensures that a revert describes the present state of its tables, and the files that it changes.
@@ -12,7 +13,7 @@ func TestRevert_Verified(t *testing.T) {
 	r, err := relay.NewRevert(Options{})
 	adopttest.Must(t, err)
 
-	r.plan.Tables[0].Check = &Check{Error: "it cannot be read"}
+	r.Plan.Tables[0].Check = &verify.Check{Error: "it cannot be read"}
 	adopttest.WantList(t, "the verified tables", namesOf(r.Verified()), namesOf(r.Tables()[1:]))
 	adopttest.WantEqual(t, "the number of changed files", len(relay.Diff(r.StepsByHand())), 2)
 }
@@ -30,8 +31,8 @@ func TestRevert_Force(t *testing.T) {
 	checkOriginals := func(options Options) error {
 		r, err := inspect(t, adopttest.MigratedSite()).NewRevert(options)
 		adopttest.Must(t, err)
-		r.plan.Tables[0].Check = &Check{Error: "it cannot be read"}
-		return r.CheckOriginals()
+		r.Plan.Tables[0].Check = &verify.Check{Error: "it cannot be read"}
+		return r.Plan.CheckOriginals()
 	}
 	adopttest.WantError(t, "without Force", checkOriginals(Options{}), "it cannot be read")
 	adopttest.Must(t, checkOriginals(Options{Force: true}))

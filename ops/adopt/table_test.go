@@ -25,7 +25,7 @@ func TestDescribeTable_Passwords(t *testing.T) {
 			secret := load.Answer{Found: true, Value: "u:s3cret"}
 			differences := []verify.Difference{{Key: "h", Postfix: secret, Raft: secret}}
 			table.Source = &load.Source{Warnings: []dict.Problem{{Line: 1, Text: secret.Value}}}
-			table.Check = &Check{Differences: differences}
+			table.Check = &verify.Check{Differences: differences}
 			table.Conflict = &plan.Conflict{Entries: 1, Differences: differences}
 			table.Notes = append(table.Notes, table.DescribeDifferences(1)...)
 

@@ -78,7 +78,7 @@ func newProgress(relay *adopt.Relay, settings *adopt.Settings, agentErr error) *
 // A migration is one run of "adopt" without --leave.
 type migration struct {
 	*progress
-	plan *adopt.Migration
+	*adopt.Migration
 }
 
 // New returns the command "postraft adopt".
@@ -297,14 +297,14 @@ func (c *adoptCommand) runByHand(ctx context.Context) error {
 		}
 	}
 
-	m.steps, err = m.plan.StepsByHand(ctx)
+	m.steps, err = m.StepsByHand(ctx)
 	if err != nil {
 		return err
 	}
 	if err := c.printMigration(m); err != nil {
 		return err
 	}
-	if c.needsAgent() && len(m.plan.Verified()) < len(m.plan.Shared()) {
+	if c.needsAgent() && len(m.Verified()) < len(m.Shared()) {
 		return cmderr.ErrDifferent
 	}
 	return nil
@@ -331,7 +331,7 @@ func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
 		return nil, err
 	}
 	if c.needsAgent() {
-		if err := c.decideOnGeneratedFiles(plan); err != nil {
+		if err := c.decideOnGeneratedFiles(m); err != nil {
 			return nil, err
 		}
 	}
@@ -345,28 +345,28 @@ func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
 
 // loadAndCompare reads the tables of a plan, and records how each compares with its raft table. An agent that cannot answer is an error
 // only if needsAgent says so.
-func (c *adoptCommand) loadAndCompare(ctx context.Context, relay *adopt.Relay, plan *adopt.Migration) (*migration, error) {
-	if err := plan.Load(ctx, c.postfix); err != nil {
+func (c *adoptCommand) loadAndCompare(ctx context.Context, relay *adopt.Relay, planned *adopt.Migration) (*migration, error) {
+	if err := planned.Load(ctx, c.postfix); err != nil {
 		return nil, err
 	}
 	agentErr := relay.AgentError()
 	if agentErr == nil {
-		agentErr = plan.Compare(ctx, c.BulkClient(plan.TotalBytes()))
+		agentErr = planned.Compare(ctx, c.BulkClient(planned.TotalBytes()))
 	}
 	if agentErr != nil && c.needsAgent() {
 		return nil, agentErr
 	}
-	c.WarnOfEach(plan.SelectionWarnings())
-	return &migration{progress: newProgress(relay, plan.Settings(), agentErr), plan: plan}, nil
+	c.WarnOfEach(planned.Plan.SelectionWarnings())
+	return &migration{progress: newProgress(relay, planned.Plan.Settings, agentErr), Migration: planned}, nil
 }
 
 // checkAlreadyImported returns an error unless every raft table has the entries that it should.
-func checkAlreadyImported(plan *adopt.Migration) error {
-	for _, table := range plan.Shared() {
+func checkAlreadyImported(m *adopt.Migration) error {
+	for _, table := range m.Shared() {
 		if table.State == adopt.Equal || table.IsKept() {
 			continue
 		}
-		if err := plan.CheckConflicts(); err != nil {
+		if err := m.Plan.CheckConflicts(); err != nil {
 			return err
 		}
 		return api.Errorf(api.BadData, "the raft table %s does not have the expected entries", table.Raft).
@@ -378,21 +378,21 @@ func checkAlreadyImported(plan *adopt.Migration) error {
 // importAndVerify imports the tables if --yes was given. It compares the answers in any case,
 // because equal entries do not prove equal answers.
 func (c *adoptCommand) importAndVerify(ctx context.Context, m *migration) error {
-	agent := c.BulkClient(m.plan.TotalBytes())
-	m.copied = (c.yes || c.apply) && len(m.plan.Shared()) > 0
+	agent := c.BulkClient(m.TotalBytes())
+	m.copied = (c.yes || c.apply) && len(m.Shared()) > 0
 	if m.copied {
-		if err := m.plan.Import(ctx, agent); err != nil {
+		if err := m.Import(ctx, agent); err != nil {
 			return err
 		}
 	}
-	if err := m.plan.Verify(ctx, c.postfix, agent); err != nil {
+	if err := m.Verify(ctx, c.postfix, agent); err != nil {
 		return unverifiedError(err)
 	}
 	if !m.copied {
 		return nil
 	}
-	m.plan.RecordFiles(ctx, agent)
-	return m.plan.WriteCopies(c.RunDir)
+	m.RecordFiles(ctx, agent)
+	return m.WriteCopies(c.RunDir)
 }
 
 // unverifiedError explains an error that has interrupted the comparison of the answers.

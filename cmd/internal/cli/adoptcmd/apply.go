@@ -81,10 +81,10 @@ func (c *adoptCommand) applyMigration(ctx context.Context) error {
 	} else if !c.JSON {
 		c.printOverview(m)
 	}
-	if err := plan.CheckConflicts(); err != nil {
+	if err := m.Plan.CheckConflicts(); err != nil {
 		return err
 	}
-	if err := c.decideOnGeneratedFiles(plan); err != nil {
+	if err := c.decideOnGeneratedFiles(m); err != nil {
 		return err
 	}
 	m.steps, err = plan.Steps(ctx)
@@ -111,27 +111,27 @@ func (c *adoptCommand) applyMigration(ctx context.Context) error {
 
 // importAndSwitch imports the tables, and changes the configurations if all answers are equal.
 func (c *adoptCommand) importAndSwitch(ctx context.Context, m *migration) (*adopt.Outcome, error) {
-	shown := m.plan.Tables()
+	shown := m.Tables()
 	if err := c.importAndVerify(ctx, m); err != nil {
 		return nil, err
 	}
 	if c.WantsShortForm() {
-		c.printDifferences(m.plan.Shared())
+		c.printDifferences(m.Shared())
 	} else if !c.JSON {
 		c.printOutcomes(m)
 	}
-	c.printNewNotes(shown, m.plan.Tables())
-	if err := checkAnswers(m.plan.Shared(), "as a last resort keep it out of the cluster with --except"); err != nil {
+	c.printNewNotes(shown, m.Tables())
+	if err := checkAnswers(m.Shared(), "as a last resort keep it out of the cluster with --except"); err != nil {
 		return nil, err
 	}
 
-	steps, err := m.plan.Steps(ctx)
+	steps, err := m.Steps(ctx)
 	if err != nil {
 		return nil, err
 	}
 	steps.LimitDiscardsTo(m.steps) // Somebody may have changed a table while the question was open.
 	m.steps = steps
-	outcome, err := m.plan.Apply(ctx, steps)
+	outcome, err := m.Apply(ctx, steps)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +160,7 @@ func (c *adoptCommand) confirmSteps(p *progress, question string) error {
 
 // printCostOfLookups explains why the tables without a note get no mirror.
 func (c *adoptCommand) printCostOfLookups(m *migration) {
-	if len(m.plan.Shared()) > 0 {
+	if len(m.Shared()) > 0 {
 		c.PrintBlankLine()
 		c.PrintWrapped("Unless a reason is given above, a table is looked up only a few times per message. " +
 			"As proxy:raft: it then costs little, and its changes take effect at once.")
@@ -212,7 +212,7 @@ func checkAnswers(tables []*adopt.Table, alternative string) error {
 // printApplied prints the result of a migration with --apply.
 func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error {
 	if c.JSON {
-		result := c.jsonResult(m.progress, m.plan.Tables(), c.generalNotes(m))
+		result := c.jsonResult(m.progress, m.Tables(), c.generalNotes(m))
 		result.Outcome = outcome
 		result.Merges = c.merges
 		return c.PrintJSON(result)
@@ -258,15 +258,15 @@ func (c *adoptCommand) describeResult(m *migration, outcome *adopt.Outcome) (res
 	switch {
 	case !outcome.Changed:
 		return "There was nothing to change.", false
-	case len(m.plan.Options().Watch) > 0:
+	case len(m.Plan.Options.Watch) > 0:
 		return "Postfix reads the watched files itself, and the agent publishes their changes for the other relays.", !c.options.Repair
-	case c.options.Repair || len(m.plan.Shared()) == 0 && len(m.steps.FrontEnd) == 0:
+	case c.options.Repair || len(m.Shared()) == 0 && len(m.steps.FrontEnd) == 0:
 		return "The migration of this relay is up to date.", false
-	case slices.ContainsFunc(m.plan.Tables(), isCoveredOnServer):
+	case slices.ContainsFunc(m.Tables(), isCoveredOnServer):
 		return "Postfix is migrated. It still queries its database, and postraft answers while that is down.", true
-	case len(m.plan.Shared()) == 0:
+	case len(m.Shared()) == 0:
 		return "Postfix is connected to the agent, and can use any raft table as proxy:raft:NAME.", false
-	case slices.ContainsFunc(m.plan.Tables(), staysOnServer):
+	case slices.ContainsFunc(m.Tables(), staysOnServer):
 		return "Postfix uses the raft tables, and still queries a server for the others.", true
 	default:
 		return "Postfix uses the raft tables, and no longer reads the original files.", true

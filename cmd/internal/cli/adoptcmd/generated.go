@@ -19,8 +19,8 @@ import (
 
 // decideOnGeneratedFiles returns an error unless the operator has chosen what becomes of each generated file. It adds the files that are to
 // be watched to the options of the plan.
-func (c *adoptCommand) decideOnGeneratedFiles(plan *adopt.Migration) error {
-	files := plan.GeneratedFiles()
+func (c *adoptCommand) decideOnGeneratedFiles(m *migration) error {
+	files := m.Plan.GeneratedFiles()
 	if len(files) == 0 {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (c *adoptCommand) decideOnGeneratedFiles(plan *adopt.Migration) error {
 	if err != nil {
 		return err
 	}
-	options := plan.Options()
+	options := &m.Plan.Options
 	if !shallWatch {
 		options.Force = true
 		return nil

@@ -39,7 +39,7 @@ func migrationQuestion(m *migration) string {
 	if steps.DiscardsEdits() {
 		question += ", except those in conflict, which are discarded"
 	}
-	if steps.ChangesConfiguration() || len(m.plan.Shared()) > 0 {
+	if steps.ChangesConfiguration() || len(m.Shared()) > 0 {
 		question += ", and change the configuration of this relay"
 	}
 	return question + "?"

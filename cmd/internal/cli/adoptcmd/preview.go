@@ -72,7 +72,7 @@ func (c *adoptCommand) printPreview(p preview) {
 	c.printOutcomes(p.migration)
 	c.printCostOfLookups(p.migration)
 	c.printChanges(p.progress)
-	if p.isPending() || len(p.plan.Shared()) > 0 {
+	if p.isPending() || len(p.Shared()) > 0 {
 		c.Printf("Nothing was changed. --apply carries out this plan.")
 	} else {
 		c.Printf("There is nothing to change.")
@@ -127,7 +127,7 @@ func (c *adoptCommand) previewResult(p preview) adoptResult {
 	steps.Reasons = automatic.Reasons
 	steps.FileEdits = automatic.FileEdits
 
-	result := c.jsonResult(p.progress, p.plan.Tables(), steps.Notes)
+	result := c.jsonResult(p.progress, p.Tables(), steps.Notes)
 	result.Steps = &steps
 	result.Apply = &plannedChanges{FrontEnd: automatic.FrontEnd, Change: automatic.Change, PostraftCF: automatic.PostraftCF}
 	return result

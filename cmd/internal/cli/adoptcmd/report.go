@@ -57,7 +57,7 @@ func (c *adoptCommand) printMigration(m *migration) error {
 		c.WarnOfEach(m.steps.Advice)
 		c.printChangeScript(m.steps)
 	case c.JSON:
-		return c.PrintJSON(c.jsonResult(m.progress, m.plan.Tables(), c.generalNotes(m)))
+		return c.PrintJSON(c.jsonResult(m.progress, m.Tables(), c.generalNotes(m)))
 	default:
 		c.printOverview(m)
 		c.printOutcomes(m)
@@ -113,11 +113,11 @@ func (c *adoptCommand) printBackScript(m *migration) error {
 
 // warnOfLeftOutTables warns of the tables that the commands do not migrate, and of those whose raft tables have other entries.
 func (c *adoptCommand) warnOfLeftOutTables(m *migration) {
-	for _, table := range m.plan.Shared() {
+	for _, table := range m.Shared() {
 		if !table.Check.Equal() {
 			c.warnOfFailedCheck(table)
 		} else if table.Conflict != nil {
-			c.Warnf("%s: %s", table.Name, m.plan.ConflictAdvice(table))
+			c.Warnf("%s: %s", table.Name, m.ConflictAdvice(table))
 		}
 	}
 }
@@ -144,7 +144,7 @@ func (c *adoptCommand) printOverview(m *migration) {
 		c.printHeading(m.progress, "the raft tables were not checked: "+api.Classify(m.agentErr).Text)
 	}
 	c.PrintFittedGrid(adoptGrid(m))
-	c.printTableNotes(m.plan.Tables())
+	c.printTableNotes(m.Tables())
 }
 
 // printHeading prints which Postfix instance a plan is for, and some words about its agent.
@@ -161,7 +161,7 @@ func describeAgent(status *api.Status) string {
 // adoptGrid lists what becomes of each of Postfix's tables.
 func adoptGrid(m *migration) *screen.Grid {
 	g := screen.NewGrid("TABLE", "IN", "PROXIED", "ENTRIES", "BYTES", "SOURCE", "BECOMES")
-	for _, table := range m.plan.Tables() {
+	for _, table := range m.Tables() {
 		entries, size, kind := screen.Dash, screen.Dash, screen.Dash
 		if table.Source != nil {
 			entries = fmt.Sprint(table.Source.Entries)
@@ -306,14 +306,14 @@ func (c *adoptCommand) printOutcomes(m *migration) {
 	if m.copied {
 		c.PrintBlankLine()
 	}
-	for _, table := range m.plan.Shared() {
+	for _, table := range m.Shared() {
 		if m.copied && !table.Cache && !table.IsKept() {
 			counts := table.Counts
 			c.Printf("%s: %d added, %d changed, %d removed, %d unchanged",
 				table.Raft, counts.Added, counts.Changed, counts.Removed, counts.Unchanged)
 		}
 	}
-	c.printComparisons(m.progress, m.plan.Shared())
+	c.printComparisons(m.progress, m.Shared())
 }
 
 // printComparisons prints the comparisons that are new or have failed.
@@ -401,7 +401,7 @@ func (c *adoptCommand) printNotes(notes []string) {
 func (c *adoptCommand) generalNotes(m *migration) []string {
 	notes := slices.Clone(m.steps.Notes)
 	notes = append(notes, adopt.FrontEndNotes(m.settings, m.steps)...)
-	for _, table := range m.plan.Verified() {
+	for _, table := range m.Verified() {
 		if table.Mirror != "" && table.Source.Aliases && !isToBeWatched(m, table) {
 			notes = append(notes, fmt.Sprintf("after the migration, editing %s and running newaliases has no effect, "+
 				"and postraft status warns of it; instead run: %s", table.Name.Map, c.Suggest("put", table.Raft, "NAME", "VALUE")))
@@ -409,7 +409,7 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 	}
 
 	var watchFiles []string
-	for _, table := range m.plan.Verified() {
+	for _, table := range m.Verified() {
 		isNew := table.Counts.Was == 0 // Another relay may already watch a file for a table that has existed before.
 		if isNew && isWatchable(table) && !isToBeWatched(m, table) {
 			watchFiles = append(watchFiles, table.Raft+"="+table.Source.File)
@@ -425,7 +425,7 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 
 // isToBeWatched reports whether --watch or the operator's answer names a table.
 func isToBeWatched(m *migration, table *adopt.Table) bool {
-	watched := m.plan.Options().Watch
+	watched := m.Plan.Options.Watch
 	return slices.Contains(watched, table.Raft) || slices.Contains(watched, table.Name.String())
 }
 

@@ -14,7 +14,7 @@ import (
 // A revert is one run of "adopt --leave".
 type revert struct {
 	*progress
-	plan   *adopt.Revert
+	*adopt.Revert
 	export *adopt.Export // has the entries that the raft tables had when they were last read
 
 	otherInstances []string // the Postfix instances that still use the agent afterwards
@@ -36,20 +36,20 @@ func (c *adoptCommand) runLeave(ctx context.Context) error {
 		return err
 	}
 	if c.lines == linesChange && !c.options.Force {
-		if err := c.checkAlreadyExported(r.plan); err != nil {
+		if err := c.checkAlreadyExported(r); err != nil {
 			return err
 		}
 	}
 
-	r.steps = r.plan.StepsByHand()
+	r.steps = r.StepsByHand()
 	if r.agentErr != nil && r.steps.IsEmpty() {
 		return r.agentErr // Only the agent knows whether it serves this Postfix through aliases on its own sockets.
 	}
-	r.steps.Notes = append(r.steps.Notes, r.plan.Leftovers(ctx, c.postfix)...)
+	r.steps.Notes = append(r.steps.Notes, r.Leftovers(ctx, c.postfix)...)
 	if err := c.printRevert(r); err != nil {
 		return err
 	}
-	if c.needsAgent() && !c.options.Force && len(r.plan.Verified()) < len(r.plan.Tables()) {
+	if c.needsAgent() && !c.options.Force && len(r.Verified()) < len(r.Tables()) {
 		return api.Errorf(api.NotFound, "some answers differ").Advise("review them before you change main.cf")
 	}
 	return nil
@@ -71,7 +71,7 @@ func (c *adoptCommand) applyRevert(ctx context.Context) error {
 	} else if !c.JSON {
 		c.printLeaveOverview(r)
 	}
-	r.steps, err = r.plan.Steps()
+	r.steps, err = r.Steps()
 	if err != nil {
 		return err
 	}
@@ -88,17 +88,17 @@ func (c *adoptCommand) applyRevert(ctx context.Context) error {
 		return err
 	}
 	c.findOtherInstances(ctx, r)
-	r.steps.Notes = slices.Concat(r.steps.Notes, outcome.Notes, r.plan.Leftovers(ctx, c.postfix))
+	r.steps.Notes = slices.Concat(r.steps.Notes, outcome.Notes, r.Leftovers(ctx, c.postfix))
 	return c.printReverted(r, outcome)
 }
 
 // exportAndSwitch writes the files, and changes the configurations if all answers are equal, or if --force was given.
 func (c *adoptCommand) exportAndSwitch(ctx context.Context, r *revert) (*adopt.Outcome, error) {
-	shown := r.plan.Tables()
+	shown := r.Tables()
 	if err := c.exportCurrentEntries(ctx, r); err != nil {
 		return nil, err
 	}
-	tables := r.plan.Tables()
+	tables := r.Tables()
 	if c.WantsShortForm() {
 		c.printDifferences(tables)
 	} else if !c.JSON {
@@ -112,22 +112,22 @@ func (c *adoptCommand) exportAndSwitch(ctx context.Context, r *revert) (*adopt.O
 	}
 
 	// The export may have chosen another file for a table since the plan was shown.
-	steps, err := r.plan.Steps()
+	steps, err := r.Steps()
 	if err != nil {
 		return nil, err
 	}
 	r.steps = steps
-	return r.plan.Apply(ctx, r.export, steps)
+	return r.Apply(ctx, r.export, steps)
 }
 
 // planLeave plans the revert, and compares the original tables with the raft tables. It changes nothing.
 func (c *adoptCommand) planLeave(ctx context.Context, relay *adopt.Relay) (*revert, error) {
-	plan, err := relay.NewRevert(c.options)
+	planned, err := relay.NewRevert(c.options)
 	if err != nil {
 		return nil, err
 	}
-	r := &revert{progress: newProgress(relay, plan.Settings(), relay.AgentError()), plan: plan}
-	r.export, err = plan.PrepareExport(ctx, c.postfix, c.exportClient(r))
+	r := &revert{progress: newProgress(relay, planned.Plan.Settings, relay.AgentError()), Revert: planned}
+	r.export, err = r.PrepareExport(ctx, c.postfix, c.exportClient(r))
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +179,7 @@ func (c *adoptCommand) adviseOnUnusedNode(status *api.Status) string {
 
 // exportCurrentEntries reads the raft tables again, which may have changed while the operator was asked, and then calls exportAndVerify.
 func (c *adoptCommand) exportCurrentEntries(ctx context.Context, r *revert) error {
-	export, err := r.plan.PrepareExport(ctx, c.postfix, c.exportClient(r))
+	export, err := r.PrepareExport(ctx, c.postfix, c.exportClient(r))
 	if err != nil {
 		return err
 	}
@@ -218,13 +218,13 @@ func (c *adoptCommand) exportClient(r *revert) *client.Client {
 
 // checkAlreadyExported returns an error unless every file answers like its raft table. Caches are
 // not exported.
-func (c *adoptCommand) checkAlreadyExported(plan *adopt.Revert) error {
-	for _, table := range plan.Tables() {
+func (c *adoptCommand) checkAlreadyExported(r *revert) error {
+	for _, table := range r.Tables() {
 		if table.Cache || table.State == adopt.Equal && table.Check.Equal() {
 			continue
 		}
 		return api.Errorf(api.BadData, "%s does not answer as the raft table %s does", table.Name, table.Raft).
 			Advise("write its files first: %s", c.suggestAdopt("--leave", "--yes"))
 	}
-	return plan.CheckOriginals()
+	return r.Plan.CheckOriginals()
 }

@@ -14,7 +14,7 @@ import (
 func (c *adoptCommand) printRevert(r *revert) error {
 	switch {
 	case c.lines == linesChange:
-		for _, table := range r.plan.Tables() {
+		for _, table := range r.Tables() {
 			if !table.Check.Equal() {
 				c.warnOfFailedCheck(table)
 			}
@@ -24,7 +24,7 @@ func (c *adoptCommand) printRevert(r *revert) error {
 	case c.WantsShortForm() && !c.yes:
 		c.printShortLeavePreview(r)
 	case c.JSON:
-		return c.PrintJSON(c.jsonResult(r.progress, r.plan.Tables(), c.leaveNotes(r)))
+		return c.PrintJSON(c.jsonResult(r.progress, r.Tables(), c.leaveNotes(r)))
 	default:
 		c.printLeaveOverview(r)
 		c.printLeaveComparisons(r)
@@ -38,7 +38,7 @@ func (c *adoptCommand) printRevert(r *revert) error {
 func (c *adoptCommand) printReverted(r *revert, outcome *adopt.Outcome) error {
 	notes := c.leaveNotes(r)
 	if c.JSON {
-		result := c.jsonResult(r.progress, r.plan.Tables(), notes)
+		result := c.jsonResult(r.progress, r.Tables(), notes)
 		result.Outcome = outcome
 		return c.PrintJSON(result)
 	}
@@ -49,7 +49,7 @@ func (c *adoptCommand) printReverted(r *revert, outcome *adopt.Outcome) error {
 	}
 	if c.WantsShortForm() {
 		c.PrintWrapped(result)
-		c.printTestedKeys(r.plan.Tables())
+		c.printTestedKeys(r.Tables())
 	} else {
 		c.PrintBlankLine()
 		c.PrintWrapped(result)
@@ -66,8 +66,8 @@ func (c *adoptCommand) printLeaveOverview(r *revert) {
 	} else {
 		c.printHeading(r.progress, "the agent is down")
 	}
-	c.PrintFittedGrid(leaveGrid(r.plan))
-	c.printTableNotes(r.plan.Tables())
+	c.PrintFittedGrid(leaveGrid(r))
+	c.printTableNotes(r.Tables())
 }
 
 // printLeaveComparisons prints whether the original tables answer like the raft tables.
@@ -75,13 +75,13 @@ func (c *adoptCommand) printLeaveComparisons(r *revert) {
 	if r.copied {
 		c.PrintBlankLine()
 	}
-	c.printComparisons(r.progress, r.plan.Tables())
+	c.printComparisons(r.progress, r.Tables())
 }
 
 // printShortLeavePreview prints what --leave --apply would do, without the commands and notes for a revert by hand.
 func (c *adoptCommand) printShortLeavePreview(r *revert) {
 	c.printShortLeaveTables(r)
-	c.printDifferences(r.plan.Tables())
+	c.printDifferences(r.Tables())
 	c.printShortChanges(r.progress)
 	if r.steps.IsEmpty() {
 		c.Printf("There is nothing to change.")
@@ -94,7 +94,7 @@ func (c *adoptCommand) printShortLeavePreview(r *revert) {
 
 // printShortLeaveTables prints what becomes of each raft table. It keeps all notes about the tables, because they say what a file will lack.
 func (c *adoptCommand) printShortLeaveTables(r *revert) {
-	tables := r.plan.Tables()
+	tables := r.Tables()
 	c.PrintWrapped(fmt.Sprintf("Tables in %s: %d to migrate back.", c.postfixInfo(r.progress).ConfigDirectory, len(tables)))
 	if r.status == nil {
 		c.Printf("The agent is down.")
@@ -112,9 +112,9 @@ func (c *adoptCommand) printShortLeaveTables(r *revert) {
 }
 
 // leaveGrid lists what becomes of each raft table.
-func leaveGrid(plan *adopt.Revert) *screen.Grid {
+func leaveGrid(r *revert) *screen.Grid {
 	g := screen.NewGrid("TABLE", "IN", "BECOMES", "ITS FILES")
-	for _, table := range plan.Tables() {
+	for _, table := range r.Tables() {
 		g.Add(describe.PostfixName(table.Raft), describeParameters(table), table.Name, describeFiles(table))
 	}
 	return g

@@ -27,7 +27,7 @@ func (c *adoptCommand) shortName(p *progress, table *adopt.Table) string {
 
 // printShortTables prints the tables that change, and what the operator should do about any table.
 func (c *adoptCommand) printShortTables(m *migration) {
-	tables := m.plan.Tables()
+	tables := m.Tables()
 	var changing []*adopt.Table
 	byDatabase := map[string]int{} // the number of tables that it keeps answering
 	covered := 0
@@ -143,9 +143,9 @@ func (c *adoptCommand) printShortChanges(p *progress) {
 // printShortPreview prints what --apply would do.
 func (c *adoptCommand) printShortPreview(m *migration) {
 	c.printShortTables(m)
-	c.printDifferences(m.plan.Shared())
+	c.printDifferences(m.Shared())
 	c.printShortChanges(m.progress)
-	if !m.isPending() && len(m.plan.Shared()) == 0 {
+	if !m.isPending() && len(m.Shared()) == 0 {
 		c.Printf("There is nothing to change.")
 		return
 	}
@@ -170,7 +170,7 @@ func (c *adoptCommand) printDifferences(tables []*adopt.Table) {
 func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 	result, canRevert := c.describeResult(m, outcome)
 	c.PrintWrapped(result)
-	c.printTestedKeys(m.plan.Shared())
+	c.printTestedKeys(m.Shared())
 	for _, dependency := range outcome.Dependencies {
 		c.PrintWrapped(describe.Dependency(dependency))
 		if rehearsal := dependency.RehearsalResult(); rehearsal != "" {
