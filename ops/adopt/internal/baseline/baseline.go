@@ -33,18 +33,27 @@ import (
 	"postraft/ops/api"
 )
 
-// Options are the choices of the operator that affect a baseline. A mirror is a local file that the agent keeps equal to a raft table, such
-// as cidr:/var/lib/postraft-mirrors/nets.
+// Options are the choices of the operator.
 type Options struct {
-	Names   map[string]string // names of raft tables, by type:name of the Postfix table
+	Only    []string          // import only these parameters, tables or raft tables; empty means all
 	Except  []string          // keep these parameters, tables or raft tables local
-	Watch   []string          // keep the files of these tables or raft tables in use
-	Replace bool              // import the original tables again
-	Apply   bool              // package apply will carry out the plan; otherwise the operator runs its commands
+	Watch   []string          // keep the files of these tables or raft tables in use, and publish their changes
+	Repair  bool              // migrate no table that an earlier run has not migrated
+	Prefix  string            // prefix of the names of raft tables
+	Names   map[string]string // names of raft tables, by maptype:mapname of the Postfix table
+	Alias   bool              // use aliases, so that tables that are already proxied keep their names in main.cf
+	Caches  bool              // also share the caches of Postfix daemons
+	Replace bool              // replace raft tables that have other entries
+	Keep    bool              // use raft tables that have other entries as they are, whatever their history
+	NoNotes bool              // do not take the comment directly above an entry as its note
+	Verbose bool              // list all keys of a merge, and the values of all conflicts
+	Force   bool              // migrate generated files too; in a revert, switch Postfix to the original tables even if they fail verification
 
-	Mirrors   []api.MirrorState // the mirrors that the agent writes; nil if the agent was not asked
-	MirrorDir string            // directory for new mirrors; empty means the default
-	NoMirrors bool              // set up no new mirror
+	Mirrors []api.MirrorState // those that the agent has; nil if it was not asked
+
+	Apply     bool   // package apply will carry out the plan, which may thus have new mirrors and fallback copies
+	MirrorDir string // directory for new mirrors; empty means the default
+	NoMirrors bool   // leave the tables that require a mirror as they are, and use proxy:raft: for all others
 }
 
 // A Baseline is the starting point of a plan. None of its exported methods changes it.
@@ -95,11 +104,19 @@ func ForMigration(host *observe.Host, options Options) (*Baseline, error) {
 	return b, nil
 }
 
-// ForRevert returns the baseline of a revert.
+// ForRevert returns the baseline of a revert. It undoes every drift, because a file that a template has already restored needs the
+// current entries too.
 func ForRevert(host *observe.Host, options Options) *Baseline {
 	b := asObserved(host, options)
 	b.completeRecord()
-	b.undoForRevert(host.Agent.Status.Aliases)
+	b.undoDerivedValues()
+	current := b.CurrentConfiguration(host.Agent.Status.Aliases)
+	if current.IsMigrated(b.Record) {
+		b.undoDrifts(b.findDrifts(current))
+	}
+
+	// The agent may be down, or may have lost its settings, so the record adds to what it has reported.
+	b.Mirrors = observe.WithRecordedMirrors(b.Mirrors, b.Record)
 	return b
 }
 
@@ -130,19 +147,6 @@ func (b *Baseline) undoDerivedValues() {
 	b.undoAssignments()
 	b.undoDeferrals()
 	b.undoProxyPrefixes()
-}
-
-// undoForRevert corrects the settings for a revert. It undoes every drift, because a file that a template has already restored needs the
-// current entries too.
-func (b *Baseline) undoForRevert(aliases []api.Alias) {
-	b.undoDerivedValues()
-	current := b.CurrentConfiguration(aliases)
-	if current.IsMigrated(b.Record) {
-		b.undoDrifts(b.findDrifts(current))
-	}
-
-	// The agent may be down, or may have lost its settings, so the record adds to what it has reported.
-	b.Mirrors = observe.WithRecordedMirrors(b.Mirrors, b.Record)
 }
 
 // Scanner returns a scanner for the tables of a configuration. It proposes mirrors only if there is a directory for them.

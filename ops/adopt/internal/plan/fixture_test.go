@@ -58,5 +58,5 @@ func wantFates(t *testing.T, p *Plan, want ...fate) {
 
 // planWithoutTables returns a plan to which a test adds its own tables.
 func planWithoutTables(host *observe.Host, options Options) *Plan {
-	return &Plan{Baseline: *baseline.ForInspection(host, options.forBaseline()), Options: options}
+	return &Plan{Baseline: *baseline.ForInspection(host, options), Options: options}
 }

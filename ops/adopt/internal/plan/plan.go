@@ -23,42 +23,8 @@ import (
 	"postraft/ops/api"
 )
 
-// Options are the choices of the operator. The mirrors and the directory that result from them are in the baseline.
-type Options struct {
-	Only    []string          // import only these parameters, tables or raft tables; empty means all
-	Except  []string          // keep these parameters, tables or raft tables local
-	Watch   []string          // keep the files of these tables or raft tables in use, and publish their changes
-	Repair  bool              // migrate no table that an earlier run has not migrated
-	Prefix  string            // prefix of the names of raft tables
-	Names   map[string]string // names of raft tables, by maptype:mapname of the Postfix table
-	Alias   bool              // use aliases, so that tables that are already proxied keep their names in main.cf
-	Caches  bool              // also share the caches of Postfix daemons
-	Replace bool              // replace raft tables that have other entries
-	Keep    bool              // use raft tables that have other entries as they are, whatever their history
-	NoNotes bool              // do not take the comment directly above an entry as its note
-	Verbose bool              // list all keys of a merge, and the values of all conflicts
-	Force   bool              // migrate generated files too; in a revert, switch Postfix to the original tables even if they fail verification
-
-	Mirrors []api.MirrorState // those that the agent has; ForApply and ForRevert take them from the host
-
-	Apply     bool   // package apply will carry out the plan, which may thus have new mirrors and fallback copies; set by ForApply
-	MirrorDir string // directory for new mirrors; empty means the default
-	NoMirrors bool   // leave the tables that require a mirror as they are, and use proxy:raft: for all others
-}
-
-// forBaseline returns the options that affect the baseline.
-func (o Options) forBaseline() baseline.Options {
-	return baseline.Options{
-		Names:     o.Names,
-		Except:    o.Except,
-		Watch:     o.Watch,
-		Replace:   o.Replace,
-		Apply:     o.Apply,
-		Mirrors:   o.Mirrors,
-		MirrorDir: o.MirrorDir,
-		NoMirrors: o.NoMirrors,
-	}
-}
+// Options are the choices of the operator.
+type Options = baseline.Options
 
 // A Plan says what becomes of each table of a Postfix instance. Its methods must not be called concurrently.
 type Plan struct {
@@ -103,7 +69,7 @@ func sourcesOf(tables []*Table) []*load.Source {
 // ForApply is New for a migration that package apply carries out.
 func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	options.Apply = true
-	forBaseline := options.forBaseline()
+	forBaseline := options
 	forBaseline.Mirrors = host.Mirrors()
 	base, err := baseline.ForMigration(host, forBaseline)
 	if err != nil {
@@ -115,7 +81,7 @@ func ForApply(host *observe.Host, options Options) (*Plan, error) {
 // New plans a migration. With Options.Apply, it also repairs and upgrades what earlier migrations have done. The plan knows only the
 // configuration, until Load reads the tables. Planning changes neither files nor the cluster.
 func New(host *observe.Host, options Options) (*Plan, error) {
-	base, err := baseline.ForMigration(host, options.forBaseline())
+	base, err := baseline.ForMigration(host, options)
 	if err != nil {
 		return nil, err
 	}

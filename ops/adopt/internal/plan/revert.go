@@ -51,16 +51,12 @@ type Revert struct {
 
 // ForRevert plans a revert for a host from observe.ReadHost. Of the options, it uses Names, Force and Apply.
 func ForRevert(host *observe.Host, options Options) (*Revert, error) {
-	forBaseline := options.forBaseline()
+	forBaseline := options
 	forBaseline.Mirrors = host.Agent.Status.Mirrors
 	if err := checkDestinations(baseline.ForInspection(host, forBaseline)); err != nil {
 		return nil, err
 	}
-	return newRevert(baseline.ForRevert(host, forBaseline), options, host.Agent.Status.Aliases)
-}
-
-// newRevert finds the originals of the tables in a baseline. aliases are those that the agent has reported.
-func newRevert(base *baseline.Baseline, options Options, aliases []api.Alias) (*Revert, error) {
+	base := baseline.ForRevert(host, forBaseline)
 	r := &Revert{
 		Baseline:      *base,
 		Options:       options,
@@ -69,7 +65,7 @@ func newRevert(base *baseline.Baseline, options Options, aliases []api.Alias) (*
 		proxiedCaches: proxiedCaches(base.Scan(), options.Names),
 	}
 	// The agent may be down, or may have lost its settings, so the record adds to what it has reported.
-	if err := r.revertAll(slices.Concat(aliases, base.RecordedAliases())); err != nil {
+	if err := r.revertAll(slices.Concat(host.Agent.Status.Aliases, base.RecordedAliases())); err != nil {
 		return nil, err
 	}
 	return r, nil
