@@ -86,7 +86,7 @@ func (m *Migration) inShownOrder(some []*plan.Table) []*plan.Table {
 // TotalBytes returns the size of the content of all shared tables.
 func (m *Migration) TotalBytes() int64 {
 	var total int64
-	for _, source := range m.Plan.Sources() {
+	for _, source := range plan.SourcesOf(m.Plan.Shared()) {
 		total += source.Bytes
 	}
 	return total

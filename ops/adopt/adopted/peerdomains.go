@@ -30,7 +30,7 @@ type domainFile struct {
 
 // hostCommonDomain reports whether two instances have a domain in the same address class.
 func (c *peerComparer) hostCommonDomain(own, peer mta.Setup) bool {
-	for _, class := range catalog.Parameters(func(entry catalog.Entry) bool { return entry.Role == catalog.Domains }) {
+	for _, class := range catalog.AddressClasses() {
 		for _, word := range dict.Words(own.Config.Value(class)) {
 			if c.isSharedWith(peer, class, word) && !isNameOfHost(word, own) {
 				return true

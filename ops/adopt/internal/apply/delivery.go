@@ -19,6 +19,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
@@ -100,8 +101,7 @@ func (m *deliveryModel) routes(ctx context.Context) mta.Routes {
 			return m.listRaftTable(ctx, raftTable)
 		}
 		name, err := dict.ParseName(dict.TrimProxy(use.Table))
-		isFile := dict.DatabaseSuffix(name.Type) != "" || name.Type == "texthash" || dict.IsPattern(name.Type)
-		if err != nil || !isFile {
+		if err != nil || !adoptedfile.HasSourceText(name.Type) {
 			return mta.Listing{}, false
 		}
 		return m.listFile(ctx, name)

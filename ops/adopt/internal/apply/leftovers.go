@@ -5,15 +5,14 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/dict/tablefile"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
@@ -110,8 +109,8 @@ func remainingTables(revert *plan.Revert, mirrors []api.MirrorState) []dict.Name
 func filesOfAgent(ctx context.Context, postfix postcmd.Postfix, config diff.StepsConfig, tables []dict.Name) []string {
 	// The agent creates its socket itself, so that shows its user.
 	const rootUID = 0
-	agentUID, hasSocket := ownerOf(filepath.Join(cmp.Or(config.RunDir, api.DefaultRunDir), "admin.sock"))
-	if !hasSocket || agentUID == rootUID {
+	socket := adoptedfile.PermissionsOf(filepath.Join(cmp.Or(config.RunDir, api.DefaultRunDir), "admin.sock"))
+	if !socket.IsKnown() || socket.UID == rootUID {
 		return nil
 	}
 	var owned []string
@@ -121,22 +120,12 @@ func filesOfAgent(ctx context.Context, postfix postcmd.Postfix, config diff.Step
 			databaseType = table.Type
 		}
 		for _, path := range []string{table.Map, table.Map + dict.DatabaseSuffix(databaseType)} {
-			uid, exists := ownerOf(path)
-			if exists && uid == agentUID && !slices.Contains(owned, path) {
+			if adoptedfile.PermissionsOf(path).UID == socket.UID && !slices.Contains(owned, path) {
 				owned = append(owned, path)
 			}
 		}
 	}
 	return owned
-}
-
-// ownerOf returns the user ID of a file.
-func ownerOf(path string) (uid uint32, exists bool) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return 0, false
-	}
-	return info.Sys().(*syscall.Stat_t).Uid, true
 }
 
 // hasWrongAliasFormat reports whether a table is an alias database whose text a mirror has written for postmap(1). The site's own tables

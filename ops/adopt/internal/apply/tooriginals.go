@@ -69,7 +69,7 @@ func (r *Relay) verifyOriginalLookups(ctx context.Context, p *plan.Revert) error
 		if !t.IsProxied() {
 			continue
 		}
-		if t.HasFailedComparison() {
+		if !t.Check.Equal() {
 			continue // The revert has come this far only because the operator has accepted the failure with --force.
 		}
 		isOnServer := len(t.ProbeKeys) > 0 // Package exporter chooses test keys only for SQL and LDAP tables.

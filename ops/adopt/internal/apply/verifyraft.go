@@ -86,7 +86,7 @@ func verifyChrootedServices(ctx context.Context, settings *observe.Settings) err
 // repeated for settleTimeout, because other relays may be changing the raft table.
 func (r *Relay) verifyRaftLookups(ctx context.Context, p *plan.Plan) error {
 	for _, t := range p.Tables {
-		if t.HasFailedComparison() {
+		if !t.Check.Equal() {
 			continue // The migration does not switch this table.
 		}
 		for _, name := range liveNames(p, t) {

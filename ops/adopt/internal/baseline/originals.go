@@ -17,6 +17,9 @@ import (
 //	original              hash:/etc/postfix/virtual
 //	original as written   proxy:hash:$config_directory/virtual   the text that main.cf had, and that a revert restores
 
+// AnyParameter is the parameter for a caller that wants the original of a raft table, wherever that was replaced.
+const AnyParameter = ""
+
 // OriginalAsWritten returns the text that should replace a raft table in a parameter, or "" if that is unknown. The operator's --name takes
 // precedence over the record.
 func (b *Baseline) OriginalAsWritten(parameter, raftTable string) string {
@@ -32,8 +35,7 @@ func (b *Baseline) OriginalAsWritten(parameter, raftTable string) string {
 // IsLastTable reports whether a raft table is the empty table that ends a parameter such as relay_recipient_maps; see package stale. A table
 // with such a name is an ordinary one if it has an original.
 func (b *Baseline) IsLastTable(raftTable string) bool {
-	const anyParameter = ""
-	return stale.IsLastTable(raftTable) && b.OriginalAsWritten(anyParameter, raftTable) == ""
+	return stale.IsLastTable(raftTable) && b.OriginalAsWritten(AnyParameter, raftTable) == ""
 }
 
 // ExpandOriginal returns the type:name of the original in an entry of the record, without "proxy:".
@@ -64,8 +66,7 @@ func (b *Baseline) FindRaftTableAndOriginal(table string) (raftTable string, ori
 	if !isRaft {
 		raftTable = b.Record.Mirrors[table] // This is empty for any other table, and the record then has no original.
 	}
-	const anyParameter = ""
-	expanded := b.expandIfPossible(b.OriginalAsWritten(anyParameter, raftTable))
+	expanded := b.expandIfPossible(b.OriginalAsWritten(AnyParameter, raftTable))
 	original, _ = dict.ParseName(dict.TrimProxy(expanded)) // After an error, the name is zero.
 	return raftTable, original
 }

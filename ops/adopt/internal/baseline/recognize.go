@@ -50,8 +50,7 @@ func (b *Baseline) completeRecord() {
 
 // recognizeMirrors records the mirrors that are where a migration puts them, except those that the operator has set up by hand.
 func (b *Baseline) recognizeMirrors() {
-	proxymap, _ := b.Observed.Settings.Service(b.Observed.Settings.Value("proxymap_service_name") + "/unix")
-	wasMigrated := b.Observed.HasLostRecord || proxymap.IsFrontEnd()
+	wasMigrated := b.Observed.HasLostRecord || b.Observed.Settings.Proxymap().IsFrontEnd()
 	canConfigureMirrors := b.Observed.Agent.WhyReadOnly("mirror") == ""
 	if !wasMigrated || !canConfigureMirrors {
 		return
@@ -153,7 +152,7 @@ func (b *Baseline) recordAssignment(found migration.Assignment) {
 	switch {
 	case i < 0:
 		b.Record.Assignments = append(b.Record.Assignments, found)
-	case observe.WithCommas(b.Record.Assignments[i].Value) != observe.WithCommas(found.Value):
+	case !observe.IsSameList(b.Record.Assignments[i].Value, found.Value):
 		b.Record.Assignments[i] = found
 	}
 }

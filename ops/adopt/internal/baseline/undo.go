@@ -37,7 +37,7 @@ func IsApproval(entry migration.Prefix) bool {
 func (b *Baseline) undoAssignments() {
 	for _, assigned := range b.Record.Assignments {
 		parameter := b.Settings.ByName[assigned.Parameter]
-		if parameter == nil || !isSameList(parameter.Raw, assigned.Value) {
+		if parameter == nil || !observe.IsSameList(parameter.Raw, assigned.Value) {
 			continue // The operator has changed the value since, so it stays.
 		}
 		if assigned.IsNew {
@@ -58,11 +58,6 @@ func (b *Baseline) undoDeferrals() {
 		}
 	}
 	b.Record.Deferrals = nil
-}
-
-// isSameList reports whether two values differ at most in their separators, as "a b" and "a,b" do.
-func isSameList(a, b string) bool {
-	return observe.WithCommas(a) == observe.WithCommas(b)
 }
 
 // undoProxyPrefixes removes each "proxy:" that a migration has added. The record keeps its list, because RecordedEntry still needs that to

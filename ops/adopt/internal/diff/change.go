@@ -89,7 +89,7 @@ func parameterEdits(observed *observe.Settings, wanted *plan.Wanted) []Edit {
 		switch {
 		case !isWanted:
 			removed = append(removed, removeOverride(parameter))
-		case observe.WithCommas(value) == observe.WithCommas(parameter.Raw):
+		case observe.IsSameList(value, parameter.Raw):
 			continue
 		case observe.OnlyListsTables(parameter.Name):
 			tableLists = append(tableLists, editExisting(parameter, value, wanted.Record))

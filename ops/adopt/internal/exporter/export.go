@@ -153,7 +153,7 @@ func isUpToDate(t *plan.Table) bool {
 
 // Verify sets the Check of each original table that has its entries, by looking up keys as Postfix will.
 func (e *Export) Verify(ctx context.Context) error {
-	all := e.revert.Sources()
+	all := plan.SourcesOf(e.revert.Tables)
 	for _, t := range e.files {
 		if t.State != plan.Equal {
 			continue

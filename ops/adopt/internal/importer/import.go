@@ -90,7 +90,7 @@ func importOptions(p *plan.Plan, t *plan.Table) tables.ImportOptions {
 // A kept raft table is known to differ, and so is one with temporary values, such as bans, which no original table has. For those,
 // the Postfix table is compared with its own entries, as postraft has read them.
 func Verify(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, agent *client.Client) error {
-	all := p.Sources()
+	all := plan.SourcesOf(p.Shared())
 	for _, t := range p.Shared() {
 		isReady := t.State == plan.Equal || t.IsKept()
 		if t.SkipsEntries || t.IsCompared || !isReady {

@@ -88,7 +88,7 @@ func ReadHost(ctx context.Context, config HostConfig) (*Host, error) {
 	}
 	if host.Agent.Err != nil {
 		// The agent's directory is a mere default unless the record has it, so any other hint comes first.
-		host.Agent.DataDir = cmp.Or(record.Agent.DataDir, host.frontEnd().Option("--data-dir"), config.DataDir, host.Agent.DataDir)
+		host.Agent.DataDir = cmp.Or(record.Agent.DataDir, host.Settings.Proxymap().Option("--data-dir"), config.DataDir, host.Agent.DataDir)
 	}
 	host.HasLostRecord = len(host.Files[host.RecordPath()]) == 0 && host.AgentHasSeenMigration()
 	return host, nil
@@ -137,15 +137,9 @@ func (h *Host) RejectsStaleRecipients() bool {
 
 // AgentDataDir returns the data directory of the agent, or "" if neither the agent, the record nor master.cf tells it.
 func (h *Host) AgentDataDir() string {
-	front := h.frontEnd()
+	front := h.Settings.Proxymap()
 	runDir := cmp.Or(front.Option("--run-dir"), api.DefaultRunDir)
 	return cmp.Or(h.Agent.DataDir, h.Record.Agent.DataDir, front.Option("--data-dir"), lastKnownPaths(h.Record, runDir).DataDir)
-}
-
-// frontEnd returns the proxymap service of master.cf, or the zero value if there is none.
-func (h *Host) frontEnd() Service {
-	front, _ := h.Settings.Service(h.Settings.Value("proxymap_service_name") + "/unix")
-	return front
 }
 
 // Mirrors returns the mirrors of the agent. If it is down, they are assumed to be as recorded.

@@ -71,6 +71,12 @@ func (s *Settings) Service(name string) (Service, bool) {
 	return Service{}, false
 }
 
+// Proxymap returns the service for lookups with "proxy:", or the zero value if there is none.
+func (s *Settings) Proxymap() Service {
+	service, _ := s.Service(s.Value("proxymap_service_name") + "/unix")
+	return service
+}
+
 // Overrides returns the -o options of a service of the type unix, each as name=value.
 func (s *Settings) Overrides(service string) (options []string) {
 	for _, parameter := range s.Parameters {

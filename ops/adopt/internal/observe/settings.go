@@ -133,6 +133,11 @@ func WithCommas(value string) string {
 	return strings.Join(dict.Words(value), ",")
 }
 
+// IsSameList reports whether two values differ at most in their separators, as "a b" and "a,b" do.
+func IsSameList(a, b string) bool {
+	return WithCommas(a) == WithCommas(b)
+}
+
 // DatabaseType returns the type for a new database: the site's default_database_type, unless Postfix has been built without it.
 func (s *Settings) DatabaseType() string {
 	preferred := s.Value("default_database_type")

@@ -22,13 +22,12 @@ func (p *Plan) tryServers(ctx context.Context) {
 	if os.Geteuid() != 0 {
 		return
 	}
-	proxymap, _ := p.Settings.Service(p.Settings.Value("proxymap_service_name") + "/unix")
 	trials := newServerTrials(p.Settings)
 	for _, t := range p.Tables {
 		if t.Fallback == nil {
 			continue
 		}
-		err := trials.try(ctx, proxymap, t)
+		err := trials.try(ctx, p.Settings.Proxymap(), t)
 		t.ServerAnswers = err == nil
 		if err != nil {
 			t.chrootObstacle = p.findChrootObstacle(ctx, trials, t, err)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
@@ -48,7 +49,7 @@ func whyStays(t dict.Name) (why, help string) {
 		return inConfiguration, ""
 	case unshared[t.Type] != "":
 		return unshared[t.Type], ""
-	case dict.DatabaseSuffix(t.Type) != "" || t.Type == "texthash" || dict.IsPattern(t.Type):
+	case adoptedfile.HasSourceText(t.Type):
 		return "", ""
 	}
 	return onServer, helpPassthrough

@@ -30,7 +30,8 @@ func checkDestinations(base *baseline.Baseline) error {
 		if !isRaft {
 			raftTable = base.Record.Mirrors[name]
 		}
-		if raftTable == "" || hasDestination(base, raftTable) || base.IsLastTable(raftTable) {
+		hasDestination := base.OriginalAsWritten(baseline.AnyParameter, raftTable) != ""
+		if raftTable == "" || hasDestination || base.IsLastTable(raftTable) {
 			continue
 		}
 		isBlocked = isBlocked || isRaft
@@ -44,12 +45,6 @@ func checkDestinations(base *baseline.Baseline) error {
 	return api.Errorf(api.Config, "%s does not record the originals of these tables: %s", base.Observed.RecordPath(), tables).
 		Advise("nothing was changed; check these destinations, and add them to the command: %s",
 			strings.Join(slices.Sorted(maps.Values(options)), " "))
-}
-
-// hasDestination reports whether the record or --name says to which table a raft table is exported.
-func hasDestination(base *baseline.Baseline, raftTable string) bool {
-	const anyParameter = ""
-	return base.OriginalAsWritten(anyParameter, raftTable) != ""
 }
 
 // proposeDestination returns the local table that should replace a raft table whose original is unknown.

@@ -30,7 +30,7 @@ func (r *Revert) ObsoleteCFCopies() []CFCopy {
 func (r *Revert) MustKeepCFCopy(file CFCopy) bool {
 	for _, t := range r.Tables {
 		if t.Name.Map+source.CopySuffix == file.Name.Map {
-			return t.HasFailedComparison()
+			return !t.Check.Equal()
 		}
 	}
 	// The table is not in the plan, because an interrupted run has already switched Postfix to it. The result of that run's test is unknown.

@@ -62,7 +62,7 @@ func (b *builder) addOverrides(values map[*observe.Parameter]string) {
 	for _, derived := range o.overrides {
 		parameter := derived.parameter
 		before := cmp.Or(values[parameter], parameter.Raw)
-		if observe.WithCommas(derived.value) == observe.WithCommas(before) {
+		if observe.IsSameList(derived.value, before) {
 			continue
 		}
 		values[parameter] = derived.value

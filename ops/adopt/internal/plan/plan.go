@@ -51,12 +51,8 @@ func (p *Plan) Verified() []*Table {
 	return slices.DeleteFunc(p.Shared(), func(t *Table) bool { return !t.Check.Equal() || p.isUnsettled(t) })
 }
 
-// Sources returns the content of all shared tables that have been read.
-func (p *Plan) Sources() []*load.Source {
-	return sourcesOf(p.Shared())
-}
-
-func sourcesOf(tables []*Table) []*load.Source {
+// SourcesOf returns the content of those tables that have been read.
+func SourcesOf(tables []*Table) []*load.Source {
 	var sources []*load.Source
 	for _, t := range tables {
 		if t.Source != nil {

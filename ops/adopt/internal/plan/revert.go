@@ -7,7 +7,6 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/baseline"
-	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
@@ -74,11 +73,6 @@ func ForRevert(host *observe.Host, options Options) (*Revert, error) {
 // Verified returns the original tables without a known difference.
 func (r *Revert) Verified() []*Table {
 	return slices.DeleteFunc(slices.Clone(r.Tables), func(t *Table) bool { return !t.Check.Equal() })
-}
-
-// Sources returns the content of all original tables that have been read.
-func (r *Revert) Sources() []*load.Source {
-	return sourcesOf(r.Tables)
 }
 
 // HasPasswords reports whether an original table gets passwords. Unlike the uses of that table, those of its raft table include the

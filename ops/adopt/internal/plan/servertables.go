@@ -84,8 +84,7 @@ func (p *Plan) obstacleToOriginal(original dict.Name) string {
 	if p.wasProxied(original) {
 		return ""
 	}
-	proxymap, _ := p.Settings.Service(p.Settings.Value("proxymap_service_name") + "/unix")
-	if p.Settings.IsChrooted(proxymap) {
+	if p.Settings.IsChrooted(p.Settings.Proxymap()) {
 		return "proxymap(8) cannot open its file in the chroot jail; turn that off for its services in master.cf, and repeat this command"
 	}
 	for dir := filepath.Dir(original.Map); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/source"
@@ -56,8 +57,7 @@ func (p *Plan) recoverOriginals(ctx context.Context, postfix postcmd.Postfix, lo
 // originalInCluster returns the table that a raft table has replaced on other relays, if this relay could use it but has no record of it.
 func (p *Plan) originalInCluster(t *Table) (original dict.Name, isKnown bool) {
 	raftTable := t.MigratedTo // the name after "raft:" in main.cf
-	const anyParameter = ""
-	isRecorded := p.Record.OriginalInAnyParameter(anyParameter, raftTable) != ""
+	isRecorded := p.Record.OriginalInAnyParameter(baseline.AnyParameter, raftTable) != ""
 	if t.Name.Type != dict.RaftType || isRecorded {
 		return dict.Name{}, false
 	}

@@ -20,8 +20,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/api"
 )
 
@@ -127,8 +127,8 @@ func guessFromHeader(header []string) guess {
 
 // guessFromOwner suspects a file that belongs neither to root nor to the owner of main.cf.
 func guessFromOwner(path, configDir, mailOwner string) guess {
-	owner := ownerOf(path)
-	if owner == 0 || owner == ownerOf(filepath.Join(configDir, "main.cf")) {
+	owner := adoptedfile.PermissionsOf(path).UID // A file that cannot be examined counts as one of root.
+	if owner == 0 || owner == adoptedfile.PermissionsOf(filepath.Join(configDir, "main.cf")).UID {
 		return guess{writer: people}
 	}
 	account, err := user.LookupId(strconv.Itoa(owner))
@@ -138,15 +138,6 @@ func guessFromOwner(path, configDir, mailOwner string) guess {
 		return guess{writer: perhapsProgram, sign: "it belongs to another user"}
 	}
 	return guess{writer: program, sign: "it belongs to another user"}
-}
-
-// ownerOf returns the uid of a file, or that of root if the file cannot be examined.
-func ownerOf(path string) int {
-	info, err := os.Stat(path)
-	if err != nil {
-		return 0
-	}
-	return int(info.Sys().(*syscall.Stat_t).Uid)
 }
 
 func guessFromDirectory(path, configDir string) guess {
