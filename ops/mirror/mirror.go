@@ -123,8 +123,8 @@ type Mirror struct {
 	// format even if this is false.
 	Aliases bool
 
-	// Notes may be nil. It is a pointer because a Mirror must stay comparable.
-	Notes *Notes
+	// Notes has the comments to write above entries, by key. It may be nil.
+	Notes map[string]string
 
 	// Warnings reports why the files are out of date or incomplete. Only Run needs it.
 	Warnings *task.Warnings
@@ -146,19 +146,6 @@ type Mirror struct {
 	// Only the goroutine that writes the files uses these.
 	isStampDue bool // the stamp is missing or older than the text
 	hadStamp   bool // a stamp has existed, so main.cf may name it
-}
-
-// Notes has the comments to write above entries.
-type Notes struct {
-	ByKey map[string]string
-}
-
-// of returns the note of an entry, or "" if there is none.
-func (n *Notes) of(key []byte) string {
-	if n == nil {
-		return ""
-	}
-	return n.ByKey[string(key)]
 }
 
 // CheckTarget returns an error of the kind api.BadData unless a Mirror can write tables of the

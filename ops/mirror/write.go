@@ -316,10 +316,10 @@ func (m *Mirror) writeText(ctx context.Context, table fsm.TableInfo, target dict
 		}
 		entries++
 		if isPattern {
-			_, err := out.Write(AppendRule(out.AvailableBuffer(), value, m.Notes.of(key)))
+			_, err := out.Write(AppendRule(out.AvailableBuffer(), value, m.Notes[string(key)]))
 			return err
 		}
-		return source.EntryWithNote(key, value, m.Notes.of(key))
+		return source.EntryWithNote(key, value, m.Notes[string(key)])
 	})
 	if err != nil {
 		return 0, omitted, err

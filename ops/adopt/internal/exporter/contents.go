@@ -34,7 +34,7 @@ type contents struct {
 	entries *packed.Table     // the permanent ones, and those in kept
 	notes   map[string]string // by key; they become comments
 
-	kept []temporaryEntry // the temporary entries that become permanent
+	kept []load.KeptEntry // the temporary entries that become permanent
 }
 
 // newContents returns the contents for some entries of a raft table, with their notes.
@@ -107,13 +107,11 @@ func (c *contents) lookup(keys []string, utf8Only bool) ([]load.Answer, error) {
 }
 
 // keep adds temporary entries, each below a comment with its end.
-func (c *contents) keep(kept []temporaryEntry) {
-	editor := c.entries.Edit()
+func (c *contents) keep(kept []load.KeptEntry) {
 	for _, entry := range kept {
-		editor.Put([]byte(entry.key), entry.item.Temporary.Value)
-		c.notes[entry.key] = entry.comment()
+		c.notes[entry.Key] = load.TemporaryComment(entry.Note, entry.End)
 	}
-	c.entries = editor.Table()
+	c.entries = load.WithKeptEntries(c.entries, kept)
 	c.kept = kept
 }
 
@@ -122,8 +120,8 @@ func (c *contents) describeTemporaryEntries() []string {
 	var notes, kept, dropped []string
 	isKept := map[string]bool{}
 	for _, entry := range c.kept {
-		isKept[entry.key] = true
-		kept = append(kept, fmt.Sprintf("%q (until %s)", entry.key, entry.end()))
+		isKept[entry.Key] = true
+		kept = append(kept, fmt.Sprintf("%q (until %s)", entry.Key, entry.End))
 	}
 	for key := range c.table.TemporaryItems() {
 		if !isKept[string(key)] {

@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -93,7 +94,9 @@ func newSingleExport(p *plan.Plan, original Original, wanted *contents) (*Export
 		Name:        original.Name,
 		RaftTable:   original.RaftTable,
 		IsAliasFile: original.IsAliasFile,
-		Uses:        usesInPlan(p, original.Name), // They say whether a new file must be private.
+	}
+	if i := slices.IndexFunc(p.Tables, func(t *plan.Table) bool { return t.Name == original.Name }); i >= 0 {
+		target.Uses = p.Tables[i].Uses // They say whether a new file must be private.
 	}
 	export := &Export{
 		revert:           &plan.Revert{Baseline: p.Baseline},
@@ -102,16 +105,6 @@ func newSingleExport(p *plan.Plan, original Original, wanted *contents) (*Export
 		hasEntriesOnDisk: map[*plan.Table]bool{},
 	}
 	return export, target
-}
-
-// usesInPlan returns the places in which the configuration of Postfix mentions a table.
-func usesInPlan(p *plan.Plan, name dict.Name) []*plan.Use {
-	for _, t := range p.Tables {
-		if t.Name == name {
-			return t.Uses
-		}
-	}
-	return nil
 }
 
 // checkHandedBack returns an error unless a table that was just written has the wanted entries.

@@ -39,7 +39,7 @@ const (
 )
 
 // findNeededEntries returns the temporary entries of a raft table that its file must get.
-func (e *Export) findNeededEntries(ctx context.Context, name string, table *fsm.Table) []temporaryEntry {
+func (e *Export) findNeededEntries(ctx context.Context, name string, table *fsm.Table) []load.KeptEntry {
 	// Postfix on this host already reads a watched file, so it has never seen the temporary entries of that table.
 	if table.TemporaryLen() == 0 || e.revert.IsWatchedHere(name) {
 		return nil
@@ -77,22 +77,18 @@ func FindKeptEntries(ctx context.Context, p *plan.Plan, agent *client.Client, na
 	for other := range state.Each() {
 		allTables = append(allTables, other)
 	}
-
-	var kept []load.KeptEntry
-	for _, entry := range selectNeeded(ctx, simulator, candidates, allTables) {
-		temporary := entry.item.Temporary
-		kept = append(kept, load.KeptEntry{Key: entry.key, Value: temporary.Value, Note: temporary.Note, End: entry.end()})
-	}
-	return kept, nil
+	return selectNeeded(ctx, simulator, candidates, allTables), nil
 }
 
 // selectNeeded returns the candidates on which mail depends, given the raft tables whose temporary values Postfix may find too.
-func selectNeeded(ctx context.Context, simulator *simulation, candidates []temporaryEntry, raftTables []string) []temporaryEntry {
+func selectNeeded(ctx context.Context, simulator *simulation, candidates []temporaryEntry, raftTables []string) []load.KeptEntry {
 	candidateValues := allCandidateValues(simulator, raftTables)
-	var needed []temporaryEntry
+	var needed []load.KeptEntry
 	for _, entry := range candidates {
 		if isNeeded(ctx, simulator, entry, candidateValues) {
-			needed = append(needed, entry)
+			temporary := entry.item.Temporary
+			end := entry.item.Expires.Local().Format("2006-01-02 15:04 MST")
+			needed = append(needed, load.KeptEntry{Key: entry.key, Value: temporary.Value, Note: temporary.Note, End: end})
 		}
 	}
 	return needed
@@ -167,14 +163,4 @@ func (entry temporaryEntry) keepsCopyFor(address string) bool {
 		member = strings.TrimPrefix(member, `\`) // In aliases(5), \bob is Bob's own mailbox.
 		return strings.EqualFold(member, entry.key) || strings.EqualFold(member, address)
 	})
-}
-
-// comment returns the comment above the entry in its file.
-func (entry temporaryEntry) comment() string {
-	return load.TemporaryComment(entry.item.Temporary.Note, entry.end())
-}
-
-// end returns the time at which the entry would have expired.
-func (entry temporaryEntry) end() string {
-	return entry.item.Expires.Local().Format("2006-01-02 15:04 MST")
 }

@@ -87,7 +87,7 @@ func (e *Export) writeFiles(ctx context.Context, t *plan.Table, databaseSuffix, 
 		Logger:    slog.New(slog.DiscardHandler),
 		ConfigDir: configDir,
 		Aliases:   t.IsAliasFile,
-		Notes:     &mirror.Notes{ByKey: e.contents[t].notes},
+		Notes:     files.notes,
 	}
 	staysBare := e.isBareDatabase(t)
 	err := m.Write(ctx)
