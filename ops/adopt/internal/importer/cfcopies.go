@@ -19,15 +19,6 @@ import (
 	"postraft/ops/host/fsutil"
 )
 
-// The agent reads an SQL or LDAP table with its own copy of Postfix's .cf file, such as alias.cf.postraft for alias.cf. This file writes
-// those .cf copies.
-//
-// The agent follows later edits of those originals by itself. A repeated migration still updates the .cf copies, and restores lost ones,
-// because an agent that cannot see an original, or that has lost its data directory, depends on them.
-//
-// Invariant: a .cf copy that is in use gets new settings only if they have just worked. If they make a source select other entries than
-// before, they must also give the answers that Postfix gets from the original.
-
 // WriteCFCopies writes the .cf copies for new sources. It sets Table.HasNewCFCopy if the file did not exist before.
 func WriteCFCopies(p *plan.Plan, runDir string) error {
 	for _, t := range p.Verified() {

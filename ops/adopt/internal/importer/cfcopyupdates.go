@@ -75,12 +75,6 @@ func newCFCopyUpdate(raftTable string, current source.Source) cfCopyUpdate {
 	}
 }
 
-// needsTest reports whether an update takes settings from the original. The test is needed even if no setting differs from the .cf copy,
-// because the running agent may have applied an edit that was undone since.
-func (u cfCopyUpdate) needsTest() bool {
-	return u.err == nil && u.state != cfCopyCurrent
-}
-
 // findSourceUpdates adds an update for each source whose .cf copy is missing or outdated.
 func (o *OriginalEdits) findSourceUpdates(p *plan.Plan) {
 	for _, file := range p.ActiveCFCopies() {
@@ -160,7 +154,9 @@ func (o *OriginalEdits) testUpdates(ctx context.Context) {
 	var candidates []source.Source
 	for i := range o.cfCopyUpdates {
 		u := &o.cfCopyUpdates[i]
-		if u.needsTest() {
+		// The test is needed even if no setting differs from the .cf copy, because the running agent may have applied an edit that was
+		// undone since.
+		if u.err == nil && u.state != cfCopyCurrent {
 			tested = append(tested, u)
 			candidates = append(candidates, u.updated)
 		}

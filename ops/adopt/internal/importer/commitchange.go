@@ -12,6 +12,7 @@ package importer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -22,8 +23,8 @@ import (
 	"postraft/ops/tables"
 )
 
-// mergeAttempts limits how often an edit is merged because others keep changing its table.
-const mergeAttempts = 5
+// maxAttempts limits how often a merge or a hand-back starts again because others keep changing its table.
+const maxAttempts = 5
 
 // A Merge is the change that the edit of one file has made to its raft table.
 type Merge struct {
@@ -40,34 +41,30 @@ func (o *OriginalEdits) commitAsOneChange(ctx context.Context, edits []fileEdit,
 	for _, e := range edits {
 		progress.OnStep("carry over the edit of " + e.original.Path)
 	}
-	err := o.mergeOnce(ctx, edits, progress)
-	for attempt := 1; api.HasKind(err, api.Changed) && attempt < mergeAttempts; attempt++ {
-		err = o.mergeOnce(ctx, edits, progress)
+	return retryIfChanged(func() error { return o.mergeOnce(ctx, edits, progress) })
+}
+
+// retryIfChanged repeats an attempt while its error has the kind api.Changed.
+func retryIfChanged(try func() error) error {
+	err := try()
+	for attempt := 1; api.HasKind(err, api.Changed) && attempt < maxAttempts; attempt++ {
+		err = try()
 	}
 	return err
 }
 
 // mergeOnce takes the three steps once. Its error has the kind api.Changed if another attempt may succeed.
 func (o *OriginalEdits) mergeOnce(ctx context.Context, planned []fileEdit, progress Progress) error {
-	edits, err := withCurrentTables(ctx, o.agent, planned)
-	if err != nil {
-		return err
+	edits := slices.Clone(planned)
+	for i := range edits {
+		if err := edits[i].refresh(ctx, o.agent); err != nil {
+			return err
+		}
 	}
 	if err := o.importAndReport(ctx, edits, progress); err != nil {
 		return err
 	}
 	return o.recordAsMerged(ctx, edits, progress)
-}
-
-// withCurrentTables returns copies of some edits that are based on the current versions of their raft tables.
-func withCurrentTables(ctx context.Context, agent *client.Client, planned []fileEdit) ([]fileEdit, error) {
-	edits := slices.Clone(planned)
-	for i := range edits {
-		if err := edits[i].refresh(ctx, agent); err != nil {
-			return nil, err
-		}
-	}
-	return edits, nil
 }
 
 // importAndReport imports the edits that change their tables, and reports a Merge for each.
@@ -83,12 +80,12 @@ func (o *OriginalEdits) importAndReport(ctx context.Context, edits []fileEdit, p
 	}
 
 	index, err := importEdits(ctx, withWarningsTo(o.agent, progress), changing)
-	if err != nil {
+	if err != nil || progress.OnMerge == nil {
 		return err
 	}
 	for _, e := range changing {
 		changes := e.changes()
-		progress.merge(Merge{
+		progress.OnMerge(Merge{
 			Path:     e.original.Path,
 			Table:    e.original.Table,
 			Index:    index,
@@ -143,7 +140,11 @@ func withWarningsTo(agent *client.Client, progress Progress) *client.Client {
 func (o *OriginalEdits) recordAsMerged(ctx context.Context, edits []fileEdit, progress Progress) error {
 	var errs []error
 	for _, e := range edits {
-		progress.warn(o.unseenConflictWarnings(e))
+		if keys := e.unseenConflicts(); len(keys) > 0 {
+			warning := fmt.Sprintf("%s has just come into conflict with the raft table %s, so these keys are NOT carried over: %s; "+
+				"to see their values, repeat the command", e.original.Path, e.original.Table, o.listKeys(keys))
+			progress.review(api.Review{Notices: []string{warning}})
+		}
 		err := o.saveAndSend(ctx, fileRecord{file: e.original, saved: e.stateAfterMerge()})
 		errs = append(errs, err)
 	}

@@ -55,9 +55,7 @@ func (o *OriginalEdits) commitIndependent(ctx context.Context, edits []fileEdit,
 			postponed = append(postponed, e)
 			continue
 		}
-		if err := o.commitAsOneChange(ctx, []fileEdit{e}, progress); err != nil {
-			failures = append(failures, failedEdit{edit: e, cause: err})
-		}
+		failures = append(failures, o.commitOneByOne(ctx, []fileEdit{e}, progress)...)
 	}
 	return postponed, failures
 }

@@ -11,8 +11,6 @@ package importer
 // commit finds any other, it warns, and leaves all conflicts of that file open, as a run without --repair does.
 
 import (
-	"fmt"
-
 	"postraft/ops/adopt/adoptedfile"
 )
 
@@ -51,16 +49,6 @@ func (e fileEdit) unseenConflicts() []string {
 		}
 	}
 	return unseen
-}
-
-// unseenConflictWarnings returns the warning about the unseen conflicts of an edit, if it has any.
-func (o *OriginalEdits) unseenConflictWarnings(e fileEdit) []string {
-	keys := e.unseenConflicts()
-	if len(keys) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("%s has just come into conflict with the raft table %s, so these keys are NOT carried over: %s; "+
-		"to see their values, repeat the command", e.original.Path, e.original.Table, o.listKeys(keys))}
 }
 
 // stateAfterMerge returns the state to save for the file of an edit. It says which lines count as merged, including the discarded ones.

@@ -108,7 +108,7 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 	edit.facts.Table = table.Permanent()
 	edit.facts.TableType = table.Type
 	// With --watch, the operator asks to publish the text. No mail can be lost by a dormant edit that only adds entries.
-	isPublished := isNewlyWatchedTables(p, original.Table) && !edit.isDeployed
+	isPublished := slices.Contains(p.NewlyWatchedTables, original.Table) && !edit.isDeployed
 	edit.facts.IsRepair = p.Options.Repair || (isPublished && dormantEditsOnlyAdd(edit.facts))
 	o.planMerge(ctx, p, edit)
 	return nil

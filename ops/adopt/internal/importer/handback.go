@@ -25,9 +25,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// handBackAttempts limits how often a file is written because others keep changing its raft table.
-const handBackAttempts = 5
-
 // ErrEditedMeanwhile means that somebody has edited a file while it was being handed back. The edit is left as it is.
 var ErrEditedMeanwhile error = api.Errorf(api.Retry, "the file was edited meanwhile").Advise("run the command again")
 
@@ -70,11 +67,7 @@ func (h *HandBack) IsAliasFile() bool {
 // Commit makes the file equal to the current raft table. Call it after OriginalEdits.Commit has merged the edits of the file, which it
 // would otherwise overwrite. A second call writes only if the raft table has changed since the first.
 func (h *HandBack) Commit(ctx context.Context, write FileWriter) error {
-	err := h.tryCommit(ctx, write)
-	for attempt := 1; api.HasKind(err, api.Changed) && attempt < handBackAttempts; attempt++ {
-		err = h.tryCommit(ctx, write)
-	}
-	return err
+	return retryIfChanged(func() error { return h.tryCommit(ctx, write) })
 }
 
 // tryCommit makes one attempt. Its error has the kind api.Changed if another attempt may succeed.

@@ -34,7 +34,7 @@ func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		case t.SkipsEntries && t.State == plan.Absent:
 			err = createCache(ctx, agent, t.RaftTable)
 		case !t.SkipsEntries:
-			err = importEntries(ctx, p, agent, t)
+			t.Counts, err = agent.Import(ctx, t.RaftTable, importOptions(p, t), t.Source.All)
 		}
 		if err != nil {
 			failure := *api.ForOperator(err)
@@ -60,12 +60,6 @@ func createCache(ctx context.Context, agent *client.Client, name string) error {
 		Type:     dict.TypeHash,
 		Settings: cachesettings.New(status.TablesMemoryBytes, status.MaxTableBytes),
 	})
-}
-
-// importEntries fills the raft table of t.
-func importEntries(ctx context.Context, p *plan.Plan, agent *client.Client, t *plan.Table) (err error) {
-	t.Counts, err = agent.Import(ctx, t.RaftTable, importOptions(p, t), t.Source.All)
-	return err
 }
 
 // importOptions returns the options for the import of a table.
