@@ -41,7 +41,10 @@ func (f *TrackedFile) Additions() *fsm.Table {
 	added := Compare(tableType, f.cache.facts.Table, merged).Added
 	hasPostmapRun := f.WasRebuilt || databaseStat != f.DatabaseStat
 	if !hasPostmapRun {
-		added = deleteDormantKeys(added, f.cache.repair.DormantEdits)
+		added = slices.DeleteFunc(added, func(key string) bool {
+			_, isDormant := slices.BinarySearch(f.cache.repair.DormantEdits, key)
+			return isDormant
+		})
 	}
 	entries := tableOfAdditions(tableType, merged, added)
 
@@ -52,14 +55,6 @@ func (f *TrackedFile) Additions() *fsm.Table {
 		entries:      entries,
 	}
 	return entries
-}
-
-// deleteDormantKeys removes the dormant keys, which must be sorted, from keys. It modifies keys, as slices.DeleteFunc does.
-func deleteDormantKeys(keys, dormant []string) []string {
-	return slices.DeleteFunc(keys, func(key string) bool {
-		_, isDormant := slices.BinarySearch(dormant, key)
-		return isDormant
-	})
 }
 
 // tableOfAdditions returns the added keys with their values in the merged table, or all its rules. It returns nil if no key is added.

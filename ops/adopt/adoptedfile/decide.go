@@ -63,7 +63,10 @@ func Decide(f Facts) Decision {
 	case keysOf(f.TableType, f.File).Len() == 0:
 		return decideEmptyFile(f)
 	case dict.IsPattern(f.TableType): // The entries are ordered rules, as in a cidr or regexp table.
-		return decideRules(f)
+		if f.isFileReplaced() {
+			return addNewRules(f)
+		}
+		return mergeRules(f)
 	default:
 		return decideKeys(f)
 	}

@@ -9,25 +9,31 @@ package adoptedfile
 //
 // A check changes no table, so an edit that a merge would give to the table must never be recorded as merged.
 
-import "postraft/fsm"
+import (
+	"postraft/fsm"
+	"postraft/ops/host/fsutil"
+)
 
 // record updates what is known about a file that a check has found in the given state. The states that it omits teach nothing new.
 func (t *Tracker) record(f *TrackedFile, state fileState) error {
 	switch state {
 	case stateMissing:
-		f.markMissing()
+		f.WasRemoved = true
 		f.cache = fileCache{}
 	case stateInaccessible:
-		f.markInaccessible()
+		f.Stat = fsutil.Stat{} // "postraft adopt" runs as root, and examines every file whose Stat is zero.
 		f.cache = fileCache{}
 	case stateUnchanged:
 		f.cache = fileCache{} // The entries can take much memory.
 	case stateReimported:
 		f.markReimported(f.cache.stat)
 	case stateKnownEmpty:
-		f.markStillEmpty(f.cache.stat)
+		// The operator's acknowledgement extends to another empty version, because a deployment may write one every day.
+		if f.EmptiedStat != (fsutil.Stat{}) {
+			f.EmptiedStat = f.cache.stat
+		}
 	case stateDiffers, stateInSync, stateRecreated:
-		f.markNotEmpty()
+		f.EmptiedStat = fsutil.Stat{} // The operator is warned if the file is emptied again.
 		return t.recordComparison(f, state)
 	}
 	return nil

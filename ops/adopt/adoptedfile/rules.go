@@ -19,15 +19,8 @@ import (
 	"postraft/ops/tables/threeway"
 )
 
-// decideRules merges a file into a table of ordered rules. It reports each rule by its pattern, such as 10.1.0.0/16.
-func decideRules(f Facts) Decision {
-	if f.isFileReplaced() {
-		return addNewRules(f)
-	}
-	return mergeRules(f)
-}
-
-// mergeRules gives the table all additions, changes and deletions of the file that are not in conflict.
+// mergeRules gives the table all additions, changes and deletions of the file that are not in conflict. It reports each rule by
+// its pattern, such as 10.1.0.0/16.
 func mergeRules(f Facts) Decision {
 	rules := parseRules(f.TableType, f.Base, f.Table, f.File)
 	merged := rules.Merge()
