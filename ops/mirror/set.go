@@ -91,7 +91,10 @@ func (s *Set) Run(ctx context.Context) {
 	var helpers sync.WaitGroup
 	defer helpers.Wait()
 	helpers.Go(func() { s.reloads.Run(ctx) })
-	helpers.Go(func() { s.publishManualReloads(ctx) })
+	helpers.Go(func() {
+		// The result also depends on main.cf.
+		s.config.Postfix.Watch(ctx, func() { ManualReloads{Board: s.board}.Publish(s.manualReloads(ctx)) })
+	})
 
 	var mirrors task.Jobs[job]
 	defer mirrors.Stop()
@@ -168,13 +171,6 @@ func (s *Set) States() []api.MirrorState {
 // Warnings returns a warning if the operator should reload Postfix, because a mirror has changed.
 func (s *Set) Warnings() []api.Warning {
 	return s.reloads.Advice()
-}
-
-// publishManualReloads keeps the other nodes informed of manualReloads, which also depends on main.cf, until ctx ends.
-func (s *Set) publishManualReloads(ctx context.Context) {
-	s.config.Postfix.Watch(ctx, func() {
-		ManualReloads{Board: s.board}.Publish(s.manualReloads(ctx))
-	})
 }
 
 // manualReloads returns the tables with a mirror that takes effect only when an operator reloads Postfix.

@@ -15,6 +15,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/postfix/dbfile"
 	"postraft/proxy/postcmd"
 )
@@ -61,6 +62,30 @@ func Fixed(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf
 		return fromDatabase, nil
 	}
 	return preferText(fromText, fromDatabase), nil
+}
+
+// rescueText reads the source text of a database that Postfix cannot open. It returns cause unless that is for lack of its type.
+// An upgrade of Postfix can remove a type, as RHEL 10 did with hash. The text is then all that is left of a table.
+func rescueText(ctx context.Context, postfix postcmd.Postfix, name dict.Name, opts dict.SourceOptions, cause error) (*Source, error) {
+	settings, err := observe.Read(ctx, postfix)
+	if err != nil || !settings.LacksType(name.Type) {
+		return nil, cause
+	}
+	file, err := os.Open(name.Map)
+	if err != nil {
+		return nil, fmt.Errorf("this Postfix has no type %s, and the source text is needed instead: %w", name.Type, err)
+	}
+	defer file.Close()
+
+	opts.Aliases = dict.IsAliasText(file)
+	source, err := readText(name.Map, opts, nil)
+	if err != nil {
+		return nil, err
+	}
+	source.RebuildAs = settings.DatabaseType()
+	source.Note = fmt.Sprintf("this Postfix has no type %s, so the raft table gets the entries of the source text; "+
+		"entries that were only in the database are lost", name.Type)
+	return source, nil
 }
 
 // preferText returns the content of the text if the database agrees with it. Otherwise it returns that of the database, with the

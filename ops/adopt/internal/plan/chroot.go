@@ -22,7 +22,7 @@ func (p *Plan) tryServers(ctx context.Context) {
 	if os.Geteuid() != 0 {
 		return
 	}
-	trials := newServerTrials(p.Settings)
+	trials := &serverTrials{settings: p.Settings, outcomes: map[daemonLogin]error{}}
 	for _, t := range p.Tables {
 		if t.Fallback == nil {
 			continue

@@ -150,19 +150,11 @@ func (p *Plan) newFallback(t *Table) (Fallback, error) {
 	if err != nil {
 		return Fallback{}, err
 	}
-	if err := checkBind(from); err != nil {
-		return Fallback{}, err
+	if bind, _ := cfedit.ParseMain([]byte(from.Text)).Value("bind"); strings.EqualFold(bind, "sasl") {
+		return Fallback{}, errors.New("the agent cannot use bind = sasl; use bind = simple, with bind_dn and bind_pw")
 	}
 	name, err := p.fallbackName(t, from)
 	return Fallback{RaftTable: name, Source: from}, err
-}
-
-// checkBind returns an error if an LDAP table logs in with SASL, which the agent cannot do.
-func checkBind(from source.Source) error {
-	if bind, _ := cfedit.ParseMain([]byte(from.Text)).Value("bind"); strings.EqualFold(bind, "sasl") {
-		return errors.New("the agent cannot use bind = sasl; use bind = simple, with bind_dn and bind_pw")
-	}
-	return nil
 }
 
 // fallbackName returns the name of the raft table for a copy: that from --name, else that of an earlier run, else a generated one.

@@ -33,7 +33,8 @@ func (p *Plan) appendLastTable(last lastTable) {
 	p.Settings.Set(parameter, withLastTable(previous, last.raftTable)) // The other tables keep their offsets, because they precede it.
 
 	t := p.planLastTable(last.raftTable)
-	if lacksRequiredMirror(t) {
+	requiresMirror := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.RequiresMirror })
+	if requiresMirror && t.Mirror == "" { // A daemon such as virtual(8) would defer valid mail.
 		p.Settings.Set(parameter, previous)
 		return
 	}
@@ -49,11 +50,6 @@ func (p *Plan) planLastTable(raftTable string) *Table {
 	p.decide(t)
 	p.upgradeRaftTable(t, dict.TypeHash)
 	return t
-}
-
-// lacksRequiredMirror reports whether a daemon such as virtual(8) would fail to open a raft table, and would defer valid mail.
-func lacksRequiredMirror(t *Table) bool {
-	return t.Mirror == "" && slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.RequiresMirror })
 }
 
 // sortedAsScanned returns tables in the order in which the next run of adopt will find them. The text of the options -o in master.cf

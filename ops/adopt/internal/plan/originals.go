@@ -88,7 +88,8 @@ func (r *Revert) revert(o occurrence, aliases []api.Alias) error {
 			return nil
 		}
 		if _, isRecorded := r.RecordedEntry(o.parameter, o.word); isRaft || isRecorded || r.isUnusedLagQuery(o.table) {
-			r.removeApproval(o)
+			blankBefore := max(o.word.From-1, 0) // The migration has put it there.
+			r.renames.Remove(o.parameter, blankBefore, o.word.To)
 		}
 		return nil
 	}
@@ -128,12 +129,6 @@ func (r *Revert) isUnusedLagQuery(table string) bool {
 	return strings.HasPrefix(table, proxy.LagQueryPrefix) && !slices.ContainsFunc(r.Settings.Parameters, func(parameter *observe.Parameter) bool {
 		return !observe.OnlyListsTables(parameter.Name) && maincf.Names(parameter.Raw)[table]
 	})
-}
-
-// removeApproval removes a table from its list, together with the blank that the migration has put before it.
-func (r *Revert) removeApproval(o occurrence) {
-	blankBefore := max(o.word.From-1, 0)
-	r.renames.Remove(o.parameter, blankBefore, o.word.To)
 }
 
 // removeLastTable removes a last table, or its mirror, from a parameter.

@@ -133,9 +133,10 @@ func (o *overrider) withMirrors(value string) string {
 			continue
 		}
 		name := o.mirrored[i].Mirror
-		if isListMember(value, word.Text) {
+		stampName := o.plan.ReloadStampOf(o.mirrored[i])
+		if stampName != "" && isListMember(value, word.Text) {
 			// In a plain list, there is room for the stamp that makes Postfix notice a change of the mirror.
-			name = o.plan.stampedMirror(o.mirrored[i])
+			name = stampName + "," + name
 		}
 		replacements = append(replacements, maincf.Replacement{From: word.From, To: word.To, Text: name})
 	}

@@ -44,14 +44,6 @@ func (p *Plan) ReloadStampOf(t *Table) string {
 	return dict.Name{Type: databaseType, Map: stamp.Path(mirror.Map)}.String()
 }
 
-// stampedMirror returns the mirror of a table as a list names it: after its stamp, if it has one.
-func (p *Plan) stampedMirror(t *Table) string {
-	if name := p.ReloadStampOf(t); name != "" {
-		return name + "," + t.Mirror
-	}
-	return t.Mirror
-}
-
 // mirrorIn returns the text that replaces one use of a table: its mirror, preceded by the stamp if that belongs there.
 func (p *Plan) mirrorIn(t *Table, u *Use) string {
 	stampName := p.ReloadStampOf(t)
