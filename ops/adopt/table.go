@@ -181,16 +181,6 @@ func (t *Table) IsKept() bool {
 	return t.Conflict != nil && t.Conflict.Kept
 }
 
-// Proxied reports whether all uses of the table, or some of them, have the prefix "proxy:".
-func (t *Table) Proxied() (all, some bool) {
-	all = len(t.Uses) > 0
-	for _, u := range t.Uses {
-		all = all && u.Proxied
-		some = some || u.Proxied
-	}
-	return all, some
-}
-
 // MarshalJSON implements json.Marshaler. It adds the fields that scripts expect for each table.
 func (t *Table) MarshalJSON() ([]byte, error) {
 	type withoutMethods Table

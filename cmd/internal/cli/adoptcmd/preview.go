@@ -84,7 +84,7 @@ func (c *adoptCommand) printPreview(p preview) {
 			"The following steps come after that.")
 		c.printCommands(p.byHand, "the raft tables")
 	}
-	c.WarnOfEach(p.warningsOnlyByHand())
+	c.WarnOfEach(without(p.byHand.Warnings, p.steps.Warnings))
 	c.printFinalNotes(c.previewNotes(p))
 }
 
@@ -105,11 +105,6 @@ func (m *migration) isPending() bool {
 	return !m.steps.IsEmpty() || m.settings.IsUnfinished()
 }
 
-// warningsOnlyByHand returns the warnings of the migration by hand that --apply does not have too.
-func (p preview) warningsOnlyByHand() []string {
-	return without(p.byHand.Warnings, p.steps.Warnings)
-}
-
 // previewResult returns the JSON of a preview.
 func (c *adoptCommand) previewResult(p preview) adoptResult {
 	automatic := p.steps
@@ -119,7 +114,7 @@ func (c *adoptCommand) previewResult(p preview) adoptResult {
 
 	// These fields describe the relay, and so cover both ways to migrate it.
 	steps.Notes = c.previewNotes(p)
-	steps.Warnings = slices.Concat(automatic.Warnings, p.warningsOnlyByHand())
+	steps.Warnings = slices.Concat(automatic.Warnings, without(p.byHand.Warnings, automatic.Warnings))
 	steps.Pending = steps.Pending || p.isPending()
 
 	// These describe the result of --apply: the lines for a template, the reasons for its changes, and the edits of files that it imports.

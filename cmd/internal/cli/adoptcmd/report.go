@@ -214,11 +214,10 @@ func describeParameters(table *adopt.Table) string {
 }
 
 func describeProxied(table *adopt.Table) string {
-	all, some := table.Proxied()
 	switch {
-	case all:
+	case !slices.ContainsFunc(table.Uses, func(use *adopt.Use) bool { return !use.Proxied }):
 		return "yes"
-	case some:
+	case slices.ContainsFunc(table.Uses, func(use *adopt.Use) bool { return use.Proxied }):
 		return "partly"
 	default:
 		return "no"
