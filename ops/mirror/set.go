@@ -1,8 +1,5 @@
 package mirror
 
-// This file runs the mirrors of a host. A mirror is a local Postfix table, such as lmdb:/var/lib/postraft-mirrors/virtual, that the agent
-// rewrites whenever its raft table changes.
-
 import (
 	"context"
 	"log/slog"

@@ -2,9 +2,9 @@ package adopted
 
 // This file finds mail that is routed to a delivery agent which cannot open its table of recipients.
 //
-// The delivery agents local(8) and virtual(8) refuse a raft table such as proxy:raft:boxes. Each needs a mirror instead, which is a local
-// file that postraft keeps equal to the raft table. A migration sets up a mirror for virtual(8) only if some route leads to virtual(8). A
-// route is a value such as "virtual:" in a transport table, or in the FILTER action of an access table. An operator can add one later:
+// The delivery agents local(8) and virtual(8) refuse a raft table such as proxy:raft:boxes. Each needs a mirror instead. A migration sets
+// up a mirror for virtual(8) only if some route leads to virtual(8). A route is a value such as "virtual:" in a transport table, or in
+// the FILTER action of an access table. An operator can add one later:
 //
 //	postraft put transport example.org virtual:
 //

@@ -6,4 +6,6 @@
 // So the Monitor compares each instance with its record (package migration), and each original file with its table (package
 // adoptedfile). A host that was never migrated has neither, and is compared with the other relays (peers.go). The Monitor reports
 // the differences to all nodes, and has this relay defer the recipients that an edit adds (edits.go). Package adopt removes the differences.
+//
+// Package adopt defines the terms, such as mirror, front end, record and fallback copy.
 package adopted

@@ -1,7 +1,6 @@
 package adopted
 
-// "postraft adopt" migrates a relay: it imports files such as /etc/postfix/virtual into raft tables, and edits main.cf to name those. The
-// relay differs from its migration if somebody later edits such a file, or reverts main.cf. This file shows the differences in the API.
+// This file shows in the API how the relays differ from their migrations.
 
 import (
 	"context"

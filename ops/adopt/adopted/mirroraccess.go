@@ -1,8 +1,7 @@
 package adopted
 
-// A mirror is a local file that the agent keeps equal to a raft table, and an operator may hide it from other users. Most daemons of
-// Postfix open their tables as root, so that does not disturb them. But virtual(8) opens its tables as the user in mail_owner, and holds all
-// mail if it cannot.
+// An operator may hide a mirror from other users. Most daemons of Postfix open their tables as root, so that does not disturb them. But
+// virtual(8) opens its tables as the user in mail_owner, and holds all mail if it cannot.
 
 import (
 	"fmt"

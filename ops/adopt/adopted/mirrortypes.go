@@ -1,7 +1,7 @@
 package adopted
 
-// A mirror is a local file that the agent keeps equal to a raft table, and its stamp is an empty database that makes Postfix notice changes
-// of it. A site that replaces hash: with lmdb: in Postfix's configuration renames both, while the agent still writes the previous type.
+// A site that replaces hash: with lmdb: in Postfix's configuration renames its mirrors and their stamps, while the agent still
+// writes the previous type.
 
 import (
 	"fmt"

@@ -1,7 +1,7 @@
 package adoptedfile
 
-// After a migration, Postfix reads a replicated table instead of a file such as /etc/postfix/virtual. People still edit the file, while
-// others change the table, so copying the file over the table would lose data. Decide makes a three-way merge instead, as git does:
+// People still edit a migrated file, while others change its table, so copying the file over the table would lose data. Decide makes a
+// three-way merge instead, as git does:
 //
 //	key       merge base   file   table   merged table
 //	info@     ann          ann    bob     bob            only the table has changed

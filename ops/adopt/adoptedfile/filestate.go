@@ -1,7 +1,7 @@
 package adoptedfile
 
-// After a migration, Postfix reads a replicated table instead of a file such as /etc/postfix/virtual. This file names the state of such a
-// file, from what a check has observed. The state alone decides whether the operator gets a warning. For example:
+// This file names the state of a migrated file, from what a check has observed. The state alone decides whether the operator gets a
+// warning. For example:
 //
 //	what happens                                   state            warning
 //	the file is migrated                           stateUnchanged   no

@@ -3,8 +3,7 @@ package adoptedfile
 // This file merges the edits of a file such as /etc/postfix/virtual into the table that has replaced it, one key at a time.
 //
 // It is a three-way merge with one more input: the file as it was at the previous merge. That input tells a new edit, which is merged at
-// once, from a dormant one, which has been in the file without taking effect. A dormant edit may be years old, so it is merged only in a
-// repair, which is a merge that an operator reviews.
+// once, from a dormant one. A dormant edit may be years old, so it is merged only in a repair.
 //
 //	key      merge base   previous file   file   table   status
 //	info@    ann          ann             ann    bob     nothingToMerge

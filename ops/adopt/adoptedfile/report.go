@@ -1,6 +1,6 @@
 package adoptedfile
 
-// This file words the warning of "postraft status" about an adopted file: one that a raft table has replaced, such as /etc/postfix/virtual.
+// This file words the warning of "postraft status" about an adopted file.
 
 import (
 	"fmt"

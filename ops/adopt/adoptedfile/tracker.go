@@ -1,7 +1,7 @@
 package adoptedfile
 
-// After a migration, Postfix reads a replicated table instead of a file such as /etc/postfix/virtual. Somebody who adds jobs@example.com
-// to that file out of habit sees no effect, and no error. So each host tracks its migrated files, and warns of such an edit.
+// Somebody who adds jobs@example.com to a migrated file out of habit sees no effect, and no error. So each host tracks its migrated
+// files, and warns of such an edit.
 //
 // This file keeps the list of those files, checks each in turn, and saves the list so that it survives a restart. The warning about a
 // file must last exactly as long as the file has an edit that its table lacks. A check never changes the file or the table.

@@ -1,7 +1,7 @@
 package frontend
 
-// This file says how to make a service of master.cf lead to an agent. That takes two entries: one for the front end, which connects Postfix
-// to the agent, and one for the stock proxymap(8), to which the front end passes the lookups in all other tables.
+// This file says how to make a service of master.cf lead to an agent. That takes two entries: one for the front end, and one for the stock
+// proxymap(8), to which the front end passes the lookups in all other tables.
 //
 //	proxymap       unix - - n - 1 postraft_proxymap -n proxymap --passthrough proxymap-local
 //	proxymap-local unix - - n - - proxymap -n proxymap

@@ -1,7 +1,7 @@
 package frontend
 
-// The front end is the program in master.cf that connects Postfix to the agent. With --standby, it answers from a copy of the tables while
-// the agent is down. That copy is in the agent's data directory, so both programs must be given the same one:
+// With --standby, the front end answers from a copy of the tables while the agent is down. That copy is in the agent's data directory, so
+// both programs must be given the same one:
 //
 //	postraft.cf   data_dir = /srv/postraft
 //	master.cf     proxymap unix - - n - 1 postraft_proxymap --standby --data-dir /srv/postraft

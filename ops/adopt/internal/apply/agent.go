@@ -22,8 +22,7 @@ import (
 // Invariant: Postfix never names a table that the agent does not provide. So the agent gets its new settings before Postfix is switched to
 // raft tables, and loses its obsolete ones only after Postfix has been switched back.
 //
-// The stages also write the record, which is the file that says which raft table has replaced which original. The agent reads it too, and
-// warns if Postfix does not use the tables that it lists.
+// The stages also write the record. The agent reads it too, and warns if Postfix does not use the tables that it lists.
 
 // settingsHeader starts the file with the agent's settings.
 const settingsHeader = "# Written by postraft adopt for this relay. The agent adds these lists to those of its configuration file.\n"
@@ -75,7 +74,6 @@ func (r *Relay) settingsAfter(removed, added []observe.AgentSetting) []byte {
 }
 
 // removeMirrorsStages returns the stages with which a migration removes the settings of obsolete mirrors, once Postfix no longer reads them.
-// A mirror is a local file that the agent keeps equal to a raft table.
 func (r *Relay) removeMirrorsStages(c *diff.Change, obsolete []api.MirrorState) []rollout.Stage {
 	if len(obsolete) == 0 {
 		return nil

@@ -18,11 +18,7 @@ import (
 	"postraft/ops/tables"
 )
 
-// This file makes sure that the agent can do the work that a migration gives it, before Postfix is switched. That work is:
-//
-//   - writing mirrors, which are local files that it keeps equal to raft tables;
-//   - writing stamps, which are empty databases whose replacement makes Postfix read a mirror again;
-//   - reading sources, which are the SQL and LDAP servers from which raft tables are synchronized.
+// This file makes sure that the agent can write its mirrors and stamps, and read its sources, before Postfix is switched.
 //
 // The agent is not root, so it may accept such a setting and still fail. Postfix would then get a missing or frozen table.
 

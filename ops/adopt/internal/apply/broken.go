@@ -15,8 +15,8 @@ import (
 	"postraft/ops/postfix/frontend"
 )
 
-// The front end is postraft's replacement for proxymap(8). If its service is broken, for example by a mistyped option in master.cf, every
-// daemon with a proxy: table hangs. This file adapts a repair, or a revert to plain Postfix, to such a relay.
+// If the service of the front end is broken, for example by a mistyped option in master.cf, every daemon with a proxy: table hangs. This
+// file adapts a repair, or a revert to plain Postfix, to such a relay.
 //
 // A revert normally tests the original tables through the front end, and removes the front end last, when no daemon uses it any more.
 // A broken front end would fail that test, and the daemons that wait for it would never exit. So the order changes:

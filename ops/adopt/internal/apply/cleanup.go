@@ -18,11 +18,8 @@ import (
 	"postraft/ops/postfix/stamp"
 )
 
-// This file deletes what nothing uses any more once Postfix is switched, above all after a revert:
-//
-//   - mirrors, which are local files that the agent has kept equal to raft tables;
-//   - the agent's copies of the .cf files of SQL and LDAP tables, such as alias.cf.postraft;
-//   - the cluster's memory that a raft table is synchronized from such a server, which is called its source.
+// This file deletes what nothing uses any more once Postfix is switched, above all after a revert: mirrors, .cf copies, and the
+// cluster's memory that a raft table has a source.
 //
 // Postfix already works without them, so a failure here is only a note for the operator.
 

@@ -91,7 +91,7 @@ func (r *Relay) chooseComparison(ctx context.Context, p *plan.Plan, raftTable, n
 }
 
 // causesOfDeferral queries the agent for two reasons why a missing key may be deferred. The raft table may be stale, for example because an
-// import was refused. Or the relay may have fallback copies, which are raft tables that answer during the outage of an SQL or LDAP server.
+// import was refused. Or the relay may have fallback copies.
 func (r *Relay) causesOfDeferral(ctx context.Context, raftTable string) (isStale, hasFallbackCopies bool) {
 	status, err := r.config.Agent.Status(ctx)
 	if err != nil {

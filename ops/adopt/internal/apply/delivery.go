@@ -1,7 +1,7 @@
 package apply
 
 // This file finds out which of Postfix's delivery daemons get mail. That matters for virtual(8), which refuses to use a proxy: table such as
-// proxy:raft:boxes. If it gets mail, the migration must give it a mirror, which is a local file that the agent keeps equal to the raft table.
+// proxy:raft:boxes. If it gets mail, the migration must give it a mirror.
 //
 // Every master.cf has that daemon, and main.cf alone does not tell whether it is used, because a table can send mail there:
 //

@@ -13,8 +13,8 @@ import (
 	"postraft/ops/source"
 )
 
-// A fallback copy is a raft table that answers for an SQL or LDAP table while its server is down. One that no relay needs would stay for
-// ever, with a warning that nobody synchronizes it. So this file drops a copy in three cases:
+// A fallback copy that no relay needs would stay for ever, with a warning that nobody synchronizes it. So this file drops a copy in
+// three cases:
 //
 //   - It is obsolete: an earlier migration has set it up, and this one no longer wants it.
 //   - It is unfillable: this migration has tried to set it up, and the agent has failed.

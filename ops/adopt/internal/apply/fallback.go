@@ -13,8 +13,7 @@ import (
 	"postraft/ops/tables"
 )
 
-// This file has the steps of a migration that concern fallback copies, the raft tables that answer while an SQL or LDAP server is down.
-// In their order, they are:
+// This file has the steps of a migration that concern fallback copies. In their order, they are:
 //
 //  1. verifyFallbacks finds the copies that the agent cannot fill, before Postfix is changed for them.
 //  2. verifyNewlyProxied tests the tables that get the prefix "proxy:". A failure there would stop mail, so it is an error.

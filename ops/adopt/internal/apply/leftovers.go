@@ -23,8 +23,8 @@ import (
 )
 
 // After a migration has been reverted, the operator is likely to remove postraft's package and user. Postfix may still use files that
-// depend on those, such as a mirror (a local file with the entries of a raft table) that was set up by hand. This file says how to make
-// them independent. It is advice instead of a step, because a running agent would write its mirrors again.
+// depend on those, such as a mirror that was set up by hand. This file says how to make them independent. It is advice instead of a
+// step, because a running agent would write its mirrors again.
 
 // Leftovers returns notes about the files that Postfix needs after a revert, and that still depend on postraft or on the
 // expiry of its tables.

@@ -6,7 +6,7 @@ package apply
 //	proxy:raft:nets                       the raft table itself
 //	hash:/var/lib/postraft-mirrors/nets   its mirror: a local file that the agent keeps in sync with the raft table
 //
-// A use is one occurrence of a table in a parameter. Each use has at most one live name. verifyraft.go makes the lookups.
+// Each use has at most one live name. verifyraft.go makes the lookups.
 
 import (
 	"slices"

@@ -1,8 +1,8 @@
 package apply
 
-// A mirror is a local file that the agent keeps equal to a raft table, and all users can usually read it. The mirror of a private table, such
-// as one with the mode 640, must stay private. So it gets a model before the agent first writes it: an empty file whose permissions the
-// mirror inherits. The model belongs to the agent, and its access control list admits those who could read the original.
+// All users can usually read a mirror. The mirror of a private table, such as one with the mode 640, must stay private. So it gets a model
+// before the agent first writes it: an empty file whose permissions the mirror inherits. The model belongs to the agent, and its access
+// control list admits those who could read the original.
 
 import (
 	"errors"

@@ -4,7 +4,7 @@
 //	Migrate   the agent gets its new settings, and writes the mirrors; then Postfix gets the front end and the raft tables
 //	Revert    Postfix gets its original tables, and loses the front end; then the agent loses its settings and the mirrors
 //
-// The front end is postraft's replacement for proxymap(8), and a mirror is a local file that the agent keeps equal to a raft table.
+// Package adopt defines the terms, such as mirror, front end, record and fallback copy.
 //
 // If a stage fails, all are undone. If the process is killed, the next run observes how far it came, and does the rest.
 package apply

@@ -7,9 +7,8 @@ package apply
 //
 // A revert is the way out of an emergency, so no step may fail because the agent is down, or because the cluster has lost its quorum.
 //
-// The core is a list of stages, each of which replaces some files, reloads a daemon and verifies the result. Two kinds of copies of a table
-// are removed afterwards: a mirror is a local file that the agent keeps equal to a raft table, and a fallback copy is a raft table that
-// answers while an SQL or LDAP server is down. migrate.go has the opposite direction.
+// The core is a list of stages, each of which replaces some files, reloads a daemon and verifies the result. migrate.go has the opposite
+// direction.
 
 import (
 	"context"

@@ -3,8 +3,8 @@ package apply
 // A migration and a revert both run a list of stages. Each stage replaces some configuration files, reloads a daemon, and verifies the result.
 // If a stage fails, package rollout restores the files of all stages.
 //
-// One of the files is the record, postraft.adopted, which lists the changes of a migration. The agent regularly makes a drift check: it
-// compares the record with main.cf and master.cf, and warns if they disagree, or if a record that it has seen is missing.
+// One of the files is the record. The agent regularly makes a drift check: it compares the record with main.cf and master.cf, and warns
+// if they disagree, or if a record that it has seen is missing.
 //
 // Invariant: a rollback leaves nothing that makes the drift check raise a false alarm.
 

@@ -24,6 +24,8 @@
 //	ForMigration          1 2 3 4   correction 4 only with Options.Apply
 //	ForRevert             1 2 3
 //	ForInspection         1
+//
+// Package adopt defines the terms, such as mirror, front end, record and fallback copy.
 package baseline
 
 import (

@@ -12,8 +12,8 @@ import (
 	"postraft/ops/postfix/cfedit"
 )
 
-// A template or a package upgrade can overwrite main.cf, and so bring back an original, which is a table that a migration has replaced by
-// a raft table. That is called a drift. The original lacks all changes since the migration, so a plan must not depend on it.
+// A template or a package upgrade can overwrite main.cf, and so bring back an original. That is called a drift. The original lacks all
+// changes since the migration, so a plan must not depend on it.
 //
 // This file handles drifts in three steps:
 //
@@ -103,8 +103,8 @@ func (b *Baseline) undoDrifts(drifts []Drift) {
 	b.Drifts = drifts
 }
 
-// previousTable returns the table that the parameter had before the drift: either proxy:raft:NAME, or the mirror, which is a local file
-// that the agent keeps equal to the raft table. mirror is empty if there is none.
+// previousTable returns the table that the parameter had before the drift: either proxy:raft:NAME, or the mirror. mirror is empty if
+// there is none.
 //
 // The record does not say which of the two a parameter got, so this must agree with the choice in package plan.
 func (drift Drift) previousTable(mirror string) string {

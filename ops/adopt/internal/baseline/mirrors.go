@@ -13,8 +13,7 @@ import (
 	"postraft/ops/postfix/stamp"
 )
 
-// A mirror is a local file that the agent keeps equal to a raft table. This file says where the mirrors of an instance are, and where
-// new ones go. The agent has a setting for each:
+// This file says where the mirrors of an instance are, and where new ones go. The agent has a setting for each:
 //
 //	mirror = nets=cidr:/var/lib/postraft-mirrors/nets
 //

@@ -10,8 +10,7 @@ import (
 	"postraft/ops/adopt/migration"
 )
 
-// This file finds the original of a raft table, which is the table that an earlier migration has replaced by it. The answers come from the
-// record, in which each migration lists its changes. One migrated table has these names:
+// This file finds the original of a raft table in the record. One migrated table has these names:
 //
 //	raft table            virtual
 //	original              hash:/etc/postfix/virtual

@@ -15,9 +15,8 @@ import (
 	"postraft/ops/postfix/lagfilter"
 )
 
-// This file rebuilds, in memory, what is missing from the record of a migration. The record is a file beside main.cf that says what
-// the migration has changed, so that it can be repaired or reverted. A migrated host can lack it: its main.cf may come from a template
-// or from another host, or a tool may have purged /etc/postfix.
+// This file rebuilds, in memory, what is missing from the record of a migration. A migrated host can lack it: its main.cf may come
+// from a template or from another host, or a tool may have purged /etc/postfix.
 //
 // Three things can be recognized from the configuration and from the agent:
 //

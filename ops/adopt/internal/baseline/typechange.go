@@ -1,13 +1,11 @@
 package baseline
 
-// A site that gives up Berkeley DB replaces hash: with lmdb: throughout main.cf and master.cf. That also renames its mirrors, which are the
-// local files that the agent keeps equal to raft tables:
+// A site that gives up Berkeley DB replaces hash: with lmdb: throughout main.cf and master.cf. That also renames its mirrors:
 //
 //	the record of the migration   hash:/var/lib/postraft-mirrors/aliases
 //	master.cf                     lmdb:/var/lib/postraft-mirrors/aliases
 //
-// A plan starts from the baseline, which is a copy of main.cf and master.cf in memory, and from the record, which lists the changes of earlier
-// runs. This file updates both for each mirror that has a new type:
+// This file updates the baseline and the record for each mirror that has a new type:
 //
 //  1. In the baseline, the uses of the mirror that the operator has overlooked get the new type.
 //  2. In the record, the mirror and the values that the migration has assigned get the new type.

@@ -9,8 +9,7 @@ import (
 	"postraft/ops/adopt/migration"
 )
 
-// Each plan starts from a baseline, which is a corrected copy of main.cf and master.cf. Besides replacing tables, an earlier migration may
-// have written three kinds of values there. It has listed them in its record, which is the file with all its changes:
+// Besides replacing tables, an earlier migration may have written three kinds of values into main.cf and master.cf. Its record lists them:
 //
 //	local unix - n n - - local -o alias_maps=hash:/var/lib/postraft-mirrors/aliases   an assignment, which is a whole value
 //	virtual_alias_maps = proxy:mysql:/etc/postfix/alias.cf                            a prefix, which is only the "proxy:"

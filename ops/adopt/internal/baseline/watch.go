@@ -9,8 +9,7 @@ package baseline
 //	main.cf on disk   transport_maps = proxy:raft:lists
 //	baseline          transport_maps = hash:/var/lib/mailman3/data/lists
 //
-// The baseline is the copy of main.cf and master.cf, in memory, from which a plan starts. The baseline includes the record, which lists the
-// changes of earlier runs, and so knows the original of each raft table. The steps are:
+// The record knows the original of each raft table. The steps are:
 //
 //  1. Find the replaced files that --watch specifies.
 //  2. Write each original into the baseline in place of its raft table.

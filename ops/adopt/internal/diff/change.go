@@ -1,5 +1,7 @@
 // Package diff works out the difference between the observed and the wanted configuration of a relay. The result is a Change, which
 // is a list of edits. Steps presents it to the operator, and package apply carries it out, so a preview shows exactly what is done.
+//
+// Package adopt defines the terms, such as mirror, front end, record and fallback copy.
 package diff
 
 import (

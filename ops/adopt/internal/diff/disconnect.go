@@ -7,8 +7,8 @@ import (
 	"postraft/ops/postfix/frontend"
 )
 
-// This file takes the front end, which is postraft's replacement for proxymap(8), out of master.cf. A migration has saved the site's
-// original line as the passthrough service, here proxymap-local:
+// This file takes the front end out of master.cf. A migration has saved the site's original line as the passthrough service, here
+// proxymap-local:
 //
 //	proxymap       unix - - n - 1 postraft_proxymap -n proxymap --passthrough proxymap-local --standby
 //	proxymap-local unix - - n - 7 proxymap -n proxymap

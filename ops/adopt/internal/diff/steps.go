@@ -26,8 +26,7 @@ import (
 //	Change     postconf -e "virtual_alias_maps = proxy:raft:virtual"
 //	Back       postconf -e "virtual_alias_maps = hash:/etc/postfix/virtual"
 //
-// The front end is postraft's replacement for proxymap(8). The record is a file beside main.cf that says which raft table has replaced
-// which original table. Three functions return steps:
+// Three functions return steps:
 //
 //	ByHand     a migration whose commands the operator runs
 //	ForApply   a migration that package apply carries out; only these steps have FileEdits

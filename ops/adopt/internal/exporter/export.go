@@ -8,6 +8,8 @@
 //  3. Verify looks up keys in them.
 //
 // Only then may Postfix be switched to them. Each step stores its results in the plan's tables, from which they are printed.
+//
+// Package adopt defines the terms, such as mirror, front end, record and fallback copy.
 package exporter
 
 import (

@@ -22,8 +22,8 @@ import (
 	"postraft/ops/postfix/dbfile"
 )
 
-// This file decides what the file of an original table must contain when a migration is reverted, and whether it already does. The
-// original is the table that a raft table has replaced, such as hash:/etc/postfix/virtual for "virtual". Nothing is written here.
+// This file decides what the file of an original table must contain when a migration is reverted, and whether it already does.
+// Nothing is written here.
 //
 // A file usually gets the permanent entries of its raft table. The exceptions are files that Postfix reads at present, because mail may
 // depend on what they have now:

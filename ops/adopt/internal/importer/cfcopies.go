@@ -1,10 +1,9 @@
 package importer
 
-// The agent reads an SQL or LDAP table with its own copy of Postfix's settings, which is called a .cf copy. This file writes the first
-// version of each .cf copy. For /etc/postfix/alias.cf, there are two kinds:
+// This file writes the first version of each .cf copy. For /etc/postfix/alias.cf, there are two kinds:
 //
 //	alias.cf.postraft            for a source, which keeps a raft table in sync with the server
-//	alias.cf.postraft-fallback   for a fallback table (a "fallback copy" in the manual), which answers only while the server is down
+//	alias.cf.postraft-fallback   for a fallback copy, which answers only while the server is down
 //
 // Invariant: a .cf copy contains a password, so it is never readable by anybody but its owner and the agent's group. The agent's group is
 // the group of runDir, the directory with the agent's sockets. cfcopyupdates.go updates a .cf copy that is already in use.
@@ -33,7 +32,7 @@ func WriteCFCopies(p *plan.Plan, runDir string) error {
 	return nil
 }
 
-// WriteFallbackCFCopies writes the .cf copies for new fallback tables. It returns the paths of the files that did not exist before, even after
+// WriteFallbackCFCopies writes the .cf copies for new fallback copies. It returns the paths of the files that did not exist before, even after
 // an error, so that a rollback can delete them.
 func WriteFallbackCFCopies(p *plan.Plan, runDir string) (created []string, err error) {
 	for _, t := range p.Tables {

@@ -1,6 +1,6 @@
 package importer
 
-// The agent reads an SQL or LDAP table with its own copy of Postfix's settings. This file updates that copy after an edit of the original:
+// This file updates the .cf copy of a source or of a fallback copy after an edit of the original:
 //
 //	original   /etc/postfix/alias.cf            Postfix's file, in which the operator may change a password or a query
 //	.cf copy   /etc/postfix/alias.cf.postraft   the agent's file
@@ -11,9 +11,6 @@ package importer
 //  1. findSourceUpdates and findFallbackUpdates collect the updates in OriginalEdits, which the operator sees as a preview.
 //  2. testUpdates tries the new settings on the server.
 //  3. updateCFCopies writes the updates that have passed.
-//
-// A source keeps a raft table in sync with the server. A fallback table, which the manual calls a fallback copy, is a raft table that answers
-// only while the server is down. Each of them has a .cf copy.
 //
 // Invariant: a .cf copy that is in use gets settings from its original only if they have just worked. If the settings change which entries a
 // source selects, the source must also give the same answers as Postfix gets from the original.
@@ -89,7 +86,7 @@ func (o *OriginalEdits) findSourceUpdates(p *plan.Plan) {
 	}
 }
 
-// findFallbackUpdates adds an update for each existing fallback table whose .cf copy differs from the text in the plan.
+// findFallbackUpdates adds an update for each existing fallback copy whose .cf copy differs from the text in the plan.
 func (o *OriginalEdits) findFallbackUpdates(p *plan.Plan) {
 	for _, t := range p.Tables {
 		hasPlannedText := t.Fallback != nil && t.Fallback.Source.Text != "" // The plan has no text if the original is unusable.

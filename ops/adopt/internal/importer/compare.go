@@ -1,5 +1,7 @@
 // Package importer copies the content of a plan's tables into the cluster. Compare finds out what the cluster already has, Import
 // creates and fills the raft tables, and Verify checks their answers. Postfix is not affected until package apply switches it.
+//
+// Package adopt defines the terms, such as mirror, front end, record and fallback copy.
 package importer
 
 import (

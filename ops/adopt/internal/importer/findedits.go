@@ -1,7 +1,7 @@
 package importer
 
-// After a migration, people may still edit an original: a file, such as /etc/postfix/virtual, that a raft table has replaced. This file reads
-// the originals that may have changed, passes each to adoptedfile.Decide, and turns the decision into the plan:
+// After a migration, people may still edit an original. This file reads the originals that may have changed, passes each to
+// adoptedfile.Decide, and turns the decision into the plan:
 //
 //	the decision has        the plan gets          the next versions are saved
 //	entries to merge        a line for the merge   after the merge

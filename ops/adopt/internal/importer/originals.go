@@ -13,8 +13,7 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// The original of a raft table is the file that it has replaced, such as /etc/postfix/virtual. Postfix no longer reads it after a
-// migration, but people and tools keep editing it. This file keeps such edits from being lost:
+// Postfix no longer reads an original after a migration, but people and tools keep editing it. This file keeps such edits from being lost:
 //
 //   - RecordFiles, in record.go, tells the agent which files were imported, so that it warns when one of them changes.
 //   - FindOriginalEdits and Commit carry the edits over in a repeated migration.

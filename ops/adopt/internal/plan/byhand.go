@@ -15,8 +15,8 @@ import (
 //
 //	postconf -e "virtual_alias_maps = proxy:raft:virtual"
 //
-// They set up neither mirrors, which are local files for programs that cannot use proxymap(8), nor fallback copies of SQL and LDAP tables.
-// Existing ones are left alone too. The agent has to fill those before Postfix may use them, and the commands do not wait for it.
+// They set up neither mirrors nor fallback copies. Existing ones are left alone too. The agent has to fill those before Postfix may use
+// them, and the commands do not wait for it.
 
 // WantedForManualEdits returns the configuration that those commands produce. It has proxy:raft:NAME in place of the given tables, except
 // where a program requires a mirror, and it has defer_unauth_destination (deferrals.go). Everything else stays as it is.

@@ -25,7 +25,7 @@ import (
 //	unix:passwd.byname                     no raft table can hold its type
 //	btree:/var/lib/postfix/verify_cache    it is a cache that Postfix writes, and --caches is not given
 //
-// It is also excluded if none of its uses, which are its occurrences in main.cf and master.cf, can be replaced.
+// It is also excluded if none of its uses can be replaced.
 
 const (
 	inConfiguration = "defined inline: nothing to share"

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/postfix/localtarget"
 )
 
-// A mirror is a local file that the agent keeps equal to a raft table. A use gets one instead of proxy:raft: for either of two reasons:
+// A use gets a mirror instead of proxy:raft: for either of two reasons:
 //
 //   - It is required, because some program cannot use proxymap(8) in that parameter. That is known from the configuration.
 //   - It is faster, because Postfix looks up every line of a message there. That depends on the size of the table.

@@ -11,8 +11,7 @@ import (
 	"postraft/ops/api"
 )
 
-// A mirror is a local file that the agent keeps equal to a raft table. This file says which settings the agent needs for the mirrors
-// of an instance:
+// This file says which settings the agent needs for the mirrors of an instance:
 //
 //	mirror = nets=cidr:/var/lib/postraft-mirrors/nets
 //

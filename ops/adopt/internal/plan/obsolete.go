@@ -20,10 +20,9 @@ import (
 //	mirror = nets=cidr:/var/lib/postraft-mirrors/nets          writes a mirror: a local file with the entries of a raft table
 //	watch_file = lists=hash:/var/lib/mailman3/data/lists       imports each change of a watched file into a raft table
 //
-// In the first line, virtual.cf.postraft is a .cf copy: the agent's copy of Postfix's virtual.cf. It contains the server's password, so a
-// revert deletes it too.
+// The .cf copy in the first line contains the server's password, so a revert deletes it too.
 //
-// None of them is obsolete while another Postfix instance of the host needs it; see otherinstances.go.
+// Nothing is obsolete while another Postfix instance of the host needs it; see otherinstances.go.
 //
 // This file removes nothing. It adds the settings to Wanted, which describes the configuration that the revert should reach, along with
 // messages for the operator. The messages depend on who does the work:

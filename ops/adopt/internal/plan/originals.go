@@ -15,9 +15,7 @@ import (
 	"postraft/proxy"
 )
 
-// This file plans a revert (adopt --leave) for each table that main.cf or master.cf names. The original of a raft table
-// is the table that it has replaced. A mirror is a local file that the agent keeps equal to a raft table, and its stamp is an empty
-// database that makes Postfix notice changes of it.
+// This file plans a revert (adopt --leave) for each table that main.cf or master.cf names.
 //
 //	proxy:raft:virtual                         a raft table: its original replaces it
 //	cidr:/var/lib/postraft-mirrors/nets        a mirror: likewise, unless the operator has set it up by hand

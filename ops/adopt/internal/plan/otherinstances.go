@@ -1,8 +1,7 @@
 package plan
 
 // One agent serves all Postfix instances of its host, and they can share what a migration has set up. An instance that began as a copy of
-// a migrated one even shares its mirrors, which are local files with the entries of raft tables. The record of an instance lists what its
-// migration has set up, and is copied along with main.cf.
+// a migrated one even shares its mirrors. The record lists what a migration has set up, and is copied along with main.cf.
 //
 // Invariant: a run for one instance removes nothing that the record of another instance needs. The last instance to leave removes it.
 
@@ -85,13 +84,13 @@ func (w sharedWatch) isNeededBy(record *migration.Record) bool {
 	return record.WatchedFiles[string(w)] != ""
 }
 
-// isNeededBy reports whether a record uses the same fallback copy: a raft table that answers while an SQL or LDAP server is down.
+// isNeededBy reports whether a record uses the same fallback copy.
 func (f Fallback) isNeededBy(record *migration.Record) bool {
 	return record.Fallbacks[f.Source.FallbackFor().String()] == f.RaftTable
 }
 
-// isNeededBy reports whether the instance of a record may need this CFCopy, the agent's copy of a file such as mysql-aliases.cf. The
-// instance may need the copy if it has migrated the SQL or LDAP table that the file configures.
+// isNeededBy reports whether the instance of a record may need this CFCopy. The instance may need the copy if it has migrated the
+// SQL or LDAP table that the file configures.
 func (file CFCopy) isNeededBy(record *migration.Record) bool {
 	for _, replacement := range record.ActiveReplacements() {
 		if file.mayBeCopyOf(replacement.Original) {

@@ -12,8 +12,7 @@ import (
 	"postraft/ops/postfix/lagfilter"
 )
 
-// This file gives a mirror to the one program that needs it, while main.cf has proxy:raft: for all others. A mirror is a local file that
-// the agent keeps equal to a raft table.
+// This file gives a mirror to the one program that needs it, while main.cf has proxy:raft: for all others.
 //
 // smtpd(8) must not decide about a recipient from a mirror, which lags and cannot report a temporary failure. But it shares its
 // tables with programs that cannot use proxymap(8). Those get the same list, with mirrors in place of the raft tables:

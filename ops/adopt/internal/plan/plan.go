@@ -12,6 +12,8 @@
 // Wanted then returns the configuration with the raft tables, and WantedForManualEdits what shell commands can do (byhand.go).
 //
 // The way back is planned by another type, Revert (revert.go).
+//
+// Package adopt defines the terms, such as mirror, front end, record and fallback copy.
 package plan
 
 import (

@@ -15,8 +15,8 @@ import (
 //	virtual_alias_maps = proxy:mysql:/etc/postfix/alias.cf    a prefix, which sends the lookups to proxymap(8)
 //	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf   an approval, which allows proxymap(8) to open the table
 //
-// The record is the file postraft.adopted. It lists what postraft has written, as opposed to the operator. Record.Prefixes has both kinds
-// of entry, and baseline.IsApproval tells them apart.
+// The record lists what postraft has written, as opposed to the operator. Record.Prefixes has both kinds of entry, and
+// baseline.IsApproval tells them apart.
 //
 // A run goes from the old record to the new one in two steps:
 //

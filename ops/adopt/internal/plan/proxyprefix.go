@@ -18,9 +18,8 @@ import (
 	"postraft/ops/postfix/catalog"
 )
 
-// A fallback copy is a raft table that answers for an SQL or LDAP table while its server is down. It can answer only the lookups that pass
-// through proxymap(8). So this file decides which uses of such a table get the prefix "proxy:". A use is one occurrence of the table in
-// main.cf or master.cf:
+// A fallback copy can answer only the lookups that pass through proxymap(8). So this file decides which uses of an SQL or LDAP table get
+// the prefix "proxy:":
 //
 //	before:  virtual_alias_maps = mysql:/etc/postfix/alias.cf
 //	after:   virtual_alias_maps = proxy:mysql:/etc/postfix/alias.cf

@@ -13,8 +13,8 @@ import (
 	"postraft/ops/client"
 )
 
-// This file plans the repair of a migration that a template or a package upgrade has partly undone. It works from the record, which is
-// the file in which each migration lists its changes. Two things can need repair:
+// This file plans the repair of a migration that a template or a package upgrade has partly undone. It works from the record. Two
+// things can need repair:
 //
 //   - main.cf or master.cf names an original table again, such as hash:/etc/postfix/virtual where the migration had put
 //     proxy:raft:virtual. That is called a drift.

@@ -13,8 +13,7 @@ import (
 	"postraft/ops/source"
 )
 
-// This file plans a revert, which is what "adopt --leave" does. It replaces each raft table by its original,
-// whose name the record of the migration has:
+// This file plans a revert. It replaces each raft table by its original, whose name the record of the migration has:
 //
 //	virtual_alias_maps = proxy:raft:virtual   becomes   virtual_alias_maps = hash:/etc/postfix/virtual
 //

@@ -29,7 +29,7 @@ import (
 
 // keepsFallback reports whether a table gets a fallback copy because it has one, here or on another relay. A repeated migration must not change how a
 // healthy site answers, so the operator has to request a source: by naming the table in --only, or by writing a query that lists all its
-// entries into the .cf copy, which is the agent's version of the table's file, such as alias.cf.postraft beside alias.cf.
+// entries into the .cf copy.
 func (p *Plan) keepsFallback(t *Table) bool {
 	if t.insistsOnSource() || hasCFCopy(t) {
 		return false

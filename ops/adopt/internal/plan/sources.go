@@ -18,8 +18,7 @@ import (
 	"postraft/ops/source/sourcesync"
 )
 
-// This file plans the sources of the raft tables that come from SQL and LDAP tables. A source is a setting that makes the agent
-// synchronize a raft table from the server. It names the .cf copy, which is the agent's own version of Postfix's file:
+// This file plans the sources of the raft tables that come from SQL and LDAP tables. A source names the .cf copy:
 //
 //	original   mysql:/etc/postfix/virtual.cf
 //	setting    source = virtual=mysql:/etc/postfix/virtual.cf.postraft

@@ -12,9 +12,9 @@ import (
 
 // This file decides where the configuration names the stamp of a mirror.
 //
-// A mirror is a local file that the agent keeps equal to a raft table. Postfix reads a cidr, regexp, pcre or texthash file only once
-// per process, but a daemon restarts when a database that it has open is replaced. A stamp is an empty database that the agent replaces
-// after each change of the mirror, only to cause that restart. It takes one of four positions:
+// Postfix reads a cidr, regexp, pcre or texthash file only once per process, but a daemon restarts when a database that it has open is
+// replaced. A stamp is an empty database that the agent replaces after each change of a mirror, only to cause that restart. It takes
+// one of four positions:
 //
 //	before its mirror   postscreen_access_list = hash:/m/nets.stamp,cidr:/m/nets
 //	shielded            header_checks = pipemap:{inline:{stamp=stamp},hash:/m/checks.stamp},regexp:/m/checks

@@ -11,9 +11,9 @@ import (
 	"postraft/ops/postfix/stamp"
 )
 
-// This file corrects the form in which Postfix uses a table that is already migrated. There are two forms: proxy:raft:NAME, and a mirror,
-// which is a local file that the agent keeps equal to the raft table. The form can be wrong in a stored configuration from the start, or
-// because the operator has since added the table to another parameter. A repeated migration corrects three cases:
+// This file corrects the form in which Postfix uses a table that is already migrated. There are two forms: proxy:raft:NAME, and a mirror.
+// The form can be wrong in a stored configuration from the start, or because the operator has since added the table to another parameter.
+// A repeated migration corrects three cases:
 //
 //  1. A mirror is in a parameter that does not need one. A mirror lags behind its raft table, so smtpd(8) would reject new recipients.
 //     The parameter gets proxy:raft:NAME.

@@ -13,7 +13,7 @@ import (
 // Not every program of Postfix can use proxy:raft:. Some refuse proxy:, some run as the calling user, and some misbehave when a lookup
 // fails. Package catalog has these facts. This file turns them into a policy for each parameter.
 //
-// Most of those programs can read a mirror instead, which is a local file that the agent keeps equal to the raft table.
+// Most of those programs can read a mirror instead.
 
 // A policy says whether the tables in a parameter can become raft tables.
 type policy struct {

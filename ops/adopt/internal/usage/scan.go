@@ -7,6 +7,8 @@
 //	alias_maps = $mine
 //
 // The package opens no table, and changes none of its arguments.
+//
+// Package adopt defines the terms, such as mirror, front end, record and fallback copy.
 package usage
 
 import (
@@ -23,7 +25,7 @@ type Scanner struct {
 	// Host says whether virtual(8) is in use. Its settings are not read, so a caller can scan an edited copy of them.
 	Host *observe.Host
 
-	// AllowMirrors lets a program that cannot use proxymap(8) get a mirror, which is a local file that the agent keeps equal to a raft table.
+	// AllowMirrors lets a program that cannot use proxymap(8) get a mirror.
 	AllowMirrors bool
 
 	// WhyNoMirrors tells the operator why AllowMirrors is false. It may be empty.

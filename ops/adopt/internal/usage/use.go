@@ -15,8 +15,6 @@ import (
 //
 //	smtpd_client_restrictions = check_client_access hash:/etc/postfix/nets   can become proxy:raft:nets
 //	mynetworks = hash:/etc/postfix/nets                                      requires a mirror
-//
-// A mirror is a local file that the agent keeps equal to a raft table.
 
 // Tables is the result of a scan, in the order of each table's first parameter.
 type Tables []*Found
