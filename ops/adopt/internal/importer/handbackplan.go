@@ -41,15 +41,6 @@ type restoredFile struct {
 	kept    []load.KeptEntry     // its temporary entries without which Postfix would reject mail
 }
 
-// A handBackAction is the result of comparing a restored file with its raft table.
-type handBackAction int
-
-const (
-	leaveFile handBackAction = iota
-	writeFile
-	refuseRun
-)
-
 // A fileComparison says how a restored file differs from its raft table, once the edits of this run have been merged into that table.
 type fileComparison struct {
 	sourceEntries     *packed.Table
@@ -59,21 +50,11 @@ type fileComparison struct {
 	unmergedLines     []string // their keys, or the rules of a pattern table
 }
 
-// action returns what to do with the file.
-func (c fileComparison) action() handBackAction {
+// needsNoWrite reports whether the file can be left alone. Its unmerged lines then take effect at the next run of postmap(1), as they
+// would have before the migration.
+func (c fileComparison) needsNoWrite() bool {
 	isSourceCurrent := c.sourceEntries.Digest() == c.tableEntries.Digest()
-	hasUnmergedLines := len(c.unmergedLines) > 0
-	mayLeave := c.isDatabaseCurrent && !c.hasKeptEntries
-	switch {
-	case mayLeave && isSourceCurrent:
-		return leaveFile
-	case mayLeave && hasUnmergedLines:
-		return leaveFile // The lines take effect at the next run of postmap(1), as they would have before the migration.
-	case hasUnmergedLines:
-		return refuseRun
-	default:
-		return writeFile
-	}
+	return c.isDatabaseCurrent && !c.hasKeptEntries && (isSourceCurrent || len(c.unmergedLines) > 0)
 }
 
 // FindHandBacks divides watched files into those that get a hand-back, and the others. It writes nothing, but adds to the Descriptions and
@@ -109,14 +90,14 @@ func (o *OriginalEdits) FindHandBacks(ctx context.Context, p *plan.Plan, files [
 			return nil, nil, err
 		}
 		o.warnOfTemporaryEntries(file, comparison.tableEntries)
-		switch comparison.action() {
-		case leaveFile:
+		switch {
+		case comparison.needsNoWrite():
 			others = append(others, watched)
-		case writeFile:
+		case len(comparison.unmergedLines) > 0:
+			return nil, nil, unmergedLinesError(file, comparison.unmergedLines)
+		default:
 			o.Descriptions = append(o.Descriptions, o.describeHandBack(file, comparison)...)
 			handBacks = append(handBacks, o.newHandBack(file.name, file.source.AdoptedFile, comparison.sourceEntries, findKept))
-		case refuseRun:
-			return nil, nil, unmergedLinesError(file, comparison.unmergedLines)
 		}
 	}
 	return handBacks, others, nil
