@@ -20,7 +20,7 @@ import (
 // Its methods are called in this order, and not concurrently:
 //
 //  1. Load reads the original tables, and Compare compares them with the raft tables. Neither changes anything.
-//  2. Import fills the raft tables, and Verify compares the answers. RecordFiles and WriteCopies tell the agent about the originals.
+//  2. Import fills the raft tables, and Verify compares the answers. RecordOriginals tells the agent about the originals.
 //  3. Steps works out the changes of the configuration, and Apply makes them. An operator can run StepsByHand instead.
 type Migration struct {
 	// Plan has the decisions. A caller may change Watch and Force in its Options, to decide about its GeneratedFiles.
@@ -122,14 +122,10 @@ func (m *Migration) Verify(ctx context.Context, postfix postcmd.Postfix, agent *
 	return importer.Verify(ctx, m.Plan, postfix, agent)
 }
 
-// RecordFiles tells the agent which files the verified tables came from, so that it can warn when one of them changes. A failure
-// only adds a note to the tables.
-func (m *Migration) RecordFiles(ctx context.Context, agent *client.Client) {
+// RecordOriginals tells the agent which files the verified tables came from, so that it can warn when one of them changes. It also writes
+// the .cf copies of SQL and LDAP tables, which the group of runDir can read.
+func (m *Migration) RecordOriginals(ctx context.Context, agent *client.Client, runDir string) error {
 	importer.RecordFiles(ctx, m.Plan, agent)
-}
-
-// WriteCopies writes the agent's copies of the .cf files of SQL and LDAP tables. The group of runDir can read them.
-func (m *Migration) WriteCopies(runDir string) error {
 	return importer.WriteCFCopies(m.Plan, runDir)
 }
 

@@ -55,7 +55,10 @@ func (o observation) state() api.PostfixState {
 // connection answers three questions in turn: does the instance need a repair, does it need the agent, and has it connected?
 func (o observation) connection() (connection api.Connection, detail string) {
 	if found, hasFault := o.worstFault(); hasFault {
-		return found.connection(), found.reason
+		if found.isPending {
+			return api.PostfixUntilReload, found.reason
+		}
+		return api.PostfixDisconnected, found.reason
 	}
 	if len(o.links) == 0 && o.misnamed.Table == "" {
 		return o.connectionWithoutTables()
@@ -65,13 +68,6 @@ func (o observation) connection() (connection api.Connection, detail string) {
 		return api.PostfixConnected, ""
 	}
 	return o.whyNotConnected()
-}
-
-func (f fault) connection() api.Connection {
-	if f.isPending {
-		return api.PostfixUntilReload
-	}
-	return api.PostfixDisconnected
 }
 
 // connectionWithoutTables describes an instance that looks up no raft table.

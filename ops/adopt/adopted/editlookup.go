@@ -46,9 +46,3 @@ func hasDomainKey(entries *fsm.Table) bool {
 	}
 	return false
 }
-
-// editOfUnreadFile returns an edit that adds every address, for a changed file whose additions are not known yet.
-func editOfUnreadFile(f *adoptedfile.TrackedFile) stale.Edit {
-	findEveryKey := func([]byte) (value []byte, found bool) { return nil, true }
-	return stale.Edit{Table: f.Table, Path: f.Path, Lookup: findEveryKey}
-}

@@ -91,8 +91,9 @@ func (m *Monitor) updateEditGuardLocked() {
 		case additions != nil:
 			edits = append(edits, m.newEdit(f, additions))
 		case !f.IsChecked() && f.MayHaveAdditions():
-			// After a start, the node answers Postfix before the files have been compared with their tables.
-			edits = append(edits, editOfUnreadFile(f))
+			// After a start, the node answers Postfix before the files have been compared with their tables. Any address may be new.
+			findEveryKey := func([]byte) (value []byte, found bool) { return nil, true }
+			edits = append(edits, stale.Edit{Table: f.Table, Path: f.Path, Lookup: findEveryKey})
 		}
 	}
 	m.config.EditGuard.SetEdits(edits)

@@ -49,7 +49,8 @@ func Compare(record *Record, live Live) []Difference {
 		compareReplacements(record, live),
 		compareAssignments(record, live),
 		compareDeferrals(record, live),
-		compareOverrides(record, live),
+		compareOverride(record, live, "local_transport", "alias_maps"),
+		compareOverride(record, live, "virtual_transport", "virtual_mailbox_maps"),
 		compareAgent(record, live))
 }
 

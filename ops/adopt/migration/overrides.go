@@ -6,22 +6,14 @@ package migration
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"postraft/dict"
 	"postraft/dict/maincf"
 )
 
-// compareOverrides returns the tables of main.cf that a delivery agent lacks.
-func compareOverrides(record *Record, live Live) []Difference {
-	return slices.Concat(
-		compareOverride(record, live, "local_transport", "alias_maps"),
-		compareOverride(record, live, "virtual_transport", "virtual_mailbox_maps"))
-}
-
-// compareOverride compares one list of the service that a transport parameter names. If the service has no mirror of a table in
-// main.cf, its list has another purpose, and is not compared.
+// compareOverride returns the tables of a list in main.cf that are missing for the service in a transport parameter. If the service has
+// no mirror of a table in main.cf, its list has another purpose, and is not compared.
 func compareOverride(record *Record, live Live, transportParameter, listParameter string) []Difference {
 	service, _, _ := strings.Cut(live.Parameter(transportParameter), ":")
 	override := service + "/unix/" + listParameter

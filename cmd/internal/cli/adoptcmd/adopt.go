@@ -391,8 +391,7 @@ func (c *adoptCommand) importAndVerify(ctx context.Context, m *migration) error 
 	if !m.copied {
 		return nil
 	}
-	m.RecordFiles(ctx, agent)
-	return m.WriteCopies(c.RunDir)
+	return m.RecordOriginals(ctx, agent, c.RunDir)
 }
 
 // unverifiedError explains an error that has interrupted the comparison of the answers.

@@ -61,10 +61,3 @@ func (e *Export) warnOfLostLines(t *plan.Table) {
 			"to keep them, first add them with postraft put", verify.Abridge(keys)))
 	}
 }
-
-// noteBackupOfLostLines adds a note with the path of the backup that contains the lost lines. Call it before the source file is overwritten.
-func (e *Export) noteBackupOfLostLines(t *plan.Table, backup string) {
-	if keys := e.keysOfLostLines(t); len(keys) > 0 {
-		t.AddNote(fmt.Sprintf("the lines that the raft table lacks are now only in %s: %s", backup, verify.Abridge(keys)))
-	}
-}

@@ -57,7 +57,7 @@ func choosePermissions(facts permissionFacts) filePair {
 	if facts.textMayBeNew() {
 		chosen.text = preferPrivate(chosen.text, database)
 	}
-	if facts.lacksOnlyDatabase() {
+	if facts.present.text.IsKnown() && !facts.present.database.IsKnown() {
 		chosen.database = preferPrivate(chosen.database, text)
 	}
 
@@ -75,10 +75,6 @@ func (facts permissionFacts) textMayBeNew() bool {
 	isMissingOrStub := !facts.present.text.IsKnown() || facts.isTextOutdated
 	wasMigratedWithoutText := facts.noted.database.IsKnown() && !facts.noted.text.IsKnown()
 	return (hasDatabase && isMissingOrStub) || wasMigratedWithoutText
-}
-
-func (facts permissionFacts) lacksOnlyDatabase() bool {
-	return facts.present.text.IsKnown() && !facts.present.database.IsKnown()
 }
 
 // preferPrivate returns other if own is public and other is private. Otherwise it returns own.

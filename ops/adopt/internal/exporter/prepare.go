@@ -191,12 +191,8 @@ func (e *Export) isBareDatabase(t *plan.Table) bool {
 func (e *Export) mayBeBare(t *plan.Table) bool {
 	original := e.trackedOriginal(t)
 	hadText := original.Path != "" && original.Database == ""
-	return !hadText && lacksText(t.Name)
-}
-
-func lacksText(table dict.Name) bool {
-	_, err := os.Lstat(table.Map)
-	return errors.Is(err, fs.ErrNotExist)
+	_, err := os.Lstat(t.Name.Map)
+	return !hadText && errors.Is(err, fs.ErrNotExist)
 }
 
 // compareEntries reads an original table, and sets its State. Its Source and Counts are set if it has a text that can be edited, or is a

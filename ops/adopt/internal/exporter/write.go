@@ -120,7 +120,9 @@ func (e *Export) backUpFiles(t *plan.Table, databaseSuffix string) error {
 		}
 		t.AddNote(fmt.Sprintf("the previous content of %s is saved in %s", t.Name.Map+suffix, backup+suffix))
 	}
-	e.noteBackupOfLostLines(t, backup)
+	if keys := e.keysOfLostLines(t); len(keys) > 0 {
+		t.AddNote(fmt.Sprintf("the lines that the raft table lacks are now only in %s: %s", backup, verify.Abridge(keys)))
+	}
 	return nil
 }
 

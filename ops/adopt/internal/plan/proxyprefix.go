@@ -100,7 +100,7 @@ func (p *Plan) prefixObstacle(t *Table, u *Use) string {
 func (p *Plan) fileObstacle(table dict.Name) string {
 	owner := p.mailOwner()
 	for _, path := range append(load.DomainFiles(table), table.Map) {
-		if isUnreadableFor(path, owner) {
+		if lacksPermission(owner, path, othersMayRead) {
 			return fmt.Sprintf("proxymap(8) must open %s as the user %s; let that user's group read it, and repeat this command", path, owner)
 		}
 	}
@@ -122,11 +122,6 @@ func programFailingWithProxy(u *Use) (program string, fails bool) {
 		}
 	}
 	return "", false
-}
-
-// isUnreadableFor reports whether the mode of a file keeps an account from reading it.
-func isUnreadableFor(path, name string) bool {
-	return lacksPermission(name, path, othersMayRead)
 }
 
 // lacksPermission reports whether an existing file denies an account a permission, which is given as the bit for other users.

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
 )
@@ -20,16 +19,13 @@ func (t *Table) isNamedBy(word string) bool {
 	return dict.TrimProxy(word) == t.Name.String() || raftTable != "" && word == raftTable
 }
 
-// matches reports whether a word selects a table. referrers is the result of Settings.Referrers.
-func (t *Table) matches(word string, referrers map[string][]*observe.Parameter) bool {
-	found := usage.Found{Name: t.Name, Uses: t.Uses}
-	return t.isNamedBy(word) || found.Matches(word, referrers)
-}
-
 // matching returns the tables that a word selects.
 func (p *Plan) matching(word string) []*Table {
 	referrers := p.Settings.Referrers()
-	return slices.DeleteFunc(slices.Clone(p.Tables), func(t *Table) bool { return !t.matches(word, referrers) })
+	return slices.DeleteFunc(slices.Clone(p.Tables), func(t *Table) bool {
+		found := usage.Found{Name: t.Name, Uses: t.Uses}
+		return !t.isNamedBy(word) && !found.Matches(word, referrers)
+	})
 }
 
 // applySelection excludes the tables that the operator does not want to share. The record remembers --except until --only selects
