@@ -157,7 +157,6 @@ func (m *Monitor) observe(instance *mta.Instance) observation {
 	return seen
 }
 
-// attachedServices returns the services of an instance whose front ends are attached.
 func (m *Monitor) attachedServices(configDir string) []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -18,7 +18,6 @@ type omissions struct {
 	tooLong    int // the database cannot store their keys
 }
 
-// canStore reports whether a type of database can store a key.
 func canStore(databaseType string, key []byte) bool {
 	return databaseType != "lmdb" || len(key) <= maxLMDBKey
 }

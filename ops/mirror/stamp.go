@@ -55,7 +55,6 @@ func (m *Mirror) hasLostStamp() bool {
 	return m.hadStamp && len(m.stampSuffixes()) == 0
 }
 
-// renewStamp replaces the stamp, or creates it.
 func (m *Mirror) renewStamp(ctx context.Context) error {
 	path := stamp.Path(m.Target.Map)
 	var err error

@@ -258,7 +258,6 @@ func ModelPath(path string) string {
 	return filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".permissions")
 }
 
-// firstExisting returns the first of the paths that exists, or "" if none does.
 func firstExisting(paths ...string) string {
 	for _, path := range paths {
 		if _, err := os.Stat(path); err == nil {

@@ -103,7 +103,6 @@ func VersionOf(path string) FileVersion {
 // fileVersions has the versions of files that are too large to compare, by path.
 type fileVersions map[string]FileVersion
 
-// add records the present version of a file.
 func (v fileVersions) add(path string) {
 	v[path] = VersionOf(path)
 }

@@ -164,7 +164,6 @@ func (m *Monitor) postLocked(findings []finding) error {
 	return board.Post(m.config.Board, subject, findings)
 }
 
-// allFindings yields the findings of all relays, with their names.
 func (m *Monitor) allFindings(yield func(relay string, f finding) bool) {
 	for server, findings := range board.Posts[[]finding](m.config.Board, subject) {
 		for _, f := range findings {

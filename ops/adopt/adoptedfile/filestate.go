@@ -60,7 +60,6 @@ type observation struct {
 	mergeLeavesEditsOut bool // merging the file would leave out some edits, such as conflicts
 }
 
-// stateOf returns the state of a file.
 func stateOf(o observation) fileState {
 	switch {
 	case o.isMissing:

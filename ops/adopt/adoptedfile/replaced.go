@@ -41,7 +41,6 @@ func keysDeletedOnlyFromFile(f Facts) []string {
 	return keysPresentIn(keysOf(f.TableType, f.Table), lost)
 }
 
-// keysPresentIn returns those of the keys that a table has.
 func keysPresentIn(table *packed.Table, keys []string) []string {
 	var present []string
 	for _, key := range keys {

@@ -104,7 +104,6 @@ func (w *Watcher) hasTableChanged(ctx context.Context) bool {
 	return err == nil && (table.Digest != w.lastTable.Digest || table.Settings.Settings != w.lastTable.Settings.Settings)
 }
 
-// findTable returns the description of the table, and whether it exists.
 func (w *Watcher) findTable(ctx context.Context) (fsm.TableInfo, bool, error) {
 	all, err := w.To.Tables(ctx)
 	if err != nil {
@@ -118,7 +117,6 @@ func (w *Watcher) findTable(ctx context.Context) (fsm.TableInfo, bool, error) {
 	return fsm.TableInfo{}, false, nil
 }
 
-// importContent imports the content of the file.
 func (w *Watcher) importContent(ctx context.Context, opts tables.ImportOptions, file tablefile.File) (tables.ImportResult, error) {
 	if w.isFirstImport() {
 		return w.importFirst(ctx, opts, file)

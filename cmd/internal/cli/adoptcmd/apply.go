@@ -23,7 +23,6 @@ func (c *adoptCommand) relayConfig() adopt.RelayConfig {
 	}
 }
 
-// printStage announces a stage of the migration.
 func (c *adoptCommand) printStage(name string) {
 	if c.WantsShortForm() {
 		c.Printf("... %s", name)

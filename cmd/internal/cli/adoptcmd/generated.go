@@ -74,7 +74,6 @@ func (c *adoptCommand) generatedFilesError(files []adopt.GeneratedFile) error {
 			watch, except, force)
 }
 
-// repeatedCommandWithout returns the present command, without the named flags.
 func (c *adoptCommand) repeatedCommandWithout(omitted ...string) app.Suggestion {
 	command := c.Suggest("adopt")
 	for _, flag := range c.givenFlags {

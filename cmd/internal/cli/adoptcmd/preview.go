@@ -105,7 +105,6 @@ func (m *migration) isPending() bool {
 	return !m.steps.IsEmpty() || m.settings.IsUnfinished()
 }
 
-// previewResult returns the JSON of a preview.
 func (c *adoptCommand) previewResult(p preview) adoptResult {
 	automatic := p.steps
 

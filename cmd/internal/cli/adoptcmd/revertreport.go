@@ -59,7 +59,6 @@ func (c *adoptCommand) printReverted(r *revert, outcome *adopt.Outcome) error {
 	return nil
 }
 
-// printLeaveOverview prints the heading of a revert, one row for each table, and the notes about the tables.
 func (c *adoptCommand) printLeaveOverview(r *revert) {
 	if r.status != nil {
 		c.printHeading(r.progress, describeAgent(r.status))
@@ -111,7 +110,6 @@ func (c *adoptCommand) printShortLeaveTables(r *revert) {
 	c.PrintBlankLine()
 }
 
-// leaveGrid lists what becomes of each raft table.
 func leaveGrid(r *revert) *screen.Grid {
 	g := screen.NewGrid("TABLE", "IN", "BECOMES", "ITS FILES")
 	for _, table := range r.Tables() {

@@ -166,7 +166,6 @@ func (c *adoptCommand) printDifferences(tables []*adopt.Table) {
 	}
 }
 
-// printShortResult prints the result of a migration with --apply.
 func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 	result, canRevert := c.describeResult(m, outcome)
 	c.PrintWrapped(result)

@@ -108,7 +108,6 @@ func (r *Relay) removalStages(c *diff.Change, agentFiles rollout.Files, record *
 	return []rollout.Stage{removal, recording}
 }
 
-// withoutMirrors returns a copy of a record that lacks some mirrors.
 func withoutMirrors(record *migration.Record, mirrors []api.MirrorState) *migration.Record {
 	record = record.Clone()
 	for _, m := range mirrors {

@@ -32,7 +32,6 @@ func (r *Relay) hasBrokenLookups(c *diff.Change) bool {
 	return slices.Contains(c.Broken, r.Host.Settings.Value("proxymap_service_name"))
 }
 
-// editsOfBrokenServices returns the edits with which a revert replaces the broken services.
 func editsOfBrokenServices(c *diff.Change) []diff.Edit {
 	var edits []diff.Edit
 	for _, name := range c.Broken {

@@ -33,7 +33,6 @@ type draft struct {
 	edits  map[string]Edit // the latest for each target
 }
 
-// newDraft returns a draft without edits.
 func newDraft(s *observe.Settings, record *migration.Record) *draft {
 	return &draft{
 		main:   cfedit.ParseMain(s.MainCF),

@@ -103,12 +103,10 @@ func (f passwordFilter) hideList(list string) string {
 	return strings.Join(words, ",")
 }
 
-// hideInMain returns the text of main.cf without its passwords.
 func (f passwordFilter) hideInMain(text string) string {
 	return f.hide(text, maincf.ParseMain("", text).Assignments)
 }
 
-// hideInMaster returns the text of master.cf without its passwords.
 func (f passwordFilter) hideInMaster(text string) string {
 	var options []maincf.Assignment
 	for _, service := range maincf.ParseMaster("", text).Services {

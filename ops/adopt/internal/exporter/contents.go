@@ -37,7 +37,6 @@ type contents struct {
 	kept []load.KeptEntry // the temporary entries that become permanent
 }
 
-// newContents returns the contents for some entries of a raft table, with their notes.
 func newContents(name string, table *fsm.Table, entries *packed.Table) *contents {
 	c := &contents{name: name, table: table, entries: entries}
 	if table.Type == dict.TypeCIDR {

@@ -227,7 +227,6 @@ func (e *textEditor) entryLine(key, value, note string) string {
 	return strings.ReplaceAll(text.String(), "\n", e.newline)
 }
 
-// comment returns the line for a note.
 func (e *textEditor) comment(note string) string {
 	line, _, _ := strings.Cut(e.entryLine("key", "value", note), "\n")
 	return line + "\n"

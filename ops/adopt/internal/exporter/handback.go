@@ -107,7 +107,6 @@ func newSingleExport(p *plan.Plan, original Original, wanted *contents) (*Export
 	return export, target
 }
 
-// checkHandedBack returns an error unless a table that was just written has the wanted entries.
 func checkHandedBack(name dict.Name, written *load.Source, wanted *contents) error {
 	differences, err := wanted.differences(written)
 	if err != nil {

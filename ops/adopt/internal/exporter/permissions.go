@@ -77,7 +77,6 @@ func (facts permissionFacts) textMayBeNew() bool {
 	return (hasDatabase && isMissingOrStub) || wasMigratedWithoutText
 }
 
-// preferPrivate returns other if own is public and other is private. Otherwise it returns own.
 func preferPrivate(own, other adoptedfile.Permissions) adoptedfile.Permissions {
 	if own.IsPublic() && other.IsPrivate() {
 		return other

@@ -134,7 +134,6 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 	return adoptedfile.Decide(facts).Entries
 }
 
-// isTextNewer reports whether the text of a table was written after its database.
 func isTextNewer(table dict.Name) bool {
 	text, textErr := os.Stat(table.Map)
 	database, databaseErr := os.Stat(dbfile.FindFile(table.String()))

@@ -62,7 +62,6 @@ func findCandidates(table *fsm.Table, uses []catalog.Use) []temporaryEntry {
 	return candidates
 }
 
-// rolesOf combines the roles of all uses of a table.
 func rolesOf(uses []catalog.Use) tableRoles {
 	var roles tableRoles
 	for _, use := range uses {
@@ -81,7 +80,6 @@ func rolesOf(uses []catalog.Use) tableRoles {
 	return roles
 }
 
-// classifyEntry returns the kind of one entry in a table.
 func classifyEntry(table *fsm.Table, roles tableRoles, key, value string) entryKind {
 	switch {
 	case isDomainKey(table, roles, key):

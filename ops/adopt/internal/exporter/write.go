@@ -69,7 +69,6 @@ func (f tableFile) Permissions(path string) safefile.Options {
 	return optionsForNewFile(f.permissions.database, f.table.Name.Map)
 }
 
-// writeFiles writes the text and the database of an original table.
 func (e *Export) writeFiles(ctx context.Context, t *plan.Table, databaseSuffix, configDir string) error {
 	files := tableFile{contents: e.contents[t], table: t, databasePath: t.Name.Map + databaseSuffix}
 	files.permissions = choosePermissions(e.permissionFactsOf(t, files.databasePath))

@@ -74,7 +74,6 @@ func keepsRaftTable(conflict *plan.Conflict, options plan.Options) bool {
 	return options.Keep || isOnlyOutOfDate
 }
 
-// setStates sets the State of each shared table.
 func setStates(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 	list, err := agent.Tables(ctx)
 	if err != nil {

@@ -139,7 +139,6 @@ func (h *HandBack) importFile(ctx context.Context, table *fsm.Table, fileEntries
 	return err
 }
 
-// checkUnedited returns ErrEditedMeanwhile unless a file has the expected entries.
 func checkUnedited(file api.AdoptedFile, expected *packed.Table) error {
 	entries, err := readEntriesIfExists(file)
 	if err != nil {

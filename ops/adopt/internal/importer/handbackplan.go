@@ -205,7 +205,6 @@ func linesOnlyIn(tableType string, entries, other *packed.Table) []string {
 	return slices.Concat(changes.Added, changes.Changed)
 }
 
-// describeHandBack returns the lines that show a hand-back in the plan.
 func (o *OriginalEdits) describeHandBack(file restoredFile, comparison fileComparison) []string {
 	changes := compareWithTable(file.table.Type, comparison.sourceEntries, comparison.tableEntries)
 	summary := fmt.Sprintf("the raft table %s back into %s, which keeps its comments: %s", file.source.Table, file.source.Path, changes.Counts())

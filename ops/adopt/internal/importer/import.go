@@ -62,7 +62,6 @@ func createCache(ctx context.Context, agent *client.Client, name string) error {
 	})
 }
 
-// importOptions returns the options for the import of a table.
 func importOptions(p *plan.Plan, t *plan.Table) tables.ImportOptions {
 	opts := tables.ImportOptions{Type: t.Source.Type, Force: true}
 

@@ -47,7 +47,6 @@ type Progress struct {
 	OnReview func(review api.Review) // is called before that, with the warnings that a put would get; may be nil
 }
 
-// review calls OnReview, if there is one.
 func (p Progress) review(review api.Review) {
 	if p.OnReview != nil {
 		p.OnReview(review)

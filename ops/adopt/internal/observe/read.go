@@ -134,7 +134,6 @@ func FromSnapshot(snapshot *postfix.Snapshot) *Settings {
 	return s
 }
 
-// addParameters adds the parameters of main.cf.
 func (s *Settings) addParameters(snapshot *postfix.Snapshot) {
 	written := map[string]string{}
 	for _, assignment := range snapshot.Main.Assignments {

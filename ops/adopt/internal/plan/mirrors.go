@@ -30,7 +30,6 @@ func (t *Table) mirrorSetting() observe.AgentSetting {
 	return observe.AgentSetting{Name: "mirror", Value: text}
 }
 
-// needsAliasFormat reports whether the mirror of a table is written in the format of aliases(5).
 func (t *Table) needsAliasFormat() bool {
 	if t.Source != nil {
 		return t.Source.Aliases

@@ -13,7 +13,6 @@ import (
 // All relays of a cluster must arrive at the same raft table for the same file, without asking each other. So a name is derived from
 // the path of the table, unless the operator or an earlier migration has chosen one.
 
-// nameRaftTables gives a name to the raft table of each table that can have one.
 func (p *Plan) nameRaftTables() error {
 	var names []dict.Name
 	for _, t := range p.Tables {

@@ -129,7 +129,6 @@ func (r *Revert) isUnusedLagQuery(table string) bool {
 	})
 }
 
-// removeLastTable removes a last table, or its mirror, from a parameter.
 func (r *Revert) removeLastTable(o occurrence, raftTable string) {
 	r.renames.RemoveWord(o.parameter, o.word)
 	r.LastTables = append(r.LastTables, raftTable)

@@ -13,7 +13,6 @@ import (
 // An operator can limit a migration with --only and --except. Each of their words names a table, its raft table, or a parameter that
 // uses it. An unknown word is an error, so that a typing mistake cannot share a table that was meant to stay local.
 
-// isNamedBy reports whether a word is the name of a table or of its raft table.
 func (t *Table) isNamedBy(word string) bool {
 	raftTable := cmp.Or(t.RaftTable, t.WatchedFor)
 	return dict.TrimProxy(word) == t.Name.String() || raftTable != "" && word == raftTable

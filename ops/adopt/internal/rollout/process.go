@@ -22,7 +22,6 @@ var (
 	proxymapCommand = regexp.MustCompile(`^[^ ]*proxymap `) // the stock program and the front end
 )
 
-// awaitExit waits until all the processes have exited.
 func awaitExit(ctx context.Context, pids []int, limit time.Duration) error {
 	return Retry(ctx, limit, func() error {
 		pids = slices.DeleteFunc(pids, func(pid int) bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) })
