@@ -43,7 +43,6 @@ func nodeWarnings(status cluster.Status) []Warning {
 	return warnings
 }
 
-// conditionWarning returns the warning for a condition that a lower package has found.
 func conditionWarning(kind WarningKind, condition cluster.Condition) Warning {
 	warning := Warning{Kind: kind, Text: condition.Text, Advice: condition.Advice, Impact: ImpactNone}
 	if condition.MayAffectMail {
@@ -123,7 +122,6 @@ func discardWarnings(status cluster.Status) []Warning {
 	return []Warning{{Kind: WarnDiscarded, Text: strings.Join(facts, "; "), Advice: advice, Impact: ImpactUnknown}}
 }
 
-// memberWarnings reports members that are faulty or down.
 func memberWarnings(status cluster.Status) []Warning {
 	var warnings []Warning
 	for _, id := range slices.Sorted(maps.Keys(status.Faults)) {

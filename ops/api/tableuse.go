@@ -86,7 +86,6 @@ func (s *Status) addIfMissing(n tables.Node, name string, lastUse time.Time) {
 	s.AddWarning(missingTableWarning(n, name, lastUse))
 }
 
-// deniedTableWarning returns the warning about a table that Postfix cannot open.
 func deniedTableWarning(denial proxy.Denial) Warning {
 	service := denial.Service
 	if denial.Instance != "" {

@@ -25,17 +25,14 @@ func startWatchdog(ctx context.Context, timeout time.Duration) (context.Context,
 	return ctx, &watchdog{timeout: timeout, timer: timer, cancel: cancel}
 }
 
-// pause stops the countdown.
 func (w *watchdog) pause() {
 	w.timer.Stop()
 }
 
-// restart starts the countdown from the full timeout.
 func (w *watchdog) restart() {
 	w.timer.Reset(w.timeout)
 }
 
-// close stops the watchdog and releases its context.
 func (w *watchdog) close() {
 	w.timer.Stop()
 	w.cancel(nil)

@@ -90,7 +90,6 @@ func encodeEntries(annotations []dict.Annotation, entries iter.Seq2[[]byte, []by
 	}
 }
 
-// importQuery encodes the options of an import that the API supports.
 func importQuery(opts tables.ImportOptions) url.Values {
 	query := url.Values{
 		"type":         {opts.Type},

@@ -34,7 +34,6 @@ func (c *Client) PutExact(ctx context.Context, table string, key, value []byte, 
 	return c.put(ctx, entryRequest(http.MethodPut, table, key, force), value, details)
 }
 
-// put sends a request for one entry, with the value and the details as its body.
 func (c *Client) put(ctx context.Context, req request, value []byte, details api.EntryDetails) error {
 	// JSON would silently turn invalid bytes into replacement characters.
 	if details.Note != nil && !utf8.ValidString(*details.Note) {

@@ -35,7 +35,6 @@ func (s *Session) admit(change submission) error {
 	return nil
 }
 
-// requirePrivilege returns an error unless the caller has a privilege.
 func (s *Session) requirePrivilege(change submission, privilege tables.Privilege) error {
 	switch privilege {
 	case tables.ManagesTables:
@@ -54,7 +53,6 @@ func (s *Session) requirePrivilege(change submission, privilege tables.Privilege
 	return s.rights.RequireWriter()
 }
 
-// authorizeTable returns an error unless the caller may make a change to a table.
 func (s *Session) authorizeTable(change submission, table string) error {
 	if change.SparesTokens && dict.IsReserved(table) {
 		return auth.Denied("tokens cannot be changed this way").Because(api.ReasonTokenTable)

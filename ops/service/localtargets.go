@@ -48,7 +48,6 @@ func guardLocalTargets(r *inspection) error {
 	})
 }
 
-// localTargetWarnings returns a warning for each table in which a plan writes local targets.
 func (s *Session) localTargetWarnings(ctx context.Context, plan *tables.Plan) []api.Warning {
 	relays := s.service.config.Relays.Usage(ctx)
 	var warnings []api.Warning

@@ -16,10 +16,8 @@ import (
 	"postraft/ops/tables/changeset"
 )
 
-// maxPreviewEntries is how many entries a preview lists.
 const maxPreviewEntries = 20
 
-// newPreview lists the first changes of a dry run.
 func newPreview(changes iter.Seq2[string, fsm.Change]) *api.Preview {
 	preview := &api.Preview{Entries: []api.PreviewEntry{}, Routes: []api.PreviewRoute{}}
 	for table, change := range changes {

@@ -13,7 +13,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// markSynchronized sets RestoredTable.Synchronized.
 func (s *Service) markSynchronized(restored []tables.RestoredTable) {
 	for i, table := range restored {
 		_, hasSource := s.config.Sources.SourceOf(table.Table)

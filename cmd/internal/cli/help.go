@@ -23,7 +23,6 @@ const (
 	flagIndent    = 28 // where the description of a flag starts
 )
 
-// rootHelpEnd is the last part of "postraft --help".
 const rootHelpEnd = `
 "postraft agent" runs on each host. The other commands talk to the agent on this
 host, or with --api to one on another host. To form a cluster, use "postraft

@@ -118,7 +118,6 @@ First steps:
 	return root
 }
 
-// addGroup adds commands under one heading of the help.
 func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command) {
 	root.AddGroup(&cobra.Group{ID: id, Title: title})
 	for _, cmd := range commands {

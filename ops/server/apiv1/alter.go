@@ -14,7 +14,6 @@ type SettingsBody struct{ change dict.SettingsChange }
 // UnmarshalJSON implements json.Unmarshaler.
 func (b *SettingsBody) UnmarshalJSON(text []byte) error { return b.change.UnmarshalAPI(text) }
 
-// setTable changes some settings of a table.
 func setTable(r *gate.Request) error {
 	body, err := gate.DecodeJSON[SettingsBody](r)
 	if err != nil {
@@ -30,7 +29,6 @@ func setTable(r *gate.Request) error {
 	return submitCommand(r, &fsm.Set{Table: r.Table, Change: change})
 }
 
-// dropTable deletes a table with all its entries.
 func dropTable(r *gate.Request) error {
 	return submitCommand(r, &fsm.Drop{Table: r.Table})
 }

@@ -17,7 +17,6 @@ import (
 // entryETag matches the ETag of an entry, with or without its quotes.
 var entryETag = regexp.MustCompile(`^"?[0-9a-f]{64}"?$`)
 
-// applyBatch changes entries of several tables atomically.
 func applyBatch(r *gate.Request) (api.BatchReply, error) {
 	edits, err := decodeBatch(r)
 	if err != nil {

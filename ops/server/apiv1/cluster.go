@@ -14,7 +14,6 @@ import (
 //go:embed openapi.json
 var openAPIDocument []byte
 
-// getOpenAPI returns the OpenAPI description of the endpoints that a token can use.
 func getOpenAPI(*gate.Request) (json.RawMessage, error) {
 	return openAPIDocument, nil
 }
@@ -24,7 +23,6 @@ func getStatus(r *gate.Request) (api.Status, error) {
 	return r.Session.Status()
 }
 
-// listMembers returns the members of the cluster.
 func listMembers(r *gate.Request) ([]cluster.Member, error) {
 	text := r.Query("wait_index")
 	if text == "" {
@@ -37,22 +35,18 @@ func listMembers(r *gate.Request) ([]cluster.Member, error) {
 	return r.Session.MembersAt(r.Context(), index)
 }
 
-// joinCluster makes the node join the members whose gossip addresses are in the query.
 func joinCluster(r *gate.Request) error {
 	return r.Session.Join(r.Context(), r.URL.Query()["address"])
 }
 
-// leaveCluster permanently removes the node from its cluster.
 func leaveCluster(r *gate.Request) error {
 	return r.Session.Leave(r.Context())
 }
 
-// removeMember removes a member that is permanently down.
 func removeMember(r *gate.Request) error {
 	return r.Session.RemoveMember(r.Context(), r.PathValue("name"))
 }
 
-// transferLeader transfers the leadership to the voter named in the query, or to any other.
 func transferLeader(r *gate.Request) error {
 	return r.Session.TransferLeader(r.Context(), r.Query("name"))
 }
@@ -63,17 +57,14 @@ func operateKeyring(r *gate.Request) ([]keyring.Member, error) {
 	return r.Session.Keyring(r.Context(), r.Query("do"), r.Query("fingerprint"))
 }
 
-// listSources returns the state of the tables that are synchronized from a source.
 func listSources(r *gate.Request) ([]api.SourceState, error) {
 	return r.Session.SourceStates(r.Context())
 }
 
-// forgetSource ends a source that no node defines any more.
 func forgetSource(r *gate.Request) error {
 	return r.Session.ForgetSource(r.Table)
 }
 
-// getConfiguration says where the agent's settings are.
 func getConfiguration(r *gate.Request) (api.AgentConfiguration, error) {
 	configuration, err := r.Session.Configuration()
 	if err != nil {
@@ -83,7 +74,6 @@ func getConfiguration(r *gate.Request) (api.AgentConfiguration, error) {
 	return configuration, err
 }
 
-// reloadAgent makes the agent read its settings again.
 func reloadAgent(r *gate.Request) error {
 	return r.Session.Reload(r.Context())
 }

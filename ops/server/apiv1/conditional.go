@@ -155,7 +155,6 @@ func setImportETag(r *gate.Request, version uint64) {
 	r.Writer.Header().Set("ETag", etag)
 }
 
-// hashJSON returns a hash of the JSON encoding of a value.
 func hashJSON[T any](value T) string {
 	hash := sha256.New()
 	json.NewEncoder(hash).Encode(value) // The types of all replies can be encoded.

@@ -110,7 +110,6 @@ func (b PutBody) value() (value []byte, ok bool) {
 	return value, len(value) > 0
 }
 
-// putEntry writes one entry.
 func putEntry(r *gate.Request) error {
 	body, err := gate.DecodeJSON[PutBody](r)
 	if err != nil {
@@ -139,7 +138,6 @@ type MembersBody struct {
 	Remove []string `json:"remove"`
 }
 
-// editMembers adds recipients to an alias, and removes others.
 func editMembers(r *gate.Request) error {
 	body, err := gate.DecodeJSON[MembersBody](r)
 	if err != nil {

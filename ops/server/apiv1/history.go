@@ -60,7 +60,6 @@ func listChanges(r *gate.Request) error {
 	return nil
 }
 
-// parseFilter returns the filter that the query describes.
 func parseFilter(r *gate.Request) (tables.Filter, error) {
 	// This endpoint has the table in the query. FoldedKey and the request log need to know it.
 	r.Table = r.Query("table")
@@ -105,7 +104,6 @@ func undoEntry(r *gate.Request) (UndoEntryReply, error) {
 	return UndoEntryReply{Event: result.Reverted, Review: result.Review}, nil
 }
 
-// undoChange reverts everything that was changed at one raft index.
 func undoChange(r *gate.Request) (UndoChangeReply, error) {
 	index, err := requiredNumber(r, "index")
 	if err != nil {

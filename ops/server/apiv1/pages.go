@@ -21,7 +21,6 @@ import (
 // plainPathCharacters are the slash and the unreserved characters of RFC 3986.
 const plainPathCharacters = "/abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
 
-// linkToNextPage adds the Link header to a reply.
 func linkToNextPage(r *gate.Request, after string) {
 	query := r.URL.Query()
 	query.Set("after", after)

@@ -8,7 +8,6 @@ import (
 	"postraft/ops/service"
 )
 
-// defaultPageSize is the number of entries in a page if the request has no limit.
 const defaultPageSize = 100
 
 // pageSize returns the query parameter "limit", reduced to api.MaxPageSize.
@@ -41,7 +40,6 @@ func optionalNumber(r *gate.Request, name string) (uint64, error) {
 	return requiredNumber(r, name)
 }
 
-// writeOptions returns the options of a change that its query has.
 func writeOptions(r *gate.Request) service.WriteOptions {
 	return service.WriteOptions{
 		DryRun:         r.Flag("dry_run"),

@@ -46,7 +46,6 @@ func withoutResult(fn func(r *gate.Request) error) handler {
 	}
 }
 
-// writeJSON sends a successful reply.
 func writeJSON[T any](r *gate.Request, result T) {
 	header := r.Writer.Header()
 	header.Set("Content-Type", jsonMediaType)

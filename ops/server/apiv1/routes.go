@@ -39,7 +39,6 @@ func WithCore(features ...Endpoints) Endpoints {
 	return all
 }
 
-// endpoints returns those of the core.
 func endpoints() Endpoints {
 	var (
 		anyToken       = gate.Policy{Needs: auth.Authenticated}
@@ -145,7 +144,6 @@ func serveEndpoint(g *gate.Gate, e Endpoint) http.Handler {
 	})
 }
 
-// methodsByPath returns the methods that each path supports.
 func methodsByPath(all Endpoints) map[string][]string {
 	methods := map[string][]string{}
 	for pattern := range all {

@@ -5,7 +5,6 @@ import (
 	"postraft/ops/server/gate"
 )
 
-// saveSnapshot streams a snapshot of all tables.
 func saveSnapshot(r *gate.Request) error {
 	return r.Session.SaveSnapshot(r.Context(), r.Writer)
 }

@@ -18,7 +18,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// listTables describes the tables that the caller may read.
 func listTables(r *gate.Request) ([]fsm.TableInfo, error) {
 	if limit := r.Session.InputLimit(); limit > 0 {
 		r.Writer.Header().Set(api.InputLimitHeader, strconv.FormatInt(limit, 10))
@@ -143,7 +142,6 @@ func importStream(r *gate.Request, request service.ImportRequest) (service.Resul
 	return r.Session.ImportEntries(ctx, request, entries)
 }
 
-// importOptions returns the options in the query.
 func importOptions(r *gate.Request) tables.ImportOptions {
 	opts := tables.ImportOptions{
 		Type:       r.Query("type"),
@@ -247,7 +245,6 @@ func writeDiff(r *gate.Request, changes iter.Seq[fsm.Change], reading api.Readin
 	return nil
 }
 
-// restoreTable restores the content that a table had at a raft index.
 func restoreTable(r *gate.Request) (RestoreReply, error) {
 	index, err := requiredNumber(r, "index")
 	if err != nil {
@@ -261,7 +258,6 @@ func restoreTable(r *gate.Request) (RestoreReply, error) {
 	return RestoreReply{ImportResult: result.ImportReport(), Review: result.Review}, nil
 }
 
-// getTableUses reports which Postfix services have recently used a table.
 func getTableUses(r *gate.Request) (api.TableUses, error) {
 	return r.Session.TableUses(r.Context(), r.Table)
 }

@@ -18,7 +18,6 @@ type CreateTokenBody struct {
 	Expires *string `json:"expires"`
 }
 
-// createToken creates a token and returns its secret.
 func createToken(r *gate.Request) (string, error) {
 	body, err := gate.DecodeJSON[CreateTokenBody](r)
 	if err != nil {
@@ -33,12 +32,10 @@ func createToken(r *gate.Request) (string, error) {
 	return r.Session.CreateToken(r.Context(), token)
 }
 
-// listTokens returns the tokens that the caller may manage.
 func listTokens(r *gate.Request) ([]api.Token, error) {
 	return r.Session.Tokens()
 }
 
-// editToken changes the rights of the token that the path names.
 func editToken(r *gate.Request) (api.Token, error) {
 	change, err := gate.DecodeJSON[api.TokenChange](r)
 	if err != nil {
@@ -47,7 +44,6 @@ func editToken(r *gate.Request) (api.Token, error) {
 	return r.Session.EditToken(r.Context(), r.PathValue("name"), change)
 }
 
-// revokeToken deletes the token that the path names.
 func revokeToken(r *gate.Request) error {
 	return r.Session.RevokeToken(r.Context(), r.PathValue("name"))
 }

@@ -34,7 +34,6 @@ func (r *Request) SendDownload(write func(w io.Writer) error) {
 	write(r.Writer) // This fails only if the client has disconnected.
 }
 
-// A byteCounter counts the bytes that are written to it.
 type byteCounter int64
 
 // Write implements io.Writer.

@@ -33,7 +33,6 @@ const (
 	unicodeEscapeLen = len(`\u0000`)
 )
 
-// readPayload reads the whole body into Payload.
 func (r *Request) readPayload() error {
 	payload, err := io.ReadAll(http.MaxBytesReader(r.Writer, r.Body, MaxPayload))
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {

@@ -111,7 +111,6 @@ func isAudited(r *Request, policy Policy) bool {
 	}
 }
 
-// failureLevel returns the level at which a failed request is logged.
 func failureLevel(kind api.Kind) slog.Level {
 	switch kind {
 	case api.Internal:

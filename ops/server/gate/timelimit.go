@@ -66,7 +66,6 @@ func (l *timeLimit) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// stop releases the timer and the context.
 func (l *timeLimit) stop() {
 	l.timer.Stop()
 	l.cancel(nil)

@@ -66,7 +66,6 @@ func (s *Server) serveReadiness(w http.ResponseWriter) {
 	writeText(w, code, strings.Join(lines, "\n"))
 }
 
-// pageData is the data for page.html.
 type pageData struct {
 	Version string
 	Now     time.Time
@@ -84,7 +83,6 @@ type pageData struct {
 	MembersErr error // why Members is empty
 }
 
-// servePage renders the status page.
 func (s *Server) servePage(w http.ResponseWriter, r *http.Request) {
 	data := s.collectPageData(r.Context())
 	data.Refreshes = r.URL.Query().Has("refresh")

@@ -46,7 +46,6 @@ func writeRaftMetrics(w metricWriter, status api.Status) {
 	w.gauge("alarms", "Number of members that the leader considers unhealthy; 0 on other nodes.", float64(alarms))
 }
 
-// writeNodeMetrics reports the health of the node itself.
 func writeNodeMetrics(w metricWriter, status api.Status) {
 	w.flag("ready", "1 if this node has caught up with its cluster, and answers all lookups.", status.Ready)
 	w.gauge("staleness_seconds", "Time since the last contact with a leader, or since the start if there was none; 0 on the leader.",
@@ -71,7 +70,6 @@ func writeNodeMetrics(w metricWriter, status api.Status) {
 	}
 }
 
-// writeTaskMetrics reports on the agent's background tasks.
 func writeTaskMetrics(w metricWriter, status api.Status) {
 	failing := map[string]int{}
 	for _, warning := range status.TypedWarnings {
@@ -113,7 +111,6 @@ func writeSnapshotMetrics(w metricWriter, snapshots api.SnapshotState) {
 	}
 }
 
-// writeTableMetrics reports the size of each table and of all together.
 func writeTableMetrics(w metricWriter, status api.Status) {
 	w.gauge("tables_memory_bytes", "Estimated memory used by all tables.", float64(status.TableMemory.Taken))
 	w.gauge("max_table_bytes", "Memory limit for all tables: the smallest limit of all voters.", float64(status.TableMemory.Limit))
@@ -144,7 +141,6 @@ func writeTableMetrics(w metricWriter, status api.Status) {
 	}
 }
 
-// writeProxymapMetrics reports the requests of Postfix.
 func writeProxymapMetrics(w metricWriter, counts proxy.Counts) {
 	w.histogram("lookup_duration_seconds", "Time from the arrival of a lookup to its reply.", counts.Lookup)
 	w.histogram("write_duration_seconds", "Time from the arrival of an update or delete to its reply.", counts.Write)
@@ -171,7 +167,6 @@ func writeProxymapMetrics(w metricWriter, counts proxy.Counts) {
 	}
 }
 
-// writeRequestMetrics reports the requests of one service for one table.
 func writeRequestMetrics(w metricWriter, serviceLabel label, table proxy.TableCounts) {
 	tableLabel := label{"table", table.Name}
 
@@ -193,7 +188,6 @@ func writeRequestMetrics(w metricWriter, serviceLabel label, table proxy.TableCo
 		table.Denied, serviceLabel, tableLabel)
 }
 
-// writeFallbackMetrics reports on the fallback copies of this relay.
 func writeFallbackMetrics(w metricWriter, states []api.FallbackState) {
 	for _, state := range states {
 		table := label{"table", state.Table}

@@ -173,7 +173,6 @@ func mayBeDNSRebinding(r *http.Request) bool {
 	return host != "" && host != "localhost" && !isIPAddress
 }
 
-// writeText sends a plain-text reply.
 func writeText(w http.ResponseWriter, status int, body string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)

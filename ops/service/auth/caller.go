@@ -99,7 +99,6 @@ func (c Caller) IsRestricted() bool {
 	return len(c.token.Tables) > 0 || c.HasDomains()
 }
 
-// formatTime formats a time for an error message.
 func formatTime(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }

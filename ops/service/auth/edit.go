@@ -47,7 +47,6 @@ func setIfGiven[T any](field, given *T) {
 	}
 }
 
-// haveSameRights reports whether two tokens allow the same.
 func haveSameRights(a, b api.Token) bool {
 	return slices.Equal(a.Tables, b.Tables) && slices.Equal(a.Domains, b.Domains) && a.Write == b.Write && a.Admin == b.Admin &&
 		a.Manage == b.Manage

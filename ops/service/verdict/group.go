@@ -16,7 +16,6 @@ type group struct {
 	warnings []api.Warning
 }
 
-// groupWarnings returns the groups in the order of their first warnings.
 func groupWarnings(status api.Status) []*group {
 	// A missing table has a warning of its own, whose remedy also repairs the mirror.
 	warnings := slices.DeleteFunc(slices.Clone(status.TypedWarnings), func(w api.Warning) bool {

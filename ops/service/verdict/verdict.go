@@ -68,7 +68,6 @@ func withoutPrematureReload(incidents []api.Incident, status api.Status) []api.I
 	return slices.DeleteFunc(incidents, isReload)
 }
 
-// describe returns the incident of a group.
 func (g *group) describe(status api.Status) api.Incident {
 	main := g.warnings[0]
 	if isEditedFile(main) && len(g.warnings) > 1 {
@@ -123,7 +122,6 @@ func lacksQuorum(status api.Status) bool {
 	return len(down) > 0 && 2*len(down) >= len(status.VoterIDs)
 }
 
-// describeMail returns the effect on mail of a group with a main warning and an impact.
 func describeMail(main api.Warning, impact api.Impact) string {
 	relays := strings.Join(main.Nodes, " and ")
 	switch {
@@ -164,7 +162,6 @@ func describePublishedFile(impact api.Impact) string {
 	}
 }
 
-// summary says what is wrong.
 func (g *group) summary(status api.Status) string {
 	main := g.warnings[0]
 	alike := slices.DeleteFunc(slices.Clone(g.warnings), func(w api.Warning) bool { return w.Kind != main.Kind })
@@ -251,7 +248,6 @@ func (g *group) addUnusableCopy(incident *api.Incident, copies []api.FallbackSta
 	}
 }
 
-// impactOf returns what the condition behind one warning does to mail.
 func impactOf(warning api.Warning) api.Impact {
 	if warning.Impact != "" {
 		return warning.Impact

@@ -14,7 +14,6 @@ import (
 	"postraft/ops/api"
 )
 
-// agentCommand implements "postraft agent".
 type agentCommand struct {
 	*app.App
 	flags      *pflag.FlagSet

@@ -43,7 +43,6 @@ func (a *App) PrintImport(done Confirmation, reply api.ImportReply) error {
 	return a.PrintChange(done, reply, "%s: %s", result.Table, describe.ImportCounts(result))
 }
 
-// describePlannedImport says what the import of a dry run would do to its table.
 func describePlannedImport(result tables.ImportResult) string {
 	counts := describe.CountsOfImport(result)
 	switch {

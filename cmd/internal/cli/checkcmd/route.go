@@ -23,7 +23,6 @@ import (
 // maxListedCopies is how many destinations route prints without --verbose.
 const maxListedCopies = 10
 
-// routeCommand implements "postraft route".
 type routeCommand struct {
 	*app.App
 	mail       route.Mail

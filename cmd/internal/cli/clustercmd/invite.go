@@ -11,7 +11,6 @@ import (
 	"postraft/ops/api"
 )
 
-// inviteCommand implements "postraft invite".
 type inviteCommand struct {
 	*app.App
 	configFile string

@@ -39,7 +39,6 @@ func isFileName(argument string) bool {
 	return strings.Contains(argument, "/") && !strings.Contains(argument, "://")
 }
 
-// ownAddressError returns the error for a join that has named only this node.
 func ownAddressError(address string) *api.Error {
 	const cause = "no other node was contacted, because %s is this node's own address"
 	return api.Errorf(api.Retry, cause, address).WithCause(cause, address).Advise(joinAnotherNode)

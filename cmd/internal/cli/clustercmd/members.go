@@ -20,7 +20,6 @@ import (
 	"postraft/ops/api"
 )
 
-// membersCommand implements "postraft members".
 type membersCommand struct {
 	*app.App
 	byPostfix bool
@@ -71,7 +70,6 @@ func (c *membersCommand) run(ctx context.Context, _ []string) error {
 	return nil
 }
 
-// printMembers prints one row for each member, followed by their faults.
 func (c *membersCommand) printMembers(members []cluster.Member) {
 	g := screen.NewGrid("NAME", "ROLE", "LEADER", "ALIVE", "APPLIED", "ADDRESS", "VERSION", "ID", "ZONE")
 	for _, m := range members {

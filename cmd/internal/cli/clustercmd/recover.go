@@ -20,7 +20,6 @@ import (
 	"postraft/ops/api"
 )
 
-// recoverCommand implements "postraft recover".
 type recoverCommand struct {
 	*app.App
 	flags      *pflag.FlagSet

@@ -117,7 +117,6 @@ func Describe(cmd *cobra.Command, err error) (message string, code int) {
 	return "postraft: " + withHint(failure.withSubject(described.Error()), failure.Hint), ExitCode(described.Kind)
 }
 
-// defaultAdvice returns the advice for an error that has none of its own.
 func defaultAdvice(kind api.Kind) string {
 	switch kind {
 	case api.UnknownOutcome:

@@ -23,7 +23,6 @@ const maxDevNodes = 9
 // devAlias is the suggested shell alias. It must not shadow a real command, least of all the postraft of a production host.
 const devAlias = "prdemo"
 
-// devCommand implements "postraft dev".
 type devCommand struct {
 	*app.App
 	cluster devcluster.Config
@@ -127,7 +126,6 @@ func (c *devCommand) printCommands(cluster *devcluster.Cluster, commands []strin
 	c.PrintBlankLine()
 }
 
-// printNodes prints the process ID, the sockets and the log of each node.
 func (c *devCommand) printNodes(cluster *devcluster.Cluster) {
 	for _, node := range cluster.Nodes {
 		c.Printf("  %s  pid %d  %s/{admin.sock,proxymap,proxywrite}  http://%s/  log %s",

@@ -10,7 +10,6 @@ import (
 	"postraft/ops/api"
 )
 
-// banCommand implements "postraft ban".
 type banCommand struct {
 	*app.App
 	request api.BanRequest

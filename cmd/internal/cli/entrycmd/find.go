@@ -13,7 +13,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// findCommand implements "postraft find".
 type findCommand struct {
 	*app.App
 	tables []string

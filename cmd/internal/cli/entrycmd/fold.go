@@ -44,12 +44,10 @@ func foldKey(ctx context.Context, a *app.App, table, key string, noFold bool) ([
 	return foldedUTF8, nil
 }
 
-// addNoFoldFlag adds --no-fold to a command that takes a key.
 func addNoFoldFlag(cmd *cobra.Command, noFold *bool) {
 	cmd.Flags().BoolVar(noFold, "no-fold", false, "use the key as given, instead of folding it to lower case as Postfix does")
 }
 
-// noEntryError returns the error for a key that a table does not have.
 func noEntryError(table, key string) *api.Error {
 	return api.Errorf(api.NotFound, "key %q not found", key).WithCause("there is no entry for %q in %s", key, table)
 }

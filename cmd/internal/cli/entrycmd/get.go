@@ -16,7 +16,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// getCommand implements "postraft get".
 type getCommand struct {
 	*app.App
 	noFold     bool
@@ -105,7 +104,6 @@ func explanationGrid(lookup tables.Explanation) *screen.Grid {
 	return g
 }
 
-// addDetails adds the note and the expiry of the entry that was found, if it has them.
 func addDetails(g *screen.Grid, lookup tables.Explanation) {
 	if lookup.Note != "" {
 		g.Add("note", screen.FormatField([]byte(lookup.Note)))

@@ -19,7 +19,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// historyCommand implements "postraft history".
 type historyCommand struct {
 	*app.App
 	flags  *pflag.FlagSet

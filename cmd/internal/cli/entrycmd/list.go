@@ -15,7 +15,6 @@ import (
 	"postraft/fsm"
 )
 
-// listCommand implements "postraft list".
 type listCommand struct {
 	*app.App
 	prefix        string

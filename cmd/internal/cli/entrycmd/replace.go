@@ -14,7 +14,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// replaceCommand implements "postraft replace".
 type replaceCommand struct {
 	*app.App
 	request tables.Replacement

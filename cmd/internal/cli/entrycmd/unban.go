@@ -10,7 +10,6 @@ import (
 	"postraft/ops/api"
 )
 
-// unbanCommand implements "postraft unban".
 type unbanCommand struct {
 	*app.App
 	request api.UnbanRequest

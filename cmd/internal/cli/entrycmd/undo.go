@@ -21,7 +21,6 @@ import (
 // been the import of a million entries.
 const undoChangeTimeout = time.Minute
 
-// undoCommand implements "postraft undo".
 type undoCommand struct {
 	*app.App
 	index  uint64
@@ -100,7 +99,6 @@ func (c *undoCommand) run(ctx context.Context, args []string) error {
 	return c.undoEntry(ctx, args[0], args[1])
 }
 
-// undoEntry reverts one change of one key.
 func (c *undoCommand) undoEntry(ctx context.Context, table, typedKey string) error {
 	key, err := foldKey(ctx, c.App, table, typedKey, c.noFold)
 	if err != nil {

@@ -12,7 +12,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// warnOfTokenUndo says what the undo of a change in the table of tokens does to the token.
 func (c *undoCommand) warnOfTokenUndo(reverted tables.Event) {
 	before := decodeToken(reverted.Key, reverted.New)
 	after := decodeToken(reverted.Key, reverted.Old)

@@ -10,7 +10,6 @@ import (
 	"postraft/ops/keyring"
 )
 
-// keygenCommand implements "postraft keygen".
 type keygenCommand struct {
 	*app.App
 	secretFile string // the file to add the secret to; empty to print it

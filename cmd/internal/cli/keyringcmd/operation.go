@@ -121,7 +121,6 @@ func (c *keyringCommand) printText(members []keyring.Member, failed, disagreemen
 	c.PrintGrid(notes)
 }
 
-// failedMembers returns the names of the members that were unreachable or refused the operation.
 func failedMembers(members []keyring.Member) []string {
 	var names []string
 	for _, member := range members {

@@ -23,7 +23,6 @@ import (
 	"postraft/ops/api"
 )
 
-// exportCommand implements "postraft snapshot export".
 type exportCommand struct {
 	*app.App
 	tableexport.Flags

@@ -84,7 +84,6 @@ func refuseIncompleteOverwrite(rescued *rescuedDir, path string) error {
 		Advise("nothing was changed; choose another file name")
 }
 
-// writeRescue prints the warnings about a rescue, and writes it as a snapshot.
 func (c *saveCommand) writeRescue(out io.Writer, rescued *rescuedDir) error {
 	c.WarnOfEach(rescued.warnings())
 	header := fsm.SnapshotHeader{

@@ -20,7 +20,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// restoreCommand implements "postraft snapshot restore".
 type restoreCommand struct {
 	*app.App
 	tables []string
@@ -242,7 +241,6 @@ func (c *restoreCommand) showNewCounts(report api.RestoreReport) {
 	}
 }
 
-// showNewWarnings prints those warnings of a reply that have not been shown.
 func (c *restoreCommand) showNewWarnings(text string) {
 	for warning := range strings.SplitSeq(text, api.WarningSeparator) {
 		c.warnOnce(warning)

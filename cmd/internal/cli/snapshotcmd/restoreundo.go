@@ -47,7 +47,6 @@ func newRestoreUndo(a *app.App, report api.RestoreReport) *restoreUndo {
 	return undo
 }
 
-// commands returns all commands, in their order.
 func (u *restoreUndo) commands() []app.Suggestion {
 	if !u.revertsEntries {
 		return slices.Concat(u.first, u.last)

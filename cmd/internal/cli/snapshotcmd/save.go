@@ -23,7 +23,6 @@ import (
 	"postraft/ops/api"
 )
 
-// saveCommand implements "postraft snapshot save".
 type saveCommand struct {
 	*app.App
 	flags   *pflag.FlagSet

@@ -26,7 +26,6 @@ type snapshotInfo struct {
 	Tables  []fsm.TableInfo `json:"tables"`
 }
 
-// verifySnapshot reads a whole snapshot file and describes it.
 func verifySnapshot(name string, r io.Reader) (snapshotInfo, error) {
 	snapshot, err := fsm.ReadSnapshot(r)
 	if err != nil {

@@ -25,7 +25,6 @@ First remove the source from the settings of every node, and reload their agents
 	}
 }
 
-// forgetResult is what "source forget" prints.
 type forgetResult struct {
 	Forgotten string `json:"forgotten"` // the name of the table
 }

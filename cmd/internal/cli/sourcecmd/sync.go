@@ -10,7 +10,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// syncCommand implements "postraft source sync".
 type syncCommand struct {
 	*app.App
 	options tables.ImportOptions

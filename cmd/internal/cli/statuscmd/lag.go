@@ -53,7 +53,6 @@ func (c *statusCommand) showLag(ctx context.Context) error {
 	return nil
 }
 
-// waitForNode waits until this node has applied --wait-index.
 func (c *statusCommand) waitForNode(ctx context.Context) error {
 	progress, err := c.WaitApplied(ctx, c.waitIndex, app.ThisNode)
 	if err != nil {

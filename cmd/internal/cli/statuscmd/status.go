@@ -16,7 +16,6 @@ import (
 	"postraft/ops/api"
 )
 
-// statusCommand implements "postraft status".
 type statusCommand struct {
 	*app.App
 	flags     *pflag.FlagSet

@@ -38,7 +38,6 @@ func newIncident(summary string, impact api.Impact) api.Incident {
 	return api.Incident{Summary: summary, Impact: impact, Mail: impact.Describe()}
 }
 
-// agentIncident returns the problem of an agent that has not answered.
 func (c *statusCommand) agentIncident(err error) api.Incident {
 	failure := api.ForOperator(withStatusAdvice(err))
 	incident := newIncident("the agent does not answer", api.ImpactUnknown)
@@ -97,7 +96,6 @@ func (c *statusCommand) printCheck(incidents []api.Incident, found findings) err
 	return nil
 }
 
-// printVerdict prints the first line, and the problems.
 func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
 	const allWell = "OK: this node answers lookups, and reports no problem"
 	count := len(incidents) + len(found.problems)

@@ -20,7 +20,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// applyCommand implements "postraft apply".
 type applyCommand struct {
 	*app.App
 	dryRun bool
@@ -148,7 +147,6 @@ func (c *applyCommand) print(ctx context.Context, reply api.ApplyReply) error {
 	return nil
 }
 
-// undoCommand returns the command that reverts an apply.
 func (c *applyCommand) undoCommand(ctx context.Context, reply api.ApplyReply) app.Suggestion {
 	undo := c.UndoByIndex(reply.Index)
 	if !c.force {

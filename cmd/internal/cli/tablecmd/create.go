@@ -18,7 +18,6 @@ type createResult struct {
 	Notices []string `json:"notices,omitempty"` // as in api.Review
 }
 
-// createCommand implements "postraft table create".
 type createCommand struct {
 	*app.App
 	tableType   string

@@ -18,7 +18,6 @@ import (
 	"postraft/ops/api"
 )
 
-// diffCommand implements "postraft table diff".
 type diffCommand struct {
 	*app.App
 	textOptions dict.SourceOptions

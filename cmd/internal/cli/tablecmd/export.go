@@ -17,7 +17,6 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// exportCommand implements "postraft table export".
 type exportCommand struct {
 	*app.App
 	tableexport.Flags
@@ -114,7 +113,6 @@ func (c *exportCommand) exportTable(ctx context.Context, out io.Writer, name str
 	}
 }
 
-// exportCSV writes the entries of a table as CSV.
 func (c *exportCommand) exportCSV(ctx context.Context, out io.Writer, name string, separator byte) error {
 	table, err := c.Client().Table(ctx, name)
 	if err != nil {

@@ -23,7 +23,6 @@ import (
 // progressStep is the number of entries between two updates of the progress bar.
 const progressStep = 1024
 
-// importCommand implements "postraft table import".
 type importCommand struct {
 	*app.App
 	flags       *pflag.FlagSet

@@ -13,7 +13,6 @@ import (
 	"postraft/ops/api"
 )
 
-// restoreCommand implements "postraft table restore".
 type restoreCommand struct {
 	*app.App
 	version uint64
@@ -88,7 +87,6 @@ func (c *restoreCommand) undoFlags(ctx context.Context, table string) []string {
 	return append([]string{"--keep-modified"}, c.UndoFlags(ctx, table)...)
 }
 
-// refusesProblems reports whether a table is known to have the setting "--on-problem refuse".
 func (c *restoreCommand) refusesProblems(ctx context.Context, table string) bool {
 	info, err := c.DetailsClient().Table(ctx, table)
 	return err == nil && info.Settings.OnProblem == dict.RefuseProblems

@@ -12,7 +12,6 @@ import (
 	"postraft/ops/api"
 )
 
-// setCommand implements "postraft table set".
 type setCommand struct {
 	*app.App
 	settings settingFlags

@@ -16,7 +16,6 @@ import (
 	"postraft/fsm"
 )
 
-// addSettingRows adds a row for each setting of a table that is in effect.
 func addSettingRows(g *screen.Grid, table fsm.TableInfo) {
 	settings := table.Settings
 	if settings.MaxEntries > 0 {
@@ -48,7 +47,6 @@ func addSettingRows(g *screen.Grid, table fsm.TableInfo) {
 	}
 }
 
-// settingFlags are the flags for the settings of a table.
 type settingFlags struct {
 	change dict.SettingsChange // has the fields of the flags that were given
 }

@@ -14,7 +14,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// watchCommand implements "postraft watch".
 type watchCommand struct {
 	*app.App
 	flags *pflag.FlagSet

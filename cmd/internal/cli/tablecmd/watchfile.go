@@ -18,7 +18,6 @@ import (
 // watchedImportTimeout limits one import of a watched file.
 const watchedImportTimeout = 10 * time.Minute
 
-// watchFileCommand implements "postraft table watch-file".
 type watchFileCommand struct {
 	*app.App
 	textOptions dict.SourceOptions

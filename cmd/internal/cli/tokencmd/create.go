@@ -15,7 +15,6 @@ type createResult struct {
 	Token string `json:"token"`
 }
 
-// createCommand implements "postraft token create".
 type createCommand struct {
 	*app.App
 	rights   api.Token

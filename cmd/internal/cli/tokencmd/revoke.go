@@ -30,7 +30,6 @@ type revokeResult struct {
 	Created []string `json:"created,omitempty"` // the tokens that the revoked one has created, which remain valid
 }
 
-// revokeCommand implements "postraft token revoke".
 type revokeCommand struct {
 	*app.App
 }
@@ -89,7 +88,6 @@ func (c *revokeCommand) printRevoked(name string, created []api.Token) error {
 	return c.PrintChange(app.Confirmationf("Revoked token %s permanently.", name), result, "%s: revoked", name)
 }
 
-// warnOfCreated lists the tokens that a revoked one has created, with their rights.
 func (c *revokeCommand) warnOfCreated(name string, created []api.Token) {
 	c.Warnf("tokens that %s has created remain valid:", name)
 	for _, token := range created {
@@ -110,7 +108,6 @@ func (c *revokeCommand) printCommand(heading string, tokens []api.Token, suggest
 	fmt.Fprintf(c.Stderr, "%s\n  %s\n", heading, strings.Join(steps, " && "))
 }
 
-// offerToRevoke asks a person whether to revoke some tokens, and does so.
 func (c *revokeCommand) offerToRevoke(ctx context.Context, tokens []api.Token) error {
 	if !c.IsInteractive() {
 		return nil

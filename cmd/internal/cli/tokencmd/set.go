@@ -14,7 +14,6 @@ import (
 	"postraft/ops/api"
 )
 
-// setCommand implements "postraft token set".
 type setCommand struct {
 	*app.App
 	flags      *pflag.FlagSet
