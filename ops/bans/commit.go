@@ -32,7 +32,6 @@ func wasLifted(ctx context.Context, session *service.Session, ban Change) (bool,
 	return ban.WasLifted(history.Events, session.Now()), nil
 }
 
-// submit writes a change to its table, and waits for the commit.
 func submit(ctx context.Context, session *service.Session, change Change, opts service.WriteOptions) (api.BanReply, error) {
 	// Bans expire by the time on which the cluster agrees. Just after a start, session.Now is still the clock of this host.
 	if err := session.WaitForTime(ctx); err != nil {

@@ -32,7 +32,6 @@ type handlers struct {
 	delays func(changed ...string) []api.Warning
 }
 
-// banKey bans one key on behalf of a jail.
 func (h handlers) banKey(r *gate.Request) (api.BanReply, error) {
 	body, err := gate.DecodeJSON[api.BanRequest](r)
 	if err != nil {

@@ -161,7 +161,6 @@ func (f *forwarder) send(ctx context.Context, kind fsm.OpKind, batch []proxy.Cac
 	return nil
 }
 
-// findMissingTables notes which of the tables that daemons have used do not exist.
 func (f *forwarder) findMissingTables() {
 	for _, name := range f.buffer.TakeNeeded() {
 		if _, exists := f.node.FSM().State().Table(name); !exists {
@@ -193,7 +192,6 @@ func (f *forwarder) apply(ctx context.Context, command fsm.Body) (fsm.Result, er
 	return result, result.Err()
 }
 
-// recordOutcome maintains f.failure after a round.
 func (f *forwarder) recordOutcome(err error) {
 	if err == nil || !f.hasLeader() {
 		f.failure.Store(nil)

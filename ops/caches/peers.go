@@ -32,7 +32,6 @@ type forgetReply struct {
 	Rejections  map[string]string `json:"rejections,omitempty"` // the values by key; only after a dry run
 }
 
-// add merges the reply of another relay into r.
 func (r *forgetReply) add(other forgetReply) {
 	r.WasRejected = r.WasRejected || other.WasRejected
 	if r.Rejections == nil {
@@ -50,7 +49,6 @@ func (c *Caches) Answer(_ context.Context, _ string, question []byte) ([]byte, e
 	return json.Marshal(c.forgetHere(request))
 }
 
-// forgetHere carries out a request on this relay.
 func (c *Caches) forgetHere(request forgetRequest) forgetReply {
 	if request.DryRun {
 		rejections := c.buffer.Rejections(request.Table, request.Keys)

@@ -16,7 +16,6 @@ import (
 	"postraft/dict/pattern"
 )
 
-// program returns the program of a command source.
 func (s Source) program() string {
 	return strings.Fields(s.what)[0]
 }

@@ -26,7 +26,6 @@ type cached[V any] struct {
 	value    V
 }
 
-// get returns the value for an instance, its plan and a state.
 func (c *instanceCache[V]) get(setup mta.Setup, plan *stalerule.Plan, state *fsm.State, compute func() V) V {
 	versions := make([]uint64, len(plan.RecipientTables))
 	for i, name := range plan.RecipientTables {

@@ -62,7 +62,6 @@ func (p *plans) find(instance string) *stalerule.Plan {
 	return p.byDir[p.dirOf(instance)]
 }
 
-// dirOf returns the configuration directory of an instance.
 func (p *plans) dirOf(instance string) string {
 	if instance == OwnSockets {
 		return p.selected
@@ -260,7 +259,6 @@ func (g *Guard) patternTables() []string {
 	return names
 }
 
-// derive returns the plan of an instance.
 func (p *plans) derive(instance *mta.Instance) *stalerule.Plan {
 	input := stalerule.Instance{
 		Setup:         instance.Setup,

@@ -198,7 +198,6 @@ func (g *Guard) hostForecast() hostForecast {
 	return combined
 }
 
-// forecastOf returns the forecast for an instance that has a plan.
 func (g *Guard) forecastOf(current *plans, dir string) forecast.Forecast {
 	setup := current.setups[dir]
 	plan := current.byDir[dir]

@@ -90,7 +90,6 @@ func (m *Manager) NoteFrontEnd() {
 	wait.Wake(m.standbyEndedCh)
 }
 
-// keepStandbyCopy maintains the standby copy until ctx ends.
 func (m *Manager) keepStandbyCopy(ctx context.Context) {
 	m.copyWriter.Run(ctx)
 

@@ -25,7 +25,6 @@ func (m *Manager) watchUsage(ctx context.Context) {
 	})
 }
 
-// addUsage adds the tables of one instance.
 func addUsage(usage *fallbacks.Usage, instance *mta.Instance) {
 	usage.Instances++
 	for _, use := range instance.Uses() {

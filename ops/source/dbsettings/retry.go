@@ -54,7 +54,6 @@ type refusal struct {
 	wasFailing bool // the settings in effect were failing in the previous check
 }
 
-// dueEdits returns the edits to test now.
 func (w *Watcher) dueEdits() []*edit {
 	var waiting []*edit
 	for _, e := range w.edits {

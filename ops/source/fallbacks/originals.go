@@ -13,7 +13,6 @@ func (k *Keeper) Originals() fallback.Originals {
 	return k.current.Load().originals
 }
 
-// addOriginals describes the original of each migrated source in a new snapshot.
 func (k *Keeper) addOriginals(next *snapshot, previous fallback.Originals) {
 	next.originals = fallback.Originals{}
 	for raftTable, src := range k.parts.Relay.MigratedSources() {

@@ -12,7 +12,6 @@ import (
 // recentUse is how long a lookup that has needed a copy counts as proof that its server fails.
 const recentUse = time.Minute
 
-// watchServer records the present state of the server of a copy.
 func (k *Keeper) watchServer(c fallback.Copy) {
 	if k.parts.Readers.IsReaderFailing(c.Table) {
 		k.readerFailures.record(c.Table)

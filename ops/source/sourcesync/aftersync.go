@@ -10,7 +10,6 @@ import (
 	"postraft/ops/source"
 )
 
-// rememberForNextSync stores what the next sync of a table must know of this one.
 func (b *batch) rememberForNextSync(t *tableSync) {
 	if t.isFallback() {
 		b.concludeFallback(t) // This must run after a failure or a dry run too, so that the next batch repeats the dropped update.

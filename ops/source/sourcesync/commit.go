@@ -52,7 +52,6 @@ func (b *batch) needsOwnImport(t *tableSync) bool {
 	return t.options.DryRun || t.options.Force || t.exceedsLimit || table.Settings.ExpireAfter > 0
 }
 
-// request returns the import of a table.
 func (b *batch) request(t *tableSync) service.ImportRequest {
 	options := t.options
 	options.Way = fsm.WayServer

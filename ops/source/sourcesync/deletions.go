@@ -112,7 +112,6 @@ func (s tableSize) wasLarge() bool {
 	return s.before >= catalog.MinEmptiedEntries && s.rowsLeft < catalog.MinEmptiedEntries
 }
 
-// sizeOf returns the size of a table that a batch has read.
 func (b *batch) sizeOf(t *tableSync) tableSize {
 	if !t.isFallback() {
 		size := tableSize{isEmpty: !hasAny(t.outcome.Reading.All())}

@@ -122,7 +122,6 @@ func (b *batch) entriesBeforeUpdate(t *tableSync) *packed.Table {
 	return nil
 }
 
-// updatedEntries returns the entries of a copy after the update that the batch has read.
 func (b *batch) updatedEntries(t *tableSync) *packed.Table {
 	update := t.outcome.Update
 	if update.StartsAfresh {

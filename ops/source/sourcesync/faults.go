@@ -28,7 +28,6 @@ type fault struct {
 	Reader string     `json:"-"` // the name of the node whose sync has failed
 }
 
-// faults returns the current faults of the cluster.
 func (c *Coordinator) faults() []fault {
 	known, replaced := c.edits.observe(&c.site)
 	var faults []fault

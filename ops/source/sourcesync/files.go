@@ -81,7 +81,6 @@ func (s *Syncer) WatchedFiles() []cluster.WatchedFile {
 	return files
 }
 
-// list returns the files as those of a node.
 func (f *ownFiles) list(node string) []cluster.WatchedFile {
 	f.mu.Lock()
 	defer f.mu.Unlock()

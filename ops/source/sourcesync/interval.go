@@ -103,7 +103,6 @@ func (o *trackedSource) usualInterval() time.Duration {
 // minSyncTimeout limits one sync, so that a server which hangs is given up. A table with a longer interval gets that interval instead.
 const minSyncTimeout = 2 * time.Minute
 
-// syncTimeout returns how long one sync of the table may take.
 func (t Table) syncTimeout() time.Duration {
 	return max(minSyncTimeout, t.Every)
 }

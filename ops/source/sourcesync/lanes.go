@@ -27,7 +27,6 @@ const (
 	slowLane
 )
 
-// statementLimit returns the value for source.Round.StatementLimit.
 func (l lane) statementLimit() time.Duration {
 	if l == slowLane {
 		return 0

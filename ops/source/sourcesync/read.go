@@ -122,7 +122,6 @@ func (b *batch) newReservation(t *tableSync) *budget.Reservation {
 	return node.Memory
 }
 
-// readError returns why a table could not be read, or nil.
 func readError(table source.RoundTable, outcome source.Outcome) error {
 	if refusal := table.Source.Memory.Err(); refusal != nil {
 		return api.Classify(refusal)

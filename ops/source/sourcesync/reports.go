@@ -52,7 +52,6 @@ func (c *Coordinator) WithholdAnswers(ctx context.Context, table string, keys []
 	return err
 }
 
-// takeReport answers a question with a fallbackReport.
 func (c *Coordinator) takeReport(report fallbackReport) answer {
 	src := c.syncer.trackedSources()[report.Table]
 	if src == nil {

@@ -123,7 +123,6 @@ func (s *scheduler) beginBatch(ctx context.Context) *batch {
 	return b
 }
 
-// chooseTables returns those of the scheduler's tables that the next batch has.
 func (s *scheduler) chooseTables(own []*trackedSource) []*trackedSource {
 	due := slices.DeleteFunc(slices.Clone(own), func(src *trackedSource) bool { return !s.isDue(src) })
 	if len(due) == 0 {
@@ -146,7 +145,6 @@ func (s *scheduler) isDue(src *trackedSource) bool {
 	return !time.Now().Before(last.nextDue) || s.isUrgent(src, last)
 }
 
-// shareSchedule reports whether two tables are always synchronized together.
 func (s *scheduler) shareSchedule(a, b *trackedSource) bool {
 	return a.table.hasIntervalOf(b.table) && !s.lastSyncs[a].hasOwnSchedule && !s.lastSyncs[b].hasOwnSchedule
 }

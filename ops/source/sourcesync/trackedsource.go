@@ -219,7 +219,6 @@ func (o *trackedSource) recordSyncLocked(began syncStart, result tables.ImportRe
 	}
 }
 
-// recordTrial records the outcome of a dry run by a node that is not the reader.
 func (o *trackedSource) recordTrial(began syncStart, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -245,7 +244,6 @@ func (o *trackedSource) recordNotices(notices []string) {
 	o.state.Notices = strings.Join(notices, "; ")
 }
 
-// recordRead records how long a successful read has taken.
 func (o *trackedSource) recordRead(took time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

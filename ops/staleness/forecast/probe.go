@@ -115,7 +115,6 @@ func (p probe) isSavedBy(tables []string, current fate) bool {
 	return !withEntries.isLost()
 }
 
-// without returns a copy of a list that lacks a name.
 func without(names []string, name string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(other string) bool { return other == name })
 }

@@ -212,7 +212,6 @@ func (p *planner) delimiters() string {
 	return all
 }
 
-// services returns the services of master.cf that run a daemon.
 func (p *planner) services(daemon string) []*conf.Service {
 	var found []*conf.Service
 	for _, service := range p.Config.Services() {

@@ -1,7 +1,7 @@
 package copyfill
 
-// If a query compares a local part only together with a domain, the copy also stores which such pairs it can find. All other addresses of a
-// domain then share one answer, and need not be asked. This file lists those pairs. For example, with the query
+// If a query compares a local part only together with a domain, a fallback copy stores which such pairs it can find. All other addresses of
+// a domain then share one answer, and need not be asked. This file lists those pairs. For example, with the query
 //
 //	SELECT 1 FROM box WHERE address = '%s' OR address IN (SELECT CONCAT('%u', '@', target) FROM alias_domain WHERE name = '%d')
 //

@@ -94,7 +94,6 @@ func (u *update) dueChallenge() Challenge {
 	}
 }
 
-// hadWitnesses reports whether the stored copy had witnesses before this update.
 func (u *update) hadWitnesses() bool {
 	return u.entries.previous.Witnesses != ""
 }

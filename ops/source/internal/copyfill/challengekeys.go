@@ -63,7 +63,6 @@ type keyMaker struct {
 	site copytable.Key // supplies the part of an address that a row lacks
 }
 
-// rowsInTurn yields one row of each table in turn.
 func rowsInTurn(tables []SampleTable) iter.Seq[[]string] {
 	return func(yield func([]string) bool) {
 		for i, hasMore := 0, true; hasMore; i++ {

@@ -62,7 +62,6 @@ func (u *update) isRefilling(unasked []copytable.Probe) bool {
 	return u.hasEncodingChanged() || u.haveTypesChanged() || u.entries.previous.Rule.IsRefilling
 }
 
-// addProbeFor lists the probe that has the answer for a key.
 func (u *update) addProbeFor(key string, memory *budget.Reservation) {
 	if key == "" || len(key) > copytable.MaxKeyLen {
 		return

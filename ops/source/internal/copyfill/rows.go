@@ -73,7 +73,6 @@ func (r *Rows) Add(cells iter.Seq2[int, []byte]) int {
 	return len(row)
 }
 
-// appendRow appends the packed form of a row.
 func appendRow(packed []byte, cells iter.Seq2[int, []byte]) []byte {
 	start := len(packed)
 	packed = binary.LittleEndian.AppendUint32(packed, 0) // The length of the row is filled in below.
@@ -178,7 +177,6 @@ func (r *Rows) index(column string) int {
 	return slices.Index(r.columns, column)
 }
 
-// valuesIn yields the values that a row has in a column.
 func valuesIn(row []Cell, column int) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, cell := range row {

@@ -73,7 +73,6 @@ func checkRoomForIndex(job Job) error {
 	return memory.Reserve(2 * rowBytes)
 }
 
-// indexRows returns the index for the rows of a query.
 func indexRows(query Query, tables map[string]*Rows, rule *copytable.Rule) rowIndex {
 	c := &wordCollector{rule: rule, trimmed: query.Plan.Trimmed}
 

@@ -49,7 +49,6 @@ func (s obstacleSet) add(obstacle api.Obstacle) {
 	}
 }
 
-// sorted returns the obstacles in the order of their tables.
 func (s obstacleSet) sorted() []api.Obstacle {
 	byTable := func(a, b api.Obstacle) int { return cmp.Compare(a.Table, b.Table) }
 	return slices.SortedFunc(maps.Values(s), byTable)

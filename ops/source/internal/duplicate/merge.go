@@ -38,7 +38,6 @@ func (e edit) merged() *tablecf.File {
 	return file
 }
 
-// changesAny reports whether the edit changes one of the named settings.
 func (e edit) changesAny(names ...string) bool {
 	return slices.ContainsFunc(e.names, func(name string) bool { return slices.Contains(names, name) })
 }

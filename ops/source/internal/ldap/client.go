@@ -34,7 +34,6 @@ type search struct {
 	sizeLimit  int // 0 leaves it to the server
 }
 
-// entrySearch returns the search for attributes of a single entry.
 func entrySearch(dn string, attributes ...string) search {
 	return search{
 		base:       dn,

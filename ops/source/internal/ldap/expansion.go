@@ -45,7 +45,6 @@ func newExpansion(groups *groupExpander, rule repeatRule) *expansion {
 	return &expansion{groups: groups, rule: rule, visited: map[string]bool{}}
 }
 
-// visit adds the values of an entry.
 func (e *expansion) visit(result *entryResult) error {
 	if e.visited[result.dn] {
 		if e.rule == skipRepeats {

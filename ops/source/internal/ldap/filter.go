@@ -105,7 +105,6 @@ func (f *filter) render(renderKeyLeaf func(*filter) string) string {
 	return text + ")"
 }
 
-// leaves returns the leaves of the given kinds.
 func (f *filter) leaves(kinds ...filterKind) []*filter {
 	if slices.Contains(kinds, f.kind) {
 		return []*filter{f}

@@ -107,7 +107,6 @@ func takeReferences(results []*entryResult) []string {
 	return slices.Compact(references)
 }
 
-// resolveUnknown adds to g.resolved those of some references that it lacks.
 func (g *groupExpander) resolveUnknown(references []string) error {
 	var unknown []string
 	for _, reference := range references {

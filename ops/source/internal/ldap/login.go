@@ -73,7 +73,6 @@ func serverURL(scheme, address string) string {
 	return scheme + "://" + address
 }
 
-// logIn connects to a server, and binds.
 func logIn(ctx context.Context, file *tablecf.File, server string, notes *tablecf.Notes) (*goldap.Conn, error) {
 	scheme, address := splitServer(file, server)
 	var tlsConfig *tls.Config

@@ -1,6 +1,6 @@
 package ldap
 
-// This file makes a lookup. Wherever Postfix would get an error for that key, or another answer than this code can compute, the result is
+// This file looks up one key. Wherever Postfix would get an error for that key, or another answer than this code can compute, the result is
 // conn.ErrKeyFails. A fallback copy then defers the key's mail in an outage.
 
 import (

@@ -33,7 +33,6 @@ type table struct {
 	index map[string][][]string // the rows by their first cell in lower case; nil until a query needs it
 }
 
-// rowsWithKey returns the rows whose first cell equals a key.
 func (t *table) rowsWithKey(key string) [][]string {
 	if t.index == nil {
 		t.index = map[string][][]string{}

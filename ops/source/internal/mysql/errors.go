@@ -38,7 +38,6 @@ const (
 	erMariaDBAccountLocked    = 4151
 )
 
-// hasNumber reports whether a server has answered with one of the given error numbers.
 func hasNumber(err error, numbers ...uint16) bool {
 	answer, ok := errors.AsType[*gomysql.MySQLError](err)
 	return ok && slices.Contains(numbers, answer.Number)

@@ -26,7 +26,6 @@ type thread struct {
 	client string
 }
 
-// ownThread returns the thread of the session.
 func (s *session) ownThread(ctx context.Context) thread {
 	values, err := s.Values(ctx, "SELECT ID, HOST FROM information_schema.PROCESSLIST WHERE ID = CONNECTION_ID()")
 	if err != nil || len(values) != 2 {

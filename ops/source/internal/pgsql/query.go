@@ -115,7 +115,6 @@ func (s *session) Dump(ctx context.Context, work conn.Work, query string, take s
 	return err
 }
 
-// dumpEncoding returns the client encoding for a dump.
 func (s *session) dumpEncoding(work conn.Work) string {
 	if hasEncodingSetting(work) {
 		return s.encodingForAllRows(s.loginEncoding)

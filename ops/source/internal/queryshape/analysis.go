@@ -43,7 +43,6 @@ type analysis struct {
 	usesAllColumns bool
 }
 
-// analyze walks all statements of a query.
 func analyze(parsed parsedSQL, catalog []CatalogTable) *analysis {
 	a := &analysis{
 		Matching:    newMatching(parsed.tree.Text),
@@ -62,7 +61,6 @@ func analyze(parsed parsedSQL, catalog []CatalogTable) *analysis {
 	return a
 }
 
-// forbidKey records a doubt if a value contains the key.
 func (a *analysis) forbidKey(v value, doubt string) {
 	if v.hasKey() {
 		a.doubt(doubt)

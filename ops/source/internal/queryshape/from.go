@@ -41,7 +41,6 @@ func (a *analysis) walkFrom(items []*sqltree.Source, within *scope) {
 	}
 }
 
-// addSource adds one item of a FROM clause to a scope.
 func (a *analysis) addSource(item *sqltree.Source, within *scope) {
 	var described relation
 	switch {

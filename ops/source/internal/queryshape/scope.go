@@ -66,7 +66,6 @@ type tableUse struct {
 	index   int      // in Plan.Uses
 }
 
-// relation describes the columns of the table.
 func (t *tableUse) relation() relation {
 	described := relation{isUnordered: true}
 	for _, name := range slices.Sorted(maps.Keys(t.Columns)) {
@@ -75,7 +74,6 @@ func (t *tableUse) relation() relation {
 	return described
 }
 
-// named returns the values of the columns with a name.
 func (r relation) named(name string) []value {
 	var values []value
 	for _, column := range r.columns {

@@ -118,7 +118,6 @@ func (s *Shape) noteQuotes() {
 	}
 }
 
-// noteTables sets Tables and Schemas.
 func (s *Shape) noteTables() {
 	for _, source := range s.sql.tree.Sources {
 		for i, part := range source.Table {
@@ -204,7 +203,6 @@ func namesIn(e *sqltree.Expr) []string {
 	return names
 }
 
-// withCharacter adds a character to a set of them.
 func withCharacter(set, character string) string {
 	if strings.Contains(set, character) {
 		return set

@@ -74,7 +74,6 @@ func derivedText(doubt string, from ...value) value {
 	return derived
 }
 
-// storedValue describes a column.
 func storedValue(column reference) value {
 	described := column.table.Columns[column.name]
 	stored := form{

@@ -125,7 +125,6 @@ func (a *attempt) query(ctx context.Context, run func(context.Context) error) er
 	return err
 }
 
-// finish makes the outcome of a table final.
 func (a *attempt) finish(t *task) {
 	t.isFinished = true
 	if !t.hasFailed() {

@@ -53,7 +53,6 @@ type caseResult struct {
 	correctValues string // Postfix's answer if case matters; empty if it finds no row
 }
 
-// needsCheck reports whether the server must be asked about the entry.
 func (r caseResult) needsCheck() bool {
 	if r.checkedAt.IsZero() {
 		return true

@@ -73,7 +73,6 @@ func (a *attempt) recordReading(contents map[string]contentHistory, name string,
 	}
 }
 
-// copyOf returns the history of a fallback copy.
 func (h *history) copyOf(t *task) *copyHistory {
 	known := h.copies[t.Name]
 	if known == nil || known.definition != t.Query.Definition || known.hasSecretValues != t.Query.HasSecretValues {

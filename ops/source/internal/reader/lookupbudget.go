@@ -1,7 +1,7 @@
 package reader
 
-// Filling a fallback copy may take minutes. A round therefore has a budget for such lookups, and leaves the rest to the next round. The
-// other tables are thus soon read again, and the caller can pause in between, to leave the server time for Postfix.
+// Filling a fallback copy may take minutes. A round therefore has a budget for lookups, and leaves the rest to the next round. The other
+// tables are thus soon read again, and the caller can pause in between, to leave the server time for Postfix.
 //
 // Each copy gets an equal share of what is left when its turn comes. With a second for two copies, the first gets 500 ms. If it needs only
 // 100 ms, the second gets 900 ms.

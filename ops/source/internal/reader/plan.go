@@ -1,6 +1,6 @@
 package reader
 
-// A plan also says whether the rows tell all the keys that the query can find. For SELECT goto FROM alias WHERE address = '%s', those keys
+// The plan of a query says whether the rows tell all the keys that it can find. For SELECT goto FROM alias WHERE address = '%s', those keys
 // are the values of alias.address. This file gets the plan from the driver, and checks the part of it that depends on the rows.
 
 import (

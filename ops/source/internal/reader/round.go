@@ -1,7 +1,6 @@
 package reader
 
-// A round reads some tables of one database. This file decides which of them share a transaction, and what happens after a failure. There
-// are two kinds:
+// This file decides which tables of a round share a transaction, and what happens after a failure. There are two kinds:
 //
 //   - One table fails, for example because its query is wrong. The error becomes the outcome of that table, and the others are still read.
 //   - The connection fails. The work on one host is called an attempt, and the round then makes another attempt on the next host.

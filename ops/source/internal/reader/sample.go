@@ -127,7 +127,6 @@ func (c *candidateKeys) offer(to *reservoir, namespace, text string) {
 	}
 }
 
-// keys returns the sorted sample.
 func (c *candidateKeys) keys() []string {
 	composed := newReservoir(maxComposedKeys)
 	for _, local := range c.localParts.items {

@@ -1,8 +1,7 @@
 package reader
 
-// A source is a table whose entries can all be listed with one query, such as SELECT address, goto FROM alias. Reading it has two steps.
-// readSource runs within the snapshot, which is the transaction that shows all tables of a database at one moment, and holds locks on them.
-// completeSource does the rest afterwards.
+// Reading a source has two steps. readSource runs within the snapshot, which holds locks on its tables. completeSource does the rest
+// afterwards.
 //
 // The driver supplies keys and raw values. The settings that all kinds of table have are applied here, as Postfix applies them to a lookup:
 //

@@ -55,7 +55,6 @@ func (t *task) work(connection *conn.Connection) conn.Work {
 	}
 }
 
-// workingTasks returns the tasks that have not failed so far.
 func workingTasks(tasks []*task) []*task {
 	return slices.DeleteFunc(slices.Clone(tasks), (*task).hasFailed)
 }

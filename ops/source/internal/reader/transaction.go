@@ -90,7 +90,6 @@ func (t *transaction) runAlone(ctx context.Context, options conn.Transaction, wo
 	return work()
 }
 
-// isConnected reports whether the connection still works.
 func (t *transaction) isConnected(ctx context.Context) bool {
 	t.lock()
 	defer t.unlock()

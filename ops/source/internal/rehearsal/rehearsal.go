@@ -127,7 +127,6 @@ func countUndelivered(traced route.Result) int {
 	return count
 }
 
-// tracer returns a tracer whose lookups go to a function.
 func (s site) tracer(lookup lookupFunc) route.Tracer {
 	tracer := route.Tracer{Config: s.Config, Lookup: lookup, ReadFile: s.nonRaftTracer.ReadFile}
 	return tracer.WithListCache()

@@ -52,7 +52,6 @@ func (r *rowReceiver) receive(row [][]byte) error {
 	return nil
 }
 
-// finish returns the error of the whole result, given that of the Querier.
 func (r *rowReceiver) finish(queryErr error) error {
 	r.received.Add(1)
 	if r.takeErr != nil {

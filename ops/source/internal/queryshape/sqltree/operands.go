@@ -119,7 +119,6 @@ func (p *parser) columnOrCall() *Expr {
 	}
 }
 
-// functionName returns Expr.Name for a function.
 func functionName(parts []Token) string {
 	last := parts[len(parts)-1]
 	if len(parts) > 1 || last.Quote != "" {

@@ -15,7 +15,6 @@ package sqltree
 // Servers disagree about the meaning of "a = b LIKE c", so comparisons cannot be chained. The operators of a calculation are all read
 // from left to right, because the tree is never used to compute a value.
 
-// expressions reads a list with commas.
 func (p *parser) expressions() []*Expr {
 	return commaList(p, p.expression)
 }

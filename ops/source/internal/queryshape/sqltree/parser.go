@@ -105,7 +105,6 @@ func (p *parser) fail() {
 	p.next = len(p.tree.Tokens)
 }
 
-// name reads a word.
 func (p *parser) name() Token {
 	if p.peek().Kind != WordToken {
 		p.fail()
@@ -148,7 +147,6 @@ func (p *parser) add(first Token, e Expr) *Expr {
 	return &e
 }
 
-// commaList reads one or more items with commas between them.
 func commaList[T any](p *parser, item func() T) []T {
 	list := []T{item()}
 	for p.accept(",") {
