@@ -3,6 +3,7 @@ package fallbacks
 import (
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"postraft/dict"
@@ -57,10 +58,11 @@ func (d *dispute) covers(v verdict) bool {
 
 // disputes holds the disputes about one copy. It is safe for concurrent use.
 type disputes struct {
+	withheld atomic.Int64 // the number of answers that were withheld in the copy since the server last worked
+
 	mu         sync.Mutex // guards the fields below
 	byKey      map[string]*dispute
 	answeredAt time.Time // when the server has last answered any key
-	withheld   int       // the number of answers that were withheld in the copy since the server last worked
 }
 
 func newDisputes() *disputes {
@@ -135,23 +137,11 @@ func (d *disputes) toWithhold() []string {
 	defer d.mu.Unlock()
 	var keys []string
 	for key, known := range d.byKey {
-		if known.verdict.isKnown && !known.isSettled && d.withheld+len(keys) < maxDisputes {
+		if known.verdict.isKnown && !known.isSettled && int(d.withheld.Load())+len(keys) < maxDisputes {
 			keys = append(keys, key)
 		}
 	}
 	return keys
-}
-
-func (d *disputes) addWithheld(count int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.withheld += count
-}
-
-func (d *disputes) resetWithheld() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.withheld = 0
 }
 
 // unreported returns the keys that the reader lacks. isWaiting says that some dispute is not settled yet.

@@ -224,7 +224,7 @@ func (k *Keeper) review(ctx context.Context, c fallback.Copy) {
 // withhold stores the open disputes in the copy, if its server fails. The answers of a distrusted copy may be right for other relays.
 func (k *Keeper) withhold(ctx context.Context, c fallback.Copy, d *disputes) {
 	if !k.isServerFailing(c.Server) {
-		d.resetWithheld()
+		d.withheld.Store(0)
 		return
 	}
 	keys := d.toWithhold()
@@ -233,7 +233,7 @@ func (k *Keeper) withhold(ctx context.Context, c fallback.Copy, d *disputes) {
 	}
 	// After an error, the disputes remain, and the next review tries again.
 	if err := k.parts.Readers.WithholdAnswers(ctx, c.Table, keys); err == nil {
-		d.addWithheld(len(keys))
+		d.withheld.Add(int64(len(keys)))
 	}
 }
 

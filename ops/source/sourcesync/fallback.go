@@ -76,7 +76,7 @@ func (b *batch) prepareFallback(t *tableSync) error {
 	t.src.copyProgress.recordUpdate(updated)
 	if table != nil && isUnfinishedReplacement(t) {
 		t.keepReason = keptForReplacement
-		t.src.copyProgress.setReplacement(updated)
+		t.src.copyProgress.replacement.Store(updated)
 		return nil
 	}
 	hasChanged := table == nil || updated.Digest() != table.Permanent().Digest()
@@ -106,14 +106,14 @@ func isUnfinishedReplacement(t *tableSync) bool {
 	if update.HasSecretValues {
 		return false // The values have turned out to be passwords. The committed copy may contain them, so it is replaced at once.
 	}
-	isReplacement := update.ReplacesFinishedCopy || t.src.copyProgress.currentReplacement() != nil
+	isReplacement := update.ReplacesFinishedCopy || t.src.copyProgress.replacement.Load() != nil
 	return isReplacement && !update.IsFinished
 }
 
 // entriesBeforeUpdate returns the entries that the update of a copy builds on: its replacement if it has one, or else the committed table.
 // It returns nil if there is neither.
 func (b *batch) entriesBeforeUpdate(t *tableSync) *packed.Table {
-	if replacement := t.src.copyProgress.currentReplacement(); replacement != nil {
+	if replacement := t.src.copyProgress.replacement.Load(); replacement != nil {
 		return replacement
 	}
 	if table, exists := b.state.Table(t.name()); exists {
@@ -151,7 +151,7 @@ func (b *batch) concludeFallback(t *tableSync) {
 		return
 	}
 	if t.keepReason == notKept {
-		t.src.copyProgress.setReplacement(nil) // Any replacement has been committed.
+		t.src.copyProgress.replacement.Store(nil) // Any replacement has been committed.
 	}
 	shareOfTime := b.readResult.Busy / time.Duration(len(b.tables))
 	t.src.copyProgress.recordBatch(t.outcome.OldestAnswer, shareOfTime)

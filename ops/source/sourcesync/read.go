@@ -16,8 +16,8 @@ import (
 
 func (b *batch) read(ctx context.Context) {
 	for _, t := range b.tables {
-		t.src.beginRead()
-		defer t.src.endRead()
+		t.src.isBeingRead.Store(true)
+		defer t.src.isBeingRead.Store(false)
 	}
 	if b.database == nil {
 		b.readCommand(ctx)

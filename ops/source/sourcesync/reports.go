@@ -59,7 +59,7 @@ func (c *Coordinator) takeReport(report fallbackReport) answer {
 	}
 	syncs := src.copyProgress.queueKeys(report.Keys)
 	if len(report.Keys) > 0 {
-		src.copyProgress.noteNews()
+		src.copyProgress.hasNews.Store(true)
 	}
 	return answer{Syncs: syncs}
 }

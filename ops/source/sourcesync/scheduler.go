@@ -212,13 +212,14 @@ func (s *scheduler) isAnyUrgent() bool {
 
 // isUrgent reports whether a table should be synchronized before it is due.
 func (s *scheduler) isUrgent(src *trackedSource, last lastSync) bool {
-	if src.needsSync() || src.hasNewDefinition(last.start) {
+	hasNewDefinition := src.report().Digest != last.start.digest
+	if src.needsSync() || hasNewDefinition {
 		return true // What the last sync has found out no longer applies.
 	}
 	if s.isRequested(src.table.Table, last.start) {
 		return true
 	}
-	if last.err == nil && src.copyProgress.isUrgent() {
+	if last.err == nil && src.copyProgress.hasNews.Load() {
 		return true // A relay has seen the server contradict the copy.
 	}
 	mayRetry := last.err != nil && time.Since(last.ended) >= minAdaptiveInterval
