@@ -57,7 +57,7 @@ func (s Source) Duplicate() (d Duplicate, ok bool) {
 // Source returns the source that has the duplicate's settings. It takes them from text, or from the file if text is empty.
 func (d Duplicate) Source(text []byte) Source {
 	if d.Purpose == duplicate.ForFallback {
-		return Source{kind: kindFallback, what: d.Original.String(), Text: string(text)}
+		return AsFallback(d.Original, text)
 	}
 	return Source{kind: d.Original.Type, what: d.Path, Text: string(text)}
 }

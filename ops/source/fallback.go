@@ -51,6 +51,12 @@ func NewFallback(table dict.Name, options FallbackOptions) (Source, error) {
 	return source, nil
 }
 
+// AsFallback returns the source for a fallback copy of an SQL or LDAP table, with the given settings. It accepts the text of Postfix's file
+// as it is, whereas other sources need further settings.
+func AsFallback(table dict.Name, settings []byte) Source {
+	return Source{kind: kindFallback, what: table.String(), Text: string(settings)}
+}
+
 // IsFallback reports whether the source fills a fallback copy. Only a Reader can read such a source.
 func (s Source) IsFallback() bool { return s.kind == kindFallback }
 

@@ -29,12 +29,7 @@ func parsePostfixLogin(table dict.Name, fileText []byte) postfixLogin {
 	if len(fileText) == 0 {
 		return postfixLogin{}
 	}
-	// Only a Source can parse a login. One of the kind "fallback:" accepts Postfix's file as it is, while the others need more settings.
-	parser, err := source.Parse("fallback:" + table.String())
-	if err != nil {
-		return postfixLogin{}
-	}
-	parser.Text = string(fileText)
+	parser := source.AsFallback(table, fileText) // Only a Source can parse a login.
 	return postfixLogin{id: parser.Login(), passwords: parser.Passwords()}
 }
 

@@ -45,12 +45,7 @@ func (k *Keeper) describeOriginal(raftTable string, src source.Source, duplicate
 	if err != nil {
 		return fallback.Copy{}, err
 	}
-	asCopy, err := source.Parse("fallback:" + duplicate.Original.String())
-	if err != nil {
-		return fallback.Copy{}, err
-	}
-	asCopy.Text = string(settings)
-	return k.descriptions.describe(raftTable, asCopy)
+	return k.descriptions.describe(raftTable, source.AsFallback(duplicate.Original, settings))
 }
 
 // standIns describes the raft tables that can answer in place of a server: the fallback copies, and those that have an original.
