@@ -1,6 +1,7 @@
 package route
 
 import (
+	"slices"
 	"strings"
 
 	"postraft/dict/mailaddr"
@@ -60,7 +61,7 @@ func (c *checker) permitMynetworks(r rule) verdict {
 	}
 
 	c.recorder.explainDetail("mynetworks", "The address %s is not in mynetworks.", client.addr)
-	if client.name == "" && c.lists.canMatchHostname("mynetworks") {
+	if client.name == "" && slices.ContainsFunc(c.lists.index("mynetworks").patterns, canMatchHostname) {
 		c.skipClientName("mynetworks", r)
 	}
 	return dunno

@@ -6,6 +6,7 @@ package route
 import (
 	"slices"
 
+	"postraft/dict/maincf"
 	"postraft/ops/route/conf"
 )
 
@@ -17,7 +18,7 @@ type listID struct {
 
 // A listIndex is a parsed list, with the positions of its patterns.
 type listIndex struct {
-	patterns []listPattern
+	patterns []maincf.ListPattern
 	names    map[string]int // the first position of each case-folded name
 	others   []int          // the positions of tables and missing files
 }
@@ -29,7 +30,7 @@ func (tracer Tracer) WithListCache() Tracer {
 	return tracer
 }
 
-func newListIndex(patterns []listPattern, fold func(string) string) *listIndex {
+func newListIndex(patterns []maincf.ListPattern, fold func(string) string) *listIndex {
 	index := &listIndex{patterns: patterns}
 	const minIndexed = 16 // A shorter list is searched faster than it is indexed.
 	if len(patterns) < minIndexed {
@@ -37,17 +38,17 @@ func newListIndex(patterns []listPattern, fold func(string) string) *listIndex {
 	}
 	index.names = make(map[string]int, len(patterns))
 	for position, pattern := range slices.Backward(patterns) {
-		if pattern.missing || pattern.isTable() {
+		if pattern.IsFile() || pattern.IsTable() {
 			index.others = append(index.others, position)
 		} else {
-			index.names[fold(pattern.text)] = position
+			index.names[fold(pattern.Text)] = position
 		}
 	}
 	return index
 }
 
 // candidates returns at least the patterns that can decide a query, in the order of the list.
-func (x *listIndex) candidates(query listQuery) []listPattern {
+func (x *listIndex) candidates(query listQuery) []maincf.ListPattern {
 	if x.names == nil || query.addr.IsValid() {
 		return x.patterns
 	}
@@ -58,7 +59,7 @@ func (x *listIndex) candidates(query listQuery) []listPattern {
 		}
 	}
 	slices.Sort(positions)
-	var candidates []listPattern
+	var candidates []maincf.ListPattern
 	for _, position := range positions {
 		candidates = append(candidates, x.patterns[position])
 	}

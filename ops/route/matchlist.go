@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -16,23 +15,11 @@ import (
 // maxIncludeDepth limits how deeply the files of a list may include other files.
 const maxIncludeDepth = 10
 
-// A listPattern is one element of a list: a name, an IP address, a network or a type:name table.
-type listPattern struct {
-	text    string
-	negated bool // the pattern has a leading "!", so a match excludes the name from the list
-	missing bool // the pattern is a file that does not exist, which fails every query that reaches it
-}
-
-// isTable reports whether the pattern is a table. An IPv6 address also contains colons, but is enclosed in brackets.
-func (p listPattern) isTable() bool {
-	return strings.Contains(p.text, ":") && !strings.HasPrefix(p.text, "[")
-}
-
-// canMatchHostname reports whether the pattern could match a client by its name instead of its IP address.
-func (p listPattern) canMatchHostname() bool {
-	isIPv4 := strings.Trim(p.text, "0123456789./") == ""
-	isIPv6 := strings.HasPrefix(p.text, "[")
-	isCIDRTable := strings.Contains(p.text, "cidr:")
+// canMatchHostname reports whether a pattern could match a client by its name instead of its IP address.
+func canMatchHostname(pattern maincf.ListPattern) bool {
+	isIPv4 := strings.Trim(pattern.Text, "0123456789./") == ""
+	isIPv6 := strings.HasPrefix(pattern.Text, "[")
+	isCIDRTable := strings.Contains(pattern.Text, "cidr:")
 	return !isIPv4 && !isIPv6 && !isCIDRTable
 }
 
@@ -95,11 +82,6 @@ func (l *listMatcher) containsClient(parameter string, client smtpClient) (bool,
 	})
 }
 
-// canMatchHostname reports whether the list in a parameter has a pattern that could match a client by its name.
-func (l *listMatcher) canMatchHostname(parameter string) bool {
-	return slices.ContainsFunc(l.index(parameter).patterns, listPattern.canMatchHostname)
-}
-
 // contains reports whether a pattern matches the query, and the first one that does is not negated.
 func (l *listMatcher) contains(query listQuery) (bool, error) {
 	for _, pattern := range l.index(query.parameter).candidates(query) {
@@ -108,23 +90,23 @@ func (l *listMatcher) contains(query listQuery) (bool, error) {
 			return false, err
 		}
 		if matched {
-			return !pattern.negated, nil
+			return !pattern.IsNegated, nil
 		}
 	}
 	return false, nil
 }
 
 // matchPattern reports whether a pattern matches the query, regardless of negation.
-func (l *listMatcher) matchPattern(query listQuery, pattern listPattern) (bool, error) {
-	if pattern.missing {
-		l.recorder.explainCause(CauseMissingTable, query.parameter, "The file %s in %s does not exist.", pattern.text, query.parameter)
+func (l *listMatcher) matchPattern(query listQuery, pattern maincf.ListPattern) (bool, error) {
+	if pattern.IsFile() {
+		l.recorder.explainCause(CauseMissingTable, query.parameter, "The file %s in %s does not exist.", pattern.Text, query.parameter)
 		return false, dict.ErrRetry
 	}
-	if pattern.isTable() {
+	if pattern.IsTable() {
 		m, err := l.searcher.find(search{
 			kind:        listSearch,
 			parameter:   query.parameter,
-			tables:      []string{pattern.text},
+			tables:      []string{pattern.Text},
 			keys:        query.keys,
 			matchFormat: "The table lists %[1]s.",
 			subject:     query.keys[0].text,
@@ -132,7 +114,7 @@ func (l *listMatcher) matchPattern(query listQuery, pattern listPattern) (bool, 
 		return m.found, err
 	}
 
-	text := l.config.fold(pattern.text)
+	text := l.config.fold(pattern.Text)
 	for _, key := range query.keys {
 		if key.text == text {
 			return true, nil
@@ -184,11 +166,10 @@ func (l *listMatcher) index(parameter string) *listIndex {
 }
 
 // parse returns the patterns in text, which is nested in depth files (match_list_parse).
-func (l *listMatcher) parse(parameter, text string, depth int) []listPattern {
-	var patterns []listPattern
-	for _, parsed := range maincf.ParseMatchList(text) {
-		pattern := listPattern{text: parsed.Text, negated: parsed.IsNegated}
-		if parsed.IsFile() {
+func (l *listMatcher) parse(parameter, text string, depth int) []maincf.ListPattern {
+	var patterns []maincf.ListPattern
+	for _, pattern := range maincf.ParseMatchList(text) {
+		if pattern.IsFile() {
 			patterns = append(patterns, l.include(parameter, pattern, depth)...)
 		} else {
 			patterns = append(patterns, pattern)
@@ -197,8 +178,9 @@ func (l *listMatcher) parse(parameter, text string, depth int) []listPattern {
 	return patterns
 }
 
-// include returns the patterns in a file. Negating the file inverts each of them.
-func (l *listMatcher) include(parameter string, file listPattern, depth int) []listPattern {
+// include returns the patterns in a file. Negating the file inverts each of them. A file that does not exist stays in the list, and fails
+// every query that reaches it.
+func (l *listMatcher) include(parameter string, file maincf.ListPattern, depth int) []maincf.ListPattern {
 	if depth == maxIncludeDepth {
 		l.recorder.abort(parameter, "The files of "+parameter+" include each other.")
 	}
@@ -206,18 +188,17 @@ func (l *listMatcher) include(parameter string, file listPattern, depth int) []l
 		return nil
 	}
 
-	contents, err := l.config.files.read(file.text)
+	contents, err := l.config.files.read(file.Text)
 	if errors.Is(err, fs.ErrNotExist) {
-		file.missing = true
-		return []listPattern{file}
+		return []maincf.ListPattern{file}
 	}
 	if err != nil {
 		l.config.abortAtFile(parameter, err)
 	}
 	patterns := l.parse(parameter, contents, depth+1)
-	if file.negated {
+	if file.IsNegated {
 		for i := range patterns {
-			patterns[i].negated = !patterns[i].negated
+			patterns[i].IsNegated = !patterns[i].IsNegated
 		}
 	}
 	return patterns
