@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/dict/mailaddr"
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
@@ -45,7 +46,7 @@ func (c *checker) namesForeignAlias(members string) bool {
 		return false
 	}
 	tables := c.FixedTables(catalog.Aliases)
-	return slices.ContainsFunc(route.ParseAddresses(strings.ToLower(members)), func(member string) bool {
+	return slices.ContainsFunc(dict.RecipientAddresses(strings.ToLower(members)), func(member string) bool {
 		domain := mailaddr.Domain(member)
 		hasAlias := func(table string) bool { return c.HasKey(table, member) || c.HasKey(table, "@"+domain) }
 		return slices.ContainsFunc(tables, hasAlias) && !c.Hosts(domain)

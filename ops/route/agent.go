@@ -271,9 +271,8 @@ func (a *agent) prepareSMTP(protocol string, batch []delivery) (sender string, m
 		}
 	}
 
-	mapper := &addressMapper{services: a.services}
 	for _, d := range batch {
-		d.address, err = mapper.mapGeneric(protocol, d.address)
+		d.address, err = a.mapGeneric(protocol, d.address)
 		if err != nil {
 			return "", nil, err
 		}
@@ -282,7 +281,7 @@ func (a *agent) prepareSMTP(protocol string, batch []delivery) (sender string, m
 	if a.message.sender == "" {
 		return "", mapped, nil
 	}
-	sender, err = mapper.mapGeneric(protocol, a.message.sender)
+	sender, err = a.mapGeneric(protocol, a.message.sender)
 	return sender, mapped, err
 }
 

@@ -64,7 +64,7 @@ func (c *checker) evaluateList(list restriction.List, subj smtp.Subject) *reject
 
 	// The rejection is not certain if a skipped check could have ended the list before it.
 	if v.rejection != nil && c.mayHavePermitted {
-		c.recorder.markInconclusive()
+		c.recorder.inconclusive = true
 	}
 	return v.rejection
 }
@@ -184,19 +184,11 @@ func (c *checker) evaluateClass(r rule) verdict {
 		return c.evaluateAll(c.config.value(r.Spelling), r.scope)
 	}
 	if c.service.MayHaveRestriction(r.Name) {
-		c.recorder.markInconclusive()
+		c.recorder.inconclusive = true
 		return c.skip(r, "postraft does not know this restriction")
 	}
 	c.recorder.explainCause(r.faultCause(), r.list.Parameter, "%q is neither an action nor a restriction.", r.Spelling)
 	return c.serverConfigError()
-}
-
-// refusal returns a rejection with a reply. Its reason is the step that has just been recorded.
-func (c *checker) refusal(reply *smtp.Reply) *rejection {
-	return &rejection{
-		reply:   reply,
-		finding: c.recorder.finding,
-	}
 }
 
 // reject returns the verdict for a restriction that rejects the message, after warn_if_reject and defer_if_reject have
@@ -273,7 +265,7 @@ func (c *checker) skipExternal(r rule) verdict {
 		c.mayHavePermitted = true
 	}
 	if canReject {
-		c.recorder.markMayReject()
+		c.recorder.mayReject = true
 	}
 	return dunno
 }

@@ -48,7 +48,6 @@ func newCleanupRequest(receiver *config, hasSender bool) cleanupRequest {
 type cleanup struct {
 	*services // the recorder, config and other services of the trace
 
-	mapper  *addressMapper
 	request cleanupRequest
 
 	file queueFile          // the result so far
@@ -62,7 +61,6 @@ type cleanup struct {
 func newCleanup(svc *services, request cleanupRequest) *cleanup {
 	return &cleanup{
 		services: svc,
-		mapper:   &addressMapper{services: svc},
 		request:  request,
 		seen:     make(map[recipient]bool),
 	}
@@ -110,18 +108,11 @@ func (c *cleanup) enqueue(msg message) (queueFile, *rejection) {
 // fail notes the error of the step that has just been recorded, if there is one. An alias expansion error takes
 // precedence in the reply.
 func (c *cleanup) fail(err error) {
-	var reply *smtp.Reply
 	switch {
 	case errors.Is(err, errAliasLimit):
-		reply = smtp.NewReply(smtp.CodeLocalError, smtp.StatusContentError, "Alias expansion error")
+		c.failure = c.refusal(smtp.NewReply(smtp.CodeLocalError, smtp.StatusContentError, "Alias expansion error"))
 	case err != nil && c.failure == nil:
-		reply = smtp.NewReply(smtp.CodeLocalError, smtp.StatusSystemError, "Error: queue file write error")
-	default:
-		return
-	}
-	c.failure = &rejection{
-		reply:   reply,
-		finding: c.recorder.finding,
+		c.failure = c.refusal(smtp.NewReply(smtp.CodeLocalError, smtp.StatusSystemError, "Error: queue file write error"))
 	}
 }
 
@@ -152,7 +143,7 @@ func (c *cleanup) mapSender() {
 		return
 	}
 
-	sender, err := c.mapper.canonicalize(c.file.sender, envelopeSender)
+	sender, err := c.canonicalize(c.file.sender, envelopeSender)
 	c.fail(err)
 	c.file.sender = sender
 	c.addAutomaticBCC(bccParameter, sender)
@@ -210,7 +201,7 @@ func (c *cleanup) addAlwaysBCC() {
 
 // addBCC adds an automatic BCC recipient.
 func (c *cleanup) addBCC(address string) {
-	canonical, err := c.mapper.canonicalize(c.rewriter.standardize(address), envelopeRecipient)
+	canonical, err := c.canonicalize(c.rewriter.standardize(address), envelopeRecipient)
 	c.fail(err)
 	c.expand(recipient{
 		address: canonical,
@@ -220,7 +211,7 @@ func (c *cleanup) addBCC(address string) {
 
 // addRecipient rewrites a recipient and adds it with its aliases expanded. It returns the canonical form of the recipient.
 func (c *cleanup) addRecipient(rcpt recipient) string {
-	canonical, err := c.mapper.canonicalize(c.rewriter.standardize(rcpt.address), envelopeRecipient)
+	canonical, err := c.canonicalize(c.rewriter.standardize(rcpt.address), envelopeRecipient)
 	c.fail(err)
 	rcpt.address = canonical
 	c.expand(rcpt)
@@ -229,7 +220,7 @@ func (c *cleanup) addRecipient(rcpt recipient) string {
 
 // expand adds the result of the virtual aliases of a recipient to the queue file.
 func (c *cleanup) expand(rcpt recipient) {
-	members, err := c.mapper.expandAliases(rcpt.address)
+	members, err := c.expandAliases(rcpt.address)
 	c.fail(err)
 	for _, member := range members {
 		rcpt.address = member

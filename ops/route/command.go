@@ -57,7 +57,7 @@ func (s *smtpServer) rcptTo() *rejection {
 	s.session.recipient = recipient
 	if recipient == "" {
 		s.recorder.explainCause(CauseInvalidAddress, "", "The recipient address is empty.")
-		return s.checker.refusal(malformed)
+		return s.refusal(malformed)
 	}
 	refusal = s.checkSyntax(s.session.recipientSubject(), malformed)
 	if refusal != nil || s.recorder.brief {
@@ -102,7 +102,7 @@ func (s *smtpServer) receiveAddress(verb, address string, malformed *smtp.Reply)
 		return addresses[0], nil
 	default:
 		s.recorder.explainCause(CauseInvalidAddress, "", "%s is not a single address.", path)
-		return "", s.checker.refusal(malformed)
+		return "", s.refusal(malformed)
 	}
 }
 
@@ -132,14 +132,14 @@ func (s *smtpServer) filterCommand(verb, argument string) (string, *rejection) {
 		}
 	}
 	s.recorder.skipParameter(commandFilter, "it replaces "+strings.TrimSpace(verb)+" by another command")
-	s.recorder.markInconclusive()
+	s.recorder.inconclusive = true
 	return argument, nil
 }
 
 // commandFilterFailed returns the rejection for a failed lookup in smtpd_command_filter.
 func (s *smtpServer) commandFilterFailed() *rejection {
 	text := s.config.value("myhostname") + " Server local data error"
-	return s.checker.refusal(smtp.NewReply(smtp.CodeClosing, smtp.StatusSystemError, text))
+	return s.refusal(smtp.NewReply(smtp.CodeClosing, smtp.StatusSystemError, text))
 }
 
 // checkSyntax rejects a malformed sender or recipient with the given reply (smtpd_check_addr). It leaves lookup errors to
@@ -154,7 +154,7 @@ func (s *smtpServer) checkSyntax(subj smtp.Subject, malformed *smtp.Reply) *reje
 		return nil
 	}
 	s.recorder.explainCause(CauseInvalidAddress, "", "%s is not a valid address.", subj.Name)
-	return s.checker.refusal(malformed)
+	return s.refusal(malformed)
 }
 
 // finish returns a rejection as a client of smtpd(8) or postscreen(8) receives it: filtered, with the footer and, under

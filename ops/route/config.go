@@ -115,13 +115,6 @@ type fileReader struct {
 	cache   map[string]string
 }
 
-func newFileReader(backend func(path string) ([]byte, error)) *fileReader {
-	return &fileReader{
-		backend: backend,
-		cache:   make(map[string]string),
-	}
-}
-
 // read returns the contents of a file.
 func (f *fileReader) read(path string) (string, error) {
 	contents, ok := f.cache[path]

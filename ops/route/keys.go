@@ -146,10 +146,7 @@ func splitExtension(cfg *config, localPart string) (user, extension string) {
 // exists in a local domain.
 func isReservedLocalPart(cfg *config, localPart string) bool {
 	folded := cfg.fold(localPart)
-	if folded == postmaster || folded == mailerDaemon {
-		return true
-	}
-	return isDoubleBounceSender(cfg, localPart)
+	return folded == postmaster || folded == mailerDaemon || isDoubleBounceSender(cfg, localPart)
 }
 
 // isDoubleBounceSender reports whether a local part is the one from which Postfix sends postmaster notifications.

@@ -8,6 +8,8 @@ import (
 	"postraft/dict/mailaddr"
 )
 
+// This file rewrites addresses with canonical(5) tables, masquerading and virtual(5) aliases. All addresses are in standard form.
+
 // maxCanonicalRounds is how many times cleanup(8) applies canonical tables to their own result (cleanup_map11.c).
 const maxCanonicalRounds = 10
 
@@ -67,53 +69,47 @@ func canonicalPasses(role addressRole) []canonicalPass {
 	return []canonicalPass{specific, common}
 }
 
-// An addressMapper rewrites addresses with canonical(5) tables, masquerading and virtual(5) aliases. It takes and
-// returns addresses in standard form.
-type addressMapper struct {
-	*services // the recorder, config and other services of the trace
-}
-
 // canonicalize applies the canonical tables and then masquerading. If a lookup fails, it returns the error together
 // with the address as rewritten so far.
-func (m *addressMapper) canonicalize(address string, role addressRole) (string, error) {
+func (s *services) canonicalize(address string, role addressRole) (string, error) {
 	for _, pass := range canonicalPasses(role) {
-		if !m.config.hasWord(pass.classesParameter, string(role)) {
+		if !s.config.hasWord(pass.classesParameter, string(role)) {
 			continue
 		}
 		var err error
-		if role == envelopeSender && !m.senderDecidesRoute() {
+		if role == envelopeSender && !s.senderDecidesRoute() {
 			pass.maps.conditionName = pass.maps.parameter
 		}
-		address, err = m.mapRecursively(pass.maps, address)
+		address, err = s.mapRecursively(pass.maps, address)
 		if err != nil {
 			return address, err
 		}
 	}
 
-	if m.config.isSet("masquerade_domains") && m.config.hasWord("masquerade_classes", string(role)) {
-		return m.masquerade(address)
+	if s.config.isSet("masquerade_domains") && s.config.hasWord("masquerade_classes", string(role)) {
+		return s.masquerade(address)
 	}
 	return address, nil
 }
 
 // senderDecidesRoute reports whether the sender can change the recipients or the transport of a message.
-func (m *addressMapper) senderDecidesRoute() bool {
-	return m.config.value("sender_bcc_maps") != "" ||
-		m.resolver.config.value("sender_dependent_relayhost_maps") != "" ||
-		m.resolver.config.value("sender_dependent_default_transport_maps") != ""
+func (s *services) senderDecidesRoute() bool {
+	return s.config.value("sender_bcc_maps") != "" ||
+		s.resolver.config.value("sender_dependent_relayhost_maps") != "" ||
+		s.resolver.config.value("sender_dependent_default_transport_maps") != ""
 }
 
 // mapGeneric applies the generic(5) tables of smtp(8) or lmtp(8), whichever is the protocol. They are not applied to their
 // own result (smtp_map11.c).
-func (m *addressMapper) mapGeneric(protocol, address string) (string, error) {
+func (s *services) mapGeneric(protocol, address string) (string, error) {
 	maps := addressMaps{
 		parameter:   protocol + "_generic_maps",
 		matchFormat: "On the way out, %[1]s becomes %[2]s.",
 	}
-	if !m.config.isSet(maps.parameter) {
+	if !s.config.isSet(maps.parameter) {
 		return address, nil
 	}
-	results, err := m.mapAddress(maps, address)
+	results, err := s.mapAddress(maps, address)
 	if len(results) == 0 {
 		return address, err
 	}
@@ -122,9 +118,9 @@ func (m *addressMapper) mapGeneric(protocol, address string) (string, error) {
 
 // mapRecursively applies canonical tables until the address stops changing. If a value lists several addresses, Postfix
 // uses only the first (cleanup_map11.c).
-func (m *addressMapper) mapRecursively(maps addressMaps, address string) (string, error) {
+func (s *services) mapRecursively(maps addressMaps, address string) (string, error) {
 	for range maxCanonicalRounds {
-		results, err := m.mapAddress(maps, address)
+		results, err := s.mapAddress(maps, address)
 		if err != nil {
 			return address, err
 		}
@@ -133,7 +129,7 @@ func (m *addressMapper) mapRecursively(maps addressMaps, address string) (string
 		if len(results) > 0 {
 			address = results[0]
 		}
-		if m.config.fold(address) == m.config.fold(previous) {
+		if s.config.fold(address) == s.config.fold(previous) {
 			break
 		}
 	}
@@ -142,20 +138,20 @@ func (m *addressMapper) mapRecursively(maps addressMaps, address string) (string
 
 // masquerade replaces a subdomain by its parent in masquerade_domains. The first entry that covers the domain decides,
 // and one that starts with "!" leaves the address unchanged (cleanup_masquerade.c).
-func (m *addressMapper) masquerade(address string) (string, error) {
+func (s *services) masquerade(address string) (string, error) {
 	localPart, domain := mailaddr.Split(address)
-	exempt, err := m.lists.containsName("masquerade_exceptions", localPart)
+	exempt, err := s.lists.containsName("masquerade_exceptions", localPart)
 	if err != nil || exempt {
 		return address, err
 	}
 
-	domain = m.config.fold(domain)
-	for _, entry := range dict.Words(m.config.fold(m.config.value("masquerade_domains"))) {
+	domain = s.config.fold(domain)
+	for _, entry := range dict.Words(s.config.fold(s.config.value("masquerade_domains"))) {
 		parent, excluded := strings.CutPrefix(entry, "!")
 		isSubdomain := strings.HasSuffix(domain, "."+parent)
 		if isSubdomain && !excluded {
 			masqueraded := localPart + "@" + parent
-			m.recorder.explain("masquerade_domains", "%s becomes %s.", address, masqueraded)
+			s.recorder.explain("masquerade_domains", "%s becomes %s.", address, masqueraded)
 			return masqueraded, nil
 		}
 		if isSubdomain || domain == parent {
@@ -167,29 +163,29 @@ func (m *addressMapper) masquerade(address string) (string, error) {
 
 // mapAddress returns the addresses to which one lookup in maps rewrites an address. It returns none if there is no
 // entry, or if the caller may not follow the address (mail_addr_map.c).
-func (m *addressMapper) mapAddress(maps addressMaps, address string) ([]string, error) {
-	if m.privacy.isForeign(address) {
-		m.privacy.skipForeign(address)
+func (s *services) mapAddress(maps addressMaps, address string) ([]string, error) {
+	if s.privacy.isForeign(address) {
+		s.privacy.skipForeign(address)
 		return nil, nil
 	}
 
-	entry, err := m.finder.findVisible(maps, address)
+	entry, err := s.finder.findVisible(maps, address)
 	if err != nil || !entry.found {
 		return nil, err
 	}
 
 	targets := mappingTargets(address, entry)
 	if len(targets) == 0 {
-		m.recorder.explainCause(CauseLookupFailure, maps.parameter, "The value for %s has no address.", address)
+		s.recorder.explainCause(CauseLookupFailure, maps.parameter, "The value for %s has no address.", address)
 		return nil, dict.ErrRetry
 	}
 
 	results := make([]string, 0, len(targets))
 	for _, target := range targets {
-		result := m.rewriter.standardize(target)
-		if entry.extension != "" && m.propagatesExtensions(maps) {
+		result := s.rewriter.standardize(target)
+		if entry.extension != "" && s.propagatesExtensions(maps) {
 			result = mailaddr.WithExtension(result, entry.extension)
-			m.recorder.explain("propagate_unmatched_extensions", "The extension %s is kept.", entry.extension)
+			s.recorder.explain("propagate_unmatched_extensions", "The extension %s is kept.", entry.extension)
 		}
 		results = append(results, result)
 	}
@@ -197,7 +193,7 @@ func (m *addressMapper) mapAddress(maps addressMaps, address string) ([]string, 
 }
 
 // propagatesExtensions reports whether the results of maps inherit an address extension that the matching key lacks.
-func (m *addressMapper) propagatesExtensions(maps addressMaps) bool {
+func (s *services) propagatesExtensions(maps addressMaps) bool {
 	feature := "canonical"
 	switch {
 	case maps == virtualAliasMaps:
@@ -205,7 +201,7 @@ func (m *addressMapper) propagatesExtensions(maps addressMaps) bool {
 	case strings.HasSuffix(maps.parameter, "_generic_maps"):
 		feature = "generic"
 	}
-	return m.config.hasWord("propagate_unmatched_extensions", feature)
+	return s.config.hasWord("propagate_unmatched_extensions", feature)
 }
 
 // mappingTargets returns the addresses in the entry that was found for an address. A value of the form @otherdomain
@@ -226,30 +222,13 @@ var errAliasLimit = errors.New("virtual alias expansion exceeds a limit")
 
 // expandAliases applies virtual_alias_maps recursively, as virtual(5) describes, and returns the final recipients of an
 // address. It returns errAliasLimit for an alias loop or an oversized expansion.
-func (m *addressMapper) expandAliases(address string) ([]string, error) {
-	expansion := &aliasExpansion{
-		mapper:          m,
+func (s *services) expandAliases(address string) ([]string, error) {
+	e := &aliasExpansion{
+		services:        s,
 		original:        address,
 		pending:         []string{address},
 		selfReferential: make(map[string]bool),
 	}
-	return expansion.run()
-}
-
-// An aliasExpansion is the state of expanding one recipient. It visits addresses in the same order as cleanup_map1n.c,
-// because the limits depend on that order: only the chain of first members counts as recursion, and duplicates count
-// as recipients.
-type aliasExpansion struct {
-	mapper   *addressMapper
-	original string   // the recipient that is being expanded
-	pending  []string // the addresses that may still be aliases
-
-	// selfReferential holds the case-folded aliases that list themselves as a member. They are expanded only once.
-	selfReferential map[string]bool
-}
-
-// run expands the pending addresses, and returns the final recipients.
-func (e *aliasExpansion) run() ([]string, error) {
 	var final []string
 	for len(e.pending) > 0 {
 		if err := e.checkSize(len(final) + len(e.pending)); err != nil {
@@ -264,12 +243,23 @@ func (e *aliasExpansion) run() ([]string, error) {
 	return final, nil
 }
 
+// An aliasExpansion is the state of expanding one recipient. It visits addresses in the same order as cleanup_map1n.c,
+// because the limits depend on that order: only the chain of first members counts as recursion, and duplicates count
+// as recipients.
+type aliasExpansion struct {
+	*services
+	original string   // the recipient that is being expanded
+	pending  []string // the addresses that may still be aliases
+
+	// selfReferential holds the case-folded aliases that list themselves as a member. They are expanded only once.
+	selfReferential map[string]bool
+}
+
 // expandFirst replaces the first pending address by its first member until it is no longer an alias. All other members
 // are appended to the pending addresses.
 func (e *aliasExpansion) expandFirst() error {
-	cfg := e.mapper.config
 	for depth := 1; ; depth++ {
-		alias := cfg.fold(e.pending[0])
+		alias := e.config.fold(e.pending[0])
 		if e.selfReferential[alias] {
 			return nil
 		}
@@ -277,7 +267,7 @@ func (e *aliasExpansion) expandFirst() error {
 			return err
 		}
 
-		members, err := e.mapper.mapAddress(virtualAliasMaps, e.pending[0])
+		members, err := e.mapAddress(virtualAliasMaps, e.pending[0])
 		if err != nil || len(members) == 0 {
 			return err
 		}
@@ -285,7 +275,7 @@ func (e *aliasExpansion) expandFirst() error {
 			if err := e.checkAddressLength(member); err != nil {
 				return err
 			}
-			if cfg.fold(member) == alias {
+			if e.config.fold(member) == alias {
 				e.selfReferential[alias] = true
 			}
 		}
@@ -321,10 +311,10 @@ func (e *aliasExpansion) checkAddressLength(member string) error {
 // checkLimit returns errAliasLimit if n exceeds the limit in a parameter. It then records a step, whose format receives
 // the original recipient and the limit.
 func (e *aliasExpansion) checkLimit(parameter string, n int, format string) error {
-	limit := e.mapper.config.number(parameter)
+	limit := e.config.number(parameter)
 	if n <= limit {
 		return nil
 	}
-	e.mapper.recorder.explainCause(CauseAliasLoop, parameter, format, e.original, limit)
+	e.recorder.explainCause(CauseAliasLoop, parameter, format, e.original, limit)
 	return errAliasLimit
 }

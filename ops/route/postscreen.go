@@ -115,10 +115,7 @@ func (p *postscreen) reject(actionParameter string) *rejection {
 	if p.config.hasWord(actionParameter, "drop") {
 		code = smtp.CodeClosingPermanently
 	}
-	return &rejection{
-		reply:   smtp.NewReply(code, smtp.StatusNotAccepting, "Service currently unavailable"),
-		finding: p.recorder.finding,
-	}
+	return p.refusal(smtp.NewReply(code, smtp.StatusNotAccepting, "Service currently unavailable"))
 }
 
 // skipTests records the tests that can refuse a client.
@@ -140,7 +137,7 @@ func (p *postscreen) skipTests(client smtpClient) {
 		}
 	}
 	if affectsAnyClient && client.specified() {
-		p.recorder.markMayReject()
+		p.recorder.mayReject = true
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/internal/smtp"
 )
@@ -62,7 +61,7 @@ func (r *receipt) rejectAll(recipients []recipient, why *rejection) {
 }
 
 // Destinations returns where the copies for an address end up once Postfix has accepted the message. The address is in
-// the form that ParseAddresses returns.
+// the form that dict.RecipientAddresses returns.
 //
 // Unlike Trace, it shows what the address tables alone do. It leaves out restrictions, content filters and automatic BCC
 // recipients, and assumes that every daemon starts. A failure of the whole message is its only Destination.
@@ -98,11 +97,6 @@ func newTableTrace(tracer Tracer) *trace {
 	return newTrace(tracer, envelope{})
 }
 
-// ParseAddresses returns the members of an alias, without quotes, comments and display names.
-func ParseAddresses(list string) []string {
-	return dict.RecipientAddresses(list)
-}
-
 // receive hands a message to a service that runs postscreen(8), smtpd(8) or pickup(8).
 func (t *trace) receive(service *conf.Service, from peer, msg message) receipt {
 	if service.Command() == "pickup" {
@@ -116,7 +110,11 @@ func (t *trace) receive(service *conf.Service, from peer, msg message) receipt {
 		return received
 	}
 
-	server := newSMTPServer(t, service.Server(), from)
+	server := &smtpServer{
+		services: t.daemon(service.Server()),
+		trace:    t,
+		peer:     from,
+	}
 	accepted := server.receive(msg, &received)
 	if len(accepted.recipients) == 0 {
 		return received

@@ -227,7 +227,7 @@ func (s *searcher) recordFailure(req search, query Query, err error) error {
 			check:     req.conditionName,
 			reason:    fmt.Sprintf("%s cannot be read: %v", query.Table, err),
 		})
-		s.recorder.markInconclusive()
+		s.recorder.inconclusive = true
 		return errUnreadable
 	default:
 		s.recorder.abortAt(step, newFinding(req.parameter, "The lookup of %s in %s cannot be checked: %v.", query.Key, query.Table, err))

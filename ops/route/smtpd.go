@@ -1,7 +1,6 @@
 package route
 
 import (
-	"postraft/ops/route/conf"
 	"postraft/ops/route/internal/smtp"
 	"postraft/ops/route/restriction"
 )
@@ -22,14 +21,6 @@ type smtpServer struct {
 
 // An smtpStage is one step of a session. It returns the rejection of the message, or nil to continue.
 type smtpStage func() *rejection
-
-func newSMTPServer(t *trace, service *conf.Service, from peer) *smtpServer {
-	return &smtpServer{
-		services: t.daemon(service),
-		trace:    t,
-		peer:     from,
-	}
-}
 
 // receive runs the session from the connection to the end of the message. It returns the message with the recipients
 // that the server accepts, and adds the others to the receipt.

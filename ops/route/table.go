@@ -68,14 +68,6 @@ type tableReader struct {
 	spent    int                         // the part of lookupBudget used so far
 }
 
-func newTableReader(rec *recorder, backend func(Query) (Answer, error)) *tableReader {
-	return &tableReader{
-		recorder: rec,
-		backend:  backend,
-		cache:    make(map[Query]Answer),
-	}
-}
-
 // lookup answers q. It aborts the trace if the budget is exhausted, and returns errAborted after any abort.
 func (t *tableReader) lookup(q Query) (Answer, error) {
 	t.charge(len(q.Key))

@@ -7,6 +7,7 @@ import (
 
 	"postraft/ops/route/conf"
 	"postraft/ops/route/internal/local"
+	"postraft/ops/route/internal/smtp"
 )
 
 // anyService stands in Result.Assumes for a service that master.cf does not name.
@@ -103,8 +104,15 @@ func newTrace(tracer Tracer, env envelope) *trace {
 			hidden:   tracer.Hidden,
 			foreign:  tracer.Foreign,
 		},
-		tables:  newTableReader(rec, tracer.Lookup),
-		files:   newFileReader(tracer.ReadFile),
+		tables: &tableReader{
+			recorder: rec,
+			backend:  tracer.Lookup,
+			cache:    make(map[Query]Answer),
+		},
+		files: &fileReader{
+			backend: tracer.ReadFile,
+			cache:   make(map[string]string),
+		},
 		daemons: make(map[*conf.Service]*services),
 	}
 }
@@ -217,6 +225,14 @@ type services struct {
 
 	started bool
 	failure *conf.Problem // why the daemon does not start; nil if it does
+}
+
+// refusal returns a rejection with a reply. Its reason is the step that has just been recorded.
+func (s *services) refusal(reply *smtp.Reply) *rejection {
+	return &rejection{
+		reply:   reply,
+		finding: s.recorder.finding,
+	}
 }
 
 // daemon returns the services for one service of master.cf, which it builds in dependency order.

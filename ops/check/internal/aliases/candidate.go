@@ -10,9 +10,9 @@ package aliases
 import (
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/postfix/catalog"
-	"postraft/ops/route"
 )
 
 // A candidateKind says how the mail of an entry is traced.
@@ -60,14 +60,14 @@ func (cand *candidate) isDomain() bool {
 func (c *Checker) addressesOf(cand *candidate) []string {
 	switch {
 	case cand.kind == recipientList:
-		return route.ParseAddresses(cand.members)
+		return dict.RecipientAddresses(cand.members)
 	case cand.kind == localAlias:
 		if domains := c.LiteralDomains(model.MyDestination); len(domains) > 0 {
 			return []string{cand.Key + "@" + domains[0]}
 		}
 		return []string{cand.Key}
 	case cand.kind == virtualAlias && strings.HasPrefix(cand.Key, `"`):
-		return route.ParseAddresses(cand.Key)
+		return dict.RecipientAddresses(cand.Key)
 	case cand.kind == virtualAlias && !strings.HasPrefix(cand.Key, "@"):
 		return []string{cand.Key}
 	default:

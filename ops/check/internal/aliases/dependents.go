@@ -18,7 +18,6 @@ import (
 	"postraft/dict/mailaddr"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/postfix/catalog"
-	"postraft/ops/route"
 )
 
 // aliasTables returns the names of the existing tables whose entries redirect mail.
@@ -120,7 +119,7 @@ func (c *Checker) enqueueDependent(e model.Entry) {
 
 // leadsToLostDomain reports whether a member is in a domain that is reported as broken. That report stands for the aliases too.
 func (c *Checker) leadsToLostDomain(members string) bool {
-	return len(c.lostDomains) > 0 && slices.ContainsFunc(route.ParseAddresses(strings.ToLower(members)), func(member string) bool {
+	return len(c.lostDomains) > 0 && slices.ContainsFunc(dict.RecipientAddresses(strings.ToLower(members)), func(member string) bool {
 		return c.lostDomains[mailaddr.Domain(member)]
 	})
 }

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/dict/base/plural"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
-	"postraft/ops/route"
 )
 
 // maxNamedAddresses is how many undeliverable addresses a message names.
@@ -111,7 +111,7 @@ func publicReason(cand *candidate, f fault, general string) string {
 
 // namesAddress reports whether an address is one of the members in a list.
 func namesAddress(members, address string) bool {
-	return slices.ContainsFunc(route.ParseAddresses(members), func(member string) bool {
+	return slices.ContainsFunc(dict.RecipientAddresses(members), func(member string) bool {
 		return strings.EqualFold(member, address)
 	})
 }

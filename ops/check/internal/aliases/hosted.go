@@ -117,7 +117,7 @@ func (c *Checker) redirectedDomains(foreign []string) map[string]bool {
 			if entries.hasCatchAll {
 				continue // A catch-all is almost always meant for incoming mail, so somebody has forgotten to list its domain.
 			}
-			members := route.ParseAddresses(strings.ToLower(strings.Join(entries.values, ",")))
+			members := dict.RecipientAddresses(strings.ToLower(strings.Join(entries.values, ",")))
 			isRedirected[domain] = !slices.ContainsFunc(members, isInternal)
 		}
 	})
@@ -191,7 +191,7 @@ func (c *Checker) aliasTargets(domains []string) map[string]bool {
 				continue
 			}
 			aliasDomain := mailaddr.Domain(string(key))
-			for _, member := range route.ParseAddresses(strings.ToLower(string(members))) {
+			for _, member := range dict.RecipientAddresses(strings.ToLower(string(members))) {
 				if domain := mailaddr.Domain(member); domain != aliasDomain {
 					isTarget[domain] = true
 				}

@@ -168,7 +168,7 @@ func (c *Checker) refusalFault(dest route.Destination) fault {
 }
 
 func isEmptyAlias(cand *candidate) bool {
-	return !cand.isDomain() && len(route.ParseAddresses(cand.members)) == 0
+	return !cand.isDomain() && len(dict.RecipientAddresses(cand.members)) == 0
 }
 
 // isForeign reports whether an address is outside the domains of a restricted caller, where a trace stops on purpose.

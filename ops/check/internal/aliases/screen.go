@@ -103,7 +103,7 @@ func (s *screen) findLoop(alias, members string) []string {
 	isDone := map[string]bool{}
 	var search func(members string) bool
 	search = func(members string) bool {
-		for _, member := range route.ParseAddresses(strings.ToLower(members)) {
+		for _, member := range dict.RecipientAddresses(strings.ToLower(members)) {
 			if !strings.Contains(member, "@") {
 				member += s.origin
 			}
