@@ -82,18 +82,16 @@ func (tracer Tracer) Destinations(address string) []Destination {
 	return destinations
 }
 
-// TraceTables is Trace for a caller that is concerned only with the content of the tables. It is brief, and assumes that every daemon
-// starts.
+// TraceTables is Trace for a caller that is concerned only with the content of the tables. It assumes that every daemon starts and can
+// open its tables. It leaves Result.Steps and Result.Problems empty, which makes it faster.
 func (tracer Tracer) TraceTables(m Mail) (Result, error) {
-	tracer.Brief = true
-	tracer.ignoreFaults = true
+	tracer.tablesOnly = true
 	return tracer.Trace(m)
 }
 
 // newTableTrace returns a trace that is concerned only with the content of the tables.
 func newTableTrace(tracer Tracer) *trace {
-	tracer.Brief = true
-	tracer.ignoreFaults = true
+	tracer.tablesOnly = true
 	return newTrace(tracer, envelope{})
 }
 

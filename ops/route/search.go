@@ -71,7 +71,7 @@ type searcher struct {
 	service       *conf.Service // the daemon that searches
 	exists        conf.ExistsFunc
 	tableProblems map[conf.TableUse]*conf.Problem // caches the results of tableProblem
-	ignoreFaults  bool                            // see Tracer.ignoreFaults
+	ignoreFaults  bool                            // see Tracer.TraceTables
 }
 
 // find tries each key in every table before it moves on to the next key, and returns the first match. Its error either

@@ -235,18 +235,17 @@ var filteredSite = site{
 	master: reinjectionService,
 }
 
-// TestTracer_Concurrent ensures that one Tracer gives the same answer to many goroutines, with and without Brief.
+// TestTracer_Concurrent ensures that one Tracer gives the same answer to many goroutines, with Trace and with TraceTables.
 func TestTracer_Concurrent(t *testing.T) {
 	mail := route.Mail{To: "team@alias.test", From: "x@far.test", Client: "mx.far.test[203.0.113.5]"}
 	tracer := filteredSite.tracer(t)
 	want := filteredSite.trace(t, mail)
 	want.Steps = []route.Step{}
 
-	tracer.Brief = true
 	var traces sync.WaitGroup
 	for range 8 {
 		traces.Go(func() {
-			got, err := tracer.Trace(mail)
+			got, err := tracer.TraceTables(mail)
 			if err != nil || !reflect.DeepEqual(got, want) {
 				t.Errorf("result is %+v, %v; want %+v", got, err, want)
 			}

@@ -44,11 +44,8 @@ type Tracer struct {
 	// If Foreign is nil, every address is followed.
 	Foreign func(address string) bool
 
-	// Brief leaves Result.Steps and Result.Problems empty, which makes a trace faster.
-	Brief bool
-
-	lists        map[listID]*listIndex // see WithListCache; if it is nil, each trace has its own
-	ignoreFaults bool                  // the trace assumes that every daemon starts and can open its tables
+	lists      map[listID]*listIndex // see WithListCache; if it is nil, each trace has its own
+	tablesOnly bool                  // see TraceTables
 }
 
 // Trace predicts what Postfix would do with m. It calls the functions of the Tracer only from the calling goroutine.
@@ -94,7 +91,7 @@ func newTrace(tracer Tracer, env envelope) *trace {
 	if tracer.lists == nil {
 		tracer = tracer.WithListCache()
 	}
-	rec := newRecorder(tracer.Brief)
+	rec := newRecorder(tracer.tablesOnly)
 	return &trace{
 		tracer:    tracer,
 		hasSender: env.hasSender,
@@ -148,16 +145,13 @@ func (t *trace) follow(listener conf.Listener, env envelope) disposition {
 // start records the problems of a service. If one of them keeps the daemon from starting, it returns the rejection that
 // a client experiences, which has no reply.
 func (t *trace) start(service *conf.Service) *rejection {
-	if t.tracer.ignoreFaults {
+	if t.tracer.tablesOnly {
 		return nil
 	}
 	daemon := t.daemon(service)
 	if !daemon.started {
 		daemon.started = true
-		problems := service.Faults()
-		if !t.tracer.Brief || daemon.config.enabled("daemon_table_open_error_is_fatal") {
-			problems = service.Check(t.tracer.Exists)
-		}
+		problems := service.Check(t.tracer.Exists)
 		t.report(problems...)
 		fatal := slices.IndexFunc(problems, func(p conf.Problem) bool { return p.Fatal })
 		if fatal >= 0 {
@@ -177,7 +171,7 @@ func (t *trace) start(service *conf.Service) *rejection {
 
 // report adds problems to the Result, if the caller may see them.
 func (t *trace) report(problems ...conf.Problem) {
-	if !t.tracer.Brief && !t.privacy.isRestricted() {
+	if !t.tracer.tablesOnly && !t.privacy.isRestricted() {
 		t.recorder.problems = conf.AddProblems(t.recorder.problems, problems)
 	}
 }
@@ -260,7 +254,7 @@ func (t *trace) daemon(service *conf.Service) *services {
 		service:       service,
 		exists:        t.tracer.Exists,
 		tableProblems: make(map[conf.TableUse]*conf.Problem),
-		ignoreFaults:  t.tracer.ignoreFaults,
+		ignoreFaults:  t.tracer.tablesOnly,
 	}
 	s.lists = &listMatcher{
 		recorder: t.recorder,

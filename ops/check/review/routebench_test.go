@@ -88,8 +88,6 @@ func BenchmarkRoute(b *testing.B) {
 	}
 	defer instance.Close()
 	tracer := review.ViewerOf(session).Tracer(instance.Setup, instance.Tracer(b.Context()))
-	brief := tracer
-	brief.Brief = true
 
 	run := func(name string, trace func(route.Mail) (route.Result, error)) {
 		b.Run(name, func(b *testing.B) {
@@ -111,5 +109,5 @@ func BenchmarkRoute(b *testing.B) {
 	}
 	run("request", func(mail route.Mail) (route.Result, error) { return reviewer.Session(session).Route(b.Context(), mail) })
 	run("loaded", tracer.Trace)
-	run("brief", brief.Trace)
+	run("brief", tracer.TraceTables)
 }
