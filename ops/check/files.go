@@ -15,6 +15,7 @@ import (
 	"postraft/ops/check/internal/model"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/postfix/stamp"
+	"postraft/ops/route/conf"
 )
 
 // A fileLoader loads local tables, and collects the problems that it meets.
@@ -63,13 +64,11 @@ func (l *fileLoader) loadSite(site *model.Site) *model.Site {
 // checkedLocalUses returns each use of a table outside postraft in a role for which there are checks.
 func checkedLocalUses(inst *model.Instance) []model.Use {
 	var uses []model.Use
-	for _, service := range inst.Config.UsedServices() {
-		for _, table := range service.Tables() {
-			use := model.NewUse(table, service)
-			belongsToPostraft := inst.RaftTable(table.Table) != "" || stamp.Is(dict.TrimProxy(table.Table))
-			if use.IsChecked() && !belongsToPostraft {
-				uses = append(uses, use)
-			}
+	for service, table := range conf.TablesOf(inst.Config.UsedServices()) {
+		use := model.NewUse(table, service)
+		belongsToPostraft := inst.RaftTable(table.Table) != "" || stamp.Is(dict.TrimProxy(table.Table))
+		if use.IsChecked() && !belongsToPostraft {
+			uses = append(uses, use)
 		}
 	}
 	return uses

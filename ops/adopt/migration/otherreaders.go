@@ -63,18 +63,16 @@ func originalsReadBy(config *conf.Config, originals []api.AdoptedFile) map[strin
 		return nil
 	}
 	tables := map[string]string{}
-	for _, service := range config.UsedServices() {
-		for _, use := range service.Tables() {
-			table := dict.TrimProxy(use.Table)
-			// Every instance names /etc/aliases by default, even if it has no local domain.
-			isNeverSearched := use.Parameter == "local_recipient_maps" && config.Value("mydestination") == ""
-			if isNeverSearched || slices.Contains(record.Excepted, table) {
-				continue
-			}
-			i := slices.IndexFunc(originals, func(file api.AdoptedFile) bool { return isFileOf(table, file) })
-			if i >= 0 && !record.UsesTable(originals[i].Table) && !namesRaftTable(config, originals[i].Table) {
-				tables[table] = originals[i].Table
-			}
+	for _, use := range conf.TablesOf(config.UsedServices()) {
+		table := dict.TrimProxy(use.Table)
+		// Every instance names /etc/aliases by default, even if it has no local domain.
+		isNeverSearched := use.Parameter == "local_recipient_maps" && config.Value("mydestination") == ""
+		if isNeverSearched || slices.Contains(record.Excepted, table) {
+			continue
+		}
+		i := slices.IndexFunc(originals, func(file api.AdoptedFile) bool { return isFileOf(table, file) })
+		if i >= 0 && !record.UsesTable(originals[i].Table) && !namesRaftTable(config, originals[i].Table) {
+			tables[table] = originals[i].Table
 		}
 	}
 	return tables

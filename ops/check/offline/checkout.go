@@ -42,12 +42,10 @@ type checkout struct {
 
 func newCheckout(config *conf.Config) *checkout {
 	c := &checkout{dir: config.Dir(), secrets: map[string]bool{}}
-	for _, service := range config.Services() {
-		for _, use := range service.Tables() {
-			if values := catalog.Of(use).Values; values == catalog.Password || values == catalog.PrivateKeys {
-				_, path, _ := strings.Cut(dict.TrimProxy(use.Table), ":")
-				c.secrets[path] = true
-			}
+	for _, use := range conf.TablesOf(config.Services()) {
+		if values := catalog.Of(use).Values; values == catalog.Password || values == catalog.PrivateKeys {
+			_, path, _ := strings.Cut(dict.TrimProxy(use.Table), ":")
+			c.secrets[path] = true
 		}
 	}
 	return c

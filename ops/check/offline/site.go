@@ -25,6 +25,7 @@ import (
 	"postraft/ops/postfix/stamp"
 	"postraft/ops/relays/mta"
 	"postraft/ops/route"
+	"postraft/ops/route/conf"
 )
 
 // Dirs says where the files of a site are.
@@ -119,19 +120,17 @@ func (s *Site) loadRaftFile(tableFile tablefile.DirFile, path string) error {
 // findMirrors lets a raft table stand in for a missing file of the same name. That file is taken for a mirror: a local copy of the table
 // that the agent writes on each relay, and that a copy of the configuration therefore lacks.
 func (s *Site) findMirrors() {
-	for _, service := range s.setup.Config.UsedServices() {
-		for _, use := range service.Tables() {
-			table := dict.TrimProxy(use.Table)
-			if !model.HasSourceText(table) || stamp.Is(table) || s.files.hasFile(table) {
-				continue
-			}
-			// The mirror of a second instance is named TABLE@INSTANCE.
-			name, _, _ := strings.Cut(filepath.Base(table), "@")
-			mirrored, err := tablefile.ParseFileName(name)
-			if err == nil && s.raftFiles[mirrored.Table] != nil {
-				s.setup.Mirrors[table] = mirrored.Table
-				s.files.assume("%s, which is missing here, is a mirror of the table %s.", table, mirrored.Table)
-			}
+	for _, use := range conf.TablesOf(s.setup.Config.UsedServices()) {
+		table := dict.TrimProxy(use.Table)
+		if !model.HasSourceText(table) || stamp.Is(table) || s.files.hasFile(table) {
+			continue
+		}
+		// The mirror of a second instance is named TABLE@INSTANCE.
+		name, _, _ := strings.Cut(filepath.Base(table), "@")
+		mirrored, err := tablefile.ParseFileName(name)
+		if err == nil && s.raftFiles[mirrored.Table] != nil {
+			s.setup.Mirrors[table] = mirrored.Table
+			s.files.assume("%s, which is missing here, is a mirror of the table %s.", table, mirrored.Table)
 		}
 	}
 }

@@ -46,25 +46,23 @@ const (
 func Databases(config *conf.Config) []Database {
 	var databases []Database
 	isListed := map[string]bool{}
-	for _, service := range config.UsedServices() {
-		for _, use := range service.Tables() {
-			name := dict.TrimProxy(use.Table)
-			typ, path, _ := strings.Cut(name, ":")
-			isCompiled := dict.DatabaseSuffix(typ) != "" && filepath.IsAbs(path) && !use.Write && !stamp.Is(name)
-			isNeverSearched := use.Parameter == "local_recipient_maps" && config.Value("mydestination") == ""
-			if !isCompiled || isNeverSearched || isListed[name] || config.Redirects(typ) {
-				continue
-			}
-			isListed[name] = true
-			databases = append(databases, Database{
-				Table:    use.Table,
-				Source:   path,
-				Compiled: path + dict.DatabaseSuffix(typ),
-				config:   config,
-				typ:      typ,
-				compiler: compilerOf(config, name),
-			})
+	for _, use := range conf.TablesOf(config.UsedServices()) {
+		name := dict.TrimProxy(use.Table)
+		typ, path, _ := strings.Cut(name, ":")
+		isCompiled := dict.DatabaseSuffix(typ) != "" && filepath.IsAbs(path) && !use.Write && !stamp.Is(name)
+		isNeverSearched := use.Parameter == "local_recipient_maps" && config.Value("mydestination") == ""
+		if !isCompiled || isNeverSearched || isListed[name] || config.Redirects(typ) {
+			continue
 		}
+		isListed[name] = true
+		databases = append(databases, Database{
+			Table:    use.Table,
+			Source:   path,
+			Compiled: path + dict.DatabaseSuffix(typ),
+			config:   config,
+			typ:      typ,
+			compiler: compilerOf(config, name),
+		})
 	}
 	return databases
 }

@@ -18,16 +18,12 @@ import (
 func findLinks(setup Setup) []Link {
 	var links []Link
 	isOpened := map[string]bool{}
-	for _, daemon := range setup.Config.Services() {
-		for _, use := range daemon.Tables() {
-			isOpened[use.Parameter] = true
-		}
+	for _, use := range conf.TablesOf(setup.Config.Services()) {
+		isOpened[use.Parameter] = true
 	}
-	for _, daemon := range setup.Config.UsedServices() {
-		for _, use := range daemon.Tables() {
-			if !daemon.OpensDirectly(use.Parameter) {
-				links = addUse(links, setup, use, daemon.Value)
-			}
+	for daemon, use := range conf.TablesOf(setup.Config.UsedServices()) {
+		if !daemon.OpensDirectly(use.Parameter) {
+			links = addUse(links, setup, use, daemon.Value)
 		}
 	}
 	// The model of the daemons does not cover every parameter. The others are assumed to use the services that main.cf names.
@@ -72,13 +68,11 @@ func addUse(links []Link, setup Setup, use catalog.Use, valueOf func(parameter s
 // MisnamedRaftTable returns a use of a raft table that lacks a correct "proxy:", such as raft:virtual or prxy:raft:virtual. Postfix does not
 // even send its lookups to a service.
 func (i *Instance) MisnamedRaftTable() (use catalog.Use, exists bool) {
-	for _, daemon := range i.Config.UsedServices() {
-		for _, use := range daemon.Tables() {
-			typ, name, _ := strings.Cut(use.Table, ":")
-			mayMeanRaft := typ == dict.RaftType || typ != "proxy" && strings.HasPrefix(name, dict.RaftType+":")
-			if mayMeanRaft && daemon.CheckTable(use, nil) != nil {
-				return use, true
-			}
+	for daemon, use := range conf.TablesOf(i.Config.UsedServices()) {
+		typ, name, _ := strings.Cut(use.Table, ":")
+		mayMeanRaft := typ == dict.RaftType || typ != "proxy" && strings.HasPrefix(name, dict.RaftType+":")
+		if mayMeanRaft && daemon.CheckTable(use, nil) != nil {
+			return use, true
 		}
 	}
 	return catalog.Use{}, false

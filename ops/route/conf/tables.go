@@ -3,6 +3,7 @@ package conf
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -16,6 +17,19 @@ import (
 
 // A TableUse is one table that a daemon opens. The members of a unionmap or pipemap count as separate tables.
 type TableUse = catalog.Use
+
+// TablesOf yields each table that some services open, with its service.
+func TablesOf(services []*Service) iter.Seq2[*Service, TableUse] {
+	return func(yield func(*Service, TableUse) bool) {
+		for _, service := range services {
+			for _, use := range service.tables {
+				if !yield(service, use) {
+					return
+				}
+			}
+		}
+	}
+}
 
 // OpensDirectly reports whether the daemon distrusts the tables in a parameter, because they decide with whose
 // privileges mail is delivered. It then ignores "proxy:", and skips pattern rules with $number (DICT_FLAG_PARANOID).

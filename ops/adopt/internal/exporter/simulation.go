@@ -100,11 +100,9 @@ func (s *simulation) raftTableOf(table string) string {
 // usesOf returns the places in which Postfix opens a raft table or its mirror.
 func (s *simulation) usesOf(raftTable string) []catalog.Use {
 	var uses []catalog.Use
-	for _, service := range s.config.Services() {
-		for _, use := range service.Tables() {
-			if s.raftTableOf(use.Table) == raftTable {
-				uses = append(uses, use)
-			}
+	for _, use := range conf.TablesOf(s.config.Services()) {
+		if s.raftTableOf(use.Table) == raftTable {
+			uses = append(uses, use)
 		}
 	}
 	return uses

@@ -30,12 +30,10 @@ func newInstance(described Description) *Instance {
 		Config:      described.Tracer.Config,
 		Uses:        map[string]Uses{},
 	}
-	for _, service := range inst.Config.Services() {
-		for _, table := range service.Tables() {
-			name := inst.RaftTable(table.Table)
-			if name != "" && !dict.IsReserved(name) {
-				inst.addUse(name, NewUse(table, service))
-			}
+	for service, table := range conf.TablesOf(inst.Config.Services()) {
+		name := inst.RaftTable(table.Table)
+		if name != "" && !dict.IsReserved(name) {
+			inst.addUse(name, NewUse(table, service))
 		}
 	}
 	inst.names = slices.Sorted(maps.Keys(inst.Uses))
@@ -56,12 +54,10 @@ func (i *Instance) addUse(table string, added Use) {
 // LocalUses returns the uses of the tables that are files outside postraft, once for each parameter and restriction.
 func (i *Instance) LocalUses() []Use {
 	var uses []Use
-	for _, service := range i.Config.UsedServices() {
-		for _, table := range service.Tables() {
-			isLocal := HasSourceText(table.Table) && i.RaftTable(table.Table) == "" && !stamp.Is(table.Table)
-			if isLocal && !slices.ContainsFunc(uses, func(u Use) bool { return u.TableUse == table }) {
-				uses = append(uses, NewUse(table, service))
-			}
+	for service, table := range conf.TablesOf(i.Config.UsedServices()) {
+		isLocal := HasSourceText(table.Table) && i.RaftTable(table.Table) == "" && !stamp.Is(table.Table)
+		if isLocal && !slices.ContainsFunc(uses, func(u Use) bool { return u.TableUse == table }) {
+			uses = append(uses, NewUse(table, service))
 		}
 	}
 	return uses

@@ -13,6 +13,7 @@ import (
 	"postraft/ops/check/internal/pass"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/relays/mta"
+	"postraft/ops/route/conf"
 )
 
 // A tableContent is the content of a raft table or of a file.
@@ -67,21 +68,19 @@ type parameterTables struct {
 func (c *Checker) readParameter(parameter string) parameterTables {
 	list := parameterTables{parameter: parameter, isComplete: true}
 	isSeen := map[string]bool{}
-	for _, service := range c.Config.UsedServices() {
-		for _, use := range service.Tables() {
-			if use.Parameter != parameter || use.InPipeline {
-				continue
-			}
-			list.uses = append(list.uses, model.NewUse(use, service))
-			if isSeen[use.Table] {
-				continue
-			}
-			isSeen[use.Table] = true
-			if content, isRead := c.read(use.Table); isRead {
-				list.tables = append(list.tables, content)
-			} else {
-				list.isComplete = false
-			}
+	for service, use := range conf.TablesOf(c.Config.UsedServices()) {
+		if use.Parameter != parameter || use.InPipeline {
+			continue
+		}
+		list.uses = append(list.uses, model.NewUse(use, service))
+		if isSeen[use.Table] {
+			continue
+		}
+		isSeen[use.Table] = true
+		if content, isRead := c.read(use.Table); isRead {
+			list.tables = append(list.tables, content)
+		} else {
+			list.isComplete = false
 		}
 	}
 	return list

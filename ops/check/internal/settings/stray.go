@@ -14,6 +14,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/relays/mta"
+	"postraft/ops/route/conf"
 )
 
 var quotedWord = regexp.MustCompile(`^("[^"]*"|'[^']*')$`)
@@ -70,12 +71,10 @@ func (c *Checker) checkTableFiles() {
 // tableFiles returns the sorted paths of the files that describe SQL and LDAP tables.
 func (c *Checker) tableFiles() []string {
 	var paths []string
-	for _, service := range c.Config.UsedServices() {
-		for _, use := range service.Tables() {
-			typ, path, _ := strings.Cut(dict.TrimProxy(use.Table), ":")
-			if slices.Contains([]string{"ldap", "mysql", "pgsql", "sqlite"}, typ) && filepath.IsAbs(path) {
-				paths = append(paths, path)
-			}
+	for _, use := range conf.TablesOf(c.Config.UsedServices()) {
+		typ, path, _ := strings.Cut(dict.TrimProxy(use.Table), ":")
+		if slices.Contains([]string{"ldap", "mysql", "pgsql", "sqlite"}, typ) && filepath.IsAbs(path) {
+			paths = append(paths, path)
 		}
 	}
 	slices.Sort(paths)
