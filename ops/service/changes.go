@@ -46,11 +46,6 @@ func explainUndoConflict(err error) error {
 	return err
 }
 
-// RestoreTable restores the content that a table had at a raft index, and reports the counts in Result.Import.
-func (s *Session) RestoreTable(ctx context.Context, table string, index uint64, opts WriteOptions) (Result, error) {
-	return s.Submit(ctx, &tables.RestoreTable{Table: table, Index: index}, opts)
-}
-
 // AlterTable creates, configures, renames or drops a table; see tables.AlterTable. A source does not
 // prevent that, because it only owns the entries.
 func (s *Session) AlterTable(ctx context.Context, command fsm.Body, opts WriteOptions) (Result, error) {

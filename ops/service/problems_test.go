@@ -192,7 +192,7 @@ func TestProblems_Policy(t *testing.T) {
 			return s.importText("aliases", "x@example.com gone@example.com", tables.ImportOptions{Merge: true, Force: force, DryRun: force})
 		},
 		"restore": func(force bool) (service.Result, error) {
-			return s.RestoreTable(ctx, "aliases", broken.Index, forcedDryRun(force))
+			return s.Submit(ctx, &tables.RestoreTable{Table: "aliases", Index: broken.Index}, forcedDryRun(force))
 		},
 		"drop": func(force bool) (service.Result, error) {
 			return s.AlterTable(ctx, &fsm.Drop{Table: "aliases"}, forcedDryRun(force))

@@ -89,7 +89,9 @@ func everyChange(t *testing.T, node tables.Node) map[string]func(*Session) error
 		"members": func(s *Session) error {
 			return failure(s.Submit(ctx, &tables.EditMembers{Table: "t", Key: key, Add: []string{"z@y.org"}}, none))
 		},
-		"restore": func(s *Session) error { return failure(s.RestoreTable(ctx, "t", before, none)) },
+		"restore": func(s *Session) error {
+			return failure(s.Submit(ctx, &tables.RestoreTable{Table: "t", Index: before}, none))
+		},
 		"snapshot": func(s *Session) error {
 			return failure(s.RestoreSnapshot(ctx, bytes.NewReader(snapshot.Bytes()), []string{"t"}, none))
 		},
