@@ -37,8 +37,7 @@ func largeLists(count, changed int, tag string) iter.Seq2[[]byte, []byte] {
 func putWithToken(t *testing.T, n tables.Node, token, key, value string) uint64 {
 	t.Helper()
 	op := fsm.Op{Way: fsm.WayCommand, Table: "t", Key: []byte(key), Value: []byte(value)}
-	n.Token = token
-	r, err := n.Apply(t.Context(), &fsm.Command{Body: &fsm.Write{Ops: []fsm.Op{op}}})
+	r, err := n.Apply(t.Context(), &fsm.Command{Origin: fsm.Origin{Token: token}, Body: &fsm.Write{Ops: []fsm.Op{op}}})
 	if err != nil {
 		t.Fatal(err)
 	}
