@@ -19,7 +19,7 @@ import (
 
 // exposure has what a change brings within the reach of standing causes.
 type exposure struct {
-	addresses []sample           // new addresses, and those that have lost the entry which took precedence over a cause
+	addresses []model.Entry      // new addresses, and those that have lost the entry which took precedence over a cause
 	domains   []string           // newly hosted domains
 	causes    map[string][]cause // the results of standingCausesFor, by domain
 }
@@ -42,7 +42,7 @@ func (c *Checker) NoteExposure(e model.Entry, uses model.Uses) {
 	case e.Origin == model.Added && uses.HasRole(catalog.Recipients):
 		// This is a new mailbox.
 		if len(c.standingCausesFor(domain)) > 0 {
-			c.exposed.addresses = append(c.exposed.addresses, sample{Entry: e})
+			c.exposed.addresses = append(c.exposed.addresses, e)
 		}
 	case isDeleted && uses.ActsOnRecipients():
 		// The entry, such as an alias of the address to itself, may have taken precedence over a cause.
@@ -51,7 +51,7 @@ func (c *Checker) NoteExposure(e model.Entry, uses model.Uses) {
 		}
 	case !isDeleted && uses.HasRole(catalog.Aliases):
 		if slices.ContainsFunc(c.standingCausesFor(domain), c.canHarmAlias) {
-			c.exposed.addresses = append(c.exposed.addresses, sample{Entry: e})
+			c.exposed.addresses = append(c.exposed.addresses, e)
 		}
 	}
 }
@@ -63,7 +63,7 @@ func (c *Checker) canHarmAlias(standing cause) bool {
 
 // ReviewExposure reports what the standing causes do to the addresses and domains that the change exposes.
 func (c *Checker) ReviewExposure() {
-	byDomain := map[string][]sample{}
+	byDomain := map[string][]model.Entry{}
 	for _, address := range c.exposed.addresses {
 		domain := mailaddr.Domain(address.Key)
 		byDomain[domain] = append(byDomain[domain], address)
@@ -83,11 +83,8 @@ func (c *Checker) ReviewExposure() {
 }
 
 // compareExposed reports what the standing causes of a domain do to exactly the given addresses.
-func (c *Checker) compareExposed(domain string, addresses []sample) {
+func (c *Checker) compareExposed(domain string, addresses []model.Entry) {
 	causes := c.standingCausesFor(domain)
-	if len(causes) == 0 {
-		return
-	}
 	group := &sampleGroup{domain: domain, causes: causes, withoutAlias: addresses, quota: len(addresses), total: len(addresses)}
 	c.compare([]*sampleGroup{group}, comparison{baseline: c.tablesWithout(causes), isIntended: c.mayBeDesign})
 }
@@ -122,7 +119,7 @@ func (c *Checker) standingCausesFor(domain string) []cause {
 func (c *Checker) exposeMailboxOf(address string) {
 	for _, table := range c.FixedTables(catalog.Recipients) {
 		if c.HasKey(table, address) {
-			c.exposed.addresses = append(c.exposed.addresses, sample{Entry: model.Entry{Table: table, Key: address}})
+			c.exposed.addresses = append(c.exposed.addresses, model.Entry{Table: table, Key: address})
 			return
 		}
 	}

@@ -25,7 +25,7 @@ type harm struct {
 
 // A victim is a sampled address that a cause harms.
 type victim struct {
-	sample
+	model.Entry // the sample
 	harm
 	blamed cause
 	after  delivery // with the causes in place
@@ -77,10 +77,10 @@ func (c *Checker) compareGroup(group *sampleGroup, setting comparison) groupResu
 			continue
 		}
 		found, isHarmed := c.harmBetween(before, after, address.Key)
-		if !isHarmed || c.Accepts(address.Entry, found.kind) {
+		if !isHarmed || c.Accepts(address, found.kind) {
 			continue
 		}
-		v := victim{sample: address, harm: found, blamed: c.blame(group, address.Key), after: after}
+		v := victim{Entry: address, harm: found, blamed: c.blame(group, address.Key), after: after}
 		if !setting.isIntended(v) {
 			result.victims = append(result.victims, v)
 		}
@@ -139,7 +139,7 @@ func (c *Checker) reportGroup(group *sampleGroup, result groupResult) {
 		c.Found.Report.MoreAffected = true
 	}
 	for _, address := range traced[:min(len(traced), maxShownSamples)] {
-		c.Found.NoteChanged(address.Entry, address.Key)
+		c.Found.NoteChanged(address, address.Key)
 	}
 }
 

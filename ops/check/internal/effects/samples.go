@@ -124,7 +124,7 @@ func (s *sampler) offerCatchAll(table string, key []byte) {
 	deletesDomain := s.Uses[first.Table].HasRole(catalog.Domains) && first.Value == ""
 	if deletesDomain && !s.isChangedDirectly(key) {
 		invented := model.Entry{Table: table, Key: model.SampleAddress(string(key))}
-		group.withAlias = append(group.withAlias, sample{Entry: invented})
+		group.withAlias = append(group.withAlias, invented)
 		group.total++
 	}
 }
@@ -177,7 +177,7 @@ func (s *sampler) offer(table string, address []byte) {
 		return
 	}
 	group.total++
-	*list = append(*list, sample{Entry: model.Entry{Table: table, Key: string(address)}})
+	*list = append(*list, model.Entry{Table: table, Key: string(address)})
 	s.isSampled[string(address)] = true
 	if group.domain == allDomains {
 		s.perDomain[string(domain)]++
@@ -185,7 +185,7 @@ func (s *sampler) offer(table string, address []byte) {
 }
 
 // listFor returns the list of a group in which an address belongs, if the group has room for it.
-func (s *sampler) listFor(group *sampleGroup, address, domain []byte) (list *[]sample, hasRoom bool) {
+func (s *sampler) listFor(group *sampleGroup, address, domain []byte) (list *[]model.Entry, hasRoom bool) {
 	if len(group.withoutAlias) == group.quota || s.perDomain[string(domain)] >= maxDomainSamples {
 		return nil, false
 	}
