@@ -53,7 +53,7 @@ func (l *fileLoader) loadSite(site *model.Site) *model.Site {
 			}
 			isHandled[name] = true
 			if failure != nil {
-				l.addProblem(inst, failure.problem(use))
+				l.addProblem(inst, *failure)
 			}
 		}
 		byInstance[inst] = l.loaded
@@ -74,24 +74,18 @@ func checkedLocalUses(inst *model.Instance) []model.Use {
 	return uses
 }
 
-// A readFailure says why the entries of a table are not available.
-type readFailure struct {
-	reason string
-	hint   string
-}
-
-// problem returns the problem that reports the failure for one use of the table.
-func (f *readFailure) problem(use model.Use) api.Problem {
-	return api.Problem{
+// unreadable returns the problem that the entries of a table are not available for one of its uses.
+func unreadable(use model.Use, reason, hint string) *api.Problem {
+	return &api.Problem{
 		Kind:    api.Unchecked,
 		Table:   dict.TrimProxy(use.Table),
-		Message: fmt.Sprintf("the entries of this table in %s were not checked: %s", use.Parameter, f.reason),
-		Hint:    f.hint,
+		Message: fmt.Sprintf("the entries of this table in %s were not checked: %s", use.Parameter, reason),
+		Hint:    hint,
 	}
 }
 
 // loadAny loads a table of any type, if it has entries to check. It returns nil unless those cannot be read.
-func (l *fileLoader) loadAny(inst *model.Instance, use model.Use) *readFailure {
+func (l *fileLoader) loadAny(inst *model.Instance, use model.Use) *api.Problem {
 	name := dict.TrimProxy(use.Table)
 	if model.HasSourceText(name) {
 		return l.loadText(inst, use)
@@ -99,23 +93,21 @@ func (l *fileLoader) loadAny(inst *model.Instance, use model.Use) *readFailure {
 	// A list of recipients or domains has no values to check. It is only queried while aliases are traced.
 	hasValues := use.Role != catalog.Recipients && use.Role != catalog.Domains
 	if model.IsDatabase(name) && hasValues {
-		return &readFailure{
-			reason: "a database cannot be listed",
-			hint:   `"postraft adopt" shows whether it can become a raft table; otherwise accept this with --ignore unchecked`,
-		}
+		hint := `"postraft adopt" shows whether it can become a raft table; otherwise accept this with --ignore unchecked`
+		return unreadable(use, "a database cannot be listed", hint)
 	}
 	return nil
 }
 
 // loadText loads a table from its source text, and records the syntax errors in that. It returns nil unless the text cannot be read.
-func (l *fileLoader) loadText(inst *model.Instance, use model.Use) *readFailure {
+func (l *fileLoader) loadText(inst *model.Instance, use model.Use) *api.Problem {
 	name := dict.TrimProxy(use.Table)
 	source, err := inst.ReadSource(name)
 	if errors.Is(err, fs.ErrNotExist) && !inst.Tracer.Exists(use.Table) {
 		return nil // The audit of the configuration reports a missing table.
 	}
 	if err != nil {
-		return &readFailure{reason: err.Error(), hint: "keep its source text beside it, and let the user of the agent read that"}
+		return unreadable(use, err.Error(), "keep its source text beside it, and let the user of the agent read that")
 	}
 
 	table, invalidLines, err := model.ParseSource(source, name, inst.Config)

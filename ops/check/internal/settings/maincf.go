@@ -56,12 +56,8 @@ func (c *Checker) AuditMainCF() {
 // reportEmptyMasterCF explains an instance without services, unless Postfix cannot read its files, which has been reported.
 func (c *Checker) reportEmptyMasterCF() {
 	if c.Config.HasMasterCF() && len(c.Config.Check(nil)) == 0 {
-		c.AddProblem(api.Problem{
-			Kind:    api.InvalidConfig,
-			File:    filepath.Join(c.Config.Dir(), "master.cf"),
-			Message: "master.cf has no services, so Postfix handles no mail",
-			Hint:    "restore the file",
-		})
+		at := maincf.Assignment{File: filepath.Join(c.Config.Dir(), "master.cf")}
+		c.reportInvalid(at, "master.cf has no services, so Postfix handles no mail", "restore the file")
 	}
 }
 
@@ -69,6 +65,11 @@ func (c *Checker) reportEmptyMasterCF() {
 func (c *Checker) remark(at maincf.Assignment, message, hint string) {
 	problem := api.Problem{Kind: api.IneffectiveSetting, File: at.File, Line: at.Line, Message: message, Hint: hint}
 	c.AddRemark(problem)
+}
+
+// reportInvalid records a setting with which Postfix cannot work.
+func (c *Checker) reportInvalid(at maincf.Assignment, message, hint string) {
+	c.AddProblem(api.Problem{Kind: api.InvalidConfig, File: at.File, Line: at.Line, Message: message, Hint: hint})
 }
 
 func (c *Checker) checkRepeated(written mta.WrittenSettings) {
@@ -152,15 +153,9 @@ func (c *Checker) checkMilters(written mta.WrittenSettings) {
 			if typ == "inet" || typ == "unix" || typ == "local" || strings.HasPrefix(milter, "{") {
 				continue
 			}
+			const format = "%q in smtpd_milters is not the address of a milter, so mail is stopped or stays unfiltered"
 			at := written.Find("smtpd_milters", server.String())
-			problem := api.Problem{
-				Kind:    api.InvalidConfig,
-				File:    at.File,
-				Line:    at.Line,
-				Message: fmt.Sprintf("%q in smtpd_milters is not the address of a milter, so mail is stopped or stays unfiltered", findings.Shorten(milter)),
-				Hint:    "write inet:host:port or unix:path",
-			}
-			c.AddProblem(problem)
+			c.reportInvalid(at, fmt.Sprintf(format, findings.Shorten(milter)), "write inet:host:port or unix:path")
 			break
 		}
 	}
@@ -253,14 +248,7 @@ func (c *Checker) checkOriginFile(written mta.WrittenSettings) {
 		return // With its own sockets, the agent may run in another container.
 	}
 	if _, err := c.TracerAfter.ReadFile(path); errors.Is(err, fs.ErrNotExist) {
-		at := written.Find("myorigin", "")
-		problem := api.Problem{
-			Kind:    api.InvalidConfig,
-			File:    at.File,
-			Line:    at.Line,
-			Message: path + " in myorigin does not exist, so Postfix cannot start",
-			Hint:    "write the domain into that file, or into myorigin",
-		}
-		c.AddProblem(problem)
+		message := path + " in myorigin does not exist, so Postfix cannot start"
+		c.reportInvalid(written.Find("myorigin", ""), message, "write the domain into that file, or into myorigin")
 	}
 }

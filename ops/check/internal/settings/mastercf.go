@@ -13,7 +13,6 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/host/fsutil"
@@ -43,13 +42,8 @@ func (c *Checker) AuditMasterCF() {
 			}
 		}
 		if found.exists() {
-			c.AddProblem(api.Problem{
-				Kind:    api.InvalidConfig,
-				File:    files.MasterPath(),
-				Line:    service.Line,
-				Message: fmt.Sprintf("the service %s cannot work, because %s", service, found.why),
-				Hint:    found.hint,
-			})
+			at := maincf.Assignment{File: files.MasterPath(), Line: service.Line}
+			c.reportInvalid(at, fmt.Sprintf("the service %s cannot work, because %s", service, found.why), found.hint)
 		}
 	}
 }
