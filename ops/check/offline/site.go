@@ -88,7 +88,7 @@ func (s *Site) loadRaftFile(tableFile tablefile.DirFile, path string) error {
 	if err != nil {
 		return err
 	}
-	if isEncrypted(text) {
+	if encryptedText.Match(text) {
 		s.encrypted = append(s.encrypted, tableFile.Table)
 		s.files.noteUnknown(path)
 		return nil

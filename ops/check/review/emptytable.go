@@ -26,8 +26,7 @@ import (
 
 // emptyTableNotices returns a notice for each empty table that a plan creates, if Postfix rejects mail because of it.
 func (c *Change) emptyTableNotices(ctx context.Context, plan *tables.Plan) []string {
-	submitter := c.viewer
-	if submitter.IsJob() {
+	if c.viewer.IsJob() {
 		return nil // Nobody reads the reply to a background job.
 	}
 	var notices []string

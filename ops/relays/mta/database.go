@@ -108,19 +108,14 @@ func isBuiltByNewaliases(config *conf.Config, name string) bool {
 	return slices.Contains(dict.Words(config.Parameters()["alias_database"]), name)
 }
 
-// isBuiltByPostalias is HasAliasFormat for a table on this host.
-func isBuiltByPostalias(config *conf.Config, name string) bool {
+// compilerOf returns the program that builds the table type:path on this host.
+func compilerOf(config *conf.Config, name string) string {
 	if !isAliasDatabase(config, name) {
-		return false
+		return "postmap"
 	}
 	_, path, _ := strings.Cut(name, ":")
 	text, err := os.ReadFile(path)
-	return err != nil || HasAliasFormat(config, name, path, text)
-}
-
-// compilerOf returns the program that builds the table type:path.
-func compilerOf(config *conf.Config, name string) string {
-	if isBuiltByPostalias(config, name) {
+	if err != nil || HasAliasFormat(config, name, path, text) {
 		return "postalias"
 	}
 	return "postmap"

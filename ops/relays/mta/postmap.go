@@ -55,15 +55,6 @@ type postmapAnswer struct {
 	err   error
 }
 
-func newPostmapReader(m model, versionOf func(table string) tableVersion) *postmapReader {
-	return &postmapReader{
-		postfix:   postcmd.Commands(m.config.Dir()),
-		recent:    m.recent,
-		versionOf: versionOf,
-		tables:    make(map[string]*postmapTable),
-	}
-}
-
 // hasRead reports whether the reader has been asked for a key of the table.
 func (r *postmapReader) hasRead(name string) bool {
 	return r.tables[name] != nil

@@ -187,16 +187,14 @@ func answerAbout(ctx context.Context, instance *mta.Instance, req request) answe
 		reply.Exists = instance.Tracer(ctx).Exists(req.Exists)
 	case req.File != "":
 		reply.File, err = mta.ReadPublicRecipients(req.File)
-		reply.Failure = failureOf(err)
 	case req.AllKeys:
 		reply.Addresses, err = listKeys(instance, req.Addresses)
-		reply.Failure = failureOf(err)
 	case req.Addresses != "":
 		reply.Addresses, err = listAddresses(instance, req.Addresses, req.Domains)
-		reply.Failure = failureOf(err)
 	default:
 		reply.Lookups = lookUpAll(ctx, instance, req.Lookups)
 	}
+	reply.Failure = failureOf(err)
 	return reply
 }
 

@@ -26,7 +26,7 @@ const (
 	loadTimeout = 5 * time.Second
 )
 
-// Config is the configuration of a Site. Only Node is required. Without the others, a Site knows just the default instance of this host.
+// Config is the configuration of a Site. Node and Postfix are required. Without a Board, a Site knows only this host.
 type Config struct {
 	Node    *cluster.Node
 	Board   *board.Board
@@ -52,9 +52,6 @@ type Site struct {
 func New(config Config) *Site {
 	if config.Board == nil {
 		config.Board = board.Open(config.Node, "", slog.New(slog.DiscardHandler))
-	}
-	if config.Postfix == nil {
-		config.Postfix = &mta.Host{}
 	}
 	if config.Mirrors == nil {
 		config.Mirrors = func() map[string]string { return nil }

@@ -67,7 +67,7 @@ func (c *Checker) newCause(e model.Entry) cause {
 	if e.Key != "*" && !e.IsRule() {
 		added.domain = strings.TrimLeft(e.Key, "@.")
 	}
-	if c.Uses[e.Table].HasRestriction(model.RecipientAccess) {
+	if c.Uses[e.Table].IsRecipientAccess() {
 		var defaultSender route.Mail // The result depends only on the recipient, so any sender will do.
 		added.senders = []route.Mail{defaultSender}
 	}
@@ -87,7 +87,7 @@ func (c *Checker) concernsDomain(e model.Entry, uses model.Uses) bool {
 	case uses.HasRole(catalog.Transport):
 		return e.Key == "*" || c.RefusesMail(e.Value)
 	default:
-		return uses.HasRestriction(model.RecipientAccess) && model.IsRefusal(e.Value)
+		return uses.IsRecipientAccess() && model.IsRefusal(e.Value)
 	}
 }
 
@@ -101,7 +101,7 @@ func (c *Checker) NoteWrittenCause(e model.Entry, uses model.Uses) {
 // NoteRemovedCause records a deleted entry if it is a cause.
 func (c *Checker) NoteRemovedCause(e model.Entry, uses model.Uses) {
 	isDomain := !strings.Contains(e.Key, "@") && strings.Contains(e.Key, ".")
-	if isDomain && (uses.HasRole(catalog.Domains, catalog.Transport) || uses.HasRestriction(model.RecipientAccess)) {
+	if isDomain && (uses.HasRole(catalog.Domains, catalog.Transport) || uses.IsRecipientAccess()) {
 		c.addCause(e)
 	}
 }

@@ -49,7 +49,7 @@ func (c *Checker) checkContentRules(table, parameter string, before *fsm.Table) 
 		if e.Line == line {
 			keyword, _ := syntax.SplitAction(e.Value)
 			message := fmt.Sprintf("the rule %s applies %s to every ordinary message", findings.Shorten(e.Key), strings.ToUpper(keyword))
-			c.Report(e, api.MailLost, message, "make the pattern more specific")
+			c.ReportCaused(e, api.Problem{Kind: api.MailLost, Message: message, Hint: "make the pattern more specific"}, "")
 		}
 	}
 }

@@ -16,9 +16,6 @@ const (
 	AlwaysBCC           = "always_bcc"
 )
 
-// RecipientAccess is the restriction whose tables act on recipients.
-const RecipientAccess = "check_recipient_access"
-
 // A Use is one place in which a daemon opens a raft table.
 type Use struct {
 	conf.TableUse
@@ -52,9 +49,9 @@ func (uses Uses) HasRole(wanted ...catalog.Role) bool {
 	return false
 }
 
-// HasRestriction reports whether one of the uses is that of an access table in one of some restrictions.
-func (uses Uses) HasRestriction(names ...string) bool {
-	return slices.ContainsFunc(uses, func(u Use) bool { return slices.Contains(names, u.Restriction) })
+// IsRecipientAccess reports whether one of the uses is that of an access table for recipients.
+func (uses Uses) IsRecipientAccess() bool {
+	return slices.ContainsFunc(uses, func(u Use) bool { return u.Restriction == "check_recipient_access" })
 }
 
 // HasParameter reports whether one of the uses is that of a parameter.
@@ -64,7 +61,7 @@ func (uses Uses) HasParameter(parameter string) bool {
 
 // TakesAddresses reports whether a table lists aliases or recipients, as most large tables do.
 func (uses Uses) TakesAddresses() bool {
-	return uses.HasRole(catalog.Aliases) || uses.HasRole(catalog.Recipients)
+	return uses.HasRole(catalog.Aliases, catalog.Recipients)
 }
 
 // IsOnlyCanonical reports whether a table rewrites addresses without being a table of aliases too.
@@ -74,5 +71,5 @@ func (uses Uses) IsOnlyCanonical() bool {
 
 // ActsOnRecipients reports whether a table can redirect or refuse the mail for a recipient.
 func (uses Uses) ActsOnRecipients() bool {
-	return uses.HasRole(catalog.Aliases, catalog.Canonical, catalog.Relocated, catalog.Transport) || uses.HasRestriction(RecipientAccess)
+	return uses.HasRole(catalog.Aliases, catalog.Canonical, catalog.Relocated, catalog.Transport) || uses.IsRecipientAccess()
 }

@@ -28,11 +28,6 @@ func (p *Pass) AddRemark(remark api.Problem) {
 	p.Found.AddRemark(remark.OnNodes(p.Nodes()...))
 }
 
-// Report records a problem of an entry.
-func (p *Pass) Report(e model.Entry, kind api.ProblemKind, message, hint string) {
-	p.ReportCaused(e, api.Problem{Kind: kind, Message: message, Hint: hint}, "")
-}
-
 // ReportCaused completes a problem by the place of its entry, and records it unless that entry accepts it.
 // Problems with an equal cause, unless that is empty, can be grouped.
 func (p *Pass) ReportCaused(e model.Entry, problem api.Problem, cause string) {

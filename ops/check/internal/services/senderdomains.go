@@ -130,12 +130,9 @@ func (c *Checker) domainsInMainCF() []string {
 // domainsInKeys returns the domains in the first maxScannedKeys keys of a table: example.com for the key ann@example.com. It skips the
 // keys that the user may not see.
 func (c *Checker) domainsInKeys(table string) []string {
-	changedTable := c.After(table)
-	allEntries := changedTable.After(nil) // A nil key starts at the first entry.
-
 	domains := map[string]bool{}
 	scanned := 0
-	for key := range allEntries {
+	for key := range c.After(table).After(nil) {
 		if scanned == maxScannedKeys {
 			break
 		}

@@ -29,21 +29,15 @@ func New(p *pass.Pass) *Checker {
 	return &Checker{Pass: p}
 }
 
-// AuditConfiguration reports the raft tables that a daemon cannot use, and the serious problems of the configuration, as far as they are
-// in the scope.
-func (c *Checker) AuditConfiguration(scope pass.Scope) {
-	c.auditDaemons(scope)
-	c.auditOtherParameters(scope)
-}
-
 // A tableFault identifies a problem of a table, whichever parameter names the table.
 type tableFault struct {
 	kind  conf.ProblemKind
 	table string // as main.cf names it, without "proxy:"
 }
 
-// auditDaemons reports the problems that the daemons would meet when they start.
-func (c *Checker) auditDaemons(scope pass.Scope) {
+// AuditConfiguration reports the raft tables that a daemon cannot use, and the serious problems that the daemons would meet when they start,
+// as far as they are in the scope.
+func (c *Checker) AuditConfiguration(scope pass.Scope) {
 	isReported := map[tableFault]bool{}
 	for _, problem := range c.Config.Check(c.TracerAfter.Exists) {
 		raftTable := c.RaftTable(problem.Table)
@@ -57,6 +51,7 @@ func (c *Checker) auditDaemons(scope pass.Scope) {
 		}
 		c.addConfigProblem(raftTable, problem)
 	}
+	c.auditOtherParameters(scope)
 }
 
 // auditOtherParameters reports the missing raft tables that main.cf names in parameters which the model of the daemons does not cover.
