@@ -37,39 +37,33 @@ type instanceProfile struct {
 	Files   map[string]string `json:"files,omitempty"` // the small public ones in postfix.ListParameters, by path
 }
 
-// A profileInput is what the profile of an instance is built from.
-type profileInput struct {
-	mta.Setup
-	files map[string]string
-}
-
-// describes reports whether the profile of an instance is still the same. Its Config is replaced whenever a file of its snapshot changes.
-func (in profileInput) describes(instance *mta.Instance) bool {
-	return in.Config == instance.Config && in.Version == instance.Version && maps.Equal(in.Mirrors, instance.Mirrors)
-}
-
-func describeHost(inputs []profileInput, hasMore bool, failure error) hostProfile {
+func describeHost(setups []mta.Setup, hasMore bool, failure error) hostProfile {
 	host := hostProfile{HasMore: hasMore}
 	if failure != nil {
 		host.Failure = failure.Error()
 	}
-	for _, in := range inputs {
+	for _, setup := range setups {
 		host.Instances = append(host.Instances, instanceProfile{
-			Profile: in.Config.Profile(),
-			Version: in.Version,
-			Mirrors: in.Mirrors,
-			Files:   in.files,
+			Profile: setup.Config.Profile(),
+			Version: setup.Version,
+			Mirrors: setup.Mirrors,
+			Files:   readListFiles(setup.Config),
 		})
 	}
 	return host
 }
 
-func inputsOf(instances []*mta.Instance) []profileInput {
-	var inputs []profileInput
+// hasSameProfile reports whether an instance is unchanged. Its Config is replaced whenever a file of its snapshot changes.
+func hasSameProfile(a, b mta.Setup) bool {
+	return a.Config == b.Config && a.Version == b.Version && maps.Equal(a.Mirrors, b.Mirrors)
+}
+
+func setupsOf(instances []*mta.Instance) []mta.Setup {
+	var setups []mta.Setup
 	for _, instance := range instances {
-		inputs = append(inputs, profileInput{Setup: instance.Setup, files: readListFiles(instance.Config)})
+		setups = append(setups, instance.Setup)
 	}
-	return inputs
+	return setups
 }
 
 // readListFiles returns the small public files that postfix.ListParameters name, by path.

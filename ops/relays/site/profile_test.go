@@ -33,7 +33,7 @@ func postedBy(t *testing.T, mainCF, masterCF string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	posted, err := json.Marshal(describeHost([]profileInput{{Setup: mta.Setup{Config: loaded.Config}}}, false, nil))
+	posted, err := json.Marshal(describeHost([]mta.Setup{{Config: loaded.Config}}, false, nil))
 	if err != nil {
 		t.Fatal(err)
 	}

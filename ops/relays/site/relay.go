@@ -165,7 +165,7 @@ func (s *Site) serve(ctx context.Context, req request) (answer, error) {
 	if req.Describe {
 		instances, failure := s.OpenOwn(ctx)
 		defer closeAll(instances)
-		host, err := json.Marshal(describeHost(inputsOf(instances), false, failure))
+		host, err := json.Marshal(describeHost(setupsOf(instances), false, failure))
 		return answer{Host: host}, err
 	}
 	// The other node asks about what the profile describes, and has any failure from there.

@@ -41,7 +41,7 @@ type Site struct {
 	config Config
 
 	mu       sync.Mutex // guards the fields below
-	posted   []profileInput
+	posted   []mta.Setup
 	hadMore  bool                   // see hostProfile.HasMore
 	isPosted bool                   // the board has the profile of posted, without a failure
 	decoded  map[string]decodedHost // by server id
@@ -78,15 +78,14 @@ func (s *Site) publish(ctx context.Context) {
 		return
 	}
 
-	isSame := func(instance *mta.Instance, posted profileInput) bool { return posted.describes(instance) }
-	if err == nil && s.isPosted && s.hadMore == hasMore && slices.EqualFunc(instances, s.posted, isSame) {
+	setups := setupsOf(instances)
+	if err == nil && s.isPosted && s.hadMore == hasMore && slices.EqualFunc(setups, s.posted, hasSameProfile) {
 		return
 	}
-	inputs := inputsOf(instances)
-	s.posted = inputs
+	s.posted = setups
 	s.hadMore = hasMore
 	s.isPosted = err == nil
-	board.Post(s.config.Board, subject, describeHost(inputs, hasMore, err)) // These types always encode.
+	board.Post(s.config.Board, subject, describeHost(setups, hasMore, err)) // These types always encode.
 }
 
 func closeAll(instances []*mta.Instance) {
