@@ -47,7 +47,6 @@ func belongsToHost(table string) bool {
 	return table == "" || model.IsFileTable(table)
 }
 
-// auditSite takes all steps of an audit.
 func auditSite(ctx context.Context, site *model.Site, tables model.Tables, scope pass.Scope) findings.Report {
 	loader := newFileLoader()
 	siteWithFiles := site

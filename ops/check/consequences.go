@@ -7,8 +7,6 @@ package check
 //
 // The operator may intend either effect, so neither is a reason to refuse the change. Both functions run apart from the review that can
 // refuse a change, so that they do not use up its time limit.
-//
-// Each function visits every Postfix instance of the site, selects the changed tables that matter to it, and merges the results.
 
 import (
 	"context"
@@ -71,7 +69,6 @@ func ReroutedAddresses(ctx context.Context, site *model.Site, change Change) []s
 func instanceCheckers(ctx context.Context, site *model.Site, change Change) iter.Seq[*checker] {
 	return func(yield func(*checker) bool) {
 		for _, instance := range site.Instances {
-			// A pass, which is the state of one check of one instance, needs a collector for problems. Nothing here reads them.
 			ignoredProblems := findings.NewCollector(site, maxChangeProblems)
 			state := pass.New(ctx, instance, ignoredProblems, change.Before, change.After)
 			if !yield(newChecker(state)) {
@@ -81,8 +78,7 @@ func instanceCheckers(ctx context.Context, site *model.Site, change Change) iter
 	}
 }
 
-// changedTables returns the sorted names of the changed tables for which the instance has a wanted use. A use is one reference to the
-// table in the Postfix configuration, such as transport_maps. Dropped tables are omitted.
+// changedTables returns the sorted names of the changed tables for which the instance has a wanted use. Dropped tables are omitted.
 func (c *checker) changedTables(change Change, isWantedUse func(model.Use) bool) []string {
 	var tables []string
 	for _, table := range slices.Sorted(maps.Keys(change.Entries)) {

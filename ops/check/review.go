@@ -1,12 +1,6 @@
 package check
 
-// A review finds the problems that a change introduces, by following only the changed entries. For each Postfix instance, it shows every
-// changed entry to four steps:
-//
-//   - lint checks the entry by itself,
-//   - services notes whether the SMTP services have to be tested again,
-//   - effects notes entries that affect a whole domain, such as a catch-all,
-//   - aliases queues the entry for a trace, and notes the addresses that other aliases may depend on.
+// A review finds the problems that a change introduces, by showing only the changed entries to the steps, once for each Postfix instance.
 //
 // When all entries have been seen, the steps conclude. A change that is not routine also sets Collector.IsUnusual, which makes ReviewFully
 // add an audit of the whole site.

@@ -49,7 +49,6 @@ func (c *checker) checkAccess(r rule, keys []lookupKey) verdict {
 	return c.applyAction(r.scope, parseAccessAction(m.value))
 }
 
-// accessTableFailed returns the verdict for a failed lookup in the table of a check_*_access restriction.
 func (c *checker) accessTableFailed(r rule) verdict {
 	return c.reject(r.scope, r.subject.Rejection(smtp.CodeLocalError, smtp.StatusConfigError, "Server configuration error"))
 }

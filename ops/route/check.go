@@ -108,7 +108,6 @@ func (c *checker) evaluateAll(text string, sc scope) verdict {
 	return dunno
 }
 
-// evaluate evaluates one restriction.
 func (c *checker) evaluate(r rule) verdict {
 	if r.LacksArgument() {
 		c.recorder.explainCause(r.faultCause(), r.list.Parameter, "%s is not followed by type:name.", r.Name)

@@ -22,7 +22,6 @@ type resolution struct {
 	counterpart string
 }
 
-// domain returns the domain of the address.
 func (a resolvedAddress) domain() string {
 	return mailaddr.Domain(a.address)
 }
@@ -64,7 +63,6 @@ func (c *checker) resolveQuietly(subj smtp.Subject) (resolvedAddress, error) {
 	return resolved, err
 }
 
-// evaluateSender evaluates a restriction on the sender address.
 func (c *checker) evaluateSender(r rule) verdict {
 	if !c.session.sawMailFrom {
 		return dunno
@@ -91,7 +89,6 @@ func (c *checker) evaluateSender(r rule) verdict {
 	return dunno
 }
 
-// evaluateRecipient evaluates a restriction on the recipient address.
 func (c *checker) evaluateRecipient(r rule) verdict {
 	if !c.session.sawRcptTo {
 		return dunno

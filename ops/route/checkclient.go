@@ -122,7 +122,6 @@ func (c *checker) skipClientName(parameter string, r rule) {
 	})
 }
 
-// evaluateLogin evaluates a restriction on the SASL login.
 func (c *checker) evaluateLogin(r rule) verdict {
 	// A client logs in between EHLO and MAIL FROM.
 	login := c.session.login
@@ -142,7 +141,6 @@ func (c *checker) evaluateLogin(r rule) verdict {
 	return c.checkAccess(r, []lookupKey{fullKey(login)})
 }
 
-// evaluateHelo evaluates a restriction on the HELO name.
 func (c *checker) evaluateHelo(r rule) verdict {
 	if !c.session.sawHelo {
 		return dunno

@@ -199,7 +199,6 @@ func (c *cleanup) addAlwaysBCC() {
 	c.addBCC(bcc)
 }
 
-// addBCC adds an automatic BCC recipient.
 func (c *cleanup) addBCC(address string) {
 	canonical, err := c.canonicalize(c.rewriter.standardize(address), envelopeRecipient)
 	c.fail(err)

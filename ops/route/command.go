@@ -136,7 +136,6 @@ func (s *smtpServer) filterCommand(verb, argument string) (string, *rejection) {
 	return argument, nil
 }
 
-// commandFilterFailed returns the rejection for a failed lookup in smtpd_command_filter.
 func (s *smtpServer) commandFilterFailed() *rejection {
 	text := s.config.value("myhostname") + " Server local data error"
 	return s.refusal(smtp.NewReply(smtp.CodeClosing, smtp.StatusSystemError, text))

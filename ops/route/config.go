@@ -21,12 +21,10 @@ type config struct {
 	split    map[string][]string // caches the results of words
 }
 
-// value returns the value of a parameter, or "" if there is no such parameter.
 func (c *config) value(name string) string {
 	return c.service.Value(name)
 }
 
-// isSet reports whether a parameter has a non-empty value.
 func (c *config) isSet(name string) bool {
 	return c.value(name) != ""
 }
@@ -115,7 +113,6 @@ type fileReader struct {
 	cache   map[string]string
 }
 
-// read returns the contents of a file.
 func (f *fileReader) read(path string) (string, error) {
 	contents, ok := f.cache[path]
 	if ok {

@@ -24,7 +24,6 @@ type lookupKey struct {
 	extension string
 }
 
-// fullKey returns the key for a complete address or name.
 func fullKey(text string) lookupKey {
 	return lookupKey{
 		text: text,

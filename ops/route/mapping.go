@@ -290,19 +290,16 @@ func (e *aliasExpansion) expandFirst() error {
 	}
 }
 
-// checkSize limits the number of addresses in the expansion.
 func (e *aliasExpansion) checkSize(addresses int) error {
 	const format = "The aliases of %s form a loop or expand to more than %d addresses."
 	return e.checkLimit("virtual_alias_expansion_limit", addresses, format)
 }
 
-// checkDepth limits the nesting of aliases.
 func (e *aliasExpansion) checkDepth(depth int) error {
 	const format = "The aliases of %s form a loop or are nested %d deep."
 	return e.checkLimit("virtual_alias_recursion_limit", depth, format)
 }
 
-// checkAddressLength limits the length of a member of an alias.
 func (e *aliasExpansion) checkAddressLength(member string) error {
 	const format = "The aliases of %s expand to an address longer than %d bytes."
 	return e.checkLimit("virtual_alias_address_length_limit", len(member), format)

@@ -141,7 +141,6 @@ func (p *postscreen) skipTests(client smtpClient) {
 	}
 }
 
-// skipTest records one test.
 func (p *postscreen) skipTest(parameter, reason string) {
 	p.recorder.skip(condition{
 		parameter: parameter,

@@ -66,7 +66,6 @@ type finding struct {
 	args      []any
 }
 
-// sentence returns the explanation.
 func (f finding) sentence() string {
 	return fmt.Sprintf(f.format, f.args...)
 }
@@ -249,7 +248,6 @@ func (r *recorder) abortHidden(parameter, why string) {
 	}
 }
 
-// aborted reports whether the trace has been aborted.
 func (r *recorder) aborted() bool {
 	return r.abortReason != ""
 }

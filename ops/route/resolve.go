@@ -157,7 +157,6 @@ func (r *resolver) resolve(address, sender string) (destination, error) {
 	return dest, nil
 }
 
-// isValidDomain reports whether Postfix accepts the syntax of a domain.
 func (r *resolver) isValidDomain(domain string) bool {
 	if !mailaddr.IsHostname(domain) {
 		_, isLiteral := mailaddr.ParseLiteral(domain)
@@ -182,7 +181,6 @@ func (r *resolver) classify(domain string) (addressClass, error) {
 	return defaultClass, nil
 }
 
-// classContains reports whether a domain is in the domain list of a class.
 func (r *resolver) classContains(class addressClass, domain string) (bool, error) {
 	if class == localClass {
 		return r.lists.isLocalDomain(domain)

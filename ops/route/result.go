@@ -244,7 +244,6 @@ func newResult(disp disposition, rec *recorder) Result {
 	return result
 }
 
-// outcome returns Accepted, Rejected or Deferred.
 func (d disposition) outcome() Outcome {
 	switch {
 	case d.rejection == nil:

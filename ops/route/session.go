@@ -262,7 +262,6 @@ func (s *session) clientSubject() smtp.Subject {
 	}
 }
 
-// heloSubject returns the HELO name.
 func (s *session) heloSubject() smtp.Subject {
 	return smtp.Subject{
 		Class: smtp.HeloClass,
@@ -282,7 +281,6 @@ func (s *session) senderSubject() smtp.Subject {
 	}
 }
 
-// recipientSubject returns the recipient.
 func (s *session) recipientSubject() smtp.Subject {
 	return smtp.Subject{
 		Class: smtp.RecipientClass,
@@ -315,7 +313,6 @@ func (s *session) requestDeferIfPermit(sc scope, deferral *rejection) {
 	}
 }
 
-// requestDeferIfReject sets deferIfReject, unless it is already set.
 func (s *session) requestDeferIfReject(deferral *rejection) {
 	s.deferIfReject = cmp.Or(s.deferIfReject, deferral)
 }

@@ -88,7 +88,6 @@ func (t *tableReader) charge(bytes int) {
 	t.spent += lookupOverhead + bytes
 }
 
-// lookupCached returns the cached answer to q, or else reads the table and caches its answer.
 func (t *tableReader) lookupCached(q Query) (Answer, error) {
 	answer, ok := t.cache[q]
 	if ok {

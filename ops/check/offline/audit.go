@@ -150,7 +150,6 @@ func (s *Site) noteUnreadable(remarks api.Problems) {
 	}
 }
 
-// unknownRemarks returns a remark for each input that has been recorded as unknown.
 func (s *Site) unknownRemarks() api.Problems {
 	var remarks api.Problems
 	for _, name := range s.files.unknown {

@@ -1,8 +1,6 @@
 package review
 
-// When a raft table has replaced an SQL or LDAP table, that table is called its original. For example, raft:alias may have the original
-// mysql:/etc/postfix/alias.cf. Postfix gets the answers of the original for as long as its server works, whatever the last sync has left in
-// the raft table. This file makes traces and checks do the same.
+// This file makes traces and checks ask the original of a raft table, as Postfix does; see mta.Instance.AskOriginal.
 
 import (
 	"context"

@@ -25,14 +25,11 @@ type blockedSenders map[string][]string
 // findBlockedSenders simulates mail from the site's own users before and after a proposed change. It returns nil unless the change writes
 // to a sender access table. The simulation has its own time limit, so that a hanging database cannot make the change fail.
 func (c *Change) findBlockedSenders(ctx context.Context, view *site.View, proposed *draft) blockedSenders {
-	// The examined tables are the changed tables for which the operator has not turned the checks off.
 	if !includesSenderTable(proposed.examined, view) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, site.WithinDeadline(ctx, editBudget))
 	defer cancel()
-
-	// The viewer is the user who makes the change. The simulator reveals only what this user may see.
 	simulator := c.viewer.open(ctx, view)
 	defer simulator.close()
 	return check.BlockedSenders(ctx, simulator.Site, proposed.immediateChange())

@@ -77,7 +77,6 @@ func (in inputs) nextEntry(ctx context.Context, old *entry, retryAge time.Durati
 	return in.newEntry(reading)
 }
 
-// newEntry builds the models for a reading.
 func (in inputs) newEntry(reading *postfix.Reading) *entry {
 	e := &entry{reading: reading, isAbsent: in.isAbsent(reading)}
 	if best := reading.LastGoodOrPresent(); best != nil && !e.isAbsent {

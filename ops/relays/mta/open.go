@@ -3,8 +3,7 @@ package mta
 // This file opens the Postfix instances of a host, so that a caller can read their configuration and look up keys in their tables. An
 // instance is identified by its configuration directory, such as /etc/postfix.
 //
-// An operator may leave a typing error in main.cf while Postfix keeps running with its previous settings. A diagnosis must show that error,
-// but the code that serves mail must not be disturbed by it. So a Host keeps two versions of each configuration:
+// A Host keeps two versions of each configuration, for the reason given in entry.go:
 //
 //	version                                 for                     one instance    all instances
 //	on disk, faults included                check and route         Open, OpenDir   OpenInstances

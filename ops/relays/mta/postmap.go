@@ -38,7 +38,6 @@ type postmapTable struct {
 	lastFailure error // is the answer for all further keys after maxFailures
 }
 
-// noteRun records the outcome of one run of postmap(1).
 func (t *postmapTable) noteRun(err error) {
 	if err == nil {
 		t.failures = 0

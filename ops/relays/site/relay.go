@@ -178,7 +178,6 @@ func (s *Site) serve(ctx context.Context, req request) (answer, error) {
 	return answerAbout(ctx, instances[position], req), nil
 }
 
-// answerAbout answers a request about one instance.
 func answerAbout(ctx context.Context, instance *mta.Instance, req request) answer {
 	var reply answer
 	var err error

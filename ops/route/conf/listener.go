@@ -91,7 +91,6 @@ func (c *Config) servicesNamed(name string) []*Service {
 	})
 }
 
-// selectServices returns the services that satisfy a condition.
 func (c *Config) selectServices(condition func(*Service) bool) []*Service {
 	var selected []*Service
 	for _, s := range c.services {

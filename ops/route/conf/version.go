@@ -9,7 +9,6 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// atLeast reports whether the daemon belongs to Postfix major.minor or a later version.
 func (s *Service) atLeast(major, minor int) bool {
 	return postcmd.AtLeast(s.Value("mail_version"), major, minor)
 }

@@ -1,7 +1,6 @@
 package aliases
 
-// This file examines candidates, which are the aliases and other entries whose mail has to be checked. A trace simulates Postfix, and is
-// too slow for a table with a million aliases. So each batch of candidates takes three steps:
+// A trace is too slow for a table with a million aliases. So each batch of candidates takes three steps:
 //
 //  1. The screen (screen.go) proves with a few lookups that all members of an ordinary alias exist. The other candidates are suspect.
 //  2. The suspect candidates are traced. So are the first few others in a change, because a trace finds more than the screen does.

@@ -1,6 +1,6 @@
 package aliases
 
-// A candidate is a table entry whose mail has to be traced, usually an alias. Its kind decides which addresses are traced for it:
+// The kind of a candidate decides which addresses are traced for it:
 //
 //	sales@example.com  ann, bob     virtualAlias   sales@example.com
 //	postmaster:        root         localAlias     postmaster in the first domain of mydestination
@@ -15,7 +15,6 @@ import (
 	"postraft/ops/postfix/catalog"
 )
 
-// A candidateKind says how the mail of an entry is traced.
 type candidateKind int
 
 const (
@@ -26,7 +25,7 @@ const (
 	domainRoute                        // the key has been deleted from a transport(5) table
 )
 
-// A candidate is an entry whose mail has to be traced.
+// A candidate is an entry whose mail has to be traced, usually an alias.
 type candidate struct {
 	model.Entry
 	kind    candidateKind

@@ -116,7 +116,6 @@ func namesAddress(members, address string) bool {
 	})
 }
 
-// joinAddresses lists the first addresses of some faults.
 func joinAddresses(faults []fault) string {
 	var addresses []string
 	for _, f := range faults[:min(len(faults), maxNamedAddresses)] {

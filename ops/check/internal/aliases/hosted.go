@@ -39,7 +39,6 @@ type domainEntries struct {
 	hasCatchAll bool // one entry sends all mail to fixed addresses, unlike "@old.example @new.example"
 }
 
-// noteDomain records the domain of an added alias or mailbox.
 func (c *Checker) noteDomain(e model.Entry, uses model.Uses) {
 	isAlias := uses.HasParameter(model.VirtualAliasMaps)
 	isMailbox := uses.HasRole(catalog.Recipients)

@@ -43,7 +43,6 @@ type outcome struct {
 	isPrivate bool            // the mail passes through an entry that the caller may not see
 }
 
-// addFault adds a fault, unless the outcome has the same one already.
 func (o *outcome) addFault(added fault) {
 	if !slices.ContainsFunc(o.faults, added.isSameAs) {
 		o.faults = append(o.faults, added)

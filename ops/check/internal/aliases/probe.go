@@ -17,7 +17,6 @@ import (
 	"postraft/ops/route"
 )
 
-// probe traces the mail of a candidate through a version of the tables.
 func (c *Checker) probe(cand *candidate, tables model.Tables) outcome {
 	return c.probeWith(cand, c.TracerAt(tablesForEntry(cand.Entry, tables)))
 }

@@ -1,7 +1,6 @@
 package aliases
 
-// A trace follows an address through Postfix's tables, which is too slow for a million aliases. The screen (screen.go) proves most aliases
-// sound with a few lookups instead. This part of it decides whether the mail for an address arrives, once no virtual alias applies.
+// This part of the screen (screen.go) decides whether the mail for an address arrives, once no virtual alias applies.
 //
 // Most of that is the same for a whole domain. An entry such as ".example.org error:closed" in transport_maps, or "default_transport =
 // error:", refuses every address in it. So one invented address is traced for each domain. A real address then arrives if the trace has

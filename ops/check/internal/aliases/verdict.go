@@ -24,7 +24,6 @@ type verdict struct {
 	isPrivate bool     // the mail passes through an entry that the caller may not see
 }
 
-// judge traces a candidate, and returns its verdict.
 func (c *Checker) judge(cand *candidate) verdict {
 	if !cand.isSuspect && !c.mayHaveFault(cand) {
 		return verdict{}

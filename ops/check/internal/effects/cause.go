@@ -1,6 +1,6 @@
 package effects
 
-// A cause is a table entry or rule that may affect addresses which it does not name. These are typical ones:
+// These are typical causes:
 //
 //	@example.com  office@example.com    in virtual_alias_maps, takes the mail of every mailbox in the domain
 //	*             smtp:[gateway]        in transport_maps, sends the mail of the hosted domains away too

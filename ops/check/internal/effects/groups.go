@@ -1,8 +1,7 @@
 package effects
 
-// A cause is a table entry that affects addresses which it does not name, such as the catch-all "@example.com office@example.com". A site
-// may have millions of addresses, so only a sample of them is traced. This file divides the causes into one group per domain, and gives
-// each group an equal share of that sample. samples.go fills the groups.
+// A site may have millions of addresses, so only a sample of them is traced. This file divides the causes into one group per domain, and
+// gives each group an equal share of that sample. samples.go fills the groups.
 
 import (
 	"slices"

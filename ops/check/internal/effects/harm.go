@@ -1,7 +1,6 @@
 package effects
 
-// A cause is a table entry or rule that affects addresses which it does not name. This file finds the harm that causes do, by tracing each
-// sampled address twice: through the baseline, which lacks the causes, and through the tables that have them.
+// Each sampled address is traced twice: through the baseline, which lacks the causes, and through the tables that have them.
 //
 // For example, mail for ann@example.com reaches her mailbox in the baseline, but goes to office@example.com once the catch-all
 // "@example.com office@example.com" exists. ann@example.com is then a victim, and the catch-all is blamed.

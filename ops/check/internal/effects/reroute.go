@@ -60,7 +60,6 @@ func (c *Checker) isRerouted(address string) bool {
 	if c.Ctx.Err() != nil {
 		return false
 	}
-	// An operator's tracer simulates Postfix with all entries, including any that are hidden from the user.
 	// TraceTables fails only for a malformed address. Its result is then empty, and so is not Accepted.
 	mail := route.Mail{To: address}
 	before, _ := c.OperatorTracerAt(c.Before).TraceTables(mail)

@@ -1,8 +1,5 @@
 package effects
 
-// This file picks the existing addresses on which the causes are tried. A cause is a table entry that affects a whole domain. For the
-// catch-all "@example.com office@example.com", the sample is some mailboxes and aliases in example.com and its subdomains.
-//
 // Each address goes to the group of its domain (groups.go) until that group is full, and is only counted after that. Mailboxes are
 // offered before aliases, because they are more likely to be harmed.
 

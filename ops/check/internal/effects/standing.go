@@ -1,7 +1,6 @@
 package effects
 
-// This file audits the standing causes: the entries and rules that the tables already have, and that affect addresses which they do not
-// name. An example is the catch-all "@example.com office@example.com", which takes the mail of the mailbox ann@example.com.
+// This file audits the standing causes, which are those that the tables already have.
 //
 // An audit has no earlier version of the tables to compare with. So it builds a baseline by removing the causes from a copy, and then
 // proceeds as if they had just been added.
@@ -23,7 +22,6 @@ func (c *Checker) AuditStanding(tables []string) {
 	}
 }
 
-// auditRules reports the harm done by the rules of one table.
 func (c *Checker) auditRules(table string) {
 	rules := c.standingRules(table)
 	if len(rules) == 0 {

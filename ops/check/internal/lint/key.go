@@ -193,7 +193,6 @@ func (c *Checker) lacksAtSign(e model.Entry, u model.Use) bool {
 	return isKnown && class.Class != ""
 }
 
-// domainKeyFlaw checks a key in a table of domains.
 func (c *Checker) domainKeyFlaw(e model.Entry, u model.Use) flaw {
 	_, domain, hasAt := mailaddr.Cut(e.Key)
 	switch {
@@ -237,7 +236,6 @@ func (c *Checker) mailAccessKeyFlaw(e model.Entry, u model.Use) flaw {
 	return c.accessPatternFlaw(e, u)
 }
 
-// clientAccessKeyFlaw checks a key of an access table for clients.
 func (c *Checker) clientAccessKeyFlaw(e model.Entry, u model.Use) flaw {
 	if strings.Contains(e.Key, "@") {
 		return flaw{why: u.Restriction + " looks up hosts, not mail addresses", hint: "put it into a table of senders"}

@@ -7,8 +7,6 @@ package lint
 //
 // On mx1 the first entry looks like a mail loop. But Postfix prefers the entry for a whole address, so no mail takes that route if each
 // valid address has a transport of its own, and all other addresses are rejected. This file recognizes that case.
-//
-// Checker.After and Checker.TracerAfter read the tables as they will be after the change under review, or as they are in an audit.
 
 import (
 	"slices"
@@ -26,8 +24,6 @@ func (c *Checker) isOverridden(e model.Entry, nexthop string) bool {
 		return false
 	}
 	var isOverridden bool
-
-	// Batch may call the function repeatedly, until all its lookups in local tables have been answered.
 	c.Batch(func() {
 		isOverridden = c.rejectsUnknownRecipients(e.Key) && c.routesRecipientsElsewhere(e.Key, nexthop)
 	})

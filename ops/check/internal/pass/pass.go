@@ -22,7 +22,7 @@ type Pass struct {
 	Found *findings.Collector
 
 	Before      model.Tables // nil in an audit
-	After       model.Tables
+	After       model.Tables // in an audit, the tables as they are
 	TracerAfter route.Tracer // reads the tables in After
 
 	undecided    map[string]undecided             // by table

@@ -1,14 +1,5 @@
 package services
 
-// This file runs two tests on the SMTP services of a Postfix instance, by tracing sessions, and reports what they find:
-//
-//   - The relay test (relay.go) asks whether a stranger can send to the outside. The stranger also tries disguises, which are forged
-//     senders, HELO names or recipients that some table entry might permit.
-//   - The flow test (flow.go) asks whether ordinary mail gets through: from strangers to the hosted domains, and from users to the outside.
-//
-// A failed test is a bad answer. An audit reports all of them. A review runs a test on the tables after the change, and if that fails also
-// on those before it, and reports only the bad answers that are new.
-
 import (
 	"slices"
 
@@ -16,6 +7,8 @@ import (
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
 )
+
+// The relay test (relay.go) and the flow test (flow.go) ask the questions of the package comment. A failed test is called a bad answer.
 
 // A Checker tests the SMTP services of one pass.
 type Checker struct {
@@ -44,7 +37,6 @@ func (b badAnswers) has(cause string) bool {
 	return slices.ContainsFunc(b, func(answer badAnswer) bool { return answer.cause == cause })
 }
 
-// add adds an answer, unless there is one with the same cause.
 func (b *badAnswers) add(answer badAnswer) {
 	if !b.has(answer.cause) {
 		*b = append(*b, answer)

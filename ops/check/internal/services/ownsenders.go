@@ -9,8 +9,7 @@ package services
 //  2. For each domain, simulate a message from an invented user to an external address, in each of these ways. Nothing is sent.
 //  3. Report the domain if the best outcome after the change is worse than the best outcome before it.
 //
-// c.Before and c.After are the raft tables without and with the change. The mail server's own addresses do not count as users' hosts:
-// if mynetworks contains nothing else, no user submits mail from there.
+// The mail server's own addresses do not count as users' hosts: if mynetworks contains nothing else, no user submits mail from there.
 
 import (
 	"net/netip"
@@ -53,7 +52,6 @@ func (c *Checker) BlockedSenderDomains(candidates []string) []string {
 	pathsBefore := c.submissionPaths(c.Before)
 	pathsAfter := c.submissionPaths(c.After)
 
-	// Batch groups slow lookups, and reruns the function until all of them are answered. The last run counts.
 	var blocked []string
 	c.Batch(func() {
 		blocked = keepIf(candidates, func(domain string) bool {

@@ -48,7 +48,6 @@ func (c *Checker) AffectedSenderDomains(table string, changes iter.Seq[fsm.Chang
 	}
 	matchedDomains := c.domainsWithChangedResult(table)
 
-	// Batch groups slow lookups, and reruns the function until all of them are answered. The last run counts.
 	var hosted []string
 	c.Batch(func() {
 		hosted = slices.Concat(keepIf(changedKeys, c.isHostedByName), keepIf(matchedDomains, c.Hosts))

@@ -144,7 +144,6 @@ type state struct {
 	deliveredTo  string
 }
 
-// add records an action for the current address.
 func (d *delivery) add(s state, kind Kind, format string, args ...any) {
 	d.actions = append(d.actions, Action{
 		Kind:    kind,
