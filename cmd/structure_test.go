@@ -60,7 +60,7 @@ var importRules = []importRule{
 	},
 }
 
-// adoptSteps are the packages below ops/adopt/internal, each of which may import only those before it.
+// adoptSteps are packages below ops/adopt, each of which may import only those before it.
 var adoptSteps = []string{"rollout", "observe", "load", "verify", "usage", "baseline", "plan", "importer", "exporter", "diff", "apply"}
 
 // A sourceFile is a parsed Go file of the module.
@@ -159,9 +159,10 @@ func TestImports_Rules(t *testing.T) {
 // TestImports_AdoptSteps ensures that no step of a migration imports a later one.
 func TestImports_AdoptSteps(t *testing.T) {
 	position := func(pkg string) int {
-		return slices.Index(adoptSteps, strings.TrimPrefix(pkg, "postraft/ops/adopt/internal/"))
+		below := strings.TrimPrefix(pkg, "postraft/ops/adopt/")
+		return slices.Index(adoptSteps, strings.TrimPrefix(below, "internal/"))
 	}
-	for _, file := range parseSources(t, "ops/adopt/internal") {
+	for _, file := range parseSources(t, "ops/adopt") {
 		if file.isTest || position(file.pkg) < 0 {
 			continue
 		}
