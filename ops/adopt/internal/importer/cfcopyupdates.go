@@ -30,20 +30,12 @@ import (
 	"postraft/ops/source/sourcesync"
 )
 
-// A cfCopyState compares a .cf copy with its original.
-type cfCopyState int
-
-const (
-	cfCopyCurrent  cfCopyState = iota // the original has not been rewritten since the .cf copy was made
-	cfCopyOutdated                    // the original has been rewritten, or one of the files is unusable
-	cfCopyMissing                     // the .cf copy does not exist
-)
-
 // A cfCopyUpdate is the pending update of one .cf copy.
 type cfCopyUpdate struct {
-	raftTable string           // the raft table that the agent fills with these settings
-	cfCopy    source.Duplicate // the paths of the .cf copy and of its original
-	state     cfCopyState
+	raftTable  string           // the raft table that the agent fills with these settings
+	cfCopy     source.Duplicate // the paths of the .cf copy and of its original
+	isOutdated bool             // the original has been rewritten since the .cf copy was made, or one of the files is unusable
+	isMissing  bool             // the .cf copy does not exist
 
 	updated         source.Source // its Text is the new content of the .cf copy
 	changedSettings []string      // such as "password"; empty if the original was rewritten with the same values
@@ -55,17 +47,12 @@ func newCFCopyUpdate(raftTable string, current source.Source) cfCopyUpdate {
 	cfCopy, _ := current.Duplicate() // Each source that a migration has set up has a .cf copy.
 	isMissing := fsutil.IsMissing(cfCopy.Path)
 	updated, changedSettings, err := cfCopy.Update()
-
-	state := cfCopyOutdated
-	if err == nil && updated.Text == "" {
-		state = cfCopyCurrent // Update returns no text if there is nothing to write.
-	} else if isMissing {
-		state = cfCopyMissing
-	}
+	isOutdated := err != nil || updated.Text != "" // Update returns no text if there is nothing to write.
 	return cfCopyUpdate{
 		raftTable:       raftTable,
 		cfCopy:          cfCopy,
-		state:           state,
+		isOutdated:      isOutdated,
+		isMissing:       isMissing && isOutdated,
 		updated:         updated,
 		changedSettings: changedSettings,
 		err:             err,
@@ -77,10 +64,10 @@ func (o *OriginalEdits) findSourceUpdates(p *plan.Plan) {
 	for _, file := range p.ActiveCFCopies() {
 		u := newCFCopyUpdate(file.RaftTable, file.Source())
 		switch {
-		case u.state == cfCopyMissing && u.err != nil:
+		case u.isMissing && u.err != nil:
 			// The agent normally still has the settings, so this must not make every later run fail.
 			o.Warnings = append(o.Warnings, fmt.Sprintf("%s is missing, and cannot be restored: %v", u.cfCopy.Path, u.err))
-		case u.state != cfCopyCurrent:
+		case u.isOutdated:
 			o.addUpdate(u, "the source of "+u.raftTable)
 		}
 	}
@@ -112,7 +99,7 @@ func (u cfCopyUpdate) summary() string {
 	switch {
 	case u.err != nil:
 		return fmt.Sprintf("not possible: %v", u.err)
-	case u.state == cfCopyMissing:
+	case u.isMissing:
 		return fmt.Sprintf("all settings, because %s is missing", u.cfCopy.Path)
 	case len(u.changedSettings) == 0:
 		return "it was rewritten, but needs no new setting"
@@ -153,7 +140,7 @@ func (o *OriginalEdits) testUpdates(ctx context.Context) {
 		u := &o.cfCopyUpdates[i]
 		// The test is needed even if no setting differs from the .cf copy, because the running agent may have applied an edit that was
 		// undone since.
-		if u.err == nil && u.state != cfCopyCurrent {
+		if u.err == nil && u.isOutdated {
 			tested = append(tested, u)
 			candidates = append(candidates, u.updated)
 		}

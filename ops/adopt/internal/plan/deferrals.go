@@ -22,13 +22,6 @@ import (
 	"postraft/ops/postfix/catalog"
 )
 
-// A deferralEdit replaces reject_unauth_destination by defer_unauth_destination in one parameter of main.cf.
-type deferralEdit struct {
-	parameter *observe.Parameter
-	before    string // the unexpanded value
-	after     string
-}
-
 // addDeferrals returns edited with the values that get defer_unauth_destination, and records those changes in b.wanted. edited has the
 // new unexpanded values of some parameters in settings, and is not modified. Whether there are any deferrals depends on the tables that
 // postraft serves, so call it after the steps that add tables to b.
@@ -36,52 +29,33 @@ func (b *builder) addDeferrals(settings *observe.Settings, edited map[*observe.P
 	if b.plan.Observed.RejectsStaleRecipients() || !b.servesDomains() || !hasPermanentRejectCode(settings) {
 		return edited
 	}
-	edits := findDeferralEdits(settings, edited)
-	b.wanted.recordDeferrals(edits, b.plan.Observed.Settings)
-
 	values := maps.Clone(edited)
-	for _, edit := range edits {
-		values[edit.parameter] = edit.after
-	}
-	return values
-}
-
-// findDeferralEdits returns an edit for each parameter of main.cf that enforces reject_unauth_destination. A value in edited takes
-// precedence over the value in settings.
-func findDeferralEdits(settings *observe.Settings, edited map[*observe.Parameter]string) []deferralEdit {
-	var edits []deferralEdit
+	var changedParams []string
 	for _, parameter := range settings.Parameters {
-		isInMasterCF := parameter.Service != ""
-		if isInMasterCF {
+		if parameter.Service != "" {
 			continue
 		}
 		before := cmp.Or(edited[parameter], parameter.Raw)
 		after := withDeferrals(settings, parameter.Name, before)
-		if after != before {
-			edits = append(edits, deferralEdit{parameter: parameter, before: before, after: after})
+		if after == before {
+			continue
 		}
-	}
-	return edits
-}
+		values[parameter] = after
+		deferral := migration.NewDeferral(parameter.Name, before)
+		b.wanted.Record.SetDeferral(deferral)
 
-// recordDeferrals stores all edits in the record, so that a revert can undo them. A repeated migration derives the same edits again, so
-// only those that are not yet on disk are explained to the operator.
-func (w *Wanted) recordDeferrals(edits []deferralEdit, onDisk *observe.Settings) {
-	var changedParams []string
-	for _, edit := range edits {
-		param := edit.parameter.Name
-		deferral := migration.NewDeferral(param, edit.before)
-		w.Record.SetDeferral(deferral)
-		if enforcesRejectUnauth(onDisk, param) {
-			w.NewDeferrals = append(w.NewDeferrals, deferral)
-			changedParams = append(changedParams, param)
+		// A repeated migration derives the same edits again, so only those that are not yet on disk are explained to the operator.
+		if enforcesRejectUnauth(b.plan.Observed.Settings, parameter.Name) {
+			b.wanted.NewDeferrals = append(b.wanted.NewDeferrals, deferral)
+			changedParams = append(changedParams, parameter.Name)
 		}
 	}
 	if len(changedParams) > 0 {
-		w.Reasons = append(w.Reasons, fmt.Sprintf("%s becomes %s in %s, so that mail for a domain that this relay does not "+
+		b.wanted.Reasons = append(b.wanted.Reasons, fmt.Sprintf("%s becomes %s in %s, so that mail for a domain that this relay does not "+
 			"know yet is deferred, and does not bounce; an attempt to relay then gets a temporary error too",
 			migration.RejectUnauth, migration.DeferUnauth, strings.Join(changedParams, " and ")))
 	}
+	return values
 }
 
 // servesDomains reports whether postraft answers for a table in a parameter such as relay_domains, once the migration is complete.

@@ -240,7 +240,7 @@ func unusedFallbacks(base *baseline.Baseline, tables []*Table) []Fallback {
 		recorded, isValid := recordedFallback(base.Record, table)
 		t := findTable(tables, table)
 		isKept := t != nil && t.Fallback != nil && t.Fallback.RaftTable == recorded.RaftTable
-		if isValid && !isKept && otherInstanceNeeding(base, recorded) == "" {
+		if isValid && !isKept && otherInstanceNeeding(base, recorded.isNeededBy) == "" {
 			obsolete = append(obsolete, recorded)
 		}
 	}

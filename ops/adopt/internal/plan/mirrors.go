@@ -66,7 +66,7 @@ func (p *Plan) ObsoleteMirrors() []api.MirrorState {
 	for _, target := range slices.Sorted(maps.Keys(p.Record.Mirrors)) {
 		raftTable := p.Record.Mirrors[target]
 		isInUse := slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.MigratedTo == raftTable })
-		if p.Record.WatchedFiles[raftTable] != "" && !isInUse && otherInstanceNeeding(&p.Baseline, sharedMirror(target)) == "" {
+		if p.Record.WatchedFiles[raftTable] != "" && !isInUse && otherInstanceWithMirror(&p.Baseline, target) == "" {
 			mirrors = append(mirrors, api.MirrorState{Table: raftTable, Target: target})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/source"
 )
@@ -34,7 +35,7 @@ import (
 func (r *Revert) ObsoleteCFCopies() []CFCopy {
 	finder := cfCopyFinder{base: &r.Baseline}
 	files := finder.findAll(r.Record.Replacements, r.aliases)
-	return slices.DeleteFunc(files, func(file CFCopy) bool { return otherInstanceNeeding(&r.Baseline, file) != "" })
+	return slices.DeleteFunc(files, func(file CFCopy) bool { return otherInstanceNeeding(&r.Baseline, file.isNeededBy) != "" })
 }
 
 // MustKeepCFCopy reports whether a .cf copy may have the only valid password. A revert tests Postfix's own .cf file with some
@@ -58,7 +59,7 @@ func (r *Revert) ObsoleteFallbacks() []Fallback {
 // ObsoleteMirrors returns the mirrors that the migration has added, and that no instance of this host uses after the revert.
 func (r *Revert) ObsoleteMirrors() []api.MirrorState {
 	return slices.DeleteFunc(r.ReleasedMirrors(), func(m api.MirrorState) bool {
-		return otherInstanceNeeding(&r.Baseline, sharedMirror(m.Target)) != ""
+		return otherInstanceWithMirror(&r.Baseline, m.Target) != ""
 	})
 }
 
@@ -104,7 +105,7 @@ func (r *Revert) addObsoleteFallbacks(wanted *Wanted) {
 // addObsoleteMirrors lists the settings for the mirrors that Postfix no longer reads.
 func (r *Revert) addObsoleteMirrors(wanted *Wanted) {
 	for _, m := range r.ReleasedMirrors() {
-		if dir := otherInstanceNeeding(&r.Baseline, sharedMirror(m.Target)); dir != "" {
+		if dir := otherInstanceWithMirror(&r.Baseline, m.Target); dir != "" {
 			wanted.Notes = append(wanted.Notes, fmt.Sprintf("the mirror %s is kept, because the Postfix in %s uses it", m.Target, dir))
 			continue
 		}
@@ -129,7 +130,8 @@ func (r *Revert) addObsoleteWatches(wanted *Wanted) {
 	}
 	for _, raftTable := range slices.Sorted(maps.Keys(files)) {
 		setting, exists := r.WatchSettingOf(raftTable)
-		if !exists || otherInstanceNeeding(&r.Baseline, sharedWatch(raftTable)) != "" {
+		hasWatch := func(record *migration.Record) bool { return record.WatchedFiles[raftTable] != "" }
+		if !exists || otherInstanceNeeding(&r.Baseline, hasWatch) != "" {
 			continue
 		}
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, setting)

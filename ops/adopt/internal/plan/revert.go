@@ -100,7 +100,8 @@ func (r *Revert) Wanted() *Wanted {
 	r.addObsoleteSources(wanted)
 	r.addObsoleteFallbacks(wanted)
 	for _, alias := range r.aliases {
-		if otherInstanceNeeding(&r.Baseline, sharedAlias(alias)) == "" {
+		hasAlias := func(record *migration.Record) bool { return record.Aliases[alias.Name] == alias.Table }
+		if otherInstanceNeeding(&r.Baseline, hasAlias) == "" {
 			wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, AliasSetting(alias))
 		}
 	}
