@@ -214,11 +214,13 @@ func describeParameters(table *adopt.Table) string {
 }
 
 func describeProxied(table *adopt.Table) string {
+	hasProxied := slices.ContainsFunc(table.Uses, func(use *adopt.Use) bool { return use.Proxied })
+	hasDirect := slices.ContainsFunc(table.Uses, func(use *adopt.Use) bool { return !use.Proxied })
 	switch {
-	case !slices.ContainsFunc(table.Uses, func(use *adopt.Use) bool { return !use.Proxied }):
-		return "yes"
-	case slices.ContainsFunc(table.Uses, func(use *adopt.Use) bool { return use.Proxied }):
+	case hasProxied && hasDirect:
 		return "partly"
+	case hasProxied:
+		return "yes"
 	default:
 		return "no"
 	}

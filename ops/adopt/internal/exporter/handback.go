@@ -95,7 +95,8 @@ func newSingleExport(p *plan.Plan, original Original, wanted *contents) (*Export
 		RaftTable:   original.RaftTable,
 		IsAliasFile: original.IsAliasFile,
 	}
-	if i := slices.IndexFunc(p.Tables, func(t *plan.Table) bool { return t.Name == original.Name }); i >= 0 {
+	i := slices.IndexFunc(p.Tables, func(t *plan.Table) bool { return t.Name == original.Name })
+	if i >= 0 {
 		target.Uses = p.Tables[i].Uses // They say whether a new file must be private.
 	}
 	export := &Export{

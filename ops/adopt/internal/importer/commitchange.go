@@ -80,8 +80,11 @@ func (o *OriginalEdits) importAndReport(ctx context.Context, edits []fileEdit, p
 	}
 
 	index, err := importEdits(ctx, withWarningsTo(o.agent, progress), changing)
-	if err != nil || progress.OnMerge == nil {
+	if err != nil {
 		return err
+	}
+	if progress.OnMerge == nil {
+		return nil
 	}
 	for _, e := range changing {
 		changes := e.changes()
@@ -140,7 +143,8 @@ func withWarningsTo(agent *client.Client, progress Progress) *client.Client {
 func (o *OriginalEdits) recordAsMerged(ctx context.Context, edits []fileEdit, progress Progress) error {
 	var errs []error
 	for _, e := range edits {
-		if keys := e.unseenConflicts(); len(keys) > 0 {
+		keys := e.unseenConflicts()
+		if len(keys) > 0 {
 			warning := fmt.Sprintf("%s has just come into conflict with the raft table %s, so these keys are NOT carried over: %s; "+
 				"to see their values, repeat the command", e.original.Path, e.original.Table, o.listKeys(keys))
 			progress.review(api.Review{Notices: []string{warning}})
