@@ -60,31 +60,31 @@ func openInstance(ctx context.Context, configDir string, status api.Status) (*mt
 	return host.Open(ctx)
 }
 
-// findVirtualUse finds out whether virtual(8) gets mail.
-func findVirtualUse(ctx context.Context, host *observe.Host, agent *client.Client) observe.DaemonUse {
+// isVirtualInUse reports whether virtual(8) gets mail, or a table that cannot be listed may send mail there.
+func isVirtualInUse(ctx context.Context, host *observe.Host, agent *client.Client) bool {
 	settings := host.Settings
 	transport, _, _ := strings.Cut(settings.Value("virtual_transport"), ":")
 	if service, _ := settings.Service(transport + "/unix"); service.Command() == "virtual" {
-		return observe.InUse
+		return true
 	}
 	hasMailboxes := slices.ContainsFunc(settings.Parameters, func(parameter *observe.Parameter) bool {
 		return parameter.Name == "virtual_mailbox_maps" && parameter.Expanded != ""
 	})
 	if !hasMailboxes {
-		return observe.Idle
+		return false
 	}
 
 	model, err := readDeliveryModel(ctx, host, agent, host.Agent.Status)
 	if err != nil {
-		return observe.InUse // A needless mirror does no harm.
+		return true // A needless mirror does no harm.
 	}
 	routes := model.routes(ctx)
 	for _, service := range model.setup.Config.Services() {
 		if service.Command() == "virtual" && mayGetMail(service, routes) {
-			return observe.InUse
+			return true
 		}
 	}
-	return observe.Idle
+	return false
 }
 
 // mayGetMail reports whether mail may reach a service that serves no address class. If somebody has set virtual(8) up, a table that

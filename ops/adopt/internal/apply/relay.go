@@ -96,7 +96,7 @@ func Observe(ctx context.Context, config Config) (*observe.Host, error) {
 	if err != nil {
 		return nil, ExplainUnreadable(err)
 	}
-	host.Virtual = findVirtualUse(ctx, host, config.Agent)
+	host.IsVirtualInUse = isVirtualInUse(ctx, host, config.Agent)
 	return host, nil
 }
 

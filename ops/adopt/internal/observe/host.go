@@ -36,19 +36,9 @@ type Host struct {
 	// HasLostRecord is true if the agent has seen the instance migrated, but its record was deleted since.
 	HasLostRecord bool
 
-	// Virtual says whether virtual(8) gets mail. That depends on the content of tables, so package apply sets it after ReadHost.
-	Virtual DaemonUse
+	// IsVirtualInUse is true if virtual(8) may get mail. That depends on the content of tables, so package apply sets it after ReadHost.
+	IsVirtualInUse bool
 }
-
-// A DaemonUse says whether a delivery agent gets mail.
-type DaemonUse int
-
-// The values of DaemonUse.
-const (
-	NotExamined DaemonUse = iota
-	Idle
-	InUse // or a table that cannot be listed may send mail there
-)
 
 // HostConfig says where ReadHost finds Postfix and the agent.
 type HostConfig struct {

@@ -120,9 +120,6 @@ func (s Scanner) policy(settings *observe.Settings, param string) policy {
 		}
 	}
 	if param == "virtual_mailbox_maps" && !s.needsVirtualDaemon(settings) {
-		if s.Host.Virtual == observe.NotExamined {
-			return policy{note: "virtual(8) refuses proxy: here. It is not the virtual_transport, but the transport tables were not read"}
-		}
 		return policy{}
 	}
 	if param == "mynetworks" && screensAfterMynetworks(settings) {
@@ -142,7 +139,7 @@ func (s Scanner) needsVirtualDaemon(settings *observe.Settings) bool {
 	hasMirror := slices.ContainsFunc(s.Host.Record.Assignments, func(assigned migration.Assignment) bool {
 		return strings.HasSuffix(assigned.Parameter, "/virtual_mailbox_maps")
 	})
-	return isDefault || hasMirror || s.Host.Virtual == observe.InUse
+	return isDefault || hasMirror || s.Host.IsVirtualInUse
 }
 
 // screensAfterMynetworks reports whether a postscreen_access_list continues after permit_mynetworks.

@@ -6,7 +6,6 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/adopt/internal/observe"
 )
 
 // TestWithAvailableType ensures that a lost type of database is replaced by the site's default, or else by one that Postfix has.
@@ -77,16 +76,16 @@ func TestScanner_NoMirrors(t *testing.T) {
 // TestScanner_VirtualDaemon ensures that virtual(8) gets a mirror only if it may have mail to deliver.
 func TestScanner_VirtualDaemon(t *testing.T) {
 	for name, test := range map[string]struct {
-		virtual observe.DaemonUse
+		virtual bool
 		record  string
 		want    string
 	}{
-		"idle":                       {virtual: observe.Idle, want: raftTable},
-		"named in a transport table": {virtual: observe.InUse, want: mirrorForOne},
-		"given a mirror earlier":     {virtual: observe.Idle, record: `set "virtual/unix/virtual_mailbox_maps" "hash:/m/t"`, want: mirrorForOne},
+		"idle":                       {virtual: false, want: raftTable},
+		"named in a transport table": {virtual: true, want: mirrorForOne},
+		"given a mirror earlier":     {virtual: false, record: `set "virtual/unix/virtual_mailbox_maps" "hash:/m/t"`, want: mirrorForOne},
 	} {
 		host := adopttest.Host(t, test.record, "virtual_mailbox_maps = hash:/t", "virtual_transport = lmtp", "service lmtp unix - - n - - lmtp")
-		host.Virtual = test.virtual
+		host.IsVirtualInUse = test.virtual
 		use := Scanner{Host: host, AllowMirrors: true}.Scan(host.Settings).Named("hash:/t").Uses[0]
 		adopttest.WantEqual(t, name, replacementOf(use), test.want)
 	}
