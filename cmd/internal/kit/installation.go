@@ -55,7 +55,7 @@ func PostfixVersion(t testing.TB) string {
 // PostfixIsBefore reports whether Postfix is older than a version.
 func PostfixIsBefore(t testing.TB, major, minor int) bool {
 	t.Helper()
-	return !postcmd.AtLeast(postfixDefault(t, "mail_version"), major, minor)
+	return !postcmd.AtLeast(PostfixVersion(t), major, minor)
 }
 
 // IsPostfixPlugin reports whether the installed Postfix loads a table type from a shared library, which dynamicmaps.cf lists.
@@ -72,7 +72,7 @@ func IsPostfixPlugin(t testing.TB, tableType string) bool {
 func NewStockProxymap(t testing.TB, socket string) *Proxymap {
 	t.Helper()
 	c := NewProxymap(socket)
-	version := postfixDefault(t, "mail_version")
+	version := PostfixVersion(t)
 	switch {
 	case postcmd.AtLeast(version, 3, 11):
 		c.Dialect = Postfix311

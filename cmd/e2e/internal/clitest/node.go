@@ -95,17 +95,7 @@ func startAgentIn(t *testing.T, dir string, env []string, args ...string) *Node 
 	return n
 }
 
-// Request sends a request to admin.sock. With a timeout it looks like the command of commit 77ef1c0, without like a script.
-func (n *Node) Request(method, path, body, timeout string) *http.Response {
-	n.CLI.t.Helper()
-	t := n.CLI.t
-	req, err := http.NewRequestWithContext(t.Context(), method, "http://agent"+path, strings.NewReader(body))
-	kit.Must(t, err)
-	req.Header.Set("Postraft-Timeout", timeout)
-	return n.Send(req)
-}
-
-// Send sends any request to admin.sock. The body of the reply is closed when the test ends.
+// Send sends a request to admin.sock. The body of the reply is closed when the test ends.
 func (n *Node) Send(req *http.Request) *http.Response {
 	t := n.CLI.t
 	t.Helper()
