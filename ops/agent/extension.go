@@ -13,8 +13,7 @@ import (
 	"postraft/proxy/master"
 )
 
-// An extension is the interface through which the core of the agent calls the features, such as mirrors and bans; see features.go. The
-// core is the raft node, the proxymap server that answers Postfix, and the service behind the HTTP API.
+// An extension is the interface through which the core of the agent calls the features, such as mirrors and bans; see features.go.
 type extension interface {
 	startHooks
 	servingHooks

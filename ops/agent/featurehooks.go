@@ -1,7 +1,6 @@
 package agent
 
-// This file passes the events of a running agent on to its features, all of which exist by then. A front end is the process that master(8)
-// starts in place of proxymap(8), and that passes its sockets to the agent.
+// This file passes the events of a running agent on to its features, all of which exist by then.
 
 import (
 	"cmp"
@@ -35,7 +34,6 @@ func (f *features) configure(settings *config.Reloadable, postfix *mta.Settings)
 	postfix.Copies = f.databases.Fallbacks()
 }
 
-// jobs returns the background jobs, which all run concurrently.
 func (f *features) jobs() []func(context.Context) {
 	return []func(context.Context){
 		f.databases.Run,
@@ -92,12 +90,10 @@ func (f *features) prepareFrontEnd(ctx context.Context, frontEnd *master.FrontEn
 	}
 }
 
-// canEndStandby reports whether the agent may take over from a front end that has been answering in its place.
 func (f *features) canEndStandby() bool {
 	return f.standby.CanEnd()
 }
 
-// featureWarnings returns the warnings that the features compute for each status.
 func (f *features) featureWarnings() []api.Warning {
 	return slices.Concat(f.migrations.Warnings(), f.mirrors.Warnings(), f.caches.Warnings())
 }

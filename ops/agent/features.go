@@ -72,7 +72,6 @@ func (f *features) extendNode(nodeConfig *cluster.Config) {
 	nodeConfig.WatchedFiles = f.core.reloadable().ForWatchedFiles().OfNode(nodeConfig.Name)
 }
 
-// attachNode creates the features that need the open node.
 func (f *features) attachNode() {
 	f.staleness = newStalenessGuard(f.core, f.databases)
 	f.mirrors.Attach(f.core.node, f.core.board, f.staleness)
@@ -94,7 +93,6 @@ func (f *features) extendProxy(proxyConfig *proxy.Config) {
 	proxyConfig.CachePeers = f.caches
 }
 
-// newService builds the service, and returns the configuration of an HTTP server for it.
 func (f *features) newService(serviceConfig service.Config) server.Config {
 	core := f.core
 	serviceConfig.Sources = f.databases.Syncer()

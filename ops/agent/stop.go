@@ -60,7 +60,6 @@ func (a *agent) stop(stopServing func(), leave bool) error {
 //  3. If leave is set, leave the cluster and send the outcome to leftCh.
 //  4. Wait for all background jobs, which were told to end in step 2.
 //  5. Close the node, and release the front ends.
-//  6. Let the features finish.
 func (a *agent) shutDown(stopServing func(), leave bool, leftCh chan<- error) {
 	// A departing leader chooses its successor later, when it knows which voters remain.
 	if !leave {
