@@ -60,7 +60,7 @@
 //  2. Make CommandLevel return it only for commands that use the feature. Omit a new field from the encoding while it is unused, also in
 //     snapshots, so that a cluster which never uses it can still be downgraded to the previous release.
 //  3. Add the command to the tests in command_test.go. The encodings of released examples must not change.
-//  4. Call noteLevel where the feature is applied or restored, and add a format of the data directory in ops/agent/internal/datadir.
+//  4. Call noteLevel where the feature is applied or restored, and add a format of the data directory in ops/agent/datadir.
 //     An agent of the previous release then refuses the directory with a clear message.
 //  5. Decide in ops/tables/internal/commit what happens beside nodes of the previous release, which is normally an UpgradeError. Test that
 //     with cluster.Config.CommandLevel. Write no code for any other release, because a rolling upgrade starts from the previous one.

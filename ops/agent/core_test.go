@@ -12,7 +12,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict/base/testkit"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/opstest"

@@ -15,8 +15,8 @@ import (
 
 	"postraft/cluster"
 	"postraft/fsm"
-	"postraft/ops/agent/internal/config"
-	"postraft/ops/agent/internal/owner"
+	"postraft/ops/agent/config"
+	"postraft/ops/agent/owner"
 	"postraft/ops/api"
 	"postraft/ops/host/lastexit"
 )
@@ -78,9 +78,9 @@ func (a *agent) conflictError(cause error) error {
 			"if init did not set it up, give its agent another --name, and add --reset for one start")
 }
 
-// recordFailure saves the error with which an agent exits, so that "postraft status" can report it. It does nothing if the run
-// directory is unusable, because the error is also printed.
-func recordFailure(fixed *config.Fixed, err error) {
+// RecordFailure saves the error with which an agent exits, so that "postraft status" can report it. It does nothing if the run
+// directory is unusable, because the error is also printed. Run calls it, so other callers need it only for an error of Settings.Load.
+func RecordFailure(fixed *config.Fixed, err error) {
 	if !mayRecordExit(fixed) {
 		return
 	}
@@ -108,9 +108,9 @@ func recordExit(fixed *config.Fixed, err error) {
 	}
 	// The agent may have failed before it created its run directory. The default one is left to the service, which gives it the right owner.
 	if fixed.RunDir != api.DefaultRunDir && !isRunDirInDataDir(fixed) {
-		owner.MakeRunDir(fixed.RunDir) // recordFailure checks the result.
+		owner.MakeRunDir(fixed.RunDir) // RecordFailure checks the result.
 	}
-	recordFailure(fixed, err)
+	RecordFailure(fixed, err)
 }
 
 func exitCause(reason api.Reason) lastexit.Cause {

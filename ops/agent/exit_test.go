@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/host/lastexit"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"postraft/cluster"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/api"
 	"postraft/ops/relays/mta"
 	"postraft/ops/server"

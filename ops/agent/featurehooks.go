@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/api"
 	"postraft/ops/bans"
 	"postraft/ops/host/task"

@@ -16,7 +16,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/adopt/adopted"
-	"postraft/ops/agent/internal/preflight"
+	"postraft/ops/agent/preflight"
 	"postraft/ops/bans"
 	"postraft/ops/caches"
 	"postraft/ops/connection"

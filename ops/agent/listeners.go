@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
+	"postraft/ops/agent/config"
 	"postraft/ops/agent/internal/address"
-	"postraft/ops/agent/internal/config"
 	"postraft/ops/agent/internal/ownsockets"
 	"postraft/ops/host/task"
 	"postraft/ops/server"

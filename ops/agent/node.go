@@ -13,10 +13,10 @@ import (
 	"postraft/cluster/trust"
 	"postraft/dict/base/wait"
 	"postraft/fsm"
+	"postraft/ops/agent/config"
+	"postraft/ops/agent/datadir"
 	"postraft/ops/agent/internal/address"
-	"postraft/ops/agent/internal/config"
-	"postraft/ops/agent/internal/datadir"
-	"postraft/ops/agent/internal/owner"
+	"postraft/ops/agent/owner"
 	"postraft/ops/api"
 	"postraft/ops/host/task"
 	"postraft/ops/tables"
@@ -64,7 +64,7 @@ func (a *agent) openNodeWhenDiskWorks(ctx context.Context) error {
 		if time.Since(loggedAt) >= diskErrorLogInterval {
 			loggedAt = time.Now()
 			a.log.Error("disk error: startup is paused until the disk recovers", "err", err)
-			recordFailure(a.fixed, config.Errorf("%v", err).Advise("%s", advice))
+			RecordFailure(a.fixed, config.Errorf("%v", err).Advise("%s", advice))
 		}
 		if !wait.Sleep(ctx, pause) {
 			return api.Errorf(api.Retry, "startup interrupted: %v", err)

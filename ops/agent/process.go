@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/ops/agent/internal/config"
-	"postraft/ops/agent/internal/datadir"
-	"postraft/ops/agent/internal/logging"
+	"postraft/ops/agent/config"
+	"postraft/ops/agent/datadir"
 	"postraft/ops/agent/internal/memory"
-	"postraft/ops/agent/internal/owner"
+	"postraft/ops/agent/logging"
+	"postraft/ops/agent/owner"
 	"postraft/ops/host/lastexit"
 )
 
@@ -50,9 +50,9 @@ type process struct {
 
 // Run runs an agent until ctx ends or its node has left the cluster. It reloads the configuration
 // on SIGHUP. If it fails, it records the error in the run directory, for "postraft status".
-func Run(ctx context.Context, settings *Settings, options Options) error {
-	err := runProcess(ctx, settings.internal(), options)
-	recordExit(settings.internal().Fixed(), err)
+func Run(ctx context.Context, settings *config.Settings, options Options) error {
+	err := runProcess(ctx, settings, options)
+	recordExit(settings.Fixed(), err)
 	return err
 }
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/agent/internal/ownsockets"
 	"postraft/ops/api"
 	"postraft/ops/host/task"

@@ -18,6 +18,7 @@ import (
 	"postraft/dict/base/wait"
 	"postraft/fsm"
 	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )
@@ -74,12 +75,12 @@ func awaitReady(ctx context.Context, admin *client.Client) error {
 }
 
 // settingsIn returns the settings of an agent that has all its files in dir, listens on loopback, and knows no Postfix.
-func settingsIn(dir string) (*agent.Settings, error) {
+func settingsIn(dir string) (*agentconfig.Settings, error) {
 	secretFile := filepath.Join(dir, "secret")
 	if err := os.WriteFile(secretFile, []byte(trust.NewSecret()), 0o600); err != nil {
 		return nil, err
 	}
-	settings := agent.NewSettings()
+	settings := agentconfig.New()
 	err := settings.Flags.Parse([]string{
 		"--config", os.DevNull,
 		"--name", "mx1",

@@ -21,7 +21,7 @@ import (
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
-	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
 )
 
 // untar returns the content of each file of an archive, and its "OWNER MODE".
@@ -62,8 +62,8 @@ func makeImage(t *testing.T, umask string) []byte {
 // checkVariable fails unless the agent takes this variable of the environment.
 func checkVariable(t *testing.T, name, value string) {
 	t.Helper()
-	flag := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(name, agent.EnvPrefix)), "_", "-")
-	if err := agent.NewSettings().Flags.Set(flag, value); err != nil {
+	flag := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(name, agentconfig.EnvPrefix)), "_", "-")
+	if err := agentconfig.New().Flags.Set(flag, value); err != nil {
 		t.Errorf("%s=%s: %v", name, value, err)
 	}
 }
@@ -176,7 +176,7 @@ func TestImage_Examples(t *testing.T) {
 			t.Errorf("%s is not named in containers.md, or lacks the image of version %s", name, version)
 		}
 		settings := regexp.MustCompile(`(POSTRAFT_\w+)(?:, value)?: "(.*)"`).FindAllStringSubmatch(text, -1)
-		if len(settings) == 0 || len(settings) != strings.Count(text, agent.EnvPrefix) {
+		if len(settings) == 0 || len(settings) != strings.Count(text, agentconfig.EnvPrefix) {
 			t.Errorf("%s: only these settings were understood: %q", name, settings)
 		}
 		for _, s := range settings {

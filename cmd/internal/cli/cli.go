@@ -36,7 +36,7 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/ops/agent"
+	"postraft/ops/agent/logging"
 )
 
 // Config is the environment in which a command runs.
@@ -74,7 +74,7 @@ func Run(ctx context.Context, args []string, config Config) int {
 			fmt.Fprintln(config.Stderr, "  "+strings.Join(advised.Commands, "\n  "))
 		}
 	default:
-		screen.PrintMessage(config.Stderr, agent.ErrorPrefix(config.Stderr, config.Environ)+message)
+		screen.PrintMessage(config.Stderr, logging.ErrorPrefix(config.Stderr, config.Environ)+message)
 	}
 	return code
 }

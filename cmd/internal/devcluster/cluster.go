@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"postraft/cluster/trust"
-	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
 	"postraft/ops/api"
 )
 
@@ -88,7 +88,7 @@ func (c *Cluster) prepare(config Config) error {
 		return configError(err)
 	}
 	c.Dir = dir
-	if err := agent.CheckSocketDir(filepath.Join(dir, "n1", "run")); err != nil {
+	if err := agentconfig.CheckSocketDir(filepath.Join(dir, "n1", "run")); err != nil {
 		return api.Errorf(api.Usage, "--dir %s: %v", dir, err)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -176,7 +176,7 @@ func ensureSecret(path string) error {
 // agentEnviron removes everything from an environment that belongs to this host's real agent.
 func agentEnviron(environ []string) []string {
 	return slices.DeleteFunc(slices.Clone(environ), func(entry string) bool {
-		return strings.HasPrefix(entry, agent.EnvPrefix) || strings.HasPrefix(entry, "NOTIFY_SOCKET=")
+		return strings.HasPrefix(entry, agentconfig.EnvPrefix) || strings.HasPrefix(entry, "NOTIFY_SOCKET=")
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/cli/cmderr"
+	agentconfig "postraft/ops/agent/config"
 )
 
 // These comments enclose the generated part of commands.md.
@@ -109,7 +110,7 @@ func writeCommand(out *strings.Builder, cmd *cobra.Command) {
 	if cmd.Name() == "agent" {
 		out.WriteString("Besides a flag for each of its [settings](settings.md), the agent has these:\n\n")
 		settings := settingFlags()
-		flags = slices.DeleteFunc(flags, func(flag *pflag.Flag) bool { return settings[settingName(flag)] != nil })
+		flags = slices.DeleteFunc(flags, func(flag *pflag.Flag) bool { return settings[agentconfig.SettingName(flag.Name)] != nil })
 	}
 	own, references := referToModels(cmd, flags)
 	writeFlags(out, own)

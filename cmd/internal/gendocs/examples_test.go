@@ -17,7 +17,7 @@ import (
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
 
-	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
 )
 
 // TestExamples_Commands ensures that each shell example is valid shell, and that postraft accepts the command lines in it.
@@ -242,7 +242,7 @@ func TestExamples_Configuration(t *testing.T) {
 			if err := os.WriteFile(file, block.Literal, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if err := agent.NewSettings().Load([]string{"POSTRAFT_CONFIG=" + file, "POSTRAFT_NAME=mx1"}); err != nil {
+			if err := agentconfig.New().Load([]string{"POSTRAFT_CONFIG=" + file, "POSTRAFT_NAME=mx1"}); err != nil {
 				t.Errorf("%s: %v, in:\n%s", name, err, block.Literal)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
 )
 
 // settingEntry matches the heading of a setting in settings.md, and the generated line below it if there is one.
@@ -18,16 +18,12 @@ var settingEntry = regexp.MustCompile("(?m)^### (.*)\n(\n`[a-z_]+ = .*\n)?")
 // settingFlags returns the flags of the agent that postraft.cf can set, by the names of their settings.
 func settingFlags() map[string]*pflag.Flag {
 	flags := map[string]*pflag.Flag{}
-	agent.NewSettings().Flags.VisitAll(func(flag *pflag.Flag) {
-		if !agent.CommandLineOnly(flag.Name) {
-			flags[settingName(flag)] = flag
+	agentconfig.New().Flags.VisitAll(func(flag *pflag.Flag) {
+		if !agentconfig.CommandLineOnly(flag.Name) {
+			flags[agentconfig.SettingName(flag.Name)] = flag
 		}
 	})
 	return flags
-}
-
-func settingName(flag *pflag.Flag) string {
-	return strings.ReplaceAll(flag.Name, "-", "_")
 }
 
 // updateSettings returns settings.md with the current definition below the heading of each setting. The page must have a
@@ -73,5 +69,5 @@ func describeSetting(flag *pflag.Flag, settings map[string]*pflag.Flag) string {
 	if value != "" {
 		meaning += " Default: " + value + "."
 	}
-	return fmt.Sprintf("`%s = %s`: %s", settingName(flag), syntax, meaning)
+	return fmt.Sprintf("`%s = %s`: %s", agentconfig.SettingName(flag.Name), syntax, meaning)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/dict/base/safefile"
-	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
 	"postraft/ops/api"
 )
 
@@ -39,7 +39,7 @@ type Settings map[string]string
 
 // IsSetting reports whether a flag of the agent can be given to init, which writes it to the file. An invitation replaces --join.
 func IsSetting(flag *pflag.Flag) bool {
-	return !agent.CommandLineOnly(flag.Name) && flag.Name != join
+	return !agentconfig.CommandLineOnly(flag.Name) && flag.Name != join
 }
 
 // GivenSettings returns the settings on a parsed command line, and those in the environment, which the service would not see.
@@ -48,8 +48,8 @@ func GivenSettings(flags *pflag.FlagSet, getenv func(name string) string) (Setti
 	settings := Settings{}
 	var errs []error
 	flags.VisitAll(func(flag *pflag.Flag) {
-		name := strings.ReplaceAll(flag.Name, "-", "_")
-		value := getenv(agent.EnvPrefix + strings.ToUpper(name))
+		name := agentconfig.SettingName(flag.Name)
+		value := getenv(agentconfig.EnvPrefix + strings.ToUpper(name))
 		if !IsSetting(flag) || !flag.Changed && value == "" {
 			return
 		}

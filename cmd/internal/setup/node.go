@@ -13,7 +13,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/store"
 	"postraft/dict"
-	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )
@@ -27,28 +27,27 @@ type node struct {
 	dataDir    store.Dir
 	runDir     string
 	secretFile string
-	settings   *agent.Settings
+	settings   *agentconfig.Settings
 }
 
 // newNode returns the node that a configuration file describes, after some settings have been overridden.
 func newNode(path string, overrides Settings) (node, error) {
-	loaded := agent.NewSettings()
+	loaded := agentconfig.New()
 	for name, value := range overrides {
 		if err := loaded.Flags.Set(flagName(name), value); err != nil {
 			return node{}, api.Errorf(api.Config, "%v", err)
 		}
 	}
-	if err := loaded.Load([]string{agent.EnvPrefix + "CONFIG=" + path}); err != nil {
+	if err := loaded.Load([]string{agentconfig.EnvPrefix + "CONFIG=" + path}); err != nil {
 		return node{}, api.Errorf(api.Config, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
-	n := node{
-		Config:   loaded.Node,
-		dataDir:  store.Dir(loaded.Node.DataDir),
-		settings: loaded,
-	}
-	n.runDir = n.value("run_dir")
-	n.secretFile = n.value(secretFile)
-	return n, nil
+	return node{
+		Config:     loaded.Node,
+		dataDir:    store.Dir(loaded.Node.DataDir),
+		runDir:     loaded.Fixed().RunDir,
+		secretFile: loaded.Fixed().SecretFile,
+		settings:   loaded,
+	}, nil
 }
 
 // Dirs are the directories of an agent.
@@ -60,14 +59,14 @@ type Dirs struct {
 // ConfiguredDirs returns the directories of an agent that is started in this environment, and with this value of --config, which may be
 // empty. It fails if the agent would reject its configuration.
 func ConfiguredDirs(config string, environ []string) (Dirs, error) {
-	loaded := agent.NewSettings()
+	loaded := agentconfig.New()
 	if err := loaded.Flags.Set("config", config); err != nil {
 		return Dirs{}, api.Errorf(api.Config, "%v", err)
 	}
 	if err := loaded.Load(environ); err != nil {
 		return Dirs{}, api.Errorf(api.Config, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
-	return Dirs{Data: loaded.Node.DataDir, Run: loaded.Flags.Lookup("run-dir").Value.String()}, nil
+	return Dirs{Data: loaded.Node.DataDir, Run: loaded.Fixed().RunDir}, nil
 }
 
 // SettingsError returns what is wrong with a configuration file. It returns nil if that belongs to an agent with another run directory, or
@@ -76,10 +75,9 @@ func SettingsError(config, runDir string, environ []string) error {
 	if _, err := os.ReadFile(config); err != nil {
 		return nil
 	}
-	loaded := agent.NewSettings()
-	err := loaded.Load(append(slices.Clone(environ), agent.EnvPrefix+"CONFIG="+config))
-	configuredDir := loaded.Flags.Lookup("run-dir").Value.String()
-	if err == nil || filepath.Clean(configuredDir) != filepath.Clean(runDir) {
+	loaded := agentconfig.New()
+	err := loaded.Load(append(slices.Clone(environ), agentconfig.EnvPrefix+"CONFIG="+config))
+	if err == nil || filepath.Clean(loaded.Fixed().RunDir) != filepath.Clean(runDir) {
 		return nil
 	}
 	return api.Errorf(api.Config, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))

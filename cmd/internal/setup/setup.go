@@ -19,7 +19,7 @@ import (
 
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
-	"postraft/ops/agent"
+	"postraft/ops/agent/preflight"
 	"postraft/ops/api"
 	"postraft/ops/keyring"
 )
@@ -174,7 +174,7 @@ func (p *Plan) planFirstConfig(ctx context.Context) error {
 	if isGiven || !p.canSaveSnapshots(ctx) {
 		return nil
 	}
-	return p.planNewConfig(Settings{snapshotDir: agent.StandardSnapshotDir})
+	return p.planNewConfig(Settings{snapshotDir: preflight.StandardSnapshotDir})
 }
 
 // canSaveSnapshots reports whether the agent of a new node can save automatic snapshots in the standard directory. An agent with another
@@ -183,14 +183,14 @@ func (p *Plan) canSaveSnapshots(ctx context.Context) bool {
 	if p.request.Config != ServiceConfig {
 		return false
 	}
-	info, err := os.Stat(agent.StandardSnapshotDir)
+	info, err := os.Stat(preflight.StandardSnapshotDir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return p.hasService // postraft.service creates the directory.
 	}
 	if err != nil || !info.IsDir() {
 		return false
 	}
-	return agent.CanWrite(ctx, p.node.settings, agent.StandardSnapshotDir)
+	return preflight.CanWrite(ctx, p.node.settings.Fixed(), preflight.StandardSnapshotDir)
 }
 
 // planNewConfig plans a configuration that has the required settings in addition to those of an earlier attempt.

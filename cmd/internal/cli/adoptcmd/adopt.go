@@ -16,7 +16,7 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/ops/adopt"
-	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
 	"postraft/ops/api"
 	"postraft/proxy"
 	"postraft/proxy/postcmd"
@@ -248,7 +248,7 @@ func (c *adoptCommand) prepare() error {
 	c.options.Verbose = c.Verbose
 	c.options.Names = map[string]string{}
 	for _, pair := range c.names {
-		alias, err := agent.ParseAlias(pair)
+		alias, err := agentconfig.ParseAlias(pair)
 		if err != nil {
 			return api.Errorf(api.Usage, "--name %s: %v", pair, err)
 		}

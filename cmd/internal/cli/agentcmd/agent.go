@@ -11,20 +11,22 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
+	"postraft/ops/agent/preflight"
 	"postraft/ops/api"
 )
 
 type agentCommand struct {
 	*app.App
 	flags      *pflag.FlagSet
-	settings   *agent.Settings
+	settings   *agentconfig.Settings
 	supervised bool
 	restartPID int // the value of --check-restart
 }
 
 // New returns the command "postraft agent".
 func New(a *app.App) *cobra.Command {
-	c := &agentCommand{App: a, settings: agent.NewSettings()}
+	c := &agentCommand{App: a, settings: agentconfig.New()}
 	cmd := &cobra.Command{
 		Use:   "agent",
 		Short: "Run the agent of this host",
@@ -58,14 +60,14 @@ SIGHUP reloads the file. postraft.cf(5) describes the settings, and says which o
 
 func (c *agentCommand) run(ctx context.Context, _ []string) error {
 	if c.flags.Changed("check-restart") {
-		return agent.CheckRestart(ctx, c.restartPID)
+		return preflight.CheckRestart(ctx, c.restartPID)
 	}
 	err := c.settings.Load(c.Config.Environ)
 	if c.settings.CheckConfig {
-		return c.printReport(agent.Check(ctx, c.settings, err))
+		return c.printReport(preflight.Check(ctx, c.settings, err))
 	}
 	if err != nil {
-		c.settings.RecordFailure(err)
+		agent.RecordFailure(c.settings.Fixed(), err)
 		return err
 	}
 	options := agent.Options{
@@ -81,7 +83,7 @@ func (c *agentCommand) run(ctx context.Context, _ []string) error {
 }
 
 // printReport prints the result of --check-config, and returns an error if the report has any.
-func (c *agentCommand) printReport(report *agent.Report) error {
+func (c *agentCommand) printReport(report *preflight.Report) error {
 	settings := &screen.Grid{}
 	for _, line := range report.Lines {
 		setting, origin := line[0], line[1]

@@ -13,11 +13,11 @@ import (
 	"postraft/cmd/internal/setup"
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
 )
 
 // DataDirVariable is the environment variable of the agent's setting data_dir.
-const DataDirVariable = agent.EnvPrefix + "DATA_DIR"
+const DataDirVariable = agentconfig.EnvPrefix + "DATA_DIR"
 
 // ConfiguredDataDir returns the data directory that the environment or the configuration file gives the agent, or "" if that is not
 // known. A file with another run directory belongs to another agent.

@@ -10,7 +10,7 @@ import (
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/setup"
-	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
 )
 
 // TestInit_MigratedHost ensures that init asks for a new migration only if the host has lost the agent's settings, as the manual does.
@@ -23,7 +23,7 @@ func TestInit_MigratedHost(t *testing.T) {
 	c := &initCommand{
 		App:      app.New(app.Config{Stdout: &out, Environ: []string{"MAIL_CONFIG=" + dir}}),
 		flags:    pflag.NewFlagSet("init", pflag.ContinueOnError),
-		settings: agent.NewSettings().Flags,
+		settings: agentconfig.New().Flags,
 	}
 	if err := c.printStarted(setup.Result{Config: "/etc/postraft/postraft.cf"}); err != nil {
 		t.Fatal(err)

@@ -16,7 +16,8 @@ import (
 	"postraft/cmd/internal/cli/screen"
 	"postraft/cmd/internal/setup"
 	"postraft/fsm"
-	"postraft/ops/agent"
+	"postraft/ops/agent/datadir"
+	"postraft/ops/agent/owner"
 	"postraft/ops/api"
 )
 
@@ -75,10 +76,10 @@ func (c *recoverCommand) run(context.Context, []string) error {
 	if err := c.findDataDir(); err != nil {
 		return err
 	}
-	if err := agent.BecomeOwner(c.dataDir); err != nil {
+	if err := owner.Become(c.dataDir); err != nil {
 		return err
 	}
-	if err := agent.RefuseFormat0(c.dataDir); err != nil {
+	if err := datadir.RefuseFormat0(c.dataDir); err != nil {
 		return err
 	}
 	recovery, err := cluster.OpenRecovery(c.dataDir, c.name)

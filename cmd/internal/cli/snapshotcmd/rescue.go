@@ -16,7 +16,7 @@ import (
 	"postraft/cluster/rescue"
 	"postraft/cluster/store"
 	"postraft/fsm"
-	"postraft/ops/agent"
+	"postraft/ops/agent/datadir"
 	"postraft/ops/api"
 	"postraft/ops/source/sourcesync"
 )
@@ -33,7 +33,7 @@ func readDataDir(dir string) (*rescuedDir, error) {
 	if dir == "" {
 		return nil, api.Errorf(api.Usage, "--data-dir is empty")
 	}
-	if err := agent.RefuseFormat0(dir); err != nil {
+	if err := datadir.RefuseFormat0(dir); err != nil {
 		return nil, err
 	}
 	stored, err := rescue.Read(dir)

@@ -18,7 +18,7 @@ import (
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/cmd/internal/setup"
-	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
 	"postraft/ops/api"
 	"postraft/proxy/master"
 )
@@ -69,7 +69,7 @@ func (c *statusCommand) withStartAdvice(err error) error {
 	}
 
 	const check = "postraft agent --check-config"
-	config := cmp.Or(c.Getenv(agent.EnvPrefix+"CONFIG"), setup.ServiceConfig)
+	config := cmp.Or(c.Getenv(agentconfig.EnvPrefix+"CONFIG"), setup.ServiceConfig)
 	if settingsErr := setup.SettingsError(config, c.RunDir, c.Config.Environ); settingsErr != nil {
 		return failure.Advise("it cannot start until you correct this: %v; to test the settings, run: %s", settingsErr, check)
 	}

@@ -8,7 +8,7 @@ import (
 	"net"
 
 	"postraft/cluster"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 )
 
 // checksBeforeMove is how many checks must find a new address before the node

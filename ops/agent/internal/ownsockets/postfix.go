@@ -7,7 +7,7 @@ import (
 	"cmp"
 	"context"
 
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/api"
 	"postraft/ops/relays/mta"
 	"postraft/proxy/postcmd"

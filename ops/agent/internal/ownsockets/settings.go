@@ -2,7 +2,7 @@ package ownsockets
 
 import (
 	"postraft/dict"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 )
 
 // Settings are the settings from which the sockets are configured.

@@ -9,7 +9,7 @@ import (
 	"net"
 	"os"
 
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/host/fsutil"
 	"postraft/proxy"
 	"postraft/proxy/master"

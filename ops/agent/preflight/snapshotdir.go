@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/host/acl"
 	"postraft/ops/host/fsutil"
 )

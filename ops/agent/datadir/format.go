@@ -8,7 +8,7 @@ import (
 
 	"postraft/dict/base/private"
 	"postraft/fsm"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 )
 
 // The formats of the data directory. A release adds one if the previous release cannot read what it writes. A directory keeps its format

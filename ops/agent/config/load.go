@@ -37,8 +37,8 @@ func CommandLineOnly(name string) bool {
 	return name == "config" || name == "reset" || name == "check-config"
 }
 
-// settingName returns the name in postraft.cf of a flag.
-func settingName(flag string) string {
+// SettingName returns the name in postraft.cf of a flag.
+func SettingName(flag string) string {
 	return strings.ReplaceAll(flag, "-", "_")
 }
 
@@ -101,7 +101,7 @@ func settingVariables(environ []string) map[string]string {
 }
 
 func variableName(flag *pflag.Flag) string {
-	return EnvPrefix + strings.ToUpper(settingName(flag.Name))
+	return EnvPrefix + strings.ToUpper(SettingName(flag.Name))
 }
 
 // loadFlag gives a flag the value with the highest precedence, and records where that came from.

@@ -54,7 +54,7 @@ func (s *Settings) readFile(path string) (map[string]fileSetting, []error) {
 		}
 		if earlier, repeated := settings[setting.flag]; repeated && earlier.text != setting.text {
 			s.warnOfMistake("%s: %s overrides line %d, which has no effect; merge the two lines, or remove one",
-				where, settingName(setting.flag), earlier.line)
+				where, SettingName(setting.flag), earlier.line)
 		}
 		settings[setting.flag] = setting
 	}
@@ -70,7 +70,7 @@ func (s *Settings) parseLine(line dict.LogicalLine, where string, scratch *pflag
 		return fileSetting{}, Errorf("%s: expected NAME = VALUE", where)
 	}
 	flag := scratch.Lookup(strings.ReplaceAll(name, "_", "-"))
-	if flag == nil || name != settingName(flag.Name) || CommandLineOnly(flag.Name) {
+	if flag == nil || name != SettingName(flag.Name) || CommandLineOnly(flag.Name) {
 		return fileSetting{}, Errorf("%s: unknown setting %q", where, name).
 			Advise("see postraft.cf(5), or run: postraft agent --help")
 	}

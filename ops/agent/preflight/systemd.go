@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/host/fsutil"
 )
 

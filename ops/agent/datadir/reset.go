@@ -14,7 +14,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/store"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/api"
 )
 

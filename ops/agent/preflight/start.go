@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"postraft/cluster/trust"
+	"postraft/ops/agent/config"
+	"postraft/ops/agent/datadir"
 	"postraft/ops/agent/internal/address"
-	"postraft/ops/agent/internal/config"
-	"postraft/ops/agent/internal/datadir"
-	"postraft/ops/agent/internal/owner"
+	"postraft/ops/agent/owner"
 	"postraft/ops/keyring"
 )
 

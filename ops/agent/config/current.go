@@ -75,7 +75,7 @@ func (c *Current) Describe() (api.AgentConfiguration, error) {
 	for _, name := range reloadableFlags() {
 		flag := c.atStart.Flags.Lookup(name)
 		if isOverridden(flag, variables) {
-			overridden = append(overridden, settingName(name))
+			overridden = append(overridden, SettingName(name))
 		}
 	}
 	return api.AgentConfiguration{

@@ -16,11 +16,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/cluster/gossip"
+	"postraft/ops/agent/config"
 	"postraft/ops/agent/internal/address"
-	"postraft/ops/agent/internal/config"
-	"postraft/ops/agent/internal/logging"
-	"postraft/ops/agent/internal/owner"
 	"postraft/ops/agent/internal/ownsockets"
+	"postraft/ops/agent/logging"
+	"postraft/ops/agent/owner"
 	"postraft/ops/host/fsutil"
 	"postraft/ops/postfix/dbfile"
 )

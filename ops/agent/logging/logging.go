@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"postraft/dict/base/throttle"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 )
 
 const (

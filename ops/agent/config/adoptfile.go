@@ -39,7 +39,7 @@ func (s *Settings) loadAdoptFile() []error {
 	file, errs := s.readFile(path)
 	for _, name := range slices.Sorted(maps.Keys(file)) {
 		if isConfigured[name] == nil {
-			errs = append(errs, Errorf("%s line %d: %s belongs in %s", path, file[name].line, settingName(name), s.fixed.ConfigFile))
+			errs = append(errs, Errorf("%s line %d: %s belongs in %s", path, file[name].line, SettingName(name), s.fixed.ConfigFile))
 			continue
 		}
 		flag := s.Flags.Lookup(name)

@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"strings"
 
+	"postraft/ops/agent/config"
 	"postraft/ops/agent/internal/address"
-	"postraft/ops/agent/internal/config"
-	"postraft/ops/agent/internal/owner"
 	"postraft/ops/agent/internal/ownsockets"
+	"postraft/ops/agent/owner"
 	"postraft/ops/api"
 	"postraft/proxy/master"
 )

@@ -21,8 +21,6 @@ import (
 
 // Settings are the result of one reading of the command line, the environment and the configuration files. Parse the command line with
 // Flags, and then call Load.
-//
-// The public type agent.Settings has the same fields, so an exported field is promised to other programs.
 type Settings struct {
 	Flags       *pflag.FlagSet
 	Node        cluster.Config // only the fields that have a setting
@@ -88,7 +86,7 @@ func (s *Settings) Lines() [][2]string {
 			origin = "default"
 		}
 		oneLine := strings.Join(strings.Fields(flag.Value.String()), " ")
-		lines = append(lines, [2]string{settingName(flag.Name) + " = " + oneLine, origin})
+		lines = append(lines, [2]string{SettingName(flag.Name) + " = " + oneLine, origin})
 	})
 	return lines
 }

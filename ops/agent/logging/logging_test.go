@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"postraft/dict/base/testkit"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 )
 
 // TestLogging_Blocked ensures that a log which nobody reads blocks no caller, and later says that it has lost lines.

@@ -5,7 +5,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/fsm"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 )
 
 // TestCheckFormat ensures that the data of a newer release is refused, unless it is to be discarded.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 )
 
 // TestCanWrite ensures that root judges a directory by the rights of the user who owns the data directory, and not by its own.

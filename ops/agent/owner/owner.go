@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"postraft/cluster"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
 	"postraft/proxy/master"

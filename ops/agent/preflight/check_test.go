@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/opstest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"postraft/cluster/store"
-	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/config"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
 )
