@@ -41,6 +41,8 @@ type outcome struct {
 	delivered map[string]bool // the copies that arrive, by address in lower case
 	undecided string          // why some copy could not be traced; empty if all could
 	isPrivate bool            // the mail passes through an entry that the caller may not see
+
+	sawCandidate bool // a lookup has found the candidate's own entry
 }
 
 func (o *outcome) addFault(added fault) {

@@ -86,7 +86,7 @@ func (c *Checker) ReviewExposure() {
 func (c *Checker) compareExposed(domain string, addresses []model.Entry) {
 	causes := c.standingCausesFor(domain)
 	group := &sampleGroup{domain: domain, causes: causes, withoutAlias: addresses, quota: len(addresses), total: len(addresses)}
-	c.compare([]*sampleGroup{group}, comparison{baseline: c.tablesWithout(causes), isIntended: c.mayBeDesign})
+	c.compare([]*sampleGroup{group}, c.tablesWithout(causes), c.mayBeDesign)
 }
 
 // standingCausesFor returns the causes in raft tables that affect a domain. It needs only a few lookups.

@@ -30,22 +30,15 @@ type victim struct {
 	after  delivery // with the causes in place
 }
 
-// A comparison is the setting in which causes are tried.
-type comparison struct {
-	baseline model.Tables // the tables without the causes
-
-	// isIntended reports whether the operator presumably wants the harm, so that it is not reported. See intent.go.
-	isIntended func(victim) bool
-}
-
 // A groupResult is the result of a comparison for one group.
 type groupResult struct {
 	victims   []victim
 	undecided string // why some sample could not be traced; empty if all could
 }
 
-// compare traces the samples of some groups, and reports their victims.
-func (c *Checker) compare(groups []*sampleGroup, setting comparison) {
+// compare traces the samples of some groups, and reports their victims. isIntended reports whether the operator presumably wants the harm,
+// so that it is not reported; see intent.go.
+func (c *Checker) compare(groups []*sampleGroup, baseline model.Tables, isIntended func(victim) bool) {
 	if len(groups) == 0 {
 		return
 	}
@@ -53,7 +46,7 @@ func (c *Checker) compare(groups []*sampleGroup, setting comparison) {
 	results := make([]groupResult, len(groups))
 	c.Batch(func() {
 		for i, group := range groups {
-			results[i] = c.compareGroup(group, setting)
+			results[i] = c.compareGroup(group, baseline, isIntended)
 		}
 	})
 	for i, group := range groups {
@@ -62,14 +55,14 @@ func (c *Checker) compare(groups []*sampleGroup, setting comparison) {
 }
 
 // compareGroup traces each sample of a group without the causes and with them.
-func (c *Checker) compareGroup(group *sampleGroup, setting comparison) groupResult {
+func (c *Checker) compareGroup(group *sampleGroup, baseline model.Tables, isIntended func(victim) bool) groupResult {
 	var result groupResult
 	senders := group.senders()
 	for _, address := range group.samples() {
 		if c.Ctx.Err() != nil {
 			break
 		}
-		before := c.traceDelivery(address.Key, setting.baseline, senders)
+		before := c.traceDelivery(address.Key, baseline, senders)
 		after := c.traceDelivery(address.Key, c.After, senders)
 		if why := cmp.Or(before.undecided, after.undecided); why != "" {
 			result.undecided = why
@@ -80,7 +73,7 @@ func (c *Checker) compareGroup(group *sampleGroup, setting comparison) groupResu
 			continue
 		}
 		v := victim{Entry: address, harm: found, blamed: c.blame(group, address.Key), after: after}
-		if !setting.isIntended(v) {
+		if !isIntended(v) {
 			result.victims = append(result.victims, v)
 		}
 	}
