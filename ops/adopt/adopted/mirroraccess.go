@@ -13,16 +13,15 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/host/acl"
 	"postraft/ops/postfix/dbfile"
+	"postraft/ops/route/conf"
 )
 
 // unreadableMirrorFindings returns a finding for each mirror that virtual(8) is given, and cannot read.
 func unreadableMirrorFindings(in instance) []finding {
 	var mirrors []string
-	for _, service := range in.setup.Config.Services() {
-		for _, use := range service.Tables() {
-			if service.Command() == "virtual" && in.setup.Mirrors[use.Table] != "" && !slices.Contains(mirrors, use.Table) {
-				mirrors = append(mirrors, use.Table)
-			}
+	for service, use := range conf.TablesOf(in.setup.Config.Services()) {
+		if service.Command() == "virtual" && in.setup.Mirrors[use.Table] != "" && !slices.Contains(mirrors, use.Table) {
+			mirrors = append(mirrors, use.Table)
 		}
 	}
 	if len(mirrors) == 0 {

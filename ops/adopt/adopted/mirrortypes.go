@@ -14,6 +14,7 @@ import (
 	"postraft/ops/postfix/dbfile"
 	mirrorstamp "postraft/ops/postfix/stamp"
 	"postraft/ops/relays/mta"
+	"postraft/ops/route/conf"
 )
 
 // A retypedTable is a mirror or a stamp that Postfix names with a type that the agent does not write.
@@ -50,10 +51,8 @@ func retypedMirrorFindings(in instance, repair string) []finding {
 // findRetypedTables compares the tables that Postfix names with all mirrors that the agent writes.
 func findRetypedTables(setup mta.Setup) []retypedTable {
 	named := map[string]bool{}
-	for _, service := range setup.Config.Services() {
-		for _, use := range service.Tables() {
-			maps.Copy(named, maincf.Names(use.Table))
-		}
+	for _, use := range conf.TablesOf(setup.Config.Services()) {
+		maps.Copy(named, maincf.Names(use.Table))
 	}
 	var retyped []retypedTable
 	for _, mirror := range slices.Sorted(maps.Keys(setup.Mirrors)) {

@@ -82,21 +82,19 @@ func Of(instance Instance) (dependencies []api.Dependency, tablesOf map[string][
 	opaque := obstacleSet{}
 	databases := map[database]obstacleSet{}
 	tablesOf = map[string][]string{}
-	for _, service := range instance.Config.UsedServices() {
-		for _, use := range service.Tables() {
-			if use.Write || use.Parameter == "fast_flush_domains" || !instance.delivers(service) {
-				continue // No message depends on these.
+	for service, use := range conf.TablesOf(instance.Config.UsedServices()) {
+		if use.Write || use.Parameter == "fast_flush_domains" || !instance.delivers(service) {
+			continue // No message depends on these.
+		}
+		instance.checkQuorum(use, quorum)
+		instance.checkAgent(service, use, agent)
+		instance.checkOpaque(use, opaque)
+		if db, ok := instance.databaseOf(use); ok {
+			if databases[db] == nil {
+				databases[db] = obstacleSet{}
 			}
-			instance.checkQuorum(use, quorum)
-			instance.checkAgent(service, use, agent)
-			instance.checkOpaque(use, opaque)
-			if db, ok := instance.databaseOf(use); ok {
-				if databases[db] == nil {
-					databases[db] = obstacleSet{}
-				}
-				instance.checkDatabase(service, use, databases[db])
-				tablesOf[db.description] = instance.withServerTable(tablesOf[db.description], use)
-			}
+			instance.checkDatabase(service, use, databases[db])
+			tablesOf[db.description] = instance.withServerTable(tablesOf[db.description], use)
 		}
 	}
 
@@ -130,11 +128,9 @@ func (i Instance) withServerTable(tables []string, use catalog.Use) []string {
 func OpenedDirectly(setup mta.Setup) []string {
 	instance := Instance{Setup: setup}
 	var tables []string
-	for _, service := range setup.Config.UsedServices() {
-		for _, use := range service.Tables() {
-			if instance.delivers(service) && service.OpensDirectly(use.Parameter) {
-				tables = append(tables, dict.TrimProxy(use.Table))
-			}
+	for service, use := range conf.TablesOf(setup.Config.UsedServices()) {
+		if instance.delivers(service) && service.OpensDirectly(use.Parameter) {
+			tables = append(tables, dict.TrimProxy(use.Table))
 		}
 	}
 	return tables
