@@ -197,7 +197,7 @@ alias = hash:/b=b
 
 // TestExamples_Parse ensures that the example configurations are ones.
 func TestExamples_Parse(t *testing.T) {
-	dist := filepath.Join("..", "..", "..", "dist")
+	dist := filepath.Join("..", "..", "dist")
 	s := New()
 	if _, errs := s.readFile(filepath.Join(dist, "postraft.cf.example")); errs != nil {
 		t.Error(errs)
