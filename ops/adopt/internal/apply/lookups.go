@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/adopt/verify"
 )
 
@@ -51,9 +53,44 @@ func compareAnswers(name string, sample *load.Source, actual, expected verify.Lo
 		return err
 	}
 	if !check.Equal() {
-		return fmt.Errorf("%s: %s", name, check.Failure())
+		return &mismatchError{name: name, check: check}
 	}
 	return nil
+}
+
+// A mismatchError says that a table has not given the expected answers.
+type mismatchError struct {
+	name  string
+	check *verify.Check
+}
+
+func (e *mismatchError) Error() string {
+	return e.name + ": " + e.check.Failure()
+}
+
+// awaitAgreement repeats a comparison for up to settleTimeout, until each key has had the expected answer at least once. It does not wait
+// for all keys to agree at the same time, because a mirror always lacks the newest entries of a table that others keep changing.
+func awaitAgreement(ctx context.Context, compare func() error) error {
+	var suspects []string // the keys that have differed in each complete list of differences; nil before the first list
+	return rollout.Retry(ctx, settleTimeout, func() error {
+		err := compare()
+		mismatch, isMismatch := errors.AsType[*mismatchError](err)
+		if !isMismatch || mismatch.check.Error != "" || mismatch.check.Differ > verify.MaxDifferences {
+			return err
+		}
+
+		var remaining []string
+		for _, difference := range mismatch.check.Differences {
+			if suspects == nil || slices.Contains(suspects, difference.Key) {
+				remaining = append(remaining, difference.Key)
+			}
+		}
+		if len(remaining) == 0 {
+			return nil
+		}
+		suspects = remaining
+		return err
+	})
 }
 
 // sampleOf returns a Source whose keys are a sample of a table.

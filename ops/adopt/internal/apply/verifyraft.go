@@ -82,15 +82,14 @@ func verifyChrootedServices(ctx context.Context, settings *observe.Settings) err
 	return nil
 }
 
-// verifyRaftLookups fails unless Postfix gets the answers of each raft table under every name that the migration gives it. A failed test is
-// repeated for settleTimeout, because other relays may be changing the raft table.
+// verifyRaftLookups fails unless Postfix gets the answers of each raft table under every name that the migration gives it.
 func (r *Relay) verifyRaftLookups(ctx context.Context, p *plan.Plan) error {
 	for _, t := range p.Tables {
 		if !t.Check.Equal() {
 			continue // The migration does not switch this table.
 		}
 		for _, name := range liveNames(p, t) {
-			err := rollout.Retry(ctx, settleTimeout, func() error { return r.verifyName(ctx, p, t, name) })
+			err := awaitAgreement(ctx, func() error { return r.verifyName(ctx, p, t, name) })
 			if err != nil {
 				return err
 			}
