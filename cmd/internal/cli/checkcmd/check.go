@@ -37,14 +37,16 @@ func NewCheck(a *app.App) *cobra.Command {
 		Short: "Find entries and settings that break mail; exit 1 if there are any",
 		Long: `Prints the problems of the site: an open relay, settings that stop mail, a forgotten postmap, aliases that lead
 nowhere or form a loop, values that Postfix misreads, keys that never match, failing sources, and tables that a relay cannot use. Without
-TABLE it covers all relays, their local tables and their postraft.cf. A node that does not answer is a problem of the kind "unchecked".
+TABLE it covers all relays, their local tables and their postraft.cf.
 A terminal gets each cause once, and a pipe one line for each problem.
 
 With --offline it reads plain files instead, and needs no agent and no privileges. It changes nothing. It detects whether the directory is
 this host's live configuration or a checkout. It skips what it cannot read, such as SQL tables or the accounts of another host.
 
-Without a problem it exits 0, and on a terminal says what it has checked. Untidy settings, and tables that cannot be read or listed, are
-warnings, and fail only with --strict. To accept one problem, write "nocheck: KIND" in the entry's note, or in the comment above it.`,
+Without a problem it exits 0, and on a terminal says what it has checked. Untidy settings, and tables that it may not read or cannot
+list, are warnings, and fail only with --strict. But a node that does not answer, a file that cannot be parsed, and the raft tables of a
+checkout without --tables are problems of the kind "unchecked". To accept one problem, write "nocheck: KIND" in the entry's note, or in
+the comment above it.`,
 		Example: `  postraft check
   postraft check --offline
   postraft check --offline --config-dir postfix --tables tables --strict`,

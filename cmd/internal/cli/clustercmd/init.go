@@ -42,8 +42,9 @@ func NewInit(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init [--join FILE] [SETTINGS...]",
 		Short: "Set up this host as a node, and start its agent",
-		Long: `Creates the secret file and the configuration, starts the service, and waits until the node has caught up, or has made no
-progress for --timeout (default: 1m). The node forms a new cluster, or with --join enters the one that "postraft invite" describes.
+		Long: `Creates the secret file and the configuration, starts the service, and waits until the node has caught up. It gives up
+after a minute without progress, unless you give a --timeout. The node forms a new cluster, or with --join enters the one that
+"postraft invite" describes.
 
 SETTINGS are the flags of "postraft agent", and are written to the configuration. Repeating the command resumes an interrupted
 set-up. It never replaces a configuration that somebody else has written or edited. A new node saves automatic snapshots in

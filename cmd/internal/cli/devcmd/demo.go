@@ -16,9 +16,9 @@ import (
 // printDemo shows a Postfix lookup, and prints what to try next.
 func (c *devCommand) printDemo(ctx context.Context, cluster *devcluster.Cluster) {
 	c.printRoundTrip(ctx, cluster.Nodes[0], cluster.SecondNode())
-	c.PrintBlankLine()
 	c.printCommands(cluster, demoCommands(cluster))
 	c.Printf("Web console: %s", cluster.LoginLink())
+	c.Printf("This link logs you in. The console in a node's status asks for a token.")
 
 	var processes []string
 	for _, node := range cluster.Agents() {
