@@ -220,12 +220,12 @@ func TestMail_UpdatesAndScans(t *testing.T) {
 	}
 }
 
-// TestMail_PostmapWrites ensures that the postmap of a Postfix that can, 3.11 and later, fills and lists a raft
-// table over proxy.
+// TestMail_PostmapWrites ensures that postmap creates and fills a raft table through proxy:, as it can since Postfix 3.8, and that it lists
+// the table since 3.11.
 func TestMail_PostmapWrites(t *testing.T) {
 	t.Parallel()
 	kit.NeedPostfix(t)
-	if kit.PostfixIsBefore(t, 3, 11) {
+	if kit.PostfixIsBefore(t, 3, 8) {
 		return
 	}
 	nodes, p, _ := newMailHost(t, func(p *postfix) {
@@ -246,10 +246,12 @@ func TestMail_PostmapWrites(t *testing.T) {
 		})
 		return out
 	}
-	postmap("B two\na one\nStra\u00dfe three\n", "-i")
-	postmap("b TWO\n", "-i", "-r")
-	if got, want := postmap("", "-s"), "a\tone\nb\tTWO\nstrasse\tthree\n"; got != want {
-		t.Errorf("postmap -s: %q, want %q", got, want)
+	postmap("B two\na one\nStra\u00dfe three\n", "-i", "-o")
+	postmap("b TWO\n", "-i", "-o", "-r")
+	if !kit.PostfixIsBefore(t, 3, 11) {
+		if got, want := postmap("", "-s"), "a\tone\nb\tTWO\nstrasse\tthree\n"; got != want {
+			t.Errorf("postmap -s: %q, want %q", got, want)
+		}
 	}
 	if got := postmap("", "-q", "STRASSE"); got != "three\n" {
 		t.Errorf("postmap -q: %q", got)
