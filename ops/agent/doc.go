@@ -11,6 +11,19 @@
 //	features.go   when each feature is created; featurehooks.go has their jobs, and extension.go their interface to the core
 //	reload.go     how changed settings take effect
 //
+// # The start
+//
+// The agent creates all parts before it answers anybody, so that no lookup meets a safeguard that does not exist yet.
+//
+//  1. It becomes the owner of the data directory, so that root leaves no files there, and begins to answer health checks.
+//  2. open checks the configuration, and opens the node, which loads its tables and contacts the cluster. It then builds the proxymap
+//     server and the service on that node. The syncs and the watched files come last, because they write through the service.
+//  3. serve accepts Postfix's connections once the node has caught up, or after one second, because a relay without a quorum must still
+//     answer. The API follows, because scripts start Postfix as soon as "postraft status" succeeds.
+//
+// A stop first transfers the leadership, while lookups are still answered. It releases the front ends last, because they then look for
+// the next agent. A node that has to restart, for example at a new address, stops all parts and repeats steps 2 and 3.
+//
 // # Adding a setting
 //
 // Give it a field and a flag in internal/config, and a section in ops/docs/settings.md. If it names a file or an address, check that in

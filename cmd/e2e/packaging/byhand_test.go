@@ -19,15 +19,13 @@ const byHand = "ops/docs/by-hand.md"
 
 // byHandSections has the name of the function for each section with commands.
 var byHandSections = map[string]string{
-	"Start the agents":            "by_hand_start",
-	"Join the cluster":            "by_hand_join",
-	"Complete the cluster":        "by_hand_complete",
-	"Replace proxymap(8)":         "by_hand_master_cf",
-	"Share the aliases":           "by_hand_aliases",
-	"Change an alias":             "by_hand_change",
-	"Save and restore a snapshot": "by_hand_snapshot",
-	"Leave the cluster":           "by_hand_leave",
-	"Remove the front end":        "by_hand_remove",
+	"Start the agents":     "by_hand_start",
+	"Join the cluster":     "by_hand_join",
+	"Complete the cluster": "by_hand_complete",
+	"Replace proxymap(8)":  "by_hand_master_cf",
+	"Share the aliases":    "by_hand_aliases",
+	"Leave the cluster":    "by_hand_leave",
+	"Remove the front end": "by_hand_remove",
 }
 
 var (

@@ -99,26 +99,48 @@ var relaySections = map[section]string{
 	{page: packages, heading: "Start the agent"}:                "start_agent",
 }
 
-// sessionHeadings are the sections of the README that form one session on two relays.
-var sessionHeadings = []string{"Join", "Replace proxymap(8)", "Share aliases", "Save and restore a snapshot", "Let Postfix write", "Leave"}
+// transcript is the section of the README that forms one session on two relays.
+var transcript = section{page: readme, heading: "Use it"}
 
 // connectPostfix is the session on a relay without systemd.
 var connectPostfix = section{page: packages, heading: "Connect Postfix"}
 
-// readSession returns the commands below some headings of a page, each with its prompt and its output.
-func readSession(t *testing.T, path string, headings ...string) string {
-	page := string(clitest.ReadFile(t, filepath.Join(moduleRoot, path)))
-	var session strings.Builder
-	for _, heading := range headings {
-		_, text, _ := strings.Cut(page, "### "+heading+"\n")
-		_, text, _ = strings.Cut(text, "```console\n")
-		block, _, found := strings.Cut(text, "```")
-		if !found {
-			t.Fatalf("%s has no commands under %q", path, heading)
-		}
-		session.WriteString(block)
+// readSession returns the first block below a heading: commands, each with its prompt and its output.
+func readSession(t *testing.T, where section) string {
+	page := string(clitest.ReadFile(t, filepath.Join(moduleRoot, where.page)))
+	_, text, _ := strings.Cut(page, "# "+where.heading+"\n")
+	_, text, _ = strings.Cut(text, "```console\n")
+	block, _, found := strings.Cut(text, "```")
+	if !found {
+		t.Fatalf("%s has no commands under %q", where.page, where.heading)
 	}
-	return session.String()
+	return block
+}
+
+// transcriptVariables divides the README's transcript into shell variables, so that testdata/deploy can check the relays in between. Each
+// variable begins at the comment of a step.
+func transcriptVariables(t *testing.T) string {
+	// The caller has already built the package, in the source tree.
+	rest := strings.Replace(readSession(t, transcript), "$ make deb\n...\n", "", 1)
+	var variables strings.Builder
+	for _, part := range []struct{ name, nextStep string }{
+		{name: "readme_install", nextStep: "# Form a cluster"},
+		{name: "readme_changes", nextStep: "# Restore the table"},
+		{name: "readme_restore", nextStep: "# Return mx2"},
+	} {
+		end := strings.Index(rest, part.nextStep)
+		if end < 0 {
+			t.Fatalf("the README's transcript has no step %q", part.nextStep)
+		}
+		variables.WriteString(shellVariable(part.name, rest[:end]))
+		rest = rest[end:]
+	}
+	return variables.String() + shellVariable("readme_leave", rest)
+}
+
+// shellVariable returns the assignment of some lines to a variable.
+func shellVariable(name, lines string) string {
+	return fmt.Sprintf("%s=$(cat <<'END'\n%sEND\n)\n", name, lines)
 }
 
 // relayPrograms are the programs that testdata/deploy can run.
@@ -136,7 +158,7 @@ func placeOf(where section, command string) place {
 		return packaging
 	case command == "make" || command == "make test" || command == "make test-all":
 		return thisRun
-	case where.page == readme && slices.Contains(sessionHeadings, where.heading):
+	case where == transcript:
 		return twoRelays
 	case where == connectPostfix:
 		return noSystemd
@@ -160,6 +182,7 @@ func commandFor(t *testing.T, wanted place) string {
 			}
 		}
 	}
+	found = slices.Compact(found) // Several pages may show the same command.
 	if len(found) != 1 {
 		t.Fatalf("the commands for %s are %q, want one", wanted, found)
 	}
@@ -265,13 +288,11 @@ func TestReadme_Deploy(t *testing.T) {
 	for where, commands := range readCommands(t) {
 		commands = slices.DeleteFunc(commands, func(command string) bool { return placeOf(where, command) != relay })
 		if len(commands) > 0 {
-			fmt.Fprintf(&script, "%s=$(cat <<'END'\n%s\nEND\n)\n", relaySections[where], strings.Join(commands, "\n"))
+			script.WriteString(shellVariable(relaySections[where], strings.Join(commands, "\n")+"\n"))
 		}
 	}
-	last := len(sessionHeadings) - 1
-	fmt.Fprintf(&script, "readme_session=$(cat <<'END'\n%sEND\n)\n", readSession(t, readme, sessionHeadings[:last]...))
-	fmt.Fprintf(&script, "readme_leave=$(cat <<'END'\n%sEND\n)\n", readSession(t, readme, sessionHeadings[last]))
-	fmt.Fprintf(&script, "connect_postfix=$(cat <<'END'\n%sEND\n)\n", readSession(t, connectPostfix.page, connectPostfix.heading))
+	script.WriteString(transcriptVariables(t))
+	script.WriteString(shellVariable("connect_postfix", readSession(t, connectPostfix)))
 	script.WriteString(byHandFunctions(t))
 	script.Write(clitest.ReadFile(t, "testdata/deploy"))
 	clitest.WriteFile(t, filepath.Join(c.dir, "steps"), script.Bytes())

@@ -297,7 +297,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 
 	for _, relay := range s.relays {
-		relay.adopt("--repair")
+		relay.adopt("--repair", "--keep")
 		s.awaitServerAnswers(relay)
 	}
 	s.welcome(s.startRelay(), s.relays...)

@@ -22,6 +22,7 @@ type manPage struct {
 	section int
 	volume  string
 	whatis  string   // the text of the section NAME
+	usage   string   // the command line for the section SYNOPSIS, if it has one
 	pages   []string // file names in docsDir
 }
 
@@ -31,6 +32,7 @@ var manPages = []manPage{
 		section: 1,
 		volume:  "User Commands",
 		whatis:  "postraft - replicated lookup tables for Postfix",
+		usage:   "postraft [--run-dir DIR] [--timeout DURATION] [--json] COMMAND [ARGUMENT...]",
 		pages:   []string{"commands.md", "tables.md", "problems.md"},
 	},
 	{
@@ -38,7 +40,14 @@ var manPages = []manPage{
 		section: 5,
 		volume:  "File Formats",
 		whatis:  "postraft.cf - configuration of the postraft agent",
-		pages:   []string{"settings.md", "databases.md", "sql.md", "ldap.md"},
+		pages:   []string{"settings.md"},
+	},
+	{
+		name:    "postraft-databases",
+		section: 7,
+		volume:  "Miscellaneous",
+		whatis:  "postraft-databases - keep mail flowing while an SQL or LDAP server is down",
+		pages:   []string{"databases.md", "sql.md", "ldap.md"},
 	},
 	{
 		name:    "postraft-operations",

@@ -33,6 +33,9 @@ func renderManPage(man manPage, pages map[string]string) (string, error) {
 	// Hyphenation and justification would tear the many commands and paths apart.
 	w.out.WriteString(".nr HY 0\n.nh\n.ds AD l\n.ad l\n")
 	fmt.Fprintf(&w.out, ".SH NAME\n%s\n", escapeHyphens(man.whatis))
+	if man.usage != "" {
+		fmt.Fprintf(&w.out, ".SH SYNOPSIS\n%s\n", escapeHyphens(man.usage))
+	}
 	for i, name := range man.pages {
 		text, ok := pages[name]
 		if !ok {

@@ -17,7 +17,7 @@ func sectionOn(topic string) string {
 	case "mirror", "mirrors":
 		return "MIRRORS in postraft-proxymap(8)"
 	case "databases", "sources", "fallback", "sql", "mysql", "pgsql", "ldap":
-		return "SQL AND LDAP TABLES in postraft.cf(5)"
+		return "DESCRIPTION in postraft-databases(7)"
 	case "settings", "config", "postraft.cf":
 		return "DESCRIPTION in postraft.cf(5)"
 	case "tables", "patterns", "cidr", "regexp", "pcre", "notes", "csv", "rollback":
