@@ -18,7 +18,8 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/cmd/internal/setup"
-	"postraft/ops/agent"
+	agentconfig "postraft/ops/agent/config"
+	"postraft/ops/agent/preflight"
 	"postraft/ops/api"
 )
 
@@ -38,7 +39,7 @@ type initCommand struct {
 
 // NewInit returns the command "postraft init".
 func NewInit(a *app.App) *cobra.Command {
-	c := &initCommand{App: a, settings: agent.NewSettings().Flags}
+	c := &initCommand{App: a, settings: agentconfig.New().Flags}
 	cmd := &cobra.Command{
 		Use:   "init [--join FILE] [SETTINGS...]",
 		Short: "Set up this host as a node, and start its agent",
@@ -48,7 +49,7 @@ after a minute without progress, unless you give a --timeout. The node forms a n
 
 SETTINGS are the flags of "postraft agent", and are written to the configuration. Repeating the command resumes an interrupted
 set-up. It never replaces a configuration that somebody else has written or edited. A new node saves automatic snapshots in
-` + agent.StandardSnapshotDir + `, if it can write there; --snapshot-dir '' turns them off.
+` + preflight.StandardSnapshotDir + `, if it can write there; --snapshot-dir '' turns them off.
 
 A node that belongs to another cluster, or has left one, joins only with --switch-cluster. Before a member switches, its tables are
 saved in the configuration directory. A node with entries never switches to an empty cluster. A node that has left, or the clone of a
@@ -110,7 +111,7 @@ func (c *initCommand) run(ctx context.Context, _ []string) error {
 }
 
 func (c *initCommand) request(ctx context.Context) (setup.Request, error) {
-	config, err := filepath.Abs(cmp.Or(c.configFile, c.Getenv(agent.EnvPrefix+"CONFIG"), setup.ServiceConfig))
+	config, err := filepath.Abs(cmp.Or(c.configFile, c.Getenv(agentconfig.EnvPrefix+"CONFIG"), setup.ServiceConfig))
 	if err != nil {
 		return setup.Request{}, err
 	}
