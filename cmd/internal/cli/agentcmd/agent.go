@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
@@ -18,7 +17,6 @@ import (
 
 type agentCommand struct {
 	*app.App
-	flags      *pflag.FlagSet
 	settings   *agentconfig.Settings
 	supervised bool
 	restartPID int // the value of --check-restart
@@ -43,7 +41,6 @@ SIGHUP reloads the file. postraft.cf(5) describes the settings, and says which o
 		Args:    app.ExactArgs(0),
 		RunE:    a.RunE(c.run),
 	}
-	c.flags = cmd.Flags()
 	cmd.Flags().AddFlagSet(c.settings.Flags)
 	cmd.Flags().BoolVar(&c.supervised, "supervised", false,
 		"exit 77 if the node has left its cluster, or is a clone (command line only)")
@@ -59,7 +56,7 @@ SIGHUP reloads the file. postraft.cf(5) describes the settings, and says which o
 }
 
 func (c *agentCommand) run(ctx context.Context, _ []string) error {
-	if c.flags.Changed("check-restart") {
+	if c.FlagGiven("check-restart") {
 		return preflight.CheckRestart(ctx, c.restartPID)
 	}
 	err := c.settings.Load(c.Config.Environ)

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/ops/api"
@@ -45,14 +47,15 @@ type App struct {
 	tokenFile    string
 	fingerprint  string
 	Timeout      time.Duration
-	TimeoutGiven bool
+	timeoutGiven bool
 	agentGiven   bool // a flag has selected the agent, and not just the environment
 
 	// These are flags that several commands have.
 	Local   bool
 	waitAll bool
 
-	token string // the content of tokenFile
+	flags *pflag.FlagSet // of the running command
+	token string         // the content of tokenFile
 
 	write  cmderr.WriteState // of the command's change; see PrintConfirmation
 	Review api.Review        // of the command's change; see Reviewed

@@ -49,10 +49,7 @@ func (a *App) BulkClient(size int64) *client.Client {
 
 // BulkTimeout adds one second per MiB to the default timeout. An explicit --timeout is not extended.
 func (a *App) BulkTimeout(size int64) time.Duration {
-	if a.TimeoutGiven {
-		return a.Timeout
-	}
-	return a.Timeout + time.Duration(size>>20)*time.Second
+	return a.TimeoutOr(a.Timeout + time.Duration(size>>20)*time.Second)
 }
 
 // TableOrEmpty describes a table. A table that does not exist is described as an empty hash table.

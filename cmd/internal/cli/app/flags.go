@@ -15,6 +15,11 @@ const (
 		"an empty text, or a source whose next sync reverts the change"
 )
 
+// FlagGiven reports whether the command line has a flag, even with its default value.
+func (a *App) FlagGiven(name string) bool {
+	return a.flags.Changed(name)
+}
+
 // AddLocalFlag adds --local to a command that reads tables.
 func (a *App) AddLocalFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.Local, "local", false,

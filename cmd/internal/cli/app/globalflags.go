@@ -45,7 +45,7 @@ func (a *App) AddGlobalFlags(flags *pflag.FlagSet) {
 
 // CheckGlobalFlags validates the global flags, and reads the token if one is needed.
 func (a *App) CheckGlobalFlags(cmd *cobra.Command, _ []string) error {
-	a.TimeoutGiven = cmd.Flags().Changed("timeout")
+	a.timeoutGiven = cmd.Flags().Changed("timeout")
 	a.agentGiven = slices.ContainsFunc([]string{"run-dir", "api", "token-file", "api-fingerprint"}, cmd.Flags().Changed)
 	if a.Timeout <= 0 {
 		return fmt.Errorf("--timeout %v: must be greater than 0", a.Timeout)
@@ -75,4 +75,12 @@ func (a *App) TokenName() string {
 		return ""
 	}
 	return a.token[:end]
+}
+
+// TimeoutOr returns the value of --timeout if that was given, and otherwise the command's own default.
+func (a *App) TimeoutOr(ownDefault time.Duration) time.Duration {
+	if a.timeoutGiven {
+		return a.Timeout
+	}
+	return ownDefault
 }

@@ -16,6 +16,7 @@ import (
 // reports a failure to write the result.
 func (a *App) RunE(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
+		a.flags = cmd.Flags()
 		a.InterruptReadsWith(cmd.Context())
 		args = withBareTableNames(cmd, args)
 		if makesOneChange(cmd) {

@@ -93,9 +93,7 @@ func (c *checkCommand) auditCluster(ctx context.Context, tables []string) (api.R
 	if c.offline.dirs.Config != "" || c.offline.dirs.Tables != "" {
 		return api.Review{}, api.Errorf(api.Usage, "--config-dir and --tables need --offline")
 	}
-	if !c.TimeoutGiven {
-		c.Timeout = checkTimeout
-	}
+	c.Timeout = c.TimeoutOr(checkTimeout)
 	stop := c.ShowElapsed("checking the relays")
 	review, err := c.Client().Check(ctx, tables)
 	stop()

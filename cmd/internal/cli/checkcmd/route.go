@@ -26,7 +26,6 @@ const maxListedCopies = 10
 type routeCommand struct {
 	*app.App
 	mail       route.Mail
-	verbose    bool
 	assumePass bool
 	expected   string
 	offline    offlineFlags
@@ -62,7 +61,7 @@ the address has several recipients, "delivered" must hold for all of them, where
 	flags.StringVar(&c.expected, "expect", "", "exit 0 only for this `result`: "+expectableResults)
 	c.offline.addTo(flags)
 	flags.BoolVar(&c.assumePass, "assume-pass", false, "choose the exit code as if all checks that were not evaluated pass")
-	flags.BoolVarP(&c.verbose, "verbose", "v", false, "explain every step and assumption, and list every member of a large alias")
+	flags.BoolVarP(&c.Verbose, "verbose", "v", false, "explain every step and assumption, and list every member of a large alias")
 	return cmd
 }
 
@@ -150,7 +149,7 @@ func (c *routeCommand) printTrace(trace route.Result) {
 	c.printProblems(trace.Problems)
 
 	// The last line has the strict outcome, which decides the exit code and which scripts look for.
-	if !c.verbose {
+	if !c.Verbose {
 		c.printEntries(trace.Steps)
 		c.PrintBlankLine()
 		c.printOutcome(trace)
@@ -213,7 +212,7 @@ func (c *routeCommand) printEntries(steps []route.Step) {
 // printDestinations lists the copies. The verdict has given the reason if there is only one.
 func (c *routeCommand) printDestinations(destinations []route.Destination) {
 	listed := destinations
-	if !c.verbose && len(listed) > maxListedCopies {
+	if !c.Verbose && len(listed) > maxListedCopies {
 		listed = listed[:maxListedCopies-1]
 	}
 	for _, dest := range listed {

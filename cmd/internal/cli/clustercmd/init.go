@@ -87,14 +87,12 @@ func (c *initCommand) run(ctx context.Context, _ []string) error {
 	}
 	if c.noStart {
 		c.noteVoters(plan.ExpectedVoters())
-		return c.printWritten(plan)
+		written := plan.Result()
+		return c.PrintResult(written, "%s is configured in %s, with the secret in %s.\nTo start its agent, run: %s",
+			written.Name, written.Config, written.SecretFile, plan.StartCommand())
 	}
 
-	patience := initPatience
-	if c.TimeoutGiven {
-		patience = c.Timeout
-	}
-	result, err := plan.Start(ctx, patience)
+	result, err := plan.Start(ctx, c.TimeoutOr(initPatience))
 	if err != nil {
 		return err
 	}
@@ -182,12 +180,6 @@ func (c *initCommand) noteVoters(voters int) {
 	if voters == 2 {
 		screen.PrintMessage(c.Stderr, "postraft: note: with two voters, tables cannot change while either is down; a third node avoids that")
 	}
-}
-
-func (c *initCommand) printWritten(plan *setup.Plan) error {
-	result := plan.Result()
-	return c.PrintResult(result, "%s is configured in %s, with the secret in %s.\nTo start its agent, run: %s",
-		result.Name, result.Config, result.SecretFile, plan.StartCommand())
 }
 
 func (c *initCommand) printStarted(result setup.Result) error {

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"postraft/cluster"
 	"postraft/cmd/internal/cli/app"
@@ -23,7 +22,6 @@ import (
 
 type recoverCommand struct {
 	*app.App
-	flags      *pflag.FlagSet
 	dataDir    string
 	configFile string
 	name       string
@@ -64,10 +62,10 @@ switches to the owner of the data directory.`,
 		Args:    app.ExactArgs(0),
 		RunE:    a.RunE(c.run),
 	}
-	c.flags = cmd.Flags()
-	c.flags.StringVar(&c.dataDir, "data-dir", "", "data `directory` of the stopped agent (default: POSTRAFT_DATA_DIR, or else its setting data_dir)")
-	c.flags.StringVar(&c.configFile, "config", "", "configuration `file` of the stopped agent (default: POSTRAFT_CONFIG, or else "+setup.ServiceConfig+")")
-	c.flags.StringVar(&c.name, "name", "", "fail unless the data directory belongs to the node with this `name`")
+	flags := cmd.Flags()
+	flags.StringVar(&c.dataDir, "data-dir", "", "data `directory` of the stopped agent (default: POSTRAFT_DATA_DIR, or else its setting data_dir)")
+	flags.StringVar(&c.configFile, "config", "", "configuration `file` of the stopped agent (default: POSTRAFT_CONFIG, or else "+setup.ServiceConfig+")")
+	flags.StringVar(&c.name, "name", "", "fail unless the data directory belongs to the node with this `name`")
 	app.AddYesFlag(cmd, &c.yes)
 	return cmd
 }
@@ -93,7 +91,7 @@ func (c *recoverCommand) run(context.Context, []string) error {
 // findDataDir sets c.dataDir as the agent would: from the flag, the environment or the configuration file. It reads the file only if that
 // decides, so that a fault in it does not prevent a recovery.
 func (c *recoverCommand) findDataDir() error {
-	if c.flags.Changed("data-dir") && c.dataDir == "" {
+	if c.FlagGiven("data-dir") && c.dataDir == "" {
 		return api.Errorf(api.Usage, "--data-dir is empty")
 	}
 	c.dataDir = cmp.Or(c.dataDir, c.Getenv(app.DataDirVariable))

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
@@ -21,7 +20,6 @@ import (
 
 type historyCommand struct {
 	*app.App
-	flags  *pflag.FlagSet
 	noFold bool
 	filter tables.Filter
 }
@@ -55,11 +53,11 @@ The flags --by, --since, --no-caches and --limit always select the first form.`,
 	a.AddLocalFlag(cmd)
 	a.AddVerboseFlag(cmd, "every changed entry with its node and its whole values")
 	addNoFoldFlag(cmd, &c.noFold)
-	c.flags = cmd.Flags()
-	c.flags.StringVar(&c.filter.By, "by", "", "show only changes made by the token, user or node with this `name`")
-	c.flags.Func("since", "show only changes within this `duration`, such as 7d", c.setSince)
-	c.flags.BoolVar(&c.filter.NoCaches, "no-caches", false, "omit writes by Postfix, and removals by expire-after and max-entries")
-	c.flags.UintVar(&c.filter.Limit, "limit", 0, "show at most this `number` of changes")
+	flags := cmd.Flags()
+	flags.StringVar(&c.filter.By, "by", "", "show only changes made by the token, user or node with this `name`")
+	flags.Func("since", "show only changes within this `duration`, such as 7d", c.setSince)
+	flags.BoolVar(&c.filter.NoCaches, "no-caches", false, "omit writes by Postfix, and removals by expire-after and max-entries")
+	flags.UintVar(&c.filter.Limit, "limit", 0, "show at most this `number` of changes")
 	return cmd
 }
 
@@ -148,7 +146,7 @@ func postfixCaches(ctx context.Context, a *app.App) []string {
 }
 
 func (c *historyCommand) hasFilterFlags() bool {
-	return slices.ContainsFunc([]string{"by", "since", "no-caches", "limit"}, c.flags.Changed)
+	return slices.ContainsFunc([]string{"by", "since", "no-caches", "limit"}, c.FlagGiven)
 }
 
 // tableHistory returns the versions of the table, and the changes of the key if there is one.

@@ -83,7 +83,7 @@ func (c *historyCommand) checkTableIsKnown(ctx context.Context) error {
 // with a higher limit until the last change is known to be complete.
 func (c *historyCommand) newestChanges(ctx context.Context) (changes [][]fsm.TableRecord, hasOlder bool, err error) {
 	wanted := c.filter.Limit // 0 means all
-	if !c.flags.Changed("limit") && !c.flags.Changed("since") {
+	if !c.FlagGiven("limit") && !c.FlagGiven("since") {
 		wanted = defaultShownChanges
 	}
 	filter := c.filter

@@ -158,9 +158,7 @@ func (c *undoCommand) describeEntryUndo(ctx context.Context, table string, resul
 
 // undoChange reverts everything that was changed at --index.
 func (c *undoCommand) undoChange(ctx context.Context) error {
-	if !c.TimeoutGiven {
-		c.Timeout = undoChangeTimeout
-	}
+	c.Timeout = c.TimeoutOr(undoChangeTimeout)
 	undone, err := c.ChangeClient(c.dryRun).UndoChange(ctx, c.index, c.keepModified, c.force)
 	if err != nil {
 		return err

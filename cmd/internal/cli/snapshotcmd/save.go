@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
@@ -25,7 +24,6 @@ import (
 
 type saveCommand struct {
 	*app.App
-	flags   *pflag.FlagSet
 	force   bool
 	dataDir string
 
@@ -54,14 +52,13 @@ what the snapshot lacks, and an incomplete snapshot never replaces an existing F
 		RunE: a.RunE(c.run),
 	}
 	a.AddVerboseFlag(cmd, app.DigestsHelp)
-	c.flags = cmd.Flags()
-	c.flags.StringVar(&c.dataDir, "data-dir", "", "read this data `directory` of a stopped agent, instead of asking a running one")
-	c.flags.BoolVar(&c.force, "force", false, "replace FILE without asking, even if it has entries and the cluster has none")
+	cmd.Flags().StringVar(&c.dataDir, "data-dir", "", "read this data `directory` of a stopped agent, instead of asking a running one")
+	cmd.Flags().BoolVar(&c.force, "force", false, "replace FILE without asking, even if it has entries and the cluster has none")
 	return cmd
 }
 
 func (c *saveCommand) run(ctx context.Context, args []string) error {
-	if c.flags.Changed("data-dir") {
+	if c.FlagGiven("data-dir") {
 		stored, err := readDataDir(c.dataDir)
 		if err != nil {
 			return err

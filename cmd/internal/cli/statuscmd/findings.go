@@ -44,11 +44,7 @@ func (c *statusCommand) quickCheck(ctx context.Context, status api.Status) findi
 	if entries > maxCheckedEntries {
 		return findings{isSkipped: true}
 	}
-	timeout := quickCheckTimeout
-	if c.TimeoutGiven {
-		timeout = c.Timeout
-	}
-	agent := c.DetailsClient().WithTimeout(timeout) // The status has the agent's warnings already.
+	agent := c.DetailsClient().WithTimeout(c.TimeoutOr(quickCheckTimeout)) // The status has the agent's warnings already.
 	review, err := agent.Check(ctx, nil)
 	if err != nil {
 		return findings{isSkipped: true}

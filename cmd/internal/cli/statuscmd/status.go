@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"postraft/cluster"
 	"postraft/cmd/internal/cli/app"
@@ -18,12 +17,10 @@ import (
 
 type statusCommand struct {
 	*app.App
-	flags     *pflag.FlagSet
 	waitIndex uint64
 	all       bool
 	ready     bool
 	check     bool
-	verbose   bool
 
 	hasPrintedAgentFlags bool
 }
@@ -54,12 +51,12 @@ After --timeout it lists the members that lag and exits 75. Commands that change
 		Args: app.ExactArgs(0),
 		RunE: a.RunE(c.run),
 	}
-	c.flags = cmd.Flags()
-	c.flags.Uint64Var(&c.waitIndex, "wait-index", 0, "wait until this raft `index` is applied")
-	c.flags.BoolVar(&c.all, "all", false, "wait for every live member, or show how far each is behind")
-	c.flags.BoolVar(&c.ready, "ready", false, "health check: print nothing, and exit 75 unless this node serves lookups")
-	c.flags.BoolVar(&c.check, "check", false, "print only the verdict and the problems, and exit 1 if the agent reports one")
-	c.flags.BoolVarP(&c.verbose, "verbose", "v", false, "on a terminal, add all warnings, notes, identifiers, mirrors and tables")
+	flags := cmd.Flags()
+	flags.Uint64Var(&c.waitIndex, "wait-index", 0, "wait until this raft `index` is applied")
+	flags.BoolVar(&c.all, "all", false, "wait for every live member, or show how far each is behind")
+	flags.BoolVar(&c.ready, "ready", false, "health check: print nothing, and exit 75 unless this node serves lookups")
+	flags.BoolVar(&c.check, "check", false, "print only the verdict and the problems, and exit 1 if the agent reports one")
+	flags.BoolVarP(&c.Verbose, "verbose", "v", false, "on a terminal, add all warnings, notes, identifiers, mirrors and tables")
 	cmd.MarkFlagsMutuallyExclusive("ready", "all", "check")
 	cmd.MarkFlagsMutuallyExclusive("check", "verbose")
 	cmd.MarkFlagsMutuallyExclusive("ready", "wait-index")
@@ -81,7 +78,7 @@ func withStatusAdvice(err error) error {
 }
 
 func (c *statusCommand) report(ctx context.Context) error {
-	wait := c.flags.Changed("wait-index")
+	wait := c.FlagGiven("wait-index")
 	switch {
 	case c.ready:
 		return c.checkReady(ctx)
@@ -148,7 +145,7 @@ func (c *statusCommand) showStatus(ctx context.Context) error {
 	}
 	c.printVerdict(incidents, c.quickCheck(ctx, status))
 	c.PrintBlankLine()
-	if c.verbose {
+	if c.Verbose {
 		c.printAgentFlags(slices.Concat(status.Warnings, status.Notes)...)
 		c.printText(status)
 	} else {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
@@ -25,7 +24,6 @@ const progressStep = 1024
 
 type importCommand struct {
 	*app.App
-	flags       *pflag.FlagSet
 	textOptions dict.SourceOptions
 	format      tablefile.Options
 	options     tables.ImportOptions
@@ -79,11 +77,11 @@ old or its new content, and it is safe to import again.`,
 	addFormatFlags(cmd, &c.format)
 	app.AddDryRunFlag(cmd, &c.options.DryRun)
 	addMaxChangeFlag(cmd, &c.maxChange)
-	c.flags = cmd.Flags()
-	c.flags.StringVar(&c.options.Type, "type", dict.TypeHash, "`type` of the table, if it is new: "+tableTypesHelp+aliasesTypeHelp)
-	c.flags.BoolVar(&c.options.Merge, "merge", false, "add and replace entries, but delete none")
-	c.flags.BoolVar(&c.options.UTF8, "utf8", false, "revert an earlier --no-utf8")
-	c.flags.BoolVar(&c.options.Force, "force", false, "import without a question, and despite "+app.ForceImportHelp)
+	flags := cmd.Flags()
+	flags.StringVar(&c.options.Type, "type", dict.TypeHash, "`type` of the table, if it is new: "+tableTypesHelp+aliasesTypeHelp)
+	flags.BoolVar(&c.options.Merge, "merge", false, "add and replace entries, but delete none")
+	flags.BoolVar(&c.options.UTF8, "utf8", false, "revert an earlier --no-utf8")
+	flags.BoolVar(&c.options.Force, "force", false, "import without a question, and despite "+app.ForceImportHelp)
 	cmd.MarkFlagsMutuallyExclusive("utf8", "no-utf8")
 	return cmd
 }
@@ -151,7 +149,7 @@ func (c *importCommand) currentTable(ctx context.Context, name string) (fsm.Tabl
 
 // adaptOptions takes the type and the key folding from the current table, unless flags set them.
 func (c *importCommand) adaptOptions(current fsm.TableInfo) {
-	if !c.flags.Changed("type") {
+	if !c.FlagGiven("type") {
 		c.options.Type = current.Type
 	}
 	c.options.Type, c.textOptions = c.textOptions.ForType(c.options.Type)

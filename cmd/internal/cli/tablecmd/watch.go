@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/screen"
@@ -16,8 +15,7 @@ import (
 
 type watchCommand struct {
 	*app.App
-	flags *pflag.FlagSet
-	from  uint64
+	from uint64
 }
 
 // NewWatch returns the command "postraft watch".
@@ -33,15 +31,14 @@ resumes where it stopped. If the agent is still down after --timeout, the comman
 		ValidArgsFunction: a.CompleteTable,
 		RunE:              a.RunE(c.run),
 	}
-	c.flags = cmd.Flags()
-	c.flags.Uint64Var(&c.from, "from", 0, "start with the changes after this `index` (default: only new changes)")
+	cmd.Flags().Uint64Var(&c.from, "from", 0, "start with the changes after this `index` (default: only new changes)")
 	return cmd
 }
 
 func (c *watchCommand) run(ctx context.Context, args []string) error {
 	table := args[0]
 	var from *uint64
-	if c.flags.Changed("from") {
+	if c.FlagGiven("from") {
 		from = &c.from
 	}
 	reportInterruption := func(err error) {

@@ -3,11 +3,11 @@ package tokencmd
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/describe"
@@ -16,7 +16,6 @@ import (
 
 type setCommand struct {
 	*app.App
-	flags      *pflag.FlagSet
 	rights     api.Token
 	allTables  bool
 	allDomains bool
@@ -34,11 +33,11 @@ func newSetCommand(a *app.App) *cobra.Command {
 		Args: app.ExactArgs(1),
 		RunE: a.RunE(c.run),
 	}
-	c.flags = cmd.Flags()
-	addRightsFlags(c.flags, &c.rights)
-	c.flags.BoolVar(&c.allTables, "all-tables", false, "lift the restriction to tables")
-	c.flags.BoolVar(&c.allDomains, "all-domains", false, "lift the restriction to domains")
-	c.flags.StringVar(&c.lifetime, "expires", "", "let the token expire after this `duration` from now, or never")
+	flags := cmd.Flags()
+	addRightsFlags(flags, &c.rights)
+	flags.BoolVar(&c.allTables, "all-tables", false, "lift the restriction to tables")
+	flags.BoolVar(&c.allDomains, "all-domains", false, "lift the restriction to domains")
+	flags.StringVar(&c.lifetime, "expires", "", "let the token expire after this `duration` from now, or never")
 	cmd.MarkFlagsMutuallyExclusive("table", "all-tables")
 	cmd.MarkFlagsMutuallyExclusive("domain", "all-domains")
 	return cmd
@@ -91,11 +90,11 @@ func (c *setCommand) commandForPresentRights(ctx context.Context, name string, c
 		command = command.With(scopeFlags("domain", token.Domains)...)
 	}
 	switches := map[string]bool{"write": token.Write, "admin": token.Admin, "manage": token.Manage}
-	c.flags.Visit(func(flag *pflag.Flag) {
-		if isOn, isRight := switches[flag.Name]; isRight {
-			command = command.With(fmt.Sprintf("--%s=%t", flag.Name, isOn))
+	for _, right := range slices.Sorted(maps.Keys(switches)) {
+		if c.FlagGiven(right) {
+			command = command.With(fmt.Sprintf("--%s=%t", right, switches[right]))
 		}
-	})
+	}
 	switch {
 	case change.Expires == nil:
 		return command
@@ -128,7 +127,7 @@ func changedScope(names []string, isLifted bool) *[]string {
 }
 
 func (c *setCommand) ifGiven(flag string, value bool) *bool {
-	if !c.flags.Changed(flag) {
+	if !c.FlagGiven(flag) {
 		return nil
 	}
 	return &value
