@@ -1,8 +1,10 @@
 // Package cli is the command line of postraft. It has the list of commands (root.go), their help, and Run.
 //
 // The commands are in the packages whose names end in "cmd", with one file for each: "postraft table import" is in tablecmd/import.go.
-// A command is a struct that holds its flags, with a constructor that describes it to cobra, and a run method. These packages do not
-// import each other. What they share is in the following ones, each of which imports only those above it:
+// A command is a struct that holds its flags, with a constructor that describes it to cobra, and a run method. One without flags
+// needs no struct. These packages do not import each other.
+//
+// What they share is in the following ones, each of which imports only those above it:
 //
 //	hint         guesses what a mistyped command line has meant
 //	screen       writes to the terminal: tables, wrapping, escaping and questions
