@@ -21,7 +21,6 @@ import (
 // checkTimeout replaces the default timeout for an audit, which may have to ask a directory about every alias.
 const checkTimeout = 10 * time.Minute
 
-// checkCommand implements "postraft check".
 type checkCommand struct {
 	*app.App
 	offline  offlineFlags

@@ -26,7 +26,6 @@ import (
 // initPatience is the default of --timeout for init. A new node may have to fetch large tables.
 const initPatience = time.Minute
 
-// initCommand implements "postraft init".
 type initCommand struct {
 	*app.App
 	flags         *pflag.FlagSet

@@ -18,7 +18,6 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// checkCommand implements "postraft source check".
 type checkCommand struct {
 	*app.App
 	configDir string
