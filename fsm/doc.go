@@ -34,7 +34,7 @@
 //
 // # Log entries
 //
-// Each log entry holds one Command. To add a command, write a type that implements Body, in a file of its own, and add it
+// Each log entry holds one Command. To add a command, write a type that implements Body, beside similar ones, and add it
 // to the lists bodies and, for the tests, examples. An entry has these parts, without gaps:
 //
 //	version  uint8     entryVersion
