@@ -53,6 +53,17 @@ func (n *Node) CheckServingStale(table string) error {
 	return n.checkServingStale(n.maxStaleness(table))
 }
 
+// CheckServingCache is like CheckServingStale, but ignores the max_staleness of the node. Only that of the table applies.
+//
+// It is for the caches of Postfix, such as that of postscreen(8), where an outdated answer does no harm.
+func (n *Node) CheckServingCache(name string) error {
+	var limit time.Duration
+	if table, exists := n.fsm.State().Table(name); exists {
+		limit = table.Settings.MaxStaleness
+	}
+	return n.checkServingStale(limit)
+}
+
 func (n *Node) checkServingStale(limit time.Duration) error {
 	err := n.checkServing(limit)
 	if !errors.Is(err, freshness.ErrBehind) {
@@ -91,6 +102,41 @@ func (n *Node) CheckComplete() error {
 func (n *Node) isLockedOut() bool {
 	refusal := n.survey.activeRefusal()
 	return refusal != nil && refusal.LockedOut
+}
+
+// An Outage is a period in which a node has no proof that the changes of the cluster reach it, so that all its tables are stale.
+type Outage struct {
+	Reason string    // a clause, such as "this node has no contact with a leader"
+	Since  time.Time // when the tables were last known to be current, or else when the node was opened
+}
+
+// Outage returns the outage in which this node is, if any. A proof outlasts an ordinary election, so that is none. Without an
+// outage, the call costs one reading of the clock.
+func (n *Node) Outage() (Outage, bool) {
+	view := n.lookups.view.Load()
+	now := freshness.Moment{Clock: n.uptime(), Applied: n.fsm.State().Index}
+	if !view.IsStale(now) && !n.isLockedOut() {
+		return Outage{}, false
+	}
+
+	outage := Outage{Since: n.openedAt.Add(view.CurrentAt())}
+	switch {
+	case n.disk.Err() != nil:
+		outage.Reason = "this node cannot write to its disk"
+	case n.survey.activeRefusal() != nil:
+		outage.Reason = "the secret or certificate of this node does not match that of other nodes"
+	case n.raft.leaderID() != "":
+		outage.Reason = "this node has not caught up with the leader"
+	default:
+		outage.Reason = "this node has no contact with a leader"
+	}
+	return outage, true
+}
+
+// Outages returns a number that grows whenever an outage begins. It is at least 1, because a node starts in an outage. A caller that
+// compares it with an earlier result also notices an outage that has ended in between.
+func (n *Node) Outages() uint64 {
+	return n.lookups.view.Load().Outages()
 }
 
 // WaitReady returns when this node answers lookups.
@@ -153,6 +199,15 @@ func (n *Node) Write(ctx context.Context, op fsm.Op) (fsm.Result, error) {
 // Apply sends a command to the leader. It returns the result once this node has applied the command.
 func (n *Node) Apply(ctx context.Context, c *fsm.Command) (fsm.Result, error) {
 	return n.write(ctx, n.queue, &writequeue.Write{Command: c, Bytes: c.Size()})
+}
+
+// ApplyCache is like Apply, for a command on behalf of Postfix's caches. These commands have a queue of their own, so an operator's change
+// never waits for their round trips to the leader. Anybody on the Internet can cause a flood of them.
+//
+// Once a call has succeeded, the commands of earlier calls cannot take effect any more, even if their outcome was unknown.
+func (n *Node) ApplyCache(ctx context.Context, body fsm.Body) (fsm.Result, error) {
+	command := &fsm.Command{Origin: fsm.Origin{Way: fsm.WayProxywrite}, Body: body}
+	return n.write(ctx, n.cacheQueue, &writequeue.Write{Command: command, Bytes: command.Size()})
 }
 
 func (n *Node) write(ctx context.Context, queue *writequeue.Queue, w *writequeue.Write) (fsm.Result, error) {
