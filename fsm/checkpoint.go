@@ -26,12 +26,6 @@ func (f *FSM) Checkpoints() []Checkpoint {
 	return append(slices.Clone(f.checkpoints), f.checkpoint(f.State()))
 }
 
-// keepCheckpoint stores a checkpoint of s. The caller holds f.mu.
-func (f *FSM) keepCheckpoint(s *State) {
-	f.checkpoints = append(f.checkpoints, f.checkpoint(s))
-	f.checkpoints = f.checkpoints[max(0, len(f.checkpoints)-keptCheckpoints):]
-}
-
 // checkpoint returns the digest of the head of a snapshot, which has the digests of all tables. The results of sessions
 // are left out, because they contain messages, which can differ between versions of the program.
 func (f *FSM) checkpoint(s *State) Checkpoint {

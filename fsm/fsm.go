@@ -174,7 +174,8 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 		}
 		b.index, b.term = log.Index, log.Term
 		if b.index%checkpointEvery == 0 {
-			f.keepCheckpoint(b.finish())
+			f.checkpoints = append(f.checkpoints, f.checkpoint(b.finish()))
+			f.checkpoints = f.checkpoints[max(0, len(f.checkpoints)-keptCheckpoints):]
 		}
 	}
 	f.publish(b.finish())

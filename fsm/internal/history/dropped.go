@@ -35,11 +35,6 @@ type drop struct {
 	size   int64 // bytes of the whole log entry, because a dropped table also protects the entry's records in other tables
 }
 
-// limitDroppedLocked forgets the displaced tables, apart from the two exceptions.
-func (h *History) limitDroppedLocked() {
-	h.keepSmallestDropsLocked(h.displacedDropsLocked(), h.maxSpared)
-}
-
 // keepSmallestDropsLocked spares as many drops as fit into room bytes, and forgets the tables of the others. drops must be sorted by size.
 func (h *History) keepSmallestDropsLocked(drops []drop, room int64) {
 	toRemove := victims{}
@@ -70,7 +65,7 @@ func (h *History) roomForDropsLocked(drops []drop) int64 {
 // displacedDropsLocked returns the drops of the displaced tables, the smallest first, and the newest of equal ones. It omits the tables
 // that the undo of the newest change of an existing table needs.
 func (h *History) displacedDropsLocked() []drop {
-	displaced := h.displacedTablesLocked(h.maxDropped)
+	displaced := h.displacedTablesLocked()
 	if len(displaced) == 0 {
 		return nil
 	}
@@ -94,9 +89,9 @@ func (h *History) displacedDropsLocked() []drop {
 	return drops
 }
 
-// displacedTablesLocked returns the spared tables, and the other dropped tables after which more than maxBytes were dropped. Tables that
+// displacedTablesLocked returns the spared tables, and the other dropped tables after which more than maxDropped was dropped. Tables that
 // were dropped by the same log entry do not displace each other.
-func (h *History) displacedTablesLocked(maxBytes int64) []*tableHistory {
+func (h *History) displacedTablesLocked() []*tableHistory {
 	var spared, dropped []*tableHistory
 	for _, table := range h.tables {
 		switch {
@@ -113,7 +108,7 @@ func (h *History) displacedTablesLocked(maxBytes int64) []*tableHistory {
 	var lastKeptIndex uint64
 	for i, table := range dropped {
 		record := table.lastRecord()
-		if keptBytes > maxBytes && record.Index != lastKeptIndex {
+		if keptBytes > h.maxDropped && record.Index != lastKeptIndex {
 			return slices.Concat(spared, dropped[i:])
 		}
 		keptBytes += record.size()

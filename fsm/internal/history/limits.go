@@ -72,7 +72,7 @@ func (h Recorder) FinishEntry(index uint64, now time.Time) {
 		h.needsRecount = false
 	}
 	if dropsTable {
-		h.limitDroppedLocked()
+		h.keepSmallestDropsLocked(h.displacedDropsLocked(), h.maxSpared)
 	}
 	h.limitProtectedLocked(index, now)
 	h.limitChangesLocked(now)
