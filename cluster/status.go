@@ -109,7 +109,8 @@ func (n *Node) Status() Status {
 		s.NotReady = err.Error()
 	}
 	s.Behind, s.Events[event.Stranger] = s.CommitIndex-s.AppliedIndex, s.Strangers.Count
-	s.ClockOffset = n.clockOffset()
+	wall := n.cfg.WallClock().Round(0) // Round(0) strips the monotonic reading, which Sub would otherwise prefer.
+	s.ClockOffset = wall.Sub(n.Now())
 	s.Refusal = n.survey.activeRefusal()
 	s.Waiting = n.describeWaiting()
 	s.Notes = n.notes()
