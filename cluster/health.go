@@ -23,7 +23,6 @@ type serverHealth struct {
 	wrongTables  string       // how its tables differ from the majority's, empty if they do not; it must not vote with them
 }
 
-// isHealthyFor reports whether the server has been healthy for this time.
 func (s serverHealth) isHealthyFor(d time.Duration) bool {
 	return !s.healthySince.IsZero() && time.Since(s.healthySince) >= d
 }

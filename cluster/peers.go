@@ -83,7 +83,6 @@ func (p *peers) ask(ctx context.Context, id, address string, kind byte, payload 
 // noContent is the type of an answer that has no body.
 type noContent struct{}
 
-// timeoutOf returns how long one request of a kind may take.
 func timeoutOf(kind byte) time.Duration {
 	switch kind {
 	case byte(TopicKeyring):

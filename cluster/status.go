@@ -151,7 +151,6 @@ func (n *Node) LastContact() time.Time {
 	return time.Now().Add(-since)
 }
 
-// reportedState returns the value of Status.State.
 func (r *raftNode) reportedState() string {
 	state := r.State()
 	if state != raft.Shutdown && r.isStalled() {

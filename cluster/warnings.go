@@ -82,7 +82,6 @@ func (n *Node) ruleWarnings() []Condition {
 	return warnings
 }
 
-// nameWarnings reports servers that share a name.
 func (n *Node) nameWarnings() []Condition {
 	var warnings []Condition
 	byName := groupByName(n.raft.serverIDs())
@@ -118,7 +117,6 @@ func isTooOld(version string) bool {
 	return minor < oldestMinor
 }
 
-// versionWarnings reports the running servers that are too old.
 func (n *Node) versionWarnings() []Condition {
 	var outdated []string
 	for _, id := range n.raft.serverIDs() {
@@ -153,7 +151,6 @@ func (n *Node) rejoinWarnings() []Condition {
 	}}
 }
 
-// joinWarnings reports the names in Config.Join that do not resolve.
 func (n *Node) joinWarnings() []Condition {
 	var warnings []Condition
 	unresolved := n.members.Unresolved()

@@ -106,7 +106,6 @@ func (b *Board) exchange(ctx context.Context, id string) error {
 	return nil
 }
 
-// ask sends a message to a server, and returns its answer.
 func (b *Board) ask(ctx context.Context, id string, question message) (message, error) {
 	encoded, err := json.Marshal(question)
 	if err != nil {

@@ -283,7 +283,6 @@ func (m *Members) exchangeAtEitherPort(address string) error {
 	}
 }
 
-// exchange exchanges the member list with the member at a gossip address.
 func (m *Members) exchange(address string) error {
 	_, err := m.list.Join([]string{address})
 	return errors.Unwrap(err) // The outer error only says "1 error occurred".

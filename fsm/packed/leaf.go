@@ -72,12 +72,10 @@ func (l leaf) suffix() []byte {
 	return l[leafHeaderSize+l.prefixLen() : l.tagsStart()]
 }
 
-// tagsStart returns where the array of tags starts in the leaf.
 func (l leaf) tagsStart() int {
 	return leafHeaderSize + l.prefixLen() + l.suffixLen()
 }
 
-// offsetsStart returns where the array of offsets starts in the leaf.
 func (l leaf) offsetsStart() int {
 	return l.tagsStart() + l.count()*tagSize
 }

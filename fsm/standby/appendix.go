@@ -76,7 +76,6 @@ func (h *head) mergeAppendix(appendix io.Reader) error {
 	return h.Settings.decodeServerSettings(in)
 }
 
-// encodeJournalSettings returns the settings in the form that a journal record stores.
 func encodeJournalSettings(settings Settings) []byte {
 	return slices.Concat(wire.JSON(settings), settings.encodeServerSettings())
 }

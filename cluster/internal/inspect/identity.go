@@ -22,7 +22,6 @@ import (
 // bootstrapTerm is the term that Raft stores when it forms a cluster. Elections begin with the next one.
 const bootstrapTerm = 1
 
-// voteFindings describes the file with the term and the vote.
 type voteFindings struct {
 	term   uint64
 	damage error // nil if the file is intact

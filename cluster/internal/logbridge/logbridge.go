@@ -32,7 +32,6 @@ func RaftTransport(to *slog.Logger) hclog.Logger {
 	return Raft(to).Named(transportName)
 }
 
-// A raftSink receives the log of raft.
 type raftSink struct {
 	to *slog.Logger
 }
@@ -60,7 +59,6 @@ func Gossip(to *slog.Logger, refused func(from string, err error)) *log.Logger {
 	return log.New(gossipWriter{to: to, refused: refused}, "", 0)
 }
 
-// A gossipWriter receives the log of memberlist.
 type gossipWriter struct {
 	to      *slog.Logger
 	refused func(from string, err error)

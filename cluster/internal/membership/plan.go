@@ -60,7 +60,6 @@ func (v *View) planMove() Change {
 	return Change{}
 }
 
-// serverAt returns the server that has an address in the configuration.
 func (v *View) serverAt(address string) (server raft.Server, found bool) {
 	for _, s := range v.Servers {
 		if string(s.Address) == address {

@@ -16,7 +16,6 @@ const (
 	firstPort     = 32768       // of outgoing connections
 )
 
-// A listener is a listening TCP port.
 type listener struct {
 	network *Network
 	address netip.AddrPort

@@ -16,7 +16,6 @@ type datagram struct {
 	data []byte
 }
 
-// A packetConn is a UDP socket.
 type packetConn struct {
 	net.PacketConn // nil: gossip sets no deadlines
 

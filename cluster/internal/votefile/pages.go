@@ -26,7 +26,6 @@ const (
 	freelistPage = 0x10
 )
 
-// A meta is the content of a meta page.
 type meta struct {
 	Magic     uint32
 	Version   uint32

@@ -26,7 +26,6 @@ type Decoded struct {
 	err           error // why the history after these tables is unreadable
 }
 
-// A decodedTable is the history of one table in a snapshot.
 type decodedTable struct {
 	tableHistory
 	renames map[uint64]packed.Digest // by index: the digest that the previous version of each rename must get

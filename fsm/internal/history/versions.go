@@ -53,7 +53,6 @@ func (h *History) fitVersionsLocked(tableBytes int64) {
 	h.limitOlderVersionsLocked(min(room.forOlder, leftByLastVersions))
 }
 
-// limitOlderVersionsLocked evicts older versions until they take at most maxBytes.
 func (h *History) limitOlderVersionsLocked(maxBytes int64) {
 	excess := h.usage[classOlderVersion] - maxBytes
 	if excess > 0 {

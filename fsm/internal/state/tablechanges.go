@@ -36,13 +36,11 @@ type tableChanges struct {
 	rewrites  []tableVersion                  // for new rules and large imports, which may change any answer
 }
 
-// An itemVersion is the item of a key after one log entry.
 type itemVersion struct {
 	logIndex uint64
 	item     dict.ItemView
 }
 
-// A tableVersion is a table after one log entry.
 type tableVersion struct {
 	logIndex uint64
 	table    *table.Table
