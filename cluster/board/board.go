@@ -222,10 +222,11 @@ func (b *Board) save() {
 	}
 }
 
-// FileName is the name of the file in the agent's data directory in which a node saves its board. ReadSaved needs no running agent.
+// FileName is the name of the file in the agent's data directory in which a node saves its board.
 const FileName = "board.json"
 
 // ReadSaved returns what each server had posted about a subject when the file was saved, sorted by the name of the server.
+// It also works while the agent is stopped.
 func ReadSaved[T any](path string, subject Subject) ([]T, error) {
 	records, err := readRecords(path)
 	if err != nil {

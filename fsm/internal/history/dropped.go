@@ -89,7 +89,7 @@ func (h *History) displacedDropsLocked() []drop {
 	return drops
 }
 
-// displacedTablesLocked returns the spared tables, and the other dropped tables after which more than maxDropped was dropped. Tables that
+// displacedTablesLocked returns the spared tables, and the other dropped tables after which over maxDropped bytes were dropped. Tables that
 // were dropped by the same log entry do not displace each other.
 func (h *History) displacedTablesLocked() []*tableHistory {
 	var spared, dropped []*tableHistory
