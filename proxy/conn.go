@@ -38,7 +38,10 @@ type conn struct {
 }
 
 func newConn(stream nonblock.Stream, s *session) *conn {
-	c := &conn{socket: newSocket(stream), session: s}
+	c := &conn{
+		socket:  &socket{recallCh: make(chan struct{}, 1), stream: stream},
+		session: s,
+	}
 	c.in.init(&s.server.headerBuffers)
 	return c
 }

@@ -29,10 +29,6 @@ type socket struct {
 	drainedAt time.Time // when drain was called; zero before
 }
 
-func newSocket(s nonblock.Stream) *socket {
-	return &socket{recallCh: make(chan struct{}, 1), stream: s}
-}
-
 func (s *socket) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -18,10 +18,6 @@ type omissions struct {
 	tooLong    int // the database cannot store their keys
 }
 
-func canStore(databaseType string, key []byte) bool {
-	return databaseType != "lmdb" || len(key) <= maxLMDBKey
-}
-
 // err describes the omissions without naming a key. It returns nil if there are none.
 func (o omissions) err() error {
 	var causes []string

@@ -130,8 +130,8 @@ func (r *runner) update(ctx context.Context, table fsm.TableInfo) error {
 		}
 		m.writtenAt.Store(new(time.Now()))
 	}
-	if m.hasLostStamp() {
-		m.isStampDue = true
+	if m.hadStamp && len(m.stampSuffixes()) == 0 {
+		m.isStampDue = true // Somebody has removed the stamp, which makes lookups fail where main.cf names it.
 	}
 	if m.isStampDue && r.stamps.delay() <= 0 {
 		r.stamps.count()

@@ -309,7 +309,7 @@ func (m *Mirror) writeText(ctx context.Context, table fsm.TableInfo, target dict
 		if format.Aliases && dict.IsAliasMarker(key) {
 			return nil // postalias adds its own markers
 		}
-		if !canStore(target.Type, key) {
+		if target.Type == "lmdb" && len(key) > maxLMDBKey {
 			omitted.tooLong++
 			return nil
 		}

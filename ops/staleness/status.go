@@ -181,7 +181,10 @@ func (g *Guard) hostForecast() hostForecast {
 		return combined
 	}
 	for _, dir := range slices.Sorted(maps.Keys(current.byDir)) {
-		ofInstance := g.forecastOf(current, dir)
+		setup := current.setups[dir]
+		plan := current.byDir[dir]
+		state := g.config.Node.FSM().State()
+		ofInstance := g.forecasts.get(setup, plan, state, func() forecast.Forecast { return forecast.Make(setup, plan, state.BeforeTail()) })
 		combined.deferring = append(combined.deferring, ofInstance.Deferring...)
 		combined.gaps = append(combined.gaps, ofInstance.Gaps...)
 	}
@@ -196,13 +199,6 @@ func (g *Guard) hostForecast() hostForecast {
 		combined.gaps = append(combined.gaps, gap)
 	}
 	return combined
-}
-
-func (g *Guard) forecastOf(current *plans, dir string) forecast.Forecast {
-	setup := current.setups[dir]
-	plan := current.byDir[dir]
-	state := g.config.Node.FSM().State()
-	return g.forecasts.get(setup, plan, state, func() forecast.Forecast { return forecast.Make(setup, plan, state.BeforeTail()) })
 }
 
 // impactOf returns what it means for this relay's mail that some tables are stale.

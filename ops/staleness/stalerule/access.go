@@ -31,11 +31,13 @@ func (p *planner) addAccessLists() {
 			continue
 		}
 		checks := p.accessChecksOf(raftTable)
-		isUnsafe := func(check accessCheck) bool { return !check.toleratesRetry(use.Table) }
+		// Under warn_if_reject, or inside a compound table such as unionmap, a miss does not mean that the recipient is invalid.
+		isUnsafe := func(check accessCheck) bool { return check.WarnOnly || check.Argument != use.Table }
 		if len(checks) == 0 || slices.ContainsFunc(checks, isUnsafe) {
 			continue
 		}
-		rejectsOthers := allPrecedeReject(checks)
+		letsOthersPass := func(check accessCheck) bool { return !check.precedesReject }
+		rejectsOthers := !slices.ContainsFunc(checks, letsOthersPass)
 		name := dict.TrimProxy(use.Table)
 
 		// Postfix gives a pattern table only the whole address, so its first miss is final, as that of a Decider is.
@@ -68,12 +70,6 @@ type accessCheck struct {
 	precedesReject bool // the next restriction is an unconditional "reject"
 }
 
-// toleratesRetry reports whether a check is enforced, and has the table itself as its argument. Under warn_if_reject, or inside a
-// compound table such as unionmap, a miss does not mean that the recipient is invalid.
-func (c accessCheck) toleratesRetry(table string) bool {
-	return !c.WarnOnly && c.Argument == table
-}
-
 // accessChecksOf returns the checks that search a raft table, in all smtpd(8) services.
 func (p *planner) accessChecksOf(raftTable string) []accessCheck {
 	var checks []accessCheck
@@ -87,10 +83,6 @@ func (p *planner) accessChecksOf(raftTable string) []accessCheck {
 		}
 	}
 	return checks
-}
-
-func allPrecedeReject(checks []accessCheck) bool {
-	return !slices.ContainsFunc(checks, func(check accessCheck) bool { return !check.precedesReject })
 }
 
 func startsWithReject(list []restriction.Restriction) bool {

@@ -110,7 +110,6 @@ func (w *Watcher) readVersion(ctx context.Context, expected activity) (*version,
 	}
 
 	entriesDigest := packed.DigestOf(parsed.All())
-	digest := digestOf(parsed, entriesDigest)
 	options := tables.ImportOptions{
 		Type:        typ,
 		NoUTF8:      textOptions.NoUTF8,
@@ -121,7 +120,7 @@ func (w *Watcher) readVersion(ctx context.Context, expected activity) (*version,
 	}
 	return &version{
 		file:        parsed,
-		digest:      digest,
+		digest:      digestOf(parsed, entriesDigest),
 		size:        file.info.Size(),
 		readAt:      w.current.Index,
 		options:     options,

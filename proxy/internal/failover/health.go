@@ -12,7 +12,6 @@ package failover
 import (
 	"context"
 	"sync"
-	"time"
 
 	"postraft/proxy/internal/breaker"
 )
@@ -25,10 +24,6 @@ type serverHealth struct {
 	breaker    breaker.Breaker
 	slotsCh    chan struct{} // the semaphore; it holds one element for each running lookup
 	lastAnswer timestamp     // in any of its tables; zero if a lookup has failed since
-}
-
-func newServerHealth() *serverHealth {
-	return &serverHealth{slotsCh: make(chan struct{}, maxLookupsPerServer)}
 }
 
 // acquireSlot waits until another lookup may be sent to the server. It returns false if ctx ends first, or the server hangs. If it
@@ -50,11 +45,6 @@ func (s *serverHealth) releaseSlot() {
 	<-s.slotsCh
 }
 
-// recordFailure notes that a lookup has got no answer from the server.
-func (s *serverHealth) recordFailure() {
-	s.lastAnswer.store(time.Time{})
-}
-
 // A serverRegistry has the health of all servers. It is safe for concurrent use, and its zero value is empty.
 //
 // Servers are never removed. Their IDs come from the configuration, so a client cannot make the registry grow.
@@ -66,7 +56,7 @@ type serverRegistry struct {
 func (r *serverRegistry) get(id string) *serverHealth {
 	server, ok := r.byID.Load(id)
 	if !ok {
-		server, _ = r.byID.LoadOrStore(id, newServerHealth())
+		server, _ = r.byID.LoadOrStore(id, &serverHealth{slotsCh: make(chan struct{}, maxLookupsPerServer)})
 	}
 	return server.(*serverHealth)
 }

@@ -20,18 +20,6 @@ type lookupStats struct {
 	deferred       atomic.Uint64
 }
 
-// recordCopyAnswer notes that the server has failed, and that the local copy has answered instead.
-func (s *lookupStats) recordCopyAnswer(at time.Time) {
-	s.lastFailure.store(at)
-	s.answeredByCopy.Add(1)
-}
-
-// recordDeferral notes that the server has failed, and that Postfix was told to try again later.
-func (s *lookupStats) recordDeferral(at time.Time) {
-	s.lastFailure.store(at)
-	s.deferred.Add(1)
-}
-
 // hasRefusedLoginSinceAnswer reports whether the server has refused a login, and has answered no lookup since.
 func (s *lookupStats) hasRefusedLoginSinceAnswer() bool {
 	return s.lastRefusedLogin.load().After(s.lastServerAnswer.load())

@@ -66,11 +66,6 @@ type missChecker struct {
 	isAnsweredByServerFunc func(raftTable string) bool
 }
 
-func (c *missChecker) init(session *Session) {
-	c.session = session
-	c.isAnsweredByServerFunc = c.isAnsweredByServer
-}
-
 // begin makes a lookup the current miss, and describes it.
 func (c *missChecker) begin(lookup Request) stale.Miss {
 	c.searchStart = lookup.Arrived.Add(-maxSearchTime)

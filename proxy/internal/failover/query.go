@@ -187,8 +187,8 @@ func (q *Query) askStandIn() {
 }
 
 func (q *Query) useStandIn() Result {
-	q.table.server.recordFailure()
-	q.table.state.stats.recordCopyAnswer(q.request.Arrived)
+	q.table.recordFailure(q.request.Arrived)
+	q.table.state.stats.answeredByCopy.Add(1)
 	if q.facts.standIn == notFound {
 		misses := &q.session.site.standInMisses
 		misses.record(misses.table(q.table.config.Table))
@@ -198,8 +198,8 @@ func (q *Query) useStandIn() Result {
 
 // deferLookup ends the lookup with the status Retry.
 func (q *Query) deferLookup(cause error) Result {
-	q.table.server.recordFailure()
-	q.table.state.stats.recordDeferral(q.request.Arrived)
+	q.table.recordFailure(q.request.Arrived)
+	q.table.state.stats.deferred.Add(1)
 	return q.standInResult(wire.Reply{Status: wire.Retry}, cause)
 }
 

@@ -105,6 +105,7 @@ type Session struct {
 // NewSession returns the session for a new client.
 func (s *Site) NewSession(service Service) *Session {
 	session := &Session{site: s, service: service}
-	session.misses.init(session)
+	session.misses.session = session
+	session.misses.isAnsweredByServerFunc = session.misses.isAnsweredByServer
 	return session
 }

@@ -74,6 +74,12 @@ func (t *serverTable) recordServerAnswer(at time.Time) {
 	t.server.lastAnswer.store(at)
 }
 
+// recordFailure records that a lookup has got no answer from the server.
+func (t *serverTable) recordFailure(at time.Time) {
+	t.server.lastAnswer.store(time.Time{})
+	t.state.stats.lastFailure.store(at)
+}
+
 // appendLookup appends a lookup in this table, with the protocol version and the flags of a client's request. proxymap(8) then uses the
 // table that it has already opened, instead of opening it again with other flags.
 func (t *serverTable) appendLookup(dst []byte, clientRequest *wire.Request, key []byte) []byte {
