@@ -1,17 +1,121 @@
 package mirror
 
-// virtual(8) or local(8) has failed to find a recipient in a mirror. This file repeats the search in the raft table, which tells a mirror
-// that lags from a recipient that does not exist. Package lagfilter has the other half, in the configuration of Postfix.
+// This file decides whether a message bounces or is deferred after virtual(8) or local(8) has failed to find its recipient in a mirror.
+//
+// A mirror is a local file that is rewritten shortly after its raft table has changed. So smtpd(8), which reads the raft table, may accept
+// mail for new@example.com before the mirror has that mailbox. The delivery agent therefore asks the agent before it bounces a message.
+// The raft table itself may lack the mailbox too if it is stale, for example because this node has lost contact with the leader.
+//
+// The agent repeats the search in the raft table, which tells a mirror that lags from a recipient that does not exist. Package lagfilter
+// has the other half, in the configuration of Postfix.
 
 import (
 	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/stale"
 	"postraft/fsm"
+	"postraft/ops/relays/mta"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
+
+// lagQueryTimeout limits how long virtual(8) waits if the agent has yet to read its configuration. Its mail is deferred after that.
+const lagQueryTimeout = 5 * time.Second
+
+// LacksMailbox implements proxy.MailboxChecker. The message bounces if it returns true, and is deferred otherwise. virtual(8) asks with
+// an address, and local(8) with the name of a user.
+func (s *Set) LacksMailbox(configDir, tableName, recipient string) bool {
+	if strings.Contains(recipient, "@") {
+		return s.mayBounceAddress(configDir, tableName, recipient)
+	}
+	return s.mayBounceUser(configDir, tableName, recipient)
+}
+
+// mayBounceAddress reports whether it is certain that a table has no mailbox for an address. It returns false in any doubt.
+func (s *Set) mayBounceAddress(configDir, tableName, address string) bool {
+	// Staleness is checked before the table is read. In the other order, the node could catch up in between, and an outdated
+	// version of the table would pass for current.
+	if _, isStale := s.staleness.Of(tableName); isStale {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), lagQueryTimeout)
+	defer cancel()
+	instance, err := s.config.Postfix.LastGoodIn(ctx, configDir)
+	if err != nil {
+		return false // The status reports an unreadable configuration.
+	}
+	defer instance.Close()
+
+	// The address may also be a new alias in another table that is stale, or be in an unmerged edit of an original file. smtpd(8) would
+	// then defer it, so its search is repeated here.
+	var search stale.Search
+	for _, key := range mailboxKeys(instance.Config, address) {
+		miss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(key), Search: &search}
+		if s.staleness.CheckMiss(configDir, miss) != nil {
+			return false
+		}
+	}
+
+	state, err := s.node.State()
+	if err != nil {
+		return false
+	}
+	table, exists := state.Table(tableName)
+	if !exists {
+		return false
+	}
+	if mayHaveMailbox(instance.Config, table, address) {
+		return false
+	}
+	return !mayBeOnServer(ctx, instance, tableName, address)
+}
+
+// mayBeOnServer reports whether the SQL or LDAP table that a raft table has replaced may have a mailbox for an address. smtpd(8) accepts
+// such a recipient before the next sync.
+func mayBeOnServer(ctx context.Context, instance *mta.Instance, tableName, address string) bool {
+	for _, key := range mailboxKeys(instance.Config, address) {
+		answer, err := instance.AskOriginal(ctx, tableName, key)
+		if answer.Found || err != nil && !errors.Is(err, mta.ErrNotAsked) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayBounceUser reports whether local(8) may bounce the mail for an unknown user. Postfix has already looked that exact name up in the raft
+// table. But with the recipient delimiter "-", local(8) also reports a missing alias dev-team as the unknown user "dev".
+//
+// While the mail for one member of an alias is deferred, local(8) forwards to none of the others. So only a mirror that lags is a reason
+// to defer here, and a stale table is not.
+func (s *Set) mayBounceUser(configDir, tableName, user string) bool {
+	table, exists := s.node.FSM().State().Table(tableName)
+	if !exists || !s.hasLaggingMirror(tableName, table.Version) {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lagQueryTimeout)
+	defer cancel()
+	instance, err := s.config.Postfix.LastGoodIn(ctx, configDir)
+	if err != nil {
+		return false
+	}
+	defer instance.Close()
+	return !hasExtendedAlias(instance.Config, table, user)
+}
+
+// hasLaggingMirror reports whether Postfix may be reading a mirror that is older than a version of its table.
+func (s *Set) hasLaggingMirror(table string, version uint64) bool {
+	return slices.ContainsFunc(s.settings.Load().Mirrors, func(definition Definition) bool {
+		m := s.find(definition)
+		return definition.Table == table && (m == nil || m.MayLag(version))
+	})
+}
 
 // mailboxKeys returns the keys with which the virtual(8) services of an instance search for an address.
 func mailboxKeys(instance *conf.Config, address string) []string {

@@ -117,3 +117,39 @@ func (m *Manager) removeStandbyRecords(ctx context.Context) {
 		}
 	}
 }
+
+// agentSource implements Agent with the parts of a running agent.
+type agentSource struct {
+	config Config
+}
+
+// Current returns nil while the node would defer lookups.
+func (s *agentSource) Current() *standby.Copy {
+	confirmed := s.config.Node.LastContact() // This comes first, so that the tables are at least as new.
+	state, err := s.config.Node.State()
+	if err != nil {
+		return nil
+	}
+	return &standby.Copy{
+		Settings: standby.Settings{
+			Aliases:        s.config.Proxy.Aliases(),
+			MaxStaleness:   s.config.MaxStaleness,
+			Fallbacks:      s.config.Fallbacks.Copies(),
+			Originals:      s.config.Fallbacks.Originals(),
+			DeletedDomains: s.config.Fallbacks.UpdateDeletedDomains(),
+			Rules:          s.config.Staleness.Rules(),
+		},
+		State:     state,
+		Confirmed: confirmed,
+	}
+}
+
+func (s *agentSource) AwaitChange(ctx context.Context, index uint64) {
+	if err := s.config.Node.FSM().WaitIndex(ctx, index+1); err != nil {
+		<-ctx.Done() // A node that cannot apply entries any more has no changes.
+	}
+}
+
+func (s *agentSource) IsLookedUp(table string) bool {
+	return s.config.Staleness.IsLookedUp(table)
+}

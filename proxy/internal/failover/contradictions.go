@@ -13,9 +13,14 @@ package failover
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"hash/maphash"
 	"sync"
 	"time"
+
+	"postraft/dict/fallback"
+	"postraft/proxy/internal/nonblock"
+	"postraft/proxy/internal/wire"
 )
 
 const (
@@ -28,6 +33,54 @@ const (
 	// domainGracePeriod is how long an operator has to notice the wrong deletion of a domain and stop the server.
 	domainGracePeriod = time.Hour
 )
+
+// compareWithStandIn repeats a lookup that the server has answered in the stand-in, and records where the two differ. It does not block.
+//
+// For example, if the server finds a new alias that the stand-in lacks, a lookup of that alias is deferred in an outage, instead of
+// bouncing mail.
+func (q *Query) compareWithStandIn(live wire.Reply) {
+	lookup := q.request.Request
+	isOnServer := live.Status == wire.OK
+	value, isInStandIn, err := q.standIn.Find(lookup, nonblock.NoWait)
+	key := q.standIn.Key(lookup) // This follows Find, which reuses the buffer of the key. The value is not in that buffer.
+
+	// A fallback copy has only the keys that its syncs have asked for. The catalog makes the next sync ask for one that differs.
+	if q.facts.kind == fallbackCopy {
+		copied := fallback.Answer{Found: isInStandIn, Value: string(value)}
+		q.session.site.Catalog.CompareAnswers(q.table.config, key, answerOf(live), copied, err)
+	}
+
+	// If the server fails before that sync, the history keeps the outdated answer from being used.
+	history := q.table.state.contradictions
+	history.record(key, comparison{
+		askedAt:              q.request.Arrived,
+		server:               history.hashAnswer(live.Value, isOnServer),
+		standIn:              history.hashAnswer(value, isInStandIn),
+		isStandInUnavailable: isUnavailable(q.facts.kind, err),
+	})
+
+	// A mirror is a file that is written from the stand-in. It lacks a new key too, so local(8) must not bounce mail for a while.
+	isNewKey := isOnServer && err == nil && !isInStandIn
+	if isNewKey && q.table.hasMirror {
+		q.table.state.lastNewKey.store(q.request.Arrived)
+	}
+}
+
+// isUnavailable reports whether the error of a lookup means that the stand-in could not be read at all, as while the node starts.
+func isUnavailable(kind standInKind, err error) bool {
+	if kind == fallbackCopy {
+		// Its other errors say that it has no answer for this key. That counts as lacking the key, because only a sync can add one.
+		return errors.Is(err, errCopyUnavailable)
+	}
+	return err != nil
+}
+
+func answerOf(reply wire.Reply) fallback.Answer {
+	if reply.Status != wire.OK {
+		return fallback.Answer{}
+	}
+	return fallback.Answer{Found: true, Value: string(reply.Value)}
+}
 
 // A contradiction says how the server's last answer for a key differs from that of the stand-in.
 type contradiction int

@@ -10,7 +10,7 @@ package failover
 //
 // That last lookup may be in a table without a stand-in, or reach a server that has just recovered. So for some time after a miss in a
 // stand-in, the misses in all tables are checked against a stale.Rule, which knows the lookups that end a search. The rule can ask
-// two questions about the servers in return, which original.go answers.
+// two questions about the servers in return, which isAnsweredByServer and isInOriginal answer.
 
 import (
 	"context"
@@ -21,6 +21,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/proxy/internal/nonblock"
+	"postraft/proxy/internal/wire"
 )
 
 const (
@@ -108,6 +109,33 @@ func (c *missChecker) checkRejection(miss stale.Miss) error {
 		}
 	}
 	return nil
+}
+
+// Package stale defers an unknown recipient if a raft table that could list it may be outdated. That is unnecessary while the original can
+// vouch for the answer, so that package asks the following two questions.
+
+// isAnsweredByServer reports whether Postfix has got all answers for a raft table from its original during the current search. That is
+// never so for a table with a mirror, which is a local file that Postfix reads without asking the server.
+func (c *missChecker) isAnsweredByServer(raftTable string) bool {
+	original, ok := c.session.originalOf(raftTable)
+	if !ok || original.hasMirror {
+		return false
+	}
+	// If the server has only just recovered, the stand-in may have answered an earlier lookup of the same search.
+	hasJustStoodIn := c.session.site.standInMisses.table(original.config.Table).isAfter(c.searchStart)
+	return original.isHealthy() && !hasJustStoodIn
+}
+
+// isInOriginal reports whether the original has a key. It makes a lookup of its own, with the flags of the client's.
+func (s *Session) isInOriginal(ctx context.Context, raftTable string, key []byte, clientRequest *wire.Request) bool {
+	original, ok := s.originalOf(raftTable)
+	if !ok || !original.isHealthy() {
+		return false
+	}
+	unlessHung, stop := s.cancelIfHung(ctx, original, clientRequest)
+	defer stop()
+	list, err := s.service.Stock.Forward(unlessHung, nil, original.appendLookup(nil, clientRequest, key))
+	return err == nil && wire.ParseReply(list, wire.Lookup).Status == wire.OK
 }
 
 // A TargetFinder returns the addresses to which the aliases point in one version of the raft tables. That means reading whole tables, so
