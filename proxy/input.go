@@ -74,7 +74,6 @@ func (in *input) capacity() int {
 	return cap(in.buffer)
 }
 
-// largerBuffer returns an empty buffer of the next size.
 func (in *input) largerBuffer() []byte {
 	if cap(in.buffer) >= headerBufferSize {
 		return make([]byte, 0, 2*cap(in.buffer))

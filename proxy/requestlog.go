@@ -18,7 +18,6 @@ import (
 // the status still fits into the 2,000 bytes of a line in the mail log.
 const maxLoggedKey = 255
 
-// describeRequest returns the line for a request that has been answered.
 func describeRequest(request *wire.Request, reply *wire.Reply) string {
 	line := fmt.Sprintf("%s table=%s", request.Op, shortened(string(request.Table)))
 	switch request.Op {

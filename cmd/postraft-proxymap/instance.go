@@ -47,7 +47,6 @@ func (s *service) approval(instance postcmd.Instance) *proxy.Approval {
 	return proxy.ParseApproval(instance.ReadMaps)
 }
 
-// newHello returns what the agent must know about this service.
 func (s *service) newHello(instance postcmd.Instance) (*master.Hello, error) {
 	stock, passthrough := s.opts.LongOptions["passthrough"]
 	if passthrough && (stock == "" || strings.Contains(stock, "/") || stock == s.opts.Name) {

@@ -114,7 +114,6 @@ func (l *queuedLog) close() {
 	}
 }
 
-// run is the writer.
 func (l *queuedLog) run() {
 	defer close(l.doneCh)
 	for {

@@ -29,7 +29,6 @@ import (
 // maxPrivateProxymaps limits the processes, each of which may connect to the databases. Further connections wait for their turn.
 const maxPrivateProxymaps = 8
 
-// privateProxymaps owns the private processes of one front end.
 type privateProxymaps struct {
 	program string
 	args    []string

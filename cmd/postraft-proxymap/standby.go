@@ -91,7 +91,6 @@ type standbyTables struct {
 	originals fallback.Originals // the SQL and LDAP tables that answer for raft tables while their servers work
 }
 
-// unavailableTables returns tables in which every lookup fails for the given reason.
 func unavailableTables(reason error) *standbyTables {
 	return &standbyTables{unavailable: reason}
 }
@@ -207,7 +206,6 @@ func (c *standbyTables) Rule(string) *stale.Rule {
 	return c.rule
 }
 
-// A standbyTable is one table of the copy.
 type standbyTable struct {
 	unavailable error // why the table cannot answer; the other fields are zero if it is set
 

@@ -53,7 +53,6 @@ type Queue struct {
 	hasBacklog bool
 }
 
-// A request is a change in a Queue.
 type request struct {
 	change Change
 

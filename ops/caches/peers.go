@@ -26,7 +26,6 @@ type forgetRequest struct {
 	DryRun bool     `json:"dry_run,omitzero"` // only list the rejections
 }
 
-// A forgetReply is the answer to a forgetRequest.
 type forgetReply struct {
 	WasRejected bool              `json:"was_rejected"`
 	Rejections  map[string]string `json:"rejections,omitempty"` // the values by key; only after a dry run
@@ -66,7 +65,6 @@ type peers struct {
 	isClosed bool
 }
 
-// A peerResult is the outcome of the request to one node.
 type peerResult struct {
 	name  string
 	reply forgetReply

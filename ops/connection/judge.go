@@ -70,7 +70,6 @@ func (o observation) connection() (connection api.Connection, detail string) {
 	return o.whyNotConnected()
 }
 
-// connectionWithoutTables describes an instance that looks up no raft table.
 func (o observation) connectionWithoutTables() (connection api.Connection, detail string) {
 	switch {
 	case len(o.attached) > 0:

@@ -131,7 +131,6 @@ func (m *Monitor) instances(ctx context.Context) []*mta.Instance {
 	return distinct
 }
 
-// observe collects the facts about an instance.
 func (m *Monitor) observe(instance *mta.Instance) observation {
 	dir := instance.Config.Dir()
 	seen := observation{

@@ -89,7 +89,6 @@ func (n NodeSource) Entries(ctx context.Context, name string, prefix []byte, emi
 	return nil
 }
 
-// version implements changeNotifier.
 func (n NodeSource) version(name string) uint64 {
 	table, exists := n.FSM().State().Table(name)
 	if !exists {
@@ -98,7 +97,6 @@ func (n NodeSource) version(name string) uint64 {
 	return table.Version
 }
 
-// awaitChange implements changeNotifier.
 func (n NodeSource) awaitChange(ctx context.Context, table string, seen uint64) {
 	for ctx.Err() == nil {
 		next := n.FSM().State().Index + 1

@@ -46,7 +46,6 @@ type changeNotifier interface {
 	awaitChange(ctx context.Context, table string, seen uint64)
 }
 
-// A runner has the state of one call of Run.
 type runner struct {
 	mirror  *Mirror
 	poll    time.Duration

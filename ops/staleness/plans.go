@@ -125,7 +125,6 @@ func (g *Guard) IsLookedUp(table string) bool {
 	return false
 }
 
-// A prepareRequest asks for a refresh on behalf of an instance.
 type prepareRequest struct {
 	instance string
 	doneCh   chan struct{} // closed after the refresh

@@ -46,7 +46,6 @@ func (f *FrontEnd) ShareClient(conn net.Conn) (release func()) {
 // heldClients has the descriptors of the front end's duplicates, by the number that the agent gave each connection.
 type heldClients map[uint64]int
 
-// release closes one duplicate.
 func (h heldClients) release(number uint64) {
 	if fd, ok := h[number]; ok {
 		syscall.Close(fd)

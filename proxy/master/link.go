@@ -108,7 +108,6 @@ type link struct {
 	mu   sync.Mutex // held while sending
 }
 
-// send sends a message within linkTimeout.
 func (l *link) send(m *message, fds ...int) error {
 	return l.sendBefore(time.Now().Add(linkTimeout), m, fds)
 }

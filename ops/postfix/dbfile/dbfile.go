@@ -53,7 +53,6 @@ func Text(ctx context.Context, postfix postcmd.Postfix, name dict.Name, format d
 	return text.Bytes(), nil
 }
 
-// list calls visit for each entry of a database.
 func list(ctx context.Context, postfix postcmd.Postfix, name dict.Name, visit func(key, value []byte)) error {
 	if name.Type == "cdb" {
 		database, err := os.ReadFile(name.Map + dict.DatabaseSuffix(name.Type))

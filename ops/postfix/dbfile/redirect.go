@@ -72,7 +72,6 @@ func (r *Redirects) Resolve(ctx context.Context, table dict.Name) dict.Name {
 	return next.opened
 }
 
-// configDir returns the directory that has the main.cf of the instance.
 func (r *Redirects) configDir(ctx context.Context) string {
 	if dir := cmp.Or(r.ConfigDir, os.Getenv("MAIL_CONFIG"), r.defaultDir); dir != "" {
 		return dir

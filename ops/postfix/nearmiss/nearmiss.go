@@ -117,7 +117,6 @@ func withoutDigits(name string) string {
 	return strings.Join(labels, ".")
 }
 
-// A typo is one typing error.
 type typo struct {
 	kind     typoKind
 	position int // of the first byte of the intended text that differs

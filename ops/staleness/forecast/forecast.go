@@ -57,7 +57,6 @@ type loss struct {
 	dependsOn []string
 }
 
-// A forecaster makes one Forecast.
 type forecaster struct {
 	setup  mta.Setup
 	plan   *stalerule.Plan

@@ -85,7 +85,6 @@ type Gap struct {
 	NeedsLastTable bool
 }
 
-// A planner derives one Plan.
 type planner struct {
 	Instance
 	uses     []catalog.Use

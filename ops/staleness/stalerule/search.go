@@ -24,7 +24,6 @@ type search struct {
 	dependsOn []string        // see stale.Decider
 }
 
-// A searchedTable is one table in a search.
 type searchedTable struct {
 	name      string // as in main.cf, without "debug:"
 	position  int    // of its word in the parameter, which the members of a unionmap share

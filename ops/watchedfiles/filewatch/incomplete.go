@@ -88,7 +88,6 @@ func (w *Watcher) needsConfirmation(v *version, removed int) bool {
 	return lost >= minConfirmedLoss && 2*lost > len(w.importedKeys)
 }
 
-// countLostKeys returns how many of the previous keys a version lacks.
 func countLostKeys(previous keyHashes, v *version) int {
 	current := hashKeys(v)
 	slices.Sort(current)

@@ -79,7 +79,6 @@ func (p *epoller) watchUpstream(fd int) error {
 	return err
 }
 
-// isFromUpstream reports whether an event belongs to a registration by watchUpstream.
 func isFromUpstream(event unix.EpollEvent) bool {
 	return event.Pad == upstreamMark
 }

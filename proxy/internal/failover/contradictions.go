@@ -95,14 +95,12 @@ const (
 // An answerHash identifies an answer to a lookup. The zero value stands for "not found".
 type answerHash uint64
 
-// A comparison has the two answers to one lookup.
 type comparison struct {
 	askedAt              time.Time
 	server, standIn      answerHash
 	isStandInUnavailable bool // the stand-in could not be read, for example because the node was starting
 }
 
-// A keyHistory is what is remembered about one key.
 type keyHistory struct {
 	comparison            // the latest one
 	lastValue  answerHash // the server's latest answer other than "not found", if any

@@ -16,12 +16,10 @@ type missLog struct {
 	byTable  sync.Map // table name to *lastMiss; the names come from the configuration, so none is ever removed
 }
 
-// A lastMiss is the time of the most recent miss.
 type lastMiss struct {
 	at atomic.Pointer[time.Time] // nil before the first miss
 }
 
-// isAfter reports whether there has been a miss after the given time.
 func (m *lastMiss) isAfter(since time.Time) bool {
 	at := m.at.Load()
 	return at != nil && at.After(since)

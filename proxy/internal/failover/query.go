@@ -196,7 +196,6 @@ func (q *Query) useStandIn() Result {
 	return q.fromStandIn
 }
 
-// deferLookup ends the lookup with the status Retry.
 func (q *Query) deferLookup(cause error) Result {
 	q.table.recordFailure(q.request.Arrived)
 	q.table.state.stats.deferred.Add(1)
