@@ -2,7 +2,7 @@ package main
 
 // The front end logs like a Postfix daemon: to postlogd(8) if main.cf has maillog_file, and otherwise to syslog.
 //
-// The front end writes its log in the background. syslog and postlogd(8) can stall, and the same goroutines that have something to
+// It writes that log in the background. syslog and postlogd(8) can stall, and the same goroutines that have something to
 // report also answer lookups and watch the agent.
 //
 // There are two queues. One has the messages, such as warnings. The other has the lines that the option -v logs for each request, of

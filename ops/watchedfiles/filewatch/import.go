@@ -75,8 +75,8 @@ func (w *Watcher) importIfChanged(ctx context.Context, v *version) error {
 		return nil // The table has later changes, which are kept.
 	}
 	if err != nil {
-		// The import may still reach the table. One that was refused for its problems waits to be committed together with the import of
-		// another table.
+		// After these failures, the import may still reach the table. One that was refused for its problems waits to be committed
+		// together with the import of another table.
 		failure := api.Classify(err)
 		if failure.Kind == api.UnknownOutcome || failure.Reason == api.ReasonProblems {
 			w.rememberDigest(unknownDigest)

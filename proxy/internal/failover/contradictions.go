@@ -34,7 +34,7 @@ const (
 	domainGracePeriod = time.Hour
 )
 
-// compareWithStandIn repeats a lookup that the server has answered in the stand-in, and records where the two differ. It does not block.
+// compareWithStandIn compares each answer of the server with that of the stand-in, and records where they differ. It does not block.
 //
 // For example, if the server finds a new alias that the stand-in lacks, a lookup of that alias is deferred in an outage, instead of
 // bouncing mail.

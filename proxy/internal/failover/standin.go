@@ -1,7 +1,7 @@
 package failover
 
 // A stand-in may be out of date, and a wrong answer misroutes or bounces mail. So each answer comes with the results of three checks,
-// which standInChecks describes. This file only makes those checks. The caller decides whether to use the answer or to defer the mail.
+// which standInChecks describes. This file reads and checks the answer. The caller decides whether to use the answer or to defer the mail.
 
 import (
 	"errors"
