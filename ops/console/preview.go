@@ -106,7 +106,8 @@ type proposal interface {
 // the change instead.
 func previewOrCommit(r *request, p proposal) (response, error) {
 	current, err := p.preview(r)
-	if err != nil || r.asksForPreview() {
+	asksForPreview := !r.isPost() || r.PostForm.Has("preview") || r.PostForm.Has("correct")
+	if err != nil || asksForPreview {
 		return show(p), err
 	}
 	if current.IsSingle && len(current.Warnings) == 0 {
@@ -172,11 +173,6 @@ func inputDigest(values ...string) string {
 		fmt.Fprintf(hash, "%d:%s", len(value), value)
 	}
 	return hex.EncodeToString(hash.Sum(nil))
-}
-
-// asksForPreview reports whether the request only wants to see the change.
-func (r *request) asksForPreview() bool {
-	return !r.isPost() || r.PostForm.Has("preview") || r.PostForm.Has("correct")
 }
 
 // followsPreview reports whether the form comes from a page that has shown the change or its entry.

@@ -178,7 +178,8 @@ func (s Selection) Page(req PageRequest) (Page, error) {
 
 func (s Selection) scan(req PageRequest) (*scan, error) {
 	scanned := &scan{bookmarks: [][]byte{nil}}
-	if req.needsSortKeys() {
+	needsSortKeys := req.Column == ByValue || req.Column == ByLength || req.Column == ByExpiry
+	if needsSortKeys {
 		limit := s.table.Len()
 		if req.After == "" {
 			limit = int(min(max(req.Number, 1), uint64(limit))) * req.Size

@@ -36,10 +36,6 @@ type sortKey struct {
 // sortKeyBytes is the size of a sortKey.
 const sortKeyBytes = 32
 
-func (o Order) needsSortKeys() bool {
-	return o.Column == ByValue || o.Column == ByLength || o.Column == ByExpiry
-}
-
 func (o Order) sortKey(table *fsm.Table, key, value []byte, ordinal int) sortKey {
 	sortKey := sortKey{ordinal: int32(ordinal)}
 	switch o.Column {
