@@ -39,7 +39,8 @@ func (p *Plan) isProtected(name string) bool {
 func (p *Plan) addSettings(name string, settings dict.Settings) error {
 	current := p.Peek(name)
 	table := p.addReplacement(name, fsm.ActionRestore, current)
-	isProtected := tightensLimits(settings, current.Settings) && p.isProtected(name)
+	tightens := isTighter(settings.ExpireAfter, current.Settings.ExpireAfter) || isTighter(settings.MaxEntries, current.Settings.MaxEntries)
+	isProtected := tightens && p.isProtected(name)
 	if current.Settings.IsCache() && !isProtected {
 		table.changes = evictions(current, surplusOf(current.Len(), settings), nil)
 		return nil
@@ -107,10 +108,6 @@ func evictedKeys(table *fsm.Table, count int) iter.Seq[[]byte] {
 func cacheTooLargeError(memory cluster.TableMemory) error {
 	return fmt.Errorf("%w: %v, and the remaining entries would need more, because a table with a limit also stores the order of its writes; "+
 		"nothing was changed; set a lower --max-entries, or raise --max-table-bytes on every node", dict.ErrFull, memory)
-}
-
-func tightensLimits(settings, previous dict.Settings) bool {
-	return isTighter(settings.ExpireAfter, previous.ExpireAfter) || isTighter(settings.MaxEntries, previous.MaxEntries)
 }
 
 // isTighter reports whether a limit is lower than the previous one. Zero stands for no limit.

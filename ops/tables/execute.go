@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/base/wait"
 	"postraft/fsm"
+	"postraft/ops/tables/changeset"
 )
 
 // An operation that meets concurrent writers is planned again, after a pause that doubles from firstPause to longestPause. It fails
@@ -271,7 +272,8 @@ func (e execution) decide(plan *Plan) error {
 	result := &plan.result
 	for _, table := range plan.Tables {
 		result.Tables = append(result.Tables, table.Name)
-		isChanged := table.changesAnything()
+		// Unlike payload.HasWork, this ignores the renewal of an entry in a cache.
+		isChanged := table.payload.Action != fsm.ActionEdit || changeset.HasAny(table.changes)
 		result.Changed = result.Changed || isChanged
 		// A content that the table already has may not be that of its file either.
 		if !table.KeepsPermanentValues() || !isChanged && table.hasImportLimits() {

@@ -15,8 +15,6 @@ const (
 	// maintenanceInterval is how often the leader looks for expired entries and abandoned stages.
 	maintenanceInterval = 500 * time.Millisecond
 
-	defaultStageTimeout = time.Minute
-
 	// The leader advances the clock of a table clockStepsPerLifetime times during its
 	// expire-after, and at least every maxClockInterval. A failover loses at most one such step.
 	clockStepsPerLifetime = 64
@@ -36,7 +34,7 @@ type Leader struct {
 func (l Leader) Lead(ctx context.Context, node *cluster.Node) {
 	m := &maintainer{
 		node:         node,
-		stageTimeout: cmp.Or(l.StageTimeout, defaultStageTimeout),
+		stageTimeout: cmp.Or(l.StageTimeout, time.Minute),
 	}
 
 	// A cache with many overdue entries must not delay the temporary entries.

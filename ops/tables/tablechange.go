@@ -60,7 +60,7 @@ func (t *TableChange) dependOnChanges() {
 	case fsm.ActionText:
 		t.plan.dependOnText(t.Name)
 	default:
-		t.plan.dependOnWholeTable(t.Name)
+		t.plan.Read(t.Name)
 	}
 }
 
@@ -137,9 +137,4 @@ func (t *TableChange) KeepsPermanentValues() bool {
 		}
 	}
 	return true
-}
-
-// changesAnything reports whether the table will differ afterwards. Unlike payload.HasWork, it ignores the renewal of an entry in a cache.
-func (t *TableChange) changesAnything() bool {
-	return t.payload.Action != fsm.ActionEdit || changeset.HasAny(t.changes)
 }

@@ -32,7 +32,8 @@ type Counts struct {
 func Count(changes iter.Seq[fsm.Change]) Counts {
 	var c Counts
 	countingUncovered := Filter(changes, func(change fsm.Change) bool {
-		if uncoversPermanent(change) {
+		endsTemporary := change.Items != nil && change.Items.Old.IsTemporary() && !change.Items.New.IsTemporary()
+		if endsTemporary && change.Items.New.Permanent.Value != nil {
 			c.Uncovered++
 		}
 		return true
@@ -52,11 +53,6 @@ func Count(changes iter.Seq[fsm.Change]) Counts {
 		c.Bytes += int64(len(change.Key) + len(change.New))
 	}
 	return c
-}
-
-// uncoversPermanent reports whether a change ends the temporary value of a key that has a permanent one afterwards.
-func uncoversPermanent(change fsm.Change) bool {
-	return change.Items != nil && change.Items.Old.IsTemporary() && !change.Items.New.IsTemporary() && change.Items.New.Permanent.Value != nil
 }
 
 // Total returns the number of entries that differ.

@@ -8,6 +8,7 @@ package threeway
 import (
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/tables/hold"
 )
 
 // A changeKind says what has caused a change.
@@ -67,7 +68,8 @@ func (c keyChange) writtenValues() valueSet {
 	case c.after.IsTemporary(), c.isRemovalOfTemporaryValue():
 		return c.changedValues() // Setting or lifting a ban says nothing about the permanent value.
 	default:
-		return allValues() // A plain put or delete replaces everything that the key has.
+		// A plain put or delete replaces everything that the key has. The manual holder is enough, because its write replaces all bans.
+		return valueSet{permanent: true, temporary: hold.Manual()}
 	}
 }
 

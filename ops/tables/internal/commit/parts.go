@@ -37,29 +37,27 @@ func (c *Change) commitStage() (*stage, error) {
 
 // commitDetails returns the action and the conditions on the whole table, for an fsm.Commit.
 func (c *Change) commitDetails(t *Table) fsm.TableCommit {
-	before := t.Before
 	dependency := c.Dependencies.On(t.Name)
 	details := fsm.TableCommit{Action: t.Action, CheckedVersion: c.checkedVersion(t)}
 	if dependency.Permanent {
-		details.IfPermanent = before.PermanentSignature()
+		details.IfPermanent = t.Before.PermanentSignature()
 	}
 	if dependency.Text {
-		details.IfText = before.TextSignature()
+		details.IfText = t.Before.TextSignature()
 	}
 	if dependency.Base {
-		details.IfBase = before.Base().Signature()
+		details.IfBase = t.Before.Base().Signature()
 	}
 	return details
 }
 
 // checkedVersion returns the version for which max-removal was checked, if the state machine has to check any other one again.
 func (c *Change) checkedVersion(t *Table) *uint64 {
-	before := t.Before
-	mayHaveLimit := before == nil || before.Settings.HasRemovalLimit()
+	mayHaveLimit := t.Before == nil || t.Before.Settings.HasRemovalLimit()
 	if t.Action != fsm.ActionImport || c.Forced || !mayHaveLimit {
 		return nil
 	}
-	return new(changeset.VersionOf(before))
+	return new(changeset.VersionOf(t.Before))
 }
 
 // parts returns the conditions, the removed keys and the entries of a table. Its items travel inside the third part.

@@ -63,7 +63,9 @@ func (c *Change) sendStaged(ctx context.Context, chosen form) (fsm.Result, error
 	if err != nil {
 		return fsm.Result{}, err
 	}
-	if stage.isUnconditional() {
+	commit, isWhole := stage.final.(*fsm.StageCommit)
+	isUnconditional := isWhole && commit.IfVersion == 0 && !commit.MustNotExist && len(stage.versions) == 0
+	if isUnconditional {
 		c.releaseEntries() // This stage cannot conflict, so nothing will need the entries again.
 	}
 	purpose := stage.purpose()

@@ -62,12 +62,6 @@ func (c *Change) newStage() *stage {
 	return s
 }
 
-// isUnconditional reports whether the stage is one that cannot conflict.
-func (s *stage) isUnconditional() bool {
-	commit, isWhole := s.final.(*fsm.StageCommit)
-	return isWhole && commit.IfVersion == 0 && !commit.MustNotExist && len(s.versions) == 0
-}
-
 // purpose says for what the stage would need newer nodes, if the cluster refused it. The stage must not have been sent yet.
 func (s *stage) purpose() string {
 	commit, isWhole := s.final.(*fsm.StageCommit)
