@@ -220,7 +220,6 @@ func describeAction(records []fsm.TableRecord) string {
 	}
 }
 
-// verbForMany returns what a change of several entries has done to them.
 func verbForMany(records []fsm.TableRecord) string {
 	if slices.ContainsFunc(records, func(record fsm.TableRecord) bool { return record.New != nil }) {
 		return "changed"

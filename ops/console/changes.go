@@ -70,7 +70,6 @@ func groupByChange(records []fsm.TableRecord) iter.Seq[[]fsm.TableRecord] {
 	}
 }
 
-// changesPage lists the changes of all tables, with a filter.
 type changesPage struct {
 	changeList
 
@@ -210,7 +209,6 @@ func expandRecords(r *request, records []fsm.TableRecord) iter.Seq[fsm.TableReco
 	}
 }
 
-// changeCells returns the row of the download for a record.
 func changeCells(record fsm.TableRecord) []string {
 	operation := record.Op
 	if dict.IsReserved(record.Table) {

@@ -19,7 +19,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// newDomainPage is the form that adds a domain, with its preview.
 type newDomainPage struct {
 	batchPreview
 	domains.Addition

@@ -94,7 +94,6 @@ func domainField(r *request, name string) (string, error) {
 	return strings.ToLower(typed), nil
 }
 
-// showDomain shows the domain in the parameter "name".
 func showDomain(r *request) (response, error) {
 	name, err := domainField(r, "name")
 	if err != nil {

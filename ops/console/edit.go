@@ -94,7 +94,6 @@ func (f entryForm) IsOnlyForward() bool {
 	return f.Purpose.List && !f.Current.Expires.IsZero() && f.Current.Permanent == ""
 }
 
-// fill sets the fields of the form from an item.
 func (f *entryForm) fill(item dict.Item) {
 	f.Current = fsm.NewItemEntry(nil, item)
 	f.Text = f.formatValue(f.Current.Value)

@@ -62,7 +62,6 @@ func (e *excerpt) Len() int {
 	return len(e.Parts) + e.More
 }
 
-// shorten cuts off a text that is too long for a list.
 func shorten(text string) string {
 	if len(text) <= maxPartBytes {
 		return text
@@ -133,7 +132,6 @@ type differenceRow struct {
 	After  *excerpt // nil if the entry was deleted
 }
 
-// addAll appends the changes of a preview.
 func (d *difference) addAll(r *request, changes iter.Seq2[string, fsm.Change]) {
 	d.deleted = map[string]int{}
 	for table, change := range changes {

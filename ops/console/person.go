@@ -154,7 +154,6 @@ func (p *personPage) addLists(r *request, direct []people.Entry, nested []people
 	p.MoreLists = len(direct) + len(nested) - len(p.Lists)
 }
 
-// entriesOfKey returns the entries that some hash tables have for a key.
 func entriesOfKey(r *request, names []string, key string) []people.Entry {
 	var entries []people.Entry
 	for _, table := range names {

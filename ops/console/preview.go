@@ -74,7 +74,6 @@ type warning struct {
 	subjects     [][]string // the addresses that each item concerns
 }
 
-// add lists one more example.
 func (w *warning) add(item string) {
 	if len(w.Items) == maxWarningItems {
 		w.More++
@@ -166,7 +165,6 @@ func redirectWithDone(path string, query url.Values, index uint64) response {
 	return redirectTo(path + "?" + query.Encode())
 }
 
-// inputDigest identifies the values of a form's fields.
 func inputDigest(values ...string) string {
 	hash := sha256.New()
 	for _, value := range values {

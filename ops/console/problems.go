@@ -112,7 +112,6 @@ func (r *request) corrected(text string) string {
 	return pattern.ReplaceAllString(text, "${1}"+strings.ReplaceAll(suggestion, "$", "$$")+"${2}")
 }
 
-// problemsPage lists the problems that the relays and the tables have now.
 type problemsPage struct {
 	OfRelays  []string
 	Faults    *problemsView // may be nil

@@ -87,7 +87,6 @@ func purposeOf(r *request, roles *site.Roles, table string) purpose {
 	}
 }
 
-// describeTable says what a table does for mail.
 func describeTable(r *request, table string, guess purpose) string {
 	uses := r.desk().UsesOf(r.Context(), table)
 	var names []string

@@ -30,7 +30,6 @@ type question struct {
 	describe func(people.Surprise) string
 }
 
-// byEffect describes a surprise by its effect alone.
 func byEffect(describe func(api.Effect) string) func(people.Surprise) string {
 	return func(surprise people.Surprise) string { return describe(surprise.Effect) }
 }

@@ -12,7 +12,6 @@ import (
 // membersTimeout limits how long a page waits for relays that do not answer.
 const membersTimeout = time.Second
 
-// relaysPage shows the health of the cluster.
 type relaysPage struct {
 	Members   []cluster.Member
 	Answering int      // number of members that are alive

@@ -26,7 +26,6 @@ const maxFormBytes = 16 << 20
 // formCopies is the memory for each byte of a form: the body, the decoded field, and the copies that a handler makes.
 const formCopies = 5
 
-// A request is a request for a page.
 type request struct {
 	*gate.Request
 	config *Config
@@ -135,7 +134,6 @@ func (r *request) field(name string) string {
 	return strings.TrimSpace(r.Form.Get(name))
 }
 
-// checked reports whether a checkbox was ticked.
 func (r *request) checked(name string) bool {
 	return r.field(name) != ""
 }

@@ -95,7 +95,6 @@ var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(funcs).ParseFS(assets, "assets/*.html"))
 })
 
-// respond sends the outcome of a handler.
 func (c *console) respond(r *request, resp response, err error) {
 	switch {
 	case resp.page != nil:

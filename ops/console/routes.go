@@ -120,7 +120,6 @@ type Config struct {
 	IgnoredChangeWarnings func(changed ...string) []api.Warning
 }
 
-// A console holds what all requests share.
 type console struct {
 	gate   *gate.Gate
 	config Config
@@ -129,7 +128,6 @@ type console struct {
 	largeFormCh chan struct{}
 }
 
-// routes returns the handlers for all paths of the console.
 func (c *console) routes() map[string]http.HandlerFunc {
 	routes := map[string]http.HandlerFunc{
 		"GET /login":     c.showLogin,

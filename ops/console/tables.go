@@ -19,7 +19,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// tablesPage lists the tables that the caller may read.
 type tablesPage struct {
 	Tables []tableSummary
 }
@@ -155,7 +154,6 @@ func (p tablePage) IsFiltered() bool {
 	return p.Filter != listing.Filter{}
 }
 
-// filterOf returns the filter in the parameters "q", "show" and "domain".
 func filterOf(r *request) listing.Filter {
 	return listing.Filter{Text: r.field("q"), Only: listing.Subset(r.field("show")), Domain: strings.ToLower(r.field("domain"))}
 }

@@ -9,7 +9,6 @@ import (
 	"postraft/ops/api"
 )
 
-// tokenEditPage has the form for the rights of an existing token.
 type tokenEditPage struct {
 	Token  api.Token       // as it is stored
 	Tables map[string]bool // see tokensPage

@@ -17,7 +17,6 @@ import (
 // maxTokenDays is the longest lifetime that the form accepts for a token.
 const maxTokenDays = 3650
 
-// tokensPage lists the tokens, and has the form for a new one.
 type tokensPage struct {
 	Tokens  []api.Token
 	Tables  map[string]bool // the tables to choose from, and whether each is ticked

@@ -41,12 +41,10 @@ func (p *undoPage) title() string {
 	return "Undo this change?"
 }
 
-// undoChange reverts the whole change at the raft index in the query.
 func undoChange(r *request) (response, error) {
 	return previewOrCommit(r, &undoPage{index: r.number("index")})
 }
 
-// undoEntry reverts the change of one entry that the query identifies.
 func undoEntry(r *request) (response, error) {
 	if r.Key == nil || (r.field("index") != "" && r.number("index") == 0) {
 		return response{}, api.Errorf(api.Usage, "the link does not name a key and a change")

@@ -113,7 +113,6 @@ func (d *Desk) connect(directory *people.Directory, relay *hostingRelay) {
 	d.connectOutsideTables(directory, relay)
 }
 
-// newTracer returns the caller's tracer for one request.
 func (d *Desk) newTracer(setup mta.Setup, reader *site.Reader) route.Tracer {
 	return review.ViewerOf(d.Session).Tracer(setup, reader.Tracer()).WithListCache()
 }

@@ -50,7 +50,6 @@ func (d *Desk) addEffects(ctx context.Context, result *service.Result, intent pe
 	preview.MoreEffects = outlook.IsPartial
 }
 
-// blockedDomains returns the hosted domains that some effects report as blocked.
 func blockedDomains(effects []api.Effect) []string {
 	var blocked []string
 	for _, effect := range effects {

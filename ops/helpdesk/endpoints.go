@@ -76,7 +76,6 @@ func (h handlers) removePerson(r *gate.Request) (api.PersonReply, error) {
 	return h.changePerson(r, body.Departure)
 }
 
-// changePerson previews an event, or carries it out.
 func (h handlers) changePerson(r *gate.Request, event people.Event) (api.PersonReply, error) {
 	opts := service.WriteOptions{DryRun: r.Flag("dry_run"), AcceptProblems: r.Flag("force"), If: tables.IfPreview(r.Query("digest"))}
 	desk := New(r.Session, h.relays)

@@ -40,7 +40,6 @@ func (d *Desk) PlanHoliday(ctx context.Context, holiday Holiday) (people.Plan, e
 	return plan, err
 }
 
-// holidayAlias returns the edit that writes the temporary alias.
 func (d *Desk) holidayAlias(ctx context.Context, holiday Holiday) (tables.Edit, error) {
 	if err := d.Require(auth.WriteTable, holiday.Table); err != nil {
 		return tables.Edit{}, err

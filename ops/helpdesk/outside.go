@@ -58,7 +58,6 @@ func (r *hostingRelay) outsideTables(directory *people.Directory, parameters ...
 	return outside
 }
 
-// list returns the keys of some outside tables.
 func (r *hostingRelay) list(tables []string) people.Listing {
 	var all people.Listing
 	for _, table := range tables {

@@ -115,7 +115,6 @@ func isTighter[T ~int64](limit, previous T) bool {
 	return limit > 0 && (previous == 0 || limit < previous)
 }
 
-// surplusOf returns by how many a number of entries exceeds max-entries.
 func surplusOf(entries int, settings dict.Settings) int {
 	if settings.MaxEntries == 0 {
 		return 0

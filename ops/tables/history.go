@@ -70,7 +70,6 @@ func (n Node) History(table string, key []byte) (History, error) {
 	}, nil
 }
 
-// versionBefore describes the version that a record has replaced.
 func versionBefore(record fsm.Record, version uint64, entries int) Version {
 	return Version{
 		Version: version,

@@ -69,7 +69,6 @@ func (op *EditMembers) plan(p *Plan) error {
 	return nil
 }
 
-// edited returns a list of recipients after the change.
 func (op *EditMembers) edited(list string) ([]byte, error) {
 	if dict.IsActionOrTransport(list) {
 		return nil, invalidf("the value is an access action or a transport, not a list of recipients")

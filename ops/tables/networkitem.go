@@ -39,7 +39,6 @@ func withoutText(item dict.Item) dict.Item {
 	return item
 }
 
-// matchedItem returns the item that has answered a lookup.
 func matchedItem(table *fsm.Table, key []byte, match pattern.Match) dict.Item {
 	if !match.Found || !table.HasMetadata() {
 		return dict.PlainItem(match.Value)

@@ -86,7 +86,6 @@ func restoredOver(current, previous *fsm.Table, now time.Time) *fsm.Table {
 	return withItemsOf(fsm.DraftTable(previous.Table, previous.Type, settings), previous, allKeys, now)
 }
 
-// findVersion returns the table as it was at the index.
 func (op *RestoreTable) findVersion(p *Plan) (*fsm.Table, error) {
 	if op.Index > p.state.Index {
 		return nil, summarizedError{

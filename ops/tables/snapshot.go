@@ -288,7 +288,6 @@ func (n Node) restoreWriteOrder(ctx context.Context, name string, keys [][]byte)
 	return nil
 }
 
-// checkEntries returns dict.ErrBadSource if the table has an invalid entry or rule.
 func checkEntries(memory *budget.Reservation, table *fsm.Table) error {
 	if dict.IsPattern(table.Type) {
 		return pattern.CheckEntries(memory, table.Type, table.All())

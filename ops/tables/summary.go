@@ -11,7 +11,6 @@ import (
 	"postraft/dict"
 )
 
-// A summarizedError adds a summary to an error.
 type summarizedError struct {
 	error
 	cause string

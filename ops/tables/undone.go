@@ -171,7 +171,6 @@ func (u *Undone) add(other Undone) {
 	u.addNamed(other)
 }
 
-// addNamed adds only the named entries of another result.
 func (u *Undone) addNamed(other Undone) {
 	u.Kept += other.Kept
 	u.kept = appendNamed(u.kept, other.kept...)

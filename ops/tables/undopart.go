@@ -137,7 +137,6 @@ func (part tablePart) withVersions(before, after *fsm.Table) tablePart {
 	return part
 }
 
-// index returns the index of the log entry.
 func (part tablePart) index() uint64 {
 	return part.records[0].Index
 }

@@ -9,7 +9,6 @@ import (
 	"postraft/fsm"
 )
 
-// maxUndoneSample limits Undone.Sample.
 const maxUndoneSample = 5
 
 // An UndoneEntry describes the effect of an undo on one entry, for people.
@@ -19,7 +18,6 @@ type UndoneEntry struct {
 	Effect string `json:"effect"` // "added", "changed" or "deleted"
 }
 
-// sampleOfUndo returns the first entries that a finished plan changes.
 func (p *Plan) sampleOfUndo() []UndoneEntry {
 	var sample []UndoneEntry
 	for _, table := range p.Tables {

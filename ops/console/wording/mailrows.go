@@ -60,7 +60,6 @@ func MailRows(effects []api.Effect, expiries Expiries) []MailRow {
 	return rows
 }
 
-// twinDomainsByAddress returns the domains in which an address has twins.
 func twinDomainsByAddress(effects []api.Effect) map[string][]string {
 	domains := map[string][]string{}
 	for _, effect := range effects {

@@ -23,7 +23,6 @@ const (
 	desk
 )
 
-// A kindWording has the words for one kind of problem.
 type kindWording struct {
 	title    string
 	audience audience

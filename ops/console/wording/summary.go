@@ -94,7 +94,6 @@ func PastSummary(effects []api.Effect, expiries Expiries) string {
 	return strings.TrimSpace(gains + " " + losses)
 }
 
-// A verb has the forms for one recipient and for several.
 type verb struct {
 	one  string
 	many string

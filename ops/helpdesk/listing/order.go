@@ -33,7 +33,6 @@ type sortKey struct {
 	ordinal int32
 }
 
-// sortKeyBytes is the size of a sortKey.
 const sortKeyBytes = 32
 
 func (o Order) sortKey(table *fsm.Table, key, value []byte, ordinal int) sortKey {

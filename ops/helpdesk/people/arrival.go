@@ -58,7 +58,6 @@ func (e Arrival) Plan(d *Directory) (Plan, error) {
 	return plan, nil
 }
 
-// parse validates the fields, and folds the addresses.
 func (e *Arrival) parse() error {
 	var err error
 	e.Address, err = ParseAddress(e.Address)

@@ -142,7 +142,6 @@ func (r *cautionReview) nameKey(at api.Place) {
 	}
 }
 
-// indexAlias adds a changed entry to aliasOf, if it is an alias.
 func (r *cautionReview) indexAlias(at api.Place) {
 	if !slices.Contains(r.ListTables, at.Table) {
 		return

@@ -46,7 +46,6 @@ type Departure struct {
 	RevokeTokens []string `json:"revoke_tokens"`
 }
 
-// A departurePlanner carries one Departure through its steps.
 type departurePlanner struct {
 	*planner
 	Departure
@@ -113,7 +112,6 @@ func (p *departurePlanner) likelyLogins() []string {
 	return append(p.person.allAddresses(), mailaddr.LocalPart(p.person.Address))
 }
 
-// parseAddresses validates and folds the addresses.
 func (e *Departure) parseAddresses() error {
 	var err error
 	e.Address, err = ParseAddress(e.Address)

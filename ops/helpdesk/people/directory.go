@@ -213,7 +213,6 @@ func (d *Directory) mailboxTables() []string {
 	return slices.DeleteFunc(d.RecipientTables(), func(table string) bool { return slices.Contains(d.ListTables, table) })
 }
 
-// entriesOf returns the entries that some tables have for a key.
 func (d *Directory) entriesOf(tables []string, key string) []Entry {
 	var entries []Entry
 	for _, table := range tables {

@@ -141,7 +141,6 @@ func initialsOf(address string) string {
 	return string(initials)
 }
 
-// wordsOf returns the words in the local part of an address.
 func wordsOf(address string) []string {
 	return strings.FieldsFunc(mailaddr.LocalPart(address), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
 }

@@ -56,7 +56,6 @@ func (d *Directory) mailboxesWithPrefix(prefix string) []string {
 	return addresses
 }
 
-// outsideMailboxes returns the result of OutsideMailboxes, with sorted keys.
 func (d *Directory) outsideMailboxes() Listing {
 	if d.OutsideMailboxes == nil {
 		return Listing{}

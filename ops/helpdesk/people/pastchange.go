@@ -51,7 +51,6 @@ func (e ChangedEntry) removedRecipients() []string {
 	return without(allRecipientsOf(e.Before), distinct(allRecipientsOf(e.After)))
 }
 
-// hasEntry reports whether an entry with the given key passes a test.
 func (c PastChange) hasEntry(key string, test func(ChangedEntry) bool) bool {
 	return slices.ContainsFunc(c.Entries, func(entry ChangedEntry) bool { return entry.Key == key && test(entry) })
 }

@@ -33,7 +33,6 @@ type retirement struct {
 // retirements has the retirement of each address. It includes keys without a domain, such as local aliases.
 type retirements map[string]retirement
 
-// findRetirements returns the addresses that some changed entries retire.
 func findRetirements(entries []ChangedEntry) retirements {
 	retired := retirements{}
 	for _, entry := range entries {

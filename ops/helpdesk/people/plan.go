@@ -48,7 +48,6 @@ type Plan struct {
 	Revoke []string
 }
 
-// A planner builds one Plan.
 type planner struct {
 	*Directory
 	draft  Draft

@@ -13,7 +13,6 @@ import "slices"
 //	sales@   ann@, carol@       listMember
 //	ann@     carol@ until May   standIn
 
-// A relation says how an entry concerns a person.
 type relation int
 
 const (

@@ -83,7 +83,6 @@ func (n name) matches(address, note string) bool {
 	return !slices.ContainsFunc(n.words, func(spellings []string) bool { return !slices.ContainsFunc(spellings, isFound) })
 }
 
-// addRecipients adds the matching recipients of a list.
 func (d *Directory) addRecipients(found map[string]bool, n name, list dict.Layer) {
 	if list.Value == nil || !n.anchorMatcher.IsIn(list.Value) {
 		return // Parsing the list would cost much more.

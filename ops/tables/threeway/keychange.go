@@ -11,7 +11,6 @@ import (
 	"postraft/ops/tables/hold"
 )
 
-// A changeKind says what has caused a change.
 type changeKind int
 
 const (

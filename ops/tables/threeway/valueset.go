@@ -33,7 +33,6 @@ func (s valueSet) union(other valueSet) valueSet {
 	return valueSet{permanent: s.permanent || other.permanent, temporary: s.temporary.With(other.temporary)}
 }
 
-// hasOnlyBans reports whether the set has bans, and no other value.
 func (s valueSet) hasOnlyBans() bool {
 	return len(s.temporary) > 0 && !s.temporary.HasManual() && !s.permanent
 }

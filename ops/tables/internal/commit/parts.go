@@ -175,7 +175,6 @@ func (c *Change) packChanges(t *Table) (packedChanges, error) {
 	return changes, nil
 }
 
-// encodedWrites yields Writes in the form in which they are sent.
 func (t *Table) encodedWrites() iter.Seq[fsm.EncodedChange] {
 	if t.WritesAllChanges {
 		if changes, ok := fsm.DiffForSending(t.Before, t.After); ok {

@@ -144,7 +144,6 @@ func (w *chunkWriter) sendBases(ctx context.Context, bases map[string]*fsm.Base)
 	return w.flush(ctx)
 }
 
-// add adds the blocks of one part, which header describes.
 func (w *chunkWriter) add(ctx context.Context, header fsm.StagePart, blocks iter.Seq[[]byte]) error {
 	w.chunk.Parts = append(w.chunk.Parts, header)
 	w.size += len(header.Table) + partOverhead
@@ -163,7 +162,6 @@ func (w *chunkWriter) add(ctx context.Context, header fsm.StagePart, blocks iter
 	return nil
 }
 
-// flush sends the chunk, and begins the next one.
 func (w *chunkWriter) flush(ctx context.Context) error {
 	if err := w.log.sendChunk(ctx, w.chunk); err != nil {
 		return err

@@ -106,7 +106,6 @@ func exceptionsIn(table *fsm.Table) []networkRule {
 	return temporary[firstException:]
 }
 
-// hasTemporaryValue reports whether the step has a temporary value for a key.
 func (s Step) hasTemporaryValue(key []byte) bool {
 	if s.Temporary == nil {
 		return false
