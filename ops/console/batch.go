@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/console/wording"
 	"postraft/ops/helpdesk"
 	"postraft/ops/helpdesk/listing"
@@ -100,6 +101,43 @@ func (p *batchPreview) commitEdits(r *request, path string, query url.Values) (r
 func (p *batchPreview) commit(r *request) (response, error) {
 	first := p.edits[0]
 	return p.commitEdits(r, "/tables/"+first.Table+"/entry", url.Values{"key": {string(first.Key)}})
+}
+
+// An eventPreview is the part of a page that previews a people.Event, such as an arrival or a departure, and then carries it out.
+type eventPreview struct {
+	entriesPreview
+	Report api.PersonReport
+	intent people.Intent
+}
+
+// previewEvent fills in the preview. input identifies the fields that the event comes from.
+func (p *eventPreview) previewEvent(r *request, event people.Event, input ...string) (*review, error) {
+	*p = eventPreview{}
+	result, err := p.send(r, event, service.WriteOptions{DryRun: true})
+	if err != nil {
+		return nil, err
+	}
+	return &p.review, p.showResult(r, result, people.Plan{PersonReport: p.Report, Intent: p.intent}, input...)
+}
+
+// commitEvent makes the previewed change, and redirects to the page of an address.
+func (p *eventPreview) commitEvent(r *request, event people.Event, address string) (response, error) {
+	result, err := p.send(r, event, service.WriteOptions{If: tables.IfPreview(p.Seen)})
+	if err != nil {
+		return response{}, err
+	}
+	return redirectWithDone("/person", url.Values{"address": {address}}, result.Index), nil
+}
+
+func (p *eventPreview) send(r *request, event people.Event, opts service.WriteOptions) (service.Result, error) {
+	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
+		result, err := r.desk().ChangePerson(ctx, event, opts)
+		if err == nil {
+			p.Report = result.Report
+			p.intent = result.Intent
+		}
+		return result.Result, err
+	})
 }
 
 // changedEntries yields each table name with an entry that a dry run would change. The dry run has separate changes for the permanent
