@@ -1,5 +1,11 @@
 package tables
 
+import (
+	"slices"
+
+	"postraft/fsm"
+)
+
 // This file finds the tables that the undo of a restore leaves unchanged because they were renamed after the restore.
 //
 // The history of a table moves to its new name, so the undo normally reverts the table there. It keeps the table in two cases:
@@ -12,12 +18,6 @@ package tables
 //	index 7   a restore changes aliases and virtual
 //	index 8   virtual is dropped
 //	index 9   aliases is renamed to virtual, which already has a part for index 7; the part of aliases is lost
-
-import (
-	"slices"
-
-	"postraft/fsm"
-)
 
 // renamedTables returns the tables that the undo leaves unchanged because of a rename. There must be at least one part.
 func (p *Plan) renamedTables(parts []tablePart) []KeptTable {
@@ -65,4 +65,44 @@ func partOf(parts []tablePart, name string) (part tablePart, found bool) {
 		}
 	}
 	return tablePart{}, false
+}
+
+// If the history lacks the record of a restore for some table, the undo must know why, so that it does not silently skip that table.
+// The history does not store the cause, and there are two:
+//
+//   - A rename has lost the record, as above. The undo reports the renamed table, and reverts the others.
+//   - The record was evicted to save memory. Even the name of the table is then unknown, so the undo is refused.
+
+// lacksParts reports whether the history has records for fewer tables than the restore has changed. parts has one element for each table
+// with a record, and must not be empty.
+func lacksParts(parts []tablePart) bool {
+	changedTableCount := int(parts[0].records[0].Together) // Every record of the restore has this count.
+	return len(parts) < changedTableCount
+}
+
+// renameExplainsMissingParts reports whether a rename can have lost the missing parts, and an eviction is ruled out.
+func (p *Plan) renameExplainsMissingParts(parts []tablePart) bool {
+	restoreIndex := parts[0].index()
+	history := p.node.FSM().History()
+	// For a name that it does not know, the history reports the newest lost record of the tables that it has forgotten entirely.
+	const unknownName = ""
+	if _, newestLostIndex := history.Records(p.state, unknownName); newestLostIndex >= restoreIndex {
+		return false
+	}
+	isAnyNameReused := false
+	for _, name := range history.Names() {
+		records, newestLostIndex := history.Records(p.state, name)
+		_, hasPart := partOf(parts, name)
+		if !hasPart && newestLostIndex >= restoreIndex && !hasRenameAt(records, newestLostIndex) {
+			return false // The part of this table may have been evicted.
+		}
+		isAnyNameReused = isAnyNameReused || wasNameReused(records, restoreIndex)
+	}
+	return isAnyNameReused
+}
+
+// hasRenameAt reports whether the log entry at index is a rename. A rename moves the earlier records to the new name. They then count as
+// lost under the old name, although nothing was evicted.
+func hasRenameAt(records []fsm.Record, index uint64) bool {
+	return slices.ContainsFunc(records, func(record fsm.Record) bool { return record.Index == index && record.Way == fsm.WayRename })
 }
