@@ -12,6 +12,7 @@ package check
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/ops/check/internal/findings"
@@ -42,9 +43,9 @@ func AuditFiles(ctx context.Context, site *model.Site, tables model.Tables) find
 	return auditSite(ctx, site, tables, belongsToHost)
 }
 
-// belongsToHost is the pass.Scope of the configuration and the local tables.
+// belongsToHost is the pass.Scope of the configuration and the local tables. Only those are named type:path.
 func belongsToHost(table string) bool {
-	return table == "" || model.IsFileTable(table)
+	return table == "" || strings.Contains(table, ":")
 }
 
 func auditSite(ctx context.Context, site *model.Site, tables model.Tables, scope pass.Scope) findings.Report {

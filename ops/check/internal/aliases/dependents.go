@@ -11,6 +11,7 @@ package aliases
 
 import (
 	"bytes"
+	"iter"
 	"slices"
 	"strings"
 
@@ -36,7 +37,10 @@ func (c *Checker) aliasTables() []string {
 func (c *Checker) CheckDependents(lostDomains map[string]bool) {
 	c.lostDomains = lostDomains
 	for c.seeds.pending.count > 0 {
-		sought := c.seeds.takePending(newWanted(c.screen))
+		sought := c.seeds.pending
+		c.seeds.pending = newWanted(c.screen)
+		c.seeds.searchedAll = sought.everything
+
 		isComplete := c.enqueueDependents(sought)
 		c.Flush() // This traces the dependents, and adds the seeds for the next round.
 		if !isComplete {
@@ -53,7 +57,7 @@ func (c *Checker) enqueueDependents(sought *wanted) (isComplete bool) {
 			return false
 		}
 		if dict.IsPattern(c.After(name).Type) {
-			c.searchRules(name, sought)
+			c.enqueueMatching(model.EntriesOf(name, c.After(name)), sought)
 		} else if !c.searchEntries(name, sought) {
 			return false
 		}
@@ -65,9 +69,9 @@ func (c *Checker) enqueueDependents(sought *wanted) (isComplete bool) {
 	return true
 }
 
-// searchRules enqueues the rules of a pattern table whose result names a sought address.
-func (c *Checker) searchRules(name string, sought *wanted) {
-	for e := range model.EntriesOf(name, c.After(name)) {
+// enqueueMatching enqueues the entries or rules whose value names a sought address.
+func (c *Checker) enqueueMatching(entries iter.Seq[model.Entry], sought *wanted) {
+	for e := range entries {
 		if sought.isNamedIn([]byte(e.Value)) {
 			c.enqueueDependent(e)
 		}
@@ -83,11 +87,7 @@ func (c *Checker) searchEntries(name string, sought *wanted) (isComplete bool) {
 	}
 
 	// A permanent value that a temporary one covers will be in effect again, so it must work too.
-	for e := range model.CoveredEntries(name, after) {
-		if sought.isNamedIn([]byte(e.Value)) {
-			c.enqueueDependent(e)
-		}
-	}
+	c.enqueueMatching(model.CoveredEntries(name, after), sought)
 	visited := 0
 	for key, value := range sought.likelyEntries(after) {
 		visited++

@@ -123,16 +123,13 @@ func (c *Checker) redirectedDomains(foreign []string) map[string]bool {
 
 	hosted := c.ListedDomains()
 	for _, domain := range foreign[:min(len(foreign), maxSuggestions)] {
-		if slices.ContainsFunc(hosted, func(other string) bool { return isWithinOneTypo(domain, other) }) {
+		const limit = 2 // Distance stops counting here.
+		isWithinOneTypo := func(other string) bool { return spelling.Distance(domain, other, limit) < limit }
+		if slices.ContainsFunc(hosted, isWithinOneTypo) {
 			isRedirected[domain] = false
 		}
 	}
 	return isRedirected
-}
-
-func isWithinOneTypo(a, b string) bool {
-	const limit = 2 // Distance stops counting here.
-	return spelling.Distance(a, b, limit) < limit
 }
 
 // foreignTo returns those of some domains that an instance certainly does not serve.

@@ -25,14 +25,11 @@ func (c *Checker) isOverridden(e model.Entry, nexthop string) bool {
 	}
 	var isOverridden bool
 	c.Batch(func() {
-		isOverridden = c.rejectsUnknownRecipients(e.Key) && c.routesRecipientsElsewhere(e.Key, nexthop)
+		result, err := c.TracerAfter.TraceTables(route.Mail{To: "no-such-recipient@" + e.Key})
+		rejectsUnknownRecipients := err == nil && result.Cause == route.CauseUnknownRecipient
+		isOverridden = rejectsUnknownRecipients && c.routesRecipientsElsewhere(e.Key, nexthop)
 	})
 	return isOverridden
-}
-
-func (c *Checker) rejectsUnknownRecipients(domain string) bool {
-	result, err := c.TracerAfter.TraceTables(route.Mail{To: "no-such-recipient@" + domain})
-	return err == nil && result.Cause == route.CauseUnknownRecipient
 }
 
 // routesRecipientsElsewhere reports whether a domain has recipients with transports of their own, and none that is sent to the next hop.

@@ -12,6 +12,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 )
 
@@ -25,7 +26,7 @@ func (p *Pass) AddProblem(problem api.Problem) {
 
 // AddRemark records a finding about the instance that is not known to harm mail.
 func (p *Pass) AddRemark(remark api.Problem) {
-	p.Found.AddRemark(remark.OnNodes(p.Nodes()...))
+	p.Found.Report.Remarks = findings.Merge(p.Found.Report.Remarks, api.Problems{remark.OnNodes(p.Nodes()...)})
 }
 
 // ReportCaused completes a problem by the place of its entry, and records it unless that entry accepts it.
