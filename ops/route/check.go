@@ -44,15 +44,6 @@ type checker struct {
 	wantedLogin bool
 }
 
-func newChecker(svc *services, sess *session) *checker {
-	return &checker{
-		services:  svc,
-		session:   sess,
-		resolved:  make(map[resolution]resolvedAddress),
-		validated: make(map[smtp.Subject]bool),
-	}
-}
-
 // evaluateList evaluates a top-level list. It returns the rejection of the message, or nil.
 func (c *checker) evaluateList(list restriction.List, subj smtp.Subject) *rejection {
 	c.mayHavePermitted = false
@@ -101,8 +92,8 @@ func (c *checker) evaluateAll(text string, sc scope) verdict {
 		if v != dunno {
 			return v
 		}
-		if c.session.defersEitherWay() {
-			break
+		if c.session.deferIfPermit != nil && c.session.deferIfReject != nil {
+			break // The message is deferred, whatever further restrictions decide.
 		}
 	}
 	return dunno
@@ -212,7 +203,8 @@ func (c *checker) serverConfigError() verdict {
 
 // lookupFailed returns the verdict for a table lookup that failed. Unlike reject, it is not subject to warn_if_reject.
 func (c *checker) lookupFailed(subj smtp.Subject) verdict {
-	return verdict{rejection: c.refusal(subj.LookupFailure())}
+	reply := smtp.NewReply(smtp.CodeLocalError, smtp.StatusSystemError, "<"+subj.Name+">: Temporary lookup failure")
+	return verdict{rejection: c.refusal(reply)}
 }
 
 // skipUnspecified is like skip, for a restriction on something that the caller left open. A table that is out of order

@@ -317,11 +317,6 @@ func (s *session) requestDeferIfReject(deferral *rejection) {
 	s.deferIfReject = cmp.Or(s.deferIfReject, deferral)
 }
 
-// defersEitherWay reports whether the message is deferred regardless of what further restrictions decide.
-func (s *session) defersEitherWay() bool {
-	return s.deferIfPermit != nil && s.deferIfReject != nil
-}
-
 // A scope is the context in which a restriction is evaluated. A restriction class, or a list of restrictions in an
 // access table, inherits the scope of the restriction that led to it.
 type scope struct {

@@ -50,7 +50,12 @@ func (s *smtpServer) receiveFor(sender, recipient string) *rejection {
 		hasSender: s.trace.hasSender,
 		peer:      s.peer,
 	}}
-	s.checker = newChecker(s.services, s.session)
+	s.checker = &checker{
+		services:  s.services,
+		session:   s.session,
+		resolved:  make(map[resolution]resolvedAddress),
+		validated: make(map[smtp.Subject]bool),
+	}
 	for _, stage := range s.stages() {
 		refusal := stage()
 		if refusal != nil {

@@ -77,7 +77,8 @@ func (h *Host) Links(instance *Instance) []Link {
 func (h *Host) agentFor(instance *Instance) frontend.Agent {
 	current, _ := h.current()
 	agent := current.settings.Agent
-	if !instance.sharesFiles() {
+	sharesFiles := instance.Snapshot.Release.IsInstalled && !instance.isCopy()
+	if !sharesFiles {
 		return frontend.Agent{Sockets: agent.Sockets}
 	}
 	return agent

@@ -24,11 +24,6 @@ type hostProfile struct {
 	Failure   string            `json:"failure,omitempty"`  // why the present files of an instance cannot be used
 }
 
-// isWhole reports whether the profile has all instances of the host, as their files are now.
-func (p hostProfile) isWhole() bool {
-	return !p.HasMore && p.Failure == ""
-}
-
 // An instanceProfile describes one Postfix instance.
 type instanceProfile struct {
 	conf.Profile

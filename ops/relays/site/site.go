@@ -45,7 +45,8 @@ type Site struct {
 	hadMore  bool                   // see hostProfile.HasMore
 	isPosted bool                   // the board has the profile of posted, without a failure
 	decoded  map[string]decodedHost // by server id
-	view     cachedView
+	view     *View
+	entries  []board.Entry // from which view was built
 }
 
 // New returns a Site. Other nodes learn this one's profile when Run is called.
@@ -111,16 +112,11 @@ func (s *Site) postedView() *View {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	isSame := func(a, b board.Entry) bool { return a.ID == b.ID && a.Serial == b.Serial && a.IsAlive == b.IsAlive }
-	if s.view.View == nil || !slices.EqualFunc(entries, s.view.entries, isSame) {
-		s.view = cachedView{View: s.newView(s.decodeLocked(entries)), entries: entries}
+	if s.view == nil || !slices.EqualFunc(entries, s.entries, isSame) {
+		s.view = s.newView(s.decodeLocked(entries))
+		s.entries = entries
 	}
-	return s.view.View
-}
-
-// A cachedView is a view with the entries that it was built from.
-type cachedView struct {
-	*View
-	entries []board.Entry
+	return s.view
 }
 
 // A decodedHost is a profile with the configurations that have been built from it.
@@ -166,7 +162,8 @@ func (s *Site) FullView(ctx context.Context) *View {
 	hosts := slices.Clone(s.View(ctx).hosts)
 	var asking sync.WaitGroup
 	for i, host := range hosts {
-		if host.profile == nil || host.profile.isWhole() || !host.IsAlive {
+		isPartial := host.profile != nil && (host.profile.HasMore || host.profile.Failure != "")
+		if !isPartial || !host.IsAlive {
 			continue
 		}
 		asking.Go(func() {
