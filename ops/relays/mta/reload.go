@@ -1,5 +1,10 @@
 package mta
 
+// This file finds the instances that need a reload to see a change of a mirror, and when they have last had one.
+//
+// Postfix records a reload only in its log, and only root may read the process ID of master(8). But master replaces qmgr(8) at each
+// reload, and Linux shows all users who has locked master.pid. Another system, or another container, shows neither.
+
 import (
 	"context"
 	"errors"
@@ -13,10 +18,51 @@ import (
 	"time"
 
 	"postraft/ops/host/fsutil"
+	"postraft/ops/postfix/stamp"
 )
 
-// Postfix records a reload only in its log, and only root may read the process ID of master(8). But master replaces qmgr(8) at each
-// reload, and Linux shows all users who has locked master.pid. Another system, or another container, shows neither.
+// InstancesToReload returns the configuration directories of the instances that see a change of a mirror, given as type:path, only
+// after a reload: those that name it without its stamp. isComplete is false if there may be more, because a configuration
+// is unreadable or has a fault.
+func (h *Host) InstancesToReload(ctx context.Context, mirror string) (dirs []string, isComplete bool) {
+	if err := h.Renew(ctx); err != nil {
+		return nil, false
+	}
+	instances, _, err := h.LastGood(ctx, All, nil)
+	isComplete = err == nil && len(instances) > 0
+	for _, instance := range instances {
+		if instance.NeedsReloadFor(mirror) {
+			dirs = append(dirs, instance.Config.Dir())
+		}
+		instance.Close()
+	}
+	return dirs, isComplete
+}
+
+// NeedsReloadFor reports whether main.cf or an option in master.cf names a mirror, given as type:path, without its stamp.
+func (s Setup) NeedsReloadFor(mirror string) bool {
+	lacksStamp := func(parameter string, valueOf func(string) string) bool {
+		// proxy_read_maps and proxy_write_maps only approve tables.
+		return !strings.HasPrefix(parameter, "proxy_") && stamp.IsMissingIn(parameter, valueOf, mirror)
+	}
+	for parameter := range s.Config.Parameters() {
+		if lacksStamp(parameter, s.Config.Value) {
+			return true
+		}
+	}
+	for _, service := range s.Config.Services() {
+		// An option can also remove the stamp of body_checks from the parameter in which it stands.
+		if service.Command() == "cleanup" && lacksStamp(stamp.BodyChecks, service.Value) {
+			return true
+		}
+		for parameter := range service.Overrides() {
+			if lacksStamp(parameter, service.Value) {
+				return true
+			}
+		}
+	}
+	return false
+}
 
 // clockTick is the unit of the times in /proc/PID/stat, on all architectures that Go supports.
 const clockTick = 10 * time.Millisecond
