@@ -127,7 +127,6 @@ func (c *checker) auditInstance(scope pass.Scope) {
 	c.ReportUndecided()
 }
 
-// auditTable checks all entries of a table that the caller may see.
 func (c *checker) auditTable(table string) {
 	uses := c.Uses[table]
 	if c.After(table) == nil || !c.Site.Checks(table) {

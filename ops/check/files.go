@@ -18,7 +18,6 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// A fileLoader loads local tables, and collects the problems that it meets.
 type fileLoader struct {
 	loaded   map[string]*model.File // by type:path
 	problems api.Problems           // the tables that could not be loaded, and the invalid lines of the others

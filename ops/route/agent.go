@@ -56,7 +56,6 @@ func (t *trace) runAgent(msg message, batch []delivery) []Destination {
 	}
 }
 
-// forEach delivers to the recipients of a batch one by one.
 func forEach(batch []delivery, deliver func(delivery) []Destination) []Destination {
 	var destinations []Destination
 	for _, d := range batch {
@@ -65,7 +64,6 @@ func forEach(batch []delivery, deliver func(delivery) []Destination) []Destinati
 	return destinations
 }
 
-// delivered returns the destination of a copy that arrives.
 func delivered(d delivery, reason string) Destination {
 	return Destination{
 		Address:   d.address,
@@ -85,7 +83,6 @@ func (a *agent) bounced(d delivery, why finding) Destination {
 	return dest
 }
 
-// deferred returns the destination of a copy that stays in the queue.
 func deferred(d delivery, why finding) Destination {
 	return explainedDestination(d.address, d.hop(), StatusDeferred, why)
 }

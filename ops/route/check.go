@@ -132,7 +132,6 @@ func (c *checker) evaluate(r rule) verdict {
 	}
 }
 
-// evaluateGeneric evaluates a restriction that is valid in any context.
 func (c *checker) evaluateGeneric(r rule) verdict {
 	switch r.Name {
 	case "permit":
@@ -261,7 +260,6 @@ func (c *checker) skipExternal(r rule) verdict {
 	return dunno
 }
 
-// explain records a step for the top-level list of sc.
 func (c *checker) explain(sc scope, format string, args ...any) {
 	c.recorder.explain(sc.list.Parameter, format, args...)
 }

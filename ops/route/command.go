@@ -15,7 +15,6 @@ const commandFilter = "smtpd_command_filter"
 // rejectFilter is the parameter with the tables that replace 4xx and 5xx replies.
 const rejectFilter = "smtpd_reject_filter_maps"
 
-// helo receives the EHLO command.
 func (s *smtpServer) helo() *rejection {
 	s.session.sawHelo = true
 	if s.session.helo == "" {

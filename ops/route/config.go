@@ -71,7 +71,6 @@ func (c *config) hasWord(name, word string) bool {
 	})
 }
 
-// hasReceiveOverride reports whether receive_override_options contains an option such as no_milters.
 func (c *config) hasReceiveOverride(option string) bool {
 	return c.hasWord("receive_override_options", option)
 }

@@ -109,7 +109,6 @@ func (p *postscreen) enforces(parameter string) bool {
 	return p.config.hasWord(parameter, "enforce") || p.config.hasWord(parameter, "drop")
 }
 
-// reject returns the rejection for a client on the denylist.
 func (p *postscreen) reject(actionParameter string) *rejection {
 	code := smtp.CodeMailboxUnavailable
 	if p.config.hasWord(actionParameter, "drop") {

@@ -120,7 +120,6 @@ func (q *queueManager) routeToFilter(rcpt recipient, filter string) delivery {
 	return d
 }
 
-// routeToDestination sends a recipient to the transport that its address resolves to.
 func (q *queueManager) routeToDestination(rcpt recipient) delivery {
 	d := delivery{recipient: rcpt}
 	if q.privacy.isForeign(rcpt.address) {
@@ -206,7 +205,6 @@ func (q *queueManager) recipientLimit(transport string) int {
 	return 0
 }
 
-// dispatchBatch returns where the copies for one batch end up.
 func (q *queueManager) dispatchBatch(batch []delivery) []Destination {
 	first := batch[0]
 	if q.file.held {

@@ -20,7 +20,6 @@ type message struct {
 	passes      []pass   // the SMTP services that it has been through
 }
 
-// A recipient is one envelope recipient.
 type recipient struct {
 	address string
 
@@ -44,13 +43,11 @@ type receipt struct {
 	handedOver []Destination
 }
 
-// A rejectedRecipient is a recipient that a service has not accepted.
 type rejectedRecipient struct {
 	address   string
 	rejection *rejection
 }
 
-// rejectAll adds the same rejection for several recipients.
 func (r *receipt) rejectAll(recipients []recipient, why *rejection) {
 	for _, rcpt := range recipients {
 		r.rejections = append(r.rejections, rejectedRecipient{

@@ -131,7 +131,6 @@ func (r *recorder) record(step Step, why finding) {
 	r.steps = append(r.steps, step)
 }
 
-// recordRoutine appends a step unless the recorder is muted.
 func (r *recorder) recordRoutine(step Step, why finding) {
 	if !r.muted {
 		r.record(step, why)
@@ -208,7 +207,6 @@ func (r *recorder) skip(c condition) {
 	}
 }
 
-// skipParameter records that the check in a parameter cannot be evaluated.
 func (r *recorder) skipParameter(parameter, reason string) {
 	r.skip(condition{
 		parameter: parameter,

@@ -255,7 +255,6 @@ func (d disposition) outcome() Outcome {
 	}
 }
 
-// replyLine returns the text for Result.Reply.
 func (d disposition) replyLine() string {
 	switch {
 	case d.rejection == nil:
@@ -267,7 +266,6 @@ func (d disposition) replyLine() string {
 	}
 }
 
-// verdict returns the sentence for Result.Verdict.
 func (d disposition) verdict() string {
 	switch d.outcome() {
 	case Rejected:
@@ -320,7 +318,6 @@ func (d disposition) destinationsWith(status Status, cause Cause) []Destination 
 	return matching
 }
 
-// summary returns the sentence for Result.Summary.
 func (d disposition) summary(skippedChecks []string) string {
 	var summary string
 	switch {

@@ -296,7 +296,6 @@ type privacy struct {
 	foreign  func(address string) bool    // see Tracer.Foreign; may be nil
 }
 
-// isRestricted reports whether anything is hidden from the caller.
 func (p *privacy) isRestricted() bool {
 	return p.hidden != nil
 }

@@ -306,7 +306,6 @@ func (s *session) isForPostmaster() bool {
 	return s.sawRcptTo && strings.EqualFold(s.recipient, postmaster)
 }
 
-// requestDeferIfPermit sets deferIfPermit, unless it is already set or warn_if_reject applies.
 func (s *session) requestDeferIfPermit(sc scope, deferral *rejection) {
 	if s.deferIfPermit == nil && !sc.warnOnly {
 		s.deferIfPermit = deferral
@@ -327,7 +326,6 @@ type scope struct {
 	depth    int              // the number of enclosing lists
 }
 
-// A rule is a restriction in its scope.
 type rule struct {
 	restriction.Restriction
 	scope

@@ -182,7 +182,6 @@ func (t *trace) stoppedBy(problem conf.Problem) *rejection {
 	return &rejection{finding: t.recorder.finding}
 }
 
-// describeAssumptions returns the sentences for Result.Assumes.
 func (t *trace) describeAssumptions(listener conf.Listener, env envelope) string {
 	cfg := t.tracer.Config
 	service := anyService

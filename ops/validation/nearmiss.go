@@ -90,7 +90,6 @@ func sendsMailTo(node tables.Node, state *fsm.State, names []string, domain stri
 	return false
 }
 
-// newSearch returns a search among the domains that a site may host.
 func (v *findings) newSearch(node tables.Node, site domains.Site) *nearmiss.Search {
 	sampled, largeTables := sampleDomains(site, v.targets)
 	aliasTables := site.AddressTables()

@@ -149,7 +149,6 @@ func (s *Site) IsCheckout() bool {
 	return !s.postfix.IsHost
 }
 
-// raftTable implements model.Tables.
 func (s *Site) raftTable(name string) *fsm.Table {
 	if loaded := s.raftFiles[name]; loaded != nil {
 		return loaded.Table

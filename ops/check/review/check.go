@@ -27,7 +27,6 @@ import (
 const hostsNotChecked = "the local tables and postraft.cf of the relays were not checked, because a token may not list them; " +
 	`run "postraft check" on a node, without a token`
 
-// currentTables returns the tables that this node serves now.
 func (r *Reviewer) currentTables() (model.Tables, error) {
 	state, err := r.config.Node.State()
 	if err != nil {

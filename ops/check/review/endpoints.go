@@ -31,7 +31,6 @@ func (h handlers) checkSite(r *gate.Request) (api.Review, error) {
 	return h.reviewer.Session(r.Session).Check(r.Context(), r.URL.Query()["table"])
 }
 
-// traceRoute reports what a relay's Postfix would do with a message.
 func (h handlers) traceRoute(r *gate.Request) (route.Result, error) {
 	r.SetWarnings(h.caveats(r.Session))
 	return h.reviewer.Session(r.Session).Route(r.Context(), route.Mail{

@@ -55,7 +55,6 @@ func policyFor(plan *tables.Plan, request service.WriteOptions) policy {
 	return p
 }
 
-// refusesProblems reports whether a problem refuses the plan.
 func (p policy) refusesProblems() bool {
 	return p.refusingTable != "" && !p.AcceptProblems
 }

@@ -132,7 +132,6 @@ func (v Viewer) routeOn(ctx context.Context, view *site.View, member *site.Membe
 	return result, err
 }
 
-// findMember returns the instance that a mail names.
 func findMember(view *site.View, mail route.Mail) (*site.Member, error) {
 	servers := view.Servers()
 	position := slices.IndexFunc(servers, func(server cluster.Server) bool { return server.Name == mail.Node || server.ID == mail.Node })
@@ -217,7 +216,6 @@ func (r *Reviewer) authorizeConfigDir(ctx context.Context, viewer Viewer, dir st
 	return nil
 }
 
-// authorizeRoute returns an error unless the caller may trace a message.
 func (v Viewer) authorizeRoute(mail route.Mail) error {
 	if mail.To == "" {
 		return api.Errorf(api.Usage, "the address is missing")

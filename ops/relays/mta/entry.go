@@ -159,7 +159,6 @@ func (e *entry) secondaries() []string {
 	return dirs
 }
 
-// newConfig returns the configuration that a snapshot and the agent's settings describe.
 func newConfig(snapshot *postfix.Snapshot, settings Settings, faults ...conf.ProxyFault) *conf.Config {
 	parameters := snapshot.Parameters
 	if !snapshot.Release.IsInstalled && settings.MailVersion != "" {

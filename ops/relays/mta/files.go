@@ -143,7 +143,6 @@ func asSeenByPostfix(path string, err error) error {
 	return err
 }
 
-// readFile reads a file that a parameter names.
 func (i *Instance) readFile(path string) ([]byte, error) {
 	contents, known := i.files[path]
 	if known {

@@ -27,7 +27,6 @@ type postmapReader struct {
 	versionOf func(table string) tableVersion
 }
 
-// A postmapTable is what a postmapReader knows about one table.
 type postmapTable struct {
 	version tableVersion             // before the first lookup
 	answers map[string]postmapAnswer // by key
@@ -47,7 +46,6 @@ func (t *postmapTable) noteRun(err error) {
 	t.lastFailure = err
 }
 
-// A postmapAnswer is the result of one lookup.
 type postmapAnswer struct {
 	value string
 	found bool

@@ -24,7 +24,6 @@ type hostProfile struct {
 	Failure   string            `json:"failure,omitempty"`  // why the present files of an instance cannot be used
 }
 
-// An instanceProfile describes one Postfix instance.
 type instanceProfile struct {
 	conf.Profile
 	Version string            `json:"version"`

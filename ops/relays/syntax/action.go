@@ -55,7 +55,6 @@ func invalidAction(why, hint string) []Fault {
 	return []Fault{{Kind: api.InvalidAction, Why: why, Hint: hint}}
 }
 
-// checkAccessAction checks a value of access(5).
 func (v Validator) checkAccessAction(value string) []Fault {
 	keyword, argument := SplitAction(value)
 	switch {
@@ -99,7 +98,6 @@ func (v Validator) checkKeyword(keyword string, actions []string, manual string)
 	return invalidAction(why, hintForWord(keyword, actions, manual+" for the actions"))
 }
 
-// checkArgument checks what follows an action.
 func (v Validator) checkArgument(keyword, argument string) []Fault {
 	name := strings.ToUpper(keyword)
 	takesAddress := name == "REDIRECT" || name == "BCC"

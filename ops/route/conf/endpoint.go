@@ -81,7 +81,6 @@ func hostAddresses(host string) []netip.Addr {
 	}
 }
 
-// interfaceAddresses returns the addresses in inet_interfaces.
 func (c *Config) interfaceAddresses() []netip.Addr {
 	hosts := dict.Words(c.Value("inet_interfaces"))
 	if len(hosts) == 0 {

@@ -106,7 +106,6 @@ func (s *Service) receivesMail() bool {
 	return s.command == "smtpd" || s.command == "postscreen" || s.command == "pickup"
 }
 
-// offersLogin reports whether clients of the service can authenticate.
 func (s *Service) offersLogin() bool {
 	return !s.disabled && s.Server().enabled("smtpd_sasl_auth_enable")
 }

@@ -202,7 +202,6 @@ func (s *Service) addFatal(parameter, message, hint string) {
 	})
 }
 
-// addBadValue records a parameter whose value the daemon refuses.
 func (s *Service) addBadValue(parameter, want string) {
 	message := fmt.Sprintf("%q is not a valid value of %s", s.Value(parameter), parameter)
 	s.addFatal(parameter, message, "use "+want)

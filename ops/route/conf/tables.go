@@ -88,7 +88,6 @@ func forDaemon(names map[string]string, command string) string {
 	return names[command]
 }
 
-// findAccessTables records the tables in the restriction lists and classes.
 func (s *Service) findAccessTables() {
 	for _, list := range s.restrictionLists() {
 		for _, r := range list.Parse(s.Value(list.Parameter)) {
@@ -210,7 +209,6 @@ func (s *Service) whyUnusable(parameter, opened string) (fault, hint string) {
 	}
 }
 
-// hintForMissing says how to create a table.
 func hintForMissing(table string) string {
 	typ, _, _ := strings.Cut(dict.TrimProxy(table), ":")
 	switch {
@@ -237,7 +235,6 @@ type proxyService struct {
 	raftOnly  bool            // the program is postraft's, and has no access to Postfix's own
 }
 
-// findProxy returns the proxymap or proxywrite service.
 func (c *Config) findProxy(nameParameter, defaultName, parameter string) proxyService {
 	p := proxyService{
 		name:      cmp.Or(c.Value(nameParameter), defaultName),

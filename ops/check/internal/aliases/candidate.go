@@ -55,7 +55,6 @@ func (cand *candidate) isDomain() bool {
 	return cand.kind == newDomain || cand.kind == domainRoute
 }
 
-// addressesOf returns the addresses that stand for the mail of a candidate.
 func (c *Checker) addressesOf(cand *candidate) []string {
 	switch {
 	case cand.kind == recipientList:

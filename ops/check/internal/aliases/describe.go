@@ -16,7 +16,6 @@ import (
 // maxNamedAddresses is how many undeliverable addresses a message names.
 const maxNamedAddresses = 3
 
-// describe returns the message and the hint for faults of one kind.
 func describe(cand *candidate, faults []fault, corrections []correction) (message, hint string) {
 	subject := findings.Shorten(cand.Key)
 	first := faults[0]

@@ -28,7 +28,6 @@ import (
 	"postraft/ops/route"
 )
 
-// domainEntries summarizes the added entries of one domain.
 type domainEntries struct {
 	first  model.Entry
 	keys   []string // the first few

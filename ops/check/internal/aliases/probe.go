@@ -41,7 +41,6 @@ func (c *Checker) mayHaveFault(cand *candidate) bool {
 	return slices.ContainsFunc(result.faults, func(f fault) bool { return f.kind != api.UnknownRecipient })
 }
 
-// probeWith is probe with a given tracer.
 func (c *Checker) probeWith(cand *candidate, tracer route.Tracer) outcome {
 	// A caller may be restricted to some domains. The trace passes through entries that it may not see, and outcome.isPrivate keeps them
 	// out of the message. But the trace of the caller's own entry stops at other domains, or it would reveal which addresses exist there.

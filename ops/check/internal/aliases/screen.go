@@ -242,7 +242,6 @@ func (s *screen) search(sources []source, keys []string, lookup func(route.Query
 	return match{}, nil
 }
 
-// sourcesOf returns the tables in a parameter.
 func (s *screen) sourcesOf(parameter string) []source {
 	sources, known := s.sources[parameter]
 	if known {

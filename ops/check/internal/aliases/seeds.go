@@ -134,7 +134,6 @@ func (c *Checker) seedRoute(key string) {
 	}
 }
 
-// seedRemoval adds the seeds for a deleted entry.
 func (c *Checker) seedRemoval(e model.Entry, uses model.Uses) {
 	if uses.TakesAddresses() || uses.HasRole(catalog.LocalAliases) {
 		c.seedAddress(e.Key)

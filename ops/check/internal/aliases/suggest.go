@@ -118,7 +118,6 @@ func firstDirectCorrection(corrections []correction, members string) correction 
 	return correction{}
 }
 
-// hintForUnknown says what to do about unknown recipients.
 func hintForUnknown(corrections []correction) string {
 	if len(corrections) == 0 {
 		return "add the address, or take it out of the aliases that name it"

@@ -34,7 +34,6 @@ type sampleGroup struct {
 	listError error // why total may lack some mailboxes, or nil
 }
 
-// samples returns the addresses to trace.
 func (g *sampleGroup) samples() []model.Entry {
 	all := slices.Concat(g.withoutAlias, g.withAlias)
 	return all[:min(len(all), g.quota)]

@@ -30,7 +30,6 @@ type victim struct {
 	after  delivery // with the causes in place
 }
 
-// A groupResult is the result of a comparison for one group.
 type groupResult struct {
 	victims   []victim
 	undecided string // why some sample could not be traced; empty if all could

@@ -28,7 +28,6 @@ func (c *Checker) ReroutedAddresses(transportEntries []model.Entry) []string {
 	return addresses
 }
 
-// firstReroutedOfEach returns the first rerouted address of each group that has one.
 func (c *Checker) firstReroutedOfEach(groups []*sampleGroup) []string {
 	var addresses []string
 	for _, group := range groups {

@@ -65,7 +65,6 @@ func (c *Checker) sampleGroups(causes []cause, baseline model.Tables, changedTab
 	return groups
 }
 
-// offerAll offers every address that can be listed.
 func (s *sampler) offerAll() {
 	for _, name := range s.FixedTables(catalog.Recipients) {
 		s.offerRaftTable(name)
@@ -98,7 +97,6 @@ func (s *sampler) offerAll() {
 	}
 }
 
-// offerRaftTable offers the keys of a raft table.
 func (s *sampler) offerRaftTable(name string) {
 	table := s.After(name)
 	for key := range table.After(nil) {

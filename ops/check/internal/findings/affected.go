@@ -59,7 +59,6 @@ func (f *Collector) withAddress(list []string, e model.Entry, address string) []
 	return append(list, address)
 }
 
-// addAffected fills Report.Affected.
 func (f *Collector) addAffected() {
 	// The changed addresses explain the troubled ones, so there is always room for one of them.
 	troubled := f.affected.troubled

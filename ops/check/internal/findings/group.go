@@ -48,7 +48,6 @@ func (f *Collector) Group() {
 	f.Report.Problems = grouped
 }
 
-// summarize returns one problem that stands for several.
 func summarize(group api.Problems) api.Problem {
 	var keys []string
 	for _, member := range group[:MaxExamples+1] {

@@ -224,7 +224,6 @@ func (c *Checker) accessKeyFlaw(e model.Entry, u model.Use) flaw {
 	}
 }
 
-// mailAccessKeyFlaw checks a key of an access table for senders or recipients.
 func (c *Checker) mailAccessKeyFlaw(e model.Entry, u model.Use) flaw {
 	if e.Key == strings.ToLower(u.Service.Value("smtpd_null_access_lookup_key")) {
 		return flaw{}

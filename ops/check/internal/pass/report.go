@@ -99,7 +99,6 @@ func IsAcceptedBy(remarks string, kind api.ProblemKind) bool {
 	return false
 }
 
-// remarksOn returns the notes and the comment of an entry.
 func (p *Pass) remarksOn(e model.Entry) string {
 	table := p.After(e.Table)
 	if table == nil {

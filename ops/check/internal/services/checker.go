@@ -114,7 +114,6 @@ func (c *Checker) reviewRelaying() {
 	c.reportNew(after.open, before.open)
 }
 
-// reviewFlow runs the flow test for a sample of the hosted domains.
 func (c *Checker) reviewFlow() {
 	recipients := c.RecipientPerDomain()
 	recipients = recipients[:min(len(recipients), maxSampledDomains)]

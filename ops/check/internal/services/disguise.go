@@ -146,7 +146,6 @@ func hasForgeableKeys(u model.Use) bool {
 	return u.Keys == catalog.SenderKeys || u.Keys == catalog.RecipientKeys || u.Restriction == heloAccess
 }
 
-// disguisesIn returns the disguises for one use of an access table.
 func (c *Checker) disguisesIn(u model.Use) []disguise {
 	name := c.RaftTable(u.Table)
 	table := model.BuiltInTable(u.Table)

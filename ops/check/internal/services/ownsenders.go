@@ -170,7 +170,6 @@ func inventedKeysByTable(service *conf.Service, sender string) map[string]string
 	return keys
 }
 
-// outcomeOf returns what becomes of the message in a simulated SMTP session.
 func outcomeOf(session attempt) sendOutcome {
 	if !session.isAccepted() || len(session.Destinations) == 0 {
 		return stopped

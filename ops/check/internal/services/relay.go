@@ -26,7 +26,6 @@ func distantClients() [][2]string {
 	}
 }
 
-// A relayVerdict says whether the services of an instance relay for strangers.
 type relayVerdict struct {
 	open        badAnswers
 	openToAll   int  // the number of services that need no disguise
@@ -37,7 +36,6 @@ type relayVerdict struct {
 	delegated badAnswers
 }
 
-// askRelaying tries to relay through each public service.
 func (c *Checker) askRelaying(tables model.Tables, disguises []disguise) relayVerdict {
 	var verdict relayVerdict
 	c.Batch(func() {

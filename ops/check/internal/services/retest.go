@@ -45,7 +45,6 @@ func (c *Checker) NoteKey(e model.Entry, uses model.Uses) {
 	}
 }
 
-// noteAccessKey is NoteKey for one use of an access table.
 func (c *Checker) noteAccessKey(e model.Entry, use model.Use) {
 	if isNullSenderKey(e.Key, use) {
 		c.retest.flow = true // The entry may refuse all bounces.

@@ -36,7 +36,6 @@ func (c *Checker) auditLogins(list parameterTables) {
 	}
 }
 
-// reportSkippedLogins reports the lines that postmap(1) leaves out.
 func (c *Checker) reportSkippedLogins(table tableContent) {
 	if len(table.skipped) == 0 {
 		return

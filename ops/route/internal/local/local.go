@@ -109,7 +109,6 @@ func Deliver(system System, request Request) []Action {
 	return d.actions
 }
 
-// A delivery is the work for one Request.
 type delivery struct {
 	system  System
 	request Request
