@@ -65,10 +65,6 @@ type disputes struct {
 	answeredAt time.Time // when the server has last answered any key
 }
 
-func newDisputes() *disputes {
-	return &disputes{byKey: map[string]*dispute{}}
-}
-
 // agree records that the server has given the answer of the copy.
 func (d *disputes) agree(key []byte) {
 	d.mu.Lock()
@@ -85,20 +81,17 @@ func (d *disputes) contradict(key []byte, disputed verdict) {
 	defer d.mu.Unlock()
 	d.answeredAt = time.Now()
 	known := d.byKey[string(key)]
+	// The keys that a copy merely lacks must not crowd out its wrong answers.
+	hasRoom := len(d.byKey) < maxDisputes/2 || disputed.isKnown && len(d.byKey) < maxDisputes
 	switch {
 	case known != nil && known.verdict == disputed:
 		known.seenAt = d.answeredAt
 		// Postfix may use another encoding than the reader, so only a difference in ASCII shows that they have different data.
 		isASCII := dict.IsASCII(key) && dict.IsASCII([]byte(disputed.answer.Value))
 		known.isConfirmed = known.isSettled && disputed.isKnown && isASCII
-	case known != nil || len(key) <= maxKeyLen && d.hasRoomLocked(disputed):
+	case known != nil || len(key) <= maxKeyLen && hasRoom:
 		d.byKey[string(key)] = &dispute{verdict: disputed, seenAt: d.answeredAt}
 	}
-}
-
-// hasRoomLocked keeps the keys that a copy merely lacks from crowding out its wrong answers.
-func (d *disputes) hasRoomLocked(disputed verdict) bool {
-	return len(d.byKey) < maxDisputes/2 || disputed.isKnown && len(d.byKey) < maxDisputes
 }
 
 // has reports whether a verdict is disputed. While there is no room for more disputes, any missing key may have been found.

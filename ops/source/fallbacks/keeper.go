@@ -64,10 +64,6 @@ type snapshot struct {
 	originals fallback.Originals
 }
 
-func (s *snapshot) hasSameTables(other *snapshot) bool {
-	return maps.Equal(s.copies, other.copies) && maps.Equal(s.originals, other.originals)
-}
-
 // New returns a Keeper, which has no copies until Attach and Refresh have been called. deleted is the last result of
 // UpdateDeletedDomains in the agent's previous run, and may be nil.
 func New(deleted fallback.DeletedDomains) *Keeper {
@@ -124,7 +120,7 @@ func (k *Keeper) Refresh() {
 		described.Definition = cmp.Or(k.rejectedDefinition(table), described.Definition)
 		next.disputes[table] = previous.disputes[table]
 		if next.disputes[table] == nil {
-			next.disputes[table] = newDisputes()
+			next.disputes[table] = &disputes{byKey: map[string]*dispute{}}
 		}
 		described.IsDistrusted = next.disputes[table].isAnyConfirmed()
 		// A daemon that reads the server itself would bounce the mail that smtpd(8) has accepted from the copy.
@@ -132,10 +128,11 @@ func (k *Keeper) Refresh() {
 		next.copies[name] = described
 	}
 	k.addOriginals(next, previous.originals)
-	if previous.originals == nil || !next.hasSameTables(previous) {
+	hasNewOriginals := previous.originals == nil || !maps.Equal(next.originals, previous.originals)
+	if hasNewOriginals || !maps.Equal(next.copies, previous.copies) {
 		k.current.Store(next)
 	}
-	if previous.originals == nil || !maps.Equal(next.originals, previous.originals) {
+	if hasNewOriginals {
 		k.parts.Relay.SaveOriginals(next.originals)
 	}
 }

@@ -152,7 +152,10 @@ func (b *batch) runOnce(ctx context.Context) {
 
 	b.read(ctx)
 	if b.effort == source.WhatIsDue && b.mayOverlookEmptyDatabase(ctx) {
-		b.discardRead()
+		for _, t := range b.tables { // This undoes step 1.
+			t.src.copyProgress.discardUpdate(t.reported)
+			t.syncState = syncState{}
+		}
 		b.effort = source.AllTables
 		b.read(ctx)
 	}
@@ -161,14 +164,6 @@ func (b *batch) runOnce(ctx context.Context) {
 	b.commit(ctx, slices.Concat(b.tables, withdrawn))
 	for _, t := range b.tables {
 		b.rememberForNextSync(t)
-	}
-}
-
-// discardRead undoes step 1.
-func (b *batch) discardRead() {
-	for _, t := range b.tables {
-		t.src.copyProgress.discardUpdate(t.reported)
-		t.syncState = syncState{}
 	}
 }
 

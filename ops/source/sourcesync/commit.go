@@ -36,7 +36,8 @@ func (b *batch) commit(ctx context.Context, all []*tableSync) {
 		}
 	}
 	for _, t := range slices.Concat(single, joint) {
-		b.commitAlone(ctx, t)
+		result, err := b.syncer.submit(ctx, b.service, b.request(t), t.entries)
+		b.finishImport(t, result, err)
 	}
 }
 
@@ -120,11 +121,6 @@ func (b *batch) finishJointImport(joint []*tableSync, result service.Result, err
 		b.syncer.proposals.withdraw(t.name())
 		b.finishImport(t, result, err)
 	}
-}
-
-func (b *batch) commitAlone(ctx context.Context, t *tableSync) {
-	result, err := b.syncer.submit(ctx, b.service, b.request(t), t.entries)
-	b.finishImport(t, result, err)
 }
 
 // finishImport records the outcome of an import. A fallback copy that stays behind has only had keys withdrawn, and keeps the error that it

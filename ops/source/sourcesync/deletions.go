@@ -72,7 +72,9 @@ func (b *batch) deletionCaseOf(ctx context.Context, t *tableSync) deletionCase {
 	}
 	if size := b.sizeOf(t); size.hasLostAll() {
 		facts.hasLostAll = true
-		facts.wasLarge = size.wasLarge() && b.service.ValidatesRecipients(ctx, t.nameInPostfix())
+		// A join can lose many keys with a single row, such as that of the only alias domain.
+		mayHaveLostManyRows := size.before >= catalog.MinEmptiedEntries && size.rowsLeft < catalog.MinEmptiedEntries
+		facts.wasLarge = mayHaveLostManyRows && b.service.ValidatesRecipients(ctx, t.nameInPostfix())
 		facts.isDatabaseWiped = b.isDatabaseEmpty() && b.hasLostRecipients(ctx)
 	}
 	return facts
@@ -105,11 +107,6 @@ type tableSize struct {
 
 func (s tableSize) hasLostAll() bool {
 	return s.before > 0 && s.isEmpty
-}
-
-// wasLarge reports whether many rows may be gone. A join can lose many keys with a single row, such as that of the only alias domain.
-func (s tableSize) wasLarge() bool {
-	return s.before >= catalog.MinEmptiedEntries && s.rowsLeft < catalog.MinEmptiedEntries
 }
 
 func (b *batch) sizeOf(t *tableSync) tableSize {

@@ -22,7 +22,6 @@ import (
 
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/source"
 )
 
 // A keepReason says why a copy keeps its answers although its sync has succeeded.
@@ -34,19 +33,14 @@ const (
 	keptForReplacement            // case 3
 )
 
-// keysChangedInDatabase returns the keys whose answers the database has added or changed. update is nil if the copy is up to date.
-func keysChangedInDatabase(update *source.FallbackUpdate) []string {
-	if update == nil || !update.ContinuesFinishedCopy {
-		return nil // While a copy is being filled, an added key is new only to the copy.
-	}
-	return slices.Concat(update.Added, update.Changed)
-}
-
 // prepareFallback sets either the entries to commit, or the reason to keep the present answers, or neither if nothing has changed. It
 // returns an error in case 1.
 func (b *batch) prepareFallback(t *tableSync) error {
-	update := t.outcome.Update
-	t.changedKeys = keysChangedInDatabase(update)
+	update := t.outcome.Update // It is nil if the copy is up to date.
+	// While a copy is being filled, an added key is new only to the copy.
+	if update != nil && update.ContinuesFinishedCopy {
+		t.changedKeys = slices.Concat(update.Added, update.Changed)
+	}
 	if err := b.checkLostAnswers(t); err != nil {
 		return err
 	}

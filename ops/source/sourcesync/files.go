@@ -203,7 +203,8 @@ func statusOfWatchers(watchers []watcher) importStatus {
 	hasWorkingWatcher := len(found.receipts) > 0
 	for _, w := range watchers {
 		current := w.cause()
-		if current == (cause{}) || hasWorkingWatcher && !w.hasFileInUse() {
+		hasFileInUse := w.IsAlive && w.State != filestate.Missing && w.State != filestate.Outdated
+		if current == (cause{}) || hasWorkingWatcher && !hasFileInUse {
 			continue
 		}
 		if found.cause == (cause{}) || current.warningDelay < found.cause.warningDelay {
@@ -211,10 +212,6 @@ func statusOfWatchers(watchers []watcher) importStatus {
 		}
 	}
 	return found
-}
-
-func (w watcher) hasFileInUse() bool {
-	return w.IsAlive && w.State != filestate.Missing && w.State != filestate.Outdated
 }
 
 func (w watcher) cause() cause {

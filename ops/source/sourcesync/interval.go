@@ -71,7 +71,9 @@ func (b *batch) intervalFor(t *tableSync, start, failingSince time.Time) time.Du
 	var interval time.Duration
 	switch {
 	case t.err != nil:
-		interval = took + min(retryPause(time.Since(failingSince)), t.src.table.Every)
+		// Meanwhile the table is stale, and Postfix defers unknown recipients, so the pause does not grow with source_interval.
+		pause := max(time.Since(failingSince)/retryFraction, minAdaptiveInterval)
+		interval = took + min(pause, DefaultInterval, t.src.table.Every)
 	case b.database == nil:
 		return t.src.usualInterval()
 	case slices.ContainsFunc(b.tables, func(other *tableSync) bool { return other.isTooSlow }):
@@ -84,12 +86,6 @@ func (b *batch) intervalFor(t *tableSync, start, failingSince time.Time) time.Du
 		interval = max(t.src.usualInterval(), min(fillCostFactor*took, t.src.table.Every))
 	}
 	return max(interval, b.readResult.MinInterval).Round(intervalPrecision)
-}
-
-// retryPause returns the pause after a failed sync, given how long the failure has lasted. Meanwhile the table is stale, and Postfix defers
-// unknown recipients, so the pause does not depend on source_interval.
-func retryPause(failingFor time.Duration) time.Duration {
-	return min(max(failingFor/retryFraction, minAdaptiveInterval), DefaultInterval)
 }
 
 // usualInterval returns the interval after a sync that has succeeded.

@@ -27,13 +27,6 @@ const (
 	slowLane
 )
 
-func (l lane) statementLimit() time.Duration {
-	if l == slowLane {
-		return 0
-	}
-	return quickLimit
-}
-
 // chooseLane moves a table that has just been read to the other lane, if it belongs there.
 func (b *batch) chooseLane(t *tableSync) {
 	if b.database.lane == quickLane {

@@ -45,8 +45,10 @@ func (b *batch) readDatabase(ctx context.Context) {
 		PostfixVersion: func() string { return b.syncer.postfixVersion.get(ctx) },
 		Effort:         b.effort,
 		Interval:       first.table.shortestInterval(),
-		StatementLimit: b.database.lane.statementLimit(),
 		UnreadSources:  b.unreadSources(),
+	}
+	if b.database.lane == quickLane {
+		request.StatementLimit = quickLimit
 	}
 	// The answer may take seconds while Postfix's configuration is being read, so all tables share it.
 	foldsUTF8 := sync.OnceValue(func() bool { return b.service.AllRelaysFoldUTF8(ctx) })

@@ -85,7 +85,9 @@ func (c *Coordinator) states(readers *readerStates) []api.SourceState {
 	for table, shared := range known.sources {
 		state := shared.describe()
 		reader, _ := shared.reader()
-		state.Definition = definitionID(key, cmp.Or(shared.assignment.Digest, reader.Digest))
+		if digest := cmp.Or(shared.assignment.Digest, reader.Digest); key != "" && digest != "" {
+			state.Definition = key + "." + digest // Table.Differs takes this apart.
+		}
 		state.AccountAdvice = reader.AccountAdvice
 		if err := shared.failure(); err != nil {
 			state.Error = err.Error()
@@ -123,6 +125,5 @@ func (s *Syncer) AskStates(ctx context.Context) []api.SourceState {
 		return []api.SourceState{}
 	}
 	c.update()
-	readers := c.askReaders(ctx)
-	return c.states(readers)
+	return c.states(c.askReaders(ctx))
 }

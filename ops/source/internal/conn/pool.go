@@ -149,7 +149,7 @@ func (p *Pool) beginReading(table Table) []string {
 
 	var up, down []string
 	for _, host := range p.hosts {
-		if host.idle != nil && host.idle.isExpired() {
+		if host.idle != nil && time.Since(host.idle.opened) > host.idle.maxAge {
 			closeIdle(host)
 		}
 		if host.isDown {

@@ -41,11 +41,11 @@ var (
 
 // challengeKeys returns distinct keys for a sample: those for the first row of each table, then those for the second, and so on.
 func challengeKeys(sample []SampleTable) []string {
-	maker := keyMaker{site: firstAddress(sample)}
+	site := firstAddress(sample) // It supplies the part of an address that a row lacks.
 	isMade := map[string]bool{}
 	var keys []string
 	for row := range rowsInTurn(sample) {
-		for _, key := range maker.keysOfRow(valuesOfRow(row)) {
+		for _, key := range keysOfRow(valuesOfRow(row), site) {
 			if mayBeInAddress(key) && !isMade[key] {
 				isMade[key] = true
 				keys = append(keys, key)
@@ -56,11 +56,6 @@ func challengeKeys(sample []SampleTable) []string {
 		}
 	}
 	return keys
-}
-
-// A keyMaker turns the values of a row into keys.
-type keyMaker struct {
-	site copytable.Key // supplies the part of an address that a row lacks
 }
 
 func rowsInTurn(tables []SampleTable) iter.Seq[[]string] {
@@ -103,17 +98,17 @@ func mayBeInAddress(text string) bool {
 }
 
 // keysOfRow returns each value as it is and as a part of an address. Other spellings and pairs of values follow.
-func (m keyMaker) keysOfRow(values []string) []string {
-	domain := m.site.Domain
+func keysOfRow(values []string, site copytable.Key) []string {
+	domain := site.Domain
 	if i := slices.IndexFunc(values, domainName.MatchString); i >= 0 {
 		domain = values[i]
 	}
 
 	var keys, variants []string
 	for i, value := range values {
-		keys = append(keys, m.addressesWith(value, domain)...)
+		keys = append(keys, addressesWith(value, domain, site)...)
 		for _, spelling := range otherSpellings(value) {
-			variants = append(variants, m.addressesWith(spelling, domain)...)
+			variants = append(variants, addressesWith(spelling, domain, site)...)
 		}
 		if i > 0 && isWord(values[i-1]) && isWord(value) {
 			variants = append(variants, values[i-1]+value+"@"+domain, values[i-1]+"."+value+"@"+domain)
@@ -127,15 +122,15 @@ func isWord(value string) bool {
 }
 
 // addressesWith returns a value, and the keys that it may be a part of, or that may be a part of it.
-func (m keyMaker) addressesWith(value, domain string) []string {
+func addressesWith(value, domain string, site copytable.Key) []string {
 	parts := copytable.Split(value, "")
 	switch {
 	case parts.At != "" && parts.User != "":
-		return []string{value, parts.User, parts.Domain, m.site.User + "@" + parts.Domain}
+		return []string{value, parts.User, parts.Domain, site.User + "@" + parts.Domain}
 	case parts.At != "":
-		return []string{value, parts.Domain, m.site.User + value}
+		return []string{value, parts.Domain, site.User + value}
 	case domainName.MatchString(value):
-		return []string{value, m.site.User + "@" + value, value + "@" + m.site.Domain} // It may be a name such as ann.lee.
+		return []string{value, site.User + "@" + value, value + "@" + site.Domain} // It may be a name such as ann.lee.
 	default:
 		return []string{value, value + "@" + domain}
 	}

@@ -118,8 +118,3 @@ func (u *update) isListed(probe copytable.Probe) bool {
 func (u *update) isUselessTemplate(probe string) bool {
 	return u.hasDoubt() && copytable.HasMarker(probe)
 }
-
-// isGeneralTemplate reports whether a probe is a template that depends only on the rows on which all probes depend.
-func (u *update) isGeneralTemplate(probe copytable.Probe) bool {
-	return copytable.HasMarker(probe.Key) && probe.Stamp == u.rule.CommonRows
-}

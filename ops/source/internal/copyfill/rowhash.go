@@ -30,11 +30,6 @@ func newRowHasher(use queryshape.Use, rows *Rows, joined []joinIndex) rowHasher 
 	return rowHasher{rows: rows, roles: roles, joined: joined}
 }
 
-// isName reports whether a cell may hold a part of a key.
-func (h rowHasher) isName(cell Cell) bool {
-	return h.roles[cell.Column]&queryshape.Name != 0
-}
-
 func (h rowHasher) hash(row []Cell) uint64 {
 	var sum uint64
 	for _, cell := range row {

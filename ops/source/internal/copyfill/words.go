@@ -151,7 +151,7 @@ func (c *wordCollector) addTable(use queryshape.Use, rows *Rows, joined []joinIn
 
 	for row := range rows.all {
 		for _, cell := range row {
-			if hasher.isName(cell) {
+			if hasher.roles[cell.Column]&queryshape.Name != 0 { // The cell may hold a part of a key.
 				c.addWords(cell.Value, noDigest)
 			}
 		}

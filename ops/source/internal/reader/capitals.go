@@ -63,23 +63,6 @@ func (r caseResult) needsCheck() bool {
 // caseResults caches the results for one table, by a hash of the query and the entry.
 type caseResults map[uint64]caseResult
 
-// A caseBudget counts the checks in one reading of a table.
-type caseBudget struct {
-	total    int
-	harmless int
-}
-
-func (b *caseBudget) hasRemaining() bool {
-	return b.total < maxCaseChecks && b.harmless < maxHarmlessCaseChecks
-}
-
-func (b *caseBudget) spend(result caseResult) {
-	b.total++
-	if !result.caseMatters {
-		b.harmless++
-	}
-}
-
 // correctCapitals removes the values that Postfix would never find from a table that has just been read.
 func (a *attempt) correctCapitals(ctx context.Context, t *task) error {
 	if len(t.sink.spellings) == 0 {
@@ -92,16 +75,19 @@ func (a *attempt) correctCapitals(ctx context.Context, t *task) error {
 
 	cached := a.history.caseResults[t.Name]
 	current := caseResults{}
-	var budget caseBudget
+	var checks, harmlessChecks int
 	for entry := range t.sink.capitalizedEntries {
 		id := xxh3.HashString(strings.Join(append([]string{lookup.Text, entry.spelling, entry.values}, entry.unfoldedKeys...), "\x00"))
 		result := cached[id]
-		if result.needsCheck() && budget.hasRemaining() {
+		if result.needsCheck() && checks < maxCaseChecks && harmlessChecks < maxHarmlessCaseChecks {
 			result, err = a.checkCase(ctx, t, lookup, entry)
 			if err != nil {
 				return err
 			}
-			budget.spend(result)
+			checks++
+			if !result.caseMatters {
+				harmlessChecks++
+			}
 		}
 		if result.caseMatters {
 			t.sink.replacements[entry.key] = []byte(result.correctValues)

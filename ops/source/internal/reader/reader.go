@@ -29,6 +29,7 @@ package reader
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -155,5 +156,6 @@ func (r *Reader) Read(ctx context.Context, request Request) Result {
 		return current.result(context.Cause(ctx), current.tasks)
 	}
 	r.history.Store(seen)
-	return current.result(err, current.unfinishedTasks())
+	unfinished := slices.DeleteFunc(slices.Clone(current.tasks), func(t *task) bool { return t.isFinished })
+	return current.result(err, unfinished)
 }

@@ -125,10 +125,6 @@ func (r *round) discard(group []*task) {
 	}
 }
 
-func (r *round) unfinishedTasks() []*task {
-	return slices.DeleteFunc(slices.Clone(r.tasks), func(t *task) bool { return t.isFinished })
-}
-
 // result returns the result of the round. err is the failure of the database, if any, and becomes the outcome of the affected tasks.
 func (r *round) result(err error, affected []*task) Result {
 	for _, t := range affected {
