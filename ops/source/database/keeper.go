@@ -1,14 +1,20 @@
 package database
 
 import (
+	"context"
 	"maps"
 	"slices"
 
+	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/fsm/standby"
 	"postraft/ops/host/task"
+	"postraft/ops/postfix/catalog"
+	"postraft/ops/relays/mta"
 	"postraft/ops/source"
 	"postraft/ops/source/dbsettings"
+	"postraft/ops/source/fallbacks"
+	"postraft/ops/source/internal/dependency"
 	"postraft/ops/source/sourcesync"
 	"postraft/ops/tables"
 	"postraft/proxy"
@@ -65,4 +71,31 @@ func savedDeletedDomains(config Config) fallback.DeletedDomains {
 		return nil
 	}
 	return settings.DeletedDomains
+}
+
+// watchUsage passes the usage to the keeper of the fallback copies whenever Postfix's configuration changes, until ctx ends.
+//
+// The safeguards for an outage depend on how the instances of this host use their SQL and LDAP tables. For example, a recently deleted key
+// is deferred if its table is in relay_domains, but not if it is in transport_maps.
+func (m *Manager) watchUsage(ctx context.Context) {
+	m.config.Postfix.Watch(ctx, func() {
+		usage := fallbacks.Usage{IsKnown: true}
+		for _, instance := range m.instancesInUse(ctx) {
+			addUsage(&usage, instance)
+			instance.Close()
+		}
+		m.keeper.SetUsage(usage)
+	})
+}
+
+func addUsage(usage *fallbacks.Usage, instance *mta.Instance) {
+	usage.Instances++
+	for _, use := range instance.Uses() {
+		if catalog.Named(use.Parameter).Role == catalog.Domains {
+			usage.DomainTables = append(usage.DomainTables, dict.TrimProxy(use.Table))
+		}
+	}
+	// The agent may not forward lookups to a table that proxy_read_maps lacks, and never sees those that a daemon makes directly.
+	usage.Unapproved = append(usage.Unapproved, instance.UnapprovedOriginals()...)
+	usage.OpenedDirectly = append(usage.OpenedDirectly, dependency.OpenedDirectly(instance.Setup)...)
 }

@@ -1,6 +1,7 @@
 package fallbacks
 
 import (
+	"sync"
 	"time"
 
 	"postraft/dict/fallback"
@@ -49,4 +50,24 @@ func (k *Keeper) outageOf(c fallback.Copy) (start time.Time, isOngoing bool) {
 		// FailingSince is from an earlier outage, so only a newer lookup shows that the server fails again.
 		return recovered, use.LastUsed.After(recovered)
 	}
+}
+
+// eventTimes remembers when an event has last happened for each name. The zero value is ready to use, and it is safe for concurrent use.
+type eventTimes struct {
+	byName sync.Map // of time.Time
+}
+
+func (e *eventTimes) record(name string) {
+	e.byName.Store(name, time.Now())
+}
+
+func (e *eventTimes) forget(name string) {
+	e.byName.Delete(name)
+}
+
+// last returns the zero time if there has been no event.
+func (e *eventTimes) last(name string) time.Time {
+	stored, _ := e.byName.Load(name)
+	at, _ := stored.(time.Time)
+	return at
 }

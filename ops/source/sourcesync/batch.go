@@ -19,7 +19,7 @@ import (
 //
 //  1. read reads all tables in one round of a source.Reader, so that they show one moment of the database (read.go).
 //  2. prepare decides what each table may lose (deletions.go), and which entries to import (sync.go, fallback.go).
-//  3. withdrawChangedKeys makes a copy that stays behind answer RETRY for the keys that have changed (withdraw.go).
+//  3. withdrawChangedKeys makes a copy that stays behind answer RETRY for the keys that have changed (fallback.go).
 //  4. commit imports the entries of all tables as one change (commit.go).
 
 // maxSyncAttempts is how often a batch is made if other syncs of its tables keep finishing during the read.

@@ -1,18 +1,29 @@
 package sourcesync
 
+// This file finds the tables that share a database, so that a node reads them with one connection. assign.go makes one node read them all.
+//
+// The tables of a database are read one after the other on one connection, so a slow query holds up all of them. A query that returns rows
+// without end would do so until its sync times out. So each table is in one of two lanes, which have a connection and a scheduler each:
+//
+//   - The quick lane reads its tables together, and allows each query quickLimit. All tables begin there.
+//   - The slow lane reads one table at a time, and allows it the whole timeout of a sync.
+//
+// A table that exceeds the limit moves to the slow lane, and is read again at once. It returns when a sync has been quick. On most sites the
+// slow lane is empty, and has no connection.
+
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"postraft/dict/base/wait"
 	"postraft/ops/source"
 	"postraft/ops/source/internal/loginpause"
 )
-
-// This file finds the tables that share a database, so that a node reads them with one connection. assign.go makes one node read them all.
 
 // A databaseReader reads the tables in one lane of a database for this node.
 type databaseReader struct {
@@ -100,4 +111,46 @@ func (c *Coordinator) tablesOf(ctx context.Context, database *databaseReader, wa
 	}
 	slices.SortFunc(found, func(a, b *trackedSource) int { return strings.Compare(a.table.Table, b.table.Table) })
 	return found
+}
+
+// quickLimit also bounds how long the server keeps its locks for a reader that vanishes during a query.
+const quickLimit = 10 * time.Second
+
+// A lane is one of the two connections to a database.
+type lane int
+
+const (
+	quickLane lane = iota
+	slowLane
+)
+
+// chooseLane moves a table that has just been read to the other lane, if it belongs there.
+func (b *batch) chooseLane(t *tableSync) {
+	if b.database.lane == quickLane {
+		if errors.Is(t.outcome.Err, source.ErrTooSlow) {
+			t.isTooSlow = true
+			t.src.setLane(slowLane)
+		}
+		return
+	}
+
+	// A fallback copy without an update may have skipped its large tables, so its time says nothing. The margin keeps a table from
+	// changing lanes back and forth.
+	hasReadAll := t.outcome.Reading != nil || t.outcome.Update != nil
+	if hasReadAll && b.readResult.Busy < quickLimit/2 {
+		t.src.setLane(quickLane)
+	}
+}
+
+func (o *trackedSource) setLane(next lane) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.lane = next
+}
+
+// readerKey says which databaseReader reads the source now.
+func (o *trackedSource) readerKey() readerKey {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return readerKey{login: o.login, lane: o.lane}
 }

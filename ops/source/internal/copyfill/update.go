@@ -34,7 +34,7 @@ type update struct {
 	rule    *copytable.Rule // maps a key to its probe; steps 2 and 5 may add a doubt to it
 	private privateNames    // what must be removed from a copy with an unfiltered sample; usually empty
 
-	// words describes the rows of the job. laterRows is nil unless a lookup has seen other rows; see laterrows.go.
+	// words describes the rows of the job. laterRows is nil unless a lookup has seen other rows; see ask.go.
 	words     copytable.Set
 	laterRows *rowIndex
 

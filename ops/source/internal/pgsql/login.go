@@ -3,6 +3,8 @@ package pgsql
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net/url"
 	"strings"
@@ -13,6 +15,7 @@ import (
 	"postraft/ops/source/internal/conn"
 	"postraft/ops/source/internal/dberr"
 	"postraft/ops/source/internal/tablecf"
+	"postraft/ops/source/internal/tlsclient"
 )
 
 // Open implements conn.Driver.
@@ -125,4 +128,26 @@ func withKeyword(text, keyword, value string) string {
 
 func isURI(text string) bool {
 	return strings.HasPrefix(text, "postgresql://") || strings.HasPrefix(text, "postgres://")
+}
+
+// verifyLikeLibpq makes sslmode=verify-full accept the names that libpq accepts, for all hosts of a configuration.
+func verifyLikeLibpq(config *pgx.ConnConfig) {
+	replaceNameCheck(config.TLSConfig)
+	for _, fallback := range config.Fallbacks {
+		replaceNameCheck(fallback.TLSConfig)
+	}
+}
+
+// replaceNameCheck changes a configuration that leaves the verification to Go. pgx does that only for verify-full.
+func replaceNameCheck(config *tls.Config) {
+	if config == nil || config.InsecureSkipVerify {
+		return
+	}
+	config.InsecureSkipVerify = true
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		if err := tlsclient.VerifyChain(state, config.RootCAs, x509.ExtKeyUsageServerAuth); err != nil {
+			return err
+		}
+		return tlsclient.VerifyPgSQLName(state.PeerCertificates[0], config.ServerName)
+	}
 }
