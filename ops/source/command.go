@@ -20,7 +20,6 @@ func (s Source) program() string {
 	return strings.Fields(s.what)[0]
 }
 
-// runCommand returns the content that a command prints.
 func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) (*Reading, error) {
 	output, outputWriter := io.Pipe()
 	var stderr tailBuffer

@@ -45,7 +45,6 @@ func (r keeperRelay) SaveOriginals(originals fallback.Originals) {
 	r.manager.config.Warnings.Report(failure, proxy.SaveOriginals(r.manager.config.RunDir, originals))
 }
 
-// keeperNode implements fallbacks.Node: it gives access to the raft tables.
 type keeperNode struct {
 	tables.Node
 }

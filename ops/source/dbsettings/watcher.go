@@ -244,7 +244,6 @@ func (w *Watcher) testAndApply(ctx context.Context, edits []*edit) {
 	}
 }
 
-// apply puts the merged settings of an edit into effect.
 func (w *Watcher) apply(e *edit) {
 	w.config.Store.replace(e.duplicate, e.settings, e.merged)
 	e.state = finished

@@ -25,7 +25,6 @@ import (
 // maxSyncAttempts is how often a batch is made if other syncs of its tables keep finishing during the read.
 const maxSyncAttempts = 3
 
-// A batch is one sync of some tables.
 type batch struct {
 	syncer   *Syncer
 	service  *service.Service
@@ -223,7 +222,6 @@ func (b *batch) loadState(ctx context.Context) (err error) {
 	return err
 }
 
-// origin returns where a table has been read.
 func (b *batch) origin(t *tableSync) origin {
 	return origin{Reader: b.service.Node().ID(), Host: t.outcome.Host}
 }

@@ -70,7 +70,6 @@ func (b *batch) request(t *tableSync) service.ImportRequest {
 	return request
 }
 
-// isSync reports whether a change has come from a source.
 func isSync(event tables.Event) bool {
 	return event.Way == fsm.WayServer
 }

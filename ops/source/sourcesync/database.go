@@ -33,7 +33,6 @@ type databaseReader struct {
 	batchLock wait.Lock // is held during a batch, from its read to its commit
 }
 
-// A readerKey identifies a databaseReader.
 type readerKey struct {
 	login string // see source.Source.Login
 	lane  lane

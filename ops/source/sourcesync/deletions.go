@@ -35,7 +35,6 @@ type deletionCase struct {
 	isDatabaseWiped bool // no table of the database has entries, although one had recipients or domains
 }
 
-// A deletionVerdict says what a sync may delete.
 type deletionVerdict int
 
 const (
@@ -89,7 +88,6 @@ func (b *batch) isForced(t *tableSync) bool {
 	return slices.ContainsFunc(b.tables, func(other *tableSync) bool { return other.options.Force })
 }
 
-// nameInPostfix returns the name by which main.cf knows a table.
 func (t *tableSync) nameInPostfix() dict.Name {
 	if t.isFallback() {
 		return t.src.table.Source.FallbackFor()

@@ -45,7 +45,6 @@ type syncStatus struct {
 	api.SyncLine
 }
 
-// forward lets the reader synchronize a table.
 func (c *Coordinator) forward(ctx context.Context, reader cluster.Server, request syncRequest, rows *atomic.Int64) (service.Result, error) {
 	answered, err := c.ask(ctx, reader.ID, question{Start: &request})
 	if errors.Is(err, peer.ErrNotDone) || errors.Is(err, cluster.ErrRefused) {

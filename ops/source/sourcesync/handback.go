@@ -40,7 +40,6 @@ type trialRead struct {
 	trialsHeld map[string]int // by key, the number of trials in a row that have held the entry
 }
 
-// rememberTrial records a successful trial of a table.
 func (b *batch) rememberTrial(t *tableSync) {
 	table, exists := b.state.Table(t.name())
 	if !exists || t.lineage == nil {

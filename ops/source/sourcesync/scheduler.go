@@ -48,7 +48,6 @@ type lastSync struct {
 	hasOwnSchedule bool
 }
 
-// A batchCause says why a batch begins.
 type batchCause int
 
 const (

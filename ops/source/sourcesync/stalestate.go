@@ -23,7 +23,6 @@ import (
 // awaitingSync is the reason why a table without a cause is stale.
 const awaitingSync = "it awaits its first sync after a restart, an outage or a restore"
 
-// A staleState is the state of one stale table.
 type staleState struct {
 	published api.StaleTable // it causes no warning while Transient is true
 	cause     cause          // the zero value if the table only awaits a receipt

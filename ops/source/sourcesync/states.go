@@ -66,7 +66,6 @@ func (r *readerStates) withAnswers(known *site, answers map[string]*answer) *rea
 	return &readerStates{answered: answered, progress: latest, since: since}
 }
 
-// addProgress completes a state with the last answer about its table.
 func (r *readerStates) addProgress(state *api.SourceState) {
 	latest := r.progress[state.Table]
 	state.Since = cmp.Or(r.since[state.Table], time.Now())

@@ -19,7 +19,6 @@ import (
 
 // This file turns what a batch has read of a source into the entries to import.
 
-// prepareSource sets the entries of a source that has been read.
 func (b *batch) prepareSource(ctx context.Context, t *tableSync) error {
 	reading := t.outcome.Reading
 	t.src.recordNotices(reading.Notices)

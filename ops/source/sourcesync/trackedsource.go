@@ -139,7 +139,6 @@ func (o *trackedSource) setEmptied(isEmptied bool) {
 	o.state.IsEmptied = isEmptied
 }
 
-// A syncStart describes the beginning of a sync.
 type syncStart struct {
 	at     time.Time
 	digest string // of the definition at that time
@@ -276,7 +275,6 @@ func (o *trackedSource) needsSync() bool {
 	return o.state.Failure == nil && (!o.state.HasRead || o.hasManualFailure)
 }
 
-// hasFailed reports whether the last recorded sync has failed.
 func (o *trackedSource) hasFailed() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -49,7 +49,6 @@ type Pool struct {
 	hosts      []*hostState // in the order of preference
 }
 
-// A hostState is what a Pool remembers of one host.
 type hostState struct {
 	name   string
 	idle   *Connection // or nil
@@ -63,7 +62,6 @@ type loginAtHost struct {
 	host  string
 }
 
-// A refusal is the error of a refused login, and its time.
 type refusal struct {
 	err error
 	at  time.Time

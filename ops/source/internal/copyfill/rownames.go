@@ -20,7 +20,6 @@ import (
 	"postraft/ops/source/internal/queryshape"
 )
 
-// rowNames are the names of one row, by their kinds.
 type rowNames struct {
 	addresses []copytable.Key
 	locals    []string

@@ -139,7 +139,6 @@ func withoutIgnorable(text string) string {
 	return string(slices.DeleteFunc([]byte(text), func(b byte) bool { return isIgnorable(rune(b)) }))
 }
 
-// hasIgnorableCharacter reports whether any of some packed cells has such a character.
 func hasIgnorableCharacter(cells []byte) bool {
 	for len(cells) > 0 {
 		const valueStart = 2 * numberSize // The column and the length come first.

@@ -27,7 +27,6 @@ import (
 // noProof marks a probe that has yet to be asked.
 const noProof = 0
 
-// An update holds the state of one call of Update.
 type update struct {
 	job     Job
 	entries *entries        // the stored copy, with the edits so far

@@ -25,7 +25,6 @@ type client struct {
 	pagingMu sync.Mutex // held during a paged search by findAll; slapd allows only one per connection
 }
 
-// A search has the parameters of one request.
 type search struct {
 	base       string
 	scope      int
@@ -89,7 +88,6 @@ func (c *client) findAll(query search) ([]*goldap.Entry, error) {
 	return entries, err
 }
 
-// send performs a single search request.
 func (c *client) send(query search, controls ...goldap.Control) (*goldap.SearchResult, error) {
 	request := &goldap.SearchRequest{
 		BaseDN:       query.base,

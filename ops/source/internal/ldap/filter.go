@@ -133,7 +133,6 @@ func squeezeBlanks(value []byte) []byte {
 	return bytes.Join(bytes.Fields(value), []byte(" "))
 }
 
-// cutPrefixFold is like bytes.CutPrefix, but ignores case.
 func cutPrefixFold(text []byte, prefix string) (rest []byte, ok bool) {
 	if len(text) < len(prefix) || !bytes.EqualFold(text[:len(prefix)], []byte(prefix)) {
 		return nil, false

@@ -90,7 +90,6 @@ func (r optionReader) read(path string, depth int) error {
 	return nil
 }
 
-// optionValue removes quotes, escapes and a comment.
 func optionValue(text string) string {
 	text = strings.TrimSpace(text)
 	isQuoted := text != "" && (text[0] == '"' || text[0] == '\'') && strings.Contains(text[1:], text[:1])

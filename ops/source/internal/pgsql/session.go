@@ -128,7 +128,6 @@ func (s *session) Begin(ctx context.Context, options conn.Transaction) error {
 	return s.exec(ctx, begin+s.setAllLimits()+setSavepoint)
 }
 
-// setAllLimits returns the statements that set the limits of the current transaction.
 func (s *session) setAllLimits() string {
 	limit := dict.StricterLimit(s.transaction.StatementLimit, s.accountsTimeLimit)
 	return s.setLimits + setLocal("statement_timeout", limit.Milliseconds())

@@ -19,7 +19,6 @@ const (
 	hiddenDoubt = "the server does not show the columns of its query"
 )
 
-// An analysis holds what is known about one SQL query.
 type analysis struct {
 	Matching
 	tree    *sqltree.Tree

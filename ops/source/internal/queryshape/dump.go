@@ -96,7 +96,6 @@ func findKeyCondition(tree *sqltree.Tree, only *sqltree.Select) *sqltree.Expr {
 	return nil
 }
 
-// A textEdit replaces a part of a query.
 type textEdit struct {
 	sqltree.Span
 	text string

@@ -41,7 +41,6 @@ type Shape struct {
 	search parsedSearch
 }
 
-// A parsedSQL is the result of parsing an SQL query.
 type parsedSQL struct {
 	dialect Dialect
 	tokens  []sqltree.Token

@@ -25,7 +25,6 @@ type contentHistory struct {
 	readTime time.Duration
 }
 
-// A copyHistory describes the earlier rounds of a fallback copy.
 type copyHistory struct {
 	// These identify the query. Another one starts a new history.
 	definition      string

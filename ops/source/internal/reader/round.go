@@ -24,7 +24,6 @@ const transactionStatements = 2
 // errAllFailed makes a round try the next host, although the connection works.
 var errAllFailed = errors.New("no table can be read")
 
-// A round holds the state of one call of Reader.Read.
 type round struct {
 	request Request
 	history *history

@@ -14,7 +14,6 @@ import (
 	"postraft/ops/source/internal/copyfill"
 )
 
-// A serverRows has the rows of one table on the server.
 type serverRows struct {
 	table     conn.ServerTable
 	snapshot  *copyfill.Rows // as of the round's snapshot
@@ -25,7 +24,6 @@ type serverRows struct {
 	serial int            // of that transaction
 }
 
-// A tableDemand says what the copies need of one table.
 type tableDemand struct {
 	columns map[string]bool
 	copies  []*task

@@ -75,7 +75,6 @@ func (s Subject) raftTablesByOriginal() map[string]string {
 	return raftTables
 }
 
-// databaseOf returns the description of the database that has a table.
 func (s Subject) databaseOf(table string) (database string, found bool) {
 	for database, tables := range s.Databases {
 		if slices.Contains(tables, table) {

@@ -78,7 +78,6 @@ func (r *Reader) canMatch(ctx context.Context, pattern queryshape.Pattern, table
 // drainTime is how long the rest of a result is skipped after an error.
 const drainTime = time.Second
 
-// dump passes the rows of a query for all entries to take.
 func (r *Reader) dump(ctx context.Context, query string, take RowFunc) error {
 	receiver := &rowReceiver{take: take, received: r.Work.Received}
 	err := r.Querier.Dump(ctx, r.Work, query, receiver.receive)

@@ -59,7 +59,6 @@ func (p *parser) peekAt(distance int) Token {
 	return p.tree.Tokens[p.next+distance]
 }
 
-// take reads the next token.
 func (p *parser) take() Token {
 	token := p.peek()
 	if !p.isAtEnd() {
