@@ -41,7 +41,7 @@ type Connection struct {
 	addresses []string // of those names, just before the login
 }
 
-// connect logs in to one host of a table. The error has no password, and is a database.ErrLoginRefused or a database.ErrUnreachable.
+// connect logs in to one host of a table. The error has no password, and is a dberr.ErrLoginRefused or a dberr.ErrUnreachable.
 func connect(ctx context.Context, table Table, host string) (*Connection, error) {
 	names := table.Driver.HostNames(table.File, host)
 	addresses, _ := resolve(ctx, names) // The login reports a name that does not resolve.

@@ -49,7 +49,7 @@ type Driver interface {
 	NoticeDeviations(file *tablecf.File, notes *tablecf.Notes)
 
 	// Open logs in to one of the hosts, within ConnectTimeout unless the file says otherwise. It adds any password that it takes from
-	// elsewhere to the notes. An error names the host, and is a database.ErrLoginRefused if it counts against the account.
+	// elsewhere to the notes. An error names the host, and is a dberr.ErrLoginRefused if it counts against the account.
 	Open(ctx context.Context, file *tablecf.File, host string, notes *tablecf.Notes) (Session, error)
 }
 

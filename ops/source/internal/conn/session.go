@@ -103,7 +103,7 @@ type Work struct {
 }
 
 // A TableReader runs the queries of one table. It must be called within a transaction. Its errors may contain a password. They are a
-// database.ErrWrites if the server has refused a change.
+// dberr.ErrWrites if the server has refused a change.
 type TableReader interface {
 	// Dump passes all entries to a sink, with the values of each key in the order in which Postfix gets them. The error may be a
 	// *RepeatError.

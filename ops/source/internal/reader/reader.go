@@ -57,7 +57,7 @@ type Request struct {
 	// UnreadSources has the present entries of the database's other sources, by name. Their addresses are worth looking up for a copy.
 	UnreadSources map[string]dict.Content
 
-	// StatementLimit is how long one query may take, before it fails with database.ErrTooSlow. Zero leaves it to the context's deadline.
+	// StatementLimit is how long one query may take, before it fails with dberr.ErrTooSlow. Zero leaves it to the context's deadline.
 	StatementLimit time.Duration
 
 	// Interval is the time between two rounds that the caller would like. It only affects Result.Advice.
