@@ -1,7 +1,7 @@
 package snapshotcmd
 
-// This file names what a restore changes besides entries. The counts of a restore do not show that a revoked token works again, or that a
-// table has lost "--on-problem refuse".
+// This file words what a restore does to each table and token. The counts of entries do not show that a revoked token works again, or that
+// a table has lost "--on-problem refuse".
 
 import (
 	"fmt"
@@ -13,6 +13,24 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
+
+// describePlannedRestore returns the sentences with which the preview of a restore opens on a terminal. There is one for each table that the
+// restore would create or drop, or whose entries it would change.
+func describePlannedRestore(report api.RestoreReport) []string {
+	var sentences []string
+	for _, table := range report.Changes {
+		counts := describe.CountsOfRestore(table)
+		switch {
+		case table.Created:
+			sentences = append(sentences, describe.PlannedCreation(table.Table, table.Added))
+		case table.Dropped:
+			sentences = append(sentences, "This would drop the table "+table.Table+", which is not in the snapshot.")
+		case counts != describe.EntryCounts{}:
+			sentences = append(sentences, describe.PlannedChange(table.Table, counts))
+		}
+	}
+	return sentences
+}
 
 // sideEffects returns a warning for each token that a restore changes, and for each table that gets other settings.
 func sideEffects(report api.RestoreReport) []string {

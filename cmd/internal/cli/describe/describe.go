@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"postraft/cluster"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
 )
@@ -50,6 +51,14 @@ func Author(node, token string) string {
 		return fmt.Sprintf("%s (%s)", node, token)
 	}
 	return screen.TextOrDash(node)
+}
+
+// LeaderCell returns the text of the column LEADER.
+func LeaderCell(member cluster.Member) string {
+	if member.Leader {
+		return "leader"
+	}
+	return ""
 }
 
 // ValueOr formats a value for the end of a line. It returns absent if the value is nil.
