@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -49,12 +50,9 @@ func (v Verifier) AuthenticateSession(ctx context.Context, credential string) (C
 	}
 
 	return v.verifyToken(ctx, name, func(stored storedToken) bool {
-		for _, key := range v.sessionKeys() {
-			if hmac.Equal([]byte(credential), []byte(signSession(key, name, expiry, stored.Hash))) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(v.sessionKeys(), func(key []byte) bool {
+			return hmac.Equal([]byte(credential), []byte(signSession(key, name, expiry, stored.Hash)))
+		})
 	})
 }
 

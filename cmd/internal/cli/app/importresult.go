@@ -44,14 +44,13 @@ func (a *App) PrintImport(done Confirmation, reply api.ImportReply) error {
 }
 
 func describePlannedImport(result tables.ImportResult) string {
-	counts := describe.CountsOfImport(result)
 	switch {
 	case !hasChangedTable(result):
 		return fmt.Sprintf("The table %s already has that content.", result.Table)
 	case result.Was == 0:
 		return describe.PlannedCreation(result.Table, result.Added)
 	default:
-		return describe.PlannedChange(result.Table, counts)
+		return describe.PlannedChange(result.Table, describe.CountsOfImport(result))
 	}
 }
 
@@ -78,8 +77,7 @@ func summarizeImport(action string, result tables.ImportResult) Confirmation {
 	if !hasChangedTable(result) {
 		return Confirmationf("Nothing was changed, because %s already has that content.", result.Table)
 	}
-	counts := describe.CountsOfImport(result)
-	return Confirmationf("%s: %s.", action, counts)
+	return Confirmationf("%s: %s.", action, describe.CountsOfImport(result))
 }
 
 // hasChangedTable reports whether an import had any effect. Modified only counts entries, while Differs covers the table as a whole.

@@ -220,7 +220,8 @@ func (n narrator) describeGroups(groups []recipientGroup, gainOrLoss direction) 
 
 // describeGroup returns a sentence such as "erin@example.com would get the mail for info@example.com."
 func (n narrator) describeGroup(group recipientGroup, gainOrLoss direction) string {
-	recipients := n.nameRecipients(group.recipients)
+	// The target of an alias domain, such as "@example.com", becomes "the same name in example.com".
+	recipients := n.joinNames(spellOutDomains(group.recipients, "the same name in "))
 	mail := n.nameMail(group.effects)
 	if slices.ContainsFunc(group.recipients, func(recipient string) bool { return strings.HasPrefix(recipient, "@") }) {
 		// "The same name" only makes sense after the address that it refers to.
@@ -302,12 +303,6 @@ func addressesOf(effects []api.Effect) []string {
 // nameAddresses lists the addresses to which mail is sent. "@example.com" becomes "any unlisted address in example.com".
 func (n narrator) nameAddresses(addresses []string) string {
 	return n.joinNames(spellOutDomains(addresses, "any unlisted address in "))
-}
-
-// nameRecipients lists the addresses at which mail arrives. The target of an alias domain, such as "@example.com", becomes "the same name
-// in example.com".
-func (n narrator) nameRecipients(recipients []string) string {
-	return n.joinNames(spellOutDomains(recipients, "the same name in "))
 }
 
 // spellOutDomains replaces the @ of each address of the form @DOMAIN with a phrase.

@@ -17,7 +17,6 @@ import (
 	"strings"
 	"time"
 
-	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
@@ -225,12 +224,12 @@ func (c *historyCommand) printWaysBack(ctx context.Context, oldest uint64) error
 		if history.Begin > 0 {
 			c.PrintWrappedf("The history may lack changes up to number %d.", history.Begin)
 		}
-		c.printWayBack("To undo a change of this entry:", entryUndoCommand(c.App, c.filter.Table, c.filter.Key).With("--index", "CHANGE"))
+		c.Printf("To undo a change of this entry:\n  %s", entryUndoCommand(c.App, c.filter.Table, c.filter.Key).With("--index", "CHANGE"))
 		return nil
 	}
 
-	c.printWayBack("To undo one change:", c.Suggest("undo --index CHANGE"))
-	c.printWayBack("To return the table to its state after a change:",
+	c.Printf("To undo one change:\n  %s", c.Suggest("undo --index CHANGE"))
+	c.Printf("To return the table to its state after a change:\n  %s",
 		c.Suggest("table restore", c.filter.Table).With("--at-version", "CHANGE"))
 	if history.From > oldest {
 		var restorable []string
@@ -243,9 +242,4 @@ func (c *historyCommand) printWaysBack(ctx context.Context, oldest uint64) error
 		c.PrintWrappedf("That is possible for these changes: %s.", strings.Join(restorable, ", "))
 	}
 	return nil
-}
-
-// printWayBack prints a command below its purpose.
-func (c *historyCommand) printWayBack(purpose string, command app.Suggestion) {
-	c.Printf("%s\n  %s", purpose, command)
 }

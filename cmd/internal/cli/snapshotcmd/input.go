@@ -42,10 +42,7 @@ func readSnapshotFile(a *app.App, name string) (*fsm.Snapshot, error) {
 		invalid.Summary = api.Classify(err).Summary
 		return nil, invalid
 	}
-	if err != nil {
-		return nil, err
-	}
-	return snapshot, nil
+	return snapshot, err
 }
 
 // openSnapshotFile returns the unpacked content of the file that an argument names. The caller must close it.

@@ -213,13 +213,13 @@ func (c *restoreCommand) announce(ctx context.Context, snapshot *io.SectionReade
 		return api.Review{}, err
 	}
 
-	asks := needsConfirmation(report)
-	if asks {
+	needsConfirmation := len(report.Problems) > 0 || len(sideEffects(report)) > 0 || slices.ContainsFunc(report.Changes, losesData)
+	if needsConfirmation {
 		c.showNewCounts(report)
 	}
 	c.warnOfDroppedTables(ctx, report)
 	c.WarnOfProblems(report.Review)
-	if !asks {
+	if !needsConfirmation {
 		return report.Review, nil
 	}
 	if agentWarning != "" {
@@ -275,11 +275,6 @@ func (c *restoreCommand) warnOfDroppedTables(ctx context.Context, report api.Res
 			c.Warnf("the restore drops table %s: %s; to keep it, restore only the other tables, with --table", table.Table, warning)
 		}
 	}
-}
-
-// needsConfirmation reports whether a restore does more than add entries that break nothing.
-func needsConfirmation(report api.RestoreReport) bool {
-	return len(report.Problems) > 0 || len(sideEffects(report)) > 0 || slices.ContainsFunc(report.Changes, losesData)
 }
 
 func losesData(table tables.RestoredTable) bool {

@@ -79,7 +79,7 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string, write tableex
 	if err != nil {
 		return err
 	}
-	selection, err := tableexport.Select(infos, tableexport.Exclusions{Sources: sources, Passwords: passwords})
+	selection, err := tableexport.Select(infos, sources, passwords)
 	if err != nil {
 		return err
 	}

@@ -31,22 +31,16 @@ type Selection struct {
 	passwords []string // the tables of passwords that get none
 }
 
-// Exclusions name the tables that get no file, besides the caches.
-type Exclusions struct {
-	Sources   map[string]string // has an element for each table that is synchronized from a source
-	Passwords []string
-}
-
-// Select selects the tables that people maintain.
-func Select(infos []fsm.TableInfo, excluded Exclusions) (Selection, error) {
+// Select selects the tables that people maintain. It leaves out the caches, the tables that are keys of sources, and those in passwords.
+func Select(infos []fsm.TableInfo, sources map[string]string, passwords []string) (Selection, error) {
 	var selection Selection
 	for _, info := range infos {
-		_, hasSource := excluded.Sources[info.Name]
+		_, hasSource := sources[info.Name]
 		switch {
 		case dict.IsReserved(info.Name):
 		case hasSource || info.Settings.IsCache():
 			selection.automatic = append(selection.automatic, info.Name)
-		case slices.Contains(excluded.Passwords, info.Name):
+		case slices.Contains(passwords, info.Name):
 			selection.passwords = append(selection.passwords, info.Name)
 		default:
 			file, err := tablefile.FileFor(info.Name, info.Type)

@@ -19,7 +19,7 @@ func TestWriteDir_Exclusions(t *testing.T) {
 	for _, name := range []string{"logins", "mailboxes", dict.TokenTable, "virtual"} {
 		infos = append(infos, fsm.TableInfo{Name: name, Type: dict.TypeHash})
 	}
-	selection, err := Select(infos, Exclusions{Sources: map[string]string{"mailboxes": "mysql"}, Passwords: []string{"logins"}})
+	selection, err := Select(infos, map[string]string{"mailboxes": "mysql"}, []string{"logins"})
 	if err != nil {
 		t.Fatal(err)
 	}
