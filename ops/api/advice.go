@@ -224,7 +224,6 @@ func missingTableAdvice(w Warning) string {
 	}
 }
 
-// postfixReloadCommand returns the command that reloads the Postfix instance in configDir.
 func postfixReloadCommand(configDir string) string {
 	if configDir == "/etc/postfix" {
 		return "postfix reload"

@@ -162,7 +162,6 @@ func (c *Client) certificateError(err *tls.CertificateVerificationError) error {
 		Advise("if postraft status --verbose on that host shows it, add: --api-fingerprint %s", fingerprint)
 }
 
-// dialError explains why no connection could be opened.
 func (c *Client) dialError(err *net.OpError) error {
 	switch {
 	case c.token != "":

@@ -9,7 +9,6 @@ import (
 	"postraft/ops/service/auth"
 )
 
-// verifier returns what identifies the callers of this node.
 func (s *Service) verifier() auth.Verifier {
 	return auth.Verifier{
 		Node: s.node,

@@ -9,7 +9,6 @@ import (
 	"postraft/cmd/internal/cli/app"
 )
 
-// A versionResult is the JSON result of "postraft version".
 type versionResult struct {
 	Version  string `json:"version"`
 	Commit   string `json:"commit"`

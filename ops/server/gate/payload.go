@@ -138,7 +138,6 @@ func describeJSONError(err error) string {
 	return fmt.Sprintf("%s has a JSON %s instead of %s", location, mismatch.Value, describeJSONType(mismatch.Type))
 }
 
-// describeJSONType names the JSON values that decode into a Go type.
 func describeJSONType(typ reflect.Type) string {
 	switch typ.Kind() {
 	case reflect.String:

@@ -220,7 +220,6 @@ func HasFormOfSecret(text string) bool {
 	return randomPart.MatchString(text)
 }
 
-// validateToken checks the names of a token, its tables and its domains.
 func validateToken(token api.Token) error {
 	if !IsTokenName(token.Name) {
 		return api.Errorf(api.BadData, "token name %.200q: want 1 to 128 of A-Z a-z 0-9 . _ - @ + '", token.Name)

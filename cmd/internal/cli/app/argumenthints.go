@@ -77,7 +77,6 @@ func (a *App) tableHint(cmd *cobra.Command, args []string) string {
 	return advice
 }
 
-// fileHint returns the hint for a file that cannot be opened.
 func (a *App) fileHint(cmd *cobra.Command, args []string, err *fs.PathError) string {
 	if errors.Is(err, syscall.ENOTDIR) && cmderr.CommandName(cmd) == "apply" {
 		return "for a single file, use: " + a.Suggest("table import NAME FILE").String()

@@ -135,7 +135,6 @@ func (c *initCommand) request(ctx context.Context) (setup.Request, error) {
 	return request, err
 }
 
-// readInvitation returns the text that --join names.
 func (c *initCommand) readInvitation(ctx context.Context) (string, error) {
 	if setup.ContainsInvitation(c.joinFile) && strings.Contains(c.joinFile, ":") {
 		return "", api.Errorf(api.Usage, "an invitation must not be an argument, where other users can see it").

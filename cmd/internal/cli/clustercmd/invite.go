@@ -16,7 +16,6 @@ type inviteCommand struct {
 	configFile string
 }
 
-// An inviteResult is the JSON result of "postraft invite".
 type inviteResult struct {
 	Invitation string `json:"invitation"`
 }

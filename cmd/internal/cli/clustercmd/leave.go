@@ -20,7 +20,6 @@ type leaveCommand struct {
 	yes bool
 }
 
-// A leaveResult is the JSON result of "postraft leave".
 type leaveResult struct {
 	Left string `json:"left"`
 }

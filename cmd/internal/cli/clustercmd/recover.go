@@ -28,7 +28,6 @@ type recoverCommand struct {
 	yes        bool
 }
 
-// A recoverResult is the JSON result of "postraft recover".
 type recoverResult struct {
 	Name      string          `json:"name"`
 	ID        string          `json:"id"`

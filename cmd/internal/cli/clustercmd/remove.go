@@ -8,7 +8,6 @@ import (
 	"postraft/cmd/internal/cli/app"
 )
 
-// A removeResult is the JSON result of "postraft remove".
 type removeResult struct {
 	Removed string `json:"removed"`
 }

@@ -10,7 +10,6 @@ import (
 	"postraft/ops/api"
 )
 
-// A transferResult is the JSON result of "postraft transfer-leader".
 type transferResult struct {
 	Leader string `json:"leader"`
 }

@@ -29,7 +29,6 @@ func (e *Usage) Error() string {
 	return withHint(e.Text, e.Hint)
 }
 
-// withHint appends a hint, which may be empty, to a message.
 func withHint(message, advice string) string {
 	if advice == "" {
 		return message

@@ -1,7 +1,5 @@
 package describe
 
-// This file describes the rights of a token.
-
 import (
 	"fmt"
 	"strings"

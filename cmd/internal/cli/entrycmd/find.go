@@ -50,7 +50,6 @@ func (c *findCommand) run(ctx context.Context, args []string) error {
 	return nil
 }
 
-// writeHit writes the name of the table, a tab, and the entry.
 func (c *findCommand) writeHit(out *bufio.Writer, hit tables.Hit) {
 	out.WriteString(hit.Table + "\t")
 	entryWriter(c.long)(out, hit.Entry)

@@ -19,7 +19,6 @@ type replaceCommand struct {
 	request tables.Replacement
 }
 
-// A replaceResult is the JSON result of "postraft replace".
 type replaceResult struct {
 	tables.Replaced
 	api.Review
@@ -142,7 +141,6 @@ func (c *replaceCommand) adviseOnSenderTables(skipped []tables.Skipped) {
 	c.PrintSteps("", "if the new address is to take the place of the old one as a sender too, run: "+command.String())
 }
 
-// printText prints each change, the tables that were skipped, and a summary.
 func (c *replaceCommand) printText(ctx context.Context, result tables.Replaced) {
 	for _, change := range result.Changes {
 		after := screen.FormatLastField([]byte(change.Value))

@@ -163,7 +163,6 @@ func decodeToken(name, stored []byte) *api.Token {
 	return &token
 }
 
-// describeEntryUndo says what an entry is after an undo.
 func (c *undoCommand) describeEntryUndo(ctx context.Context, table string, result undoEntryResult) app.Confirmation {
 	if !c.ShowsConfirmations() {
 		return app.Confirmation{}

@@ -32,7 +32,6 @@ func (l *statusLine) draw(write func()) {
 	l.isShown = true
 }
 
-// erase clears the line, if it is shown.
 func (l *statusLine) erase(terminal io.Writer) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

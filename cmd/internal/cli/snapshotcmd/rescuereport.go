@@ -22,7 +22,6 @@ type rescueInfo struct {
 	StandbyCopy     *standbyInfo `json:"standby_copy,omitempty"` // nil unless the tables come from there
 }
 
-// A standbyInfo is the JSON form of a rescue.Standby.
 type standbyInfo struct {
 	Confirmed     time.Time `json:"confirmed,omitzero"`
 	LogIndex      uint64    `json:"log_index"`
@@ -106,7 +105,6 @@ func (r *rescuedDir) describeGap() string {
 	}
 }
 
-// info returns the JSON result for the saved snapshot.
 func (r *rescuedDir) info(saved snapshotInfo) rescueInfo {
 	info := rescueInfo{
 		snapshotInfo:    saved,

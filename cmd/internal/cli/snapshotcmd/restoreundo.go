@@ -23,7 +23,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// A restoreUndo is the way back from one restore.
 type restoreUndo struct {
 	app   *app.App
 	index uint64 // of the restore

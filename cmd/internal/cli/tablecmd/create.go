@@ -11,7 +11,6 @@ import (
 	"postraft/fsm"
 )
 
-// A createResult is the JSON result of "postraft table create".
 type createResult struct {
 	Index   uint64   `json:"index"`
 	Changed bool     `json:"changed"`

@@ -118,7 +118,6 @@ func (c *diffCommand) diffRules(ctx context.Context, name string, content tablef
 	return printer.Count, printer.Finish(nil)
 }
 
-// A difference is one element of the result.
 type difference struct {
 	api.EntryChange
 	line int // the line number, for a rule

@@ -171,7 +171,6 @@ func (c *importCommand) send(ctx context.Context, agent *client.Client, name str
 	})
 }
 
-// withProgress advances a progress bar while entries are read.
 func withProgress(entries iter.Seq2[[]byte, []byte], bar *screen.Progress) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		count := 0

@@ -10,7 +10,6 @@ import (
 	"postraft/fsm"
 )
 
-// An infoResult is the JSON result of "postraft table info".
 type infoResult struct {
 	fsm.TableInfo
 	Aliases []string `json:"aliases"` // other names under which this agent serves the table

@@ -9,7 +9,6 @@ import (
 	"postraft/ops/api"
 )
 
-// A createResult is the JSON result of "postraft token create".
 type createResult struct {
 	Name  string `json:"name"`
 	Token string `json:"token"`

@@ -24,7 +24,6 @@ import (
 	"postraft/ops/api"
 )
 
-// A revokeResult is the JSON result of "postraft token revoke".
 type revokeResult struct {
 	Revoked string   `json:"revoked"`
 	Created []string `json:"created,omitempty"` // the tokens that the revoked one has created, which remain valid
