@@ -2,8 +2,15 @@ package kit
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
 	"time"
+
+	"postraft/dict/base/testkit"
 )
 
 // A Process is a running program whose end can be awaited with a time limit. It belongs to no test, so that any goroutine can use it.
@@ -57,4 +64,33 @@ func (p *Process) Wait(limit time.Duration) error {
 	case <-time.After(limit):
 		return fmt.Errorf("process %d still runs after %v", p.Cmd.Process.Pid, limit)
 	}
+}
+
+// Suspend sends SIGSTOP to a process, and waits until it has stopped. SIGCONT resumes it.
+//
+// The signal alone is not enough. The kernel gives it to one thread, and until that thread runs, the others continue to answer requests.
+func Suspend(t testing.TB, pid int) {
+	t.Helper()
+	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+		t.Fatalf("stop process %d: %v", pid, err)
+	}
+	testkit.Eventually(t, "the process has stopped", func() error { return checkStopped(pid) })
+}
+
+// checkStopped returns an error if a thread of the process can still run.
+func checkStopped(pid int) error {
+	paths, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+	if err != nil {
+		return err
+	}
+	for _, path := range paths {
+		status, err := os.ReadFile(path)
+		if err != nil {
+			return err // The thread has just exited, and the next check does not list it.
+		}
+		if !strings.Contains(string(status), "\nState:\tT") {
+			return fmt.Errorf("%s does not have the state T (stopped)", path)
+		}
+	}
+	return nil
 }
