@@ -26,8 +26,8 @@
 //
 // # Adding a setting
 //
-// Give it a field and a flag in internal/config, and a section in ops/docs/settings.md. If it names a file or an address, check that in
-// internal/preflight.
+// Give it a field and a flag in ops/agent/config, and a section in ops/docs/settings.md. If it names a file or an address, check that in
+// ops/agent/preflight.
 //
 //   - If a change needs a restart, it belongs in fixed.go. Pass it to its part where that is created, as in featureconfig.go.
 //   - Otherwise it belongs in reloadable.go. A part that must act on a change gets it in agent.applyReloadable or features.configure. A
