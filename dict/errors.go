@@ -21,37 +21,32 @@ var (
 
 	// ErrNoTable says that this node does not know the raft table. It is an ErrRetry, because the node may not have
 	// applied its creation yet.
-	ErrNoTable error = retryError("no such raft table")
+	ErrNoTable error = kindError{kind: ErrRetry, text: "no such raft table"}
 
 	// ErrUnknownOutcome says that a change was sent to the cluster and that its result is not known. It may have
 	// happened, or may still happen within seconds. It is an ErrRetry.
-	ErrUnknownOutcome error = retryError("the outcome is unknown")
+	ErrUnknownOutcome error = kindError{kind: ErrRetry, text: "the outcome is unknown"}
 
 	// ErrFull says that a write would exceed the memory limit for tables. It is an ErrRetry.
-	ErrFull error = retryError("the tables are full")
+	ErrFull error = kindError{kind: ErrRetry, text: "the tables are full"}
 
 	// ErrUnsupported says that a table uses a feature that Postfix has and this program does not. It is an ErrRetry, so
 	// that Postfix never takes it for "not found".
-	ErrUnsupported error = retryError("not supported")
+	ErrUnsupported error = kindError{kind: ErrRetry, text: "not supported"}
 
 	// ErrReadOnly says that the entries of such a table cannot be changed one by one. It is an ErrConfig.
-	ErrReadOnly error = configError("table cannot be updated entry by entry")
+	ErrReadOnly error = kindError{kind: ErrConfig, text: "table cannot be updated entry by entry"}
 )
 
-type retryError string
+// A kindError is an ErrRetry, ErrConfig or ErrBadSource for errors.Is. Its text says only what is wrong, because people read it.
+type kindError struct {
+	kind error
+	text string
+}
 
-func (e retryError) Error() string        { return string(e) }
-func (e retryError) Is(target error) bool { return target == ErrRetry }
+func (e kindError) Error() string        { return e.text }
+func (e kindError) Is(target error) bool { return target == e.kind }
 
-type configError string
-
-func (e configError) Error() string        { return string(e) }
-func (e configError) Is(target error) bool { return target == ErrConfig }
-
-// An invalidError is an ErrBadSource that says only what is wrong, because people read it.
-type invalidError string
-
-func invalidf(format string, args ...any) error { return invalidError(fmt.Sprintf(format, args...)) }
-
-func (e invalidError) Error() string        { return string(e) }
-func (e invalidError) Is(target error) bool { return target == ErrBadSource }
+func invalidf(format string, args ...any) error {
+	return kindError{kind: ErrBadSource, text: fmt.Sprintf(format, args...)}
+}
