@@ -58,11 +58,6 @@ func (b *bench) formCluster(agents []*agent) {
 	b.awaitCluster(agents)
 }
 
-func (a *agent) lookupClient() (requester, error) {
-	conn, err := dialProxymap(a.Socket("proxymap"), "raft:virtual")
-	return lookupClient{conn}, err
-}
-
 func (a *agent) updateClient() (requester, error) {
 	conn, err := dialProxymap(a.Socket("proxywrite"), "raft:virtual")
 	return updateClient{conn}, err

@@ -16,23 +16,25 @@ func lookups(b *bench) {
 	agents := b.startAgents(1)
 	agents[0].fillVirtual(entries, 0)
 	source := b.path("virtual")
-	servers := []server{{"postraft", func(int) (requester, error) { return agents[0].lookupClient() }}}
+	servers := []server{lookupServer("postraft", agents[0].Socket("proxymap"), "raft:virtual")}
 	if socket, err := b.startPostfix("lmdb:" + source); err != nil {
 		fmt.Fprintf(b.out, "LEFT OUT: the stock proxymap, which needs root, postfix and postfix-lmdb: %v\n", err)
 	} else {
-		servers = append(servers, server{"stock proxymap", func(int) (requester, error) {
-			conn, err := dialProxymap(socket, "lmdb:"+source)
-			return lookupClient{conn}, err
-		}})
+		servers = append(servers, lookupServer("stock proxymap", socket, "lmdb:"+source))
 	}
 	if runtime.GOOS == "linux" {
 		b.startMinimalServer(b.path("minimal"), source)
-		servers = append(servers, server{"minimal server", func(int) (requester, error) {
-			conn, err := dialProxymap(b.path("minimal"), minimalType+source)
-			return lookupClient{conn}, err
-		}})
+		servers = append(servers, lookupServer("minimal server", b.path("minimal"), minimalType+source))
 	}
 	kit.Must(b, b.compare([]int{1, 8, 64}, servers))
+}
+
+func lookupServer(name, socket, table string) server {
+	connect := func(int) (requester, error) {
+		conn, err := dialProxymap(socket, table)
+		return lookupClient{conn}, err
+	}
+	return server{name: name, connect: connect}
 }
 
 // startPostfix makes the databases of the lmdb tables and starts a private Postfix instance with nothing but the stock proxymap(8).

@@ -56,8 +56,7 @@ func exportSnapshot(b *bench) {
 		imports = append(imports, took)
 		node.postraft("snapshot", "save", backup)
 		node.postraft("table", "drop", "virtual")
-		took = timeExport(node, backup)
-		exports = append(exports, took)
+		exports = append(exports, timeExport(node, backup))
 	}
 	b.row("export", "import", "ratio")
 	b.row(spread(exports), spread(imports), ratio(exports, imports))

@@ -31,11 +31,9 @@ func propagation(b *bench) {
 
 	var ours, theirs []time.Duration
 	for entry := range b.rounds {
-		took := b.changeInCluster(follower, agents, entry)
-		ours = append(ours, took)
+		ours = append(ours, b.changeInCluster(follower, agents, entry))
 		if hasPeer {
-			took = b.changeInFiles(entry)
-			theirs = append(theirs, took)
+			theirs = append(theirs, b.changeInFiles(entry))
 		}
 	}
 	if !hasPeer {

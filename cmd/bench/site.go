@@ -64,8 +64,7 @@ func (b *bench) startSites() ([]*contender, []pairing) {
 		return contenders, pairings
 	}
 
-	tablePrefix := b.startMariaDB()
-	sql := b.startSite("sql", tablePrefix, few)
+	sql := b.startSite("sql", b.startMariaDB(), few)
 	withSQL := pairing{name: "few, proxy:mysql:", ours: fewRules.ours, theirs: sql}
 	return append(contenders, sql), append(pairings, withSQL)
 }

@@ -20,11 +20,9 @@ import (
 	"postraft/ops/client"
 )
 
-const (
-	// stopTimeout is how long an agent may take to stop before it is killed. It is longer than
-	// the agent's own limit for a graceful shutdown.
-	stopTimeout = 6 * time.Second
-)
+// stopTimeout is how long an agent may take to stop before it is killed. It is longer than
+// the agent's own limit for a graceful shutdown.
+const stopTimeout = 6 * time.Second
 
 // A Node is one agent of a Cluster.
 type Node struct {
