@@ -106,13 +106,10 @@ func (l *conditionList) costs() []int {
 	for i, c := range l.all {
 		list := l.literalsOf(c)
 		for _, literal := range c.literals {
-			costs[i] += uses[list][literal] * lengthPenalty(list.texts[literal])
+			// The cost grows fourfold with each byte that a literal is shorter than four.
+			missingBytes := max(0, 4-len(list.texts[literal]))
+			costs[i] += uses[list][literal] << (2 * missingBytes)
 		}
 	}
 	return costs
-}
-
-// lengthPenalty grows fourfold with each byte that a literal is shorter than four.
-func lengthPenalty(text string) int {
-	return 1 << (2 * max(0, 4-len(text)))
 }

@@ -120,7 +120,8 @@ func Load(r io.Reader, typ string, opts dict.SourceOptions) (content dict.Conten
 	if !opts.Verbatim {
 		r = dict.Clean(r)
 	}
-	text, err := readText(opts.Memory, r, typ)
+	// The meter stops the reading as soon as the compiled rules would be too large.
+	text, err := io.ReadAll(io.TeeReader(r, &footprintMeter{typ: typ, input: opts.Memory.NewInput()}))
 	if err != nil {
 		return nil, nil, err
 	}

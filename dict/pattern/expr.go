@@ -41,19 +41,6 @@ type lookup struct {
 	groups    []int
 }
 
-func newExprTable(entries []entry, rules []exprRule, index *index) *exprTable {
-	t := &exprTable{
-		entries: entries,
-		rules:   rules,
-		index:   index,
-		lookups: &sync.Pool{},
-	}
-	for i := range rules {
-		t.highestGroup = max(t.highestGroup, rules[i].result.highestGroup)
-	}
-	return t
-}
-
 func (t *exprTable) bytes() int64 {
 	size := memsize.Of[exprTable]() + memsize.Slice(t.rules) + t.index.bytes()
 	for i := range t.rules {

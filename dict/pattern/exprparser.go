@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"postraft/dict"
 	"postraft/dict/pattern/internal/regex"
@@ -216,5 +217,14 @@ func (p *exprParser) compile(d delimited) (expression, error) {
 
 func (p *exprParser) build(entries []entry) table {
 	rules := slices.Clone(p.rules)
-	return newExprTable(entries, rules, newIndex(entries, rules, &p.conditions))
+	t := &exprTable{
+		entries: entries,
+		rules:   rules,
+		index:   newIndex(entries, rules, &p.conditions),
+		lookups: &sync.Pool{},
+	}
+	for i := range rules {
+		t.highestGroup = max(t.highestGroup, rules[i].result.highestGroup)
+	}
+	return t
 }

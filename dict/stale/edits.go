@@ -76,13 +76,10 @@ func (s *Search) RecordEdit(rule *Rule, miss Miss, edit Edit) {
 	// The agent may see no miss in the edited table in time: Postfix may read a local copy of that table, or look there only later.
 	// So the misses in any table that can reject a recipient count too.
 	isRelevant := miss.RaftTable == edit.Table || rule.canReject(miss.Table)
-	if isRelevant && !s.hasEditOf(edit.Table) && rule.isAddedBy(edit, s.key) {
+	hasSameTable := func(other Edit) bool { return other.Table == edit.Table }
+	if isRelevant && !slices.ContainsFunc(s.edits, hasSameTable) && rule.isAddedBy(edit, s.key) {
 		s.edits = append(s.edits, edit)
 	}
-}
-
-func (s *Search) hasEditOf(raftTable string) bool {
-	return slices.ContainsFunc(s.edits, func(edit Edit) bool { return edit.Table == raftTable })
 }
 
 // Edits returns the edits that add the current recipient. The result is valid until the next call of another method.
