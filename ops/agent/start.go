@@ -31,11 +31,9 @@ import (
 	"postraft/proxy/master"
 )
 
-const (
-	// catchUpTimeout is how long the agent lets Postfix wait for a node that is catching up. After
-	// that it accepts connections, and answers from stale tables until the node is ready.
-	catchUpTimeout = time.Second
-)
+// catchUpTimeout is how long the agent lets Postfix wait for a node that is catching up. After
+// that it accepts connections, and answers from stale tables until the node is ready.
+const catchUpTimeout = time.Second
 
 // open creates the parts of the agent, each from the earlier ones. It answers neither Postfix nor the API yet. The caller must call close,
 // even after an error.

@@ -85,7 +85,10 @@ func (s *Settings) addFixedFlags() {
 	s.addTableFlags()
 	s.addPostfixFlags()
 	s.addHTTPFlags()
-	s.addObsoleteFlags()
+
+	// A stored postraft.cf may have this obsolete setting, and an unknown one would stop the agent.
+	s.Flags.Var(single(new(string), "wal|bolt", "", text(oneOf("wal", "bolt"))), "log-store", "")
+	s.Flags.MarkHidden("log-store")
 }
 
 func (s *Settings) addProcessFlags() {
@@ -217,10 +220,4 @@ func (s *Settings) addHTTPFlags() {
 		"header in which a reverse proxy names the person who has logged in (default: off)")
 	s.Flags.Var(single(&s.fixed.APIProxySecretFile, "FILE", "", text()), "api-proxy-secret-file",
 		"secret that the proxy must send for --api-user-header to count")
-}
-
-// addObsoleteFlags adds the hidden settings that a stored postraft.cf may have. An unknown setting would stop the agent.
-func (s *Settings) addObsoleteFlags() {
-	s.Flags.Var(single(new(string), "wal|bolt", "", text(oneOf("wal", "bolt"))), "log-store", "")
-	s.Flags.MarkHidden("log-store")
 }

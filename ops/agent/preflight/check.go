@@ -68,8 +68,12 @@ func Check(ctx context.Context, settings *config.Settings, loadErr error) *Repor
 	c.checkVoters()
 	c.checkTableFiles(ctx)
 	c.checkAPICertificate()
-	c.checkProxyLogin()
-	c.checkSyslog()
+	if login := c.fixed.ProxyLogin(); login != nil && c.fixed.API != "" {
+		c.add(config.LoadProxyLogin(login))
+	}
+	if c.fixed.Syslog {
+		c.add(logging.CheckSyslog())
+	}
 	return &c.Report
 }
 
@@ -203,16 +207,4 @@ func (c *checker) checkAPICertificate() {
 	}
 	_, err := c.fixed.APICertificate.Load()
 	c.add(err)
-}
-
-func (c *checker) checkProxyLogin() {
-	if login := c.fixed.ProxyLogin(); login != nil && c.fixed.API != "" {
-		c.add(config.LoadProxyLogin(login))
-	}
-}
-
-func (c *checker) checkSyslog() {
-	if c.fixed.Syslog {
-		c.add(logging.CheckSyslog())
-	}
 }
