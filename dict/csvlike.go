@@ -45,7 +45,6 @@ func (s *csvSign) add(line int) {
 	s.count++
 }
 
-// add takes the next logical line.
 func (t *csvTally) add(line LogicalLine) {
 	text := line.Text
 	if line.Comment {

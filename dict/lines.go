@@ -103,7 +103,6 @@ func skipBlanks(text []byte) []byte {
 	return text
 }
 
-// trimBlanks removes Blanks from both ends of a text.
 func trimBlanks(text []byte) []byte {
 	for len(text) > 0 && IsBlank(text[len(text)-1]) {
 		text = text[:len(text)-1]

@@ -90,7 +90,6 @@ type span struct {
 	from, to int
 }
 
-// withoutComments returns the span without the comments at its ends.
 func (s span) withoutComments(tokens []token) span {
 	for s.from < s.to && tokens[s.from].kind == commentToken {
 		s.from++

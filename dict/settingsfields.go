@@ -36,7 +36,6 @@ func (s *Settings) field(name string) reflect.Value {
 	return reflect.ValueOf(s).Elem().FieldByName(name)
 }
 
-// field is the counterpart of Settings.field.
 func (c *SettingsChange) field(name string) reflect.Value {
 	return reflect.ValueOf(c).Elem().FieldByName(name)
 }

@@ -48,7 +48,6 @@ type Clock interface {
 	Now() time.Time
 }
 
-// refusesCSV reports whether text that looks like CSV is an error.
 func (o SourceOptions) refusesCSV() bool {
 	return !o.IsText && !o.Verbatim && !o.Aliases
 }
@@ -101,7 +100,6 @@ func readSource(r io.Reader, opts SourceOptions, found *Diagnostics, emit func(s
 	return commented, nil
 }
 
-// A lineReader turns logical lines into entries.
 type lineReader struct {
 	opts   SourceOptions
 	found  *Diagnostics

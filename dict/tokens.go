@@ -27,7 +27,6 @@ type token struct {
 	start, end int    // its position in the scanned text
 }
 
-// isOneOf reports whether the token is one of the given special characters.
 func (t token) isOneOf(operators string) bool {
 	return t.kind == operatorToken && strings.Contains(operators, t.text)
 }
@@ -71,7 +70,6 @@ func scanTokens(text string) []token {
 	return tokens
 }
 
-// cutToken removes the token at the start of s.
 func cutToken(s string) (t token, rest string) {
 	switch {
 	case s[0] == '(':

@@ -13,7 +13,6 @@ import (
 	"postraft/ops/client"
 )
 
-// An agent is a node of a cluster.
 type agent struct {
 	*kit.Agent
 	bench *bench
@@ -106,7 +105,6 @@ func (b *bench) awaitCluster(agents []*agent) {
 	kit.Must(b, err)
 }
 
-// leaderAndFollower returns the agent that leads, and another one.
 func (b *bench) leaderAndFollower(agents []*agent) (leader, follower *agent, err error) {
 	for _, a := range agents {
 		if s, err := a.api.Status(b.ctx); err == nil && s.State == "leader" {

@@ -82,7 +82,6 @@ func (b *bench) writeMainCF(settings string) {
 	kit.WriteSettled(b, b.path("main.cf"), "compatibility_level = 3.6\n"+settings)
 }
 
-// row prints a line of a table.
 func (b *bench) row(cells ...any) {
 	line := ""
 	for _, cell := range cells {
@@ -111,7 +110,6 @@ func (b *bench) start(program string, args ...string) *kit.Child {
 	return kit.StartChild(b, nil, exec.Command(program, args...))
 }
 
-// waitFor calls check until it succeeds.
 func (b *bench) waitFor(what string, check func() error) error {
 	return b.poll(what, 5*time.Millisecond, time.Minute, check)
 }

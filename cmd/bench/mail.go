@@ -37,7 +37,6 @@ func mailTables() map[string]string {
 	}
 }
 
-// writeMailTables writes the source text and the lmdb database of each table.
 func (b *bench) writeMailTables() {
 	b.writeMainCF("")
 	for name, text := range mailTables() {

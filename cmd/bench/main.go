@@ -114,7 +114,6 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	return errors.Join(failed...)
 }
 
-// processorModel returns the name that Linux reports for the processors.
 func processorModel() string {
 	info, _ := os.ReadFile("/proc/cpuinfo") // Other systems lack the file.
 	for line := range strings.Lines(string(info)) {

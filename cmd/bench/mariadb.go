@@ -16,7 +16,6 @@ dbname = mail
 query = SELECT value FROM %s WHERE name = '%%s'
 `
 
-// hasMariaDB reports whether the server and Postfix's driver for it are installed.
 func hasMariaDB() bool {
 	_, err := exec.LookPath("mariadbd")
 	return err == nil && hasTableType("mysql")

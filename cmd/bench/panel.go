@@ -64,7 +64,6 @@ func panelQueries() map[string]string {
 	}
 }
 
-// A panelDatabase is a MariaDB server with the panelSchema.
 type panelDatabase struct {
 	server     *kit.Child
 	socket     string
@@ -89,7 +88,6 @@ func (b *bench) startPanel(name string, mailboxes int) *panelDatabase {
 	return panel
 }
 
-// withOtherFiles returns the same database with another set of files.
 func (p panelDatabase) withOtherFiles(name string) *panelDatabase {
 	p.filePrefix += name + "-"
 	return &p
@@ -134,7 +132,6 @@ func (p panelDatabase) countQueries(b *bench) int {
 	return count
 }
 
-// countQueriesDuring returns how many statements the server receives during some work.
 func (p panelDatabase) countQueriesDuring(b *bench, work func()) int {
 	before := p.countQueries(b)
 	work()

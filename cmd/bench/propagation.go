@@ -46,7 +46,6 @@ func propagation(b *bench) {
 	b.row(spread(ours), spread(theirs), ratio(theirs, ours))
 }
 
-// changedValue is the value that an entry gets.
 func changedValue(entry int) string {
 	return fmt.Sprintf(valueFormat, entries+entry)
 }

@@ -70,7 +70,6 @@ func (c *proxymapConn) ask(attributes []string, want ...string) error {
 	return nil
 }
 
-// A lookupClient looks entries up.
 type lookupClient struct{ *proxymapConn }
 
 func (c lookupClient) request(entry int) error {

@@ -15,7 +15,6 @@ import (
 // idleFactor is how many times longer than the option --time the idle relays are watched.
 const idleFactor = 40
 
-// A healthySite is a relay with its database and its agent.
 type healthySite struct {
 	*contender
 	panel  *panelDatabase

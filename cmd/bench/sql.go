@@ -66,7 +66,6 @@ func (b *bench) compareWithoutServer(a *agent, plain, ours *contender) {
 	configure("")
 }
 
-// compareWithPlain measures both relays, and prints a row.
 func (b *bench) compareWithPlain(name string, plain, ours *contender) {
 	for _, c := range []*contender{plain, ours} {
 		c.rates = nil
@@ -123,7 +122,6 @@ func postfixadminQueries() map[string]string {
 	return queries
 }
 
-// postfixadminSite compares a migrated postfixadmin site with plain Postfix.
 func postfixadminSite(b *bench) {
 	b.compareSQLSite(func(panel *panelDatabase) {
 		panel.queries = postfixadminQueries()

@@ -13,7 +13,6 @@ import (
 	"postraft/proxy/master"
 )
 
-// A standbyRelay is a relay with --standby, and its agent.
 type standbyRelay struct {
 	*relay
 	agent *agent

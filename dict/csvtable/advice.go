@@ -191,7 +191,6 @@ func (l *layout) remedies(proposals ...proposal) []dict.Remedy {
 	return append(slices.Compact(remedies), general)
 }
 
-// purpose says what a proposal would do.
 func (l *layout) purpose(p proposal) string {
 	var text string
 	switch {

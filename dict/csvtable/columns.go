@@ -73,7 +73,6 @@ func (s columnSet) within(width int) iter.Seq[int] {
 // A selection has the columns of each field.
 type selection [fieldCount]columnSet
 
-// has reports whether a column belongs to any field.
 func (s *selection) has(column int) bool {
 	includes := func(part span) bool { return part.first <= column && column <= part.last }
 	return slices.ContainsFunc(s[:], func(set columnSet) bool { return slices.ContainsFunc(set, includes) })

@@ -73,7 +73,6 @@ func isNetwork(word string) bool {
 	return err == nil
 }
 
-// contentIn returns the content of a column in the sample.
 func (s sheet) contentIn(column int) content {
 	greatest := noContent
 	for _, row := range s.data {
@@ -82,7 +81,6 @@ func (s sheet) contentIn(column int) content {
 	return greatest
 }
 
-// columnsHolding returns the columns with one of the contents.
 func (s sheet) columnsHolding(contents ...content) []int {
 	return keep(s.usedColumns(), func(column int) bool { return slices.Contains(contents, s.contentIn(column)) })
 }
@@ -106,12 +104,10 @@ func (s sheet) columnsWith(columns []int, roles ...colname.Role) []int {
 	return keep(columns, func(column int) bool { return s.hasRole(column, roles...) })
 }
 
-// keep returns the columns that pass a test.
 func keep(columns []int, test func(column int) bool) []int {
 	return slices.DeleteFunc(slices.Clone(columns), func(column int) bool { return !test(column) })
 }
 
-// without returns the columns that are not among the others.
 func without(columns, others []int) []int {
 	return keep(columns, func(column int) bool { return !slices.Contains(others, column) })
 }

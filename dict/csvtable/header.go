@@ -9,7 +9,6 @@ import (
 	"postraft/dict/internal/colname"
 )
 
-// sheetWithHeader divides the rows at the header with the given index.
 func sheetWithHeader(rows []sampleRow, index int) sheet {
 	return sheet{header: rows[index], data: rows[index+1:], titleEnds: rows[index].line}
 }

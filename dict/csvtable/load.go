@@ -155,7 +155,6 @@ func (l *loader) addHeldRows(report *Report) error {
 	return nil
 }
 
-// temporaryDigest returns Report.TemporaryDigest.
 func (l *loader) temporaryDigest() []byte {
 	if len(l.datedRows) == 0 {
 		return nil

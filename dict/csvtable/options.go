@@ -145,7 +145,6 @@ func (o *Options) setHeader(value string) error {
 	return nil
 }
 
-// formatError returns a *dict.FormatError.
 func formatError(line int, cause string, remedies ...dict.Remedy) error {
 	return &dict.FormatError{Line: line, Cause: cause, Remedies: remedies}
 }

@@ -61,7 +61,6 @@ func Read(r io.Reader, opts Options, found *dict.Diagnostics, emit func(Row)) (R
 	}
 }
 
-// A rowReader turns records into rows.
 type rowReader struct {
 	opts   Options
 	layout *layout
@@ -141,7 +140,6 @@ func (l *layout) skipReason(rec record) string {
 	}
 }
 
-// readRow emits the rows of a record.
 func (r *rowReader) readRow(rec record) error {
 	if r.needsASCII && mayBeGarbled(rec) {
 		return errMixedEncodings
@@ -225,7 +223,6 @@ func (r *rowReader) readKeys(rec record) error {
 	return nil
 }
 
-// addKeys adds the keys in a cell to r.keys.
 func (r *rowReader) addKeys(line int, cell []byte) error {
 	text, isLiteral, err := decodeCell(cell, r.opts.NoUTF8)
 	if err != nil {

@@ -54,7 +54,6 @@ func (s sheet) describeColumn(column int) string {
 	return fmt.Sprintf("column %d", column+1)
 }
 
-// describeColumns lists the columns of one field.
 func (s sheet) describeColumns(columns []int) string {
 	var texts []string
 	for _, column := range columns[:min(len(columns), maxListedColumns)] {

@@ -108,7 +108,6 @@ func IsDomain(name string) bool {
 	return dot >= 0 && unicode.IsLetter(first) && IsHostname(name)
 }
 
-// isLabel reports whether text is one label of a hostname.
 func isLabel(text string) bool {
 	if text == "" || utf8.RuneCountInString(text) > maxLabelLength || text[0] == '-' || text[len(text)-1] == '-' {
 		return false

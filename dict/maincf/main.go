@@ -23,7 +23,6 @@ type Assignment struct {
 	ValueWords Words
 }
 
-// fault returns an error in the value.
 func (a Assignment) fault(err error) error {
 	if stray, _ := dict.StrayText(a.Value); stray != "" {
 		err = fmt.Errorf("%w (the %s is part of the value)", err, stray)

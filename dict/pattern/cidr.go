@@ -12,7 +12,6 @@ import (
 	"postraft/dict/pattern/internal/memsize"
 )
 
-// A cidrTable is a compiled cidr table.
 type cidrTable struct {
 	ipv4   addressRanges
 	ipv6   addressRanges

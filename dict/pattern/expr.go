@@ -25,7 +25,6 @@ type exprRule struct {
 	result template
 }
 
-// An exprTable is a compiled regexp or pcre table.
 type exprTable struct {
 	entries      []entry
 	rules        []exprRule // by entry
@@ -53,7 +52,6 @@ func (t *exprTable) bytes() int64 {
 	return size
 }
 
-// match implements table.
 func (t *exprTable) match(key []byte, flags dict.Flags, budget int) (int32, []byte, error) {
 	l, ok := t.lookups.Get().(*lookup)
 	if !ok {
@@ -123,7 +121,6 @@ func (l *lookup) matchRule(rule *exprRule, noRegSub bool) (bool, error) {
 // stepsPerExpression is the cost of fetching an expression, which in a large table is rarely in the processor's cache.
 const stepsPerExpression = 4
 
-// evaluate reports whether an expression is true for the key.
 func (l *lookup) evaluate(e *expression, groups []int) (bool, error) {
 	if err := l.matcher.Spend(stepsPerExpression + len(e.conditions)); err != nil {
 		return false, err

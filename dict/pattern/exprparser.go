@@ -71,7 +71,6 @@ func (p *exprParser) parseEntry(line int, text string) error {
 	return nil
 }
 
-// parseRule parses a rule with a result.
 func (p *exprParser) parseRule(line int, text string) (exprRule, error) {
 	first, rest, err := p.cutPattern(line, text)
 	if err != nil {

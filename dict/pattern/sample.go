@@ -31,7 +31,6 @@ func (r *Rules) Samples() iter.Seq2[int, []string] {
 	}
 }
 
-// ruleSamples returns the keys for one logical line.
 func ruleSamples(typ, rule string) []string {
 	rule = strings.TrimSpace(rule)
 	if len(rule) > 2 && strings.EqualFold(rule[:2], "if") {

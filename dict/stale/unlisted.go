@@ -125,7 +125,6 @@ func (t *Targets) sort() {
 	t.hashes = slices.Clone(slices.Compact(t.hashes))
 }
 
-// addressesIn yields the addresses in the value of an alias.
 func addressesIn(list []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		// Most values are one address, and parsing them would take most of the time.

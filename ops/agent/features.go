@@ -83,7 +83,6 @@ func (f *features) attachNode() {
 	f.migrations = openMigrationMonitor(f.core, f.databases, f.staleness)
 }
 
-// extendProxy lets the features take part in Postfix's requests.
 func (f *features) extendProxy(proxyConfig *proxy.Config) {
 	proxyConfig.Misses = f.staleness
 	proxyConfig.Catalog = f.databases.Fallbacks()

@@ -72,7 +72,6 @@ func (a *agent) openNodeWhenDiskWorks(ctx context.Context) error {
 	}
 }
 
-// tryOpenNode makes one attempt to start the node.
 func (a *agent) tryOpenNode(ctx context.Context, nodeConfig cluster.Config) error {
 	advertised, err := address.Choose(ctx, &nodeConfig)
 	if err != nil {

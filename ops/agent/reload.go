@@ -39,7 +39,6 @@ func (a *agent) reportReload() {
 	a.warnings.Report(failure, a.reloadErr)
 }
 
-// reloadSettings reads the configuration file again and applies the reloadable settings.
 func (a *agent) reloadSettings(ctx context.Context) error {
 	next, err := a.current.Reread()
 	if err != nil {
@@ -99,7 +98,6 @@ func (a *agent) location() frontend.Agent {
 	return location
 }
 
-// socketSettings returns the settings in effect for the agent's own sockets.
 func (a *agent) socketSettings() ownsockets.Settings {
 	return ownsockets.Settings{Fixed: a.fixed, Reloadable: a.reloadable()}
 }

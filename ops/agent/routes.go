@@ -42,7 +42,6 @@ type requestParts struct {
 	checkSettings func() []error
 }
 
-// requestFeatures are the features that take part in requests.
 type requestFeatures struct {
 	requestParts
 	reviewer *review.Reviewer     // finds the problems of a change or of the site, and traces mail

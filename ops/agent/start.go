@@ -211,7 +211,6 @@ func (a *agent) prepareForLookups(ctx context.Context) {
 	}
 }
 
-// logWaiting logs what a node that is not ready is waiting for.
 func (a *agent) logWaiting() {
 	status := a.node.Status()
 	if status.Waiting.Text == "" || status.Rejoins {

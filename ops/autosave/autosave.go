@@ -160,7 +160,6 @@ func (s *Saver) check(ctx context.Context, status cluster.Status) error {
 	return removeSnapshots(surplusSnapshots(append(files, next), s.Keep, s.verifier))
 }
 
-// An inspection is the result of reading a snapshot file.
 type inspection struct {
 	path    string
 	content api.BackupContent

@@ -22,7 +22,6 @@ const nameTimeLayout = "20060102T150405Z"
 // with other names belong to somebody else and are never removed.
 var namePattern = regexp.MustCompile(`^postraft-([0-9]{8}T[0-9]{6}Z)-([0-9].*)\.snapshot$`)
 
-// A snapshotFile is an automatic snapshot in the directory.
 type snapshotFile struct {
 	path        string
 	fingerprint string // see tablesFingerprint
@@ -32,7 +31,6 @@ type snapshotFile struct {
 	savedAt time.Time
 }
 
-// snapshotName returns the file name for a snapshot.
 func snapshotName(savedAt time.Time, fingerprint string) string {
 	return fmt.Sprintf("postraft-%s-%s.snapshot", savedAt.UTC().Format(nameTimeLayout), fingerprint)
 }

@@ -27,7 +27,6 @@ type verifier struct {
 	results map[string]verification // by path
 }
 
-// A verification is the result of reading one file.
 type verification struct {
 	file      fs.FileInfo
 	readAt    time.Time

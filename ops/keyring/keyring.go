@@ -41,7 +41,6 @@ type Member struct {
 	AfterRestart []string `json:"after_restart,omitempty"`
 }
 
-// restartsWith returns the secrets that the member will have after a restart.
 func (m Member) restartsWith() []string {
 	if len(m.AfterRestart) > 0 {
 		return m.AfterRestart

@@ -77,7 +77,6 @@ func requireKey(members []Member, key string) error {
 		Advise("copy the secret file there after postraft keygen --add, and repeat the command")
 }
 
-// otherKeys returns all keys that some member accepts, except one.
 func otherKeys(members []Member, except string) []string {
 	var keys []string
 	for _, member := range members {

@@ -129,7 +129,6 @@ func (c *Cluster) prepare(config Config) error {
 	return nil
 }
 
-// prepareNode creates the files of a node, and completes its configuration.
 func (c *Cluster) prepareNode(node *Node, environ []string) error {
 	node.environ = agentEnviron(environ)
 	if err := os.MkdirAll(node.RunDir, 0o755); err != nil {

@@ -120,7 +120,6 @@ func (c *console) logIn(w http.ResponseWriter, r *http.Request) {
 	c.proxy.ServeHTTP(w, login)
 }
 
-// newProxy returns the handler that forwards requests to an agent.
 func (c *console) newProxy() http.Handler {
 	return &httputil.ReverseProxy{
 		Transport: &http.Transport{
@@ -180,7 +179,6 @@ func (c *console) dialAgent(ctx context.Context, _, _ string) (net.Conn, error) 
 	return c.dialAnyWithin(ctx, patientDialTimeout)
 }
 
-// dialAnyWithin tries the nodes in turn, each with the given timeout.
 func (c *console) dialAnyWithin(ctx context.Context, timeout time.Duration) (net.Conn, error) {
 	var failures []error
 	for _, node := range c.nodes {

@@ -223,14 +223,12 @@ func (n *Node) lastLogLine() string {
 	return string(log[bytes.LastIndexByte(log, '\n')+1:])
 }
 
-// terminate asks the agent to stop, if it is running.
 func (n *Node) terminate() {
 	if n.cmd != nil {
 		n.cmd.Process.Signal(syscall.SIGTERM)
 	}
 }
 
-// wait waits for the process to exit, and kills it after stopTimeout.
 func (n *Node) wait() {
 	if n.cmd == nil {
 		return

@@ -112,7 +112,6 @@ func choosePorts(dir string, config Config) (portRange, error) {
 	return ports, nil
 }
 
-// checkUsable returns an error unless the range is valid and free.
 func (r portRange) checkUsable() error {
 	if r.base < 1 || r.base > maxPort-r.size()+1 {
 		return api.Errorf(api.Usage, "--base-port %d: the cluster needs %d consecutive ports between 1 and %d",

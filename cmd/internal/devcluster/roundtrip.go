@@ -77,7 +77,6 @@ func lookUpAlias(ctx context.Context, socket, key string) (string, error) {
 	return reply["value"], nil
 }
 
-// updateAlias sets the value of a key in SampleTable.
 func updateAlias(ctx context.Context, socket, key, value string) error {
 	_, err := exchange(ctx, socket, []string{
 		"request", "update",

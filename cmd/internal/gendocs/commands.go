@@ -170,7 +170,6 @@ func unindent(text string) string {
 	return out.String()
 }
 
-// visibleFlags returns the flags that a command defines and does not hide.
 func visibleFlags(cmd *cobra.Command) []*pflag.Flag {
 	var flags []*pflag.Flag
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {

@@ -127,7 +127,6 @@ func (m manPage) path() string {
 	return fmt.Sprintf("%s/%s.%d", manDir, m.name, m.section)
 }
 
-// manPageOf returns the man page that contains a Markdown page.
 func manPageOf(page string) (man manPage, ok bool) {
 	for _, man := range manPages {
 		if slices.Contains(man.pages, page) {

@@ -102,7 +102,6 @@ func plainText(root *blackfriday.Node) string {
 	return text.String()
 }
 
-// helpToMarkdown converts the plain text of a help message.
 func helpToMarkdown(text string) string {
 	var out strings.Builder
 	done := 0

@@ -22,7 +22,6 @@ type roffWriter struct {
 	isFirstPage bool
 }
 
-// renderManPage returns the roff source of a man page.
 func renderManPage(man manPage, pages map[string]string) (string, error) {
 	w := &roffWriter{
 		man:    man,

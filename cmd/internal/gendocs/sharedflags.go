@@ -44,7 +44,6 @@ func referToModels(cmd *cobra.Command, flags []*pflag.Flag) (own []*pflag.Flag, 
 	return own, references
 }
 
-// findModels returns the models in the order of modelNames.
 func findModels(root *cobra.Command) []*cobra.Command {
 	var models []*cobra.Command
 	for _, name := range modelNames {

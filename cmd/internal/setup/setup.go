@@ -222,7 +222,6 @@ func (p *Plan) planNewConfig(earlier Settings) error {
 	return nil
 }
 
-// planSecrets decides on the secret file.
 func (p *Plan) planSecrets(ctx context.Context) error {
 	path := p.node.secretFile
 	invitation := p.request.Invitation
@@ -279,7 +278,6 @@ func (p *Plan) writeConfig(settings Settings) error {
 	return nil
 }
 
-// fileError classifies an error of the file system.
 func fileError(err error) error {
 	if errors.Is(err, os.ErrPermission) {
 		return api.Errorf(api.Denied, "%v", err).Advise("run the command as root; for a trial cluster without root, see: postraft agent --help")

@@ -17,7 +17,6 @@ import (
 // listLine matches the package and the test function at the start of a line. A slash begins the name of a subtest.
 var listLine = regexp.MustCompile(`^(\S+) ([^\s/:]+)[/:]`)
 
-// writeList writes a sorted list of tests with their reasons.
 func writeList(path string, reasons map[testID]string) error {
 	var text strings.Builder
 	for _, test := range slices.SortedFunc(maps.Keys(reasons), compareTests) {

@@ -51,7 +51,6 @@ type runner struct {
 	out         io.Writer
 }
 
-// run calls "go test" with the arguments, and prints the report.
 func (r runner) run(args []string) error {
 	if r.rounds > 0 {
 		return r.stress(args)

@@ -12,7 +12,6 @@ import (
 	"postraft/dict"
 )
 
-// A fileSetting is a setting in the configuration file.
 type fileSetting struct {
 	flag string // the name of its flag
 	text string

@@ -88,7 +88,6 @@ func (s *Settings) validate() []error {
 	return []error{nameErr, aliasErr, s.reloadable.checkTableSettings()}
 }
 
-// settingVariables returns the environment variables that start with EnvPrefix.
 func settingVariables(environ []string) map[string]string {
 	variables := map[string]string{}
 	for _, entry := range environ {

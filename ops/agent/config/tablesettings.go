@@ -149,7 +149,6 @@ func parseSourceInterval(word string) (database.Interval, error) {
 	return database.Interval{Table: table, Every: every}, nil
 }
 
-// parseNoConfirmation parses one word of no_confirmation.
 func parseNoConfirmation(word string) (string, error) {
 	if word == database.AllTables {
 		return word, nil

@@ -28,7 +28,6 @@ const (
 
 var mailVersionSyntax = regexp.MustCompile(`^[0-9]+\.[0-9]+([.-].*)?$`)
 
-// A parser converts the text of a setting to its value.
 type parser[T any] func(text string) (T, error)
 
 // A value implements pflag.Value for one setting. An invalid text leaves it unchanged.
@@ -96,7 +95,6 @@ func addBool(flags *pflag.FlagSet, target *bool, name, usage string) {
 	flag.NoOptDefVal = "yes"
 }
 
-// text returns a parser that accepts any text that passes the checks.
 func text(checks ...func(string) error) parser[string] {
 	return func(text string) (string, error) {
 		for _, check := range checks {
@@ -108,7 +106,6 @@ func text(checks ...func(string) error) parser[string] {
 	}
 }
 
-// number returns a parser for integers of at least minimum.
 func number(minimum int) parser[int] {
 	return func(text string) (int, error) {
 		n, err := strconv.Atoi(text)
@@ -119,7 +116,6 @@ func number(minimum int) parser[int] {
 	}
 }
 
-// duration returns a parser for durations of at least minimum.
 func duration(minimum time.Duration) parser[time.Duration] {
 	return func(text string) (time.Duration, error) {
 		d, err := time.ParseDuration(text)
@@ -178,7 +174,6 @@ func parseSize(text string) (int64, error) {
 	return n << shift, nil
 }
 
-// oneOf returns a check that accepts only the given words.
 func oneOf(words ...string) func(string) error {
 	return func(text string) error {
 		if !slices.Contains(words, text) {

@@ -143,7 +143,6 @@ func (w *syslogWriter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// sendToSyslog sends a line with the priority of its level.
 func sendToSyslog(conn *syslog.Writer, line []byte) error {
 	message := string(bytes.TrimSpace(line))
 	switch priorityOf(line) {
@@ -162,7 +161,6 @@ func sendToSyslog(conn *syslog.Writer, line []byte) error {
 // the level, so the first match is never a part of the message.
 var levelPattern = regexp.MustCompile(`level(?:=|":")([A-Z]+)`)
 
-// priorityOf returns the syslog priority for a line of the log.
 func priorityOf(line []byte) syslog.Priority {
 	match := levelPattern.FindSubmatch(line)
 	if match == nil {

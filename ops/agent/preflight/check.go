@@ -36,7 +36,6 @@ type Report struct {
 	Errors     []error
 }
 
-// A checker builds a Report.
 type checker struct {
 	Report
 	fixed      *config.Fixed
@@ -88,7 +87,6 @@ func splitErrors(err error) []error {
 	return []error{err}
 }
 
-// add records an error, unless it is nil.
 func (c *checker) add(err error) {
 	if err != nil {
 		c.Errors = append(c.Errors, err)
@@ -181,7 +179,6 @@ func (c *checker) checkVoters() {
 	}
 }
 
-// checkTableFiles checks the files of mirrors, watched files and sources.
 func (c *checker) checkTableFiles(ctx context.Context) {
 	for _, m := range c.reloadable.Mirrors {
 		c.checkWritable("mirror", filepath.Dir(m.Target.Map))

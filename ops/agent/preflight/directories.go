@@ -52,7 +52,6 @@ func (c *checker) isLeftToService(dir string) bool {
 	return c.unit.manages(dir) || dir == config.DefaultDataDir || dir == api.DefaultRunDir
 }
 
-// checkWritable checks that the agent can write to dir.
 func (c *checker) checkWritable(setting, dir string) {
 	if c.unit.manages(dir) {
 		return

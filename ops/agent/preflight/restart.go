@@ -92,7 +92,6 @@ type process struct {
 	account master.Account
 }
 
-// readProcess reads the description of a process from /proc.
 func readProcess(pid int) (process, error) {
 	dir := fmt.Sprintf("/proc/%d/", pid)
 	cmdline, err := os.ReadFile(dir + "cmdline")

@@ -53,7 +53,6 @@ func (c *checker) checkStart() {
 	c.checkListenAddresses()
 }
 
-// checkCertificates checks the node's certificates.
 func (c *checker) checkCertificates() {
 	identity, err := trust.New(trust.Config{
 		ID:      c.fixed.Node.Name + "/check",

@@ -131,7 +131,6 @@ func (w *Warnings) Report(failure Failure, err error) {
 	}
 }
 
-// log logs a new or changed warning.
 func (w *Warnings) log(warning api.Warning, err error) {
 	text := strings.ReplaceAll(Describe(err), "\n", "; ")
 	if warning.Origin.Kind == api.OriginDatabase {

@@ -52,7 +52,6 @@ const (
 	caseDistance  = 'a' - 'A'
 )
 
-// lower replaces each upper case letter by its lower case.
 func (s set) lower() set {
 	s[1] = s[1]&^upperCaseBits | (s[1]&upperCaseBits)<<caseDistance
 	return s

@@ -192,7 +192,6 @@ func isLocalIP(ip net.IP) bool {
 	return err != nil || ip.IsLoopback() || slices.ContainsFunc(ipsOf(addresses), ip.Equal)
 }
 
-// ipsOf returns the IP addresses among the addresses of interfaces.
 func ipsOf(addresses []net.Addr) []net.IP {
 	var ips []net.IP
 	for _, address := range addresses {

@@ -43,7 +43,6 @@ func isTemporary(ip net.IP) bool {
 	})
 }
 
-// hasTemporaryFlag reports whether a netlink message describes a temporary address.
 func hasTemporaryFlag(message syscall.NetlinkMessage) bool {
 	if message.Header.Type != unix.RTM_NEWADDR {
 		return false
