@@ -93,7 +93,7 @@ func (s Settings) OwnReadApproval() *proxy.Approval {
 	}
 }
 
-// If the agent listens for Postfix on sockets of its own, master(8) tells it nothing about that Postfix. So the agent reads what the sockets
+// If the agent listens for Postfix on sockets of its own, master(8) tells it nothing about that Postfix. Settings reads what the sockets
 // need from main.cf, such as proxy_read_maps and ipc_timeout. A zero postcmd.Instance means that these parameters are not known.
 
 // fallbackMailVersion is the version of Postfix that is assumed if none is installed.
