@@ -2,6 +2,7 @@ package adopt
 
 import (
 	"context"
+	"slices"
 
 	"postraft/ops/adopt/internal/apply"
 	"postraft/ops/adopt/internal/diff"
@@ -42,7 +43,7 @@ func (r *Revert) Tables() []*Table {
 
 // Verified describes the original tables without a known difference.
 func (r *Revert) Verified() []*Table {
-	return describeTables(r.Plan.Verified())
+	return slices.DeleteFunc(r.Tables(), func(t *Table) bool { return !t.Check.Equal() })
 }
 
 // PrepareExport reads the raft tables, and compares the original tables with them, including those on SQL and LDAP servers.

@@ -57,8 +57,9 @@ type Decision struct {
 // Decide merges a file into its table. It has no side effects.
 func Decide(f Facts) Decision {
 	f.MergeState = startingState(f)
+	isFileMaintained := f.isFileEdited() || f.IsPartlyMerged || f.IsRebuilt // Somebody still expects it to take effect.
 	switch {
-	case !f.isFileMaintained():
+	case !isFileMaintained:
 		return keepTable(f.Table, f.MergeState) // Not even a repair merges an abandoned file, because every upgrade runs a repair.
 	case keysOf(f.TableType, f.File).Len() == 0:
 		return decideEmptyFile(f)
@@ -86,11 +87,6 @@ func startingState(f Facts) MergeState {
 		state.Base = withCommonEntries(state.Base, state.PreviousFile, f.Table)
 	}
 	return state
-}
-
-// isFileMaintained reports whether somebody has shown that they still expect the file to take effect.
-func (f Facts) isFileMaintained() bool {
-	return f.isFileEdited() || f.IsPartlyMerged || f.IsRebuilt
 }
 
 func (f Facts) isFileEdited() bool {

@@ -51,7 +51,11 @@ func (c *adoptCommand) postfixInfo(p *progress) postfixInfo {
 func (c *adoptCommand) printMigration(m *migration) error {
 	switch {
 	case c.lines == linesBack:
-		return c.printBackScript(m)
+		if len(m.steps.Back) == 0 {
+			return api.Errorf(api.NotFound, "there is nothing to change, and so nothing to revert").
+				Advise("to leave postraft, run: %s", c.suggestAdopt("--leave"))
+		}
+		c.printLines(c.script(m.steps.Back))
 	case c.lines == linesChange:
 		c.warnOfLeftOutTables(m)
 		c.WarnOfEach(m.steps.Advice)
@@ -99,16 +103,6 @@ func (c *adoptCommand) printLines(lines []string) {
 	for _, line := range lines {
 		c.Printf("%s", line)
 	}
-}
-
-// printBackScript implements --lines back.
-func (c *adoptCommand) printBackScript(m *migration) error {
-	if len(m.steps.Back) == 0 {
-		return api.Errorf(api.NotFound, "there is nothing to change, and so nothing to revert").
-			Advise("to leave postraft, run: %s", c.suggestAdopt("--leave"))
-	}
-	c.printLines(c.script(m.steps.Back))
-	return nil
 }
 
 // warnOfLeftOutTables warns of the tables that the commands do not migrate, and of those whose raft tables have other entries.

@@ -65,7 +65,11 @@ func (c *adoptCommand) printLeaveOverview(r *revert) {
 	} else {
 		c.printHeading(r.progress, "the agent is down")
 	}
-	c.PrintFittedGrid(leaveGrid(r))
+	g := screen.NewGrid("TABLE", "IN", "BECOMES", "ITS FILES")
+	for _, table := range r.Tables() {
+		g.Add(describe.PostfixName(table.Raft), describeParameters(table), table.Name, describeFiles(table))
+	}
+	c.PrintFittedGrid(g)
 	c.printTableNotes(r.Tables())
 }
 
@@ -108,14 +112,6 @@ func (c *adoptCommand) printShortLeaveTables(r *revert) {
 	}
 	c.printTableNotes(tables)
 	c.PrintBlankLine()
-}
-
-func leaveGrid(r *revert) *screen.Grid {
-	g := screen.NewGrid("TABLE", "IN", "BECOMES", "ITS FILES")
-	for _, table := range r.Tables() {
-		g.Add(describe.PostfixName(table.Raft), describeParameters(table), table.Name, describeFiles(table))
-	}
-	return g
 }
 
 func describeFiles(table *adopt.Table) string {

@@ -36,7 +36,7 @@ func Leftovers(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix
 			"no longer exists; once the agent has stopped, run: chown root "+observe.QuoteAll(owned))
 	}
 	for _, table := range tables {
-		if isDeletedByPurge(table.Map) {
+		if strings.HasPrefix(table.Map, "/var/lib/postraft/") || strings.HasPrefix(table.Map, "/etc/postraft/") {
 			notes = append(notes, fmt.Sprintf("purging the package deletes the files of %s: move them first", table))
 		}
 		if hasWrongAliasFormat(ctx, revert, postfix, table) {
@@ -57,11 +57,6 @@ func cleanupNotes(settings *observe.Settings, configDir string) []string {
 		}
 	}
 	return notes
-}
-
-// isDeletedByPurge reports whether a file is in one of the directories of postraft's package.
-func isDeletedByPurge(path string) bool {
-	return strings.HasPrefix(path, "/var/lib/postraft/") || strings.HasPrefix(path, "/etc/postraft/")
 }
 
 // convertAliasesCommand returns the shell command that rewrites the text of an alias database in the format of aliases(5).

@@ -78,20 +78,14 @@ func (r *Relay) verifyOriginalLookups(ctx context.Context, p *plan.Revert) error
 				return err
 			}
 		}
-		if isProxiedFile(t) {
+		hasProxiedLookups := slices.ContainsFunc(t.Uses, func(use *plan.Use) bool { return use.Proxied && !use.IsCache })
+		if hasProxiedLookups && !t.SkipsEntries { // A revert exports no entries to a cache, or to a table on a server.
 			if err := rollout.Retry(ctx, settleTimeout, func() error { return r.verifyProxiedFile(ctx, t) }); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
-}
-
-// isProxiedFile reports whether Postfix reads the exported entries of a table through proxymap(8). A revert exports no entries to a cache,
-// or to a table on a server.
-func isProxiedFile(t *plan.Table) bool {
-	hasProxiedLookups := slices.ContainsFunc(t.Uses, func(use *plan.Use) bool { return use.Proxied && !use.IsCache })
-	return hasProxiedLookups && !t.SkipsEntries
 }
 
 // verifyProxiedServer fails unless proxymap(8) can look up keys in a table on an SQL or LDAP server.

@@ -47,7 +47,8 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 	}
 
 	entries := raftTable.Permanent()
-	if e.isBackInUse(t) || e.revert.IsWatchedHere(t.RaftTable) {
+	isBackInUse := slices.ContainsFunc(e.revert.Drifts, func(drift baseline.Drift) bool { return drift.Table.Name == t.Name })
+	if isBackInUse || e.revert.IsWatchedHere(t.RaftTable) {
 		entries = e.mergeFileEdits(ctx, t, raftTable)
 	} else if original := e.trackedOriginal(t); original.IsEdited {
 		t.AddNote(describeUnmergedEdit(original))
@@ -68,11 +69,6 @@ func describeUnmergedEdit(original adoptedfile.Original) string {
 			"--apply --repair, and correct any conflict that it lists with postraft put or delete"
 	}
 	return "its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair"
-}
-
-// isBackInUse reports whether main.cf or master.cf already names an original table again, in place of its raft table.
-func (e *Export) isBackInUse(t *plan.Table) bool {
-	return slices.ContainsFunc(e.revert.Drifts, func(drift baseline.Drift) bool { return drift.Table.Name == t.Name })
 }
 
 // trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.

@@ -102,7 +102,13 @@ func (o *OriginalEdits) importAndReport(ctx context.Context, edits []fileEdit, p
 // importEdits imports the merged entries of one or more edits, and returns the index of that change in the Raft log.
 func importEdits(ctx context.Context, agent *client.Client, edits []fileEdit) (uint64, error) {
 	if len(edits) == 1 {
-		return importEdit(ctx, agent, edits[0])
+		e := edits[0] // Only a single edit may be an overwrite.
+		options := tables.ImportOptions{Type: e.facts.TableType, IfDigest: e.tableDigest, Force: e.replacesTable}
+		result, err := agent.Import(ctx, e.original.Table, options, e.decide().Entries.All())
+		if err != nil {
+			return 0, err
+		}
+		return result.Version, nil // The version of a table is the index of its last change.
 	}
 	var imports []client.TableImport
 	for _, e := range edits {
@@ -114,16 +120,6 @@ func importEdits(ctx context.Context, agent *client.Client, edits []fileEdit) (u
 		})
 	}
 	return agent.ImportTogether(ctx, imports)
-}
-
-// importEdit is importEdits for a single edit, which may also be an overwrite.
-func importEdit(ctx context.Context, agent *client.Client, e fileEdit) (uint64, error) {
-	options := tables.ImportOptions{Type: e.facts.TableType, IfDigest: e.tableDigest, Force: e.replacesTable}
-	result, err := agent.Import(ctx, e.original.Table, options, e.decide().Entries.All())
-	if err != nil {
-		return 0, err
-	}
-	return result.Version, nil // The version of a table is the index of its last change.
 }
 
 // withWarningsTo returns a copy of a client that passes the agent's reviews and warnings to progress.OnReview.

@@ -42,7 +42,12 @@ func (o *OriginalEdits) commitFileEdits(ctx context.Context, progress Progress) 
 	if len(failures) == 0 {
 		return nil
 	}
-	reportRefusals(failures, progress)
+	for _, failure := range failures {
+		refusal, isAPIError := errors.AsType[*api.Error](failure.cause)
+		if isAPIError && refusal.Review != nil {
+			progress.review(*refusal.Review) // It has the problems for which the agent has refused the edit.
+		}
+	}
 	return failures[0].explain()
 }
 
@@ -105,16 +110,6 @@ func (o *OriginalEdits) causesProblems(ctx context.Context, e fileEdit) bool {
 	agent.OnReview = func(review api.Review) { problems = review.Problems }
 	_, err := agent.Import(ctx, e.original.Table, tables.ImportOptions{Type: e.facts.TableType, DryRun: true}, e.decide().Entries.All())
 	return err == nil && len(problems.Faults()) > 0
-}
-
-// reportRefusals shows the problems for which the agent has refused some edits.
-func reportRefusals(failures []failedEdit, progress Progress) {
-	for _, failure := range failures {
-		refusal, isAPIError := errors.AsType[*api.Error](failure.cause)
-		if isAPIError && refusal.Review != nil {
-			progress.review(*refusal.Review)
-		}
-	}
 }
 
 // explain returns the error for the operator.

@@ -34,7 +34,8 @@ func (p *Plan) usesOfFallback(t *Table) (uses []*Use, obstacles []string) {
 		if !p.needsFallback(t, u) {
 			continue
 		}
-		if hasProxyPrefix(t, u) {
+		isProxiedByExpression := u.IsInExpression() && strings.Contains(u.Parameter.Expanded, "proxy:"+t.Name.String())
+		if u.Proxied || isProxiedByExpression {
 			uses = append(uses, u)
 		} else if why := p.prefixObstacle(t, u); why != "" {
 			obstacles = append(obstacles, fmt.Sprintf("no fallback copy in %s: %s", u.Parameter, why))
@@ -71,11 +72,6 @@ func usesProxymap(param string) bool {
 // failsWithProxy reports whether a program cannot open a table that has "proxy:".
 func failsWithProxy(program catalog.Reader) bool {
 	return program.Proxy == catalog.RunsAsCaller || program.Proxy == catalog.OpensTooEarly
-}
-
-// hasProxyPrefix reports whether a use has "proxy:" already, either as it is written or once its parameter is expanded.
-func hasProxyPrefix(t *Table, u *Use) bool {
-	return u.Proxied || (u.IsInExpression() && strings.Contains(u.Parameter.Expanded, "proxy:"+t.Name.String()))
 }
 
 // prefixObstacle returns the first reason why a use cannot get "proxy:", with the remedy. It returns "" if there is none.

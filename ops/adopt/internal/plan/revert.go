@@ -69,11 +69,6 @@ func ForRevert(host *observe.Host, options Options) (*Revert, error) {
 	return r, nil
 }
 
-// Verified returns the original tables without a known difference.
-func (r *Revert) Verified() []*Table {
-	return slices.DeleteFunc(slices.Clone(r.Tables), func(t *Table) bool { return !t.Check.Equal() })
-}
-
 // HasPasswords reports whether an original table gets passwords. Unlike the uses of that table, those of its raft table include the
 // parameters that refer to it by $name.
 func (r *Revert) HasPasswords(t *Table) bool {

@@ -51,7 +51,8 @@ func (p *Plan) mirrorIn(t *Table, u *Use) string {
 	if stampName == "" || isStampMoved || !p.hasRoomForStamp(t, u) {
 		return t.Mirror
 	}
-	if isContentCheck(u.Parameter.Name) {
+	isSearchedForEachLine := strings.HasSuffix(u.Parameter.Name, "body_checks") || strings.HasSuffix(u.Parameter.Name, "header_checks")
+	if isSearchedForEachLine {
 		stampName = stamp.Shielded(stampName)
 	}
 	return stampName + "," + t.Mirror
@@ -74,11 +75,6 @@ func (p *Plan) hasRoomForStamp(t *Table, u *Use) bool {
 		}
 	}
 	return true
-}
-
-// isContentCheck reports whether Postfix searches the tables of a parameter for each header or line of a message.
-func isContentCheck(param string) bool {
-	return strings.HasSuffix(param, "body_checks") || strings.HasSuffix(param, "header_checks")
 }
 
 // canMoveBodyStamps reports whether the stamps for body_checks in main.cf can be moved to nested_header_checks. Each process that

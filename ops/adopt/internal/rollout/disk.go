@@ -43,14 +43,6 @@ func BackupSuffix() string {
 	return time.Now().UTC().Format(".20060102T150405Z")
 }
 
-func read(path string) ([]byte, error) {
-	content, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	return content, err
-}
-
 // Original returns the content that a file had at NewDisk.
 func (d *Disk) Original(path string) []byte {
 	return d.original[path]
@@ -91,8 +83,8 @@ func (d *Disk) CheckUnchanged() error {
 }
 
 func (d *Disk) checkFile(path string) error {
-	current, err := read(path)
-	if err != nil {
+	current, err := os.ReadFile(path) // It is nil for a missing file.
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if !changeset.SameValue(current, d.known[path]) {

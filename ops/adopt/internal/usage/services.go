@@ -19,7 +19,8 @@ import (
 // servicesReading returns the services whose daemons get the value of a parameter from the given line of main.cf or master.cf.
 func servicesReading(settings *observe.Settings, parameter *observe.Parameter) []observe.Service {
 	readers := catalog.Named(parameter.Name).Readers
-	if isRestrictionList(settings, parameter.Name) {
+	isRestrictionClass := slices.Contains(dict.Words(settings.Value("smtpd_restriction_classes")), parameter.Name)
+	if isRestrictionClass || strings.HasSuffix(parameter.Name, "_restrictions") { // The catalog has neither.
 		readers = []catalog.Reader{{Program: "smtpd"}}
 	}
 
@@ -34,11 +35,6 @@ func servicesReading(settings *observe.Settings, parameter *observe.Parameter) [
 		}
 	}
 	return services
-}
-
-// isRestrictionList reports whether a parameter is a restriction list or a restriction class of smtpd(8). The catalog has neither.
-func isRestrictionList(settings *observe.Settings, param string) bool {
-	return strings.HasSuffix(param, "_restrictions") || slices.Contains(dict.Words(settings.Value("smtpd_restriction_classes")), param)
 }
 
 // ProxymapServiceObstacle returns a reason for the operator if a daemon that opens the table has its own proxymap_service_name, and
