@@ -65,7 +65,7 @@ func (c *adoptCommand) printMigration(m *migration) error {
 	default:
 		c.printOverview(m)
 		c.printOutcomes(m)
-		c.printSteps(m.progress, manualSteps{action: "imports the tables", target: "the raft tables", notes: c.generalNotes(m)})
+		c.printSteps(m.progress, "imports the tables", "the raft tables", c.generalNotes(m))
 		c.printRemarks(m.steps)
 	}
 	return nil
@@ -321,15 +321,9 @@ func (c *adoptCommand) printComparisons(p *progress, tables []*adopt.Table) {
 	}
 }
 
-// manualSteps has the words with which printSteps presents the commands.
-type manualSteps struct {
-	action string   // what --yes does, such as "imports the tables"
-	target string   // what Postfix is switched to, such as "the raft tables"
-	notes  []string // follow the commands
-}
-
-// printSteps prints what remains for the operator to do.
-func (c *adoptCommand) printSteps(p *progress, manual manualSteps) {
+// printSteps prints what remains for the operator to do. action is what --yes does, such as "imports the tables". target is as for
+// printCommands.
+func (c *adoptCommand) printSteps(p *progress, action, target string, notes []string) {
 	steps := p.steps
 	change := c.script(steps.FrontEnd, steps.Change)
 	if len(change) == 0 && len(steps.PostraftCF) == 0 {
@@ -342,10 +336,10 @@ func (c *adoptCommand) printSteps(p *progress, manual manualSteps) {
 	if !p.copied {
 		c.PrintBlankLine()
 		c.Printf("Nothing was changed. --apply carries out the whole migration.")
-		c.PrintWrapped("To migrate by hand instead, --yes " + manual.action + " and verifies them. The following steps come after that.")
+		c.PrintWrapped("To migrate by hand instead, --yes " + action + " and verifies them. The following steps come after that.")
 	}
-	c.printCommands(steps, manual.target)
-	c.printFinalNotes(manual.notes)
+	c.printCommands(steps, target)
+	c.printFinalNotes(notes)
 }
 
 // printCommands prints the commands with which an operator switches Postfix to target, such as "the raft tables".

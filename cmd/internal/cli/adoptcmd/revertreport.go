@@ -28,7 +28,7 @@ func (c *adoptCommand) printRevert(r *revert) error {
 	default:
 		c.printLeaveOverview(r)
 		c.printLeaveComparisons(r)
-		c.printSteps(r.progress, manualSteps{action: "writes the files", target: "these tables", notes: c.leaveNotes(r)})
+		c.printSteps(r.progress, "writes the files", "these tables", c.leaveNotes(r))
 		c.printRemarks(r.steps)
 	}
 	return nil

@@ -157,9 +157,9 @@ func (p *Postfix) Host() *observe.Host {
 	p.t.Helper()
 	settings, err := observe.ReadInstance(p.t.Context(), p.Dir)
 	Must(p.t, err)
-	host, err := observe.HostOf(settings)
+	record, err := migration.ReadRecord(settings.Dir())
 	Must(p.t, err)
-	return host
+	return &observe.Host{Settings: settings, Record: record}
 }
 
 // Agent starts a cluster of one node, and returns a client of its API.

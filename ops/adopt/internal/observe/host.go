@@ -84,15 +84,6 @@ func ReadHost(ctx context.Context, config HostConfig) (*Host, error) {
 	return host, nil
 }
 
-// HostOf returns a host of which only Postfix is known. That is enough to plan a migration by hand.
-func HostOf(settings *Settings) (*Host, error) {
-	record, err := migration.ReadRecord(settings.Dir())
-	if err != nil {
-		return nil, err
-	}
-	return &Host{Settings: settings, Record: record}, nil
-}
-
 // instanceFiles returns the files in a configuration directory that a migration may write.
 func instanceFiles(dir string) []string {
 	var paths []string

@@ -33,8 +33,7 @@ import (
 
 // ObsoleteCFCopies returns the .cf copies of this Postfix instance, except those that another instance uses too.
 func (r *Revert) ObsoleteCFCopies() []CFCopy {
-	finder := cfCopyFinder{base: &r.Baseline}
-	files := finder.findAll(r.Record.Replacements, r.aliases)
+	files := findCFCopies(&r.Baseline, r.Record.Replacements, r.aliases, nil)
 	return slices.DeleteFunc(files, func(file CFCopy) bool { return otherInstanceNeeding(&r.Baseline, file.isNeededBy) != "" })
 }
 

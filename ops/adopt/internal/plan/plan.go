@@ -67,13 +67,8 @@ func SourcesOf(tables []*Table) []*load.Source {
 // ForApply is New for a migration that package apply carries out.
 func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	options.Apply = true
-	forBaseline := options
-	forBaseline.Mirrors = host.Mirrors()
-	base, err := baseline.ForMigration(host, forBaseline)
-	if err != nil {
-		return nil, err
-	}
-	return newPlan(base, options)
+	options.Mirrors = host.Mirrors()
+	return New(host, options)
 }
 
 // New plans a migration. With Options.Apply, it also repairs and upgrades what earlier migrations have done. The plan knows only the
@@ -83,11 +78,6 @@ func New(host *observe.Host, options Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newPlan(base, options)
-}
-
-// newPlan decides about the tables in a baseline.
-func newPlan(base *baseline.Baseline, options Options) (*Plan, error) {
 	p := &Plan{Baseline: *base, Options: options}
 	if err := p.chooseTables(); err != nil {
 		return nil, err

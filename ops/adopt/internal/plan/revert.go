@@ -49,12 +49,11 @@ type Revert struct {
 
 // ForRevert plans a revert for a host from observe.ReadHost. Of the options, it uses Names, Force and Apply.
 func ForRevert(host *observe.Host, options Options) (*Revert, error) {
-	forBaseline := options
-	forBaseline.Mirrors = host.Agent.Status.Mirrors
-	if err := checkDestinations(baseline.ForInspection(host, forBaseline)); err != nil {
+	options.Mirrors = host.Agent.Status.Mirrors
+	if err := checkDestinations(baseline.ForInspection(host, options)); err != nil {
 		return nil, err
 	}
-	base := baseline.ForRevert(host, forBaseline)
+	base := baseline.ForRevert(host, options)
 	r := &Revert{
 		Baseline:      *base,
 		Options:       options,

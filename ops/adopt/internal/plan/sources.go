@@ -40,7 +40,7 @@ func (file CFCopy) setting() observe.AgentSetting {
 
 // Source returns the source that reads the file.
 func (file CFCopy) Source() source.Source {
-	from, _ := source.Parse(file.Name.String()) // cfCopyFinder has checked the name.
+	from, _ := source.Parse(file.Name.String()) // findCFCopy has checked the name.
 	return from
 }
 
@@ -73,21 +73,15 @@ func (file CFCopy) mayBeCopyOf(original string) bool {
 
 // ActiveCFCopies returns the .cf copies of the tables that the instance should use now.
 func (p *Plan) ActiveCFCopies() []CFCopy {
-	finder := cfCopyFinder{base: &p.Baseline, recoveredSources: p.recoveredSources}
-	return finder.findAll(p.Record.ActiveReplacements(), p.RecordedAliases())
+	return findCFCopies(&p.Baseline, p.Record.ActiveReplacements(), p.RecordedAliases(), p.recoveredSources)
 }
 
-// A cfCopyFinder finds the .cf copies of original tables.
-type cfCopyFinder struct {
-	base             *baseline.Baseline
-	recoveredSources []string // the raft tables whose .cf copies this run will write; see templatesources.go
-}
-
-// findAll returns the .cf copies for the original tables of some replacements and aliases, each once.
-func (f cfCopyFinder) findAll(replacements []migration.Replacement, aliases []api.Alias) []CFCopy {
+// findCFCopies returns the .cf copies for the original tables of some replacements and aliases, each once. recovered has the raft
+// tables whose .cf copies this run will write; see templatesources.go.
+func findCFCopies(base *baseline.Baseline, replacements []migration.Replacement, aliases []api.Alias, recovered []string) []CFCopy {
 	var files []CFCopy
 	add := func(original, raftTable string) {
-		file, isFound := f.find(original, raftTable)
+		file, isFound := findCFCopy(base, original, raftTable, recovered)
 		if isFound && !slices.Contains(files, file) {
 			files = append(files, file)
 		}
@@ -96,23 +90,23 @@ func (f cfCopyFinder) findAll(replacements []migration.Replacement, aliases []ap
 		add(alias.Name, alias.Table)
 	}
 	for _, replacement := range replacements {
-		add(f.base.ExpandOriginal(replacement), replacement.RaftTable)
+		add(base.ExpandOriginal(replacement), replacement.RaftTable)
 	}
 	return files
 }
 
-// find returns the .cf copy of an original table, which is given as type:path. A file that is lost counts as long as the
+// findCFCopy returns the .cf copy of an original table, which is given as type:path. A file that is lost counts as long as the
 // agent's settings name it.
-func (f cfCopyFinder) find(original, raftTable string) (file CFCopy, isFound bool) {
+func findCFCopy(base *baseline.Baseline, original, raftTable string, recovered []string) (file CFCopy, isFound bool) {
 	name, err := dict.ParseName(original + source.CopySuffix)
 	if err != nil || !load.IsServerTable(name) {
 		return CFCopy{}, false
 	}
 	file = CFCopy{RaftTable: raftTable, Name: name}
-	if _, err := os.Stat(name.Map); err == nil || slices.Contains(f.recoveredSources, raftTable) {
+	if _, err := os.Stat(name.Map); err == nil || slices.Contains(recovered, raftTable) {
 		return file, true
 	}
-	return file, f.base.IsInSettingsFile(file.setting()) || f.base.Observed.FileHas(f.base.Observed.Agent.ConfigFile, file.setting())
+	return file, base.IsInSettingsFile(file.setting()) || base.Observed.FileHas(base.Observed.Agent.ConfigFile, file.setting())
 }
 
 // addSources asks for the sources that synchronize raft tables from their servers, and says how soon they do.
