@@ -32,8 +32,7 @@ func (o Original) MayHaveAdditions() bool {
 	if err != nil {
 		return false
 	}
-	saved := Stats{Text: o.Stat, Database: o.DatabaseStat}
-	hasNewText := current.Text != saved.Text
-	hasNewDatabase := o.HasDormantEdits() && current.Database != saved.Database
+	hasNewText := current.Text != o.Stat
+	hasNewDatabase := o.HasDormantEdits() && current.Database != o.DatabaseStat
 	return hasNewText || hasNewDatabase || o.WasRebuilt
 }

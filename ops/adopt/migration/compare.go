@@ -144,10 +144,7 @@ func (l Live) IsMigrated(record *Record) bool {
 
 // OriginalOf returns the expanded name of an original table, without "proxy:". It is zero if the name is invalid.
 func (l Live) OriginalOf(x Replacement) dict.Name {
-	name, err := dict.ParseName(dict.TrimProxy(l.expand(x.Original)))
-	if err != nil {
-		return dict.Name{}
-	}
+	name, _ := dict.ParseName(dict.TrimProxy(l.expand(x.Original)))
 	return name
 }
 
@@ -192,7 +189,7 @@ func (l Live) isServed(word *maincf.TableWord) bool {
 // isOriginal reports whether a file is the original of a replacement. An unknown one is recognized by the name of the raft table.
 func (l Live) isOriginal(x Replacement, path string) bool {
 	if x.Original == unknownOriginal {
-		return filepath.IsAbs(path) && strings.TrimSuffix(filepath.Base(path), ".cf") == x.RaftTable
+		return filepath.IsAbs(path) && DefaultTableName(path) == x.RaftTable
 	}
 	return path == l.OriginalOf(x).Map
 }

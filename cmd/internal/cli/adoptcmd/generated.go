@@ -75,16 +75,13 @@ func (c *adoptCommand) generatedFilesError(files []adopt.GeneratedFile) error {
 }
 
 func (c *adoptCommand) repeatedCommandWithout(omitted ...string) app.Suggestion {
-	command := c.Suggest("adopt")
+	var words []string
 	for _, flag := range c.givenFlags {
 		if !slices.Contains(omitted, flag.Name) {
-			command = command.With(wordsOf(flag)...)
+			words = append(words, wordsOf(flag)...)
 		}
 	}
-	if c.configDir != "" {
-		return command.With("--config-dir", c.configDir)
-	}
-	return command
+	return c.suggestAdopt(words...)
 }
 
 // wordsOf returns the words that give a flag its present value.

@@ -23,12 +23,8 @@ import (
 // switchToRaftTables describes the switch of a migration. The front end is added first, so that the raft tables can be tested through it
 // while Postfix still uses its own tables.
 func (r *Relay) switchToRaftTables(p *plan.Plan, c *diff.Change) postfixSwitch {
-	var newlyProxied []*plan.Table // SQL and LDAP tables that keep their names, but gain the prefix "proxy:"
-	for _, t := range p.Tables {
-		if p.GainsPrefix(t) {
-			newlyProxied = append(newlyProxied, t)
-		}
-	}
+	// These SQL and LDAP tables keep their names, but gain the prefix "proxy:".
+	newlyProxied := slices.DeleteFunc(slices.Clone(p.Tables), func(t *plan.Table) bool { return !p.GainsPrefix(t) })
 	return postfixSwitch{
 		change:        c,
 		prepareEdits:  slices.Concat(c.Connect, c.Trial, deliveryAgentOverrides(p.Settings, c)),

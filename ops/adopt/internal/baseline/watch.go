@@ -78,13 +78,10 @@ func (b *Baseline) renamesToOriginal(raftTable string) Renames {
 		original := b.OriginalAsWritten(parameter.String(), raftTable)
 		for _, word := range b.Settings.TableWords(parameter) { // Each word is the text of one table in the value.
 			table := b.expandIfPossible(word.Text)
-			isReloadStamp := hasMirror && stamp.IsFor(table, mirror)
-			switch {
-			case table == dict.RaftType+":"+raftTable:
+			isMirror := hasMirror && table == mirror
+			if table == dict.RaftType+":"+raftTable || isMirror {
 				edits.Add(parameter, word, original)
-			case hasMirror && table == mirror:
-				edits.Add(parameter, word, original)
-			case isReloadStamp:
+			} else if hasMirror && stamp.IsFor(table, mirror) {
 				edits.RemoveReloadStamp(parameter, word)
 			}
 		}

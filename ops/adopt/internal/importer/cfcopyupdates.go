@@ -66,7 +66,7 @@ func (o *OriginalEdits) findSourceUpdates(p *plan.Plan) {
 		switch {
 		case u.isMissing && u.err != nil:
 			// The agent normally still has the settings, so this must not make every later run fail.
-			o.Warnings = append(o.Warnings, fmt.Sprintf("%s is missing, and cannot be restored: %v", u.cfCopy.Path, u.err))
+			o.warnf("%s is missing, and cannot be restored: %v", u.cfCopy.Path, u.err)
 		case u.isOutdated:
 			o.addUpdate(u, "the source of "+u.raftTable)
 		}

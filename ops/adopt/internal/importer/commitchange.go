@@ -69,12 +69,7 @@ func (o *OriginalEdits) mergeOnce(ctx context.Context, planned []fileEdit, progr
 
 // importAndReport imports the edits that change their tables, and reports a Merge for each.
 func (o *OriginalEdits) importAndReport(ctx context.Context, edits []fileEdit, progress Progress) error {
-	var changing []fileEdit
-	for _, e := range edits {
-		if e.changesTable() {
-			changing = append(changing, e)
-		}
-	}
+	changing := slices.DeleteFunc(slices.Clone(edits), func(e fileEdit) bool { return !e.changesTable() })
 	if len(changing) == 0 {
 		return nil
 	}

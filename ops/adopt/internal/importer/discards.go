@@ -11,17 +11,14 @@ package importer
 // commit finds any other, it warns, and leaves all conflicts of that file open, as a run without --repair does.
 
 import (
+	"slices"
+
 	"postraft/ops/adopt/adoptedfile"
 )
 
 // DiscardsValues reports whether Commit ends some conflict by discarding the value of a file.
 func (o *OriginalEdits) DiscardsValues() bool {
-	for _, e := range o.fileEdits {
-		if e.facts.IsRepair && len(e.shownConflicts) > 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(o.fileEdits, func(e fileEdit) bool { return e.facts.IsRepair && len(e.shownConflicts) > 0 })
 }
 
 // LimitDiscardsTo lets Commit discard only the values that the confirmed plan has shown. adopt plans again after the confirmation, and
@@ -42,13 +39,7 @@ func (e fileEdit) unseenConflicts() []string {
 	for _, key := range e.shownConflicts {
 		wasShown[key] = true
 	}
-	var unseen []string
-	for _, key := range e.decide().Conflicts {
-		if !wasShown[key] {
-			unseen = append(unseen, key)
-		}
-	}
-	return unseen
+	return slices.DeleteFunc(e.decide().Conflicts, func(key string) bool { return wasShown[key] })
 }
 
 // stateAfterMerge returns the state to save for the file of an edit. It says which lines count as merged, including the discarded ones.

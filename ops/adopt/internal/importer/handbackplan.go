@@ -190,13 +190,8 @@ func findUnmergedLines(facts adoptedfile.Facts) []string {
 	for _, line := range linesOnlyIn(facts.TableType, facts.File, imported) {
 		isEdited[line] = true
 	}
-	var unmerged []string
-	for _, line := range linesOnlyIn(facts.TableType, facts.File, facts.Table) {
-		if isEdited[line] {
-			unmerged = append(unmerged, line)
-		}
-	}
-	return unmerged
+	notInTable := linesOnlyIn(facts.TableType, facts.File, facts.Table)
+	return slices.DeleteFunc(notInTable, func(line string) bool { return !isEdited[line] })
 }
 
 // linesOnlyIn returns the keys or rules in entries that other lacks, or has with a different value.

@@ -101,8 +101,7 @@ func (o *OriginalEdits) addRestoredFile(p *plan.Plan, edit fileEdit) error {
 	}
 	if p.IsWatchedHere(file.Table) {
 		// The agent already imports this file, so its next change would have overwritten the raft table anyway.
-		o.Warnings = append(o.Warnings, fmt.Sprintf("%s has other entries than the raft table %s, and Postfix will use those of the file",
-			file.Path, file.Table))
+		o.warnf("%s has other entries than the raft table %s, and Postfix will use those of the file", file.Path, file.Table)
 		return nil
 	}
 	hasChosenFile := p.Options.Keep || p.Options.Replace

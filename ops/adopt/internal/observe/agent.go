@@ -71,24 +71,20 @@ func findAgent(ctx context.Context, config HostConfig, record *migration.Record)
 		ConfigFile: described.File,
 		AdoptFile:  described.AdoptFile,
 	}
-	var sources []api.SourceState
-	var sharedCaches []string
+	agent := Agent{
+		AgentPaths:      paths,
+		Status:          status,
+		Watchers:        described.Watchers,
+		OtherUsers:      described.OtherUsers,
+		StaleRecipients: described.StaleRecipients,
+		overridden:      described.Fixed,
+	}
 	if status.Leader != "" {
 		// An error must not block a revert or a preview. A migration asks again before it imports a source.
-		sources, _ = config.Client.SourceStates(ctx)
-		sharedCaches = findSharedCaches(ctx, config)
+		agent.Sources, _ = config.Client.SourceStates(ctx)
+		agent.SharedCaches = findSharedCaches(ctx, config)
 	}
-	return Agent{
-		AgentPaths:   paths,
-		Status:       status,
-		Watchers:     described.Watchers,
-		OtherUsers:   described.OtherUsers,
-		Sources:      sources,
-		SharedCaches: sharedCaches,
-		overridden:   described.Fixed,
-
-		StaleRecipients: described.StaleRecipients,
-	}
+	return agent
 }
 
 // findSharedCaches returns Agent.SharedCaches. It ignores an error, which only costs a piece of advice.

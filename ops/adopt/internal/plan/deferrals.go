@@ -77,12 +77,9 @@ func (b *builder) servesDomains() bool {
 // isDomainLookup reports whether Postfix looks up domains in a table. It may reach the table through another parameter, as with
 // "virtual_alias_domains = $virtual_alias_maps".
 func isDomainLookup(u *Use) bool {
-	for _, parameter := range u.ReadThrough {
-		if catalog.Named(parameter.Name).Role == catalog.Domains {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(u.ReadThrough, func(parameter *observe.Parameter) bool {
+		return catalog.Named(parameter.Name).Role == catalog.Domains
+	})
 }
 
 // hasPermanentRejectCode reports whether relay_domains_reject_code is 5xx for all services. defer_unauth_destination replies with that

@@ -64,14 +64,10 @@ func (p *Plan) keepUsefulLastTables(wanted *Wanted, proposals []lastTable) []las
 	}
 	outage := p.deriveStaleRule(&trial)
 
-	var useful []lastTable
-	for _, proposal := range proposals {
+	return slices.DeleteFunc(proposals, func(proposal lastTable) bool {
 		_, defersRecipients := outage.Rule.Deciders[dict.RaftType+":"+proposal.raftTable]
-		if defersRecipients {
-			useful = append(useful, proposal)
-		}
-	}
-	return useful
+		return !defersRecipients
+	})
 }
 
 // endsWithWatchedFile reports whether the final word of a parameter is a watched file, or a unionmap or pipemap that contains one. It

@@ -12,6 +12,7 @@ package plan
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -33,6 +34,7 @@ func enforcesRejectUnauth(settings *observe.Settings, param string) bool {
 // withDeferrals takes an unexpanded value for a parameter of main.cf, and returns it with defer_unauth_destination wherever smtpd(8) would
 // enforce reject_unauth_destination. All other parameters have their values in settings.
 func withDeferrals(settings *observe.Settings, param, value string) string {
+	isEnforcedMarker := func(r restriction.Restriction) bool { return r.Name == restrictionMarker && !r.WarnOnly }
 	var edits []maincf.Replacement
 	for _, span := range migration.FindUnauthNames(value) {
 		if !strings.EqualFold(value[span.From:span.To], migration.RejectUnauth) {
@@ -43,21 +45,11 @@ func withDeferrals(settings *observe.Settings, param, value string) string {
 		// A value such as ${stress?{a}:{b}} has different restrictions while smtpd(8) is overloaded.
 		normal := parseRestrictions(settings, map[string]string{param: marked})
 		underStress := parseRestrictions(settings, map[string]string{param: marked, "stress": "yes"})
-		if enforcesMarker(normal) || enforcesMarker(underStress) {
+		if slices.ContainsFunc(normal, isEnforcedMarker) || slices.ContainsFunc(underStress, isEnforcedMarker) {
 			edits = append(edits, maincf.Replacement{From: span.From, To: span.To, Text: migration.DeferUnauth})
 		}
 	}
 	return maincf.Replace(value, edits)
-}
-
-// enforcesMarker reports whether the marker is among some restrictions, and does not follow warn_if_reject.
-func enforcesMarker(restrictions []restriction.Restriction) bool {
-	for _, r := range restrictions {
-		if r.Name == restrictionMarker && !r.WarnOnly {
-			return true
-		}
-	}
-	return false
 }
 
 // parseRestrictions returns the restrictions in all lists and classes of main.cf, as if some parameters had other unexpanded values.
