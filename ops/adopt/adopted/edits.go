@@ -5,15 +5,19 @@ package adopted
 //
 //  1. CheckOriginals polls the original files with stat(2).
 //  2. If one has changed, package adoptedfile compares the files with their tables.
-//  3. The EditGuard gets the additions of all files, in the form that editlookup.go gives them.
+//  3. The EditGuard gets the additions of all files, in the form that newEdit gives them.
 //
 // The periodic Check also runs steps 2 and 3. After a merge, a file has no additions, and so its edit disappears in step 3.
 
 import (
+	"bytes"
 	"context"
 	"maps"
 
+	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/dict/stale"
+	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/api"
@@ -97,4 +101,39 @@ func (m *Monitor) updateEditGuardLocked() {
 		}
 	}
 	m.config.EditGuard.SetEdits(edits)
+}
+
+// newEdit returns the edit for the result of f.Additions, which must not be nil. For each recipient whom Postfix does not find, the
+// EditGuard asks it whether it adds that address.
+func (m *Monitor) newEdit(f *adoptedfile.TrackedFile, additions *fsm.Table) stale.Edit {
+	if !dict.IsPattern(additions.Type) {
+		return stale.Edit{Table: f.Table, Path: f.Path, AddsDomain: hasDomainKey(additions), Lookup: additions.Get}
+	}
+	current := m.config.Table(f.Table)
+	lookup := func(key []byte) (value []byte, found bool) { return matchAddedRule(current, additions, key) }
+	return stale.Edit{Table: f.Table, Path: f.Path, AddsDomain: true, Lookup: lookup} // Any rule may match a domain.
+}
+
+// matchAddedRule finds an address that the merged rules match, and the current rules do not. current may be nil.
+func matchAddedRule(current, merged *fsm.Table, key []byte) (value []byte, found bool) {
+	user, domain, _ := mailaddr.Cut(key)
+	if len(user) == 0 || len(domain) == 0 {
+		return nil, false // Postfix looks up no parts of an address in a pattern table.
+	}
+	after, _ := merged.Match(key, 0) // Rules that fail would add nobody.
+	if !after.Found || current == nil {
+		return after.Value, after.Found
+	}
+	before, _ := current.Match(key, 0)
+	return after.Value, !before.Found
+}
+
+// hasDomainKey reports whether a key looks like example.com.
+func hasDomainKey(entries *fsm.Table) bool {
+	for key := range entries.All() {
+		if bytes.ContainsRune(key, '.') && !bytes.ContainsRune(key, '@') {
+			return true
+		}
+	}
+	return false
 }
