@@ -98,7 +98,6 @@ func describeTables(planned []*plan.Table) []*Table {
 	return described
 }
 
-// describeTable returns the description of a table in its present state.
 func describeTable(planned *plan.Table) *Table {
 	t := &Table{
 		Name:         planned.ShownName(planned.Name),

@@ -78,7 +78,6 @@ func (m *Monitor) checkOriginalsLocked(ctx context.Context, settings Settings) e
 	return err
 }
 
-// updateEditGuardLocked passes the additions of all files to the EditGuard.
 func (m *Monitor) updateEditGuardLocked() {
 	if m.config.EditGuard == nil {
 		return

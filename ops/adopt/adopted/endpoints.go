@@ -1,7 +1,5 @@
 package adopted
 
-// This file shows in the API how the relays differ from their migrations.
-
 import (
 	"context"
 	"path/filepath"

@@ -59,7 +59,6 @@ func (t *Tracker) recordComparison(f *TrackedFile, state fileState) error {
 	return nil
 }
 
-// nextMergeState returns what the next merge of a file starts from.
 func nextMergeState(state fileState, cache fileCache) MergeState {
 	switch state {
 	case stateDiffers:

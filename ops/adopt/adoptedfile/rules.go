@@ -73,7 +73,6 @@ func tableOfLines(text []byte) *packed.Table {
 	return editor.Table()
 }
 
-// textOfLines is the reverse of tableOfLines.
 func textOfLines(lines *packed.Table) []byte {
 	return pattern.Text(lines.All())
 }

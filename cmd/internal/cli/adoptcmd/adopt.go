@@ -29,7 +29,6 @@ const (
 	linesTemplate = "template"
 )
 
-// adoptCommand implements "postraft adopt".
 type adoptCommand struct {
 	*app.App
 
@@ -285,7 +284,7 @@ func (c *adoptCommand) approvedTables(ctx context.Context, overrides []string) (
 	return proxy.ParseApproval(instance.ReadMaps).Allows, proxy.ParseApproval(instance.WriteMaps).Allows, nil
 }
 
-// runByHand plans a migration by hand, and with --yes imports them.
+// runByHand plans a migration by hand, and with --yes imports the tables.
 func (c *adoptCommand) runByHand(ctx context.Context) error {
 	m, err := c.planAdoption(ctx)
 	if err != nil {

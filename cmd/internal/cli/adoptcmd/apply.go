@@ -166,7 +166,6 @@ func (c *adoptCommand) printCostOfLookups(m *migration) {
 	}
 }
 
-// printChanges prints what --apply changes in the configurations.
 func (c *adoptCommand) printChanges(p *progress) {
 	steps := p.steps
 	c.printSection("This is added to the agent's settings:", steps.PostraftCF)
@@ -208,7 +207,6 @@ func checkAnswers(tables []*adopt.Table, alternative string) error {
 	return nil
 }
 
-// printApplied prints the result of a migration with --apply.
 func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error {
 	if c.JSON {
 		result := c.jsonResult(m.progress, m.Tables(), c.generalNotes(m))

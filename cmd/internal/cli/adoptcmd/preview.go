@@ -129,7 +129,6 @@ func (c *adoptCommand) previewNotes(m *migration, byHand *adopt.Steps) []string 
 	return append(notes, without(byHand.Notes, notes)...)
 }
 
-// without returns the lines that are not among others.
 func without(lines, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return slices.Contains(others, line) })
 }

@@ -34,7 +34,6 @@ type adoptResult struct {
 	Merges []merge `json:"merges,omitempty"` // only with --apply
 }
 
-// A postfixInfo identifies a Postfix instance.
 type postfixInfo struct {
 	MailVersion     string `json:"mail_version"`
 	ConfigDirectory string `json:"config_directory"`
@@ -47,7 +46,6 @@ func (c *adoptCommand) postfixInfo(p *progress) postfixInfo {
 	}
 }
 
-// printMigration prints a migration in the form that the flags ask for.
 func (c *adoptCommand) printMigration(m *migration) error {
 	switch {
 	case c.lines == linesBack:
@@ -152,7 +150,6 @@ func describeAgent(status *api.Status) string {
 	return fmt.Sprintf("agent %s with %d raft tables", status.Name, len(status.Tables))
 }
 
-// adoptGrid lists what becomes of each of Postfix's tables.
 func adoptGrid(m *migration) *screen.Grid {
 	g := screen.NewGrid("TABLE", "IN", "PROXIED", "ENTRIES", "BYTES", "SOURCE", "BECOMES")
 	for _, table := range m.Tables() {
@@ -255,7 +252,6 @@ func onlyAddsEntries(table *adopt.Table) bool {
 	return table.State == adopt.Differs && table.Conflict == nil && !source.IsServerType(table.Name.Type)
 }
 
-// printTableNotes prints the notes and warnings about individual tables.
 func (c *adoptCommand) printTableNotes(tables []*adopt.Table) {
 	var lines []string
 	for _, table := range tables {

@@ -34,7 +34,6 @@ func (c *adoptCommand) printRevert(r *revert) error {
 	return nil
 }
 
-// printReverted prints the result of a revert with --apply.
 func (c *adoptCommand) printReverted(r *revert, outcome *adopt.Outcome) error {
 	notes := c.leaveNotes(r)
 	if c.JSON {
@@ -73,7 +72,6 @@ func (c *adoptCommand) printLeaveOverview(r *revert) {
 	c.printTableNotes(r.Tables())
 }
 
-// printLeaveComparisons prints whether the original tables answer like the raft tables.
 func (c *adoptCommand) printLeaveComparisons(r *revert) {
 	if r.copied {
 		c.PrintBlankLine()

@@ -91,7 +91,6 @@ func isCoveredOnServer(table *adopt.Table) bool {
 	return source.IsServerType(table.Name.Type) && table.Mirror == "" && table.Check.Equal() && !hasConflict
 }
 
-// databaseOf describes the database of an SQL or LDAP table.
 func databaseOf(table *adopt.Table) string {
 	from, _ := source.Parse("fallback:" + table.Name.String()) // Without a file, the source describes no database.
 	return cmp.Or(from.Database(), "a "+table.Name.Type+" server")
@@ -140,7 +139,6 @@ func (c *adoptCommand) printShortChanges(p *progress) {
 	c.WarnOfEach(steps.Warnings)
 }
 
-// printShortPreview prints what --apply would do.
 func (c *adoptCommand) printShortPreview(m *migration) {
 	c.printShortTables(m)
 	c.printDifferences(m.Shared())

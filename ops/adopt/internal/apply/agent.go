@@ -17,7 +17,7 @@ import (
 	"postraft/ops/postfix/lagfilter"
 )
 
-// This file has the stages that change the agent's configuration. A stage replaces some files, reloads a daemon, and verifies the result.
+// This file has the stages that change the agent's configuration.
 //
 // Invariant: Postfix never names a table that the agent does not provide. So the agent gets its new settings before Postfix is switched to
 // raft tables, and loses its obsolete ones only after Postfix has been switched back.

@@ -1,8 +1,5 @@
 package apply
 
-// This file defines the Outcome, which is what a successful migration or revert reports to the operator. The command prints it as text, or as
-// JSON.
-
 import (
 	"context"
 	"errors"
@@ -13,7 +10,7 @@ import (
 	"postraft/ops/api"
 )
 
-// An Outcome is the result of a migration or a revert.
+// An Outcome is what a successful migration or revert reports to the operator, as text or as JSON.
 type Outcome struct {
 	Changed  bool     `json:"changed"`  // a configuration file was replaced, or an edit was carried over
 	Verified bool     `json:"verified"` // Postfix is running, and has answered as expected

@@ -7,8 +7,7 @@ package apply
 //
 // A revert is the way out of an emergency, so no step may fail because the agent is down, or because the cluster has lost its quorum.
 //
-// The core is a list of stages, each of which replaces some files, reloads a daemon and verifies the result. migrate.go has the opposite
-// direction.
+// migrate.go has the opposite direction.
 
 import (
 	"context"

@@ -28,7 +28,6 @@ import (
 	"postraft/ops/adopt/verify"
 )
 
-// switchToOriginals describes the switch of a revert.
 func (r *Relay) switchToOriginals(p *plan.Revert, c *diff.Change) postfixSwitch {
 	// Postfix needs a drain if a running process may be using a table with "proxy:" that the revert takes away.
 	removesTablesOrFrontEnd := len(c.Tables)+len(c.Disconnect) > 0

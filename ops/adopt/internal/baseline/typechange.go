@@ -24,7 +24,6 @@ import (
 	"postraft/ops/postfix/dbfile"
 )
 
-// A typeChange is the replacement of one type of database by another.
 type typeChange struct {
 	from string
 	to   string

@@ -176,7 +176,6 @@ func withSettingsOf(fields []string, observed *observe.Settings, replaced observ
 	return withOverrides(fields, frontEndInstance(observed), replaced)
 }
 
-// frontEndInstance returns the observed configuration in the form that package frontend judges.
 func frontEndInstance(observed *observe.Settings) frontend.Instance {
 	var masterCF strings.Builder
 	for _, service := range observed.Services {

@@ -26,7 +26,6 @@ const hidden = "(hidden)"
 // disabledPassword matches a commented-out password setting, such as "#smtp_sasl_password_maps = static:relay:secret".
 var disabledPassword = regexp.MustCompile(`(?m)^([ \t]*#.*?password.*?\b(?:static|inline):).*$`)
 
-// A passwordFilter hides the passwords in main.cf and master.cf.
 type passwordFilter struct {
 	settings *observe.Settings
 

@@ -30,7 +30,6 @@ type filePair struct {
 	database adoptedfile.Permissions
 }
 
-// permissionFacts is the input of choosePermissions.
 type permissionFacts struct {
 	present filePair // of the files as they are now
 	noted   filePair // as the agent has recorded them, so they survive the deletion of a file

@@ -35,7 +35,6 @@ import (
 //   - An alias file that local(8) never stopped reading is not overwritten. The entries of the raft table go to a new file beside it,
 //     such as /etc/aliases.raft, so that both local(8) and the users of the raft table keep their answers.
 
-// chooseContents decides what the file of an original table gets.
 func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 	raftTable, exists := e.cluster.Table(t.RaftTable)
 	if !exists {

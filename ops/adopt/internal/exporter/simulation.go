@@ -38,7 +38,6 @@ const (
 	localClient   = "127.0.0.1"
 )
 
-// A tableKey is a key in a table.
 type tableKey struct {
 	table string
 	key   string
@@ -72,7 +71,6 @@ func newSimulation(revert *plan.Revert, state *fsm.State, postfix postcmd.Postfi
 	}
 }
 
-// configOf returns the settings in the form that package route takes.
 func configOf(settings *observe.Settings, masterCF []byte) *conf.Config {
 	parameters := map[string]string{}
 	for _, parameter := range settings.Parameters {
@@ -147,7 +145,6 @@ func (s *simulation) fateOf(ctx context.Context, address, client string, values 
 	return arrives
 }
 
-// lookup answers a query of a route.Tracer.
 func (s *simulation) lookup(ctx context.Context, query route.Query, values overlay) (route.Answer, error) {
 	if raftTable := s.raftTableOf(query.Table); raftTable != "" {
 		return s.lookupRaft(raftTable, query, values)

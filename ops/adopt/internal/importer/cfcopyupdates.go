@@ -30,7 +30,6 @@ import (
 	"postraft/ops/source/sourcesync"
 )
 
-// A cfCopyUpdate is the pending update of one .cf copy.
 type cfCopyUpdate struct {
 	raftTable  string           // the raft table that the agent fills with these settings
 	cfCopy     source.Duplicate // the paths of the .cf copy and of its original

@@ -18,7 +18,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// A failedEdit is an edit that was not committed.
 type failedEdit struct {
 	edit  fileEdit
 	cause error
@@ -112,7 +111,6 @@ func (o *OriginalEdits) causesProblems(ctx context.Context, e fileEdit) bool {
 	return err == nil && len(problems.Faults()) > 0
 }
 
-// explain returns the error for the operator.
 func (f failedEdit) explain() error {
 	cause := api.Classify(f.cause)
 	file := f.edit.original

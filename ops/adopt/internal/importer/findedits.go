@@ -114,7 +114,6 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 	return nil
 }
 
-// planMerge adds the decision on one file to the plan.
 func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, edit fileEdit) {
 	file := edit.original
 	decision := adoptedfile.Decide(edit.facts)

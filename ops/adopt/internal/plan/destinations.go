@@ -66,7 +66,6 @@ func proposeType(base *baseline.Baseline, raftTable string) string {
 	return base.Settings.DatabaseType()
 }
 
-// proposePath returns the file from which a raft table most likely came.
 func proposePath(base *baseline.Baseline, raftTable string) string {
 	for _, original := range base.TrackedOriginals() {
 		isTextFile := original.Database == ""

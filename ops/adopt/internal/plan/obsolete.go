@@ -90,7 +90,6 @@ func (r *Revert) addObsoleteSources(wanted *Wanted) {
 	}
 }
 
-// addObsoleteFallbacks lists the settings for the fallback copies of SQL and LDAP tables.
 func (r *Revert) addObsoleteFallbacks(wanted *Wanted) {
 	for _, obsolete := range r.ObsoleteFallbacks() {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, obsolete.setting())
@@ -101,7 +100,6 @@ func (r *Revert) addObsoleteFallbacks(wanted *Wanted) {
 	}
 }
 
-// addObsoleteMirrors lists the settings for the mirrors that Postfix no longer reads.
 func (r *Revert) addObsoleteMirrors(wanted *Wanted) {
 	for _, m := range r.ReleasedMirrors() {
 		if dir := otherInstanceWithMirror(&r.Baseline, m.Target); dir != "" {

@@ -34,7 +34,6 @@ type occurrence struct {
 	table     string // the expanded type:name, without "proxy:"
 }
 
-// revertAll plans the revert for each table that the configuration names.
 func (r *Revert) revertAll(aliases []api.Alias) error {
 	isSpelledOut := map[string]bool{}
 	for _, parameter := range r.Settings.Parameters {
@@ -77,7 +76,6 @@ func (r *Revert) checkExpressions(isSpelledOut map[string]bool) error {
 	return nil
 }
 
-// revert plans the revert for one occurrence, according to its kind.
 func (r *Revert) revert(o occurrence, aliases []api.Alias) error {
 	raftTable, isRaft := strings.CutPrefix(o.table, dict.RaftType+":")
 	if observe.OnlyListsTables(o.parameter.Name) { // as in proxy_read_maps

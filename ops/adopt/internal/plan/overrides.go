@@ -39,7 +39,6 @@ type override struct {
 // inMainCF stands in for the name of a service where a parameter of main.cf is meant.
 const inMainCF = ""
 
-// An overrider derives the overrides that the mirrors need.
 type overrider struct {
 	plan     *Plan
 	renamed  map[*observe.Parameter]string // the unexpanded values of the parameters whose tables were replaced

@@ -69,7 +69,6 @@ func usesProxymap(param string) bool {
 	})
 }
 
-// failsWithProxy reports whether a program cannot open a table that has "proxy:".
 func failsWithProxy(program catalog.Reader) bool {
 	return program.Proxy == catalog.RunsAsCaller || program.Proxy == catalog.OpensTooEarly
 }

@@ -18,7 +18,6 @@ func (t *Table) isNamedBy(word string) bool {
 	return dict.TrimProxy(word) == t.Name.String() || raftTable != "" && word == raftTable
 }
 
-// matching returns the tables that a word selects.
 func (p *Plan) matching(word string) []*Table {
 	referrers := p.Settings.Referrers()
 	return slices.DeleteFunc(slices.Clone(p.Tables), func(t *Table) bool {
@@ -56,7 +55,6 @@ func (p *Plan) applySelection() error {
 	return nil
 }
 
-// resolveOnly returns the tables that Options.Only selects.
 func (p *Plan) resolveOnly() (map[*Table]bool, error) {
 	chosen := map[*Table]bool{}
 	for _, word := range p.Options.Only {
@@ -106,7 +104,6 @@ func (p *Plan) isInCluster(t *Table) bool {
 	return t.AnsweredBy() != "" || t.WatchedFor != "" || t.Fallback != nil || p.HasRecordedFallback(t) || p.hasTableAlias(t)
 }
 
-// recordException records the tables that one word of Options.Except selects.
 func (p *Plan) recordException(word string) error {
 	tables := p.matching(word)
 	if len(tables) == 0 && !p.HasMigrated(word) {

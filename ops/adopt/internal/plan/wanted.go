@@ -38,7 +38,6 @@ type Wanted struct {
 	Warnings []string
 }
 
-// addAdvice adds notes on which the operator should act.
 func (w *Wanted) addAdvice(notes ...string) {
 	w.Notes = append(w.Notes, notes...)
 	w.Advice = append(w.Advice, notes...)

@@ -138,7 +138,6 @@ func (p *Plan) hasNamesakeInRecord(t *Table) bool {
 	return recorded != nil && recorded != t
 }
 
-// addWatch publishes one table.
 func (p *Plan) addWatch(wanted *Wanted, t *Table, file api.AdoptedFile) {
 	wanted.Record.WatchedFiles[file.Table] = t.Name.String()
 	wanted.Proxied.Add("proxy_read_maps", observe.RaftPrefix+file.Table) // With postmap -q, the operator can see what the other relays get.

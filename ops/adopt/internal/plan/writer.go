@@ -25,7 +25,6 @@ import (
 	"postraft/ops/api"
 )
 
-// A writer is who or what writes a table file.
 type writer int
 
 const (

@@ -130,7 +130,6 @@ func (s Stage) reloadRestored(ctx context.Context) error {
 	return nil
 }
 
-// undo restores the files of the steps.
 func undo(ctx context.Context, disk *Disk, begun []step) error {
 	var reloadErr error
 	for _, s := range slices.Backward(begun) {
