@@ -1,6 +1,7 @@
 package fsm
 
-// This file has the commands that manage a table, as opposed to its entries.
+// This file has the commands that create, drop, rename and configure a table. Each checks its preconditions, and then publishes the new
+// version of the table with batch.replace, which also adds the previous version to the history, for an undo.
 
 import (
 	"postraft/dict"
@@ -16,8 +17,8 @@ type Create struct {
 	Settings     dict.Settings `json:",omitzero"`
 }
 
-// A TableType is the type of a new table. It cannot be decoded if this program does not have the type: to refuse the
-// command would not do, because a newer node creates the table.
+// A TableType is the type of a new table, such as "cidr". Decoding an unknown type fails, which stops this node. If the node only refused
+// the command, it would lack a table that newer nodes have created.
 type TableType string
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -69,7 +70,7 @@ func (c *Rename) apply(b *batch) Result {
 	}
 	b.origin.Way = WayRename
 	b.f.history.Rename(c.Table, c.To, t.Version, b.index)
-	b.replace(c.Table, nil, nil)
+	b.replace(c.Table, nil, nil) // The history has moved with the table, so the old name keeps no previous version.
 	next := *t
 	next.Version = b.index
 	b.replace(c.To, t, &next)
@@ -94,8 +95,9 @@ func (c *Set) apply(b *batch) Result {
 	if settings == t.Settings {
 		return Result{}
 	}
+	// The history records no change of settings, so this command does not use batch.replace. The exception is a new max-entries or
+	// expire-after: later commands remove the entries beyond it, and an undo needs the previous version to find them all.
 	if b.origin.Way == WayLimit {
-		// The removals are spread over later commands, so an undo needs the previous version to find them all.
 		b.recordWhole(c.Table, Record{Before: t})
 	}
 	next := *t

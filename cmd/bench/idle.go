@@ -1,7 +1,8 @@
 package main
 
-// The scenario idle shows what the reader of a database costs while nothing happens, and what that cost buys: the time until a new row
-// has reached the relay. It runs the site of the scenario release.
+// The scenario idle measures both sides of polling a database. It migrates a relay with SQL tables, and prints the queries and the processor
+// time that its agent causes without any mail. It then inserts rows, and prints how long each takes to reach the agent's tables: a mailbox
+// for a table that is read whole (a source), and a domain for one that is read key by key (a fallback copy).
 
 import (
 	"fmt"
@@ -14,17 +15,17 @@ import (
 )
 
 const (
-	// settleFactor is how many times --time is waited for the work that follows a migration, such as the writing of the standby copy.
-	// The default must outlast the 15 seconds within which the agent first rehearses an outage.
+	// settleFactor times --time is the pause after a migration. With the default, it outlasts the agent's first rehearsal of an outage,
+	// which begins within 15 seconds.
 	settleFactor = 14
 
-	// changesPerRound is how many arrivals are timed for each of --rounds. The time depends mostly on when the next sync is due.
+	// changesPerRound is how many rows are inserted for each of --rounds. Their times vary widely, with the wait for the next sync.
 	changesPerRound = 4
 
 	// maxChangeDelay is the usual interval of syncs. Each change waits for a random part of it, so that none is in step with them.
 	maxChangeDelay = 2 * time.Second
 
-	// loginsTable is the source that has all mailboxes.
+	// loginsTable is the raft table that loginsQuery fills with all mailboxes.
 	loginsTable = "logins"
 	loginsQuery = "SELECT address FROM mailbox WHERE address = '%s'"
 )

@@ -1,7 +1,12 @@
 package main
 
-// This file leaves the records from which "postraft status" learns of a standby, of deferred lookups, and of a front end without an
-// agent. Mail does not depend on them, so a failure is only logged.
+// This file writes three small files, from which "postraft status" learns what the front end has done while it had no agent:
+//
+//   - the outage record says that the front end has answered in the agent's place, which is called standby
+//   - the deferral file says when it first had to defer a lookup
+//   - the announcement says in which directory it is looking for the agent
+//
+// Mail does not depend on these files, so a failure to write one is only logged.
 
 import (
 	"errors"
@@ -21,7 +26,7 @@ func (s *service) warnIfUnrecorded(what string, err error) {
 	}
 }
 
-// beginOutage records the standby for "postraft status". It needs root.
+// beginOutage creates the outage record. It needs root.
 func (s *service) beginOutage() *master.OutageRecord {
 	dirErr := restoreRunDir(s.runDir(), s.dataDir())
 	outage, err := master.BeginOutage(s.runDir())
@@ -68,7 +73,8 @@ func (s *service) openDeferralFile(status *master.Status) {
 	s.deferrals = deferrals
 }
 
-// recordDeferral notes a deferred lookup. It writes in the background, because the client is still waiting for its reply.
+// recordDeferral records the first deferred lookup, and ignores the others. It writes in the background, because the client is still
+// waiting for its reply.
 func (s *service) recordDeferral(at time.Time) {
 	s.firstDeferral.Do(func() {
 		s.recording.Go(func() {
@@ -77,7 +83,7 @@ func (s *service) recordDeferral(at time.Time) {
 	})
 }
 
-// announceDetached leaves a sign in Postfix's queue that this process has found no agent, until withdraw is called. An agent that is
+// announceDetached creates the announcement in Postfix's queue directory, where it stays until withdraw is called. An agent that is
 // running after all, but in another directory, can then report the fault. It must be called while the process is still root.
 func (s *service) announceDetached() (withdraw func()) {
 	queueDir := s.instance.QueueDirectory

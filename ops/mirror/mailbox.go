@@ -2,12 +2,16 @@ package mirror
 
 // This file decides whether a message bounces or is deferred after virtual(8) or local(8) has failed to find its recipient in a mirror.
 //
-// A mirror is a local file that is rewritten shortly after its raft table has changed. So smtpd(8), which reads the raft table, may accept
-// mail for new@example.com before the mirror has that mailbox. The delivery agent therefore asks the agent before it bounces a message.
-// The raft table itself may lack the mailbox too if it is stale, for example because this node has lost contact with the leader.
+// A mirror is rewritten shortly after its raft table has changed. So smtpd(8), which reads the raft table, may accept mail for
+// new@example.com before the mirror has that mailbox. Package lagfilter therefore makes Postfix ask postraft before it bounces a message
+// for an unknown user. The message bounces only if all of these hold, and is deferred in any doubt:
 //
-// The agent repeats the search in the raft table, which tells a mirror that lags from a recipient that does not exist. Package lagfilter
-// has the other half, in the configuration of Postfix.
+//  1. The raft table is not stale: this node has missed none of its changes.
+//  2. smtpd(8) would not defer the address for another reason.
+//  3. The raft table lacks the mailbox too.
+//  4. So does the SQL or LDAP server from which that table is synchronized, if there is one.
+//
+// local(8) has a simpler rule; see mayBounceUser.
 
 import (
 	"bytes"
@@ -25,7 +29,7 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// lagQueryTimeout limits how long virtual(8) waits if the agent has yet to read its configuration. Its mail is deferred after that.
+// lagQueryTimeout limits the wait for main.cf to be read, and for an SQL or LDAP server. The message is deferred after that.
 const lagQueryTimeout = 5 * time.Second
 
 // LacksMailbox implements proxy.MailboxChecker. The message bounces if it returns true, and is deferred otherwise. virtual(8) asks with
@@ -53,8 +57,8 @@ func (s *Set) mayBounceAddress(configDir, tableName, address string) bool {
 	}
 	defer instance.Close()
 
-	// The address may also be a new alias in another table that is stale, or be in an unmerged edit of an original file. smtpd(8) would
-	// then defer it, so its search is repeated here.
+	// smtpd(8) also defers an address that may be a new alias in another stale table, or that somebody has added to a migrated file.
+	// CheckMiss returns an error for each lookup that it would defer.
 	var search stale.Search
 	for _, key := range mailboxKeys(instance.Config, address) {
 		miss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(key), Search: &search}

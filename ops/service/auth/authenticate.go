@@ -5,6 +5,7 @@ import (
 	"crypto/subtle"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -134,4 +135,9 @@ func (v Verifier) Reauthenticate(caller Caller) error {
 		return api.Errorf(api.NoToken, "the rights of the token %s have changed; repeat the request", caller.token.Name)
 	}
 	return err
+}
+
+func haveSameRights(a, b api.Token) bool {
+	return slices.Equal(a.Tables, b.Tables) && slices.Equal(a.Domains, b.Domains) && a.Write == b.Write && a.Admin == b.Admin &&
+		a.Manage == b.Manage
 }

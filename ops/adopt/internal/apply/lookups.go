@@ -14,8 +14,8 @@ import (
 )
 
 // A migration and a revert both test a running Postfix with lookups, under the names that main.cf has or is about to get, such as
-// proxy:raft:virtual. This file has what their tests share. The content of the tables was compared before, so a sample of the keys is enough
-// to show that each name leads to the right table.
+// proxy:raft:virtual. This file has their two tests. probeService shows that the proxymap service answers at all, and compareAnswers that a
+// name leads to the right table. A sample of the keys is enough for that, because all entries were compared before.
 
 const (
 	// probeTable shows that proxymap(8) answers, even if Postfix uses no raft table.
@@ -93,18 +93,18 @@ func awaitAgreement(ctx context.Context, compare func() error) error {
 	})
 }
 
-// sampleOf returns a Source whose keys are a sample of a table.
+// sampleOf returns about sampleSize keys of a table, in the form that verify.Compare takes.
 func (r *Relay) sampleOf(ctx context.Context, t *plan.Table) (*load.Source, error) {
 	if t.Source != nil {
 		sample := *t.Source
-		// The comparison of a table on a server fails if no key is found. That rule was applied to its content, and is not needed again.
+		// For SourceServer, verify.Compare demands that some key is found. The import has shown that, and a sample may lack such a key.
 		sample.Kind = load.SourceText
 		sample.ExtraKeys = nil
 		sample.SkipKeys = sample.Entries / sampleSize
 		return &sample, nil
 	}
 
-	// Postfix was already using this raft table, so it has not been loaded. The sample has no entries, and only its first keys as test keys.
+	// This run has imported nothing for the table, because Postfix was already using it. The agent supplies the first keys.
 	sample := &load.Source{
 		Aliases: t.IsAliasTable(),
 		All:     func(func(key, value []byte) bool) {},
