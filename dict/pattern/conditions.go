@@ -106,10 +106,13 @@ func (l *conditionList) costs() []int {
 	for i, c := range l.all {
 		list := l.literalsOf(c)
 		for _, literal := range c.literals {
-			// The cost grows fourfold with each byte that a literal is shorter than four.
-			missingBytes := max(0, 4-len(list.texts[literal]))
-			costs[i] += uses[list][literal] << (2 * missingBytes)
+			costs[i] += uses[list][literal] * lengthPenalty(list.texts[literal])
 		}
 	}
 	return costs
+}
+
+// lengthPenalty grows fourfold with each byte that a literal is shorter than four.
+func lengthPenalty(text string) int {
+	return 1 << (2 * max(0, 4-len(text)))
 }

@@ -67,8 +67,13 @@ func SourcesOf(tables []*Table) []*load.Source {
 // ForApply is New for a migration that package apply carries out.
 func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	options.Apply = true
-	options.Mirrors = host.Mirrors()
-	return New(host, options)
+	withMirrors := options
+	withMirrors.Mirrors = host.Mirrors()
+	base, err := baseline.ForMigration(host, withMirrors)
+	if err != nil {
+		return nil, err
+	}
+	return newPlan(base, options)
 }
 
 // New plans a migration. With Options.Apply, it also repairs and upgrades what earlier migrations have done. The plan knows only the
@@ -78,6 +83,11 @@ func New(host *observe.Host, options Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newPlan(base, options)
+}
+
+// newPlan decides about the tables in a baseline.
+func newPlan(base *baseline.Baseline, options Options) (*Plan, error) {
 	p := &Plan{Baseline: *base, Options: options}
 	if err := p.chooseTables(); err != nil {
 		return nil, err

@@ -11,8 +11,8 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 )
 
-// TestIsUnreadableFor ensures that a table gets no proxy: prefix if proxymap(8) could not read its file.
-func TestIsUnreadableFor(t *testing.T) {
+// TestLacksPermission ensures that a table gets no proxy: prefix if proxymap(8) could not read its file.
+func TestLacksPermission(t *testing.T) {
 	account, err := user.Lookup("daemon")
 	if err != nil || account.Gid == fmt.Sprint(os.Getegid()) {
 		t.Skip("needs the account daemon as another user")

@@ -49,11 +49,12 @@ type Revert struct {
 
 // ForRevert plans a revert for a host from observe.ReadHost. Of the options, it uses Names, Force and Apply.
 func ForRevert(host *observe.Host, options Options) (*Revert, error) {
-	options.Mirrors = host.Agent.Status.Mirrors
-	if err := checkDestinations(baseline.ForInspection(host, options)); err != nil {
+	withMirrors := options
+	withMirrors.Mirrors = host.Agent.Status.Mirrors
+	if err := checkDestinations(baseline.ForInspection(host, withMirrors)); err != nil {
 		return nil, err
 	}
-	base := baseline.ForRevert(host, options)
+	base := baseline.ForRevert(host, withMirrors)
 	r := &Revert{
 		Baseline:      *base,
 		Options:       options,
