@@ -23,11 +23,7 @@ import (
 
 // verifyName fails unless Postfix gets the answers of a table's raft table under the given name. It makes the strictest comparison that
 // a healthy relay passes.
-func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, name string) error {
-	sample, err := r.sampleOf(ctx, t)
-	if err != nil {
-		return err
-	}
+func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, name string, sample *load.Source) error {
 	raftTable := t.AnsweredBy()
 	askRaft := func(keys []string) ([]load.Answer, error) {
 		return load.Raft(ctx, r.config.Agent, raftTable, keys, r.Host.Settings.UTF8())

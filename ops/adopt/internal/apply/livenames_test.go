@@ -61,7 +61,9 @@ func TestRelay_VerifyName(t *testing.T) {
 	adopttest.Must(t, err)
 	p := planFor(t, "transport_maps = proxy:raft:existing")
 	relay := &Relay{Host: p.Observed, config: Config{Agent: agent}, postfix: adopttest.NewPostfix(t).Run}
-	verifyAs := func(name string) error { return relay.verifyName(t.Context(), p, p.Tables[0], name) }
+	sample, err := relay.sampleOf(t.Context(), p.Tables[0])
+	adopttest.Must(t, err)
+	verifyAs := func(name string) error { return relay.verifyName(t.Context(), p, p.Tables[0], name, sample) }
 
 	adopttest.Must(t, verifyAs("inline:{ann=new}"))
 
@@ -80,7 +82,9 @@ func TestRelay_VerifyNameBesideDatabase(t *testing.T) {
 	p := planFor(t, "transport_maps = proxy:raft:existing")
 	p.Tables = append(p.Tables, &plan.Table{RaftTable: "boxes", Source: &load.Source{Kind: load.SourceServer}})
 	relay := &Relay{Host: p.Observed, config: Config{Agent: agent}, postfix: adopttest.NewPostfix(t).Run}
-	verifyAs := func(name string) error { return relay.verifyName(t.Context(), p, p.Tables[0], name) }
+	sample, err := relay.sampleOf(t.Context(), p.Tables[0])
+	adopttest.Must(t, err)
+	verifyAs := func(name string) error { return relay.verifyName(t.Context(), p, p.Tables[0], name, sample) }
 
 	const defersAddresses = "pipemap:{inline:{postmaster@example.com=unknown},fail:outage}"
 	adopttest.Must(t, verifyAs(defersAddresses))

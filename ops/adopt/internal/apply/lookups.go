@@ -71,7 +71,7 @@ func (e *mismatchError) Error() string {
 // awaitAgreement repeats a comparison for up to settleTimeout, until each key has had the expected answer at least once. It does not wait
 // for all keys to agree at the same time, because a mirror always lacks the newest entries of a table that others keep changing.
 func awaitAgreement(ctx context.Context, compare func() error) error {
-	var suspects []string // the keys that have differed in each complete list of differences; nil before the first list
+	var suspects []verify.Difference // the keys that have differed in each attempt; nil before the first complete list of differences
 	return rollout.Retry(ctx, settleTimeout, func() error {
 		err := compare()
 		mismatch, isMismatch := errors.AsType[*mismatchError](err)
@@ -79,17 +79,19 @@ func awaitAgreement(ctx context.Context, compare func() error) error {
 			return err
 		}
 
-		var remaining []string
-		for _, difference := range mismatch.check.Differences {
-			if suspects == nil || slices.Contains(suspects, difference.Key) {
-				remaining = append(remaining, difference.Key)
+		check := mismatch.check
+		if suspects != nil {
+			hasAgreedBefore := func(d verify.Difference) bool {
+				return !slices.ContainsFunc(suspects, func(suspect verify.Difference) bool { return suspect.Key == d.Key })
 			}
+			check.Differences = slices.DeleteFunc(check.Differences, hasAgreedBefore)
+			check.Differ = len(check.Differences)
 		}
-		if len(remaining) == 0 {
+		if check.Equal() {
 			return nil
 		}
-		suspects = remaining
-		return err
+		suspects = check.Differences
+		return mismatch
 	})
 }
 

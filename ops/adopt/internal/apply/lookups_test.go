@@ -64,9 +64,9 @@ func TestAwaitAgreement(t *testing.T) {
 			entries: 500,
 		},
 		"one entry never arrives": {
-			isWrong:   func(entry, attempt int) bool { return entry == 0 || entry == attempt },
+			isWrong:   func(entry, attempt int) bool { return entry == 499 || entry == attempt },
 			entries:   500,
-			wantError: `answers differ, the first for "user0"`,
+			wantError: `answers differ, the first for "user499"`,
 		},
 		"the list of differences is cut short": {
 			isWrong:   func(entry, attempt int) bool { return entry >= attempt%2*verify.MaxDifferences },

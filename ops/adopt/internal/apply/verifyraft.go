@@ -89,7 +89,11 @@ func (r *Relay) verifyRaftLookups(ctx context.Context, p *plan.Plan) error {
 			continue // The migration does not switch this table.
 		}
 		for _, name := range liveNames(p, t) {
-			err := awaitAgreement(ctx, func() error { return r.verifyName(ctx, p, t, name) })
+			sample, err := r.sampleOf(ctx, t)
+			if err != nil {
+				return err
+			}
+			err = awaitAgreement(ctx, func() error { return r.verifyName(ctx, p, t, name, sample) })
 			if err != nil {
 				return err
 			}
