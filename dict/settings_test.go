@@ -95,3 +95,18 @@ func TestSettings_PostfixCache(t *testing.T) {
 		}
 	}
 }
+
+// TestStricterLimit ensures that of two time limits neither can lift the other, and that zero is no limit.
+func TestStricterLimit(t *testing.T) {
+	for _, test := range []struct{ a, b, want time.Duration }{
+		{},
+		{a: time.Hour, want: time.Hour},
+		{b: time.Hour, want: time.Hour},
+		{a: time.Hour, b: time.Minute, want: time.Minute},
+		{a: time.Minute, b: time.Hour, want: time.Minute},
+	} {
+		if got := StricterLimit(test.a, test.b); got != test.want {
+			t.Errorf("%+v: got %v", test, got)
+		}
+	}
+}

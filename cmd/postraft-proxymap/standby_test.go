@@ -16,21 +16,6 @@ import (
 	"postraft/fsm/standby"
 )
 
-// TestStricterLimit ensures that neither the agent's max_staleness nor that of a table can lift the other.
-func TestStricterLimit(t *testing.T) {
-	for _, test := range []struct{ agent, table, want time.Duration }{
-		{},
-		{agent: time.Hour, want: time.Hour},
-		{table: time.Hour, want: time.Hour},
-		{agent: time.Hour, table: time.Minute, want: time.Minute},
-		{agent: time.Minute, table: time.Hour, want: time.Minute},
-	} {
-		if got := dict.StricterLimit(test.agent, test.table); got != test.want {
-			t.Errorf("%+v: got %v", test, got)
-		}
-	}
-}
-
 // TestCopyTable_Age ensures that a copy answers up to max_staleness, also if the clock was set back.
 func TestCopyTable_Age(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {

@@ -37,6 +37,8 @@ func (s *Session) authorizeFallback(change submission, plan *tables.Plan, table 
 	if !s.rights.HasAllRights() && fallback.IsCopy(table.Name, after.Item) {
 		return auth.Denied("the token %s may not make table %s a fallback copy", s.rights.Name(), table.Name)
 	}
+
+	// A copy must give no answer that its server has not given.
 	if s.service.hasFallbackSource(table.Name) && !keepsAnswers(plan, table) {
 		return api.Errorf(api.Refused, "table %s is a fallback copy, which only its reader changes", table.Name).
 			AdviseUnchanged("make the change in the database")

@@ -111,7 +111,7 @@ func (e summarizedError) Summary() (cause, hint string) {
 	return e.cause, e.hint
 }
 
-// withKeepModifiedHint returns an error whose text and summary both end with that hint. It precedes any hint that the error has already.
+// withKeepModifiedHint returns an error whose text and summary both advise --keep-modified, before any hint that it has already.
 func withKeepModifiedHint(err error) error {
 	const hint = "to keep the later changes and undo the rest, add --keep-modified"
 	hinted := summarizedError{error: fmt.Errorf("%w; %s", err, hint), cause: err.Error(), hint: hint}

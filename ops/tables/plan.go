@@ -69,7 +69,7 @@ func newPlan(node Node, attempt attemptKind) *Plan {
 
 // Read returns any table as it is before the change, or nil if it does not exist. Any change of that table then outdates the plan.
 func (p *Plan) Read(name string) *fsm.Table {
-	p.dependencies.On(name).WholeTable = true
+	p.dependOnWholeTable(name)
 	return p.Peek(name)
 }
 
@@ -77,6 +77,10 @@ func (p *Plan) Read(name string) *fsm.Table {
 func (p *Plan) Peek(name string) *fsm.Table {
 	table, _ := p.state.Table(name)
 	return table
+}
+
+func (p *Plan) dependOnWholeTable(name string) {
+	p.dependencies.On(name).WholeTable = true
 }
 
 func (p *Plan) dependOnPermanent(name string) {

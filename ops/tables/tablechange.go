@@ -60,7 +60,7 @@ func (t *TableChange) dependOnChanges() {
 	case fsm.ActionText:
 		t.plan.dependOnText(t.Name)
 	default:
-		t.plan.Read(t.Name)
+		t.plan.dependOnWholeTable(t.Name)
 	}
 }
 

@@ -97,7 +97,7 @@ func (undo tableUndo) rebuild(now time.Time) *fsm.Table {
 func (undo tableUndo) replaceWith(plan *Plan, action fsm.Action, table *fsm.Table) {
 	plan.Forced = true // The limits have accepted this content before.
 	plan.addReplacement(undo.name, action, table)
-	plan.Read(undo.name)
+	plan.dependOnWholeTable(undo.name)
 }
 
 func (undo tableUndo) revert(plan *Plan) {

@@ -62,6 +62,11 @@ func (h *History) roomForDropsLocked(drops []drop) int64 {
 	return h.maxProtected() - others
 }
 
+// limitDroppedLocked forgets the displaced tables, apart from the two exceptions.
+func (h *History) limitDroppedLocked() {
+	h.keepSmallestDropsLocked(h.displacedDropsLocked(), h.maxSpared)
+}
+
 // displacedDropsLocked returns the drops of the displaced tables, the smallest first, and the newest of equal ones. It omits the tables
 // that the undo of the newest change of an existing table needs.
 func (h *History) displacedDropsLocked() []drop {

@@ -72,7 +72,7 @@ func (h Recorder) FinishEntry(index uint64, now time.Time) {
 		h.needsRecount = false
 	}
 	if dropsTable {
-		h.keepSmallestDropsLocked(h.displacedDropsLocked(), h.maxSpared) // This forgets the other displaced tables; see dropped.go.
+		h.limitDroppedLocked()
 	}
 	h.limitProtectedLocked(index, now)
 	h.limitChangesLocked(now)

@@ -71,7 +71,7 @@ func (b *batch) intervalFor(t *tableSync, start, failingSince time.Time) time.Du
 	var interval time.Duration
 	switch {
 	case t.err != nil:
-		// Meanwhile the table is stale, and Postfix defers unknown recipients, so the pause does not grow with source_interval.
+		// Meanwhile the table is stale, and Postfix defers unknown recipients, so even a long source_interval waits only DefaultInterval.
 		pause := max(time.Since(failingSince)/retryFraction, minAdaptiveInterval)
 		interval = took + min(pause, DefaultInterval, t.src.table.Every)
 	case b.database == nil:

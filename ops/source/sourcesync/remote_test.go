@@ -39,7 +39,8 @@ func TestSteps_ForcedEntries(t *testing.T) {
 		for name, from := range map[string]*tables.Stepper{"copy": changes, fmt.Sprint("whole", i): n.NewStepperFor(tables.FlatCopy, "t", "", 0)} {
 			err := take(name, from)
 			want, _ := n.FSM().State().Table("t")
-			if got, _ := n.FSM().State().Table(name); err != nil || tables.CopySignature(got) != tables.CopySignature(want) {
+			got, _ := n.FSM().State().Table(name)
+			if err != nil || tables.CopySignature(got) != tables.CopySignature(want) || got.Digest() != want.Digest() {
 				t.Errorf("%s differs from %q: %v", name, entries, err)
 			}
 		}

@@ -1,8 +1,7 @@
 package failover
 
-// A stand-in lags behind its server by seconds, or for as long as the
-// cluster has no quorum. Suppose that an alias is changed, the server tells this relay its new target, and then fails before the next sync.
-// The stand-in must not send mail to the previous target again.
+// A stand-in lags behind its server by seconds, or for as long as the cluster has no quorum. Suppose that an alias is changed, the server
+// tells this relay its new target, and then fails before the next sync. The stand-in must not send mail to the previous target again.
 //
 // So each answer of the server is compared with that of the stand-in, and this file remembers where they have differed. It stores only
 // hashes, because keys are personal data, and values may be passwords. A restart forgets them.

@@ -69,7 +69,7 @@ func (c *routeCommand) run(ctx context.Context, args []string) error {
 	c.mail.To = args[0]
 	if c.expected != "" {
 		// A mistyped value must fail before the trace, which may take long.
-		if _, err := hasResult(route.Result{}, c.expected); err != nil {
+		if err := checkExpectation(c.expected); err != nil {
 			return err
 		}
 	}
@@ -94,9 +94,8 @@ func (c *routeCommand) run(ctx context.Context, args []string) error {
 	}
 
 	if c.expected != "" {
-		isExpected, err := hasResult(trace, c.expected)
-		if err != nil || isExpected {
-			return err
+		if hasResult(trace, c.expected) {
+			return nil
 		}
 		c.Warnf("%s: expected %s, but: %s", screen.OneLine(c.mail.To), screen.OneLine(c.expected), screen.OneLine(trace.Verdict))
 		return cmderr.ErrDifferent

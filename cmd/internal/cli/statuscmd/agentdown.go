@@ -39,9 +39,7 @@ func (c *statusCommand) reportFailure(err error) error {
 		c.printAgentDown(err)
 		return cmderr.SilentExit(cmderr.ExitCode(kind))
 	default:
-		if outage, isOnStandby := master.ReadOutage(c.RunDir); isOnStandby && c.APIURL == "" {
-			c.Warnf("%s", outage)
-		}
+		c.reportStandby()
 		return err
 	}
 }
@@ -86,6 +84,16 @@ func (c *statusCommand) withStartAdvice(err error) error {
 func (c *statusCommand) postfixNeedsAgent() bool {
 	_, isOnStandby := master.ReadOutage(c.RunDir)
 	return isOnStandby || c.UsesRaftTables("")
+}
+
+// reportStandby tells whether Postfix on this host is served without the agent.
+func (c *statusCommand) reportStandby() {
+	if c.APIURL != "" {
+		return
+	}
+	if outage, ok := master.ReadOutage(c.RunDir); ok {
+		c.Warnf("%s", outage)
+	}
 }
 
 // isDiskUnusable reports whether a directory is on a file system on which Postfix could not queue a message. dir may be empty.

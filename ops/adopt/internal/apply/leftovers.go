@@ -115,7 +115,8 @@ func filesOfAgent(ctx context.Context, postfix postcmd.Postfix, config diff.Step
 			databaseType = table.Type
 		}
 		for _, path := range []string{table.Map, table.Map + dict.DatabaseSuffix(databaseType)} {
-			if adoptedfile.PermissionsOf(path).UID == socket.UID && !slices.Contains(owned, path) {
+			file := adoptedfile.PermissionsOf(path)
+			if file.IsKnown() && file.UID == socket.UID && !slices.Contains(owned, path) {
 				owned = append(owned, path)
 			}
 		}

@@ -82,7 +82,8 @@ func (c *Checker) ReviewExposure() {
 	c.compareStanding(causes, c.tablesWithout(causes))
 }
 
-// compareExposed reports what the standing causes of a domain do to exactly the given addresses.
+// compareExposed reports what the standing causes of a domain do to exactly the given addresses. NoteExposure has recorded
+// only addresses whose domain has such causes.
 func (c *Checker) compareExposed(domain string, addresses []model.Entry) {
 	causes := c.standingCausesFor(domain)
 	group := &sampleGroup{domain: domain, causes: causes, withoutAlias: addresses, quota: len(addresses), total: len(addresses)}

@@ -24,7 +24,11 @@ func UnlimitedCaches(site *model.Site, tables model.Tables, names []string, sugg
 	for _, name := range slices.Sorted(maps.Keys(site.Uses)) {
 		isCache := slices.ContainsFunc(site.Uses[name], func(use model.Use) bool { return use.Write })
 		isSelected := len(names) == 0 || slices.Contains(names, name)
-		if !isCache || !isSelected || tables(name) == nil || tables(name).Settings.MaxEntries > 0 {
+		if !isCache || !isSelected {
+			continue
+		}
+		table := tables(name)
+		if table == nil || table.Settings.MaxEntries > 0 {
 			continue
 		}
 		notice := fmt.Sprintf("the cache %s has no size limit, so a flood of clients could fill the memory that the other tables need; "+
