@@ -1,7 +1,7 @@
 package fsm
 
-// This file has the commands that create, drop, rename and configure a table. Each checks its preconditions, and then publishes the new
-// version of the table with batch.replace, which also adds the previous version to the history, for an undo.
+// This file has the commands that create, drop, rename and configure a table. The first three publish the new version of the table
+// with batch.replace, which also adds the previous version to the history, for an undo.
 
 import (
 	"postraft/dict"

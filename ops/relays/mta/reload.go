@@ -1,6 +1,7 @@
 package mta
 
-// This file finds the Postfix instances that need a reload to see a change of a mirror.
+// This file finds the Postfix instances that need a reload to see a change of a mirror, which is a local file with the entries of a
+// raft table.
 //
 // A daemon reads a cidr, regexp, pcre or texthash file only when it starts, but it restarts when one of its indexed files changes. So the
 // agent replaces an empty indexed file, the stamp, with each change of such a mirror. This line needs no reload, because it has the stamp:

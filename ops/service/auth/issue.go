@@ -67,12 +67,12 @@ func (r Rights) EditToken(value []byte, change api.TokenChange) ([]byte, error) 
 	setIfGiven(&stored.Write, change.Write)
 	setIfGiven(&stored.Admin, change.Admin)
 	setIfGiven(&stored.Manage, change.Manage)
-	switch {
-	case change.Expires == nil:
-	case *change.Expires == api.NeverExpires:
-		stored.Expires = time.Time{}
-	case stored.Expires.UnmarshalText([]byte(*change.Expires)) != nil:
-		return nil, api.Errorf(api.Usage, "the field expires must be %q, or a time such as 2030-12-31T23:00:00Z", api.NeverExpires)
+	if change.Expires != nil {
+		expires, err := parseExpiry(*change.Expires)
+		if err != nil {
+			return nil, err
+		}
+		stored.Expires = expires
 	}
 	stored.Domains = lowercaseASCII(stored.Domains)
 	stored.Hash = stored.withDomainSuffix([sha256.Size]byte(stored.Hash))
@@ -85,6 +85,18 @@ func (r Rights) EditToken(value []byte, change api.TokenChange) ([]byte, error) 
 		return nil, Denied("the token %s expires at %s; a token that it edits may not expire later", own.Name, formatTime(own.Expires))
 	}
 	return json.Marshal(stored)
+}
+
+// parseExpiry returns zero for a token that never expires.
+func parseExpiry(text string) (time.Time, error) {
+	var expires time.Time
+	if text == api.NeverExpires {
+		return expires, nil
+	}
+	if err := expires.UnmarshalText([]byte(text)); err != nil {
+		return time.Time{}, api.Errorf(api.Usage, "the field expires must be %q, or a time such as 2030-12-31T23:00:00Z", api.NeverExpires)
+	}
+	return expires, nil
 }
 
 func setIfGiven[T any](field, given *T) {

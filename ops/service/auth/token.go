@@ -54,7 +54,8 @@ func (t storedToken) hashOf(secret string) []byte {
 	return t.withDomainSuffix(sha256.Sum256([]byte(secret)))
 }
 
-// withDomainSuffix returns a hash in its stored form, which is one byte longer for a token with domains.
+// withDomainSuffix returns a hash in its stored form, which has one more byte for a token with domains. If a program that ignores the field
+// Domains reads such a token, no secret matches, so the token never gets all keys.
 func (t storedToken) withDomainSuffix(hash [sha256.Size]byte) []byte {
 	if len(t.Domains) > 0 {
 		return append(hash[:], 'd')

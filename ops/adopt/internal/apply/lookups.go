@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/adopt/verify"
 )
 
@@ -53,53 +51,16 @@ func compareAnswers(name string, sample *load.Source, actual, expected verify.Lo
 		return err
 	}
 	if !check.Equal() {
-		return &mismatchError{name: name, check: check}
+		return &mismatchError{table: name, check: check}
 	}
 	return nil
-}
-
-// A mismatchError says that a table has not given the expected answers.
-type mismatchError struct {
-	name  string
-	check *verify.Check
-}
-
-func (e *mismatchError) Error() string {
-	return e.name + ": " + e.check.Failure()
-}
-
-// awaitAgreement repeats a comparison for up to settleTimeout, until each key has had the expected answer at least once. It does not wait
-// for all keys to agree at the same time, because a mirror always lacks the newest entries of a table that others keep changing.
-func awaitAgreement(ctx context.Context, compare func() error) error {
-	var suspects []verify.Difference // the keys that have differed in each attempt; nil before the first complete list of differences
-	return rollout.Retry(ctx, settleTimeout, func() error {
-		err := compare()
-		mismatch, isMismatch := errors.AsType[*mismatchError](err)
-		if !isMismatch || mismatch.check.Error != "" || mismatch.check.Differ > verify.MaxDifferences {
-			return err
-		}
-
-		check := mismatch.check
-		if suspects != nil {
-			hasAgreedBefore := func(d verify.Difference) bool {
-				return !slices.ContainsFunc(suspects, func(suspect verify.Difference) bool { return suspect.Key == d.Key })
-			}
-			check.Differences = slices.DeleteFunc(check.Differences, hasAgreedBefore)
-			check.Differ = len(check.Differences)
-		}
-		if check.Equal() {
-			return nil
-		}
-		suspects = check.Differences
-		return mismatch
-	})
 }
 
 // sampleOf returns about sampleSize keys of a table, in the form that verify.Compare takes.
 func (r *Relay) sampleOf(ctx context.Context, t *plan.Table) (*load.Source, error) {
 	if t.Source != nil {
 		sample := *t.Source
-		// For SourceServer, verify.Compare demands that some key is found. The import has shown that, and a sample may lack such a key.
+		// For an SQL or LDAP table, verify.Compare would fail if no key is found. That was tested before the import, with all keys.
 		sample.Kind = load.SourceText
 		sample.ExtraKeys = nil
 		sample.SkipKeys = sample.Entries / sampleSize
