@@ -76,6 +76,16 @@ func init() {
 	var _ func(value []byte) dict.Item = (*dict.Item)(nil).WithPermanent
 	var _ func(value []byte) dict.Item = (*dict.Item)(nil).WithValue
 	var _ func() dict.Item = (*dict.Item)(nil).WithoutTemporary
+	reach(new(dict.ItemView))
+	var _ *time.Time = &new(dict.ItemView).Expires
+	_ = dict.ItemView{Expires: new(dict.ItemView).Expires}
+	var _ *dict.LayerView = &new(dict.ItemView).Permanent
+	_ = dict.ItemView{Permanent: new(dict.ItemView).Permanent}
+	var _ *dict.LayerView = &new(dict.ItemView).Temporary
+	_ = dict.ItemView{Temporary: new(dict.ItemView).Temporary}
+	var _ func() bool = (*dict.ItemView)(nil).IsTemporary
+	var _ func() []byte = (*dict.ItemView)(nil).Value
+	var _ func(key []byte, clock dict.Clock) dict.ItemView = (*dict.ItemView)(nil).WithoutOverdueBan
 	reach(new(dict.Layer))
 	var _ *string = &new(dict.Layer).Note
 	_ = dict.Layer{Note: new(dict.Layer).Note}
@@ -83,6 +93,13 @@ func init() {
 	_ = dict.Layer{Rank: new(dict.Layer).Rank}
 	var _ *[]byte = &new(dict.Layer).Value
 	_ = dict.Layer{Value: new(dict.Layer).Value}
+	reach(new(dict.LayerView))
+	var _ *[]byte = &new(dict.LayerView).Note
+	_ = dict.LayerView{Note: new(dict.LayerView).Note}
+	var _ *uint64 = &new(dict.LayerView).Rank
+	_ = dict.LayerView{Rank: new(dict.LayerView).Rank}
+	var _ *[]byte = &new(dict.LayerView).Value
+	_ = dict.LayerView{Value: new(dict.LayerView).Value}
 	const _ dict.Flags = dict.MultiWriter
 	const _ dict.Flags = dict.NoRegSub
 	const _ dict.Flags = dict.Pattern
@@ -97,6 +114,15 @@ func init() {
 	reach(new(dict.ProblemPolicy))
 	var _ map[dict.ProblemPolicy]bool
 	var _ func() error = (*dict.ProblemPolicy)(nil).Check
+	reach(new(dict.Query))
+	var _ *int = &new(dict.Query).Budget
+	_ = dict.Query{Budget: new(dict.Query).Budget}
+	var _ *dict.Clock = &new(dict.Query).Clock
+	_ = dict.Query{Clock: new(dict.Query).Clock}
+	var _ *dict.Flags = &new(dict.Query).Flags
+	_ = dict.Query{Flags: new(dict.Query).Flags}
+	var _ *[]byte = &new(dict.Query).Key
+	_ = dict.Query{Key: new(dict.Query).Key}
 	const _ dict.ProblemPolicy = dict.RefuseProblems
 	reach(new(dict.Remedy))
 	var _ map[dict.Remedy]bool

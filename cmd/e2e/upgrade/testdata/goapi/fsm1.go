@@ -247,6 +247,7 @@ func init() {
 	var _ func() []fsm.LimitedRule = (*fsm.State)(nil).LimitedRules
 	var _ func(name string, key []byte) (value []byte, found bool, err error) = (*fsm.State)(nil).Lookup
 	var _ func(name string, key []byte, flags dict.Flags) (value []byte, found bool, err error) = (*fsm.State)(nil).LookupFlags
+	var _ func(name string, query dict.Query) (value []byte, found bool, err error) = (*fsm.State)(nil).LookupQuery
 	var _ func(name string, key []byte, flags dict.Flags, budget int) (value []byte, found bool, err error) = (*fsm.State)(nil).LookupWithin
 	var _ func(name string, after []byte) (key []byte, value []byte, found bool, err error) = (*fsm.State)(nil).Next
 	var _ func() int64 = (*fsm.State)(nil).Size
@@ -288,14 +289,19 @@ func init() {
 	var _ func(key []byte) (value []byte, ok bool) = (*fsm.Table)(nil).Get
 	var _ func(now time.Time) bool = (*fsm.Table)(nil).HasExpired
 	var _ func() bool = (*fsm.Table)(nil).HasMetadata
+	var _ func(key []byte, clock dict.Clock) bool = (*fsm.Table)(nil).HasTemporaryValue
 	var _ func(key []byte) dict.Item = (*fsm.Table)(nil).Item
+	var _ func(key []byte) dict.ItemView = (*fsm.Table)(nil).ItemView
 	var _ func() int = (*fsm.Table)(nil).Len
 	var _ func() *fsm.Table = (*fsm.Table)(nil).Listing
+	var _ func(query dict.Query) (value []byte, found bool, err error) = (*fsm.Table)(nil).Lookup
 	var _ func(key []byte, flags dict.Flags) (dict_pattern.Match, error) = (*fsm.Table)(nil).Match
+	var _ func(query dict.Query) (dict_pattern.Match, error) = (*fsm.Table)(nil).MatchQuery
 	var _ func(key []byte, flags dict.Flags, budget int) (dict_pattern.Match, error) = (*fsm.Table)(nil).MatchWithin
 	var _ func(over *fsm_packed.Table) int64 = (*fsm.Table)(nil).MergeSize
 	var _ func(after []byte) (key []byte, value []byte, ok bool) = (*fsm.Table)(nil).Next
 	var _ func() bool = (*fsm.Table)(nil).Overdue
+	var _ func(clock dict.Clock) iter.Seq[[]byte] = (*fsm.Table)(nil).OverdueBans
 	var _ func() *fsm_packed.Table = (*fsm.Table)(nil).Permanent
 	var _ func() string = (*fsm.Table)(nil).PermanentSignature
 	var _ func(prefix []byte) iter.Seq2[[]byte, []byte] = (*fsm.Table)(nil).Prefix
@@ -310,6 +316,7 @@ func init() {
 	var _ func() uint64 = (*fsm.Table)(nil).TopRank
 	var _ func(entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, dict.Item] = (*fsm.Table)(nil).WithItems
 	var _ func(lines *fsm_packed.Table) *fsm.Table = (*fsm.Table)(nil).WithText
+	var _ func(clock dict.Clock) *fsm.Table = (*fsm.Table)(nil).WithoutOverdueBans
 	reach(new(fsm.TableCommit))
 	var _ map[fsm.TableCommit]bool
 	var _ *fsm.Action = &new(fsm.TableCommit).Action
@@ -356,11 +363,4 @@ func init() {
 	var _ *fsm.Change = &new(fsm.TableRecord).Change
 	var _ *int = &new(fsm.TableRecord).Changed
 	_ = fsm.TableRecord{Changed: new(fsm.TableRecord).Changed}
-	var _ *bool = &new(fsm.TableRecord).Dropped
-	var _ *uint64 = &new(fsm.TableRecord).Index
-	var _ **fsm.ItemChange = &new(fsm.TableRecord).Items
-	var _ *[]byte = &new(fsm.TableRecord).Key
-	var _ *[]byte = &new(fsm.TableRecord).New
-	var _ *string = &new(fsm.TableRecord).Node
-	var _ *[]byte = &new(fsm.TableRecord).Old
 }

@@ -10,6 +10,13 @@ import (
 )
 
 func init() {
+	var _ *bool = &new(fsm.TableRecord).Dropped
+	var _ *uint64 = &new(fsm.TableRecord).Index
+	var _ **fsm.ItemChange = &new(fsm.TableRecord).Items
+	var _ *[]byte = &new(fsm.TableRecord).Key
+	var _ *[]byte = &new(fsm.TableRecord).New
+	var _ *string = &new(fsm.TableRecord).Node
+	var _ *[]byte = &new(fsm.TableRecord).Old
 	var _ *string = &new(fsm.TableRecord).Op
 	_ = fsm.TableRecord{Op: new(fsm.TableRecord).Op}
 	var _ *fsm.Origin = &new(fsm.TableRecord).Origin

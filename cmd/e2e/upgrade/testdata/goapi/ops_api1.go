@@ -44,6 +44,8 @@ func init() {
 	_ = ops_api.AgentConfiguration{HasFallbacks: new(ops_api.AgentConfiguration).HasFallbacks}
 	var _ *map[string][]string = &new(ops_api.AgentConfiguration).OtherUsers
 	_ = ops_api.AgentConfiguration{OtherUsers: new(ops_api.AgentConfiguration).OtherUsers}
+	var _ *string = &new(ops_api.AgentConfiguration).StaleRecipients
+	_ = ops_api.AgentConfiguration{StaleRecipients: new(ops_api.AgentConfiguration).StaleRecipients}
 	var _ *map[string]string = &new(ops_api.AgentConfiguration).UnusableSources
 	_ = ops_api.AgentConfiguration{UnusableSources: new(ops_api.AgentConfiguration).UnusableSources}
 	var _ *[]string = &new(ops_api.AgentConfiguration).UsedBy
@@ -231,6 +233,7 @@ func init() {
 	_ = ops_api.Dependency{Without: new(ops_api.Dependency).Without}
 	var _ func() string = (*ops_api.Dependency)(nil).RehearsalResult
 	var _ func() string = (*ops_api.Dependency)(nil).String
+	reach[func(paths ...string) string](ops_api.DeploymentAdvice)
 	reach(new(ops_api.DiffReply))
 	var _ *[]ops_api.EntryChange = &new(ops_api.DiffReply).Changes
 	_ = ops_api.DiffReply{Changes: new(ops_api.DiffReply).Changes}
@@ -351,13 +354,10 @@ func init() {
 	const _ = ops_api.FeatureDryRun
 	const _ = ops_api.FeatureNotes
 	const _ = ops_api.FeaturesHeader
-	reach[func(der []byte) string](ops_api.Fingerprint)
-	reach[func(err error) *ops_api.Error](ops_api.ForOperator)
-	const _ ops_api.Kind = ops_api.Full
-	reach[func(err error, kind ops_api.Kind) bool](ops_api.HasKind)
-	reach(new(ops_api.Impact))
-	var _ map[ops_api.Impact]bool
-	var _ func() string = (*ops_api.Impact)(nil).Describe
-	var _ func() string = (*ops_api.Impact)(nil).Risk
-	var _ func(other ops_api.Impact) ops_api.Impact = (*ops_api.Impact)(nil).Worse
+	reach(new(ops_api.FileEdit))
+	var _ map[ops_api.FileEdit]bool
+	var _ *string = &new(ops_api.FileEdit).Changes
+	_ = ops_api.FileEdit{Changes: new(ops_api.FileEdit).Changes}
+	var _ *string = &new(ops_api.FileEdit).Command
+	_ = ops_api.FileEdit{Command: new(ops_api.FileEdit).Command}
 }

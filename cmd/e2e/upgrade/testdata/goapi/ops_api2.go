@@ -17,6 +17,24 @@ import (
 )
 
 func init() {
+	var _ *string = &new(ops_api.FileEdit).FirstStep
+	_ = ops_api.FileEdit{FirstStep: new(ops_api.FileEdit).FirstStep}
+	var _ *bool = &new(ops_api.FileEdit).NeedsCommand
+	_ = ops_api.FileEdit{NeedsCommand: new(ops_api.FileEdit).NeedsCommand}
+	var _ *bool = &new(ops_api.FileEdit).NeedsDeployment
+	_ = ops_api.FileEdit{NeedsDeployment: new(ops_api.FileEdit).NeedsDeployment}
+	var _ *string = &new(ops_api.FileEdit).Path
+	_ = ops_api.FileEdit{Path: new(ops_api.FileEdit).Path}
+	const _ = ops_api.FileSource
+	reach[func(der []byte) string](ops_api.Fingerprint)
+	reach[func(err error) *ops_api.Error](ops_api.ForOperator)
+	const _ ops_api.Kind = ops_api.Full
+	reach[func(err error, kind ops_api.Kind) bool](ops_api.HasKind)
+	reach(new(ops_api.Impact))
+	var _ map[ops_api.Impact]bool
+	var _ func() string = (*ops_api.Impact)(nil).Describe
+	var _ func() string = (*ops_api.Impact)(nil).Risk
+	var _ func(other ops_api.Impact) ops_api.Impact = (*ops_api.Impact)(nil).Worse
 	const _ ops_api.Impact = ops_api.ImpactDeferred
 	const _ ops_api.Impact = ops_api.ImpactNewDeferred
 	const _ ops_api.Impact = ops_api.ImpactNone
@@ -28,6 +46,7 @@ func init() {
 	var _ *int = &new(ops_api.ImportReply).Changed
 	var _ **ops_api.Coverage = &new(ops_api.ImportReply).Checked
 	var _ *bool = &new(ops_api.ImportReply).Differs
+	var _ **ops_tables.Drift = &new(ops_api.ImportReply).Drift
 	var _ *bool = &new(ops_api.ImportReply).DryRun
 	var _ *ops_tables.ImportResult = &new(ops_api.ImportReply).ImportResult
 	_ = ops_api.ImportReply{ImportResult: new(ops_api.ImportReply).ImportResult}
@@ -351,23 +370,4 @@ func init() {
 	const _ ops_api.Reason = ops_api.ReasonAgentFailed
 	const _ ops_api.Reason = ops_api.ReasonBadSnapshot
 	const _ ops_api.Reason = ops_api.ReasonChangeLimit
-	const _ ops_api.Reason = ops_api.ReasonConditionFailed
-	const _ ops_api.Reason = ops_api.ReasonDrift
-	const _ ops_api.Reason = ops_api.ReasonEmptyAlias
-	const _ ops_api.Reason = ops_api.ReasonEmptyEntries
-	const _ ops_api.Reason = ops_api.ReasonEmptyText
-	const _ ops_api.Reason = ops_api.ReasonFileFormat
-	const _ ops_api.Reason = ops_api.ReasonFilePermission
-	const _ ops_api.Reason = ops_api.ReasonHistoryTooShort
-	const _ ops_api.Reason = ops_api.ReasonInvalidText
-	const _ ops_api.Reason = ops_api.ReasonInvalidToken
-	const _ ops_api.Reason = ops_api.ReasonJoinFailed
-	const _ ops_api.Reason = ops_api.ReasonJoinUnconfirmed
-	const _ ops_api.Reason = ops_api.ReasonLeaveUnconfirmed
-	const _ ops_api.Reason = ops_api.ReasonLooksLikeRules
-	const _ ops_api.Reason = ops_api.ReasonManagerOnly
-	const _ ops_api.Reason = ops_api.ReasonMembersUnconfirmed
-	const _ ops_api.Reason = ops_api.ReasonMemoryBudget
-	const _ ops_api.Reason = ops_api.ReasonModified
-	const _ ops_api.Reason = ops_api.ReasonNewestEvicted
 }

@@ -15,6 +15,26 @@ import (
 )
 
 func init() {
+	const _ ops_api.Reason = ops_api.ReasonConditionFailed
+	const _ ops_api.Reason = ops_api.ReasonDrift
+	const _ ops_api.Reason = ops_api.ReasonEmptyAlias
+	const _ ops_api.Reason = ops_api.ReasonEmptyEntries
+	const _ ops_api.Reason = ops_api.ReasonEmptyText
+	const _ ops_api.Reason = ops_api.ReasonFileFormat
+	const _ ops_api.Reason = ops_api.ReasonFileOwned
+	const _ ops_api.Reason = ops_api.ReasonFilePermission
+	const _ ops_api.Reason = ops_api.ReasonHistoryTooShort
+	const _ ops_api.Reason = ops_api.ReasonInvalidText
+	const _ ops_api.Reason = ops_api.ReasonInvalidToken
+	const _ ops_api.Reason = ops_api.ReasonJoinFailed
+	const _ ops_api.Reason = ops_api.ReasonJoinUnconfirmed
+	const _ ops_api.Reason = ops_api.ReasonLeaveUnconfirmed
+	const _ ops_api.Reason = ops_api.ReasonLooksLikeRules
+	const _ ops_api.Reason = ops_api.ReasonManagerOnly
+	const _ ops_api.Reason = ops_api.ReasonMembersUnconfirmed
+	const _ ops_api.Reason = ops_api.ReasonMemoryBudget
+	const _ ops_api.Reason = ops_api.ReasonModified
+	const _ ops_api.Reason = ops_api.ReasonNewestEvicted
 	const _ ops_api.Reason = ops_api.ReasonNoSuchChange
 	const _ ops_api.Reason = ops_api.ReasonNodeConflict
 	const _ ops_api.Reason = ops_api.ReasonNodeLeft
@@ -304,6 +324,8 @@ func init() {
 	_ = ops_api.Subject{IsEmpty: new(ops_api.Subject).IsEmpty}
 	var _ *int = &new(ops_api.Subject).Percent
 	_ = ops_api.Subject{Percent: new(ops_api.Subject).Percent}
+	var _ *int = &new(ops_api.Subject).Removed
+	_ = ops_api.Subject{Removed: new(ops_api.Subject).Removed}
 	var _ *string = &new(ops_api.Subject).Table
 	_ = ops_api.Subject{Table: new(ops_api.Subject).Table}
 	var _ *string = &new(ops_api.Subject).Token
@@ -343,26 +365,4 @@ func init() {
 	_ = ops_api.TablePurpose{ValidatesRecipients: new(ops_api.TablePurpose).ValidatesRecipients}
 	var _ *uint64 = &new(ops_api.TablePurpose).VersionToRestore
 	_ = ops_api.TablePurpose{VersionToRestore: new(ops_api.TablePurpose).VersionToRestore}
-	reach(new(ops_api.TableUse))
-	var _ map[ops_api.TableUse]bool
-	var _ *int64 = &new(ops_api.TableUse).Ago
-	_ = ops_api.TableUse{Ago: new(ops_api.TableUse).Ago}
-	var _ *string = &new(ops_api.TableUse).Node
-	_ = ops_api.TableUse{Node: new(ops_api.TableUse).Node}
-	var _ *string = &new(ops_api.TableUse).Service
-	_ = ops_api.TableUse{Service: new(ops_api.TableUse).Service}
-	reach(new(ops_api.TableUses))
-	var _ *[]string = &new(ops_api.TableUses).Silent
-	_ = ops_api.TableUses{Silent: new(ops_api.TableUses).Silent}
-	var _ *[]ops_api.TableUse = &new(ops_api.TableUses).Uses
-	_ = ops_api.TableUses{Uses: new(ops_api.TableUses).Uses}
-	const _ ops_api.Caution = ops_api.TakesOver
-	const _ ops_api.Caution = ops_api.TemporaryAddress
-	const _ = ops_api.TimeHeader
-	const _ = ops_api.TimeoutHeader
-	reach(new(ops_api.Token))
-	var _ *bool = &new(ops_api.Token).Admin
-	_ = ops_api.Token{Admin: new(ops_api.Token).Admin}
-	var _ *string = &new(ops_api.Token).By
-	_ = ops_api.Token{By: new(ops_api.Token).By}
 }

@@ -13,6 +13,28 @@ import (
 )
 
 func init() {
+	reach(new(ops_api.TableUse))
+	var _ map[ops_api.TableUse]bool
+	var _ *int64 = &new(ops_api.TableUse).Ago
+	_ = ops_api.TableUse{Ago: new(ops_api.TableUse).Ago}
+	var _ *string = &new(ops_api.TableUse).Node
+	_ = ops_api.TableUse{Node: new(ops_api.TableUse).Node}
+	var _ *string = &new(ops_api.TableUse).Service
+	_ = ops_api.TableUse{Service: new(ops_api.TableUse).Service}
+	reach(new(ops_api.TableUses))
+	var _ *[]string = &new(ops_api.TableUses).Silent
+	_ = ops_api.TableUses{Silent: new(ops_api.TableUses).Silent}
+	var _ *[]ops_api.TableUse = &new(ops_api.TableUses).Uses
+	_ = ops_api.TableUses{Uses: new(ops_api.TableUses).Uses}
+	const _ ops_api.Caution = ops_api.TakesOver
+	const _ ops_api.Caution = ops_api.TemporaryAddress
+	const _ = ops_api.TimeHeader
+	const _ = ops_api.TimeoutHeader
+	reach(new(ops_api.Token))
+	var _ *bool = &new(ops_api.Token).Admin
+	_ = ops_api.Token{Admin: new(ops_api.Token).Admin}
+	var _ *string = &new(ops_api.Token).By
+	_ = ops_api.Token{By: new(ops_api.Token).By}
 	var _ *time.Time = &new(ops_api.Token).Created
 	_ = ops_api.Token{Created: new(ops_api.Token).Created}
 	var _ *[]string = &new(ops_api.Token).Domains
@@ -45,6 +67,7 @@ func init() {
 	_ = ops_api.TokenChange{Tables: new(ops_api.TokenChange).Tables}
 	var _ **bool = &new(ops_api.TokenChange).Write
 	_ = ops_api.TokenChange{Write: new(ops_api.TokenChange).Write}
+	reach[func(creator string, tokens []ops_api.Token) []ops_api.Token](ops_api.TokensCreatedBy)
 	const _ ops_api.BackupContent = ops_api.TransientEntries
 	const _ ops_api.ProblemKind = ops_api.UnapprovedTable
 	reach(new(ops_api.UnbanRequest))
@@ -114,6 +137,8 @@ func init() {
 	_ = ops_api.Warning{Cause: new(ops_api.Warning).Cause}
 	var _ *string = &new(ops_api.Warning).ConfigDir
 	_ = ops_api.Warning{ConfigDir: new(ops_api.Warning).ConfigDir}
+	var _ *ops_api.FileEdit = &new(ops_api.Warning).Edit
+	_ = ops_api.Warning{Edit: new(ops_api.Warning).Edit}
 	var _ *ops_api.Impact = &new(ops_api.Warning).Impact
 	_ = ops_api.Warning{Impact: new(ops_api.Warning).Impact}
 	var _ *ops_api.WarningKind = &new(ops_api.Warning).Kind

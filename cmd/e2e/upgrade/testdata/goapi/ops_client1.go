@@ -73,6 +73,7 @@ func init() {
 	var _ func(ctx context.Context, table string, key []byte, exact bool, consistent bool) (ops_tables.Explanation, error) = (*ops_client.Client)(nil).Get
 	var _ func(ctx context.Context, table string, key []byte) (ops_tables.History, error) = (*ops_client.Client)(nil).History
 	var _ func(ctx context.Context, table string, opts ops_tables.ImportOptions, entries iter.Seq2[[]byte, []byte]) (ops_tables.ImportResult, error) = (*ops_client.Client)(nil).Import
+	var _ func(ctx context.Context, imports []ops_client.TableImport) (index uint64, err error) = (*ops_client.Client)(nil).ImportTogether
 	var _ func() uint64 = (*ops_client.Client)(nil).Index
 	var _ func(ctx context.Context, table string, prefix []byte, emit func(key []byte, item dict.Item) error) error = (*ops_client.Client)(nil).Items
 	var _ func(ctx context.Context, addresses []string) error = (*ops_client.Client)(nil).Join
@@ -86,6 +87,7 @@ func init() {
 	var _ func(ctx context.Context, table string) (ops_api.TablePurpose, error) = (*ops_client.Client)(nil).Purpose
 	var _ func(ctx context.Context) ([]ops_api.TablePurpose, error) = (*ops_client.Client)(nil).Purposes
 	var _ func(ctx context.Context, table string, key []byte, value []byte, force bool) error = (*ops_client.Client)(nil).Put
+	var _ func(ctx context.Context, table string, key []byte, value []byte, details ops_api.EntryDetails, force bool) error = (*ops_client.Client)(nil).PutExact
 	var _ func(ctx context.Context, table string, key []byte, value []byte, details ops_api.EntryDetails, force bool) error = (*ops_client.Client)(nil).PutWithDetails
 	var _ func(ctx context.Context, files []ops_api.AdoptedFile) (map[string]string, error) = (*ops_client.Client)(nil).RecordAdoptedFiles
 	var _ func(ctx context.Context) (ops_api.Relays, error) = (*ops_client.Client)(nil).Relays
@@ -129,4 +131,13 @@ func init() {
 	reach[func(url string, token string, fingerprints string, timeout time.Duration) *ops_client.Client](ops_client.NewRemote)
 	reach[func(text string) (float64, error)](ops_client.ParsePercent)
 	reach[func(fingerprints string) *crypto_tls.Config](ops_client.TLSConfig)
+	reach(new(ops_client.TableImport))
+	var _ *iter.Seq2[[]byte, []byte] = &new(ops_client.TableImport).Entries
+	_ = ops_client.TableImport{Entries: new(ops_client.TableImport).Entries}
+	var _ *string = &new(ops_client.TableImport).IfDigest
+	_ = ops_client.TableImport{IfDigest: new(ops_client.TableImport).IfDigest}
+	var _ *string = &new(ops_client.TableImport).Table
+	_ = ops_client.TableImport{Table: new(ops_client.TableImport).Table}
+	var _ *string = &new(ops_client.TableImport).Type
+	_ = ops_client.TableImport{Type: new(ops_client.TableImport).Type}
 }

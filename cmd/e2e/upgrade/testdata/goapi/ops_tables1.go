@@ -237,6 +237,8 @@ func init() {
 	_ = ops_tables.ImportResult{Changed: new(ops_tables.ImportResult).Changed}
 	var _ *bool = &new(ops_tables.ImportResult).Differs
 	_ = ops_tables.ImportResult{Differs: new(ops_tables.ImportResult).Differs}
+	var _ **ops_tables.Drift = &new(ops_tables.ImportResult).Drift
+	_ = ops_tables.ImportResult{Drift: new(ops_tables.ImportResult).Drift}
 	var _ *bool = &new(ops_tables.ImportResult).DryRun
 	_ = ops_tables.ImportResult{DryRun: new(ops_tables.ImportResult).DryRun}
 	var _ *uint64 = &new(ops_tables.ImportResult).Index
@@ -272,6 +274,19 @@ func init() {
 	var _ *string = &new(ops_tables.KeptTable).Table
 	_ = ops_tables.KeptTable{Table: new(ops_tables.KeptTable).Table}
 	const _ ops_tables.CopyForm = ops_tables.LayeredCopy
+	reach(new(ops_tables.LostValue))
+	var _ map[ops_tables.LostValue]bool
+	var _ *fsm.Entry = &new(ops_tables.LostValue).Entry
+	_ = ops_tables.LostValue{Entry: new(ops_tables.LostValue).Entry}
+	var _ *time.Time = &new(ops_tables.LostValue).Expires
+	var _ *string = &new(ops_tables.LostValue).Key
+	var _ *string = &new(ops_tables.LostValue).KeyBase64
+	var _ *string = &new(ops_tables.LostValue).Note
+	var _ *string = &new(ops_tables.LostValue).Permanent
+	var _ *string = &new(ops_tables.LostValue).Table
+	_ = ops_tables.LostValue{Table: new(ops_tables.LostValue).Table}
+	var _ *string = &new(ops_tables.LostValue).Value
+	var _ *string = &new(ops_tables.LostValue).ValueBase64
 	reach(new(ops_tables.Mark))
 	var _ map[ops_tables.Mark]bool
 	var _ *uint64 = &new(ops_tables.Mark).Index
@@ -345,19 +360,4 @@ func init() {
 	_ = ops_tables.RestoredTable{Removed: new(ops_tables.RestoredTable).Removed}
 	var _ *fsm.TableSettings = &new(ops_tables.RestoredTable).Settings
 	_ = ops_tables.RestoredTable{Settings: new(ops_tables.RestoredTable).Settings}
-	var _ *bool = &new(ops_tables.RestoredTable).Synchronized
-	_ = ops_tables.RestoredTable{Synchronized: new(ops_tables.RestoredTable).Synchronized}
-	var _ *string = &new(ops_tables.RestoredTable).Table
-	_ = ops_tables.RestoredTable{Table: new(ops_tables.RestoredTable).Table}
-	var _ *string = &new(ops_tables.RestoredTable).Type
-	_ = ops_tables.RestoredTable{Type: new(ops_tables.RestoredTable).Type}
-	var _ *int = &new(ops_tables.RestoredTable).Uncovered
-	_ = ops_tables.RestoredTable{Uncovered: new(ops_tables.RestoredTable).Uncovered}
-	reach(new(ops_tables.Reversal))
-	var _ map[ops_tables.Reversal]bool
-	var _ **string = &new(ops_tables.Reversal).File
-	_ = ops_tables.Reversal{File: new(ops_tables.Reversal).File}
-	var _ *uint64 = &new(ops_tables.Reversal).Index
-	_ = ops_tables.Reversal{Index: new(ops_tables.Reversal).Index}
-	var _ *string = &new(ops_tables.Reversal).Key
 }

@@ -10,6 +10,21 @@ import (
 )
 
 func init() {
+	var _ *bool = &new(ops_tables.RestoredTable).Synchronized
+	_ = ops_tables.RestoredTable{Synchronized: new(ops_tables.RestoredTable).Synchronized}
+	var _ *string = &new(ops_tables.RestoredTable).Table
+	_ = ops_tables.RestoredTable{Table: new(ops_tables.RestoredTable).Table}
+	var _ *string = &new(ops_tables.RestoredTable).Type
+	_ = ops_tables.RestoredTable{Type: new(ops_tables.RestoredTable).Type}
+	var _ *int = &new(ops_tables.RestoredTable).Uncovered
+	_ = ops_tables.RestoredTable{Uncovered: new(ops_tables.RestoredTable).Uncovered}
+	reach(new(ops_tables.Reversal))
+	var _ map[ops_tables.Reversal]bool
+	var _ **string = &new(ops_tables.Reversal).File
+	_ = ops_tables.Reversal{File: new(ops_tables.Reversal).File}
+	var _ *uint64 = &new(ops_tables.Reversal).Index
+	_ = ops_tables.Reversal{Index: new(ops_tables.Reversal).Index}
+	var _ *string = &new(ops_tables.Reversal).Key
 	_ = ops_tables.Reversal{Key: new(ops_tables.Reversal).Key}
 	var _ *string = &new(ops_tables.Reversal).Node
 	_ = ops_tables.Reversal{Node: new(ops_tables.Reversal).Node}
@@ -37,6 +52,8 @@ func init() {
 	var _ map[ops_tables.Skipped]bool
 	var _ *int = &new(ops_tables.Skipped).Entries
 	_ = ops_tables.Skipped{Entries: new(ops_tables.Skipped).Entries}
+	var _ *bool = &new(ops_tables.Skipped).OnlyForSenders
+	_ = ops_tables.Skipped{OnlyForSenders: new(ops_tables.Skipped).OnlyForSenders}
 	var _ *string = &new(ops_tables.Skipped).Table
 	_ = ops_tables.Skipped{Table: new(ops_tables.Skipped).Table}
 	var _ *string = &new(ops_tables.Skipped).Why
@@ -85,6 +102,8 @@ func init() {
 	_ = ops_tables.Undone{KeptSettings: new(ops_tables.Undone).KeptSettings}
 	var _ *[]ops_tables.KeptTable = &new(ops_tables.Undone).KeptTables
 	_ = ops_tables.Undone{KeptTables: new(ops_tables.Undone).KeptTables}
+	var _ *[]ops_tables.LostValue = &new(ops_tables.Undone).Lost
+	_ = ops_tables.Undone{Lost: new(ops_tables.Undone).Lost}
 	var _ *map[string][]string = &new(ops_tables.Undone).PartlyKeptKeys
 	_ = ops_tables.Undone{PartlyKeptKeys: new(ops_tables.Undone).PartlyKeptKeys}
 	var _ *bool = &new(ops_tables.Undone).RestoredLimits
