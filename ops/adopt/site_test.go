@@ -4,6 +4,7 @@ package adopt
 // a site is the same on every machine.
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -24,6 +25,8 @@ func inspect(t *testing.T, s adopttest.Site) *Relay {
 	dir := opstest.ShortDir(t)
 	inDir := strings.NewReplacer("DIR", dir).Replace
 	adopttest.WriteSiteFiles(t, dir)
+	// A table whose owner is not that of main.cf would count as generated.
+	adopttest.Must(t, os.WriteFile(filepath.Join(dir, "main.cf"), []byte(inDir(s.MainCF)), 0o644))
 
 	host := &observe.Host{
 		Settings:      scriptedSettings(t, postfix.Files{Dir: dir, MainCF: inDir(s.MainCF), MasterCF: inDir(s.MasterCF)}),

@@ -101,9 +101,12 @@ func TestGeneratedFiles(t *testing.T) {
 		"rebuilt list host": {raftTables: []string{"lists"}, sources: watched, want: 1},
 		"rebuilt, deployed": {header: "# Ansible managed\n", raftTables: []string{"lists"}, sources: watched},
 	} {
-		path := filepath.Join(t.TempDir(), "lists")
+		configDir := t.TempDir() // Its main.cf has the same owner as the table, whoever runs the test.
+		adopttest.Must(t, os.WriteFile(filepath.Join(configDir, "main.cf"), nil, 0o644))
+		path := filepath.Join(configDir, "lists")
 		adopttest.Must(t, os.WriteFile(path, []byte(test.header+"a b\n"), 0o644))
-		p := planWithoutTables(testRelay{raftTables: test.raftTables}.host(t), test.options)
+		relay := testRelay{raftTables: test.raftTables, config: []string{"config_directory = " + configDir}}
+		p := planWithoutTables(relay.host(t), test.options)
 		p.Observed.Agent.Sources = test.sources
 		p.Observed.Agent.Watchers = map[string][]string{"lists": test.watchers}
 		p.Tables = []*Table{{
