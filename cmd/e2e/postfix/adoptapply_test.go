@@ -380,7 +380,7 @@ func TestAdoptApply_Killed(t *testing.T) {
 	r.flow("info@alias.test")
 
 	name := "--name=lmdb:" + r.path("virtual") + "=renamed"
-	for _, stage := range []int{1, 2, 3, 4} {
+	for _, stage := range []int{1, 2, 3, 4, 5} {
 		r.applyAndKill(stage, name)
 		r.apply("", "--yes "+name, 0)
 		wantAll(t, r.files(), "virtual_alias_maps = proxy:raft:renamed", "check_sender_access,proxy:raft:renamed", "headers=regexp:")

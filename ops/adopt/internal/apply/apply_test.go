@@ -110,6 +110,7 @@ func TestStagesWhileRunning(t *testing.T) {
 	}
 	const both = "proxy:static:postraft proxy:raft:virtual proxy:texthash:/virtual"
 	want := []string{
+		"uses proxy:texthash:/virtual, approves [" + both + "], drains false", // This stage only adds the passthrough services.
 		"uses proxy:texthash:/virtual, approves [" + both + "], drains false",
 		"uses proxy:raft:virtual, approves [" + both + "], drains true",
 		"uses proxy:raft:virtual, approves [], drains false",

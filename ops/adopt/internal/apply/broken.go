@@ -32,12 +32,10 @@ func (r *Relay) hasBrokenLookups(c *diff.Change) bool {
 	return slices.Contains(c.Broken, r.Host.Settings.Value("proxymap_service_name"))
 }
 
-func editsOfBrokenServices(c *diff.Change) []diff.Edit {
-	var edits []diff.Edit
-	for _, name := range c.Broken {
-		edits = append(edits, diff.EditsOfService(c.Disconnect, name)...)
-	}
-	return edits
+// workingServices returns the names of the proxymap services that are not among the broken services of a change.
+func (r *Relay) workingServices(c *diff.Change) []string {
+	isBroken := func(name string) bool { return slices.Contains(c.Broken, name) }
+	return slices.DeleteFunc(r.Host.Settings.ProxymapServices(), isBroken)
 }
 
 // stagesWithoutFrontEnd returns the stages that finish a revert whose test has found the front end broken. master.cf does not show every

@@ -68,7 +68,7 @@ func TestStagesWhileRunning_Broken(t *testing.T) {
 	stages, err := relay.stagesWhileRunning(t.Context(), relay.switchToOriginals(revert, change))
 	adopttest.Must(t, err)
 	adopttest.WantList(t, "with a broken proxywrite", describeStages(relay, stages),
-		[]string{"front ends: 2, tests", "front ends: 1, drains", "front ends: 0, tests"})
+		[]string{"front ends: 2, tests", "front ends: 1, drains", "front ends: 0", "front ends: 0, tests"})
 
 	_, err = stages[0].Recover(t.Context(), errors.New("an original table fails"))
 	adopttest.WantFailure(t, err, "an original table fails")

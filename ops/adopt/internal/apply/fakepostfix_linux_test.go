@@ -21,7 +21,9 @@ import (
 	"syscall"
 	"testing"
 
+	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/postfix/frontend"
 	"postraft/proxy/postcmd"
 )
 
@@ -54,8 +56,9 @@ type fakePostfix struct {
 	faults     faults
 	transcript *transcript
 
-	mu      sync.Mutex // guards reloads
+	mu      sync.Mutex // guards the fields below
 	reloads int
+	loaded  maincf.Master // master.cf as it was at the start, or at the last reload
 }
 
 // start installs the script as trivial-rewrite(8), and answers its calls until the test ends.
@@ -64,7 +67,12 @@ func (p *fakePostfix) start(scriptPath string) {
 	if !p.faults.isPostfixStopped {
 		p.files.write("pid/master.pid", p.masterPID())
 	}
+	p.loaded = p.readMasterCF()
 	p.serveScript()
+}
+
+func (p *fakePostfix) readMasterCF() maincf.Master {
+	return maincf.ParseMaster("master.cf", string(p.files.read("master.cf")))
 }
 
 // masterPID returns the content of master.pid. A migration waits for the children of that process. For a long session, the test process
@@ -120,7 +128,27 @@ func (p *fakePostfix) reply(call string) string {
 	if p.reloads == p.faults.failingReload {
 		return "echo 'postfix: fatal: out of memory' >&2; exit 1"
 	}
+	p.loadMasterCF()
 	return "exit 0"
+}
+
+// loadMasterCF fails the test if a reload removes the passthrough service of a front end that is still at work. master(8) would kill the
+// processes of that service, in the middle of a lookup or an update.
+func (p *fakePostfix) loadMasterCF() {
+	previous := p.loaded
+	p.loaded = p.readMasterCF()
+	for _, service := range previous.Services {
+		options, err := frontend.ParseEntry(service)
+		passthrough := options.LongOptions["passthrough"]
+		if err != nil || passthrough == "" {
+			continue
+		}
+		_, hasService := p.loaded.Find(service.String())
+		_, hasPassthrough := p.loaded.Find(passthrough + "/unix")
+		if hasService && !hasPassthrough {
+			p.files.t.Errorf("reload %d removes %s, which the front end of %s still uses", p.reloads, passthrough, service)
+		}
+	}
 }
 
 // runCommand implements postcmd.Postfix. All tables are empty, except probeTable, with which a migration tests proxymap(8) itself.

@@ -15,16 +15,22 @@ import (
 )
 
 // This file has the stages that change main.cf and master.cf, in a migration and in a revert. Postfix's processes keep the configuration
-// with which they have started, and an SMTP session can last minutes. So a running Postfix is changed in up to three stages, each of which
-// suits the processes of the one before:
+// with which they have started, and an SMTP session can last minutes. So a running Postfix is changed in stages, each of which suits the
+// processes of the one before:
 //
+//	add       adds the services that master.cf lacks, such as proxymap-local
 //	prepare   lets proxy_read_maps temporarily approve both the old and the new tables, and tests the new ones;
 //	          a migration also adds the front end, which is postraft's proxymap(8)
 //	switch    replaces the tables, and drains Postfix: it waits until the old processes have exited
-//	finish    removes the temporary approvals; a revert also removes the front end
+//	release   replaces the front end by Postfix's own proxymap(8), in a revert
+//	finish    removes the temporary approvals; a revert also removes the services that the migration has added
 //
 // If no running process can lose a table, nothing needs draining, and the last stage replaces the tables too. Undoing the stage that has
 // replaced them also drains, because new processes use the new tables by then.
+//
+// The front end passes requests on to proxymap-local and proxywrite-local. When a service leaves master.cf, master(8) kills its processes,
+// even in the middle of a lookup or an update. So those two leave one reload after the front end: a revert has the stage "release" for
+// that, and the rollback of a migration undoes the stage "add" last.
 //
 // A Postfix that is stopped gets its final configuration at once.
 
@@ -35,6 +41,7 @@ type postfixSwitch struct {
 
 	prepareEdits []diff.Edit       // are in effect while the new tables are tested
 	switchEdits  []diff.Edit       // are in effect while the old processes exit
+	releaseEdits []diff.Edit       // follow switchEdits, and replace the front ends that still work
 	approvals    observe.Approvals // are in effect until the last stage
 
 	// needsDrain is true if a running process would lose a table without the temporary approvals.
@@ -77,43 +84,48 @@ func (r *Relay) finalFiles(ctx context.Context, c *diff.Change) (rollout.Files, 
 	return files, nil
 }
 
-// stagesWhileRunning returns the stages "prepare" and "switch" if the change needs them. There always is a last one that reloads
-// Postfix, because an earlier run may have been killed just before it did.
+// stagesWhileRunning returns the stages that a change needs. There always is a last one that reloads Postfix, because an earlier run
+// may have been killed just before it did.
 func (r *Relay) stagesWhileRunning(ctx context.Context, s postfixSwitch) ([]rollout.Stage, error) {
 	c := s.change
 	drain := func(ctx context.Context) error { return r.master.Drain(ctx, r.config.Wait+r.throttleTime(c)) }
 	needsPreparation := len(c.Connect)+len(c.Tables)+len(c.Disconnect) > 0 && !s.replacesBrokenFrontEnd
 
 	var stages []rollout.Stage
-	if needsPreparation {
-		files, err := c.FilesAfter(ctx, r.Host.Settings, s.prepareEdits, s.approvals)
+	if additions := c.ServiceAdditions(r.Host.Settings); needsPreparation && len(additions) > 0 {
+		stage, err := r.interimStage(ctx, s, "add services to master.cf", additions)
 		if err != nil {
 			return nil, err
 		}
-		stages = append(stages, rollout.Stage{
-			Name:    "prepare Postfix, and test the new tables",
-			Files:   files,
-			Reload:  r.master.Reload,
-			Verify:  s.testNewTables,
-			Recover: s.recoverFromTest,
-		})
+		stages = append(stages, stage)
+	}
+	if needsPreparation {
+		stage, err := r.interimStage(ctx, s, "prepare Postfix, and test the new tables", s.prepareEdits)
+		if err != nil {
+			return nil, err
+		}
+		stage.Verify = s.testNewTables
+		stage.Recover = s.recoverFromTest
+		stages = append(stages, stage)
 	}
 	if s.needsDrain {
-		files, err := c.FilesAfter(ctx, r.Host.Settings, s.switchEdits, s.approvals)
+		stage, err := r.interimStage(ctx, s, "switch Postfix, and wait for its current sessions", s.switchEdits)
 		if err != nil {
 			return nil, err
 		}
-		r.addRecord(files, c.Record)
-		stage := rollout.Stage{
-			Name:        "switch Postfix, and wait for its current sessions",
-			Files:       files,
-			Reload:      r.master.Reload,
-			Drain:       drain,
-			DrainOnUndo: drain,
-		}
+		r.addRecord(stage.Files, c.Record)
+		stage.Drain = drain
+		stage.DrainOnUndo = drain
 		if s.replacesBrokenFrontEnd {
 			stage.Name = "replace the broken front end, and switch Postfix"
 			stage.Verify = s.testNewTables
+		}
+		stages = append(stages, stage)
+	}
+	if len(s.releaseEdits) > 0 {
+		stage, err := r.interimStage(ctx, s, "replace the front end", slices.Concat(s.switchEdits, s.releaseEdits))
+		if err != nil {
+			return nil, err
 		}
 		stages = append(stages, stage)
 	}
@@ -132,6 +144,16 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, s postfixSwitch) ([]roll
 		last.DrainOnUndo = drain // This is the stage that switches the tables.
 	}
 	return append(stages, last), nil
+}
+
+// interimStage returns a stage that reloads Postfix with some edits of a change, and with the temporary approvals. Those also tell the
+// next run that this one has not finished.
+func (r *Relay) interimStage(ctx context.Context, s postfixSwitch, name string, edits []diff.Edit) (rollout.Stage, error) {
+	files, err := s.change.FilesAfter(ctx, r.Host.Settings, edits, s.approvals)
+	if err != nil {
+		return rollout.Stage{}, err
+	}
+	return rollout.Stage{Name: name, Files: files, Reload: r.master.Reload}, nil
 }
 
 // mayHaveOutdatedProxiedTables reports whether a running process may use a proxied table that the baseline of a plan does not show. An

@@ -21,9 +21,9 @@ import (
 	"postraft/ops/opstest"
 )
 
-// lastStageReload is the number of the "postfix reload" in the last stage. The stage "prepare" reloads once before it, and "switch" twice.
-// A failure at this point makes the rollback undo every stage.
-const lastStageReload = 4
+// lastStageReload is the number of the "postfix reload" in the last stage. Before it, the stage "switch" reloads twice, "prepare" once,
+// and either "add" or "release" once. A failure at this point makes the rollback undo every stage.
+const lastStageReload = 5
 
 // TestRelay_RecordedMigrations ensures that migrations, repairs and their failures take the recorded steps in the recorded order.
 func TestRelay_RecordedMigrations(t *testing.T) {

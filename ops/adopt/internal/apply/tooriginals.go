@@ -7,7 +7,7 @@ package apply
 //
 //	Trial        adds the option --passthrough, if it is missing, to the front end, which is postraft's replacement for proxymap(8)
 //	Tables       restores the originals, for example proxy:hash:/etc/postfix/virtual in place of proxy:raft:virtual
-//	Disconnect   removes the front end from master.cf
+//	Disconnect   removes the front end from master.cf, and then its passthrough services
 //
 // With --passthrough, the front end hands other tables to Postfix's own proxymap(8), so the originals can be tested after Trial.
 // After Tables, Postfix is drained: the revert waits until the old processes have exited, because they keep using the raft tables through
@@ -38,7 +38,8 @@ func (r *Relay) switchToOriginals(p *plan.Revert, c *diff.Change) postfixSwitch 
 	return postfixSwitch{
 		change:                 c,
 		prepareEdits:           c.Trial,
-		switchEdits:            slices.Concat(c.Trial, c.Tables, editsOfBrokenServices(c)),
+		switchEdits:            slices.Concat(c.Trial, c.Tables, diff.EditsOfServices(c.Disconnect, c.Broken...)),
+		releaseEdits:           diff.EditsOfServices(c.Disconnect, r.workingServices(c)...),
 		approvals:              temporaryApprovals(&p.Baseline, p.Tables, newlyProxied),
 		needsDrain:             needsDrain,
 		replacesBrokenFrontEnd: r.hasBrokenLookups(c),

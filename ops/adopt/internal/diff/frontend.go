@@ -108,16 +108,29 @@ func needOf(observed *observe.Settings, name string) frontend.Need {
 func brokenServices(observed *observe.Settings, edits []Edit) []string {
 	var broken []string
 	for _, name := range observed.ProxymapServices() {
-		if len(EditsOfService(edits, name)) > 0 && frontend.IsBroken(frontEndInstance(observed), needOf(observed, name)) {
+		if len(EditsOfServices(edits, name)) > 0 && frontend.IsBroken(frontEndInstance(observed), needOf(observed, name)) {
 			broken = append(broken, name)
 		}
 	}
 	return broken
 }
 
-// EditsOfService returns those of the edits that replace or remove the line of a proxymap service.
-func EditsOfService(edits []Edit, name string) []Edit {
-	return slices.DeleteFunc(slices.Clone(edits), func(e Edit) bool { return e.Target != unixService(name) })
+// EditsOfServices returns those of the edits that replace or remove the lines of the named proxymap services.
+func EditsOfServices(edits []Edit, names ...string) []Edit {
+	var selected []Edit
+	for _, name := range names {
+		isOfOther := func(e Edit) bool { return e.Target != unixService(name) }
+		selected = append(selected, slices.DeleteFunc(slices.Clone(edits), isOfOther)...)
+	}
+	return selected
+}
+
+// ServiceAdditions returns the edits of the groups Connect and Trial whose services master.cf does not have yet.
+func (c *Change) ServiceAdditions(observed *observe.Settings) []Edit {
+	return slices.DeleteFunc(slices.Concat(c.Connect, c.Trial), func(e Edit) bool {
+		_, exists := observed.Service(e.Target)
+		return exists
+	})
 }
 
 // correctFrontEnd adds the edits for a service that already runs the front end. A line that does not lead to the agent in runDir is
