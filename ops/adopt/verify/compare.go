@@ -18,7 +18,7 @@ type Lookup func(keys []string) ([]load.Answer, error)
 
 // AskPostfix returns the Lookup for a table of Postfix.
 func AskPostfix(ctx context.Context, postfix postcmd.Postfix, table string) Lookup {
-	return func(keys []string) ([]load.Answer, error) { return load.Postfix(ctx, postfix, table, keys) }
+	return func(keys []string) ([]load.Answer, error) { return load.AskPostmap(ctx, postfix, table, keys) }
 }
 
 // AskOriginal is like AskPostfix for the table from which a source was read. It also works if that table is a very large

@@ -40,7 +40,7 @@ func lookupOriginal(ctx context.Context, s *load.Source, postfix postcmd.Postfix
 		return lookupRebuilt(ctx, s, postfix, keys)
 	}
 	if s.Rules == nil || s.Rules.Len() <= maxUnsplitRules {
-		return load.Postfix(ctx, postfix, table, keys)
+		return load.AskPostmap(ctx, postfix, table, keys)
 	}
 
 	answerOf, err := confirmInExcerpts(ctx, s, postfix, table, keys)
@@ -53,7 +53,7 @@ func lookupOriginal(ctx context.Context, s *load.Source, postfix postcmd.Postfix
 			unconfirmed = append(unconfirmed, key)
 		}
 	}
-	fromWholeTable, err := load.Postfix(ctx, postfix, table, unconfirmed)
+	fromWholeTable, err := load.AskPostmap(ctx, postfix, table, unconfirmed)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func confirmInExcerpts(
 		if err := os.WriteFile(file, s.Rules.Excerpt(e.lines), 0o600); err != nil {
 			return nil, fmt.Errorf("write an excerpt of %s: %w", table, err)
 		}
-		answers, err := load.Postfix(ctx, postfix, s.Type+":"+file, e.keys)
+		answers, err := load.AskPostmap(ctx, postfix, s.Type+":"+file, e.keys)
 		if err != nil {
 			return nil, fmt.Errorf("in an excerpt of %s: %w", table, err)
 		}
@@ -168,5 +168,5 @@ func lookupRebuilt(ctx context.Context, s *load.Source, postfix postcmd.Postfix,
 	if _, stderr, err := postfix(ctx, s.Builder(), nil, table); err != nil {
 		return nil, fmt.Errorf("build a temporary database from %s: %w", s.File, postcmd.CommandError(s.Builder(), stderr, err))
 	}
-	return load.Postfix(ctx, postfix, table, keys)
+	return load.AskPostmap(ctx, postfix, table, keys)
 }

@@ -55,3 +55,22 @@ func TestVerifyKeys_Text(t *testing.T) {
 		t.Errorf("%q", first)
 	}
 }
+
+// TestVerifyKeys_Sample ensures that a sample is spread over all entries, and leaves its source as it was.
+func TestVerifyKeys_Sample(t *testing.T) {
+	source := &load.Source{Kind: load.SourceServer, Entries: 100, ExtraKeys: []string{"extra"}}
+	source.All = func(yield func(key, value []byte) bool) {
+		for i := range source.Entries {
+			if !yield(fmt.Appendf(nil, "key%02d", i), nil) {
+				return
+			}
+		}
+	}
+
+	keys, _ := testKeys(source.Sample(10), nil)
+
+	for key, want := range map[string]bool{"key00": true, "key01": false, "key99": true, "extra": false} {
+		adopttest.WantEqual(t, "whether the sample has "+key, slices.Contains(keys, key), want)
+	}
+	adopttest.WantList(t, "the extra keys of the source", source.ExtraKeys, []string{"extra"})
+}

@@ -125,7 +125,7 @@ func (r *Relay) verifyStamps(ctx context.Context, p *plan.Plan) error {
 		if name == "" {
 			continue
 		}
-		if _, err := load.Postfix(ctx, r.postfix, name, []string{"key"}); err != nil {
+		if _, err := load.AskPostmap(ctx, r.postfix, name, []string{"key"}); err != nil {
 			return fmt.Errorf("the agent has not built %s: %w", name, err)
 		}
 	}

@@ -32,8 +32,8 @@ func (e *mismatchError) listsAllKeys() bool {
 	return e.check.Error == "" && len(e.check.Differences) == e.check.Differ
 }
 
-// awaitAgreement repeats a comparison until no key has differed every time, or for settleTimeout. compare must always look up the same
-// keys, and return a mismatchError if some differ.
+// awaitAgreement repeats a comparison until each key has matched at least once, or settleTimeout has passed. compare must always look up
+// the same keys, and return a mismatchError if some differ.
 func awaitAgreement(ctx context.Context, compare func() error) error {
 	comparisons := 0
 	timesDiffered := map[string]int{} // by key

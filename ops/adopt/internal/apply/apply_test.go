@@ -96,7 +96,7 @@ func TestStagesWhileRunning(t *testing.T) {
 		t.Fatal(err)
 	}
 	relay := &Relay{Host: host, disk: rollout.NewDisk(nil)}
-	stages, err := relay.stagesWhileRunning(t.Context(), relay.switchToRaftTables(p, steps.Edits))
+	stages, err := relay.stagesWhileRunning(t.Context(), relay.transitionToRaftTables(p, steps.Edits))
 	if err != nil {
 		t.Fatal(err)
 	}

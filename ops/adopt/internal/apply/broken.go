@@ -48,7 +48,7 @@ func (r *Relay) stagesWithoutFrontEnd(ctx context.Context, p *plan.Revert, c *di
 	// Only proxymap has been tested, but proxywrite runs the same program. The stages after Postfix do not depend on what is broken.
 	withBrokenServices := *c
 	withBrokenServices.Broken = r.Host.Settings.ProxymapServices()
-	stages, err := r.stagesWhileRunning(ctx, r.switchToOriginals(p, &withBrokenServices))
+	stages, err := r.stagesWhileRunning(ctx, r.transitionToOriginals(p, &withBrokenServices))
 	if err != nil {
 		return nil, err
 	}

@@ -65,7 +65,7 @@ func TestStagesWhileRunning_Broken(t *testing.T) {
 	change := diff.ForRevert(revert, relay.config.Steps).Edits
 
 	change.Broken = []string{"proxywrite"}
-	stages, err := relay.stagesWhileRunning(t.Context(), relay.switchToOriginals(revert, change))
+	stages, err := relay.stagesWhileRunning(t.Context(), relay.transitionToOriginals(revert, change))
 	adopttest.Must(t, err)
 	adopttest.WantList(t, "with a broken proxywrite", describeStages(relay, stages),
 		[]string{"front ends: 2, tests", "front ends: 1, drains", "front ends: 0", "front ends: 0, tests"})

@@ -79,7 +79,7 @@ func (r *Relay) verifyNewlyProxied(ctx context.Context, p *plan.Plan) error {
 		}
 		name := t.Name.String()
 		start := time.Now()
-		_, err := load.Postfix(ctx, r.postfix, "proxy:"+name, []string{"postraft@example.invalid"})
+		_, err := load.AskPostmap(ctx, r.postfix, "proxy:"+name, []string{"postraft@example.invalid"})
 		if err != nil || r.hasFailedSince(ctx, name, start) {
 			return fmt.Errorf("proxymap(8) cannot use %s; correct the error that the mail log shows, and repeat the command; "+
 				"--except is the last resort, because mail that needs the table is then deferred whenever its server is down", name)

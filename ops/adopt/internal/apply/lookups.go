@@ -11,30 +11,32 @@ import (
 	"postraft/ops/adopt/verify"
 )
 
-// A migration and a revert both test a running Postfix with lookups, under the names that main.cf has or is about to get, such as
-// proxy:raft:virtual. This file has their two tests. probeService shows that the proxymap service answers at all, and compareAnswers that a
-// name leads to the right table. A sample of the keys is enough for that, because all entries were compared before.
+// A migration and a revert both test the running Postfix with postmap(1), in two ways:
+//
+//   - probeService looks up one key in a built-in table. That shows whether the proxymap service works at all.
+//   - compareAnswers looks up keys under a name from main.cf, such as proxy:raft:virtual. That shows whether the name leads to the right
+//     table. A sample of the keys is enough, because all entries were compared when the table was imported or exported.
 
 const (
-	// probeTable shows that proxymap(8) answers, even if Postfix uses no raft table.
+	// probeTable has the same value for every key, and needs no file, server or agent.
 	probeTable = "proxy:static:postraft"
 
-	// probeKey shows that Postfix can use a table, even an empty one. It has no "@", so it is never deferred as an unknown recipient.
+	// probeKey is the key for a lookup whose answer does not matter. It has no "@", because an unknown address may be deferred.
 	probeKey = "key"
 
-	// settleTimeout is how long a verification is repeated. Others may be changing the tables.
+	// settleTimeout is how long callers repeat a test before it counts as failed. Somebody may be changing the table meanwhile.
 	settleTimeout = 5 * time.Second
 
 	// sampleSize is about how many keys of each table are looked up.
 	sampleSize = 1000
 )
 
-// errServiceFailed means that not even probeTable can be looked up, so the fault is in no table of the site.
+// errServiceFailed means that the proxymap service itself is broken, and not one of the site's tables.
 var errServiceFailed = errors.New("the proxymap service does not work")
 
 // probeService returns an errServiceFailed unless the proxymap service answers one lookup.
 func (r *Relay) probeService(ctx context.Context) error {
-	answers, err := load.Postfix(ctx, r.postfix, probeTable, []string{probeKey})
+	answers, err := load.AskPostmap(ctx, r.postfix, probeTable, []string{probeKey})
 	if err != nil {
 		return fmt.Errorf("%w: %w", errServiceFailed, err)
 	}
@@ -58,25 +60,24 @@ func compareAnswers(name string, sample *load.Source, actual, expected verify.Lo
 
 // sampleOf returns about sampleSize keys of a table, in the form that verify.Compare takes.
 func (r *Relay) sampleOf(ctx context.Context, t *plan.Table) (*load.Source, error) {
-	if t.Source != nil {
-		sample := *t.Source
-		// For an SQL or LDAP table, verify.Compare would fail if no key is found. That was tested before the import, with all keys.
-		sample.Kind = load.SourceText
-		sample.ExtraKeys = nil
-		sample.SkipKeys = sample.Entries / sampleSize
-		return &sample, nil
+	hasLoadedContent := t.Source != nil
+	if hasLoadedContent {
+		return t.Source.Sample(sampleSize), nil
 	}
 
-	// This run has imported nothing for the table, because Postfix was already using it. The agent supplies the first keys.
-	sample := &load.Source{
-		Aliases: t.IsAliasTable(),
-		All:     func(func(key, value []byte) bool) {},
-	}
-	err := r.config.Agent.Entries(ctx, t.AnsweredBy(), nil, func(key, _ []byte) error {
-		if len(sample.ExtraKeys) < sampleSize {
-			sample.ExtraKeys = append(sample.ExtraKeys, string(key))
+	// An earlier run has migrated the table, so this run has not read its file. The first keys of the raft table serve instead.
+	var keys []string
+	raftTable := t.AnsweredBy()
+	err := r.config.Agent.Entries(ctx, raftTable, nil, func(key, _ []byte) error {
+		if len(keys) < sampleSize {
+			keys = append(keys, string(key))
 		}
 		return nil
 	})
-	return sample, err
+	if err != nil {
+		return nil, err
+	}
+	sample := load.OnlyKeys(keys)
+	sample.Aliases = t.IsAliasTable()
+	return sample, nil
 }

@@ -1,200 +1,189 @@
 package apply
 
+// This file changes main.cf and master.cf, for a migration to raft tables or for its revert.
+//
+// A Postfix process keeps the configuration with which it has started, and an SMTP session can last minutes. So a running Postfix is
+// changed in stages, and the files of each stage also work for the processes of the one before. Each stage ends with "postfix reload".
+// The front end is the program that replaces proxymap(8) and serves the raft tables.
+//
+//	stage     runs if                                    and then
+//	add       master.cf lacks a service                  adds it, such as proxymap-local
+//	prepare   anything changes                           tests the new tables; a migration starts the front end for that
+//	switch    old processes could lose a table           replaces the tables, and waits for those processes to exit
+//	release   a revert ends a front end that works       replaces the front end by proxymap(8)
+//	finish    always                                     makes all remaining edits, and verifies the lookups
+//
+// If a stage fails, package rollout undoes them in reverse order.
+
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
-	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 )
 
-// This file has the stages that change main.cf and master.cf, in a migration and in a revert. Postfix's processes keep the configuration
-// with which they have started, and an SMTP session can last minutes. So a running Postfix is changed in stages, each of which suits the
-// processes of the one before:
+// A transition has the edits and the tests of a migration (transitionToRaftTables) or of a revert (transitionToOriginals).
 //
-//	add       adds the services that master.cf lacks, such as proxymap-local
-//	prepare   lets proxy_read_maps temporarily approve both the old and the new tables, and tests the new ones;
-//	          a migration also adds the front end, which is postraft's proxymap(8)
-//	switch    replaces the tables, and drains Postfix: it waits until the old processes have exited
-//	release   replaces the front end by Postfix's own proxymap(8), in a revert
-//	finish    removes the temporary approvals; a revert also removes the services that the migration has added
-//
-// If no running process can lose a table, nothing needs draining, and the last stage replaces the tables too. Undoing the stage that has
-// replaced them also drains, because new processes use the new tables by then.
-//
-// The front end passes requests on to proxymap-local and proxywrite-local. When a service leaves master.cf, master(8) kills its processes,
-// even in the middle of a lookup or an update. So those two leave one reload after the front end: a revert has the stage "release" for
-// that, and the rollback of a migration undoes the stage "add" last.
-//
-// A Postfix that is stopped gets its final configuration at once.
+// Each list of edits is applied to the files as they were before the first stage.
+type transition struct {
+	change *diff.Change // has all edits, which are in effect after the stage "finish"
 
-// A postfixSwitch has all in which the stages of a migration differ from those of a revert. switchToRaftTables and switchToOriginals return
-// one for each direction.
-type postfixSwitch struct {
-	change *diff.Change // all its edits are in effect after the last stage
+	prepareEdits []diff.Edit // are in effect in the stage "prepare"
+	switchEdits  []diff.Edit // are in effect in the stage "switch"
+	releaseEdits []diff.Edit // are added to switchEdits in the stage "release"
 
-	prepareEdits []diff.Edit       // are in effect while the new tables are tested
-	switchEdits  []diff.Edit       // are in effect while the old processes exit
-	releaseEdits []diff.Edit       // follow switchEdits, and replace the front ends that still work
-	approvals    observe.Approvals // are in effect until the last stage
+	// approvals are extra entries for proxy_read_maps and proxy_write_maps, which all stages but "finish" have; see approvals.go.
+	approvals observe.Approvals
 
-	// needsDrain is true if a running process would lose a table without the temporary approvals.
+	// needsDrain is true if old processes depend on the approvals or on the front end, so that they must exit before "finish".
 	needsDrain bool
 
-	// replacesBrokenFrontEnd omits the stage "prepare", whose test could not pass. The stage "switch" then makes that test; see broken.go.
+	// replacesBrokenFrontEnd is true if no table can be tested until "switch" has replaced the front end; see broken.go.
 	replacesBrokenFrontEnd bool
 
-	testNewTables func(ctx context.Context) error // tests the proxymap service and the new tables, before Postfix uses those
-	verifyLookups func(ctx context.Context) error // tests the new tables in the final configuration
+	testNewTables func(ctx context.Context) error // runs before Postfix uses the new tables
+	verifyLookups func(ctx context.Context) error // runs in the final configuration
 
-	// recoverFromTest is the rollout.Stage.Recover of the stage "prepare". It may be nil.
+	// recoverFromTest may return other stages to continue with if testNewTables fails. It may be nil.
 	recoverFromTest func(ctx context.Context, cause error) ([]rollout.Stage, error)
 }
 
-// postfixStages returns the stages that change main.cf and master.cf, and reports whether Postfix is running.
-func (r *Relay) postfixStages(ctx context.Context, s postfixSwitch) (stages []rollout.Stage, isRunning bool, err error) {
+// needsPreparation reports whether there is a change that can be tested before Postfix depends on it.
+func (t transition) needsPreparation() bool {
+	return len(t.change.AllEdits()) > 0 && !t.replacesBrokenFrontEnd
+}
+
+// postfixStages returns the stages that change main.cf and master.cf, and reports whether Postfix is running. A stopped Postfix has no
+// old processes, and gets its final files in a single stage.
+func (r *Relay) postfixStages(ctx context.Context, t transition) (stages []rollout.Stage, isRunning bool, err error) {
 	isRunning, err = r.master.IsRunning(ctx)
 	if err != nil {
 		return nil, false, fmt.Errorf("ask whether Postfix is running: %w", err)
 	}
 	if isRunning {
-		stages, err = r.stagesWhileRunning(ctx, s)
+		stages, err = r.stagesWhileRunning(ctx, t)
 		return stages, true, err
 	}
-	files, err := r.finalFiles(ctx, s.change)
+	files, err := r.finalFiles(ctx, t.change)
 	if err != nil {
 		return nil, false, err
 	}
 	return []rollout.Stage{{Name: "configure Postfix", Files: files}}, false, nil
 }
 
-// finalFiles returns main.cf, master.cf and the record as they are after the whole change.
-func (r *Relay) finalFiles(ctx context.Context, c *diff.Change) (rollout.Files, error) {
-	files, err := c.FilesAfter(ctx, r.Host.Settings, slices.Concat(c.Connect, c.Tables, c.Disconnect), nil)
-	if err != nil {
-		return nil, err
+// stagesWhileRunning returns the stages that a transition needs, in the order of the table above.
+func (r *Relay) stagesWhileRunning(ctx context.Context, t transition) ([]rollout.Stage, error) {
+	var constructors []func(context.Context, transition) (rollout.Stage, error)
+	if t.needsPreparation() {
+		if len(t.change.ServiceAdditions(r.Host.Settings)) > 0 {
+			constructors = append(constructors, r.newAddStage)
+		}
+		constructors = append(constructors, r.newPrepareStage)
 	}
-	r.addRecord(files, c.Record)
-	return files, nil
-}
-
-// stagesWhileRunning returns the stages that a change needs. There always is a last one that reloads Postfix, because an earlier run
-// may have been killed just before it did.
-func (r *Relay) stagesWhileRunning(ctx context.Context, s postfixSwitch) ([]rollout.Stage, error) {
-	c := s.change
-	drain := func(ctx context.Context) error { return r.master.Drain(ctx, r.config.Wait+r.throttleTime(c)) }
-	needsPreparation := len(c.Connect)+len(c.Tables)+len(c.Disconnect) > 0 && !s.replacesBrokenFrontEnd
+	if t.needsDrain {
+		constructors = append(constructors, r.newSwitchStage)
+	}
+	if len(t.releaseEdits) > 0 {
+		constructors = append(constructors, r.newReleaseStage)
+	}
+	constructors = append(constructors, r.newFinishStage)
 
 	var stages []rollout.Stage
-	if additions := c.ServiceAdditions(r.Host.Settings); needsPreparation && len(additions) > 0 {
-		stage, err := r.interimStage(ctx, s, "add services to master.cf", additions)
+	for _, newStage := range constructors {
+		stage, err := newStage(ctx, t)
 		if err != nil {
 			return nil, err
 		}
 		stages = append(stages, stage)
 	}
-	if needsPreparation {
-		stage, err := r.interimStage(ctx, s, "prepare Postfix, and test the new tables", s.prepareEdits)
-		if err != nil {
-			return nil, err
-		}
-		stage.Verify = s.testNewTables
-		stage.Recover = s.recoverFromTest
-		stages = append(stages, stage)
-	}
-	if s.needsDrain {
-		stage, err := r.interimStage(ctx, s, "switch Postfix, and wait for its current sessions", s.switchEdits)
-		if err != nil {
-			return nil, err
-		}
-		r.addRecord(stage.Files, c.Record)
-		stage.Drain = drain
-		stage.DrainOnUndo = drain
-		if s.replacesBrokenFrontEnd {
-			stage.Name = "replace the broken front end, and switch Postfix"
-			stage.Verify = s.testNewTables
-		}
-		stages = append(stages, stage)
-	}
-	if len(s.releaseEdits) > 0 {
-		stage, err := r.interimStage(ctx, s, "replace the front end", slices.Concat(s.switchEdits, s.releaseEdits))
-		if err != nil {
-			return nil, err
-		}
-		stages = append(stages, stage)
-	}
+	return stages, nil
+}
 
-	files, err := r.finalFiles(ctx, c)
+// newAddStage adds the services to which the front end forwards other tables, such as proxymap-local. This is a stage of its own so that
+// a rollback removes them only after the front end has exited; see newReleaseStage.
+func (r *Relay) newAddStage(ctx context.Context, t transition) (rollout.Stage, error) {
+	return r.newInterimStage(ctx, t, "add services to master.cf", t.change.ServiceAdditions(r.Host.Settings))
+}
+
+// newPrepareStage tests the new tables while mail still uses the old ones.
+func (r *Relay) newPrepareStage(ctx context.Context, t transition) (rollout.Stage, error) {
+	stage, err := r.newInterimStage(ctx, t, "prepare Postfix, and test the new tables", t.prepareEdits)
 	if err != nil {
-		return nil, err
+		return rollout.Stage{}, err
 	}
-	last := rollout.Stage{
+	stage.Verify = t.testNewTables
+	stage.Recover = t.recoverFromTest
+	return stage, nil
+}
+
+// newSwitchStage gives new processes the new tables, and waits for the old processes to exit.
+func (r *Relay) newSwitchStage(ctx context.Context, t transition) (rollout.Stage, error) {
+	stage, err := r.newInterimStage(ctx, t, "switch Postfix, and wait for its current sessions", t.switchEdits)
+	if err != nil {
+		return rollout.Stage{}, err
+	}
+	r.addRecord(stage.Files, t.change.Record)
+	stage.Drain = r.drainFunc(t.change)
+	stage.DrainOnUndo = stage.Drain
+	if t.replacesBrokenFrontEnd {
+		stage.Name = "replace the broken front end, and switch Postfix"
+		stage.Verify = t.testNewTables
+	}
+	return stage, nil
+}
+
+// newReleaseStage ends the front end, but keeps proxymap-local for one more reload. When a service leaves master.cf, master(8) kills its
+// processes, which could still be working on a request from the front end.
+func (r *Relay) newReleaseStage(ctx context.Context, t transition) (rollout.Stage, error) {
+	return r.newInterimStage(ctx, t, "replace the front end", slices.Concat(t.switchEdits, t.releaseEdits))
+}
+
+// newFinishStage installs the final files. It runs even if they are unchanged, because an earlier run may have been killed between
+// writing them and the reload.
+func (r *Relay) newFinishStage(ctx context.Context, t transition) (rollout.Stage, error) {
+	files, err := r.finalFiles(ctx, t.change)
+	if err != nil {
+		return rollout.Stage{}, err
+	}
+	stage := rollout.Stage{
 		Name:   "reload Postfix, and verify its lookups",
 		Files:  files,
 		Reload: r.master.Reload,
-		Verify: s.verifyLookups,
+		Verify: t.verifyLookups,
 	}
-	if needsPreparation && !s.needsDrain {
-		last.DrainOnUndo = drain // This is the stage that switches the tables.
+
+	// Without a stage "switch", this one replaces the tables. A rollback must then wait for the processes that have the new ones.
+	if t.needsPreparation() && !t.needsDrain {
+		stage.DrainOnUndo = r.drainFunc(t.change)
 	}
-	return append(stages, last), nil
+	return stage, nil
 }
 
-// interimStage returns a stage that reloads Postfix with some edits of a change, and with the temporary approvals. Those also tell the
-// next run that this one has not finished.
-func (r *Relay) interimStage(ctx context.Context, s postfixSwitch, name string, edits []diff.Edit) (rollout.Stage, error) {
-	files, err := s.change.FilesAfter(ctx, r.Host.Settings, edits, s.approvals)
+// newInterimStage returns a stage that reloads Postfix with some edits, and with the temporary approvals. If this run is killed, the
+// approvals in main.cf tell the next run to finish its work.
+func (r *Relay) newInterimStage(ctx context.Context, t transition, name string, edits []diff.Edit) (rollout.Stage, error) {
+	files, err := t.change.FilesAfter(ctx, r.Host.Settings, edits, t.approvals)
 	if err != nil {
 		return rollout.Stage{}, err
 	}
 	return rollout.Stage{Name: name, Files: files, Reload: r.master.Reload}, nil
 }
 
-// mayHaveOutdatedProxiedTables reports whether a running process may use a proxied table that the baseline of a plan does not show. An
-// interrupted run may have left processes with any of its tables, and a template may have restored an original table with "proxy:".
-func mayHaveOutdatedProxiedTables(base *baseline.Baseline) bool {
-	return base.Settings.IsUnfinished() || slices.ContainsFunc(base.Drifts, func(drift baseline.Drift) bool { return drift.Use.Proxied })
+// finalFiles returns main.cf, master.cf and the record of the migration, postraft.adopted, as they are after the whole change.
+func (r *Relay) finalFiles(ctx context.Context, change *diff.Change) (rollout.Files, error) {
+	files, err := change.FilesAfter(ctx, r.Host.Settings, change.AllEdits(), nil)
+	if err != nil {
+		return nil, err
+	}
+	r.addRecord(files, change.Record)
+	return files, nil
 }
 
-// temporaryApprovals returns the proxied tables that Postfix uses before or after a change, or that the verification looks up. tables are
-// those of the plan, and newlyProxied those among them that get the prefix "proxy:".
-func temporaryApprovals(base *baseline.Baseline, tables, newlyProxied []*plan.Table) observe.Approvals {
-	approvals := observe.Approvals{}
-	for param, tables := range base.Settings.TemporaryApprovals { // These are from an interrupted migration.
-		approvals[param] = slices.Clone(tables)
-	}
-	approvals.Add("proxy_read_maps", probeTable) // The verification tests proxymap(8) itself with this.
-	for _, t := range tables {
-		if slices.Contains(newlyProxied, t) {
-			approvals.Add("proxy_read_maps", proxiedInMainCF(t.Name.String()))
-		}
-		for _, u := range t.Uses {
-			if raftTable := cmp.Or(t.AnsweredBy(), t.WatchedFor); raftTable != "" {
-				approvals.Add(u.ApprovalParam(), observe.RaftPrefix+raftTable)
-			}
-			if (t.RaftTable != "" || t.WatchedFor != "") && u.Proxied {
-				approvals.Add(u.ApprovalParam(), proxiedInMainCF(t.Name.String()))
-			}
-		}
-	}
-	for _, prefix := range base.Record.Prefixes {
-		approvals.Add("proxy_read_maps", proxiedInMainCF(prefix.Table))
-	}
-	for _, drift := range base.Drifts {
-		if drift.Use.Proxied {
-			approvals.Add(drift.Use.ApprovalParam(), proxiedInMainCF(drift.Table.Name.String()))
-		}
-	}
-	return approvals
-}
-
-// proxiedInMainCF returns a table with "proxy:" in front, and with each "$" escaped for main.cf.
-func proxiedInMainCF(table string) string {
-	return "proxy:" + strings.ReplaceAll(table, "$", "$$")
+// drainFunc returns a function that waits until the current processes of Postfix have exited.
+func (r *Relay) drainFunc(change *diff.Change) func(context.Context) error {
+	limit := r.config.Wait + r.throttleTime(change) // They may be waiting for a broken service, which master(8) restarts only after a pause.
+	return func(ctx context.Context) error { return r.master.Drain(ctx, limit) }
 }

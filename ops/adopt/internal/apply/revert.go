@@ -39,7 +39,7 @@ func (r *Relay) Revert(ctx context.Context, p *plan.Revert, steps *diff.Steps) (
 	if err := r.checkUnchanged(); err != nil {
 		return nil, err
 	}
-	postfixStages, isRunning, err := r.postfixStages(ctx, r.switchToOriginals(p, change))
+	postfixStages, isRunning, err := r.postfixStages(ctx, r.transitionToOriginals(p, change))
 	if err != nil {
 		return nil, err
 	}

@@ -28,14 +28,14 @@ import (
 	"postraft/ops/adopt/verify"
 )
 
-func (r *Relay) switchToOriginals(p *plan.Revert, c *diff.Change) postfixSwitch {
+func (r *Relay) transitionToOriginals(p *plan.Revert, c *diff.Change) transition {
 	// Postfix needs a drain if a running process may be using a table with "proxy:" that the revert takes away.
 	removesTablesOrFrontEnd := len(c.Tables)+len(c.Disconnect) > 0
 	removesProxyPrefix := p.LosesPrefix() // as in proxy:mysql:/etc/postfix/box.cf, if the migration has added the prefix
 	needsDrain := removesTablesOrFrontEnd || removesProxyPrefix || mayHaveOutdatedProxiedTables(&p.Baseline)
 
 	var newlyProxied []*plan.Table // A revert adds "proxy:" to no table.
-	return postfixSwitch{
+	return transition{
 		change:                 c,
 		prepareEdits:           c.Trial,
 		switchEdits:            slices.Concat(c.Trial, c.Tables, diff.EditsOfServices(c.Disconnect, c.Broken...)),
@@ -91,7 +91,7 @@ func (r *Relay) verifyOriginalLookups(ctx context.Context, p *plan.Revert) error
 // verifyProxiedServer fails unless proxymap(8) can look up keys in a table on an SQL or LDAP server.
 func (r *Relay) verifyProxiedServer(ctx context.Context, t *plan.Table) error {
 	err := rollout.Retry(ctx, settleTimeout, func() error {
-		_, err := load.Postfix(ctx, r.postfix, "proxy:"+t.Name.String(), t.ProbeKeys)
+		_, err := load.AskPostmap(ctx, r.postfix, "proxy:"+t.Name.String(), t.ProbeKeys)
 		return err
 	})
 	if err != nil {
@@ -106,7 +106,9 @@ func (r *Relay) verifyProxiedFile(ctx context.Context, t *plan.Table) error {
 	if err != nil {
 		return err
 	}
-	expected := func(keys []string) ([]load.Answer, error) { return load.Postfix(ctx, r.postfix, t.Name.String(), keys) }
+	expected := func(keys []string) ([]load.Answer, error) {
+		return load.AskPostmap(ctx, r.postfix, t.Name.String(), keys)
+	}
 	proxied := "proxy:" + t.Name.String()
 	return compareAnswers(proxied, sample, verify.AskPostfix(ctx, r.postfix, proxied), expected)
 }

@@ -20,12 +20,12 @@ import (
 	"postraft/ops/adopt/internal/plan"
 )
 
-// switchToRaftTables describes the switch of a migration. The front end is added first, so that the raft tables can be tested through it
+// transitionToRaftTables describes a migration. The front end is added first, so that the raft tables can be tested through it
 // while Postfix still uses its own tables.
-func (r *Relay) switchToRaftTables(p *plan.Plan, c *diff.Change) postfixSwitch {
+func (r *Relay) transitionToRaftTables(p *plan.Plan, c *diff.Change) transition {
 	// These SQL and LDAP tables keep their names, but gain the prefix "proxy:".
 	newlyProxied := slices.DeleteFunc(slices.Clone(p.Tables), func(t *plan.Table) bool { return !p.GainsPrefix(t) })
-	return postfixSwitch{
+	return transition{
 		change:        c,
 		prepareEdits:  slices.Concat(c.Connect, c.Trial, deliveryAgentOverrides(p.Settings, c)),
 		switchEdits:   slices.Concat(c.Connect, c.Tables),

@@ -50,6 +50,11 @@ type Change struct {
 	Watches []api.AdoptedFile
 }
 
+// AllEdits returns the edits that lead to the wanted configuration, in their order.
+func (c *Change) AllEdits() []Edit {
+	return slices.Concat(c.Connect, c.Tables, c.Disconnect)
+}
+
 // newChange returns the change that gives the parameters their wanted values. The caller adds the edits for the front end, and those
 // that add tables to proxy_read_maps and proxy_write_maps.
 func newChange(observed *observe.Settings, wanted *plan.Wanted) *Change {

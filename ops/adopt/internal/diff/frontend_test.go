@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/migration"
 	"postraft/proxy/master"
 )
 
@@ -26,4 +28,16 @@ func TestFrontEndNotes(t *testing.T) {
 		adopttest.Must(t, os.WriteFile(s.DaemonPath(test.installed), nil, 0o755))
 		adopttest.WantLines(t, test.command+" with "+test.installed, FrontEndNotes(s, &Steps{}), test.want...)
 	}
+}
+
+// TestChange_ServiceAdditions ensures that a first migration can add the passthrough services without starting a front end.
+func TestChange_ServiceAdditions(t *testing.T) {
+	observed := adopttest.Settings(t, "service proxymap unix - - n - 7 proxymap", "service proxywrite unix - - n - 1 proxymap")
+	change := &Change{Record: &migration.Record{}}
+	adopttest.Must(t, change.addFrontEnd(observed, &plan.FrontEnd{}, "/agent"))
+
+	wantCommands(t, change.ServiceAdditions(observed), []string{
+		"postconf -Me 'proxymap-local/unix=proxymap-local unix - - n - 7 proxymap -n proxymap'",
+		"postconf -Me 'proxywrite-local/unix=proxywrite-local unix - - n - 1 proxymap -n proxywrite'",
+	})
 }

@@ -41,7 +41,7 @@ func managedWarnings(observed *observe.Settings, c *Change) []string {
 // finalDraft returns the files as they are after the change.
 func (c *Change) finalDraft(observed *observe.Settings) *draft {
 	d := newDraft(observed, c.Record)
-	d.apply(slices.Concat(cleanUpEdits(observed), c.Connect, c.Tables, c.Disconnect))
+	d.apply(slices.Concat(cleanUpEdits(observed), c.AllEdits()))
 	return d
 }
 

@@ -24,7 +24,7 @@ func (e *Export) testServer(ctx context.Context, t *plan.Table) {
 	known := e.sampleEntries(t.RaftTable)
 	// Postfix sends no query for a key that lacks a part which the query needs, so there is an invented key of each form.
 	t.ProbeKeys = append(slices.Sorted(maps.Keys(known)), "postraft-probe@example.com", "postraft-probe.example.com")
-	answers, err := load.Postfix(ctx, e.postfix, t.Name.String(), t.ProbeKeys)
+	answers, err := load.AskPostmap(ctx, e.postfix, t.Name.String(), t.ProbeKeys)
 	if err != nil {
 		t.Check = verify.FailedCheck(err)
 		return

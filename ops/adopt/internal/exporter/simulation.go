@@ -186,7 +186,7 @@ func (s *simulation) lookupWithPostmap(ctx context.Context, wanted tableKey) (lo
 	if err := s.failures[wanted.table]; err != nil {
 		return load.Answer{}, err
 	}
-	answers, err := load.Postfix(ctx, s.postfix, wanted.table, []string{wanted.key})
+	answers, err := load.AskPostmap(ctx, s.postfix, wanted.table, []string{wanted.key})
 	if err != nil {
 		s.failures[wanted.table] = err
 		return load.Answer{}, err

@@ -49,9 +49,9 @@ const (
 
 var errNoAnswer = errors.New("lookup timed out; if Postfix reads the table through proxymap(8), see the mail log")
 
-// Postfix looks up keys in a Postfix table with "postmap -q -". That reads one key per line, so no key may be empty, or
+// AskPostmap looks up keys in a Postfix table with "postmap -q -". That reads one key per line, so no key may be empty, or
 // contain a newline or a null byte.
-func Postfix(ctx context.Context, postfix postcmd.Postfix, table string, keys []string) ([]Answer, error) {
+func AskPostmap(ctx context.Context, postfix postcmd.Postfix, table string, keys []string) ([]Answer, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, baseTimeout+time.Duration(len(keys))*timeoutPerKey, errNoAnswer)
 	defer cancel()
 	result, err := postfix.Query(ctx, postcmd.Query{Table: table, Keys: keys})

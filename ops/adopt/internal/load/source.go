@@ -77,6 +77,22 @@ type Source struct {
 	table *packed.Table // has the entries of All; set only by Fixed
 }
 
+// Sample returns a copy of the source with which package verify looks up only about size keys, evenly spread. The copy counts as a text,
+// because a comparison with a server fails if no key is found, and a sample need not prove that again.
+func (s *Source) Sample(size int) *Source {
+	sample := *s
+	sample.Kind = SourceText
+	sample.SkipKeys = s.Entries / size
+	sample.ExtraKeys = nil
+	return &sample
+}
+
+// OnlyKeys returns a source without entries, with which package verify looks up the given keys.
+func OnlyKeys(keys []string) *Source {
+	noEntries := func(func(key, value []byte) bool) {}
+	return &Source{All: noEntries, ExtraKeys: keys}
+}
+
 // Keys yields all keys of the table. For a pattern table, it yields keys that may match its rules.
 func (s *Source) Keys() iter.Seq[string] {
 	if s.Text != nil {

@@ -110,18 +110,18 @@ func TestLookupPostfix(t *testing.T) {
 		return adopttest.Scripted(func(string, []string, string) (string, string, error) { return out, said, err })
 	}
 	keys := []string{"a", "a\tb", "none", "A b", "z"}
-	got, err := Postfix(t.Context(), answer("a\t1\na\tb\t2\nA b\t\n", "", nil), "hash:x", keys)
+	got, err := AskPostmap(t.Context(), answer("a\t1\na\tb\t2\nA b\t\n", "", nil), "hash:x", keys)
 	if err != nil || fmt.Sprint(got) != "[{true 1} {true 2} {false } {true } {false }]" {
 		t.Errorf("%v, %v", got, err)
 	}
 	exit := exec.Command("false").Run()
 	warned := answer("", "postmap: warning: x\n", exit)
-	if got, err := Postfix(t.Context(), warned, "hash:x", keys); err != nil || got[0].Found {
+	if got, err := AskPostmap(t.Context(), warned, "hash:x", keys); err != nil || got[0].Found {
 		t.Errorf("nothing found: %v, %v", got, err)
 	}
 	for _, bad := range []postcmd.Postfix{answer("", "postmap: fatal: table x: query error\n", exit), answer("a\t1\n", "", exit),
 		answer("q\t1\n", "", nil), answer("", "", errors.New("it does not run"))} {
-		if got, err := Postfix(t.Context(), bad, "hash:x", keys); err == nil {
+		if got, err := AskPostmap(t.Context(), bad, "hash:x", keys); err == nil {
 			t.Errorf("%v", got)
 		}
 	}
