@@ -2,16 +2,16 @@ package mirror
 
 // This file decides whether a message bounces or is deferred after virtual(8) or local(8) has failed to find its recipient in a mirror.
 //
-// A mirror is rewritten shortly after its raft table has changed. So smtpd(8), which reads the raft table, may accept mail for
-// new@example.com before the mirror has that mailbox. Package lagfilter therefore makes Postfix ask postraft before it bounces a message
-// for an unknown user. The message bounces only if all of these hold, and is deferred in any doubt:
+// A mirror is a file that is rewritten shortly after its raft table has changed. So smtpd(8), which reads the raft table, may accept mail
+// for new@example.com before the mirror has that mailbox. Postfix is therefore set up to ask postraft before it bounces a message for an
+// unknown user. Mail for an address of virtual(8) is deferred after any error, and if one of these holds:
 //
-//  1. The raft table is not stale: this node has missed none of its changes.
-//  2. smtpd(8) would not defer the address for another reason.
-//  3. The raft table lacks the mailbox too.
-//  4. So does the SQL or LDAP server from which that table is synchronized, if there is one.
+//   - the raft table is stale, which means that this node may have missed changes
+//   - smtpd(8) would defer the address because of another table
+//   - the raft table has the mailbox
+//   - the SQL or LDAP server from which that table is synchronized has the mailbox
 //
-// local(8) has a simpler rule; see mayBounceUser.
+// local(8) has a simpler rule; see mayHaveUser. For each function whose name begins with "may", true defers the message.
 
 import (
 	"bytes"
@@ -35,82 +35,87 @@ const lagQueryTimeout = 5 * time.Second
 // LacksMailbox implements proxy.MailboxChecker. The message bounces if it returns true, and is deferred otherwise. virtual(8) asks with
 // an address, and local(8) with the name of a user.
 func (s *Set) LacksMailbox(configDir, tableName, recipient string) bool {
-	if strings.Contains(recipient, "@") {
-		return s.mayBounceAddress(configDir, tableName, recipient)
-	}
-	return s.mayBounceUser(configDir, tableName, recipient)
-}
-
-// mayBounceAddress reports whether it is certain that a table has no mailbox for an address. It returns false in any doubt.
-func (s *Set) mayBounceAddress(configDir, tableName, address string) bool {
-	// Staleness is checked before the table is read. In the other order, the node could catch up in between, and an outdated
-	// version of the table would pass for current.
-	if _, isStale := s.staleness.Of(tableName); isStale {
-		return false
-	}
-
 	ctx, cancel := context.WithTimeout(context.Background(), lagQueryTimeout)
 	defer cancel()
+	if strings.Contains(recipient, "@") {
+		return !s.mayHaveAddress(ctx, configDir, tableName, recipient)
+	}
+	return !s.mayHaveUser(ctx, configDir, tableName, recipient)
+}
+
+// mayHaveAddress reports whether an address may have a mailbox that the mirror of a table lacks.
+func (s *Set) mayHaveAddress(ctx context.Context, configDir, tableName, address string) bool {
+	// A stale table may have missed changes. This is checked before the table is read. In the other order, the node could catch up in
+	// between, and an outdated version of the table would pass for current.
+	if _, isStale := s.staleness.Of(tableName); isStale {
+		return true
+	}
+
 	instance, err := s.config.Postfix.LastGoodIn(ctx, configDir)
 	if err != nil {
-		return false // The status reports an unreadable configuration.
+		return true // The status reports an unreadable configuration.
 	}
 	defer instance.Close()
-
-	// smtpd(8) also defers an address that may be a new alias in another stale table, or that somebody has added to a migrated file.
-	// CheckMiss returns an error for each lookup that it would defer.
-	var search stale.Search
-	for _, key := range mailboxKeys(instance.Config, address) {
-		miss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(key), Search: &search}
-		if s.staleness.CheckMiss(configDir, miss) != nil {
-			return false
-		}
+	keys := mailboxKeys(instance.Config, address)
+	if s.mayBeAddedElsewhere(configDir, tableName, keys) {
+		return true
 	}
 
 	state, err := s.node.State()
 	if err != nil {
-		return false
+		return true
 	}
 	table, exists := state.Table(tableName)
-	if !exists {
-		return false
+	if !exists || mayHaveMailbox(instance.Config, table, address) {
+		return true
 	}
-	if mayHaveMailbox(instance.Config, table, address) {
-		return false
-	}
-	return !mayBeOnServer(ctx, instance, tableName, address)
+	return mayBeOnServer(ctx, instance, tableName, keys)
 }
 
-// mayBeOnServer reports whether the SQL or LDAP table that a raft table has replaced may have a mailbox for an address. smtpd(8) accepts
-// such a recipient before the next sync.
-func mayBeOnServer(ctx context.Context, instance *mta.Instance, tableName, address string) bool {
-	for _, key := range mailboxKeys(instance.Config, address) {
-		answer, err := instance.AskOriginal(ctx, tableName, key)
-		if answer.Found || err != nil && !errors.Is(err, mta.ErrNotAsked) {
+// mayBeAddedElsewhere reports whether smtpd(8) would defer an address that a table lacks. It does so if the address may be a new alias in
+// another table that is stale, or if somebody has added it to a file that Postfix no longer reads.
+func (s *Set) mayBeAddedElsewhere(configDir, tableName string, keys []string) bool {
+	var search stale.Search // The lookups for one address share this state.
+	for _, key := range keys {
+		miss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(key), Search: &search}
+		if reasonToDefer := s.staleness.CheckMiss(configDir, miss); reasonToDefer != nil {
 			return true
 		}
 	}
 	return false
 }
 
-// mayBounceUser reports whether local(8) may bounce the mail for an unknown user. Postfix has already looked that exact name up in the raft
-// table. But with the recipient delimiter "-", local(8) also reports a missing alias dev-team as the unknown user "dev".
+// mayBeOnServer reports whether the SQL or LDAP server from which a table is synchronized may have one of the keys. smtpd(8) asks that
+// server too, and so accepts a new recipient before the table has it.
+func mayBeOnServer(ctx context.Context, instance *mta.Instance, tableName string, keys []string) bool {
+	for _, key := range keys {
+		answer, err := instance.AskOriginal(ctx, tableName, key)
+		if errors.Is(err, mta.ErrNotAsked) {
+			continue // No server is responsible for this key.
+		}
+		if err != nil || answer.Found {
+			return true
+		}
+	}
+	return false
+}
+
+// mayHaveUser reports whether a table may have an alias that local(8) has reported as an unknown user. Postfix has already looked that
+// exact name up in the raft table. But with the recipient delimiter "-", local(8) reports a missing alias dev-team as the user "dev".
 //
-// While the mail for one member of an alias is deferred, local(8) forwards to none of the others. So only a mirror that lags is a reason
-// to defer here, and a stale table is not.
-func (s *Set) mayBounceUser(configDir, tableName, user string) bool {
+// Unlike mayHaveAddress, it does not defer merely because the table is stale, which can last for hours. An alias such as
+// "staff: ann, bob" delivers to nobody for as long as the mail for one of its members is deferred.
+func (s *Set) mayHaveUser(ctx context.Context, configDir, tableName, user string) bool {
 	table, exists := s.node.FSM().State().Table(tableName)
 	if !exists || !s.hasLaggingMirror(tableName, table.Version) {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), lagQueryTimeout)
-	defer cancel()
-	instance, err := s.config.Postfix.LastGoodIn(ctx, configDir)
-	if err != nil {
 		return false
 	}
+	instance, err := s.config.Postfix.LastGoodIn(ctx, configDir)
+	if err != nil {
+		return true
+	}
 	defer instance.Close()
-	return !hasExtendedAlias(instance.Config, table, user)
+	return hasExtendedAlias(instance.Config, table, user)
 }
 
 // hasLaggingMirror reports whether Postfix may be reading a mirror that is older than a version of its table.
@@ -121,10 +126,10 @@ func (s *Set) hasLaggingMirror(table string, version uint64) bool {
 	})
 }
 
-// mailboxKeys returns the keys with which the virtual(8) services of an instance search for an address.
-func mailboxKeys(instance *conf.Config, address string) []string {
+// mailboxKeys returns the keys with which virtual(8) searches for an address, such as ann+x@example.com, ann@example.com and @example.com.
+func mailboxKeys(config *conf.Config, address string) []string {
 	var keys []string
-	for _, service := range instance.Services() {
+	for _, service := range config.Services() {
 		if service.Command() == "virtual" {
 			keys = append(keys, route.AddressKeys(service, address)...)
 		}
@@ -132,12 +137,11 @@ func mailboxKeys(instance *conf.Config, address string) []string {
 	return keys
 }
 
-// mayHaveMailbox reports whether a virtual(8) service of an instance could find an address in a table. It also returns true if a
-// lookup fails, or if the instance has no such service.
-func mayHaveMailbox(instance *conf.Config, table *fsm.Table, address string) bool {
-	keys := mailboxKeys(instance, address)
+// mayHaveMailbox reports whether a virtual(8) service in master.cf could find an address in a table.
+func mayHaveMailbox(config *conf.Config, table *fsm.Table, address string) bool {
+	keys := mailboxKeys(config, address)
 	if len(keys) == 0 {
-		return true
+		return true // master.cf has no such service, so it is unknown how the address is looked up.
 	}
 	if dict.IsPattern(table.Type) {
 		keys = []string{address} // Postfix looks up no parts of an address in a pattern table.
@@ -155,8 +159,8 @@ func mayHaveMailbox(instance *conf.Config, table *fsm.Table, address string) boo
 }
 
 // hasExtendedAlias reports whether a table has a key that consists of a user, a recipient delimiter of local(8), and anything else.
-func hasExtendedAlias(instance *conf.Config, table *fsm.Table, user string) bool {
-	for _, service := range instance.Services() {
+func hasExtendedAlias(config *conf.Config, table *fsm.Table, user string) bool {
+	for _, service := range config.Services() {
 		if service.Command() != "local" {
 			continue
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"postraft/cluster/board"
 	"postraft/dict"
@@ -108,10 +107,7 @@ func NewSet(config SetConfig) *Set {
 		RequestFile: config.ReloadFile,
 		Warnings:    config.Warnings,
 		Instances:   config.Postfix.InstancesToReload,
-		LoadedAt: func(ctx context.Context, target string) (time.Time, bool) {
-			// The map has the raft table of each mirror, whose name does not matter here.
-			return config.Postfix.LoadedAt(ctx, map[string]string{target: ""})
-		},
+		LoadedAt:    config.Postfix.LoadedAt,
 	}
 	s.Configure(config.Settings)
 	return s

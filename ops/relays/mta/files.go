@@ -57,7 +57,7 @@ func (i *Instance) mayExist(table string) bool {
 
 // isOutOfSight reports whether Postfix may have a file at a path where the agent sees none.
 func (i *Instance) isOutOfSight(path string) bool {
-	if !i.agentIsApart {
+	if !i.mayBeInOtherContainer {
 		return false // Both have the same file system.
 	}
 	if isMissing(filepath.Dir(path)) {

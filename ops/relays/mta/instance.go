@@ -18,9 +18,9 @@ type Instance struct {
 	private         proxy.Stock
 	privateFailures map[string]int // of the latest lookups in a row, by table
 
-	// agentIsApart is true if Postfix uses the agent's own sockets. The agent may then run in another container, and see
+	// mayBeInOtherContainer is true if Postfix uses the agent's own sockets. The agent may then run in another container, and see
 	// neither the files nor the processes of Postfix.
-	agentIsApart bool
+	mayBeInOtherContainer bool
 
 	hasOwnSockets bool          // the agent provides the proxymap service, whether or not this instance uses that
 	hasConnected  bool          // a front end of this instance has connected since the agent started
@@ -44,18 +44,18 @@ type Instance struct {
 func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 	config := m.config
 	i := &Instance{
-		Setup:           Setup{Config: config, Version: config.Value("mail_version"), Aliases: in.settings.Aliases, Mirrors: mirrors},
-		Snapshot:        m.snapshot,
-		agentIsApart:    config.UsesOwnSockets(),
-		hasOwnSockets:   in.settings.OwnSockets,
-		neededLinks:     m.neededLinks,
-		fallbacks:       in.settings.Copies,
-		privateFailures: map[string]int{},
-		usedFallbacks:   map[string]bool{},
-		unresponsive:    map[string]bool{},
-		commands:        postcmd.Commands(config.Dir()),
-		exists:          make(map[string]bool),
-		files:           make(map[string][]byte),
+		Setup:                 Setup{Config: config, Version: config.Value("mail_version"), Aliases: in.settings.Aliases, Mirrors: mirrors},
+		Snapshot:              m.snapshot,
+		mayBeInOtherContainer: config.UsesOwnSockets(),
+		hasOwnSockets:         in.settings.OwnSockets,
+		neededLinks:           m.neededLinks,
+		fallbacks:             in.settings.Copies,
+		privateFailures:       map[string]int{},
+		usedFallbacks:         map[string]bool{},
+		unresponsive:          map[string]bool{},
+		commands:              postcmd.Commands(config.Dir()),
+		exists:                make(map[string]bool),
+		files:                 make(map[string][]byte),
 	}
 	i.postmap = &postmapReader{
 		postfix:   i.commands,

@@ -2,18 +2,16 @@ package mta
 
 // This file finds out when Postfix was last started or reloaded, so that the agent can stop asking for a reload.
 //
-// Postfix records a reload only in its log, and only root may read the process ID of master(8). But master replaces qmgr(8) at each
-// reload, and Linux shows all users who has locked master.pid. So the start of that process's qmgr is the time of the reload. On another
-// system, or from another container, the time is unknown.
+// Postfix records a reload only in its log. But master(8) starts a new queue manager, qmgr(8), at each reload. So the agent looks in /proc
+// for the process that has locked master.pid, then for its child qmgr, and takes the start of that child as the time of the reload.
+// Without Linux, or from another container, the time is unknown.
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,22 +22,26 @@ import (
 // clockTick is the unit of the times in /proc/PID/stat, on all architectures that Go supports.
 const clockTick = 10 * time.Millisecond
 
-// LoadedAt considers the instances that need a reload for one of the mirrors, and returns the oldest of their last reloads. isKnown is false
-// if their processes are not visible. See OpenInstances for mirrors.
-func (h *Host) LoadedAt(ctx context.Context, mirrors map[string]string) (loaded time.Time, isKnown bool) {
+// LoadedAt returns a time at which Postfix has last read a mirror, which is a local file that is given as type:path. If several instances
+// need a reload to read it, the result is the oldest of their last reloads. If none does, it is the current time.
+//
+// isKnown is false if the configuration or the processes of an instance are not visible.
+func (h *Host) LoadedAt(ctx context.Context, mirror string) (loaded time.Time, isKnown bool) {
 	loaded = time.Now()
-	instances, _, err := h.LastGood(ctx, All, mirrors)
+	instances, _, err := h.LastGood(ctx, All, nil)
 	isKnown = err == nil && len(instances) > 0
 	for _, instance := range instances {
 		defer instance.Close()
-		if !slices.ContainsFunc(slices.Collect(maps.Keys(mirrors)), instance.NeedsReloadFor) {
+		if !instance.NeedsReloadFor(mirror) {
 			continue
 		}
 		started, err := queueManagerStart(instance.Config.Value("queue_directory"))
-		mayRunElsewhere := instance.agentIsApart && started.IsZero() // From another container, master.pid looks missing.
-		if err != nil || mayRunElsewhere {
+		switch {
+		case err != nil:
 			isKnown = false
-		} else if !started.IsZero() && started.Before(loaded) {
+		case started.IsZero() && instance.mayBeInOtherContainer:
+			isKnown = false // Postfix may be running where this process cannot see its master.pid.
+		case !started.IsZero() && started.Before(loaded):
 			loaded = started
 		}
 	}
@@ -85,7 +87,8 @@ func processStart(pid string) (time.Time, error) {
 		return time.Time{}, err
 	}
 
-	// Because the time is taken first, a delay makes the result too early. A reload is then never assumed by mistake.
+	// The start is counted from the boot, which was at now minus the uptime. Reading the clock before the uptime can only make the result
+	// too early. The agent then asks for a needless reload, but never misses one.
 	now := time.Now()
 	text, err := os.ReadFile("/proc/uptime")
 	if err != nil {

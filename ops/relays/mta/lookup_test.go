@@ -117,7 +117,7 @@ func TestInstance_MayExist(t *testing.T) {
 		{table: "pcre:/var/tmp/postraft-never-created/t", want: true},
 	} {
 		instance := instanceWith(nil)
-		instance.agentIsApart = test.isApart
+		instance.mayBeInOtherContainer = test.isApart
 		if got := instance.mayExist(test.table); got != test.want {
 			t.Errorf("%+v: got %v", test, got)
 		}

@@ -15,7 +15,7 @@ import (
 
 // IsStopped reports whether master(8) is certainly not running.
 func (i *Instance) IsStopped() bool {
-	return !i.agentIsApart && i.isMasterGone()
+	return !i.mayBeInOtherContainer && i.isMasterGone()
 }
 
 // MayBeRunning reports whether mail may depend on this configuration now. The instance must have a Snapshot.
