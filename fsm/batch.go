@@ -33,7 +33,7 @@ type batch struct {
 	origin       Origin             // of the command being applied
 	together     uint32             // see Record.Together
 	unrecorded   bool               // the history gets no records of single entries, see editKeys
-	removalsLeft int                // how many entries removeDue may still remove for this command
+	removalsLeft int                // how many entries enforceLimits may still remove for this command
 }
 
 // newBatch starts to apply entries on top of the current State. The caller holds f.mu until the result is published.
@@ -108,11 +108,11 @@ func (b *batch) isFallback(name string) bool {
 func (b *batch) replace(name string, previous, next *Table) {
 	b.recordWhole(name, Record{Before: previous, Dropped: next == nil})
 	if next != nil {
-		table.ContinueOrder(next, previous)
+		table.ContinueWriteOrder(next, previous)
 		table.ContinueBase(next, previous)
 	}
 	b.tables.Store(name, next)
-	b.removeDue(name)
+	b.enforceLimits(name)
 }
 
 // recordWhole completes the record of a change of a whole table, and adds it to the history. The history keeps the previous version

@@ -31,13 +31,13 @@ func (c *Expire) apply(b *batch) Result {
 	if expireAfter := e.Settings().ExpireAfter; expireAfter > 0 {
 		e.Order().AdvanceClock(c.To, expireAfter)
 	}
-	b.removeDue(c.Table)
+	b.enforceLimits(c.Table)
 	return Result{}
 }
 
-// removeDue removes the entries of a table that are too old or too many, oldest write first. It stops when the command
+// enforceLimits removes the entries of a table that are too old or too many, oldest write first. It stops when the command
 // may not remove more.
-func (b *batch) removeDue(name string) {
+func (b *batch) enforceLimits(name string) {
 	if t := b.tables.Table(name); t == nil || table.Order(t) == nil {
 		return
 	}

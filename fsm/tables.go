@@ -1,7 +1,9 @@
 package fsm
 
-// This file has the commands that create, drop, rename and configure a table. The first three publish the new version of the table
-// with batch.replace, which also adds the previous version to the history, for an undo.
+// This file has the commands that create, drop, rename and configure a table. Every node applies them in the same order.
+//
+// A table is immutable, so a command makes a new version of it. The number of that version is b.index, the command's index in the Raft
+// log. batch.replace(name, old, new) publishes the new version, and saves the old one in the history, from which an undo restores it.
 
 import (
 	"postraft/dict"
@@ -17,8 +19,8 @@ type Create struct {
 	Settings     dict.Settings `json:",omitzero"`
 }
 
-// A TableType is the type of a new table, such as "cidr". Decoding an unknown type fails, which stops this node. If the node only refused
-// the command, it would lack a table that newer nodes have created.
+// A TableType is the type of a new table, such as "cidr". Decoding an unknown type fails, which stops this node. Otherwise it would carry
+// on without a table that the nodes of a newer release have.
 type TableType string
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -95,16 +97,19 @@ func (c *Set) apply(b *batch) Result {
 	if settings == t.Settings {
 		return Result{}
 	}
-	// The history records no change of settings, so this command does not use batch.replace. The exception is a new max-entries or
-	// expire-after: later commands remove the entries beyond it, and an undo needs the previous version to find them all.
-	if b.origin.Way == WayLimit {
+
+	// Settings are not part of the history, so this command does not use batch.replace. But a limit, such as max-entries, deletes entries,
+	// and an undo must bring those back. The sender marks such a command with WayLimit.
+	setsLimit := b.origin.Way == WayLimit
+	if setsLimit {
 		b.recordWhole(c.Table, Record{Before: t})
 	}
+
 	next := *t
 	next.Version = b.index
 	next.Settings = settings
-	table.ContinueOrder(&next, t)
+	table.ContinueWriteOrder(&next, t) // A limit deletes the oldest entries first.
 	b.tables.Store(c.Table, &next)
-	b.removeDue(c.Table)
+	b.enforceLimits(c.Table)
 	return Result{}
 }

@@ -121,6 +121,6 @@ func (b *batch) applyOp(op *Op) OpStatus {
 func (e *editor) evictSurplus() {
 	if e.Settings().MaxEntries > 0 {
 		e.b.removalsLeft++
-		e.b.removeDue(e.name)
+		e.b.enforceLimits(e.name)
 	}
 }

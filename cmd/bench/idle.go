@@ -1,8 +1,10 @@
 package main
 
-// The scenario idle measures both sides of polling a database. It migrates a relay with SQL tables, and prints the queries and the processor
-// time that its agent causes without any mail. It then inserts rows, and prints how long each takes to reach the agent's tables: a mailbox
-// for a table that is read whole (a source), and a domain for one that is read key by key (a fallback copy).
+// The agent polls an SQL database for changes. The scenario idle measures what that costs, and how quickly it notices a change:
+//
+//  1. It prints the queries and the processor time of a relay that gets no mail.
+//  2. It inserts mailboxes, and times their arrival in a source, which is a raft table that the agent fills with one query for all rows.
+//  3. It inserts domains, and times their arrival in a fallback copy, which the agent fills by running Postfix's own query for each key.
 
 import (
 	"fmt"
@@ -15,15 +17,16 @@ import (
 )
 
 const (
-	// settleFactor times --time is the pause after a migration. With the default, it outlasts the agent's first rehearsal of an outage,
-	// which begins within 15 seconds.
+	// settleFactor is the pause after a migration, as a multiple of the option --time. The default of 1.5 seconds gives 21, which
+	// outlasts a self-test that the agent begins within 15 seconds.
 	settleFactor = 14
 
-	// changesPerRound is how many rows are inserted for each of --rounds. Their times vary widely, with the wait for the next sync.
+	// changesPerRound is how many rows each round inserts. Several are needed, because each waits a different time for the next poll.
 	changesPerRound = 4
 
-	// maxChangeDelay is the usual interval of syncs. Each change waits for a random part of it, so that none is in step with them.
-	maxChangeDelay = 2 * time.Second
+	// pollInterval is the usual time between two polls. A random part of it passes before each insert, which could otherwise always come
+	// just after a poll.
+	pollInterval = 2 * time.Second
 
 	// loginsTable is the raft table that loginsQuery fills with all mailboxes.
 	loginsTable = "logins"
@@ -45,7 +48,7 @@ func idleSite(b *bench) {
 	b.printArrivals("new domain in a copy", site.timeNewDomain)
 }
 
-// settle waits for the work that follows a migration. That would otherwise count as idle load of the site that was migrated last.
+// settle waits until the agents have finished the work that follows a migration, so that it does not count as idle load.
 func (b *bench) settle(sites ...*healthySite) {
 	for _, s := range sites {
 		b.awaitCopies(s.agents)
@@ -53,18 +56,18 @@ func (b *bench) settle(sites ...*healthySite) {
 	b.sleep(settleFactor * b.time)
 }
 
-// printArrivals prints how long changes take to reach the agent. timeChange adds the row with some number to the database, and returns
-// that time.
-func (b *bench) printArrivals(name string, timeChange func(number int) time.Duration) {
+// printArrivals prints how long new rows take to reach the agent. timeInsert inserts one row, whose key it makes unique with the number,
+// and returns how long that row has taken.
+func (b *bench) printArrivals(name string, timeInsert func(number int) time.Duration) {
 	var times []time.Duration
 	for number := range changesPerRound * b.rounds {
-		b.sleep(rand.N(maxChangeDelay))
-		times = append(times, timeChange(number))
+		b.sleep(rand.N(pollInterval))
+		times = append(times, timeInsert(number))
 	}
 	b.row(name, spread(times))
 }
 
-// addSourceOfMailboxes gives the relay another table, whose query is simple enough for a source, and migrates it.
+// addSourceOfMailboxes adds an SQL table to main.cf, and migrates it. Its query is simple, so the migration makes it a source.
 func (s *healthySite) addSourceOfMailboxes() {
 	a := s.agents[0]
 	file := a.bench.path(loginsTable + ".cf")
@@ -85,7 +88,7 @@ func (s *healthySite) timeNewDomain(number int) time.Duration {
 	table := a.copyOf(s.panel.table("domains"))
 	domain := fmt.Sprintf("new%d.example", number)
 	a.bench.execSQL(s.panel.socket, "INSERT INTO mail.domain (name) VALUES ('"+domain+"')")
-	return a.timeArrival(table, domain, "OK 1") // A copy stores the status with the value.
+	return a.timeArrival(table, domain, "OK 1") // A fallback copy stores the status OK with the value 1.
 }
 
 // copyOf returns the raft table that has the fallback copy of a Postfix table.

@@ -64,6 +64,7 @@ func panelQueries() map[string]string {
 	}
 }
 
+// A panelDatabase is the MariaDB database of a hosting panel, with its domains, mailboxes and aliases.
 type panelDatabase struct {
 	server     *kit.Child
 	socket     string

@@ -15,6 +15,7 @@ import (
 // idleFactor is how many times longer than the option --time the idle relays are watched.
 const idleFactor = 40
 
+// A healthySite is a relay whose tables are in an SQL database that stays up.
 type healthySite struct {
 	*contender
 	panel  *panelDatabase

@@ -1,10 +1,11 @@
 package main
 
-// This file writes three small files, from which "postraft status" learns what the front end has done while it had no agent:
+// A front end that cannot reach the agent is detached. With the option --standby, it then answers from a copy of the tables on disk.
+// Otherwise it defers the lookups. This file writes three small files, from which "postraft status" learns about that later:
 //
-//   - the outage record says that the front end has answered in the agent's place, which is called standby
+//   - the announcement says that the front end is detached, and in which directory it is looking for the agent
+//   - the outage record says that it has answered from the copy
 //   - the deferral file says when it first had to defer a lookup
-//   - the announcement says in which directory it is looking for the agent
 //
 // Mail does not depend on these files, so a failure to write one is only logged.
 
@@ -23,6 +24,14 @@ import (
 func (s *service) warnIfUnrecorded(what string, err error) {
 	if err != nil {
 		s.warn("postraft status will not report " + what + ": " + err.Error())
+	}
+}
+
+// warnIfUnrecordedInQueue is warnIfUnrecorded for a file in the directory pid of Postfix's queue. That directory is missing if a site has
+// changed process_id_directory, which is no fault.
+func (s *service) warnIfUnrecordedInQueue(what string, err error) {
+	if !errors.Is(err, fs.ErrNotExist) {
+		s.warnIfUnrecorded(what, err)
 	}
 }
 
@@ -66,10 +75,7 @@ func restoreRunDir(runDir, dataDir string) error {
 func (s *service) openDeferralFile(status *master.Status) {
 	path := filepath.Join("pid", "postraft."+filepath.Base(s.opts.Name))
 	deferrals, err := master.OpenDeferralFile(path, status)
-	// A site may have renamed process_id_directory.
-	if !errors.Is(err, fs.ErrNotExist) {
-		s.warnIfUnrecorded("deferred lookups", err)
-	}
+	s.warnIfUnrecordedInQueue("deferred lookups", err)
 	s.deferrals = deferrals
 }
 
@@ -83,8 +89,8 @@ func (s *service) recordDeferral(at time.Time) {
 	})
 }
 
-// announceDetached creates the announcement in Postfix's queue directory, where it stays until withdraw is called. An agent that is
-// running after all, but in another directory, can then report the fault. It must be called while the process is still root.
+// announceDetached creates the announcement in Postfix's queue directory, where it stays until withdraw is called. If --run-dir in
+// master.cf is wrong, the running agent finds the announcement there, and reports the mistake. It needs root.
 func (s *service) announceDetached() (withdraw func()) {
 	queueDir := s.instance.QueueDirectory
 	detached := master.Detached{RunDir: s.runDir(), HasStandby: s.hello.Standby}
@@ -92,12 +98,9 @@ func (s *service) announceDetached() (withdraw func()) {
 		detached.RunDir = filepath.Join(queueDir, detached.RunDir)
 	}
 	announcement, err := detached.Announce(queueDir, s.opts.Name)
-	if err == nil {
-		return func() { announcement.Close() }
+	if err != nil {
+		s.warnIfUnrecordedInQueue("that this service finds no agent", err)
+		return func() {}
 	}
-	// A site may have renamed process_id_directory.
-	if !errors.Is(err, fs.ErrNotExist) {
-		s.warnIfUnrecorded("that this service finds no agent", err)
-	}
-	return func() {}
+	return func() { announcement.Close() }
 }

@@ -46,7 +46,7 @@ func (s *Session) Delegates(spellings []string) ([]Delegate, error) {
 		delegates = append(delegates, Delegate{
 			Name:      token.Name,
 			HasOthers: len(token.Domains) < granted,
-			CanEnd:    s.rights.RequireCovered(token) == nil,
+			CanEnd:    s.rights.RequireWithinOwnRights(token) == nil,
 			stored:    bytes.Clone(stored),
 		})
 	}

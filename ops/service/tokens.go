@@ -31,7 +31,7 @@ func (s *Session) Tokens() ([]api.Token, error) {
 		if err != nil {
 			return nil, err
 		}
-		if s.rights.RequireCovered(token) == nil {
+		if s.rights.RequireWithinOwnRights(token) == nil {
 			token.LastUsed = lastUses[auth.IDOfToken(stored)]
 			tokens = append(tokens, token)
 		}

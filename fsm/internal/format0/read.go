@@ -119,7 +119,7 @@ func (r *reader) table() (name string, t *table.Table, err error) {
 	}
 	t = table.New(entries, head.Type, head.Version, head.Settings)
 	if !head.Ordered || !t.Settings.IsCache() {
-		table.ContinueOrder(t, nil)
+		table.ContinueWriteOrder(t, nil)
 		return head.Name, t, nil
 	}
 	numbers, err := writeorder.Invert(byNumber)

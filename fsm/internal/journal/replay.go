@@ -78,7 +78,7 @@ func replayTable(name string, base *table.Table, changes []TableChange) (*table.
 	if err := table.LoadMetadata(next, metadata); err != nil {
 		return nil, err
 	}
-	table.ContinueOrder(next, nil)
+	table.ContinueWriteOrder(next, nil)
 	return next, nil
 }
 

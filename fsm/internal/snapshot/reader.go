@@ -142,7 +142,7 @@ func (r *Reader) table(head TableHead) (*table.Table, error) {
 		t = table.WithBase(t, records.Table())
 	}
 	if head.Order == nil || !t.Settings.IsCache() {
-		table.ContinueOrder(t, nil)
+		table.ContinueWriteOrder(t, nil)
 		return t, nil
 	}
 	numbers, err := r.Blocks(head.Order.Numbers)

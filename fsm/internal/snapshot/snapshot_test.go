@@ -21,7 +21,7 @@ func cache(key string) *table.Table {
 	e := table.New(&packed.Table{}, dict.TypeHash, 1, dict.Settings{MaxEntries: 10}).EditItems()
 	e.Set([]byte(key), dict.PlainItem([]byte("v")).WithNote("why"))
 	t := e.Table()
-	table.ContinueOrder(t, nil)
+	table.ContinueWriteOrder(t, nil)
 	return t
 }
 

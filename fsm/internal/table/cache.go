@@ -13,9 +13,9 @@ import (
 // Order returns the order in which the entries of a cache were written, and nil for other tables.
 func Order(t *Table) *writeorder.Order { return t.order }
 
-// ContinueOrder gives a new version of a table the order that its settings need. It continues that of the previous version, which
+// ContinueWriteOrder gives a new version of a table the order that its settings need. It continues that of the previous version, which
 // may be nil. An import counts as a write only for the entries that it changes.
-func ContinueOrder(t, previous *Table) {
+func ContinueWriteOrder(t, previous *Table) {
 	switch {
 	case !t.Settings.IsCache():
 		t.order = nil

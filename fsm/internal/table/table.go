@@ -45,7 +45,7 @@ func Check(name, typ string, settings dict.Settings) error {
 	return settings.Check(typ)
 }
 
-// New returns a table without metadata. A cache gets its order from ContinueOrder or LoadOrder.
+// New returns a table without metadata. A cache gets its order from ContinueWriteOrder or LoadOrder.
 func New(entries *packed.Table, typ string, version uint64, settings dict.Settings) *Table {
 	t := &Table{
 		Table:    entries,

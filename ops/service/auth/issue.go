@@ -22,8 +22,9 @@ func (r Rights) IssueToken(token api.Token) (secret string, value []byte, err er
 	if err := r.requireIssuable(token); err != nil {
 		return "", nil, err
 	}
-	// Behind a proxy, the name of a token is the login of whoever has that name. A bare name such as "ceo" belongs to no domain, so the
-	// administrator of one can give it to a script, but cannot make it a login.
+
+	// Behind a reverse proxy, a user gets the rights of the token that has the user's name, and needs no secret. So the administrator of
+	// example.com must not name a token bob@example.org. A name without a domain, such as "backup", is allowed, but needs its secret.
 	isForeignName := r.IsForeignAddress(token.Name)
 	if isForeignName && strings.Contains(token.Name, "@") {
 		return "", nil, Denied("the token %s can name a token only after an address of %s", r.Name(), strings.Join(r.Domains(), ", "))
@@ -75,6 +76,8 @@ func (r Rights) EditToken(value []byte, change api.TokenChange) ([]byte, error) 
 		stored.Expires = expires
 	}
 	stored.Domains = lowercaseASCII(stored.Domains)
+
+	// The stored hash has a marker if the token is limited to domains, and the edit may have changed that.
 	stored.Hash = stored.withDomainSuffix([sha256.Size]byte(stored.Hash))
 
 	if err := r.requireIssuable(stored.public()); err != nil {
@@ -110,10 +113,10 @@ func (r Rights) requireIssuable(token api.Token) error {
 	if err := validateToken(token); err != nil {
 		return err
 	}
-	if err := r.RequireCovered(token); err != nil {
+	if err := r.RequireWithinOwnRights(token); err != nil {
 		return err
 	}
-	return r.requireGrantable(token)
+	return r.requireVisiblePasswordTables(token)
 }
 
 // MayRevoke reports whether the caller may delete a value of dict.TokenTable. An operator may even delete one that cannot be decoded.
@@ -122,7 +125,7 @@ func (r Rights) MayRevoke(value []byte) bool {
 		return value != nil
 	}
 	token, err := DecodeToken(value)
-	return err == nil && r.RequireCovered(token) == nil
+	return err == nil && r.RequireWithinOwnRights(token) == nil
 }
 
 // limitExpiry returns the expiry for a new token, given the requested one. Zero means never.
@@ -163,9 +166,10 @@ func validateToken(token api.Token) error {
 // lowercaseASCII returns the domains with A to Z in lower case. Other letters are kept, because each table
 // folds them according to its own settings.
 func lowercaseASCII(domains []string) []string {
+	const onlyASCII = true
 	var lowered []string
 	for _, domain := range domains {
-		lowered = append(lowered, string(dict.AppendFoldAs(nil, []byte(domain), true)))
+		lowered = append(lowered, string(dict.AppendFoldAs(nil, []byte(domain), onlyASCII)))
 	}
 	return lowered
 }

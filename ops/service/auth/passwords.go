@@ -62,8 +62,8 @@ func readsOtherData(parameter string) bool {
 	return isKnown && !conf.ReadsPasswords(parameter)
 }
 
-// requireGrantable returns an error if another token names a table of passwords that the caller cannot see.
-func (r Rights) requireGrantable(other api.Token) error {
+// requireVisiblePasswordTables returns an error if another token names a table of passwords that the caller cannot see.
+func (r Rights) requireVisiblePasswordTables(other api.Token) error {
 	for _, table := range other.Tables {
 		if r.HidesPasswordsOf(table) {
 			return Denied("table %s holds passwords, and the token %s cannot grant access to it", table, r.Name()).

@@ -187,9 +187,8 @@ func (r Rights) OtherDomainError() error {
 	return Denied("the token %s is restricted to keys of %s", r.token.Name, strings.Join(r.token.Domains, ", "))
 }
 
-// RequireCovered returns an error if a token has a right that the caller lacks. Callers may only
-// manage tokens that they cover.
-func (r Rights) RequireCovered(other api.Token) error {
+// RequireWithinOwnRights returns an error if a token has a right that the caller lacks. The caller may not manage such a token.
+func (r Rights) RequireWithinOwnRights(other api.Token) error {
 	if r.HasAllRights() {
 		return nil
 	}

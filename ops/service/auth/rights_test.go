@@ -45,15 +45,15 @@ func TestRights_Require(t *testing.T) {
 	}
 }
 
-// TestRights_RequireCovered ensures that no token can hand out more than it has.
-func TestRights_RequireCovered(t *testing.T) {
+// TestRights_RequireWithinOwnRights ensures that no token can hand out more than it has.
+func TestRights_RequireWithinOwnRights(t *testing.T) {
 	domains := []string{"a.test", "b.test"}
 	rights := auth.RightsOf(auth.Holder(api.Token{Name: "own", Admin: true, Domains: domains}), opstest.NewNode(t, nil), noUses)
-	if err := rights.RequireCovered(api.Token{Domains: domains[:1], Tables: []string{"t"}}); err != nil {
+	if err := rights.RequireWithinOwnRights(api.Token{Domains: domains[:1], Tables: []string{"t"}}); err != nil {
 		t.Errorf("a narrower token: %v", err)
 	}
 	for _, wider := range []api.Token{{}, {Domains: []string{"c.test"}}, {Domains: domains, Write: true}, {Domains: domains, Manage: true}} {
-		if err := rights.RequireCovered(wider); !api.HasKind(err, api.Denied) {
+		if err := rights.RequireWithinOwnRights(wider); !api.HasKind(err, api.Denied) {
 			t.Errorf("%+v: %v", wider, err)
 		}
 	}

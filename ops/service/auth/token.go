@@ -19,8 +19,8 @@ import (
 // must be safe for the previous release to ignore a new one.
 type storedToken struct {
 	Name    string    `json:"name"`
-	Tables  []string  `json:"tables"`
-	Domains []string  `json:"domains,omitempty"`
+	Tables  []string  `json:"tables"`            // empty means all tables
+	Domains []string  `json:"domains,omitempty"` // empty means the entries of all domains
 	Write   bool      `json:"write"`
 	Admin   bool      `json:"admin,omitempty"`  // may manage tokens
 	Manage  bool      `json:"manage,omitempty"` // may manage tables
@@ -54,8 +54,8 @@ func (t storedToken) hashOf(secret string) []byte {
 	return t.withDomainSuffix(sha256.Sum256([]byte(secret)))
 }
 
-// withDomainSuffix returns a hash in its stored form, which has one more byte for a token with domains. If a program that ignores the field
-// Domains reads such a token, no secret matches, so the token never gets all keys.
+// withDomainSuffix returns a hash in its stored form. For a token that is limited to domains, it appends a marker. An old agent that does
+// not know the field Domains then rejects the secret, instead of granting access to all domains.
 func (t storedToken) withDomainSuffix(hash [sha256.Size]byte) []byte {
 	if len(t.Domains) > 0 {
 		return append(hash[:], 'd')
@@ -73,7 +73,7 @@ func DecodeToken(value []byte) (api.Token, error) {
 }
 
 // WithoutDomains returns a value of dict.TokenTable without some of the token's domains. It returns nil if none would be left, because
-// a token without domains has all keys.
+// an empty list means all domains.
 func WithoutDomains(value []byte, isRemoved func(domain string) bool) ([]byte, error) {
 	var stored storedToken
 	if err := json.Unmarshal(value, &stored); err != nil {
