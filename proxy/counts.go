@@ -37,7 +37,7 @@ type TableCounts struct {
 	Name                                 string
 	Lookups, Updates, Deletes, Sequences Results
 	Denied                               uint64
-	Asked                                time.Time // second of the last request that was not denied; zero if there was none
+	Asked                                time.Time // time of the last request that was not denied; zero if there was none
 }
 
 // Results are numbers of requests by reply status.
@@ -85,7 +85,7 @@ type serviceCounters struct {
 type tableCounters struct {
 	results [wire.Sequence - wire.Lookup + 1][wire.Config + 1]atomic.Uint64
 	denied  atomic.Uint64
-	asked   atomic.Int64 // Unix time of the last request that was not denied; 0 if there was none
+	asked   atomic.Int64 // Unix time in nanoseconds of the last request that was not denied; 0 if there was none
 }
 
 type latencyCounters struct {
@@ -151,7 +151,7 @@ func (b *batch) count(r *request, status wire.Status) {
 	if !r.table.isLocal() || status == wire.Deny {
 		return
 	}
-	r.table.counters.asked.Store(r.arrived.Unix())
+	r.table.counters.asked.Store(r.arrived.UnixNano())
 	if r.Op == wire.Open {
 		return
 	}
@@ -235,7 +235,7 @@ func (s *serviceCounters) load(name string) ServiceCounts {
 		c := TableCounts{Name: table, Denied: t.denied.Load(), Lookups: t.resultsOf(wire.Lookup), Updates: t.resultsOf(wire.Update),
 			Deletes: t.resultsOf(wire.Delete), Sequences: t.resultsOf(wire.Sequence)}
 		if asked := t.asked.Load(); asked != 0 {
-			c.Asked = time.Unix(asked, 0)
+			c.Asked = time.Unix(0, asked)
 		}
 		counts.Tables = append(counts.Tables, c)
 	}

@@ -110,7 +110,7 @@ func TestCounts_Asked(t *testing.T) {
 	})
 	h.tables.set("opened", table{entries: map[string]string{}})
 	h.tables.set("secret", table{entries: map[string]string{}})
-	c, began := h.dial(), time.Now().Truncate(time.Second)
+	c, began := h.dial(), time.Now()
 	c.open("raft:opened")
 	for _, name := range []string{"missing", "secret"} {
 		c.send("request|lookup|table|raft:" + name + "|flags|0|key|a||")

@@ -36,7 +36,7 @@ func (a *agent) addProxymap(status *api.Status) {
 // requestsSince returns a copy of some statistics without the tables that were last requested before a time.
 func requestsSince(counts proxy.Counts, start time.Time) proxy.Counts {
 	isOldDenial := func(denial proxy.Denial) bool { return denial.Last.Before(start) }
-	isOldTable := func(table proxy.TableCounts) bool { return table.Asked.Before(start.Truncate(time.Second)) }
+	isOldTable := func(table proxy.TableCounts) bool { return table.Asked.Before(start) }
 	counts.Denials = slices.DeleteFunc(slices.Clone(counts.Denials), isOldDenial)
 	counts.Services = slices.Clone(counts.Services)
 	for i, service := range counts.Services {

@@ -62,10 +62,22 @@ func (s *Status) AddProxymap(n tables.Node, counts proxy.Counts) {
 	}
 	lastUse := lastUseByTable(counts)
 	for _, name := range slices.Sorted(maps.Keys(lastUse)) {
-		if time.Since(lastUse[name]) <= tableWarningPeriod {
+		isRecent := time.Since(lastUse[name]) <= tableWarningPeriod
+		if isRecent && !wasDroppedAfter(n, name, lastUse[name]) {
 			s.addIfMissing(n, name, lastUse[name])
 		}
 	}
+}
+
+// wasDroppedAfter reports whether a table was dropped or renamed after a request for it. That request has not failed, and Postfix may no
+// longer need the table.
+func wasDroppedAfter(n tables.Node, name string, requested time.Time) bool {
+	records, _ := n.FSM().History().Records(n.FSM().State(), name)
+	if len(records) == 0 {
+		return false
+	}
+	last := records[len(records)-1]
+	return last.Dropped && last.Time.After(requested)
 }
 
 // AddNeededTable adds a warning if a table that the configuration of Postfix names does not exist. Postfix may not have requested it yet.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/fsm"
 	"postraft/ops/opstest"
 	"postraft/proxy"
 )
@@ -28,5 +29,26 @@ func TestStatus_Missing(t *testing.T) {
 	if !slices.Equal(s.Missing, []string{"new"}) || strings.Count(text, "Postfix looks up") != 1 ||
 		!strings.Contains(text, "table new, which does not exist, so mail is deferred (last lookup at "+last.Asked.Format(time.TimeOnly)) {
 		t.Errorf("missing are %q: %s", s.Missing, text)
+	}
+}
+
+// TestStatus_DroppedTable ensures that only a lookup after the drop of a table counts as a failure. The rollback of a migration drops the
+// tables that it has just tested.
+func TestStatus_DroppedTable(t *testing.T) {
+	t.Parallel()
+	n := opstest.NewNode(t, nil)
+	for _, table := range []string{"unused", "needed"} {
+		opstest.Import(t, n, table, opstest.Pairs("key", "value"))
+		opstest.Alter(t, n, &fsm.Drop{Table: table})
+	}
+
+	s := NewStatus(n)
+	s.AddProxymap(n, proxy.Counts{Services: []proxy.ServiceCounts{{Name: "proxymap", Tables: []proxy.TableCounts{
+		{Name: "unused", Asked: time.Now().Add(-30 * time.Minute)},
+		{Name: "needed", Asked: time.Now()},
+	}}}})
+
+	if want := []string{"needed"}; !slices.Equal(s.Missing, want) {
+		t.Errorf("the missing tables are %q, want %q", s.Missing, want)
 	}
 }
