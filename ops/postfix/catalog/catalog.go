@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // A Use is one place in which Postfix opens a table. The members of a unionmap or pipemap count as separate tables.
@@ -98,6 +99,23 @@ func Named(name string) Entry {
 func Lists(name string) bool {
 	_, isListed := byName[name]
 	return isListed
+}
+
+// ApprovalParams returns the parameters that say which tables proxymap(8) may open: that for reading, and that for writing.
+func ApprovalParams() []string {
+	return []string{"proxy_read_maps", "proxy_write_maps"}
+}
+
+// TemporaryParam returns the parameter in which an unfinished migration keeps its additions to one of the ApprovalParams.
+func TemporaryParam(approvalParam string) string {
+	return "postraft_migration_" + strings.TrimPrefix(approvalParam, "proxy_")
+}
+
+// OnlyApproves reports whether a parameter is one of the ApprovalParams or their temporary additions. Those cause no lookup.
+func OnlyApproves(parameter string) bool {
+	return slices.ContainsFunc(ApprovalParams(), func(approvalParam string) bool {
+		return parameter == approvalParam || parameter == TemporaryParam(approvalParam)
+	})
 }
 
 // Names returns all parameters and restrictions, sorted.

@@ -10,8 +10,8 @@ package mta
 
 import (
 	"context"
-	"strings"
 
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/postfix/stamp"
 )
 
@@ -36,8 +36,7 @@ func (h *Host) InstancesToReload(ctx context.Context, mirror string) (dirs []str
 // NeedsReloadFor reports whether main.cf or an option in master.cf names a mirror, given as type:path, without its stamp.
 func (s Setup) NeedsReloadFor(mirror string) bool {
 	lacksStamp := func(parameter string, valueOf func(string) string) bool {
-		// proxy_read_maps and proxy_write_maps only approve tables.
-		return !strings.HasPrefix(parameter, "proxy_") && stamp.IsMissingIn(parameter, valueOf, mirror)
+		return !catalog.OnlyApproves(parameter) && stamp.IsMissingIn(parameter, valueOf, mirror)
 	}
 	for parameter := range s.Config.Parameters() {
 		if lacksStamp(parameter, s.Config.Value) {

@@ -158,8 +158,7 @@ func (s Setup) settings() []setting {
 func settingsOf(parameters map[string]string) []setting {
 	var settings []setting
 	for _, parameter := range slices.Sorted(maps.Keys(parameters)) {
-		onlyApproves := parameter == "proxy_read_maps" || parameter == "proxy_write_maps"
-		if !onlyApproves && strings.Contains(parameters[parameter], ":") {
+		if !catalog.OnlyApproves(parameter) && strings.Contains(parameters[parameter], ":") {
 			settings = append(settings, setting{parameter: parameter, value: parameters[parameter]})
 		}
 	}

@@ -23,6 +23,9 @@ func TestSetup_RaftTableUses(t *testing.T) {
 			"smtpd_restriction_classes": "insiders",
 			"insiders":                  "Check_Client_Access unionmap:{proxy:raft:clients, inline:{a=OK}}",
 			"smtpd_sender_restrictions": "permit_mynetworks proxy:raft:senders check_ccert_access { proxy:raft:certs, { a = b } }",
+
+			"postraft_migration_read_maps":  "proxy:raft:virtual proxy:raft:coming",
+			"postraft_migration_write_maps": "proxy:raft:cache",
 		},
 	})
 	setup := mta.Setup{Config: config, Mirrors: map[string]string{"hash:/mirror": "local"}}

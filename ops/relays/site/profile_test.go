@@ -97,6 +97,20 @@ func TestView_Groups(t *testing.T) {
 	}
 }
 
+// TestView_UnfinishedMigration ensures that a relay needs the tables that its migration has approved, although nothing looks them up yet.
+func TestView_UnfinishedMigration(t *testing.T) {
+	const approvals = "proxy_read_maps = $virtual_alias_maps $postraft_migration_read_maps\n" +
+		"postraft_migration_read_maps = proxy:static:postraft proxy:raft:virtual proxy:raft:routes\n"
+	view := New(Config{}).newView([]decodedHost{decodeHost(postedBy(t, approvals, ""))})
+
+	if got, want := view.Describe().Groups[0].Tables, []string{"routes", "virtual"}; !slices.Equal(got, want) {
+		t.Errorf("the relay needs the tables %q, want %q", got, want)
+	}
+	if uses := view.Uses("routes"); len(uses) > 0 {
+		t.Errorf("a table that is only approved has the uses %v", uses)
+	}
+}
+
 // TestProfile_WithoutHost ensures that exactly what belongs to one host is replaced. Relays must not pass for equal otherwise.
 func TestProfile_WithoutHost(t *testing.T) {
 	var profile instanceProfile

@@ -45,6 +45,17 @@ type Group struct {
 	Uses    map[string][]catalog.Use // by raft table
 }
 
+// neededTables returns the sorted names of the raft tables that the group uses, or that an unfinished migration is about to use. The
+// rollback of a migration on another relay must not drop those.
+func (g *Group) neededTables() []string {
+	tables := slices.AppendSeq([]string{}, maps.Keys(g.Uses))
+	for _, param := range catalog.ApprovalParams() {
+		tables = append(tables, g.Members[0].RaftTablesOf(catalog.TemporaryParam(param))...)
+	}
+	slices.Sort(tables)
+	return slices.Compact(tables)
+}
+
 // A View is the relays at one moment. It is immutable.
 type View struct {
 	// Groups is in the order of the first members.
@@ -164,7 +175,7 @@ func (v *View) Describe() api.Relays {
 	relays := api.Relays{Groups: []api.RelayGroup{}, Differences: []api.RelayDifference{}, WithoutPostfix: []string{}, Unknown: v.Unknown}
 	names := map[string]bool{}
 	for _, group := range v.Groups {
-		described := api.RelayGroup{Version: group.Members[0].Version, Tables: append([]string{}, slices.Sorted(maps.Keys(group.Uses))...)}
+		described := api.RelayGroup{Version: group.Members[0].Version, Tables: group.neededTables()}
 		for _, member := range group.Members {
 			described.Nodes = append(described.Nodes, member.Name)
 			described.ConfigDirs = append(described.ConfigDirs, member.Config.Dir())

@@ -14,10 +14,10 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/diff"
-	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/adopt/migration"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/postfix/cfedit"
 )
 
@@ -105,7 +105,7 @@ func TestStagesWhileRunning(t *testing.T) {
 	for _, stage := range stages {
 		mainCF := cfedit.ParseMain(stage.Files[host.Settings.Path("main.cf")])
 		table, _ := mainCF.Value("virtual_alias_maps")
-		approved, _ := mainCF.Value(observe.TemporaryParam("proxy_read_maps"))
+		approved, _ := mainCF.Value(catalog.TemporaryParam("proxy_read_maps"))
 		got = append(got, fmt.Sprintf("uses %s, approves [%s], drains %v", table, approved, stage.Drain != nil))
 	}
 	const both = "proxy:static:postraft proxy:raft:virtual proxy:texthash:/virtual"

@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/postfix/catalog"
 )
 
 // This file edits proxy_read_maps and proxy_write_maps. proxymap(8) opens only the tables that those lists name, which Postfix calls
@@ -97,12 +98,12 @@ func (c *Change) appendToList(observed *observe.Settings, list approvalList, tab
 func (c *Change) mainCFOverrides(observed *observe.Settings) []string {
 	var overrides []string
 	for param := range observed.TemporaryApprovals {
-		overrides = append(overrides, observe.TemporaryParam(param)+"=")
+		overrides = append(overrides, catalog.TemporaryParam(param)+"=")
 	}
 	for _, edit := range c.Tables {
 		parameter := observed.Parameter(edit.Target)
 		isInMainCF := parameter.Service == ""
-		isApprovalList := slices.Contains(observe.ApprovalParams(), parameter.Name)
+		isApprovalList := slices.Contains(catalog.ApprovalParams(), parameter.Name)
 		if isInMainCF && !isApprovalList {
 			overrides = append(overrides, edit.Target+"="+edit.Value)
 		}
@@ -123,7 +124,7 @@ func cleanUpEdits(observed *observe.Settings) []Edit {
 func (d *draft) temporaryApprovalEdits(observed *observe.Settings, temporary observe.Approvals) []Edit {
 	var edits []Edit
 	for _, param := range slices.Sorted(maps.Keys(temporary)) {
-		temporaryParam := observe.TemporaryParam(param)
+		temporaryParam := catalog.TemporaryParam(param)
 		list, isSet := d.main.Value(param)
 		if !isSet {
 			list = observed.Parameter(param).Default

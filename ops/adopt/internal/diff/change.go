@@ -12,6 +12,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/postfix/cfedit"
 )
 
@@ -140,10 +141,10 @@ func (c *Change) paramsToRecord(observed *observe.Settings) []string {
 	var params []string
 	// A migration edits proxy_read_maps and proxy_write_maps temporarily, so an interrupted one may have written their lines.
 	if !observed.IsUnfinished() {
-		params = observe.ApprovalParams()
+		params = catalog.ApprovalParams()
 	}
 	for _, edit := range c.Tables {
-		if !slices.Contains(observe.ApprovalParams(), edit.Target) {
+		if !slices.Contains(catalog.ApprovalParams(), edit.Target) {
 			params = append(params, edit.Target)
 		}
 	}

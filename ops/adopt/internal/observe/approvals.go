@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/postfix/catalog"
 )
 
 // proxymap(8) opens only the tables that proxy_read_maps or proxy_write_maps approve, and a Postfix process exits if one of its
@@ -17,20 +18,10 @@ import (
 // These temporary approvals are removed at the end. If they are present, an earlier migration is therefore unfinished. Settings hides
 // them, so that a plan is the same whether or not that was the case.
 
-// ApprovalParams returns the parameters that approve tables: that for reading, and that for writing.
-func ApprovalParams() []string {
-	return []string{"proxy_read_maps", "proxy_write_maps"}
-}
-
-// TemporaryParam returns the parameter with the temporary additions to one of the ApprovalParams.
-func TemporaryParam(approvalParam string) string {
-	return "postraft_migration_" + strings.TrimPrefix(approvalParam, "proxy_")
-}
-
 // OnlyListsTables reports whether a parameter only lists tables, and causes no lookup in them. alias_database says which tables
 // newaliases(1) builds, and the other two say which ones proxymap(8) may open.
 func OnlyListsTables(param string) bool {
-	return param == "alias_database" || slices.Contains(ApprovalParams(), param)
+	return param == "alias_database" || slices.Contains(catalog.ApprovalParams(), param)
 }
 
 // Approvals has tables by the parameter that must approve them. They are written as in main.cf.
@@ -50,18 +41,18 @@ func (a Approvals) Add(param, table string) {
 func (s *Settings) hideTemporaryApprovals() {
 	s.TemporaryApprovals = Approvals{}
 	for _, parameter := range s.Parameters {
-		if !slices.Contains(ApprovalParams(), parameter.Name) {
+		if !slices.Contains(catalog.ApprovalParams(), parameter.Name) {
 			continue
 		}
-		before, after, found := strings.Cut(parameter.Raw, "$"+TemporaryParam(parameter.Name))
+		before, after, found := strings.Cut(parameter.Raw, "$"+catalog.TemporaryParam(parameter.Name))
 		if found {
 			withoutSeparator := before[:max(len(before)-1, 0)]
 			parameter.Raw = withoutSeparator + after
 			s.WithoutApprovals = append(s.WithoutApprovals, parameter)
 		}
 	}
-	for _, param := range ApprovalParams() {
-		if parameter := s.ByName[TemporaryParam(param)]; parameter != nil {
+	for _, param := range catalog.ApprovalParams() {
+		if parameter := s.ByName[catalog.TemporaryParam(param)]; parameter != nil {
 			s.TemporaryApprovals[param] = dict.Words(parameter.Raw)
 			s.WithoutApprovals = append(s.WithoutApprovals, NewParameter(parameter.Name, ""))
 			s.Parameters = slices.DeleteFunc(s.Parameters, func(other *Parameter) bool { return other == parameter })
