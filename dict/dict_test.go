@@ -2,6 +2,7 @@ package dict
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode"
 )
 
 // TestFold ensures that keys are folded as Postfix folds them: fully, not letter by letter.
@@ -24,6 +26,7 @@ func TestFold(t *testing.T) {
 		"İ":                     "i̇",
 		"ΣΊΣΥΦΟΣ":               "σίσυφοσ",
 		"Ꭰ A Ᏽ":                 "Ꭰ a Ᏽ",
+		"É\ua7cb\u1c89É":        "é\ua7cb\u1c89é", // two capital letters of Unicode 16
 		"caf\xe9 LATIN":         "caf\xe9 latin",
 		"\"Quoted Key\"@Ex.com": "\"quoted key\"@ex.com",
 	} {
@@ -34,6 +37,21 @@ func TestFold(t *testing.T) {
 	key, dst := []byte("ALICE@Example.COM"), make([]byte, 0, 64)
 	if n := testing.AllocsPerRun(100, func() { dst = AppendFold(dst[:0], key) }); n != 0 {
 		t.Errorf("folding an ASCII key allocates %v times", n)
+	}
+}
+
+// TestFold_NeverChanges ensures that a newer Go folds each character as the releases did that have stored keys.
+func TestFold_NeverChanges(t *testing.T) {
+	const want = "fabf724cb1d2eb39f27023523ee4e00685ac7b57495ee51bd9e14d95f30fbb96" // of the 1,530 foldings in Unicode 15
+	digest := sha256.New()
+	for r := range rune(unicode.MaxRune + 1) {
+		key := []byte(string(r))
+		if folded := Fold(key); !bytes.Equal(folded, key) {
+			fmt.Fprintf(digest, "%X %s\n", r, folded)
+		}
+	}
+	if got := fmt.Sprintf("%x", digest.Sum(nil)); got != want {
+		t.Errorf("the foldings have the digest %s, want %s; stored keys would no longer be found", got, want)
 	}
 }
 

@@ -1,11 +1,18 @@
 package dict
 
 import (
+	"bytes"
 	"encoding/binary"
+	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/rangetable"
 )
+
+// unicodeVersion is the version of Unicode whose letters are folded. It does not follow that of Go, because keys are stored folded: one
+// that a newer version folds differently would no longer be found.
+const unicodeVersion = "15.0.0"
 
 // Fold folds a key as Postfix does for tables of fixed strings. In ASCII, A-Z become a-z. Other valid UTF-8 gets full
 // Unicode default case folding (casefold() in src/util/casefold.c). In anything else only A-Z are folded.
@@ -28,36 +35,27 @@ func AppendFoldAs(dst, key []byte, noUTF8 bool) []byte {
 		return dst
 	}
 	dst = dst[:n]
-	// Postfix uses ICU, which does not change the Cherokee letters U+13A0 to U+13F5. Package cases does, so they bypass
-	// it.
 	folder := cases.Fold()
-	for len(key) > 0 {
-		start, end := nextCherokee(key)
-		if start > 0 {
-			dst = append(dst, folder.Bytes(key[:start])...)
+	for {
+		end := bytes.IndexFunc(key, keepsItsCase)
+		if end < 0 {
+			return append(dst, folder.Bytes(key)...)
 		}
-		dst = append(dst, key[start:end]...)
-		key = key[end:]
+		_, size := utf8.DecodeRune(key[end:])
+		dst = append(dst, folder.Bytes(key[:end])...)
+		dst = append(dst, key[end:end+size]...)
+		key = key[end+size:]
 	}
-	return dst
 }
 
-// nextCherokee returns the start and end of the first sequence of Cherokee letters. Both are len(s) if there is none.
-func nextCherokee(s []byte) (start, end int) {
-	for i := 0; i < len(s); {
-		r, n := utf8.DecodeRune(s[i:])
-		if r < 0x13a0 || r > 0x13f5 {
-			i += n
-			continue
-		}
-		end = i
-		for r >= 0x13a0 && r <= 0x13f5 {
-			end += n
-			r, n = utf8.DecodeRune(s[end:])
-		}
-		return i, end
+// keepsItsCase reports whether a character must bypass package cases. Postfix uses ICU, which does not fold the capital letters of
+// Cherokee. Letters that are newer than unicodeVersion are in stored keys as they were written.
+func keepsItsCase(r rune) bool {
+	if r < utf8.RuneSelf {
+		return false
 	}
-	return len(s), len(s)
+	isCherokee := 0x13a0 <= r && r <= 0x13f5
+	return isCherokee || !unicode.Is(rangetable.Assigned(unicodeVersion), r)
 }
 
 // IsASCII reports whether a text has only ASCII.
