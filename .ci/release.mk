@@ -5,11 +5,11 @@
 
 ##@ Packages and installation
 
-NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
 SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || date -r CHANGELOG.md +%s)
 
 # A release is built with this version of Go, which the go command downloads. All other targets use the installed one.
-TOOLCHAIN ?= go1.26.12
+TOOLCHAIN ?= go1.27.5
 packages packages-check image vuln: export GOTOOLCHAIN = $(TOOLCHAIN)
 
 # Released programs need no C library, and the same commit gives the same bytes wherever it is built.

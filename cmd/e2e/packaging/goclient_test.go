@@ -48,7 +48,7 @@ func TestGoClient_OtherModule(t *testing.T) {
 	lines = strings.Replace(lines, "../postraft", strconv.Quote(root), 1)
 
 	dir := t.TempDir()
-	clitest.WriteFile(t, filepath.Join(dir, "go.mod"), []byte("module example.com/program\n\ngo 1.26.0\n\n"+lines))
+	clitest.WriteFile(t, filepath.Join(dir, "go.mod"), []byte("module example.com/program\n\ngo 1.27.0\n\n"+lines))
 	clitest.WriteFile(t, filepath.Join(dir, "main.go"), []byte(clientProgram))
 	// "go mod tidy" would need the network. With these checksums, -mod=mod completes go.mod from the module cache instead.
 	clitest.WriteFile(t, filepath.Join(dir, "go.sum"), clitest.ReadFile(t, filepath.Join(root, "go.sum")))

@@ -20,7 +20,7 @@ import (
 )
 
 // axeFile is where .ci/axe puts axe-core.
-const axeFile = "/usr/local/share/axe-core-4.14.1/axe.min.js"
+const axeFile = "/usr/local/share/axe-core-4.14.2/axe.min.js"
 
 //go:embed testdata/inspect.js
 var inspectScript string
