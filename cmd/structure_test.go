@@ -235,22 +235,6 @@ func methodName(call *ast.CallExpr) string {
 	return selector.Sel.Name
 }
 
-// TestBubbles_ThroughTestkit ensures that no test calls synctest.Test, which can crash the race detector; see testkit.InBubble.
-func TestBubbles_ThroughTestkit(t *testing.T) {
-	for _, file := range parseSources(t, "cmd", "cluster", "fsm", "proxy", "dict", "ops") {
-		if file.pkg == "postraft/dict/base/testkit" || !slices.Contains(file.imports, "testing/synctest") {
-			continue
-		}
-		ast.Inspect(file.File, func(node ast.Node) bool {
-			call, isCall := node.(*ast.CallExpr)
-			if isCall && methodName(call) == "Test" {
-				t.Errorf("%s calls synctest.Test, instead of testkit.InBubble or testkit.Simulate", file.path)
-			}
-			return true
-		})
-	}
-}
-
 // TestFileWriters_OnlyOne ensures that no package besides safefile publishes a file under a new name, as an atomic writer must.
 func TestFileWriters_OnlyOne(t *testing.T) {
 	// These move a complete file or a socket, and write nothing under a temporary name.

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
-	"postraft/dict/base/testkit"
 )
 
 // restored returns a new FSM that has restored a snapshot of f.
@@ -93,7 +93,7 @@ func TestFSM_Together(t *testing.T) {
 
 // TestFSM_WaitIndex ensures that a wait ends with exactly its entry, with its context, or when no entry can be applied any more.
 func TestFSM_WaitIndex(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m := newMachine(t)
 		wait := func(index uint64) error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/proxy"
@@ -135,7 +135,7 @@ func withCopies(t *testing.T, test func(db *stockDatabase, want func(table, key,
 
 // withFallbacks is withCopies for a variant of twoCopies.
 func withFallbacks(t *testing.T, copies failover.Catalog, test func(db *stockDatabase, want func(table, key, reply string) time.Duration)) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		db := &stockDatabase{}
 		svc := &proxy.Service{Passthrough: db}
 		svc.Approve(proxy.ParseApproval("proxy:mysql:aliases proxy:mysql:boxes"))

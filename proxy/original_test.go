@@ -8,9 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/proxy"
@@ -194,7 +194,7 @@ type messageFunc func(recipient string) (reply string, took time.Duration)
 
 // withOriginals runs a test on the simulated clock.
 func withOriginals(t *testing.T, test func(db *stockDatabase, send messageFunc)) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		db := &stockDatabase{}
 		svc := &proxy.Service{Passthrough: db}
 		svc.Approve(migratedApproval())

@@ -76,7 +76,7 @@ func (r *recording) compare(t *testing.T, name string) {
 
 // TestRecorded_SimulatedClock ensures that each reply, query, delay and counter is as recorded. The event loop cannot run on that clock.
 func TestRecorded_SimulatedClock(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var got recording
 		var running sync.WaitGroup
 		site := &recordedSite{isShareable: true}

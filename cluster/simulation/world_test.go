@@ -128,8 +128,7 @@ func (w *world) running() []*agent {
 // run lets time pass, while it supervises the agents and checks the invariants.
 func (w *world) run(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
-		time.Sleep(min(tick, time.Until(end)))
-		synctest.Wait()
+		synctest.Sleep(min(tick, time.Until(end)))
 		for _, a := range w.running() {
 			w.supervise(a)
 		}

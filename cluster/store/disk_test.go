@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/base/wait"
 )
 
@@ -38,7 +38,7 @@ func (f slowFile) WriteAt(p []byte, offset int64) (int, error) {
 
 // TestWatermark_Hangs ensures that a hung write of the watermark counts as a hung disk, and that its success ends no failure of the log.
 func TestWatermark_Hangs(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := openSmall(t, t.TempDir(), nil)
 		s.Watermark.f = slowFile{s.Watermark.f}
 		raisedCh := make(chan error)
@@ -90,7 +90,7 @@ func (f *syncedFile) Sync() error {
 
 // TestWatermark_Syncs ensures that many changes reach the disk with one sync within a second, and that an idle node syncs nothing.
 func TestWatermark_Syncs(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := openSmall(t, t.TempDir(), nil).Watermark
 		file := observeSyncs(w, time.Millisecond)
 		time.Sleep(time.Hour) // The clock is simulated.
@@ -113,7 +113,7 @@ func TestWatermark_Syncs(t *testing.T) {
 
 // TestWatermark_SlowSync ensures that a slow sync neither holds up a change nor counts as a hung disk, and that the change is not forgotten.
 func TestWatermark_SlowSync(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := openSmall(t, t.TempDir(), nil)
 		file := observeSyncs(s.Watermark, time.Minute)
 		began := time.Now()
@@ -135,7 +135,7 @@ func TestWatermark_SlowSync(t *testing.T) {
 
 // TestWatermark_AfterQuietSync ensures that changes still reach the disk after a sync during which nothing has changed.
 func TestWatermark_AfterQuietSync(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := openSmall(t, t.TempDir(), nil).Watermark
 		file := observeSyncs(w, time.Millisecond)
 		for index := uint64(1); index <= 3; index++ {

@@ -4,9 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"postraft/dict/base/testkit"
 
 	"github.com/hashicorp/raft"
 )
@@ -14,7 +13,7 @@ import (
 // TestSnapshots_Pauses ensures that a snapshot that fails is not tried again all the time, and that the next one is soon made when
 // the disk works again.
 func TestSnapshots_Pauses(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		s := open(t, dir)
 		defer s.Close()

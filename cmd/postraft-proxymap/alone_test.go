@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/base/testkit"
 	"postraft/proxy/master"
 )
 
@@ -96,7 +96,7 @@ func TestService_AwaitAgent(t *testing.T) {
 	f := newFixture(t)
 	f.service.opts.Standby = false
 	f.startAgent()
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for why, want := range map[error]bool{master.ErrRefused: true, fs.ErrNotExist: false} {
 			began := time.Now()
 			f.service.awaitAgent(t.Context(), why)

@@ -1,7 +1,7 @@
 package main
 
 // A queuedLog writes to the mail log in the background. It has one bounded queue for warnings, and one for the lines that -v logs for each
-// request. testkit.InBubble runs a test on the simulated clock of testing/synctest, so the delays here take no real time.
+// request. synctest.Test runs a test on a simulated clock, so the delays here take no real time.
 //
 // The "standby" is the front end while the agent is down. It answers from a copy of the tables on disk, which f.newCopy makes.
 
@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/base/testkit"
 )
 
 // A slowLog records lines, each of which takes the same time on the simulated clock.
@@ -70,7 +69,7 @@ func drainAndClose(log *queuedLog, slow *slowLog) {
 
 // TestQueuedLog_FloodBlocksNobody ensures that no caller waits for a slow log, even if the queue is full.
 func TestQueuedLog_FloodBlocksNobody(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log, slow := newBusyLog()
 		began := time.Now()
 		log.PrintRequests(slices.Repeat([]string{floodLine()}, floodLines), 0)
@@ -84,7 +83,7 @@ func TestQueuedLog_FloodBlocksNobody(t *testing.T) {
 
 // TestQueuedLog_WarningOvertakesFlood ensures that a warning directly follows the line that is being written.
 func TestQueuedLog_WarningOvertakesFlood(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const earlyPosition, latePosition = 1, 11 // of the two warnings in the log, counted from 0
 		log, slow := newBusyLog()
 		log.PrintRequests(slices.Repeat([]string{floodLine()}, floodLines), 0)
@@ -101,7 +100,7 @@ func TestQueuedLog_WarningOvertakesFlood(t *testing.T) {
 
 // TestQueuedLog_FloodIsCounted ensures that the queue is bounded, and that the log reports all lines that it or the agent has dropped.
 func TestQueuedLog_FloodIsCounted(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const (
 			droppedByAgent = 7
 			wantWritten    = 1 + queueCapacity // the line of newBusyLog, and a full queue
@@ -120,7 +119,7 @@ func TestQueuedLog_FloodIsCounted(t *testing.T) {
 
 // TestQueuedLog_ManyWarnings ensures that the waiting warnings are bounded too, and that the log says how many it has lost.
 func TestQueuedLog_ManyWarnings(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		slow := &slowLog{delay: time.Millisecond}
 		log := newQueuedLog(slow.write)
 		log.print(slog.LevelWarn, "first")
@@ -138,7 +137,7 @@ func TestQueuedLog_ManyWarnings(t *testing.T) {
 
 // TestQueuedLog_Close ensures that an exiting front end does not wait for all requests, but logs how many it has dropped.
 func TestQueuedLog_Close(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const requests = 1000
 		slow := &slowLog{delay: 10 * time.Millisecond}
 		log := newQueuedLog(slow.write)

@@ -7,15 +7,15 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/proxy/master"
 )
 
 // TestFindAgent_Timeout ensures that clients wait for a missing agent long enough for its restart, and for less than two seconds.
 func TestFindAgent_Timeout(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), findAgentTimeout)
 		defer cancel()
 		began := time.Now()
@@ -50,7 +50,7 @@ func TestWaitForAgent_Pace(t *testing.T) {
 		}
 	})
 
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
 		master.WaitForAgent(ctx, path, &master.Hello{})

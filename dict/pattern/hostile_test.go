@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/base/testkit"
 )
 
 // A hostileLookup is a rule with a key for which plain backtracking would take polynomial or exponential time.
@@ -38,7 +38,7 @@ func hostileLookups() []hostileLookup {
 // names the rule. Computing is counted in steps, and waiting shows on the simulated clock.
 func TestRules_Hostile(t *testing.T) {
 	const stepLimit = 60_000_000 // A step takes about 4 ns.
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, lookup := range hostileLookups() {
 			rules := compileOK(t, lookup.typ, lookup.rule+"\n")
 			began := time.Now()

@@ -11,11 +11,11 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/cluster"
 	"postraft/dict"
-	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/autosave"
 	"postraft/ops/host/task"
@@ -176,7 +176,7 @@ func TestAutoSnapshots_Names(t *testing.T) {
 
 // TestAutoSnapshots_EmptyCluster ensures that a new cluster leaves the last backup of its predecessor the newest, until it has entries.
 func TestAutoSnapshots_EmptyCluster(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		node := &source{ready: true, version: 2, empty: true}
 		saver := newHourlySaver(t, node, 1)
 		backup := filepath.Join(saver.Dir, "postraft-19990101T000000Z-7.snapshot")

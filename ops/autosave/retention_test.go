@@ -13,9 +13,9 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/autosave"
 	"postraft/ops/host/task"
 )
@@ -50,7 +50,7 @@ func TestAutoSnapshots_Retention(t *testing.T) {
 		{hours: "ppbbb", keep: 2, want: []string{"1", "5"}},
 		{hours: "ppbbb", keep: 1, want: []string{"5"}},
 	} {
-		testkit.InBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			node := &source{}
 			saver := newHourlySaver(t, node, test.keep)
 			start(t, saver)
@@ -93,7 +93,7 @@ func TestAutoSnapshots_Group(t *testing.T) {
 		{name: "closed directory", group: strconv.Itoa(gid), dirMode: 0o700, want: 0o640, warning: "chmod 2750"},
 		{name: "unknown group", group: "no-such-group", dirMode: 0o750, want: 0o600, warning: "create the group"},
 	} {
-		testkit.InBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			saver := newHourlySaver(t, &source{ready: true, version: 2}, 2)
 			saver.Group = test.group
 			older := filepath.Join(saver.Dir, "postraft-19990101T000000Z-1.snapshot")

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 
@@ -44,8 +43,7 @@ func flipBit(t *testing.T, path string) {
 
 // pass advances the simulated clock, and waits until the saver is idle.
 func pass(duration time.Duration) {
-	time.Sleep(duration)
-	synctest.Wait()
+	synctest.Sleep(duration)
 }
 
 // TestAutoSnapshots_ReplacesDamagedFile ensures that a damaged backup of unchanged tables is saved again, once, and that the new
@@ -58,7 +56,7 @@ func TestAutoSnapshots_ReplacesDamagedFile(t *testing.T) {
 		"truncated":   {damage: truncate, within: time.Minute},
 		"flipped bit": {damage: flipBit, within: time.Hour},
 	} {
-		testkit.InBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			node := &source{ready: true, version: 1}
 			saver := newHourlySaver(t, node, 2)
 			start(t, saver)
@@ -83,7 +81,7 @@ func TestAutoSnapshots_ReplacesDamagedFile(t *testing.T) {
 
 // TestAutoSnapshots_DamagedFileIsNotCurrent ensures that monitoring sees no backup while the only one is damaged.
 func TestAutoSnapshots_DamagedFileIsNotCurrent(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		node := &source{ready: true, version: 1}
 		saver := newHourlySaver(t, node, 2)
 		start(t, saver)
@@ -100,7 +98,7 @@ func TestAutoSnapshots_DamagedFileIsNotCurrent(t *testing.T) {
 
 // TestAutoSnapshots_PrunesDamagedDuplicate ensures that of two files with the same permanent entries, the intact one is kept.
 func TestAutoSnapshots_PrunesDamagedDuplicate(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		node := &source{ready: true, version: 1}
 		saver := newHourlySaver(t, node, 2)
 		start(t, saver)

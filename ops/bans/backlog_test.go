@@ -9,7 +9,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/bans"
 )
@@ -17,7 +16,7 @@ import (
 // TestQueue_Crash ensures that the changes that were finished before a crash are not made again, and that the queue says which of the
 // other bans have to be looked up in the history.
 func TestQueue_Crash(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "bans.json")
 		cluster := &fakeCluster{quorumCh: make(chan struct{})}
 		queue := startQueue(t, path, cluster)

@@ -15,7 +15,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
-	"postraft/dict/base/testkit"
 	"postraft/dict/stale"
 	"postraft/fsm"
 	"postraft/fsm/standby"
@@ -65,8 +64,7 @@ func (f *fixture) offer(current standby.Copy) {
 		current.State = f.stateWith()
 	}
 	f.current.Store(&current)
-	time.Sleep(10 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(10 * time.Second)
 }
 
 // stateWith returns the state after one log entry for each table. The entries of "blocked" expire, so it looks like a cache.
@@ -115,7 +113,7 @@ func withRule() standby.Settings {
 
 // TestKeeper_Confirms ensures that an unchanged copy is confirmed, and that one which lacks a change is not.
 func TestKeeper_Confirms(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := startKeeper(t, t.TempDir())
 		f.offer(standby.Copy{Confirmed: time.Now()})
 		obstacle := standby.Path(f.dir) + ".new" // It makes writing a new base fail.
@@ -139,7 +137,7 @@ func TestKeeper_Confirms(t *testing.T) {
 
 // TestKeeper_Repairs ensures that a damaged copy is written again, although no table has changed.
 func TestKeeper_Repairs(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := startKeeper(t, t.TempDir())
 		f.offer(standby.Copy{Confirmed: time.Now()})
 		f.must(os.Truncate(standby.Path(f.dir), 10))
@@ -151,7 +149,7 @@ func TestKeeper_Repairs(t *testing.T) {
 // TestKeeper_Restart ensures that a stop saves the last change, and that the next run keeps the rule and the age of the copy until
 // it knows better.
 func TestKeeper_Restart(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := startKeeper(t, t.TempDir())
 		f.offer(standby.Copy{})
 		confirmed := time.Now()
@@ -168,7 +166,7 @@ func TestKeeper_Restart(t *testing.T) {
 
 // TestKeeper_KeepsBlockList ensures that a block list stays in the copy until the restarted agent knows that Postfix does not use it.
 func TestKeeper_KeepsBlockList(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := startKeeper(t, t.TempDir())
 		state := f.stateWith("blocked", "virtual")
 		f.offer(standby.Copy{State: state})
@@ -187,7 +185,7 @@ func TestKeeper_KeepsBlockList(t *testing.T) {
 
 // TestKeeper_KeepsNewerTables ensures that an earlier state replaces the copy only if it has tables that a leader has confirmed.
 func TestKeeper_KeepsNewerTables(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		f := startKeeper(t, t.TempDir())
 		f.offer(standby.Copy{State: f.stateWith("a")})
 		f.offer(standby.Copy{State: f.stateWith("a", "b")})

@@ -6,11 +6,10 @@ import (
 	"os"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"postraft/dict/base/testkit"
 )
 
 // TestFrontEnd_EndIfOld_Exited ensures that the settings of a front end are out of date as soon as it has exited, however young
@@ -43,7 +42,7 @@ func TestFrontEnd_EndIfOld_Exited(t *testing.T) {
 
 // TestFrontEnd_DialStock_Stopped ensures that no caller waits longer than linkTimeout for a stopped front end, however many there are.
 func TestFrontEnd_DialStock_Stopped(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		front := newFrontEnd(nil, nil)
 		began := time.Now()
 		var dialing sync.WaitGroup

@@ -7,9 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"postraft/dict/base/testkit"
 )
 
 // TestLog_Postlog ensures that lines for postlogd(8) look like those of Postfix's own daemons, and that a missing one
@@ -55,7 +54,7 @@ func TestLog_Postlog(t *testing.T) {
 // TestLog_SyslogReturns ensures that a log resumes with its facility and its tag, whether syslog was down at the start or has stopped
 // later, and that it does not try to connect for each line.
 func TestLog_SyslogReturns(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "log")
 		log := &Log{Tag: "postfix", Process: "postraft_proxymap", syslogNetwork: "unixgram", syslogAddress: path}
 		log.Open()

@@ -4,9 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"postraft/dict/base/testkit"
 )
 
 // TestAwaitCoolDown ensures that postconf(1) starts as soon as it would read main.cf only once.
@@ -20,7 +19,7 @@ func TestAwaitCoolDown(t *testing.T) {
 	}
 	for age, want := range waitByAge {
 		// The simulated clock starts at a full second.
-		testkit.InBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			dir := t.TempDir()
 			path := filepath.Join(dir, "main.cf")
 			if err := os.WriteFile(path, nil, 0o644); err != nil {

@@ -5,8 +5,7 @@ import (
 	"errors"
 	"syscall"
 	"testing"
-
-	"postraft/dict/base/testkit"
+	"testing/synctest"
 )
 
 // TestRetry ensures that only an EIO which persists counts as damage.
@@ -20,7 +19,7 @@ func TestRetry(t *testing.T) {
 		"bad sector":  {cause: syscall.EIO, failures: 100, want: ErrDamaged},
 		"permission":  {cause: syscall.EACCES, failures: 1, want: syscall.EACCES},
 	} {
-		testkit.InBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			calls := 0
 			read := func(string) (string, error) {
 				calls++

@@ -5,14 +5,13 @@ import (
 	"io/fs"
 	"syscall"
 	"testing"
-
-	"postraft/dict/base/testkit"
+	"testing/synctest"
 )
 
 // TestRetry_DamagedMetadata ensures that a file with a damaged inode counts as unreadable, like one with a bad sector.
 func TestRetry_DamagedMetadata(t *testing.T) {
 	for _, cause := range []error{syscall.EBADMSG, syscall.EUCLEAN} {
-		testkit.InBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			read := func(path string) ([]byte, error) {
 				return nil, &fs.PathError{Op: "open", Path: path, Err: cause}
 			}

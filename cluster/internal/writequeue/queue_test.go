@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/fsm"
 )
 
@@ -106,7 +106,7 @@ func TestQueue_NoEffect(t *testing.T) {
 
 // TestQueue_Stalled ensures that the queue makes probes after an unanswered write, and only until a leader answers.
 func TestQueue_Stalled(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		q := New()
 		added := time.Now()
 		mustAdd(t, q, opWrite(1))

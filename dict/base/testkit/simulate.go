@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -13,12 +14,12 @@ import (
 // take no real time, and the speed of the machine cannot affect the result. The test must not wait for real sockets or processes.
 // Package clustertest gives it a simulated network.
 //
-// In a package that also has tests on the real clock, do not call t.Parallel first. A simulation computes without a pause, and with
-// the race detector it would share a single processor with those tests; see InBubble.
+// In a package that also has tests on the real clock, do not call t.Parallel first. A simulation computes without a pause, and would
+// slow those tests down.
 func Simulate(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	defer ignoreAbandonedGoroutines()
-	InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		// This runs last. It lets the timers of the libraries run out, which ends their goroutines.
 		t.Cleanup(func() { time.Sleep(10 * time.Minute) })
 		test(t)

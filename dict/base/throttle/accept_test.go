@@ -7,9 +7,9 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/base/throttle"
 )
 
@@ -29,7 +29,7 @@ func (l *listener) Close() error { return nil }
 
 // TestAccept_Pauses ensures that a process without free descriptors does not spin, and serves again when it has some.
 func TestAccept_Pauses(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		full := syscall.EMFILE
 		ln := &listener{results: []error{full, full, full, full, full, full, nil, full, nil, net.ErrClosed}}
 		began, failures := time.Now(), 0

@@ -7,13 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/base/throttle"
 )
 
 // TestQueue_Blocked ensures that a blocked job delays no caller, that the waiting jobs keep their order, and that a loss is reported.
 func TestQueue_Blocked(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var events []string
 		queue := throttle.NewQueue(2, func(dropped int) { events = append(events, fmt.Sprint("lost ", dropped)) })
 		unblockCh := make(chan struct{})
@@ -34,7 +33,7 @@ func TestQueue_Blocked(t *testing.T) {
 
 // TestQueue_CloseGivesUp ensures that a blocked job does not keep a process from exiting.
 func TestQueue_CloseGivesUp(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		queue := throttle.NewQueue(1, func(int) {})
 		unblockCh := make(chan struct{})
 		defer close(unblockCh)

@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/base/wait"
 )
 
 // TestSleep_EndsWithContext ensures that Sleep takes its whole time, unless the context ends first.
 func TestSleep_EndsWithContext(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		for _, want := range []time.Duration{2 * time.Second, time.Second, 0} {
@@ -27,7 +27,7 @@ func TestSleep_EndsWithContext(t *testing.T) {
 
 // TestLock_WaiterGivesUp ensures that a waiter gets the cause of its context, and that the lock still passes to the next waiter.
 func TestLock_WaiterGivesUp(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		lock := wait.NewLock()
 		if err := lock.Acquire(t.Context()); err != nil {
 			t.Fatal(err)

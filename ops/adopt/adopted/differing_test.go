@@ -3,14 +3,13 @@ package adopted
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"postraft/dict/base/testkit"
 )
 
 // TestMonitor_DifferingFile ensures that a watched file is reported once it has differed from its table for 30 s, and only while it is watched.
 func TestMonitor_DifferingFile(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		m := Open(Config{})
 		wantFindings := func(want int, watchedTables ...string) {
 			t.Helper()

@@ -5,14 +5,14 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/agent/config"
 )
 
 // TestLogging_Blocked ensures that a log which nobody reads blocks no caller, and later says that it has lost lines.
 func TestLogging_Blocked(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		reader, stderr := io.Pipe()
 		logging := New(config.New(), stderr)
 		defer logging.Close()

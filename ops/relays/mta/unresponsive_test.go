@@ -5,9 +5,9 @@ import (
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/ops/route"
 )
@@ -57,7 +57,7 @@ func TestInstance_Unresponsive(t *testing.T) {
 		{table: "proxy:ldap:other", wantError: true},
 		{table: "ldap:other", wantError: true},
 	} {
-		testkit.InBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 			defer cancel()
 			instance := hangingInstance(t)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/cluster"
@@ -213,7 +214,7 @@ func TestView_Roles(t *testing.T) {
 
 // TestWithinDeadline ensures that a side task gets at most a third of the time of its request.
 func TestWithinDeadline(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 9*time.Second)
 		defer cancel()
 		for budget, want := range map[time.Duration]time.Duration{time.Second: time.Second, time.Hour: 3 * time.Second} {

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/service/verdict"
 )
@@ -217,7 +217,7 @@ func TestIncidents_AfterStart(t *testing.T) {
 		"a wrong secret":            {warning: api.Warning{Kind: api.WarnRefused, Nodes: []string{"b"}}},
 		"a full disk":               {warning: api.Warning{Kind: api.WarnDisk}},
 	} {
-		testkit.InBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var status api.Status
 			status.Ready = true
 			status.Started = time.Now().Add(-test.uptime)

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/base/testkit"
 	"postraft/ops/host/task"
 	"postraft/ops/postfix/cfedit"
 	"postraft/ops/source"
@@ -51,7 +51,7 @@ type relay struct {
 }
 
 func withRelay(t *testing.T, test func(*relay)) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := &relay{t: t, dir: t.TempDir()}
 		r.edit(withSource, "")
 		r.edit(withFallback, "")

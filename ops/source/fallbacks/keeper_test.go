@@ -9,9 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/fsm"
@@ -90,7 +90,7 @@ func (c *cluster) rejectedSource(string) (edited source.Source, exists bool) {
 
 // withKeeper runs a test on the simulated clock, with a copy that finds nothing.
 func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &cluster{entries: map[string]string{"{user}@{domain}": "NOKEY"}}
 		c.use.Store(&proxy.CopyUse{})
 		c.query.Store(new("SELECT 1 FROM box WHERE address = '%s'"))

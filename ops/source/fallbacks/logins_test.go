@@ -2,8 +2,8 @@ package fallbacks_test
 
 import (
 	"testing"
+	"testing/synctest"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/fsm"
 	"postraft/ops/source"
@@ -41,7 +41,7 @@ func partsWithCopies(sources map[string]source.Source) *fakeParts {
 // ends the pause.
 func TestKeeper_PausesWholeServer(t *testing.T) {
 	const boxes, aliases, elsewhere = "mysql:/boxes.cf", "mysql:/aliases.cf", "mysql:/elsewhere.cf"
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		sources := map[string]source.Source{
 			"copy-of-boxes":     sourceOnHost(t, boxes, "db1.test"),
 			"copy-of-aliases":   sourceOnHost(t, aliases, "db1.test"),

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -78,7 +78,7 @@ func TestKeeper_Originals(t *testing.T) {
 
 // TestKeeper_StaleForPostfix ensures that a table with an original is stale exactly when Postfix depends on its raft table.
 func TestKeeper_StaleForPostfix(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var db atomic.Pointer[databaseState]
 		keeper := keeperOfOriginals(t, &db)
 		keeper.SetUsage(fallbacks.Usage{IsKnown: true})

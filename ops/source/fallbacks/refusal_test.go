@@ -14,9 +14,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/ops/api"
 	"postraft/ops/source"
@@ -62,7 +62,7 @@ func TestRefusal_UntestedPassword(t *testing.T) {
 
 // TestRefusal_EndsWithAnswer checks rule 2. The answer may be in any table with the same login, but must come after the refusal.
 func TestRefusal_EndsWithAnswer(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		answeredAt := map[string]time.Time{} // by raft table
 		parts := partsWithCopies(map[string]source.Source{
 			"copy":        sourceOnHost(t, table, "db.test"),

@@ -3,15 +3,15 @@ package sourcesync
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/tables"
 )
 
 // TestSources_LossLastsADay ensures that the oldest and the newest loss of a table are shown, each for a day.
 func TestSources_LossLastsADay(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &lossTracker{}
 		for was := range uint64(3) {
 			s.record(tables.ImportResult{Table: "t", Removed: 11, Unchanged: 89, Was: was, Version: was + 1})

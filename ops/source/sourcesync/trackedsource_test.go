@@ -3,15 +3,15 @@ package sourcesync
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/tables"
 )
 
 // TestTrackedSource_Overdue ensures that a sync which hangs counts as failed within 15 seconds, and that a slow source does not.
 func TestTrackedSource_Overdue(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for usual, isOverdue := range map[time.Duration]bool{time.Second: true, 20 * time.Second: false} {
 			var src trackedSource
 			start := time.Now()

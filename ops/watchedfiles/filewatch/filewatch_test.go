@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/dict/base/testkit"
@@ -78,7 +79,7 @@ func (i *importer) fail(err error) {
 //
 // The test needs the simulated clock. On the real one, the poll that notices a change can be late, which shortens the time until the import.
 func TestFileWatch(t *testing.T) {
-	testkit.InBubble(t, testFileWatch)
+	synctest.Test(t, testFileWatch)
 }
 
 func testFileWatch(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/base/testkit"
 	"postraft/proxy/internal/cachebuffer"
 )
 
@@ -190,7 +190,7 @@ func TestBuffer_Forget(t *testing.T) {
 // TestBuffer_Probes ensures that the states of verify(8)'s probes stay local for 1000 s, and its rejections for longer. All
 // other values are sent.
 func TestBuffer_Probes(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRelay(t)
 		local := []string{"3:17:0:in progress", "1:0:17:connect to mx: refused", "0:18:17:250 ok"}
 		for _, value := range local {

@@ -2,15 +2,14 @@ package failover
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"postraft/dict/base/testkit"
 )
 
 // TestMissLog_LatestMissCounts ensures that each miss of a stand-in is noted, however soon it follows another. Otherwise a search
 // that began between the two would reject its recipient without a check.
 func TestMissLog_LatestMissCounts(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var misses missLog
 		aliases := misses.table("aliases")
 		misses.record(aliases)

@@ -15,7 +15,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/proxy/internal/nonblock"
@@ -41,7 +40,7 @@ type testRelay struct {
 
 // withRelay runs a test on the simulated clock of package synctest, on which time.Sleep takes no real time.
 func withRelay(t *testing.T, test func(*testRelay)) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		catalog := newFakeCatalog()
 		r := &testRelay{
 			t:        t,

@@ -9,14 +9,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/proxy/internal/stock"
 )
 
 // TestClient_Ages ensures that a connection to the stock service is used again, but not for long: only a new one has the
 // service look for tables whose files have changed.
 func TestClient_Ages(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dialed := 0
 		var open atomic.Int32
 		s := &stock.Client{Dial: func(context.Context) (net.Conn, error) {
@@ -48,8 +47,7 @@ func TestClient_Ages(t *testing.T) {
 				t.Errorf("%v later: %d connections were made, want %d; %d are open", step.wait, dialed, step.want, open.Load())
 			}
 		}
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		if n := open.Load(); n != 0 {
 			t.Errorf("%d connections are open that nobody has asked for since", n)
 		}

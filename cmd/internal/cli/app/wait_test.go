@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/cluster"
-	"postraft/dict/base/testkit"
 	"postraft/ops/client"
 )
 
@@ -59,7 +59,7 @@ func currentMembers() []cluster.Member {
 
 // waitForMembers waits for members that make no progress, with a timeout of one second on the simulated clock.
 func waitForMembers(t *testing.T, members []cluster.Member) (progress ApplyProgress, waited time.Duration) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		a := New(Config{Stdout: io.Discard, Stderr: io.Discard})
 		a.Timeout = time.Second
 		listMembers := func(context.Context, *client.Client, uint64) ([]cluster.Member, error) { return members, nil }

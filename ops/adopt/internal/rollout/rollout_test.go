@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/adopt/internal/rollout"
 )
 
@@ -97,7 +97,7 @@ func TestRun_ForeignChange(t *testing.T) {
 
 // TestRun_HungServer ensures that all files are restored although the server no longer answers.
 func TestRun_HungServer(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t)
 		hanging := s.stage("2")
 		hanging.Reload = func(ctx context.Context) error {

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/host/hostmemory"
 )
 
@@ -88,7 +87,7 @@ func TestTuneCollector_Garbage(t *testing.T) {
 	t.Setenv("GOGC", "")
 	tables, history := make([]byte, 96<<20), make([]*byte, 36<<17)
 	runtime.GC()
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		stop := TuneCollector(hostmemory.Limit("/"))
 		synctest.Wait()
 		runtime.KeepAlive(make([]*byte, 12<<17))

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/source/internal/conn"
 	"postraft/ops/source/internal/dberr"
 	"postraft/ops/source/internal/memdb"
@@ -48,7 +48,7 @@ type poolTest struct {
 }
 
 func simulatePool(t *testing.T, test func(p *poolTest)) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := &poolTest{T: t, driver: &adjustedDriver{Database: memdb.NewDatabase()}}
 		p.first = p.driver.Server("db1")
 		p.second = p.driver.Server("db2")

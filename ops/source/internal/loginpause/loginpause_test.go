@@ -3,15 +3,15 @@ package loginpause_test
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/source/internal/loginpause"
 )
 
 // TestPause ensures that a steady stream of answers repeats a refused login only a few times, and that an old answer does not count.
 func TestPause(t *testing.T) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var pause loginpause.Pause
 		for range 2 {
 			start := time.Now()

@@ -2,9 +2,9 @@ package reader
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/source/internal/copyfill"
 	"postraft/ops/source/internal/queryshape"
 )
@@ -13,7 +13,7 @@ import (
 // of what is due.
 func TestRenewal_CoversEachPeriod(t *testing.T) {
 	for period, plan := range map[time.Duration]queryshape.Plan{stablePeriod: {}, time.Hour: {IsVolatile: true}} {
-		testkit.InBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var r renewal
 			job := copyfill.Job{Query: copyfill.Query{Plan: plan}}
 			r.record(job, copyfill.Result{Probes: 1_000_000})

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/fallback/copytable"
 	"postraft/ops/source/internal/conn"
 	"postraft/ops/source/internal/memdb"
@@ -50,7 +50,7 @@ type site struct {
 
 // simulate runs a test on the simulated clock. Its site has the hosts db1 and db2, with the same few rows.
 func simulate(t *testing.T, test func(s *site)) {
-	testkit.InBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &site{
 			T:        t,
 			database: memdb.NewDatabase(),
