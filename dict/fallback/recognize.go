@@ -30,9 +30,8 @@ func IsCopy(name string, item func(key []byte) dict.Item) bool {
 // isGeneratedName does not accept fallback.transport, which an operator may well have chosen for an ordinary table.
 func isGeneratedName(name string) bool {
 	_, rest, hasMarker := strings.Cut(name, nameMarker)
-	dot := strings.LastIndexByte(rest, '.')
-	digest := rest[dot+1:]
-	return hasMarker && dot >= 0 && len(digest) == nameDigestLen && isHexadecimal(digest)
+	_, digest, hasDot := strings.CutLast(rest, ".")
+	return hasMarker && hasDot && len(digest) == nameDigestLen && isHexadecimal(digest)
 }
 
 func isHexadecimal(text string) bool {

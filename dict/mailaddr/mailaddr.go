@@ -103,9 +103,9 @@ func IsHostname(name string) bool {
 // IsDomain reports whether name is a fully qualified hostname: it has a dot, and its last label starts with a letter. That excludes
 // other kinds of keys, such as "root" or "192.0.2".
 func IsDomain(name string) bool {
-	dot := strings.LastIndexByte(name, '.')
-	first, _ := utf8.DecodeRuneInString(name[dot+1:])
-	return dot >= 0 && unicode.IsLetter(first) && IsHostname(name)
+	_, lastLabel, hasDot := strings.CutLast(name, ".")
+	first, _ := utf8.DecodeRuneInString(lastLabel)
+	return hasDot && unicode.IsLetter(first) && IsHostname(name)
 }
 
 func isLabel(text string) bool {

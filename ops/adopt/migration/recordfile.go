@@ -112,11 +112,11 @@ func (r *Record) parseQuoted(keyword string, args []string) {
 
 // cutPair parses TABLE=RAFT. The name of the table may contain "=".
 func cutPair(pair string) (table, raft string, ok bool) {
-	at := strings.LastIndexByte(pair, '=')
-	if at <= 0 {
+	table, raft, ok = strings.CutLast(pair, "=")
+	if !ok || table == "" {
 		return "", "", false
 	}
-	return pair[:at], pair[at+1:], true
+	return table, raft, true
 }
 
 // unquoteAll parses a list of quoted strings. It returns nil if the text is anything else.

@@ -31,15 +31,16 @@ func ParsePair(word string) (*Pair, error) {
 	oldTable, newTable, hasArrow := strings.Cut(word, Arrow)
 	pair := &Pair{Old: oldTable, New: newTable}
 	if !hasArrow {
-		at := strings.LastIndexByte(word, '=')
-		if at < 0 {
+		table, name, hasName := strings.CutLast(word, "=")
+		if !hasName {
 			return nil, api.Errorf(api.Usage, "%q: want TABLE=NAME", word)
 		}
-		name := strings.TrimPrefix(word[at+1:], dict.RaftType+":")
+		name = strings.TrimPrefix(name, dict.RaftType+":")
 		if err := dict.CheckTableName(name); err != nil {
 			return nil, api.Errorf(api.Usage, "%q: %v", word, err)
 		}
-		pair.Old, pair.New = word[:at], observe.RaftPrefix+name
+		pair.Old = table
+		pair.New = observe.RaftPrefix + name
 	}
 	for _, table := range []string{pair.Old, dict.TrimProxy(pair.New)} {
 		if typ, name, ok := strings.Cut(table, ":"); !ok || !maincf.IsTable(typ, name) {

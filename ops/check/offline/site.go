@@ -110,7 +110,7 @@ func (s *Site) loadRaftFile(tableFile tablefile.DirFile, path string) error {
 		}
 		table = editor.Table()
 	}
-	s.raftFiles[tableFile.Table] = &model.File{Source: model.Source{Path: path, Text: text}, Table: table}
+	s.raftFiles[tableFile.Table] = &model.File{Path: path, Text: text, Table: table}
 	for _, line := range loaded.Problems {
 		s.badLines = append(s.badLines, findings.LineProblem(tableFile.Table, path, line))
 	}

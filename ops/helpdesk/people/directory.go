@@ -217,7 +217,7 @@ func (d *Directory) entriesOf(tables []string, key string) []Entry {
 	var entries []Entry
 	for _, table := range tables {
 		if item := d.Item(table, []byte(key)); item.Current().Value != nil {
-			entries = append(entries, Entry{Place: api.Place{Table: table, Key: key}, Item: item})
+			entries = append(entries, Entry{Table: table, Key: key, Item: item})
 		}
 	}
 	return entries

@@ -66,7 +66,7 @@ func (d *Directory) entriesIn(tables []string, domain string) []Entry {
 	for _, table := range tables {
 		for key, item := range d.Containing(table, "@"+domain) {
 			if address := string(key); isUserAddress(address) && strings.HasSuffix(address, "@"+domain) {
-				entries = append(entries, Entry{Place: api.Place{Table: table, Key: address}, Item: item})
+				entries = append(entries, Entry{Table: table, Key: address, Item: item})
 			}
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/mailaddr"
-	"postraft/ops/api"
 	"postraft/ops/route"
 )
 
@@ -65,7 +64,7 @@ func (d *Directory) searchMentions(stems []string) {
 			if d.mustStop() {
 				return
 			}
-			entry := &Entry{Place: api.Place{Table: table, Key: string(key)}, Item: item}
+			entry := &Entry{Table: table, Key: string(key), Item: item}
 			d.indexMention(entry, isSought)
 		}
 	}

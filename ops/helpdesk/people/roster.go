@@ -6,7 +6,6 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/mailaddr"
-	"postraft/ops/api"
 )
 
 // Postfix has no table of people, so this file derives one. An address is a person's if it has a mailbox, if it is an alias that keeps a
@@ -47,7 +46,7 @@ func (d *Directory) Roster(after string, limit int) []Entry {
 			if string(key) <= after || !isUserAddress(string(key)) || isListTable && !isPersonalAlias(string(key), item) {
 				continue
 			}
-			found = append(found, Entry{Place: api.Place{Table: table, Key: string(key)}, Item: item})
+			found = append(found, Entry{Table: table, Key: string(key), Item: item})
 			taken++
 		}
 	}

@@ -15,7 +15,7 @@ type Main struct {
 
 // ParseMain returns an editor for a text. It never touches lines that it does not understand.
 func ParseMain(text []byte) *Main {
-	return &Main{file: file{text: string(text)}}
+	return &Main{text: string(text)}
 }
 
 // find returns the assignment that gives a parameter its value.

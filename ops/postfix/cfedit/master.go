@@ -19,7 +19,7 @@ type Master struct {
 
 // ParseMaster returns an editor for a text. It never touches lines that it does not understand.
 func ParseMaster(text []byte) *Master {
-	return &Master{file: file{text: string(text)}}
+	return &Master{text: string(text)}
 }
 
 // parse returns a service, or the zero value.

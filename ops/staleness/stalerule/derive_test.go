@@ -8,7 +8,6 @@ import (
 
 	"postraft/dict/stale"
 	"postraft/ops/postfix/lagfilter"
-	"postraft/ops/relays/mta"
 	"postraft/ops/route/conf"
 	"postraft/ops/staleness/stalerule"
 )
@@ -48,7 +47,7 @@ func deriveWithService(t *testing.T, settings, service string) *stalerule.Plan {
 	config := conf.Load(conf.Source{Parameters: parameters, MasterCF: masterCF + service})
 	files := map[string]string{"/list": "# ours\n!no.test\nListed.test", "/loop": "/loop"}
 	return stalerule.Derive(stalerule.Instance{
-		Setup:         mta.Setup{Config: config, Mirrors: map[string]string{"hash:/mirror": "boxes"}},
+		Config: config, Mirrors: map[string]string{"hash:/mirror": "boxes"},
 		PatternTables: []string{"patterns"},
 		WatchedFiles:  []string{"hash:/watched", "/text"},
 		ReadFile: func(path string) ([]byte, error) {

@@ -121,7 +121,7 @@ func (p *planner) readFile(path string) ([]byte, error) {
 
 func (p *planner) readTable(table string) element {
 	if raftTable := p.RaftTableBehind(table); raftTable != "" {
-		return element{DomainPattern: stale.DomainPattern{RaftTable: raftTable}}
+		return element{RaftTable: raftTable}
 	}
 	keys, err := p.keysOf(conf.TrimDebug(dict.TrimProxy(table)))
 	if err != nil {
@@ -171,5 +171,5 @@ func (p *planner) elementOf(keys []string) element {
 		}
 	}
 	slices.Sort(names)
-	return element{DomainPattern: stale.DomainPattern{Names: names}}
+	return element{Names: names}
 }

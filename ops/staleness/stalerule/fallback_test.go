@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"postraft/dict/fallback"
-	"postraft/ops/relays/mta"
 	"postraft/ops/route/conf"
 	"postraft/ops/staleness/stalerule"
 )
@@ -17,7 +16,7 @@ func TestAddFallbacks(t *testing.T) {
 		config := conf.Load(conf.Source{MasterCF: masterCF, Parameters: map[string]string{
 			"mydestination": "", "relay_domains": "relay.test", "relay_recipient_maps": recipients,
 		}})
-		instance := stalerule.Instance{Setup: mta.Setup{Config: config}}
+		instance := stalerule.Instance{Config: config}
 		plan := stalerule.Derive(instance)
 		plan.AddFallbacks(instance, fallback.Copies{table: {Table: copyTable}})
 

@@ -70,11 +70,11 @@ func (a *App) CheckGlobalFlags(cmd *cobra.Command, _ []string) error {
 
 // TokenName returns the name of the token that the command uses, or "" if it uses none. A secret is that name, a dot and a random part.
 func (a *App) TokenName() string {
-	end := strings.LastIndex(a.token, ".")
-	if end < 0 {
+	name, _, hasDot := strings.CutLast(a.token, ".")
+	if !hasDot {
 		return ""
 	}
-	return a.token[:end]
+	return name
 }
 
 // TimeoutOr returns the value of --timeout if that was given, and otherwise the command's own default.

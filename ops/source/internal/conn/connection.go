@@ -113,9 +113,9 @@ func SplitHost(host string) (name, port string) {
 	if name, port, err := net.SplitHostPort(host); err == nil {
 		return name, port
 	}
-	if colon := strings.LastIndex(host, ":"); colon >= 0 {
-		if _, err := netip.ParseAddr(host[:colon]); err == nil {
-			return host[:colon], host[colon+1:]
+	if address, port, hasPort := strings.CutLast(host, ":"); hasPort {
+		if _, err := netip.ParseAddr(address); err == nil {
+			return address, port
 		}
 	}
 	return strings.Trim(host, "[]"), ""

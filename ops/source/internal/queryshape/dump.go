@@ -110,7 +110,7 @@ func insertResult(tree *sqltree.Tree, only *sqltree.Select, column *sqltree.Expr
 	if tree.TokenBefore(first).End == first.Start { // as in DISTINCT(goto)
 		text = " " + text
 	}
-	return textEdit{Span: sqltree.Span{Start: first.Start, End: first.Start}, text: text}
+	return textEdit{Start: first.Start, End: first.Start, text: text}
 }
 
 // removeCondition returns the edit that removes a condition together with the AND after it, or else with the keyword before it.
@@ -118,9 +118,9 @@ func removeCondition(tree *sqltree.Tree, condition *sqltree.Expr) textEdit {
 	before := tree.TokenBefore(condition.Span)
 	after := tree.TokenAfter(condition.Span)
 	if after.Is("and") {
-		return textEdit{Span: sqltree.Span{Start: before.End, End: after.End}}
+		return textEdit{Start: before.End, End: after.End}
 	}
-	return textEdit{Span: sqltree.Span{Start: before.Start, End: max(after.Start, condition.End)}}
+	return textEdit{Start: before.Start, End: max(after.Start, condition.End)}
 }
 
 // shiftPositions returns the edits that add one to the column numbers in ORDER BY, because the key becomes the first column.
