@@ -85,7 +85,7 @@ testdata: servers build ## record the data and the interfaces of VERSION for the
 	TESTDATA=$(VERSION) $(GO) test -count=1 -run '^TestUpgrade(_Surface|_GoAPI)?$$' ./cmd/e2e/upgrade
 	TESTDATA=$(VERSION) $(TESTRUN) -forbid-skips -- -count=1 -run '^TestRecordedSite$$' ./cmd/e2e/sources
 
-release-check: ## run the checks below and several above, before a release (over an hour)
+release-check: ## run the checks below and several above, before a release (about an hour)
 	@bash .ci/release-check
 
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.11.0
