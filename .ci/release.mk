@@ -5,7 +5,7 @@
 
 ##@ Packages and installation
 
-NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || date -r CHANGELOG.md +%s)
 
 # A release is built with this version of Go, which the go command downloads. All other targets use the installed one.
