@@ -145,6 +145,7 @@ func testBadInput(t *testing.T, _ *localClient, r *remote) {
 	r.wants(200, "\U0001F600 \\\\ud83d \ufffd", "GET", path, "")
 	r.wants(200, "", "PUT", path, `{"value_base64":"/A=="}`)
 	r.wants(200, `"value_base64":"/A=="`, "GET", path, "")
+	r.wants(400, "the field tables.1 has a JSON number", "POST", "/v1/tokens", `{"name":"ann","tables":["t",5]}`)
 	r.wants(422, "token name", "POST", "/v1/tokens", `{"name":"Ann B"}`)
 	for _, when := range []string{`5`, `"soon"`} {
 		r.wants(400, "the field expires ", "POST", "/v1/tokens", `{"name":"x","expires":`+when+`}`)

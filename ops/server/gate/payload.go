@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"reflect"
 	"strconv"
-	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -131,9 +130,7 @@ func describeJSONError(err error) string {
 	}
 	location := "the body"
 	if mismatch.Field != "" {
-		// The path also contains the names of embedded Go types.
-		path := strings.Split(mismatch.Field, ".")
-		location = "the field " + path[len(path)-1]
+		location = "the field " + mismatch.Field
 	}
 	return fmt.Sprintf("%s has a JSON %s instead of %s", location, mismatch.Value, describeJSONType(mismatch.Type))
 }
