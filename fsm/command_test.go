@@ -132,9 +132,10 @@ func TestCommands(t *testing.T) {
 		&StageEdit{}: 3, &IfUnchanged{}: 4, &IfUnchanged{Then: Nested{Body: &Create{Settings: strict}}}: 5,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash, Settings: strict}}}: 5,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: TypeItems}}}:                       6, &ExpireItems{}: 6, &Commit{}: 7,
-		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: TypeBase}}}: 8,
-		&Commit{Tables: map[string]TableCommit{"t": {IfBase: "x"}}}:              8,
-		&StageCommit{IfVersion: 1}: 1, &StageCommit{MustNotExist: true}: 3,
+		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: TypeBase}}}:                        8,
+		&Commit{Tables: map[string]TableCommit{"t": {IfBase: "x"}}}:                                     8,
+		&StageCommit{IfVersion: 1}:                                                                      1,
+		&StageCommit{MustNotExist: true}:                                                                3,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash}}}:                   1,
 		&StageChunk{Number: 1, Parts: []StagePart{{Table: "t", Type: dict.TypeHash, Settings: noUTF8}}}: 2,
 	} {
