@@ -113,7 +113,40 @@ func helloOf(c *tls.Conn, secret, role, id string, ca bool) []byte {
 	mac := hmac.New(sha256.New, key)
 	fmt.Fprintf(mac, "%s %s %s", binding, role, id)
 	b, _ := json.Marshal(map[string]any{"id": id, "proof": mac.Sum(nil), "ca": ca})
-	return b
+	return append(b, '\n')
+}
+
+// TestHello_EveryLength ensures that a handshake consumes both hellos and nothing else, whatever the length of the nodes' names. A byte
+// that it left unread would become the start of the first message.
+func TestHello_EveryLength(t *testing.T) {
+	const maxNameLength = 64
+	secret, ca := trust.NewSecret(), testkit.NewCA(t)
+	for length := 1; length <= maxNameLength; length++ {
+		name := strings.Repeat("n", length)
+		serverID, clientID := name+"/0123456789abcdef", name+"/fedcba9876543210"
+		certificate := ca.Issue("node", func(c *x509.Certificate) { c.DNSNames = []string{name} })
+		for _, files := range []trust.Files{{}, certificate} {
+			server, client := mustMeet(t, identity(t, serverID, files, secret), identity(t, clientID, files, secret), serverID, clientID)
+			for _, got := range []string{transmit(t, client, server, "message"), transmit(t, server, client, "message")} {
+				if got != "message" {
+					t.Errorf("with names of %d characters, the first message arrives as %q", length, got)
+				}
+			}
+		}
+	}
+}
+
+// transmit writes a message to one end of a connection, and returns as many bytes from the other end.
+func transmit(t *testing.T, from, to net.Conn, message string) string {
+	t.Helper()
+	if _, err := io.WriteString(from, message); err != nil {
+		t.Fatal(err)
+	}
+	received := make([]byte, len(message))
+	if _, err := io.ReadFull(to, received); err != nil {
+		t.Fatal(err)
+	}
+	return string(received)
 }
 
 // TestHello_Client ensures that a node accepts a client only if it proves on this connection that it has the secret, and if it
@@ -151,10 +184,10 @@ func TestHello_Client(t *testing.T) {
 			})
 			return heard
 		}, "none of the secrets"},
-		"without a proof":          {func(*tls.Conn) []byte { return []byte(`{"id":"n2/b","ca":true}`) }, "none of the secrets"},
+		"without a proof":          {func(*tls.Conn) []byte { return []byte(`{"id":"n2/b","ca":true}` + "\n") }, "none of the secrets"},
 		"without certificates":     {func(c *tls.Conn) []byte { return helloOf(c, secret, "client", "n2/b", false) }, "--tls-cert"},
 		"that is not JSON":         {func(*tls.Conn) []byte { return []byte("GET / HTTP/1.1\r\n\r\n") }, "invalid character"},
-		"that is too long":         {func(*tls.Conn) []byte { return []byte(`{"id":"` + strings.Repeat("x", 5000)) }, "unexpected EOF"},
+		"that is too long":         {func(*tls.Conn) []byte { return []byte(`{"id":"` + strings.Repeat("x", 5000)) }, "longer than"},
 		"that does not come":       {func(*tls.Conn) []byte { return nil }, "deadline exceeded"},
 		"that does not come whole": {func(*tls.Conn) []byte { return []byte(`{"id"`) }, "deadline exceeded"},
 	} {

@@ -126,8 +126,8 @@ func NameOf(id string) string {
 	return name
 }
 
-// A hello is the first message on a connection, in JSON. The client sends it first. The server answers with its own only if
-// it accepts the client's.
+// A hello is the first message on a connection, as one line of JSON. The client sends it first. The server answers with its own only
+// if it accepts the client's.
 //
 // Proof is an HMAC with a key that is derived from the secret. It covers the sender's role and id, and a value that TLS
 // derives from the keys of this connection (an exporter, RFC 5705). So a hello is worthless on any other connection, and
@@ -211,11 +211,13 @@ func (i *Identity) sendHello(t *tls.Conn, role string) error {
 
 // receiveHello reads the other end's hello and checks it. role is the role of the other end.
 func (i *Identity) receiveHello(t *tls.Conn, role string) (*Conn, error) {
-	var h hello
-	// The decoder may read more than the hello. But the client sends nothing more before it has the server's hello, and the
-	// server nothing before the client's next message.
-	if err := json.NewDecoder(io.LimitReader(t, maxHello)).Decode(&h); err != nil {
+	line, err := readLine(t, maxHello)
+	if err != nil {
 		return nil, fmt.Errorf("read hello: %w", err)
+	}
+	var h hello
+	if err := json.Unmarshal(line, &h); err != nil {
+		return nil, fmt.Errorf("decode hello: %w", err)
 	}
 	if h.Refused != "" {
 		return nil, mismatchError{fmt.Errorf("the peer rejected this node: %q", h.Refused)}
@@ -228,6 +230,23 @@ func (i *Identity) receiveHello(t *tls.Conn, role string) (*Conn, error) {
 		return nil, mismatchError{err}
 	}
 	return peer, nil
+}
+
+// readLine reads up to and including a line break, and returns what precedes it. It reads single bytes, because a buffer could take the
+// start of the next message from the caller.
+func readLine(r io.Reader, maxLength int) ([]byte, error) {
+	var line []byte
+	var next [1]byte
+	for len(line) < maxLength {
+		if _, err := io.ReadFull(r, next[:]); err != nil {
+			return nil, err
+		}
+		if next[0] == '\n' {
+			return line, nil
+		}
+		line = append(line, next[0])
+	}
+	return nil, fmt.Errorf("the line is longer than %d bytes", maxLength)
 }
 
 // verify checks the secret and the certificate of the end that has sent a hello.

@@ -7,6 +7,7 @@ package master
 // link there.
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -67,8 +68,24 @@ func ReadOutage(runDir string) (outage Outage, ok bool) {
 		return Outage{}, false
 	}
 	defer file.Close()
-	err = json.NewDecoder(io.NewSectionReader(file, 0, maxOutageSize)).Decode(&outage)
+	outage, err = decodeOutage(file)
 	return outage, err == nil
+}
+
+// decodeOutage reads the record with a single read, because the front end overwrites it in place. A decoder that read the file itself
+// would do so in pieces, and could combine the start of one record with the end of the next.
+func decodeOutage(file io.Reader) (Outage, error) {
+	text := make([]byte, maxOutageSize)
+	length, err := file.Read(text)
+	if err != nil {
+		return Outage{}, err
+	}
+	// Unlike json.Unmarshal, a decoder ignores the end of a longer record that may follow the object.
+	var outage Outage
+	if err := json.NewDecoder(bytes.NewReader(text[:length])).Decode(&outage); err != nil {
+		return Outage{}, err
+	}
+	return outage, nil
 }
 
 // EndOutage removes the record from a run directory, if there is one.
