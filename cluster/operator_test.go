@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -115,4 +116,41 @@ func mustMembers(t *testing.T, n *clustertest.Node) []cluster.Member {
 		t.Fatal(err)
 	}
 	return m
+}
+
+// TestNode_RemovedCAEndsConnections ensures that a node whose CA the others no longer accept loses its open connections, and with them
+// its access to the tables.
+func TestNode_RemovedCAEndsConnections(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		keptCA, removedCA := testkit.NewCA(t), testkit.NewCA(t)
+		keptRoot, removedRoot := keptCA.Issue("x", nil).CA, removedCA.Issue("x", nil).CA
+		certifiedBy := func(ca *testkit.CA) func(*cluster.Config) {
+			return func(cfg *cluster.Config) {
+				dir := t.TempDir()
+				cfg.Certificates = trust.Files{Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key"), CA: filepath.Join(dir, "ca")}
+				install(t, cfg.Certificates, ca.Issue(cfg.Name, nil), keptRoot, removedRoot)
+			}
+		}
+		c := clustertest.New(t, 3, certifiedBy(keptCA))
+		members := slices.Clone(c.Nodes)
+		outcast := c.Add(certifiedBy(removedCA))
+		outcast.WaitReady()
+		c.Leader().Create("t")
+		outcast.Put("t", "before", "v")
+
+		for _, n := range members {
+			install(t, n.Config.Certificates, keptCA.Issue(n.Config.Name, nil), keptRoot)
+			if err := n.ReloadCertificates(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		applied := outcast.Status().AppliedIndex
+		members[0].Put("t", "after", "v")
+		if err := outcast.TryPut("t", "from the outcast", "v", 10*time.Second); err == nil {
+			t.Error("a node with a certificate of the removed CA can write")
+		}
+		if now := outcast.Status().AppliedIndex; now != applied {
+			t.Errorf("that node has received the log entries %d to %d", applied+1, now)
+		}
+	})
 }
