@@ -111,7 +111,6 @@ func (s *service) run() error {
 func (s *service) serve(ctx context.Context, sockets []int) error {
 	s.hello.FirstDeferral = s.deferrals.First()
 	s.hello.Standby = s.wantsStandby() && s.hasStandbyCopy()
-	s.hello.ReadsJournal = true
 
 	findCtx, stop := context.WithTimeout(ctx, s.findAgentTimeout)
 	// This process is still root here. The agent accepts sockets from root only.

@@ -342,7 +342,7 @@ func TestServe_Agent(t *testing.T) {
 
 			f.wantLookup("raft:recipients", "ann@example.com", kit.StatusRetry)
 			f.awaitLog("this is the agent")
-			if hello := <-a.helloCh; hello.Standby != isReadyAndHasCopy || !hello.ReadsJournal || hello.Write {
+			if hello := <-a.helloCh; hello.Standby != isReadyAndHasCopy || hello.Write {
 				t.Errorf("the hello is %+v", hello)
 			}
 			a.stop()

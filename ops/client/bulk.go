@@ -173,8 +173,7 @@ type TableImport struct {
 }
 
 // ImportTogether replaces the content of several tables as one change, and returns its raft index. The agent checks only the combined
-// result, so a recipient and the aliases that name it can be renamed together. A token cannot make this request, and an agent that does
-// not know it fails with the kind api.Usage.
+// result, so a recipient and the aliases that name it can be renamed together. A token cannot make this request.
 func (c *Client) ImportTogether(ctx context.Context, imports []TableImport) (index uint64, err error) {
 	query := url.Values{}
 	for _, imported := range imports {

@@ -103,11 +103,11 @@ func (c *Client) newHTTPRequest(ctx context.Context, req request, body io.ReadCl
 	if c.Local {
 		query.Set("local", "")
 	}
-	// The "?" is sent even with an empty query, because an agent of the last release takes a request without one for an obsolete API.
-	httpReq, err := http.NewRequestWithContext(ctx, req.method, c.baseURL+req.path+"?"+query.Encode(), nil)
+	httpReq, err := http.NewRequestWithContext(ctx, req.method, c.baseURL+req.path, nil)
 	if err != nil {
 		return nil, err
 	}
+	httpReq.URL.RawQuery = query.Encode()
 
 	if req.method != "" {
 		// The agent asks for the body at the moment it accepts the request.

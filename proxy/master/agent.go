@@ -96,7 +96,7 @@ func connect(ctx context.Context, path string, hello *Hello, sockets []int) (*Ag
 
 // offer sends the first message, and returns nil if the agent accepts the sockets.
 func (a *Agent) offer(hello *Hello, sockets []int) error {
-	if err := a.link.send(&message{Hello: hello, HoldsClients: true, OffersPrivate: true}, sockets...); err != nil {
+	if err := a.link.send(&message{Hello: hello}, sockets...); err != nil {
 		return err
 	}
 	reply, fds, err := a.link.receive()

@@ -121,7 +121,7 @@ func (f *FrontEnds) handle(ctx context.Context, front *FrontEnd) {
 		f.refuse(front, ErrNotReady)
 		return
 	}
-	if front.link.send(&message{SendsRequests: front.Verbose}) != nil {
+	if front.link.send(&message{}) != nil {
 		front.close()
 		return
 	}

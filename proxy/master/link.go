@@ -40,9 +40,6 @@ type Hello struct {
 	// Standby says that the front end has a standby copy. It then keeps its sockets until the agent is ready.
 	Standby bool `json:",omitempty"`
 
-	// ReadsJournal is always set. Without it, an agent of the previous release rewrites the whole standby copy for each change.
-	ReadsJournal bool `json:",omitempty"`
-
 	// Verbose says that the service has the option -v, so the front end wants a line for each request; see requestlog.go.
 	Verbose bool `json:",omitempty"`
 
@@ -74,10 +71,6 @@ type message struct {
 	// NotReady accompanies Refused while the agent would defer lookups.
 	NotReady bool `json:",omitempty"`
 
-	// An agent of the previous release reads these two with the Hello, so a front end always sets them.
-	HoldsClients  bool `json:",omitempty"`
-	OffersPrivate bool `json:",omitempty"`
-
 	// Accepted and Closed have the number of a client's connection, which is attached to Accepted; see clients.go.
 	Accepted uint64 `json:",omitempty"`
 	Closed   uint64 `json:",omitempty"`
@@ -92,9 +85,6 @@ type message struct {
 
 	// Private turns Dial into a request for a connection to a proxymap(8) that serves nobody else.
 	Private bool `json:",omitempty"`
-
-	// SendsRequests accompanies the acceptance of the sockets if Hello.Verbose is set. A front end of the previous release warns without it.
-	SendsRequests bool `json:",omitempty"`
 
 	// Requests are lines from the agent for the log of Postfix. DroppedRequests counts those that the agent had no room for.
 	Requests        []string `json:",omitempty"`

@@ -146,7 +146,7 @@ func (r *recordedRequests) PrintRequests(lines []string, dropped int) {
 func TestAgent_Verbose(t *testing.T) {
 	atAgent, atFrontEnd := socketPair(t)
 	toFrontEnd := link{conn: atAgent}
-	for _, m := range []message{{SendsRequests: true}, {Requests: []string{"a", "b"}, DroppedRequests: 3}} {
+	for _, m := range []message{{}, {Requests: []string{"a", "b"}, DroppedRequests: 3}} {
 		if err := toFrontEnd.send(&m); err != nil {
 			t.Fatal(err)
 		}

@@ -122,7 +122,7 @@ func (v Viewer) unknownRelays(view *site.View) api.Problems {
 		problem := api.Problem{
 			Kind:    api.Unchecked,
 			Message: "the configuration of Postfix was not taken into account",
-			Hint:    "upgrade that node, or let its agent read main.cf",
+			Hint:    "let the agent of that node read main.cf",
 		}
 		if !v.IsRestricted() {
 			problem.Message += ": " + view.Unknown[name]

@@ -74,7 +74,7 @@ func (s *Site) newView(hosts []decodedHost) *View {
 	for _, host := range hosts {
 		switch {
 		case host.profile == nil:
-			view.Unknown[host.Name] = "it has not published its configuration, as an earlier release does not"
+			view.Unknown[host.Name] = "it has not published its configuration"
 		case host.profile.Failure != "":
 			view.Unknown[host.Name] = host.profile.Failure
 		}
