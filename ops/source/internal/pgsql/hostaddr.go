@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
 	"slices"
 	"strings"
@@ -11,22 +12,27 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// errConnectionString replaces the errors of pgx, which may have the password.
-var errConnectionString = errors.New("cannot parse hosts, user, password or dbname")
+// withoutPassword replaces an error of pgx.ParseConfig, whose text may have the password.
+func withoutPassword(err error) error {
+	if fileErr, isAboutFile := errors.AsType[*fs.PathError](err); isAboutFile {
+		return fmt.Errorf("cannot read the file for sslrootcert, sslcert or sslkey: %w", fileErr)
+	}
+	return errors.New("cannot parse hosts, user, password or dbname")
+}
 
 // parseConnectionString is pgx.ParseConfig with libpq's keyword hostaddr. That gives the address to connect to for each host. The name
 // of the host then serves only to verify its certificate.
 func parseConnectionString(text string) (*pgx.ConnConfig, error) {
 	config, err := pgx.ParseConfig(text)
 	if err != nil {
-		return nil, errConnectionString
+		return nil, withoutPassword(err)
 	}
 	hostaddr := config.RuntimeParams["hostaddr"]
 	if hostaddr != "" && strings.HasPrefix(config.Host, "/") {
 		// The text names no host, or the directory of a socket. For these, pgx would use neither TCP nor TLS.
 		config, err = pgx.ParseConfig(withKeyword(text, "host", hostaddr))
 		if err != nil {
-			return nil, errConnectionString
+			return nil, withoutPassword(err)
 		}
 	}
 	delete(config.RuntimeParams, "hostaddr")

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -26,6 +27,8 @@ func (Driver) Open(ctx context.Context, file *tablecf.File, host string, notes *
 	}
 	notes.AddSecrets(config.Password)
 
+	rootsErr := useDefaultRoots(config, postfixHome) // The CAs of the system may still verify the server.
+
 	var handshakes handshakeLog
 	config.BuildFrontend = handshakes.newFrontend
 	client, err := pgconn.ConnectConfig(ctx, &config.Config)
@@ -33,7 +36,7 @@ func (Driver) Open(ctx context.Context, file *tablecf.File, host string, notes *
 		return nil, dberr.WithKind(dberr.ErrLoginRefused, err)
 	}
 	if err != nil {
-		return nil, err // It names the host.
+		return nil, explainMissingRoots(err, rootsErr) // The error names the host.
 	}
 
 	s := &session{client: client, loginEncoding: client.ParameterStatus("client_encoding")}
@@ -132,15 +135,23 @@ func isURI(text string) bool {
 
 // verifyLikeLibpq makes sslmode=verify-full accept the names that libpq accepts, for all hosts of a configuration.
 func verifyLikeLibpq(config *pgx.ConnConfig) {
-	replaceNameCheck(config.TLSConfig)
-	for _, fallback := range config.Fallbacks {
-		replaceNameCheck(fallback.TLSConfig)
+	for _, tlsConfig := range tlsConfigsOf(config) {
+		replaceNameCheck(tlsConfig)
 	}
+}
+
+// tlsConfigsOf returns the settings of each attempt to connect that uses TLS.
+func tlsConfigsOf(config *pgx.ConnConfig) []*tls.Config {
+	all := []*tls.Config{config.TLSConfig}
+	for _, fallback := range config.Fallbacks {
+		all = append(all, fallback.TLSConfig)
+	}
+	return slices.DeleteFunc(all, func(tlsConfig *tls.Config) bool { return tlsConfig == nil })
 }
 
 // replaceNameCheck changes a configuration that leaves the verification to Go. pgx does that only for verify-full.
 func replaceNameCheck(config *tls.Config) {
-	if config == nil || config.InsecureSkipVerify {
+	if config.InsecureSkipVerify {
 		return
 	}
 	config.InsecureSkipVerify = true
