@@ -91,6 +91,7 @@ func (m *Manager) dependenciesOf(instance *mta.Instance, fallbacks []api.Fallbac
 		Sources:      m.sourcesByTable(),
 		Originals:    originals,
 		Unapproved:   instance.UnapprovedOriginals(),
+		List:         m.listerOf(instance),
 		MaxStaleness: m.maxStalenessOf,
 	})
 	for i, d := range dependencies {

@@ -80,14 +80,14 @@ func (m *Manager) watchUsage(ctx context.Context) {
 	m.config.Postfix.Watch(ctx, func() {
 		usage := fallbacks.Usage{IsKnown: true}
 		for _, instance := range m.instancesInUse(ctx) {
-			addUsage(&usage, instance)
+			m.addUsage(&usage, instance)
 			instance.Close()
 		}
 		m.keeper.SetUsage(usage)
 	})
 }
 
-func addUsage(usage *fallbacks.Usage, instance *mta.Instance) {
+func (m *Manager) addUsage(usage *fallbacks.Usage, instance *mta.Instance) {
 	usage.Instances++
 	for _, use := range instance.Uses() {
 		if catalog.Named(use.Parameter).Role == catalog.Domains {
@@ -96,5 +96,5 @@ func addUsage(usage *fallbacks.Usage, instance *mta.Instance) {
 	}
 	// The agent may not forward lookups to a table that proxy_read_maps lacks, and never sees those that a daemon makes directly.
 	usage.Unapproved = append(usage.Unapproved, instance.UnapprovedOriginals()...)
-	usage.OpenedDirectly = append(usage.OpenedDirectly, dependency.OpenedDirectly(instance.Setup)...)
+	usage.OpenedDirectly = append(usage.OpenedDirectly, dependency.OpenedDirectly(instance.Config, m.listerOf(instance))...)
 }

@@ -34,6 +34,9 @@ type Instance struct {
 	Originals  map[string]string // the SQL or LDAP table to which the lookups in a raft table go, by raft table
 	Unapproved []string          // the raft tables that lack such a table only because proxy_read_maps does
 
+	// List returns the content of a table that may route mail to a delivery agent. It may be nil.
+	List Lister
+
 	// MaxStaleness returns how long a raft table answers without a leader. Zero means no limit.
 	MaxStaleness func(table string) time.Duration
 }
@@ -82,8 +85,8 @@ func Of(instance Instance) (dependencies []api.Dependency, tablesOf map[string][
 	opaque := obstacleSet{}
 	databases := map[database]obstacleSet{}
 	tablesOf = map[string][]string{}
-	for service, use := range conf.TablesOf(instance.Config.UsedServices()) {
-		if use.Write || use.Parameter == "fast_flush_domains" || !instance.delivers(service) {
+	for service, use := range conf.TablesOf(servicesWithMail(instance.Config, instance.List)) {
+		if use.Write || use.Parameter == "fast_flush_domains" {
 			continue // No message depends on these.
 		}
 		instance.checkQuorum(use, quorum)
@@ -125,11 +128,10 @@ func (i Instance) withServerTable(tables []string, use catalog.Use) []string {
 }
 
 // OpenedDirectly returns the tables that a daemon which delivers mail opens itself, even if they have "proxy:".
-func OpenedDirectly(setup mta.Setup) []string {
-	instance := Instance{Setup: setup}
+func OpenedDirectly(config *conf.Config, list Lister) []string {
 	var tables []string
-	for service, use := range conf.TablesOf(setup.Config.UsedServices()) {
-		if instance.delivers(service) && service.OpensDirectly(use.Parameter) {
+	for service, use := range conf.TablesOf(servicesWithMail(config, list)) {
+		if service.OpensDirectly(use.Parameter) {
 			tables = append(tables, dict.TrimProxy(use.Table))
 		}
 	}
@@ -178,12 +180,6 @@ func possibleObstacles(db database, all map[database]obstacleSet) obstacleSet {
 
 func (i Instance) describe(without string, obstacles obstacleSet) api.Dependency {
 	return api.Dependency{Instance: i.Config.Dir(), Without: without, Obstacles: obstacles.sorted()}
-}
-
-// delivers reports whether a service takes part in the usual way of a message. Most sites have virtual(8) in master.cf without using it.
-func (i Instance) delivers(service *conf.Service) bool {
-	transport, _, _ := strings.Cut(i.Config.Value("virtual_transport"), ":")
-	return service.Command() != "virtual" || i.Config.Transport(transport) == service
 }
 
 func (i Instance) checkQuorum(use catalog.Use, obstacles obstacleSet) {

@@ -8,8 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/relays/mta"
 )
 
@@ -27,7 +29,16 @@ func TestOf(t *testing.T) {
 		flows     = "known mail flows"
 		aliases   = "virtual_alias_maps = proxy:mysql:/t.cf"
 		mailboxes = "virtual_mailbox_maps = proxy:mysql:/t.cf"
+		toStore   = mailboxes + "\nvirtual_transport = smtp:store\n"
+		waits     = "virtual(8) reads the server itself"
 	)
+	// A table such as hash:/smtp has one entry, which names that transport.
+	list := func(use catalog.Use) (mta.Listing, bool) {
+		entries := func(yield func(key, value []byte) bool) {
+			yield([]byte("a.test"), []byte(filepath.Base(use.Table)+":"))
+		}
+		return mta.Listing{Type: dict.TypeHash, Entries: entries}, true
+	}
 	ready := api.FallbackState{Ready: true}
 	for _, test := range []struct {
 		mainCF     string
@@ -50,7 +61,13 @@ func TestOf(t *testing.T) {
 		{mainCF: aliases + " proxy:unionmap:{static:a,hash:/h}", copy: ready, want: []string{flows, flows, flows}},
 		{mainCF: mailboxes, want: []string{flows, flows, "mail is deferred"}},
 		{mainCF: mailboxes, copy: ready, want: []string{flows, flows, "may wait in the queue"}},
-		{mainCF: mailboxes + "\nvirtual_transport = smtp:store", copy: ready, want: []string{flows, flows, flows}},
+		{mainCF: toStore, copy: ready, want: []string{flows, flows, flows}},
+		{mainCF: toStore + "mydestination = a.test\nlocal_transport = virtual", copy: ready, want: []string{flows, flows, waits}},
+		{mainCF: toStore + "mydestination =\nlocal_transport = virtual", copy: ready, want: []string{flows, flows, flows}},
+		{mainCF: toStore + "relay_transport = virtual:", copy: ready, want: []string{flows, flows, waits}},
+		{mainCF: toStore + "transport_maps = inline:{a.test=virtual:}", copy: ready, want: []string{flows, flows, waits}},
+		{mainCF: toStore + "transport_maps = hash:/virtual", copy: ready, want: []string{flows, flows, waits}},
+		{mainCF: toStore + "transport_maps = hash:/smtp", copy: ready, want: []string{flows, flows, flows}},
 	} {
 		loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, test.mainCF+"\n", masterCF))
 		if err != nil {
@@ -61,6 +78,7 @@ func TestOf(t *testing.T) {
 		got, _ := Of(Instance{
 			Setup:        mta.Setup{Config: loaded.Config},
 			HasStandby:   test.hasStandby,
+			List:         list,
 			Fallbacks:    []api.FallbackState{test.copy},
 			MaxStaleness: func(table string) time.Duration { return limits[table] },
 		})
