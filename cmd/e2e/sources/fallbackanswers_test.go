@@ -226,6 +226,36 @@ func commonSQLCases() []copyCase {
 	}
 }
 
+// TestFallback_OnlyNamedTables ensures that a copy has nothing from a table that only shares its name with a column of the query, or with
+// a table in another schema. compareCopies looks for the text hunter2.
+func TestFallback_OnlyNamedTables(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	statements := append(mailSchema(),
+		"CREATE SCHEMA other",
+		"CREATE TABLE other.partner (name VARCHAR(99))",
+		"INSERT INTO other.partner VALUES ('example.com')")
+	for _, private := range []string{"target", "partner", "other.box"} {
+		statements = append(statements,
+			"CREATE TABLE "+private+" (address VARCHAR(99), name VARCHAR(99))",
+			"INSERT INTO "+private+" VALUES ('hunter2@example.com', 'hunter2.example')")
+	}
+	cases := []copyCase{
+		{name: "column", settings: "query = SELECT MIN(target) FROM box WHERE address = '%s'"},
+		{name: "schema", settings: "query = SELECT MIN(target) FROM box, other.partner WHERE address = '%s' AND name = '%d'"},
+		{name: "not understood", isPartial: true, settings: "query = SELECT MIN(target) /*! /* */ */ FROM box WHERE address = '%s'"},
+	}
+
+	postgres := startPostgreSQL(t)
+	postgres.exec(statements...)
+	compareCopies(t, "pgsql", loginOf(postgres, "postgres"), cases)
+
+	mariadb := startMariaDB(t)
+	mariadb.exec("ALTER DATABASE mail CHARACTER SET utf8mb4")
+	mariadb.exec(statements...)
+	compareCopies(t, "mysql", loginOf(mariadb, "mail"), cases)
+}
+
 func loginOf(server *sqlServer, database string) string {
 	return "hosts = " + server.address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = " + database + "\n"
 }

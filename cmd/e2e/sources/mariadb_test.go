@@ -36,7 +36,8 @@ func startMariaDB(t *testing.T) *sqlServer {
 	init := s.write("init.sql", "CREATE DATABASE IF NOT EXISTS mail;\n"+
 		"CREATE USER IF NOT EXISTS mail IDENTIFIED BY '"+password+"';\n"+
 		"CREATE USER IF NOT EXISTS strict IDENTIFIED BY '"+password+"' REQUIRE SSL;\n"+
-		"GRANT ALL ON mail.* TO mail, strict;\n")
+		"GRANT ALL ON mail.* TO mail, strict;\n"+
+		"GRANT ALL ON other.* TO mail;\n")
 	s.args = append(s.args, "--socket="+filepath.Join(s.dir, "sock"), "--bind-address=127.0.0.1", "--port="+s.port(), "--init-file="+init)
 	db, err := sql.Open("mysql", "mail:"+clitest.ServerPassword+"@tcp("+s.address+")/mail")
 	kit.Must(t, err)

@@ -58,6 +58,10 @@ type Rule struct {
 	// stored copy does not say.
 	Encoding string `json:"encoding,omitempty"`
 
+	// HasOnlyNamedData says that no key of the copy comes from a table or a column that its query does not name. A stored copy may lack
+	// it, and its next update then removes such keys.
+	HasOnlyNamedData bool `json:"only_named_data,omitempty"`
+
 	// IsRefilling says that some probes have yet to be asked again since Encoding or ColumnTypes changed. Only the status uses it.
 	IsRefilling bool `json:"refilling,omitempty"`
 }

@@ -124,9 +124,9 @@ type TableReader interface {
 	// HasPatterns reports whether the rows have a pattern, such as '%@example.com', against which the lookup matches keys.
 	HasPatterns(ctx context.Context, query copyfill.Query, tables map[string]*copyfill.Rows) (bool, error)
 
-	// NamedTables returns the tables whose names occur in the text of the lookup, each with those of its columns whose names do. It does
-	// not rely on what the shape has understood of that text.
-	NamedTables(ctx context.Context, shape queryshape.Shape) ([]NamedTable, error)
+	// NamedTables returns the tables that the lookup reads, each with those of its columns whose names occur in the lookup's text. It
+	// does not rely on the analysis of that text.
+	NamedTables(ctx context.Context) ([]NamedTable, error)
 
 	// FirstRows returns the values in the first rows of such a table. A long value may be cut short, and a NULL may be left out.
 	FirstRows(ctx context.Context, table NamedTable, limit int) ([][]string, error)

@@ -134,9 +134,9 @@ func TestUpdate_Report(t *testing.T) {
 	}
 }
 
-// withUnfilteredSample makes the stored copy look as if it had sampled all columns, with some more names in its sample.
+// withUnfilteredSample makes the stored copy look as if it had sampled all tables and columns, with some more names in its sample.
 func (s *site) withUnfilteredSample(sampled string) {
-	s.stored["{rule}"] = regexp.MustCompile(`,?"column_types":"\d+"`).ReplaceAllString(s.stored["{rule}"], "")
+	s.stored["{rule}"] = strings.Replace(s.stored["{rule}"], `,"only_named_data":true`, "", 1)
 	s.stored["{sample}"] += " " + sampled
 	s.challenge = Challenge{}
 }
@@ -178,6 +178,42 @@ func TestUpdate_PrivateAnswersOfUnfilteredSample(t *testing.T) {
 		t.Errorf("the update has lost %d answers, and made %d lookups", result.Lost, s.lookups)
 	}
 	s.wantAnswers("guest@d7.berlin", "sales@d0.berlin")
+}
+
+// TestUpdate_PrivateKeysOfCopyWithDoubt ensures that the first update also removes the private keys that were never in the sample, and
+// that later updates keep the answer for an address whose row is deleted.
+func TestUpdate_PrivateKeysOfCopyWithDoubt(t *testing.T) {
+	unparsed := tables()["whole key"]
+	unparsed.query += " AND @unparsed"
+	db := mixedDatabase()
+	public := db["alias"]
+	s := newSite(t, db, unparsed)
+	fillWithMoreRows := func(addresses ...string) {
+		db["alias"] = slices.Clone(public)
+		for _, address := range addresses {
+			db["alias"] = append(db["alias"], row{"source": address, "target": "ann@d0.berlin"})
+		}
+		s.round(unlimited)
+		db["alias"] = public
+		s.round(unlimited)
+	}
+
+	fillWithMoreRows("private@far.test", "private@d0.berlin", "sales@private.example")
+	s.wantAnswers("private@d0.berlin")
+	s.withUnfilteredSample("")
+	s.wantNowhere("private")
+	s.wantAnswers("sales@d0.berlin")
+
+	fillWithMoreRows("departed@d0.berlin")
+	s.wantAnswers("departed@d0.berlin")
+}
+
+// TestUpdate_WithoutColumnTypes ensures that the answers of a stored copy that does not record the types of its columns stay valid.
+func TestUpdate_WithoutColumnTypes(t *testing.T) {
+	s := newFilledAliases(t)
+	s.stored["{rule}"] = regexp.MustCompile(`"column_types":"\d+",`).ReplaceAllString(s.stored["{rule}"], "")
+	s.round(noLookups)
+	s.wantAnswers("info@example.com")
 }
 
 // TestUpdate_PrivateWitnessOfUnfilteredSample ensures that a witness which may be private is removed, but that its doubt stays until the query

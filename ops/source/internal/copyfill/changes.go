@@ -38,7 +38,7 @@ func (u *update) describeChanges(result *Result, unasked []copytable.Probe) {
 
 // isRemovedAsPrivate reports whether an entry was deleted without a lookup, because its key may be private (privatesample.go).
 func (u *update) isRemovedAsPrivate(key string) bool {
-	return u.private.occurIn(key) && !u.isListed(copytable.Probe{Key: key})
+	return u.mayBePrivate(key) && !u.isListed(copytable.Probe{Key: key})
 }
 
 func (u *update) joinedRows() int {

@@ -56,6 +56,7 @@ func (q Query) rule(doubt string) *copytable.Rule {
 		Doubt:            cmp.Or(q.Plan.Doubt, doubt),
 		Encoding:         q.Encoding,
 		ColumnTypes:      xxh3.HashString(strings.Join(q.Plan.ColumnTypes, ",")),
+		HasOnlyNamedData: true,
 	}
 	if q.HasDomainSetting && !rule.SplitsAddresses() {
 		rule.Separators += "@"

@@ -1,14 +1,16 @@
 package copyfill
 
-// A stored copy without column types has an unfiltered sample: one of all columns, including private ones that no query names. Their
-// values can be in three places of that copy. Its first update removes them, without sending them to the server again:
+// A stored copy without Rule.HasOnlyNamedData has an unfiltered sample: it may include private tables and columns that no query names.
+// Their values can be in four places of that copy. Its first update removes them, without sending them to the server again:
 //
 //	place                                                      what the update does
 //	Report.Sample, the names with which relays test the copy   It replaces them, as every update does.
 //	the answers for keys that a relay has made of those names  It deletes them.
 //	the witnesses                                              It keeps only those that the new sample yields too.
+//	the answers of a copy with a doubt                         It keeps only those for the names of the site.
 //
-// All other answers stay valid.
+// The last place exists because a query that is not understood took all its keys from such tables, and not only a sample. Those keys
+// cannot be told from the addresses that the site has deleted, so the copy forgets both. All other answers stay valid.
 
 import (
 	"slices"
@@ -21,10 +23,9 @@ import (
 // the server may still contradict them. The placeholder cannot be tested, so it stays until an update discards the stored copy.
 const withheldWitness = "{withheld}"
 
-// hasUnfilteredSample reports whether the stored copy may have sampled private columns. A copy with a filtered sample has a hash in
-// Rule.ColumnTypes, even if no types are known.
+// hasUnfilteredSample reports whether the stored copy may have sampled private tables or columns.
 func (e *entries) hasUnfilteredSample() bool {
-	return e.previous.Rule != nil && e.previous.Rule.ColumnTypes == 0
+	return e.previous.Rule != nil && !e.previous.Rule.HasOnlyNamedData
 }
 
 // publicWitnesses returns the witnesses of the stored copy, with withheldWitness for each that may be private.
@@ -44,38 +45,63 @@ func publicWitnesses(stored *entries, sample []SampleTable) []string {
 	return witnesses
 }
 
-// privateNames is a set of addresses, users and domains that may come from a column which no query names.
-type privateNames map[string]bool
+// A nameSet is a set of addresses, users and domains.
+type nameSet map[string]bool
 
-// findPrivateNames returns the names that may be private in an unfiltered sample. It starts with all names in the stored sample and
-// witnesses, and removes those that are known to be public, because the new sample or the rows of a query have them too.
-func findPrivateNames(stored *entries, job Job) privateNames {
+// newNameSet returns the set of some keys, and of their users and domains.
+func newNameSet(keys []string) nameSet {
+	names := nameSet{}
+	for _, key := range keys {
+		for _, part := range partsOf(key) {
+			names[part] = true
+		}
+	}
+	return names
+}
+
+// A privacyFilter recognizes the keys that may be private in a copy with an unfiltered sample.
+type privacyFilter struct {
+	sampled  nameSet // the names in the stored sample and witnesses
+	public   nameSet // the names in the new sample, and in the rows of the queries
+	hadDoubt bool    // the stored copy has a doubt
+}
+
+// newPrivacyFilter returns nil if the stored copy has no unfiltered sample.
+func newPrivacyFilter(stored *entries, job Job) *privacyFilter {
 	if !stored.hasUnfilteredSample() {
 		return nil
 	}
-	private := privateNames{}
-	for _, name := range strings.Fields(copytable.NewFromStrings(stored.getStored).Report().Sample + " " + stored.previous.Witnesses) {
-		for _, part := range partsOf(name) {
-			private[part] = true
-		}
-	}
-	if len(private) == 0 {
-		return nil
-	}
-
+	storedSample := copytable.NewFromStrings(stored.getStored).Report().Sample
 	site := job.Names()
 	public := append(site.localParts(), site.domains(), job.Query.Domains, challengeKeys(job.Sample))
-	for _, name := range slices.Concat(public...) {
-		for _, part := range partsOf(name) {
-			delete(private, part)
-		}
+	return &privacyFilter{
+		sampled:  newNameSet(strings.Fields(storedSample + " " + stored.previous.Witnesses)),
+		public:   newNameSet(slices.Concat(public...)),
+		hadDoubt: stored.previous.Rule.Doubt != "",
 	}
-	return private
 }
 
-// occurIn reports whether a key is one of the names, or has one as its user or its domain.
-func (p privateNames) occurIn(key string) bool {
-	return slices.ContainsFunc(partsOf(key), func(part string) bool { return part != "" && p[part] })
+// mayBePrivate reports whether a stored key that the rows do not suggest must be removed.
+func (u *update) mayBePrivate(key string) bool {
+	filter := u.privacy
+	if filter == nil {
+		return false
+	}
+	isPublic := func(name string) bool { return name == "" || filter.public[name] }
+	for _, part := range partsOf(key) {
+		if filter.sampled[part] && !isPublic(part) {
+			return true
+		}
+	}
+	if !filter.hadDoubt {
+		return false
+	}
+	// An address that the server finds in a domain of the site is not private, although a pattern may be all that the rows have of it.
+	parts := copytable.Split(key, "+")
+	if parts.Domain != "" && copytable.IsPositive(u.entries.getStored(key)) {
+		return !isPublic(parts.Domain)
+	}
+	return !isPublic(parts.User) || !isPublic(parts.Domain)
 }
 
 // partsOf returns a key, its user without an extension, and its domain.

@@ -34,7 +34,7 @@ func (u *update) listProbes(choose keyChooser) error {
 // then, because the server may compare the same rows differently. The answers of a copy without stored types count as valid.
 func (u *update) haveTypesChanged() bool {
 	previous := u.entries.previous.Rule
-	return previous != nil && !u.entries.hasUnfilteredSample() && previous.ColumnTypes != u.rule.ColumnTypes
+	return previous != nil && previous.ColumnTypes != 0 && previous.ColumnTypes != u.rule.ColumnTypes
 }
 
 // hasEncodingChanged reports whether the stored answers may have been given in another encoding, as after an upgrade of Postfix.
@@ -95,7 +95,7 @@ func (u *update) addStoredProbes(memory *budget.Reservation) {
 		if u.isListed(copytable.Probe{Key: key}) {
 			continue
 		}
-		if u.private.occurIn(key) {
+		if u.mayBePrivate(key) {
 			u.entries.set(key, "")
 			continue
 		}

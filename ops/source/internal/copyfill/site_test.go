@@ -63,7 +63,7 @@ func catalog() []queryshape.CatalogTable {
 		"alias":   "source target",
 		"setting": "mode",
 	} {
-		described := queryshape.CatalogTable{Word: name, Quoted: name, Columns: map[string]queryshape.CatalogColumn{}}
+		described := queryshape.CatalogTable{Word: name, Quoted: name, Schema: "mail", Columns: map[string]queryshape.CatalogColumn{}}
 		for _, column := range strings.Fields(columns) {
 			described.Columns[column] = queryshape.CatalogColumn{Quoted: column, Type: "varchar"}
 			if strings.HasSuffix(column, "id") {

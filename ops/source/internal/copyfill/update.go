@@ -31,7 +31,7 @@ type update struct {
 	job     Job
 	entries *entries        // the stored copy, with the edits so far
 	rule    *copytable.Rule // maps a key to its probe; steps 2 and 5 may add a doubt to it
-	private privateNames    // what must be removed from a copy with an unfiltered sample; usually empty
+	privacy *privacyFilter  // nil unless the stored copy has an unfiltered sample
 
 	// words describes the rows of the job. laterRows is nil unless a lookup has seen other rows; see ask.go.
 	words     copytable.Set
@@ -64,7 +64,7 @@ func updateWith(job Job, choose keyChooser) (Result, error) {
 	u := &update{
 		job:       job,
 		entries:   stored,
-		private:   findPrivateNames(stored, job),
+		privacy:   newPrivacyFilter(stored, job),
 		rule:      job.Query.rule(job.RowsDoubt),
 		proofs:    map[uint64]uint64{},
 		templates: map[string]copytable.Answer{},

@@ -40,7 +40,7 @@ func namedAttributes(file *tablecf.File) []string {
 }
 
 // NamedTables implements conn.TableReader.
-func (c *client) NamedTables(context.Context, queryshape.Shape) ([]conn.NamedTable, error) {
+func (c *client) NamedTables(context.Context) ([]conn.NamedTable, error) {
 	base, _ := constantBase(c.file)
 	// These are useless for a sample. A server takes "*" and "+" for all attributes.
 	useless := []string{"*", "+", "objectclass", "jpegphoto", "thumbnailphoto", "photo"}

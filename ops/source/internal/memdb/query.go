@@ -44,13 +44,13 @@ func (t *table) rowsWithKey(key string) [][]string {
 	return t.index[strings.ToLower(key)]
 }
 
-// catalogOf returns the schema, the table, the name, the type and the collation of each column of some tables.
+// catalogOf returns the rows of sqltable.Language.CatalogQuery for some tables.
 func catalogOf(tables map[string]*table, names []string) [][]string {
 	var rows [][]string
 	for _, name := range names {
 		if t := tables[name]; t != nil {
 			for _, column := range t.columns {
-				rows = append(rows, []string{"mail", name, column, "varchar", t.collation})
+				rows = append(rows, []string{"mail", name, column, "varchar", t.collation, "1"})
 			}
 		}
 	}

@@ -110,13 +110,13 @@ func language() sqltable.Language {
 // A number with ZEROFILL counts as a type of its own, because the client library may drop the zeros that the server compares.
 func catalogQuery(shape queryshape.Shape) string {
 	tables := sqltable.QuoteWords(shape.Tables...)
-	selectFor := func(schema string) string {
-		return `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, IF(COLUMN_TYPE LIKE '%zerofill', COLUMN_TYPE, DATA_TYPE), COLLATION_NAME
-			FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ` + schema + ` AND LOWER(TABLE_NAME) IN (` + tables + `)`
+	selectFor := func(schema, isDefault string) string {
+		return `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, IF(COLUMN_TYPE LIKE '%zerofill', COLUMN_TYPE, DATA_TYPE), COLLATION_NAME, ` +
+			isDefault + ` FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ` + schema + ` AND LOWER(TABLE_NAME) IN (` + tables + `)`
 	}
-	selects := []string{selectFor("DATABASE()")}
+	selects := []string{selectFor("DATABASE()", "1")}
 	for _, schema := range shape.Schemas {
-		selects = append(selects, selectFor(sqltable.QuoteWords(schema)))
+		selects = append(selects, selectFor(sqltable.QuoteWords(schema), "0"))
 	}
 	return strings.Join(selects, " UNION ")
 }

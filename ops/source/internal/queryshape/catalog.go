@@ -14,6 +14,10 @@ type CatalogTable struct {
 	Word    string                   // the name in lower case
 	Quoted  string                   // the name with its schema, as a statement has it
 	Columns map[string]CatalogColumn // by the name in lower case
+
+	// Schema is MySQL's database, or PostgreSQL's schema. NeedsSchema says that the name alone does not refer to this table.
+	Schema      string
+	NeedsSchema bool
 }
 
 // A CatalogColumn is a column that the account may read.

@@ -72,7 +72,7 @@ func (a *analysis) addGroup(items []*sqltree.Source, within *scope) {
 	}
 }
 
-// addTable describes the table with a name. If several schemas have one, the result covers them all.
+// addTable describes the table with a name. If several differ only in case, the result covers them all.
 func (a *analysis) addTable(name []sqltree.Token, within *scope) relation {
 	word := name[len(name)-1].Text
 	if defined, isDefined := within.commonTable(word); isDefined && len(name) == 1 {
@@ -82,7 +82,7 @@ func (a *analysis) addTable(name []sqltree.Token, within *scope) relation {
 	var tables []*tableUse
 	described := relation{isUnordered: true}
 	for i := range a.catalog {
-		if a.catalog[i].Word == word {
+		if newTableName(name).mayMean(a.catalog[i]) {
 			table := &tableUse{CatalogTable: &a.catalog[i]}
 			tables = append(tables, table)
 			described.columns = append(described.columns, table.relation().columns...)

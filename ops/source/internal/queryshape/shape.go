@@ -36,9 +36,10 @@ type Shape struct {
 	// HasKeyInDN says that the base of an LDAP search depends on the key. A domain outside ASCII is usually a syntax error there.
 	HasKeyInDN bool
 
-	marked string // the text, with a mark for each placeholder
-	sql    parsedSQL
-	search parsedSearch
+	marked     string // the text, with a mark for each placeholder
+	tableNames []tableName
+	sql        parsedSQL
+	search     parsedSearch
 }
 
 type parsedSQL struct {
@@ -83,11 +84,10 @@ func shapeOfSQL(marked string, dialect Dialect, sqlMode string) Shape {
 
 	shape.sql.tree, shape.sql.err = sqltree.Parse(marked, syntax)
 	if shape.sql.err != nil {
-		// Any word may then be a table, or a column of the result.
-		shape.Tables = shape.sql.words()
-		shape.Returned = shape.sql.words()
+		shape.noteTables(scanTableNames(marked, dialect))
+		shape.Returned = shape.sql.words() // Any word may be a column of the result.
 	} else {
-		shape.noteTables()
+		shape.noteTables(parsedTableNames(shape.sql.tree))
 		shape.Returned = namesReturnedBy(shape.sql.tree.Statements...)
 	}
 	shape.HasSecretValues = slices.ContainsFunc(shape.Returned, IsSecret)
@@ -117,15 +117,26 @@ func (s *Shape) noteQuotes() {
 	}
 }
 
-func (s *Shape) noteTables() {
-	for _, source := range s.sql.tree.Sources {
-		for i, part := range source.Table {
-			s.Tables = append(s.Tables, part.Text)
-			if i < len(source.Table)-1 {
-				s.Schemas = append(s.Schemas, part.Spelling)
-			}
+// noteTables sets tableNames, Tables and Schemas.
+func (s *Shape) noteTables(names []tableName) {
+	s.tableNames = names
+	for _, name := range names {
+		if name.schema != "" {
+			s.Tables = append(s.Tables, strings.ToLower(name.schema))
+			s.Schemas = append(s.Schemas, name.schema)
+		}
+		s.Tables = append(s.Tables, name.table)
+	}
+}
+
+func parsedTableNames(tree *sqltree.Tree) []tableName {
+	var names []tableName
+	for _, source := range tree.Sources {
+		if source.Table != nil {
+			names = append(names, newTableName(source.Table))
 		}
 	}
+	return names
 }
 
 // Words returns the distinct keywords and names of a query, in their order and in lower case. It only splits the text, so it also works for

@@ -20,7 +20,7 @@ func catalogFor(shape queryshape.Shape) []queryshape.CatalogTable {
 	}
 	var catalog []queryshape.CatalogTable
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
-		table := queryshape.CatalogTable{Word: name, Quoted: name, Columns: map[string]queryshape.CatalogColumn{}}
+		table := queryshape.CatalogTable{Word: name, Quoted: name, Schema: "mail", Columns: map[string]queryshape.CatalogColumn{}}
 		for description := range strings.FieldsSeq(tables[name]) {
 			column, rest, hasType := strings.Cut(description, ":")
 			if !hasType {

@@ -239,7 +239,8 @@ func TestCopies_NewPlanAfterFailure(t *testing.T) {
 		s.server.Intercept(nil)
 		s.server.TakeUsage()
 		s.round()
-		if usage := s.server.TakeUsage(); usage.Count("DESCRIBE alias") != 1 {
+		usage := s.server.TakeUsage()
+		if forPlan := usage.Count("DESCRIBE alias") - usage.Count(sampleText); forPlan != 1 { // A sample asks the catalog too.
 			s.Errorf("the queries are %q", usage.Queries)
 		}
 	})

@@ -8,8 +8,8 @@ package reader
 // it has the columns goto and address of the first rows of alias. The names come from the words of the query, and not from its analysis,
 // because the challenge is there to catch a mistake in that analysis.
 //
-// The database belongs to somebody else, and the server may log each key. So the sample has no column that the query does not name, and
-// no secret even if the query names it.
+// The database belongs to somebody else, and the server may log each key. So the sample has no table or column that the query does not
+// name, and no secret even if the query names it.
 
 import (
 	"context"
@@ -56,7 +56,7 @@ func (a *attempt) readSample(ctx context.Context, t *task) ([]copyfill.SampleTab
 	reader := a.connection.Table(t.work(a.connection))
 	var tables []conn.NamedTable
 	err := a.tryAlone(ctx, func(ctx context.Context) (err error) {
-		tables, err = reader.NamedTables(ctx, t.query.Shape)
+		tables, err = reader.NamedTables(ctx)
 		return err
 	})
 	if err != nil {

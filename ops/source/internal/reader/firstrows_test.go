@@ -51,6 +51,19 @@ func TestSample_OnlyNamedColumns(t *testing.T) {
 	})
 }
 
+// TestSample_OnlyNamedTables ensures that the reader does not read a table because the query has a column of that name.
+func TestSample_OnlyNamedTables(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.server.Put("domain", "private.example 1")
+		s.files = map[string]string{"domains": "query = SELECT 1 FROM mailbox, twin WHERE domain = name AND address = '%s'"}
+		s.fill()
+		usage := s.server.TakeUsage()
+		if usage.Count("private") > 0 || usage.Count("`mail`.`domain`") > 0 || usage.Count(sampleText) != 2 {
+			s.Errorf("the server has got %q", usage.Queries)
+		}
+	})
+}
+
 // TestSample_SlowTable ensures that a slow sample is aborted, and that no other query shares its transaction, and so its locks.
 func TestSample_SlowTable(t *testing.T) {
 	simulate(t, func(s *site) {

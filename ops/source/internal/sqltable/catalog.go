@@ -1,7 +1,7 @@
 package sqltable
 
-// The server's catalog says which words of a query are tables and columns. It lists only the columns that the account may read, and the
-// query can use no others.
+// The server's catalog describes the tables that a query names, and their columns. It lists only the columns that the account may read,
+// and the query can use no others.
 
 import (
 	"context"
@@ -28,21 +28,26 @@ func (r *Reader) Plan(ctx context.Context, shape queryshape.Shape) (queryshape.P
 	return shape.PlanSQL(catalog), nil
 }
 
-// readCatalog returns the tables that a query may read, sorted by name.
+// readCatalog returns the tables that a query names, sorted by name.
 func (r *Reader) readCatalog(ctx context.Context, shape queryshape.Shape) ([]queryshape.CatalogTable, error) {
 	if len(shape.Tables) == 0 {
 		return nil, nil
 	}
-	byName := map[string]queryshape.CatalogTable{}
+	byName := map[string]*queryshape.CatalogTable{}
 	err := r.rows(ctx, r.Language.CatalogQuery(shape), func(row [][]byte) error {
 		schema, table, column, columnType, collation := row[0], row[1], row[2], row[3], row[4]
 		name := r.quoteName(schema) + "." + r.quoteName(table)
-		if _, isKnown := byName[name]; !isKnown {
-			byName[name] = queryshape.CatalogTable{
-				Word:    strings.ToLower(string(table)),
-				Quoted:  name,
-				Columns: map[string]queryshape.CatalogColumn{},
+		if byName[name] == nil {
+			byName[name] = &queryshape.CatalogTable{
+				Word:        strings.ToLower(string(table)),
+				Quoted:      name,
+				Columns:     map[string]queryshape.CatalogColumn{},
+				Schema:      string(schema),
+				NeedsSchema: true,
 			}
+		}
+		if isInDefaultSchema := string(row[5]) == "1"; isInDefaultSchema {
+			byName[name].NeedsSchema = false
 		}
 		word := strings.ToLower(string(column))
 		described := queryshape.CatalogColumn{
@@ -63,7 +68,9 @@ func (r *Reader) readCatalog(ctx context.Context, shape queryshape.Shape) ([]que
 
 	var tables []queryshape.CatalogTable
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		tables = append(tables, byName[name])
+		if table := *byName[name]; shape.NamesTable(table) {
+			tables = append(tables, table)
+		}
 	}
 	return tables, nil
 }

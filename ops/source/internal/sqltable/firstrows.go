@@ -1,8 +1,8 @@
 package sqltable
 
-// A challenge (package copyfill) needs keys that do not depend on the analysis of the query. So this file takes the words of the query's
-// text, and reads the first rows of the tables and columns that have such a name. It reads no other column, because its values would become
-// keys, which the server may log.
+// A challenge (package copyfill) needs keys that do not depend on the analysis of the query. So this file only scans the query's text. It
+// reads the first rows of the tables that stand after FROM or JOIN, and of those only the columns whose names occur in the text. It reads
+// nothing else, because the values would become keys, which the server may log.
 
 import (
 	"context"
@@ -19,9 +19,9 @@ import (
 var typeWithoutAddresses = regexp.MustCompile(`^(mediumblob|longblob|bytea|bool|interval|date.*|time.*)$`)
 
 // NamedTables implements conn.TableReader.
-func (r *Reader) NamedTables(ctx context.Context, shape queryshape.Shape) ([]conn.NamedTable, error) {
+func (r *Reader) NamedTables(ctx context.Context) ([]conn.NamedTable, error) {
 	words := queryshape.Words(r.Lookup, r.Language.Dialect)
-	catalog, err := r.readCatalog(ctx, queryshape.Shape{Tables: words, Schemas: shape.Schemas})
+	catalog, err := r.readCatalog(ctx, queryshape.ScanTables(r.Lookup, r.Language.Dialect))
 	if err != nil {
 		return nil, err
 	}

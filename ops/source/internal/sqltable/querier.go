@@ -39,7 +39,8 @@ type Language struct {
 	NameQuote string // encloses the name of a table or a column
 
 	// CatalogQuery returns a query for the schema, the table, the name, the type and the collation of each column that a lookup may use.
-	// queryshape.CatalogColumn describes the last two.
+	// queryshape.CatalogColumn describes the last two. A sixth result is 1 if the table's name needs no schema. A column may be
+	// repeated, and then one such row is enough.
 	CatalogQuery func(shape queryshape.Shape) string
 
 	// AccentTest has two expressions: the collation of a column named k, and 1 if "e" equals "é" in that collation.
