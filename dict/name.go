@@ -8,6 +8,15 @@ const RaftType = "raft"
 // TokenTable is the raft table with the tokens of the API. Only operators may use it.
 const TokenTable = "postraft.tokens"
 
+// DeferTable is the name of the defer lookup, which package stale explains. Postfix opens it like a raft table, but it is answered from code
+// and has no entries. No raft table can be created under this name.
+const DeferTable = "postraft.defer"
+
+// IsDeferLookup reports whether the maptype:mapname of a table, with or without "proxy:", is that of the defer lookup.
+func IsDeferLookup(table string) bool {
+	return TrimProxy(table) == RaftType+":"+DeferTable
+}
+
 // IsReserved reports whether a raft table belongs to postraft itself. Postfix and the holders of tokens never see such a table.
 func IsReserved(table string) bool {
 	return table == TokenTable

@@ -97,8 +97,11 @@ func (a *Approval) addFile(path string, depth int) {
 	}
 }
 
-// Allows reports whether a table is approved. The table is a maptype:mapname without "proxy:".
+// Allows reports whether a table is approved. The table is a maptype:mapname without "proxy:". The defer lookup is always approved.
 func (a *Approval) Allows(table string) bool {
+	if table == dict.RaftType+":"+dict.DeferTable {
+		return true
+	}
 	if raft, isRaft := strings.CutPrefix(table, dict.RaftType+":"); a == nil || isRaft && dict.IsReserved(raft) {
 		return false
 	}

@@ -102,7 +102,7 @@ func (s *session) lookup(r *request, mode nonblock.Mode) (wire.Reply, error) {
 		r.backendReply = reply
 		r.hasBackendReply = true
 	}
-	if r.backendReply.Status == wire.NoKey && !r.usesCache() {
+	if r.backendReply.Status == wire.NoKey && !r.usesCache() && !r.table.isMissFinal {
 		return s.checkMiss(r, mode)
 	}
 	return r.backendReply, nil

@@ -67,6 +67,9 @@ type Config struct {
 	// CachePeers carries a deletion in a cache to the other relays. It may be nil.
 	CachePeers CachePeers
 
+	// Domains answers the defer lookup; see deferlookup.go. If it is nil, that lookup finds nothing.
+	Domains DomainChecker
+
 	// Mailboxes answers lag queries; see lagquery.go. If it is nil, they find every address.
 	Mailboxes MailboxChecker
 

@@ -21,6 +21,9 @@ type table struct {
 	isInvalid bool // name is not a valid table name
 	isDenied  bool // the table is not approved, or needs a Passthrough that the service lacks
 
+	// isMissFinal says that "not found" needs no check, because the backend has already considered outdated tables.
+	isMissFinal bool
+
 	backend  backend
 	local    *raftTable  // the entries on this node; nil if the stock proxymap(8) answers
 	cache    *cacheTable // replaces backend for verify(8) and postscreen(8); nil unless this is a raft table of the write service
@@ -97,6 +100,9 @@ func (o *openTables) resolve(name string) (*table, error) {
 	}
 	if raftName, isLagQuery := strings.CutPrefix(name, LagQueryPrefix); isLagQuery {
 		return o.newLagQuery(name, raftName), nil
+	}
+	if dict.IsDeferLookup(name) {
+		return &table{name: name, backend: deferLookup{session: o.session}, isMissFinal: true}, nil
 	}
 	raftName, isRaft := o.aliases.resolve(parsed)
 	if !isRaft {

@@ -121,6 +121,7 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 	server := proxy.New(proxy.Config{
 		Tables:           tables,
 		Misses:           tables,
+		Domains:          tables,
 		Catalog:          tables,
 		Caches:           caches,
 		PatternsFile:     filepath.Join(s.runDir(), proxy.PatternsFile),

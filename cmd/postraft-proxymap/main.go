@@ -21,15 +21,18 @@ import (
 	"path/filepath"
 
 	"postraft/cmd/internal/postfixhelp"
+	"postraft/dict"
 	"postraft/proxy/master"
 )
 
 // version is set by the linker.
 var version = "unknown"
 
-// usage is the first part of the output of --help.
+// usage is the first part of the output of --help. It must name the defer lookup, because "postraft adopt" learns from that whether the
+// installed front end can answer it.
 const usage = `postraft_proxymap connects Postfix to the postraft agent on this host. master(8)
-runs it in place of proxymap(8), so do not start it by hand.
+runs it in place of proxymap(8), so do not start it by hand. It serves
+the tables proxy:raft:NAME, and the lookup proxy:raft:` + dict.DeferTable + `.
 
 Options, besides those of all Postfix daemons:
   -n NAME                the service: proxymap reads, and proxywrite also writes

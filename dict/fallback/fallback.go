@@ -156,8 +156,8 @@ func (c Copies) Resolving(tables Tables) Tables {
 	return resolvingTables{copies: c, tables: tables}
 }
 
-// storedIn returns the copy that a raft table holds.
-func (c Copies) storedIn(table string) (found Copy, isCopy bool) {
+// StoredIn returns the copy that a raft table holds.
+func (c Copies) StoredIn(table string) (found Copy, isCopy bool) {
 	for _, candidate := range c {
 		if candidate.Table == table {
 			return candidate, true
@@ -173,7 +173,7 @@ type resolvingTables struct {
 
 // Lookup implements stale.Tables.
 func (r resolvingTables) Lookup(table string, key []byte) (value []byte, found bool, err error) {
-	c, isCopy := r.copies.storedIn(table)
+	c, isCopy := r.copies.StoredIn(table)
 	if !isCopy {
 		return r.tables.Lookup(table, key)
 	}
@@ -183,7 +183,7 @@ func (r resolvingTables) Lookup(table string, key []byte) (value []byte, found b
 
 // Entries implements stale.Lister. For a copy, it yields the stored keys that have a value.
 func (r resolvingTables) Entries(table string) iter.Seq2[[]byte, []byte] {
-	if _, isCopy := r.copies.storedIn(table); !isCopy {
+	if _, isCopy := r.copies.StoredIn(table); !isCopy {
 		return r.tables.Entries(table)
 	}
 	return func(yield func(key, value []byte) bool) {

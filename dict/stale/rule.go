@@ -14,6 +14,8 @@
 // Two other searches can decide about a recipient: that of an access table (access.go), and that of the aliases where smtpd(8) does not
 // validate the recipient (unlisted.go). A table that lacks only a few known addresses defers only those (edits.go).
 //
+// An unknown domain cannot be deferred in this way, and has a lookup of its own (domains.go).
+//
 // A Rule says which miss that is in one Postfix instance. The agent derives it from main.cf and master.cf. It is plain data, so that
 // the front end can apply a stored rule while the agent is down. The JSON names must therefore not change.
 package stale
@@ -77,6 +79,9 @@ type Rule struct {
 	// Gaps names the settings because of which Postfix rejects unknown recipients in spite of the rule, such as relay_recipient_maps. They
 	// are only reported, and affect no lookup.
 	Gaps []string `json:"gaps,omitempty"`
+
+	// Domains is for the defer lookup (domains.go). It is stored apart from the rule, and is nil in a stored rule that lacks it.
+	Domains *Domains `json:"-"`
 
 	// These have the tables whose entries make a recipient or a domain valid, by Miss.Table. They are not stored.
 	RecipientTables []string `json:"-"`

@@ -3,8 +3,8 @@ package standby
 // After a downgrade, the front end of the previous release must be able to read the standby copy. It refuses a JSON value with fields that
 // it does not know, but it ignores whatever follows the values that it knows. So new settings are appended as another value:
 //
-//	in the base           the head, the whole rules, the serverSettings
-//	in a journal record   the Settings, the serverSettings
+//	in the base           the head, the whole rules, the serverSettings, the domainSettings
+//	in a journal record   the Settings, the serverSettings, the domainSettings
 //
 // What follows the head is called the appendix. A stored copy may end after any of these values.
 
@@ -27,32 +27,49 @@ type serverSettings struct {
 	DeletedDomains fallback.DeletedDomains `json:"deleted_domains,omitempty"`
 }
 
-// encodeServerSettings returns nil if there are none.
-func (s *Settings) encodeServerSettings() []byte {
-	if len(s.Originals) == 0 && len(s.DeletedDomains) == 0 {
-		return nil
-	}
-	return wire.JSON(serverSettings{Originals: s.Originals, DeletedDomains: s.DeletedDomains})
+// domainSettings is the stored form of what the defer lookup needs.
+type domainSettings struct {
+	Domains    map[string]*stale.Domains `json:"domains,omitempty"` // of each rule that has them
+	NewDomains stale.NewDomains          `json:"new_domains,omitempty"`
 }
 
-// decodeServerSettings reads the next value, if there is one.
-func (s *Settings) decodeServerSettings(in *json.Decoder) error {
-	var stored serverSettings
-	if err := in.Decode(&stored); err != nil && !errors.Is(err, io.EOF) {
+// encodeAppended returns the values that follow the rules.
+func (s *Settings) encodeAppended() []byte {
+	servers := serverSettings{Originals: s.Originals, DeletedDomains: s.DeletedDomains}
+	domains := domainSettings{Domains: map[string]*stale.Domains{}, NewDomains: s.NewDomains}
+	for dir, rule := range s.Rules {
+		if rule.Domains != nil {
+			domains.Domains[dir] = rule.Domains
+		}
+	}
+	return slices.Concat(wire.JSON(servers), wire.JSON(domains))
+}
+
+// decodeAppended reads the values that follow the rules, as far as they are stored.
+func (s *Settings) decodeAppended(in *json.Decoder) error {
+	var servers serverSettings
+	if err := in.Decode(&servers); err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	s.Originals = stored.Originals
-	s.DeletedDomains = stored.DeletedDomains
+	s.Originals = servers.Originals
+	s.DeletedDomains = servers.DeletedDomains
+
+	var domains domainSettings
+	if err := in.Decode(&domains); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	s.NewDomains = domains.NewDomains
+	for dir, rule := range s.Rules {
+		if rule != nil {
+			rule.Domains = domains.Domains[dir]
+		}
+	}
 	return nil
 }
 
 // splitOffAppendix reduces the rules in the head to the fields that the head may have, and returns the appendix.
 func (h *head) splitOffAppendix() snapshot.Appendix {
-	servers := h.Settings.encodeServerSettings()
-	if len(h.Settings.Rules) == 0 && servers == nil {
-		return nil
-	}
-	appendix := slices.Concat(wire.JSON(h.Settings.Rules), servers)
+	appendix := slices.Concat(wire.JSON(h.Settings.Rules), h.Settings.encodeAppended())
 	reduced := map[string]*stale.Rule{}
 	for dir, rule := range h.Settings.Rules {
 		reduced[dir] = &stale.Rule{Deciders: rule.Deciders, NoUTF8: rule.NoUTF8}
@@ -73,11 +90,11 @@ func (h *head) mergeAppendix(appendix io.Reader) error {
 		return err
 	}
 	h.Settings.Rules = whole
-	return h.Settings.decodeServerSettings(in)
+	return h.Settings.decodeAppended(in)
 }
 
 func encodeJournalSettings(settings Settings) []byte {
-	return slices.Concat(wire.JSON(settings), settings.encodeServerSettings())
+	return slices.Concat(wire.JSON(settings), settings.encodeAppended())
 }
 
 func decodeJournalSettings(encoded []byte) (Settings, error) {
@@ -87,7 +104,7 @@ func decodeJournalSettings(encoded []byte) (Settings, error) {
 	if err := in.Decode(&settings); err != nil {
 		return Settings{}, err
 	}
-	if err := settings.decodeServerSettings(in); err != nil {
+	if err := settings.decodeAppended(in); err != nil {
 		return Settings{}, err
 	}
 	return settings, nil

@@ -69,3 +69,28 @@ func TestWriter_ServerSettings(t *testing.T) {
 		}
 	}
 }
+
+// TestWriter_DomainSettings ensures that the base and the journal keep what the defer lookup needs, outside the JSON value of the other
+// settings.
+func TestWriter_DomainSettings(t *testing.T) {
+	dir := t.TempDir()
+	writer := standby.NewWriter(dir)
+	rules := map[string]*stale.Rule{"/etc/postfix": {Domains: &stale.Domains{Served: []stale.DomainPattern{{RaftTable: "domains"}}}}}
+	added := stale.NewDomains{"domains": {"new.test": time.Unix(1_000_000, 0).UTC()}}
+	for _, settings := range []standby.Settings{
+		{Rules: rules},
+		{Rules: rules, NewDomains: added},
+		{Rules: map[string]*stale.Rule{"/etc/postfix": {Domains: &stale.Domains{}}}},
+	} {
+		if err := writer.Write(&standby.Copy{Settings: settings, State: state.New(1, 1, map[string]*table.Table{})}); err != nil {
+			t.Fatal(err)
+		}
+		loaded, err := standby.Load(dir)
+		if err != nil || !reflect.DeepEqual(loaded.Settings, settings) {
+			t.Fatalf("got %+v, %v, want %+v", loaded, err, settings)
+		}
+		if encoded, err := json.Marshal(settings); err != nil || string(encoded) != `{"rules":{"/etc/postfix":{}}}` {
+			t.Errorf("the previous release would read %s, %v", encoded, err)
+		}
+	}
+}

@@ -44,6 +44,7 @@ type Settings struct {
 	// These are stored separately, because a reader refuses fields that it does not know. See appendix.go.
 	Originals      fallback.Originals      `json:"-"`
 	DeletedDomains fallback.DeletedDomains `json:"-"`
+	NewDomains     stale.NewDomains        `json:"-"`
 }
 
 // head is the first frame of the file. A reader refuses fields that it does not know.

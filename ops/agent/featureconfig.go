@@ -58,6 +58,7 @@ func newStalenessGuard(core *agent, databases *database.Manager) *staleness.Guar
 		Fallbacks:       databases.Fallbacks().Copies,
 		IsLoginRefused:  databases.Fallbacks().IsAnyLoginRefused,
 		Policy:          func() staleness.Policy { return staleness.Policy(core.reloadable().StaleRecipients) },
+		PreviousRun:     standbycopy.PreviousRun(core.fixed.Node.DataDir),
 	})
 }
 

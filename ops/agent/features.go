@@ -85,6 +85,7 @@ func (f *features) attachNode() {
 
 func (f *features) extendProxy(proxyConfig *proxy.Config) {
 	proxyConfig.Misses = f.staleness
+	proxyConfig.Domains = f.staleness
 	proxyConfig.Catalog = f.databases.Fallbacks()
 	proxyConfig.Mailboxes = f.mirrors
 	proxyConfig.Tables = f.caches

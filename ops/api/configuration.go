@@ -16,6 +16,9 @@ type AgentConfiguration struct {
 	// HasFallbacks says that the agent supports fallback copies. Every agent sets it, because clients test it.
 	HasFallbacks bool `json:"has_fallbacks,omitempty"`
 
+	// HasDeferLookup says that the agent can answer the lookup proxy:raft:postraft.defer.
+	HasDeferLookup bool `json:"has_defer_lookup,omitempty"`
+
 	// StaleRecipients is the value of the setting stale_recipients: "defer" or "reject". It is empty if the agent does not report it.
 	StaleRecipients string `json:"stale_recipients,omitempty"`
 

@@ -5,7 +5,9 @@ import (
 	"strconv"
 	"strings"
 
+	"postraft/dict"
 	"postraft/dict/mailaddr"
+	"postraft/dict/stale"
 	"postraft/ops/route/internal/smtp"
 )
 
@@ -15,6 +17,9 @@ const accessMapsFeature = "smtpd_access_maps"
 // checkAddressAccess searches an access(5) table for user@domain, then for the domain and its parents, and then for
 // user@ (check_mail_access).
 func (c *checker) checkAddressAccess(r rule, resolved resolvedAddress) verdict {
+	if dict.IsDeferLookup(r.Argument) {
+		return c.checkDeferLookup(r, resolved)
+	}
 	localPart, domain := mailaddr.Split(resolved.address)
 	keys := keySequence(
 		localPartKeys(c.config, localPart, "@"+domain),
@@ -28,6 +33,19 @@ func (c *checker) checkAddressAccess(r rule, resolved resolvedAddress) verdict {
 		return dunno
 	}
 	return v
+}
+
+// checkDeferLookup makes the defer lookup, which is named like a raft table but has no entries.
+func (c *checker) checkDeferLookup(r rule, resolved resolvedAddress) verdict {
+	if c.searcher.requireUsableTable(r.list.Parameter, r.Argument) != nil {
+		return c.accessTableFailed(r)
+	}
+	mayHaveMissed := c.searcher.mayHaveMissedDomain
+	if mayHaveMissed == nil || !mayHaveMissed(resolved.address) {
+		return dunno
+	}
+	c.explain(r.scope, "The domain is new on this relay, or may be missing from a stale table, so a rejection would be temporary.")
+	return c.applyAction(r.scope, parseAccessAction(stale.DeferAction))
 }
 
 // checkAccess searches the table of a check_*_access restriction, and applies the action of the first matching key.

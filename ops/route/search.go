@@ -72,6 +72,8 @@ type searcher struct {
 	exists        conf.ExistsFunc
 	tableProblems map[conf.TableUse]*conf.Problem // caches the results of tableProblem
 	ignoreFaults  bool                            // see Tracer.TraceTables
+
+	mayHaveMissedDomain func(recipient string) bool // see Tracer
 }
 
 // find tries each key in every table before it moves on to the next key, and returns the first match. Its error either

@@ -130,6 +130,12 @@ func TestTrace_RelayControl(t *testing.T) {
 			want:   rejected("554 5.7.1 <x@far.test>: Relay access denied").skipping("an entry for the name of the client"),
 		},
 		{
+			name:   "the defer lookup of a healthy relay",
+			params: params{"smtpd_relay_restrictions": "check_recipient_access proxy:raft:postraft.defer, reject_unauth_destination"},
+			to:     "x@far.test",
+			want:   rejected("554 5.7.1 <x@far.test>: Relay access denied"),
+		},
+		{
 			name:   "defer_unauth_destination",
 			params: params{"smtpd_relay_restrictions": "defer_unauth_destination"},
 			to:     "x@far.test",

@@ -44,6 +44,10 @@ type Tracer struct {
 	// If Foreign is nil, every address is followed.
 	Foreign func(address string) bool
 
+	// MayHaveMissedDomain answers the defer lookup (package stale) for a recipient. If it is nil, that lookup finds nothing, as on a relay
+	// whose lists of domains are current.
+	MayHaveMissedDomain func(recipient string) bool
+
 	lists      map[listID]*listIndex // see WithListCache; if it is nil, each trace has its own
 	tablesOnly bool                  // see TraceTables
 }
@@ -254,6 +258,8 @@ func (t *trace) daemon(service *conf.Service) *services {
 		exists:        t.tracer.Exists,
 		tableProblems: make(map[conf.TableUse]*conf.Problem),
 		ignoreFaults:  t.tracer.tablesOnly,
+
+		mayHaveMissedDomain: t.tracer.MayHaveMissedDomain,
 	}
 	s.lists = &listMatcher{
 		recorder: t.recorder,

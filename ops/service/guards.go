@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"postraft/dict"
 	"postraft/dict/base/plural"
 	"postraft/ops/api"
 	"postraft/ops/tables"
@@ -29,6 +30,7 @@ type inspection struct {
 func standardGuards() []guard {
 	return []guard{
 		guardTenant,
+		guardDeferName,
 		guardLocalTargets,
 		guardSourceOwnership,
 		guardFileOwnership,
@@ -45,6 +47,21 @@ func (r *inspection) eachTable(check func(table *tables.TableChange) error) erro
 		}
 	}
 	return nil
+}
+
+// guardDeferName refuses to create a table under the name of the defer lookup, because Postfix would never see its entries. A snapshot
+// file may be older than that rule, and must still be restored whole.
+func guardDeferName(r *inspection) error {
+	if r.plan.IsSnapshotRestore() {
+		return nil
+	}
+	return r.eachTable(func(table *tables.TableChange) error {
+		if table.Creates && table.Name == dict.DeferTable {
+			return api.Errorf(api.Usage, "the name %s is reserved for the lookup that defers mail for new domains", table.Name).
+				Advise("choose another name")
+		}
+		return nil
+	})
 }
 
 // guardSourceOwnership refuses a change that the next sync of its table would overwrite. Notes and temporary values survive that.

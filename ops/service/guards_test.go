@@ -91,6 +91,7 @@ func permanentChanges(ctx context.Context, s *Service) map[string]func() error {
 		"an apply keeps an edit":              apply("a 2\nb 3\n"),
 		"an apply reverts an edit":            apply("a 3\nb 1\n"),
 		"an import changes a third":           replace(operator, "aliases", "a@other.test", "y", "b@other.test", x, "c@other.test", x),
+		"an import under a reserved name":     replace(operator, "postraft.defer", "a", "1"),
 		"an import deletes all":               replace(operator, "aliases"),
 		"an import adds an empty value":       replace(operator, "domains", "other.test", ""),
 	}

@@ -12,6 +12,8 @@
 // (cluster.Outage), and its source or watched file, if any, has delivered since the last interruption (package sourcesync). No timer makes
 // a table current. But while Postfix gets the answers for a table from an SQL or LDAP server, its staleness has no effect.
 //
+// Guard.MayHaveMissedDomain answers the defer lookup, which keeps Postfix from rejecting a new domain (domains.go).
+//
 // Guard.CheckMiss applies the rule to Postfix's lookups. The rules are derived in the background (plans.go), so a lookup never waits for
 // Postfix's files. status.go tells the operator. The rule also defers the recipients that an unmerged edit adds (edits.go).
 package staleness
@@ -32,6 +34,7 @@ import (
 	"postraft/ops/relays/mta"
 	"postraft/ops/route/conf"
 	"postraft/ops/staleness/forecast"
+	"postraft/ops/staleness/newdomains"
 	"postraft/ops/staleness/stalerule"
 )
 
@@ -79,6 +82,9 @@ type Config struct {
 
 	// Policy returns the current setting.
 	Policy func() Policy
+
+	// PreviousRun may be zero.
+	PreviousRun PreviousRun
 }
 
 // A Guard serves one node. It is safe for concurrent use.
@@ -91,6 +97,8 @@ type Guard struct {
 	members   instanceCache[stale.Targets]
 	forecasts instanceCache[forecast.Forecast]
 	prepareCh chan prepareRequest
+
+	newDomains atomic.Pointer[newdomains.Tracker] // nil until UpdateNewDomains has begun to track them
 }
 
 // New returns a Guard, which has no rules until Run is called.

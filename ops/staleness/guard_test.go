@@ -62,6 +62,12 @@ func startRelay(t testing.TB, dir string, policy staleness.Policy) *relay {
 	r := &relay{Node: opstest.NewNode(t, nil)}
 	r.imports.Store(new([]api.StaleTable))
 	opstest.Import(t, r.Node, "aliases", opstest.Pairs("alias.test", "x"))
+	r.startGuard(t, dir, policy, staleness.PreviousRun{})
+	return r
+}
+
+// startGuard gives the relay a new guard, and waits until that has read main.cf.
+func (r *relay) startGuard(t testing.TB, dir string, policy staleness.Policy, previous staleness.PreviousRun) {
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: dir})
 	r.guard = staleness.New(staleness.Config{
@@ -70,9 +76,11 @@ func startRelay(t testing.TB, dir string, policy staleness.Policy) *relay {
 		StaleImports: func() []api.StaleTable { return *r.imports.Load() },
 		Mirrors:      func() map[string]string { return nil },
 		Policy:       func() staleness.Policy { return policy },
+		PreviousRun:  previous,
 	})
+	guard := r.guard
 	var running sync.WaitGroup
-	running.Go(func() { r.guard.Run(t.Context()) })
+	running.Go(func() { guard.Run(t.Context()) })
 	t.Cleanup(running.Wait)
 
 	r.guard.Prepare(t.Context(), staleness.OwnSockets)
@@ -82,7 +90,6 @@ func startRelay(t testing.TB, dir string, policy staleness.Policy) *relay {
 		}
 		return nil
 	})
-	return r
 }
 
 func siteConfig(t testing.TB) string {

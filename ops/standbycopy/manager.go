@@ -137,6 +137,7 @@ func (s *agentSource) Current() *standby.Copy {
 			Fallbacks:      s.config.Fallbacks.Copies(),
 			Originals:      s.config.Fallbacks.Originals(),
 			DeletedDomains: s.config.Fallbacks.UpdateDeletedDomains(),
+			NewDomains:     s.config.Staleness.UpdateNewDomains(state),
 			Rules:          s.config.Staleness.Rules(),
 		},
 		State:     state,

@@ -11,6 +11,7 @@ import (
 
 	"postraft/dict/stale"
 	"postraft/fsm/standby"
+	"postraft/ops/staleness"
 )
 
 // A previousCopy has what is still needed of earlier copies.
@@ -44,6 +45,21 @@ func readPrevious(dataDir string) *previousCopy {
 	previous.index = summary.Index
 	previous.tables = summary.Tables
 	return previous
+}
+
+// PreviousRun returns what the copy in a data directory says about new domains. An unreadable copy says nothing.
+func PreviousRun(dataDir string) staleness.PreviousRun {
+	file, err := standby.Open(dataDir)
+	if err != nil {
+		return staleness.PreviousRun{}
+	}
+	defer file.Close()
+
+	summary, err := file.Summary()
+	if err != nil {
+		return staleness.PreviousRun{}
+	}
+	return staleness.PreviousRun{NewDomains: summary.NewDomains, Index: summary.Index}
 }
 
 // successor returns the copy to write for the agent's current settings and tables, or nil if the file must stay as it is. It updates p:

@@ -121,6 +121,11 @@ func (p *Plan) IsApply() bool {
 	return p.way == fsm.WayApply
 }
 
+// IsSnapshotRestore reports whether the change restores the tables of a snapshot file.
+func (p *Plan) IsSnapshotRestore() bool {
+	return p.way == fsm.WaySnapshot
+}
+
 // Imported returns the number of entries in an import, including those that do not change. It is 0 for other operations.
 func (p *Plan) Imported() int {
 	return p.result.Import.Imported()

@@ -92,7 +92,7 @@ func (r *mailRelay) send(to, code string) error {
 func (r *mailRelay) wantOutage() {
 	r.t.Helper()
 	kit.Must(r.t, errors.Join(r.send("ann@example.com", "250"), r.send("ann+x@twin.example", "451"), r.send("ann@twin.example", "250"),
-		r.send("nobody@example.com", "451")))
+		r.send("nobody@example.com", "451"), r.send("a@departed.test", "450")))
 }
 
 // TestFallback_Site follows a relay from its migration through failures of its database and its agent, and back.
@@ -107,7 +107,7 @@ func TestFallback_Site(t *testing.T) {
 			t.Errorf("adopt or status does not say %q:\n%s", want, out)
 		}
 	}
-	if !strings.Contains(out, "defer_unauth_destination in smtpd_relay_restrictions") {
+	if !strings.Contains(out, "a lookup is put before the restrictions in smtpd_relay_restrictions") {
 		t.Errorf("adopt does not say that it defers the mail for a new domain:\n%s", out)
 	}
 	if again := r.adopt(); !strings.Contains(again, "nothing to change") {
@@ -116,7 +116,7 @@ func TestFallback_Site(t *testing.T) {
 
 	// A healthy site gets the answers of its server.
 	r.sql.exec("INSERT INTO box VALUES ('new@example.com', 'x', 1)")
-	kit.Must(t, errors.Join(r.send("new@example.com", "250"), r.send("nobody@example.com", "550")))
+	kit.Must(t, errors.Join(r.send("new@example.com", "250"), r.send("nobody@example.com", "550"), r.send("a@departed.test", "554")))
 
 	kit.Suspend(t, r.server.cmd.Process.Pid)
 	r.wantOutage()

@@ -296,8 +296,8 @@ func (r *mailRelay) deliver(recipients ...string) (map[string]fate, error) {
 		if err != nil {
 			return nil, fmt.Errorf("send to %s: %w", recipient, err)
 		}
-		// adopt turns the code of this reply from 554 into 454. Either way, all lookups have worked, and have found no such domain.
-		isForeignDomain := strings.Contains(reply, "Relay access denied")
+		// The defer lookup turns a rejection into this reply. All lookups have then worked, and have found no such domain or recipient.
+		isForeignDomain := strings.Contains(reply, "may not know the domain yet")
 		switch {
 		case reply[0] == '2':
 			_, queueIDs[recipient], _ = strings.Cut(reply, "queued as ")

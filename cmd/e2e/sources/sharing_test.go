@@ -125,7 +125,7 @@ func TestSharing_Site(t *testing.T) {
 		kit.Must(t, errors.Join(r.send(user+"@example.com", "250"), r.send(user+"@twin.example", "250")))
 
 		domain := user + ".example"
-		kit.Must(t, r.send("first@"+domain, "454"))
+		kit.Must(t, r.send("first@"+domain, "554"))
 		r.sql.exec("INSERT INTO zone (name, is_on) VALUES ('"+domain+"', 1)", "INSERT INTO box VALUES ('ann@"+domain+"', 'x@store.test', 1)")
 		kit.Must(t, r.send("ann@"+domain, "250"))
 	}

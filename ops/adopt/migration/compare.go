@@ -48,7 +48,6 @@ func Compare(record *Record, live Live) []Difference {
 		compareStandby(record, live),
 		compareReplacements(record, live),
 		compareAssignments(record, live),
-		compareDeferrals(record, live),
 		compareOverride(record, live, "local_transport", "alias_maps"),
 		compareOverride(record, live, "virtual_transport", "virtual_mailbox_maps"),
 		compareAgent(record, live))

@@ -96,7 +96,7 @@ func (r *Record) parseQuoted(keyword string, args []string) {
 	case keyword == "set" && len(args) == 3:
 		r.Assignments = append(r.Assignments, Assignment{Parameter: args[0], Value: args[1], Before: args[2]})
 	case keyword == "deferred" && len(args) > 0:
-		r.SetDeferral(Deferral{Parameter: args[0], Before: args[1:]})
+		r.setDeferral(Deferral{Parameter: args[0], Before: args[1:]})
 	case keyword == "agent" && len(args) == 4:
 		r.Agent = AgentPaths{RunDir: args[0], DataDir: args[1], ConfigFile: args[2], AdoptFile: args[3]}
 	case keyword == "once-published":
@@ -194,7 +194,7 @@ func (r *Record) Bytes() []byte {
 		lines = append(lines, a.line())
 	}
 	for _, deferral := range r.Deferrals {
-		lines = append(lines, deferral.Line())
+		lines = append(lines, deferral.line())
 	}
 	if r.Agent != (AgentPaths{}) {
 		lines = append(lines, quotedLine("agent", r.Agent.RunDir, r.Agent.DataDir, r.Agent.ConfigFile, r.Agent.AdoptFile))

@@ -84,6 +84,7 @@ func (c *Current) Describe() (api.AgentConfiguration, error) {
 		DataDir:   dataDir,
 		Fixed:     overridden, // This field of the API is unrelated to the type Fixed.
 
+		HasDeferLookup:  true,
 		StaleRecipients: c.Reloadable().StaleRecipients,
 	}, nil
 }

@@ -26,6 +26,11 @@ func findLinks(setup Setup) []Link {
 			links = addUse(links, setup, use, daemon.Value)
 		}
 	}
+	for _, daemon := range setup.Config.UsedServices() {
+		for _, use := range daemon.DeferLookups() {
+			links = addUse(links, setup, use, daemon.Value)
+		}
+	}
 	// The model of the daemons does not cover every parameter. The others are assumed to use the services that main.cf names.
 	for _, use := range setup.Uses() {
 		if !isOpened[use.Parameter] && setup.RaftTable(use.Table) != "" && !isForAbsentPostscreen(setup, use) {

@@ -116,8 +116,11 @@ func (s Setup) RaftTablesIn(value string) []string {
 	return names
 }
 
-// raftTableOf is like RaftTableBehind, but ignores raft:NAME without "proxy:", which Postfix cannot open.
+// raftTableOf is like RaftTableBehind, but ignores raft:NAME without "proxy:", which Postfix cannot open, and the defer lookup.
 func (s Setup) raftTableOf(table string) string {
+	if dict.IsDeferLookup(table) {
+		return ""
+	}
 	if dict.TrimProxy(table) == table {
 		return s.Mirrors[table]
 	}
@@ -176,6 +179,9 @@ func (s setting) tables() []string {
 func (s setting) uses() []catalog.Use {
 	var uses []catalog.Use
 	for _, word := range maincf.TableWords(s.value) {
+		if dict.IsDeferLookup(word.Text) {
+			continue // It is named like a raft table, but is none.
+		}
 		outermost := word
 		if word.Compound != nil {
 			outermost = word.Compound

@@ -55,10 +55,11 @@ type Service struct {
 	chrooted  bool
 	disabled  bool // master_service_disable matches the service
 
-	overrides map[string]string // the parameters whose value differs from main.cf
-	tables    []TableUse
-	problems  []Problem          // those that do not depend on whether a table exists
-	refusals  map[string]refusal // by table; only those that let the daemon start
+	overrides    map[string]string // the parameters whose value differs from main.cf
+	tables       []TableUse
+	deferLookups []TableUse
+	problems     []Problem          // those that do not depend on whether a table exists
+	refusals     map[string]refusal // by table; only those that let the daemon start
 
 	rewrite *Service
 	cleanup *Service

@@ -31,6 +31,11 @@ func TablesOf(services []*Service) iter.Seq2[*Service, TableUse] {
 	}
 }
 
+// DeferLookups returns the places in which the daemon makes the defer lookup (package stale). Tables leaves them out.
+func (s *Service) DeferLookups() []TableUse {
+	return s.deferLookups
+}
+
 // OpensDirectly reports whether the daemon distrusts the tables in a parameter, because they decide with whose
 // privileges mail is delivered. It then ignores "proxy:", and skips pattern rules with $number (DICT_FLAG_PARANOID).
 func (s *Service) OpensDirectly(parameter string) bool {
@@ -126,6 +131,13 @@ func (s *Service) addTable(use TableUse, table string) {
 		return
 	}
 
+	// The defer lookup has no entries, so it is listed apart from the tables. Without "proxy:", it is a mistake like any other.
+	if dict.IsDeferLookup(table) && table != dict.TrimProxy(table) {
+		use.Table = table
+		s.deferLookups = append(s.deferLookups, use)
+		return
+	}
+
 	members := Members(table)
 	use.InPipeline = use.InPipeline || typ == "pipemap"
 	for _, member := range members {
@@ -159,7 +171,7 @@ func (s *Service) CheckTable(use TableUse, exists ExistsFunc) *Problem {
 	if fault != "" {
 		return s.tableProblem(use, UnusableTable, fault, hint)
 	}
-	if use.Write || exists == nil || exists(opened) {
+	if use.Write || exists == nil || dict.IsDeferLookup(opened) || exists(opened) {
 		return nil
 	}
 	return s.tableProblem(use, MissingTable, "does not exist", hintForMissing(opened))

@@ -8,7 +8,8 @@
 //  3. For each of those, it traces the address again, under the rule, and with only that table stale.
 //
 // The outcome of a trace is the message's fate. A message is lost if it is rejected or may bounce. If it is still lost in step 3, that is
-// a gap in the protection. The forecast also includes the gaps that package stalerule knows from the configuration alone.
+// a gap in the protection. The forecast also includes the gaps that package stalerule knows from the configuration alone,
+// and those for a new domain (domains.go).
 //
 // A forecast reads no file and asks no server (probe.go), so it takes milliseconds.
 package forecast
@@ -89,6 +90,7 @@ func Make(setup mta.Setup, plan *stalerule.Plan, tables Tables) Forecast {
 	for _, lost := range f.losses {
 		forecast.Gaps = append(forecast.Gaps, lost.gap(dir))
 	}
+	forecast.Gaps = append(forecast.Gaps, domainGaps(setup, plan)...)
 	return forecast
 }
 

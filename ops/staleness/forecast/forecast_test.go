@@ -151,8 +151,23 @@ func TestMake(t *testing.T) {
 		if test.deferring != "" && !slices.Contains(made.Deferring, test.deferring) {
 			t.Errorf("%s: only %v defer", test.settings, made.Deferring)
 		}
-		if !matchGaps(made.Gaps, test.gaps) {
-			t.Errorf("%s:\ngot the gaps %+v\nwant %q", test.settings, made.Gaps, test.gaps)
+		if gaps := gapsForRecipients(made); !matchGaps(gaps, test.gaps) {
+			t.Errorf("%s:\ngot the gaps %+v\nwant %q", test.settings, gaps, test.gaps)
+		}
+	}
+}
+
+// TestMake_NewDomain ensures that a forecast names the restrictions that reject a new domain, and always the mail of the relay's own users.
+func TestMake_NewDomain(t *testing.T) {
+	const ownUsers = "minor: loops back to myself"
+	for settings, want := range map[string][]string{
+		"": {ownUsers},
+		"smtpd_relay_restrictions = reject_unauth_destination":                            {ownUsers, "smtpd_relay_restrictions of"},
+		"smtpd_relay_restrictions = proxy:raft:postraft.defer, reject_unauth_destination": {ownUsers},
+		"smtpd_relay_restrictions = reject_unauth_destination; virtual_alias_domains =":   nil,
+	} {
+		if gaps := forecastFor(t, settings).Gaps; !matchGaps(gaps, want) {
+			t.Errorf("%s:\ngot the gaps %+v\nwant %q", settings, gaps, want)
 		}
 	}
 }
@@ -170,6 +185,11 @@ func TestMake_SettingInEffect(t *testing.T) {
 			t.Errorf("with %s, the gaps are %+v", value, gaps)
 		}
 	}
+}
+
+// gapsForRecipients returns the gaps of a forecast without those for a new domain, which TestMake_NewDomain checks.
+func gapsForRecipients(made forecast.Forecast) []forecast.Gap {
+	return slices.DeleteFunc(made.Gaps, func(gap forecast.Gap) bool { return strings.Contains(gap.Text, "a new domain") })
 }
 
 func matchGaps(gaps []forecast.Gap, parts []string) bool {

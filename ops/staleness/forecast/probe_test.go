@@ -29,7 +29,8 @@ func TestMake_CatchAll(t *testing.T) {
 	}
 	setup := mta.Setup{Config: loaded.Config}
 	rules := stalerule.Derive(stalerule.Instance{Setup: setup, ReadFile: os.ReadFile})
-	if made := forecast.Make(setup, rules, tables{"boxes": {"@box.test": "x"}}); len(made.Gaps) > 0 {
-		t.Errorf("the gaps are %+v", made.Gaps)
+	made := forecast.Make(setup, rules, tables{"boxes": {"@box.test": "x"}})
+	if gaps := gapsForRecipients(made); len(gaps) > 0 {
+		t.Errorf("the gaps are %+v", gaps)
 	}
 }

@@ -113,7 +113,8 @@ func requiresLogin(service *conf.Service) bool {
 				return true
 			}
 			onlyRejects := r.Kind != restriction.NotBuiltIn && strings.HasPrefix(r.Name, "reject_")
-			if !onlyRejects && r.Name != "permit_sasl_authenticated" {
+			permitsNobody := onlyRejects || dict.IsDeferLookup(r.Argument)
+			if !permitsNobody && r.Name != "permit_sasl_authenticated" {
 				break
 			}
 		}

@@ -8,6 +8,7 @@
 //  2. In each search, choose a decider: the last table that postraft serves, and whose other uses RETRY cannot disturb (conflicts.go).
 //  3. For virtual_alias_maps, which is searched for every recipient, describe the virtual alias domains (domains.go).
 //  4. Add the access tables that list recipients (access.go), and the mail that smtpd(8) does not validate (unlisted.go).
+//  5. Describe all domains for the defer lookup (deferlookup.go).
 //
 // Package forecast then traces unknown recipients under the rule, to find out what it achieves.
 package stalerule
@@ -62,6 +63,7 @@ type Class struct {
 	Domains    string // the parameter, such as relay_domains
 	Recipients string // likewise, such as relay_recipient_maps
 	Lists      []DomainSource
+	RaftTables []string // all that Domains names
 
 	// Remedy says how to defer the unknown recipients whom smtpd(8) does not validate. It is empty if that is done, or cannot be done.
 	Remedy string
@@ -122,6 +124,7 @@ func Derive(instance Instance) *Plan {
 	}
 	p.addAccessLists()
 	p.addClasses()
+	p.plan.Rule.Domains = domainsOf(p.plan.Classes)
 	addValidatingTables(&p.plan.Rule, p.uses)
 	return &p.plan
 }

@@ -48,6 +48,8 @@ func (plan *Plan) AddFallbacks(instance Instance, fallbacks fallback.Copies) {
 			class.Lists[i].Copy = fallbacks[dict.TrimProxy(list.Table)].Table
 		}
 	}
+	plan.Rule.Domains = domainsOf(plan.Classes)
+	rule.Domains = nil // The defer lookup uses the same domains during an outage.
 
 	for _, gap := range outagePlan.Gaps {
 		gap.DependsOn = slices.DeleteFunc(slices.Clone(gap.DependsOn), func(table string) bool { return !isFallback[table] })
@@ -93,6 +95,7 @@ func (plan *Plan) importAliasDomains(outagePlan *Plan) {
 // WithoutDeferrals returns the plan of an instance that rejects unknown recipients even while its tables are stale.
 func (plan *Plan) WithoutDeferrals() *Plan {
 	bare := &Plan{LookedUp: plan.LookedUp, Covered: plan.Covered}
+	bare.Rule.Domains = &stale.Domains{}
 	bare.Rule.RecipientTables = plan.Rule.RecipientTables
 	bare.Rule.DomainTables = plan.Rule.DomainTables
 	if rule := plan.Rule.WithCopies; rule != nil {

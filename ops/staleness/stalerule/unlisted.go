@@ -74,6 +74,7 @@ func (p *planner) addClasses() {
 // If some of its domains cannot be determined, it returns the class as far as it is known, together with an error.
 func (p *planner) describeClass(recipients string) (Class, error) {
 	class := Class{Domains: catalog.Named(recipients).Class, Recipients: recipients}
+	class.RaftTables = p.RaftTablesOf(class.Domains)
 	elements, err := p.readParameter(class.Domains)
 	if err != nil {
 		return class, errors.New("give all rewrite services in master.cf the same " + class.Domains)

@@ -15,7 +15,7 @@
 //
 //  1. completeRecord reconstructs the lost entries of the record from the configuration (recognize.go).
 //  2. undoDerivedValues removes the extras that a migration adds to its raft tables, such as "-o alias_maps=..." in master.cf, or "proxy:"
-//     before an SQL table. Each plan derives the extras again (undo.go).
+//     before an SQL table. Each plan derives the extras again (undo.go). The restrictions of smtpd(8) are corrected too (restrictions.go).
 //  3. undoDrifts puts a raft table back where its original has returned by accident, as in the example (drift.go).
 //  4. restoreWatchedOriginals puts an original back if the operator requests that with --watch (watch.go).
 //
@@ -75,6 +75,9 @@ type Baseline struct {
 	// NewlyWatchedTables lists the raft tables whose originals correction 4 has put back, because of Options.Watch.
 	NewlyWatchedTables []string
 
+	// Reasons explains to the operator the corrections that change the site's restrictions.
+	Reasons []string
+
 	// Mirrors are the mirrors that the agent writes. In a revert, they include those that only the record lists.
 	Mirrors []api.MirrorState
 
@@ -99,6 +102,7 @@ func ForMigration(host *observe.Host, options Options) (*Baseline, error) {
 	}
 
 	b.undoDerivedValues()
+	b.correctRestrictions()
 	b.undoDrifts(b.driftsToRepair())
 	if options.Apply {
 		b.restoreWatchedOriginals()
@@ -112,6 +116,8 @@ func ForRevert(host *observe.Host, options Options) *Baseline {
 	b := asObserved(host, options)
 	b.completeRecord()
 	b.undoDerivedValues()
+	b.undoDeferrals()
+	b.removeDeferLookups()
 	current := b.CurrentConfiguration(host.Agent.Status.Aliases)
 	if current.IsMigrated(b.Record) {
 		b.undoDrifts(b.findDrifts(current))
@@ -142,12 +148,10 @@ func asObserved(host *observe.Host, options Options) *Baseline {
 	}
 }
 
-// undoDerivedValues removes the values that a migration has assigned, such as "-o alias_maps=..." in master.cf, each "proxy:" that it has
-// put before a table, and its defer_unauth_destination. An assigned value is recognized by its exact text, so undoAssignments must precede
-// the other steps and undoDrifts, which edit that text.
+// undoDerivedValues removes the values that a migration has assigned, such as "-o alias_maps=..." in master.cf, and each "proxy:" that it has
+// put before a table. An assigned value is recognized by its exact text, so undoAssignments must precede the steps that edit that text.
 func (b *Baseline) undoDerivedValues() {
 	b.undoAssignments()
-	b.undoDeferrals()
 	b.undoProxyPrefixes()
 }
 

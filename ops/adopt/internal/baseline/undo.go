@@ -9,15 +9,14 @@ import (
 	"postraft/ops/adopt/migration"
 )
 
-// Besides replacing tables, an earlier migration may have written three kinds of values into main.cf and master.cf. Its record lists them:
+// Besides replacing tables, an earlier migration may have written two kinds of values into main.cf and master.cf. Its record lists them:
 //
 //	local unix - n n - - local -o alias_maps=hash:/var/lib/postraft-mirrors/aliases   an assignment, which is a whole value
 //	virtual_alias_maps = proxy:mysql:/etc/postfix/alias.cf                            a prefix, which is only the "proxy:"
-//	smtpd_relay_restrictions = permit_mynetworks, defer_unauth_destination            a deferral, which is only the last word
 //
 // This file removes them from the baseline. A migration thus decides about each of them again, and a revert needs no step of its own.
 //
-// The record stores a fourth kind in the same list as the prefixes, from which only the parameter tells it apart:
+// The record stores a third kind in the same list as the prefixes, from which only the parameter tells it apart:
 //
 //	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf                           an approval, which lets proxymap(8) open the table
 //
@@ -46,17 +45,6 @@ func (b *Baseline) undoAssignments() {
 		}
 	}
 	b.Record.Assignments = nil
-}
-
-// undoDeferrals puts reject_unauth_destination back into the baseline, and removes the deferrals from the record. The plan records those
-// that it makes again.
-func (b *Baseline) undoDeferrals() {
-	for _, deferral := range b.Record.Deferrals {
-		if parameter := b.Settings.ByName[deferral.Parameter]; parameter != nil {
-			b.Settings.Set(parameter, deferral.Undo(parameter.Raw))
-		}
-	}
-	b.Record.Deferrals = nil
 }
 
 // undoProxyPrefixes removes each "proxy:" that a migration has added. The record keeps its list, because RecordedEntry still needs that to

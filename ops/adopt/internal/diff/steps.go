@@ -98,7 +98,7 @@ func (s *Steps) LimitDiscardsTo(confirmed *Steps) {
 func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config StepsConfig) (*Steps, error) {
 	steps := newSteps()
 	wanted := p.WantedForManualEdits(tables)
-	if len(wanted.Replacements) > 0 || len(wanted.NewSettings) > 0 || len(wanted.NewDeferrals) > 0 {
+	if len(wanted.Replacements) > 0 || len(wanted.NewSettings) > 0 || wanted.AddsDeferLookup {
 		var err error
 		steps, err = migrationSteps(ctx, p, wanted, config)
 		if err != nil {
@@ -192,7 +192,7 @@ func migrationSteps(ctx context.Context, p *plan.Plan, wanted *plan.Wanted, conf
 	steps := stepsOf(&p.Baseline, wanted, c, config)
 	steps.Back = config.commands(c.undo)
 	steps.Verify = config.verifyCommand(wanted.Pairs)
-	if len(wanted.Replacements) > 0 || len(wanted.NewDeferrals) > 0 {
+	if len(wanted.Replacements) > 0 {
 		steps.addRecordCommands(p, wanted)
 	}
 	return steps, nil
@@ -206,11 +206,7 @@ func (s *Steps) addRecordCommands(p *plan.Plan, wanted *plan.Wanted) {
 		done = append(done, replacement.Line())
 		undone = append(undone, replacement.UndoLine())
 	}
-	for _, deferral := range wanted.NewDeferrals {
-		done = append(done, deferral.Line())
-		undone = append(undone, deferral.UndoLine())
-	}
-	isFirstMigration := len(wanted.Replacements) > 0 && len(p.Observed.Record.ActiveReplacements()) == 0
+	isFirstMigration := len(p.Observed.Record.ActiveReplacements()) == 0
 	if isFirstMigration {
 		undone = []string{notMigratedLine}
 	}

@@ -116,10 +116,6 @@ func migratedParameters(base *baseline.Baseline, c *Change) []string {
 		names = append(names, assignment.Parameter)
 	}
 
-	for _, deferral := range c.Record.Deferrals {
-		names = append(names, deferral.Parameter)
-	}
-
 	for _, parameter := range base.Observed.Settings.Parameters {
 		if dependsOnAgent(base, parameter) {
 			names = append(names, parameter.String())

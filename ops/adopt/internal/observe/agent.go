@@ -51,6 +51,8 @@ type Agent struct {
 	// StaleRecipients is the value of its setting stale_recipients, or empty if it has not told that; see Host.RejectsStaleRecipients.
 	StaleRecipients string
 
+	hasDeferLookup bool // see api.AgentConfiguration
+
 	overridden []string // the names of the settings that its command line or environment gives, so that files have no effect
 }
 
@@ -77,6 +79,7 @@ func findAgent(ctx context.Context, config HostConfig, record *migration.Record)
 		Watchers:        described.Watchers,
 		OtherUsers:      described.OtherUsers,
 		StaleRecipients: described.StaleRecipients,
+		hasDeferLookup:  described.HasDeferLookup,
 		overridden:      described.Fixed,
 	}
 	if status.Leader != "" {

@@ -36,6 +36,9 @@ type Host struct {
 	// HasLostRecord is true if the agent has seen the instance migrated, but its record was deleted since.
 	HasLostRecord bool
 
+	// DeferLookupObstacle says why this host cannot answer the defer lookup, and what to do about that. It is empty if it can.
+	DeferLookupObstacle string
+
 	// IsVirtualInUse is true if virtual(8) may get mail. That depends on the content of tables, so package apply sets it after ReadHost.
 	IsVirtualInUse bool
 }
@@ -80,6 +83,7 @@ func ReadHost(ctx context.Context, config HostConfig) (*Host, error) {
 		// The agent's directory is a mere default unless the record has it, so any other hint comes first.
 		host.Agent.DataDir = cmp.Or(record.Agent.DataDir, host.Settings.Proxymap().Option("--data-dir"), config.DataDir, host.Agent.DataDir)
 	}
+	host.DeferLookupObstacle = findDeferLookupObstacle(ctx, host.Settings, host.Agent)
 	host.HasLostRecord = len(host.Files[host.RecordPath()]) == 0 && host.AgentHasSeenMigration()
 	return host, nil
 }

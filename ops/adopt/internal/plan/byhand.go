@@ -19,7 +19,7 @@ import (
 // them, and the commands do not wait for it.
 
 // WantedForManualEdits returns the configuration that those commands produce. It has proxy:raft:NAME in place of the given tables, except
-// where a program requires a mirror, and it has defer_unauth_destination (deferrals.go). Everything else stays as it is.
+// where a program requires a mirror, and it has the defer lookup (deferlookup.go). Everything else stays as it is.
 func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 	// The commands edit the files as they are (p.Observed). Starting from the baseline would undo a part of earlier migrations, because it
 	// omits the options in master.cf and the "proxy:" prefixes that those have added.
@@ -40,7 +40,7 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 			"if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
 		b.adviseOfLaggingSources(tables)
 	}
-	values := b.addDeferrals(p.Observed.Settings, b.renames.EditedValues())
+	values := b.addDeferLookups(p.Observed.Settings, b.renames.EditedValues())
 	b.wanted.Values = allValuesAfterEdits(p.Observed.Settings, values)
 	return b.wanted
 }

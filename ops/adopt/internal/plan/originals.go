@@ -59,7 +59,7 @@ func (r *Revert) checkExpressions(isSpelledOut map[string]bool) error {
 			continue // The list has the temporary approvals of an interrupted migration, which are removed anyway.
 		}
 		for table := range maincf.Names(parameter.Expanded) {
-			if isSpelledOut[table] {
+			if isSpelledOut[table] || dict.IsDeferLookup(table) { // The baseline has removed the defer lookup.
 				continue
 			}
 			if strings.HasPrefix(table, dict.RaftType+":") {

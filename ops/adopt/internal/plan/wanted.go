@@ -29,8 +29,9 @@ type Wanted struct {
 
 	Record       *migration.Record
 	Replacements []migration.Replacement // those that Record gains
-	NewDeferrals []migration.Deferral    // those of Record whose parameters still have reject_unauth_destination on disk
 	Pairs        []string                // the arguments with which "adopt --verify" checks the result
+
+	AddsDeferLookup bool // a list of restrictions gains the defer lookup
 
 	Reasons  []string // explain the changes of main.cf that replace no table
 	Notes    []string
@@ -52,7 +53,7 @@ type FrontEnd struct {
 }
 
 // A builder collects the Wanted of a migration to raft tables. Its steps add to wanted and to renames, and do not read each other's
-// results, except for addDeferrals and addOverrides.
+// results, except for addDeferLookups and addOverrides.
 type builder struct {
 	plan     *Plan
 	wanted   *Wanted
@@ -80,7 +81,7 @@ func (p *Plan) newBuilder(record *migration.Record) *builder {
 func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b := p.newBuilder(p.Record)
 	b.wanted.Record.State = migration.Migrated
-	b.wanted.Reasons = p.lastTableReasons()
+	b.wanted.Reasons = slices.Concat(p.Reasons, p.lastTableReasons())
 	b.recordUnchangedTables()
 
 	b.addReplacements(tables)
@@ -92,7 +93,7 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b.addFallbacks()
 
 	// These steps work on the values with the new names, so they come last.
-	values := b.addDeferrals(p.Settings, b.renames.EditedValues())
+	values := b.addDeferLookups(p.Settings, b.renames.EditedValues())
 	b.addOverrides(values)
 	b.wanted.Values = allValuesAfterEdits(p.Settings, values)
 	for _, replacement := range b.wanted.Replacements {

@@ -70,7 +70,8 @@ type occurrence struct {
 func occurrencesIn(settings *observe.Settings, parameter *observe.Parameter) []occurrence {
 	var occurrences []occurrence
 	add := func(table string, word *maincf.TableWord) {
-		if name, err := dict.ParseName(table); err == nil {
+		// The defer lookup is named like a raft table, but has no entries to migrate.
+		if name, err := dict.ParseName(table); err == nil && !dict.IsDeferLookup(table) {
 			occurrences = append(occurrences, occurrence{table: name, word: word})
 		}
 	}
