@@ -79,6 +79,10 @@ func checkRecordedSite(t *testing.T, recording string) {
 		t.Errorf("the way back does not lead to %s:\n%s", original, wayBack)
 	}
 
+	t.Log("a template gets the site's own restriction, with the defer lookup")
+	clitest.Has(t, r.agent.Must("", "adopt", "--lines", "template", "--config-dir", r.postfix.Config()),
+		"smtpd_relay_restrictions = check_recipient_access proxy:raft:postraft.defer, reject_unauth_destination\n")
+
 	t.Log("the agent has the edited query from dbsettings.json")
 	r.wantStoredQuery()
 }

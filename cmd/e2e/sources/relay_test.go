@@ -296,8 +296,9 @@ func (r *mailRelay) deliver(recipients ...string) (map[string]fate, error) {
 		if err != nil {
 			return nil, fmt.Errorf("send to %s: %w", recipient, err)
 		}
-		// The defer lookup turns a rejection into this reply. All lookups have then worked, and have found no such domain or recipient.
-		isForeignDomain := strings.Contains(reply, "may not know the domain yet")
+		// These temporary replies come from the defer lookup, and from the defer_unauth_destination of a recorded site. Either way, all
+		// lookups have worked, and have found no such domain.
+		isForeignDomain := strings.Contains(reply, "may not know the domain yet") || strings.Contains(reply, "Relay access denied")
 		switch {
 		case reply[0] == '2':
 			_, queueIDs[recipient], _ = strings.Cut(reply, "queued as ")
