@@ -72,8 +72,14 @@ type (
 	// A SortedEditor is an ItemEditor for any number of keys in ascending order.
 	SortedEditor = table.SortedEditor
 
-	// A Base is the content of a table as the last apply has left it.
+	// A Base is the content of the file that was last applied to a table.
 	Base = table.Base
+
+	// A Deployment is what an apply stores in a Base.
+	Deployment = table.Deployment
+
+	// A BaseUndo is what the history cannot tell about the base that one apply has replaced.
+	BaseUndo = table.BaseUndo
 
 	// A LimitedRule is a rule of a pattern table at which lookups on this node have exceeded the work limit.
 	LimitedRule = table.LimitedRule
@@ -84,10 +90,9 @@ func DraftTable(entries *packed.Table, typ string, settings dict.Settings) *Tabl
 	return table.New(entries, typ, 0, settings)
 }
 
-// NewBase returns the base of a table that equals its file, whose dated rows ascend by key. stamp must differ from that of the table's
-// previous base.
-func NewBase(stamp uint64, dated iter.Seq2[[]byte, dict.Item]) (*Base, error) {
-	return table.NewBase(stamp, dated)
+// NewBase returns the base of a deployment.
+func NewBase(d Deployment) (*Base, error) {
+	return table.NewBase(d)
 }
 
 // SizeOf returns what a table with this type and these entries adds to State.Size, unless it is a cache.

@@ -20,6 +20,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/fsm/internal/packedtest"
 	"postraft/fsm/internal/table"
+	"postraft/fsm/packed"
 )
 
 // TestFSM_EqualAfterEviction ensures that state machines write equal snapshots after a log that overflows a bounded structure. Neither
@@ -165,8 +166,8 @@ func largeEntries(mebibytes int, letter byte) map[string]string {
 
 // newBasePart returns the part with which "postraft apply" gives a table a new base.
 func (m *machine) newBasePart(name string) StagePart {
-	noDatedRows := func(func([]byte, dict.Item) bool) {}
-	base, err := table.NewBase(1, noDatedRows)
+	empty := table.New(&packed.Table{}, dict.TypeHash, 0, dict.Settings{})
+	base, err := NewBase(Deployment{Stamp: 1, FileDigest: "digest", File: empty, Table: empty})
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -192,6 +193,19 @@ func overflowBase(m *machine) {
 	}
 	if tableOf(m.f, "t").Base().IsKnown() {
 		m.t.Fatal("the base is still within its limit")
+	}
+}
+
+// TestFSM_DigestOfUnknownBase ensures that the digest of an applied file outlasts its base, also in a snapshot, at no cost to the history.
+func TestFSM_DigestOfUnknownBase(t *testing.T) {
+	m := newMachine(t)
+	overflowBase(m)
+	copied := restored(t, m.f)
+	if base := tableOf(copied, "t").Base(); base.IsKnown() || base.FileDigest() != "digest" {
+		t.Errorf("the base has %d records, and the digest %q", base.Records().Len(), base.FileDigest())
+	}
+	if got, want := copied.History().CompleteSince(), m.f.History().CompleteSince(); got != want {
+		t.Errorf("the history is complete since %d, want %d", got, want)
 	}
 }
 

@@ -107,6 +107,11 @@ func readSnapshot(r io.Reader, wantHistory func(index uint64) bool) (*Snapshot, 
 	if err != nil {
 		return nil, err
 	}
+	for name, digest := range s.history.FileDigests {
+		if base := tables[name].Base(); base != nil && !base.IsKnown() {
+			tables[name] = table.WithUnknownBase(tables[name], digest)
+		}
+	}
 	s.SnapshotHeader = head.SnapshotHeader
 	s.State = state.New(head.Index, head.Term, tables)
 	for _, h := range head.Sessions {

@@ -116,8 +116,21 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, f.fatal
 	}
 	s := f.snapshotLocked(f.State())
-	s.history = f.history.Save().Encode
+	saved := f.history.Save()
+	saved.FileDigests = digestsOfUnknownBases(f.State())
+	s.history = saved.Encode
 	return s, nil
+}
+
+// digestsOfUnknownBases returns Base.FileDigest by table, where the records of the base no longer have it.
+func digestsOfUnknownBases(s *State) map[string]string {
+	digests := map[string]string{}
+	for name, t := range s.Each() {
+		if base := t.Base(); !base.IsKnown() && base.FileDigest() != "" {
+			digests[name] = base.FileDigest()
+		}
+	}
+	return digests
 }
 
 // Persist implements raft.FSMSnapshot. Raft calls it while other entries are applied.

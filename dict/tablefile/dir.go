@@ -14,7 +14,7 @@ import (
 )
 
 // A DirFile is a file in a directory of tables, as "postraft apply" reads it. Its name is that of its table, with at most one ending
-// that gives the type or the format.
+// that gives the type or the format. See Among for a table whose own name has such an ending.
 type DirFile struct {
 	Name  string // without the directory
 	Table string
@@ -49,6 +49,21 @@ func ParseFileName(name string) (DirFile, error) {
 	return file, nil
 }
 
+// Among returns what the file stands for where some tables exist. types has the type of each, by name.
+//
+// A migration names a table after its original file, so the file clients.cidr belongs to the table "clients.cidr", and header_checks to a
+// regexp table of that name. If a table "clients" exists too, the file belongs to that one, because its export has this name.
+func (f DirFile) Among(types map[string]string) DirFile {
+	typ, exists := types[f.Name]
+	_, hasShorterTable := types[f.Table]
+	if !exists || hasShorterTable && f.Table != f.Name {
+		return f
+	}
+	f.Table = f.Name
+	f.Type = typ
+	return f
+}
+
 // FileFor returns the file in which an export keeps a table. That is source text, unless the name would then mean something else.
 func FileFor(table, typ string) (DirFile, error) {
 	names := []string{table + "." + typ}
@@ -69,52 +84,49 @@ func (f DirFile) IsCSV() bool {
 	return Options{}.IsCSV(f.Name)
 }
 
-// ParseFileNames returns the files that are not ignored, sorted by table. Two files for one table are a dict.ErrBadSource.
-func ParseFileNames(names []string) ([]DirFile, error) {
-	var files []DirFile
-	for _, name := range names {
-		if IsIgnored(name) {
-			continue
+// CheckDistinct returns a dict.ErrBadSource if two files are for one table.
+func CheckDistinct(files []DirFile) error {
+	nameOf := map[string]string{}
+	for _, file := range files {
+		if other, isTaken := nameOf[file.Table]; isTaken {
+			return fmt.Errorf("the files %s and %s are both for table %s; keep one of them: %w", other, file.Name, file.Table, dict.ErrBadSource)
 		}
-		file, err := ParseFileName(name)
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, file)
+		nameOf[file.Table] = file.Name
 	}
-	slices.SortStableFunc(files, func(a, b DirFile) int { return cmp.Compare(a.Table, b.Table) })
-	for i := 1; i < len(files); i++ {
-		if previous := files[i-1]; previous.Table == files[i].Table {
-			return nil, fmt.Errorf("the files %s and %s are both for table %s; keep one of them: %w",
-				previous.Name, files[i].Name, previous.Table, dict.ErrBadSource)
-		}
-	}
-	return files, nil
+	return nil
 }
 
-// ListDir returns the table files of a directory, sorted by table. It follows symbolic links, and leaves out subdirectories.
+// ListDir returns the table files of a directory, sorted by table. It follows symbolic links, and leaves out subdirectories. Two files may
+// seem to be for one table until DirFile.Among has been applied.
 func ListDir(dir string) ([]DirFile, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	var names []string
+	var files []DirFile
 	for _, entry := range entries {
 		if IsIgnored(entry.Name()) {
 			continue
 		}
 		path := filepath.Join(dir, entry.Name())
 		info, err := os.Stat(path)
-		switch {
-		case err != nil:
+		if err != nil {
 			return nil, err
-		case info.Mode().IsRegular():
-			names = append(names, entry.Name())
-		case !info.IsDir():
+		}
+		if info.IsDir() {
+			continue
+		}
+		if !info.Mode().IsRegular() {
 			return nil, fmt.Errorf("%s is not a regular file; move it out of the directory: %w", path, dict.ErrBadSource)
 		}
+		file, err := ParseFileName(entry.Name())
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file)
 	}
-	return ParseFileNames(names)
+	slices.SortStableFunc(files, func(a, b DirFile) int { return cmp.Compare(a.Table, b.Table) })
+	return files, nil
 }
 
 // Load reads the content of the file. Comments are notes. Even after an error, the result may have Problems.

@@ -68,11 +68,46 @@ func TestListDir_NamesGiveTablesAndFormats(t *testing.T) {
 	}
 }
 
-func TestParseFileNames_RefusesDoubtfulNames(t *testing.T) {
+func TestListDir_RefusesDoubtfulNames(t *testing.T) {
 	for _, names := range [][]string{{"virtual", "access", "virtual.csv"}, {"virtual~"}, {"postraft.tokens.csv"}} {
-		_, err := tablefile.ParseFileNames(names)
+		dir := t.TempDir()
+		for _, name := range names {
+			if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		files, err := tablefile.ListDir(dir)
+		if err == nil {
+			err = tablefile.CheckDistinct(files)
+		}
 		if !errors.Is(err, dict.ErrBadSource) || !strings.Contains(err.Error(), names[0]) {
 			t.Errorf("%q: got %v, want an error that names the file", names, err)
+		}
+	}
+}
+
+// TestDirFile_Among ensures that a file goes to the table with its whole name, unless it could be the export of another table.
+func TestDirFile_Among(t *testing.T) {
+	types := map[string]string{
+		"clients.cidr":  dict.TypeCIDR,
+		"header_checks": dict.TypePCRE,
+		"body.regexp":   dict.TypePCRE,
+		"both.cidr":     dict.TypeCIDR,
+		"both":          dict.TypeCIDR,
+	}
+	for name, want := range map[string]string{
+		"clients.cidr":      "cidr:clients.cidr",
+		"clients.cidr.cidr": "cidr:clients.cidr",
+		"header_checks":     "pcre:header_checks",
+		"body.regexp":       "pcre:body.regexp",
+		"both.cidr":         "cidr:both",
+		"both.cidr.cidr":    "cidr:both.cidr",
+		"new.cidr":          "cidr:new",
+	} {
+		file, err := tablefile.ParseFileName(name)
+		file = file.Among(types)
+		if got := file.Type + ":" + file.Table; err != nil || got != want {
+			t.Errorf("%s is for %s, want %s: %v", name, got, want, err)
 		}
 	}
 }

@@ -83,7 +83,7 @@ var fixedAdvice = map[Reason]string{
 	ReasonChangeLimit:     "if the text is correct, import it with --force",
 	ReasonEmptyAlias:      "add another recipient, or delete such aliases with --force",
 	ReasonProblems:        "correct the change, or make it anyway with --force",
-	ReasonDrift:           "copy their changes into the files, or revert them with --force",
+	ReasonDrift:           "copy each value of the table into its file, or write the value of the file with: postraft put",
 	ReasonUpgradeNeeded:   "postraft members shows the version of each relay",
 
 	ReasonJoinUnconfirmed:    "check the address and the firewall; to see whether this node has joined, run: postraft status",

@@ -82,7 +82,7 @@ const (
 	ReasonEmptyAlias     // a replacement would leave an alias without recipients
 	ReasonUpgradeNeeded  // some nodes are too old for the change
 	ReasonProblems       // the change would break mail, and the policy of Subject.Table is to refuse that
-	ReasonDrift          // an apply would revert the changes of others
+	ReasonDrift          // the files of an apply conflict with the changes of others
 
 	// These say how to check a command whose outcome is unknown.
 	ReasonJoinUnconfirmed

@@ -63,6 +63,9 @@ const (
 
 	// FeatureApply means that the agent can apply a directory of tables.
 	FeatureApply = "apply"
+
+	// FeatureApplyMerge means that an apply keeps the changes of others, and reads the parameter keep_modified.
+	FeatureApplyMerge = "apply-merge"
 )
 
 // EntriesMediaType is the media type of an entry stream, as written by fsm.WriteChanges.

@@ -35,7 +35,7 @@ type ImportReply struct {
 
 // An ApplyReply is the result of applying a directory of tables.
 type ApplyReply struct {
-	Changed bool `json:"changed"` // false if all tables already were as their files say
+	Changed bool `json:"changed"` // false if the tables already had all edits of their files
 	DryRun  bool `json:"dry_run"`
 	tables.Applied
 

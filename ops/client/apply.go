@@ -8,14 +8,35 @@ import (
 	"mime/multipart"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"postraft/ops/api"
 )
 
-// Apply atomically makes the tables equal to the named files of a directory. force also reverts the changes of others.
+// Apply atomically writes what the named files of a directory have changed since the last apply, and keeps the changes of others. force
+// overrides the safety checks, and makes the tables equal to the files.
 func (c *Client) Apply(ctx context.Context, dir fs.FS, names []string, force bool) (api.ApplyReply, error) {
+	return c.apply(ctx, dir, names, url.Values{"force": {strconv.FormatBool(force)}})
+}
+
+// ApplyUnchecked is Apply that overrides the safety checks, but keeps the changes of others.
+func (c *Client) ApplyUnchecked(ctx context.Context, dir fs.FS, names []string) (api.ApplyReply, error) {
+	// An agent that ignores keep_modified would revert those changes.
+	header, err := c.fetchHeader(ctx, request{path: apiPath("tables")})
+	if err != nil {
+		return api.ApplyReply{}, err
+	}
+	if !slices.Contains(strings.Split(header.Get(api.FeaturesHeader), ", "), api.FeatureApplyMerge) {
+		return api.ApplyReply{}, api.Errorf(api.Refused, "the agent at %s is too old to keep the changes of others in a forced apply", c.address).
+			AdviseUnchanged("upgrade that agent, or use another relay")
+	}
+	return c.apply(ctx, dir, names, url.Values{"force": {"true"}, "keep_modified": {"true"}})
+}
+
+func (c *Client) apply(ctx context.Context, dir fs.FS, names []string, query url.Values) (api.ApplyReply, error) {
 	reader, writer := io.Pipe()
 	parts := multipart.NewWriter(writer)
 	var sender sync.WaitGroup
@@ -27,7 +48,7 @@ func (c *Client) Apply(ctx context.Context, dir fs.FS, names []string, force boo
 	reply, err := call[api.ApplyReply](ctx, c, request{
 		method:    http.MethodPost,
 		path:      apiPath("apply"),
-		query:     url.Values{"force": {strconv.FormatBool(force)}},
+		query:     query,
 		upload:    reader,
 		mediaType: parts.FormDataContentType(),
 		effect:    changesTables,

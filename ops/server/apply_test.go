@@ -24,7 +24,7 @@ func multipartFile(namesAndTexts ...string) string {
 	return body.String() + "--" + partBoundary + "--\r\n"
 }
 
-func TestApply_NamesTheTokenWhoseChangeItWouldRevert(t *testing.T) {
+func TestApply_NamesTheTokenOfAnotherChange(t *testing.T) {
 	t.Parallel()
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
 	deploy := token(t, local, api.Token{Name: "deploy", Write: true})
@@ -36,7 +36,9 @@ func TestApply_NamesTheTokenWhoseChangeItWouldRevert(t *testing.T) {
 	r.shows(false, "deployed from a file", "/tables/t")
 	r.wants(200, `"changed":true`, "PUT", entryPath("v", "b"), `{"value":"2"}`)
 	r.token = deploy
-	r.wants(412, `"token":"help-desk"`, "POST", "/v1/apply", files, "Content-Type", multipartType)
+	r.wants(200, `"kept":[{"table":"v","key":"b"`, "POST", "/v1/apply", files, "Content-Type", multipartType)
+	r.wants(200, `"changed":false`, "POST", "/v1/apply?force&keep_modified", files, "Content-Type", multipartType)
+	r.wants(412, `"token":"help-desk"`, "POST", "/v1/apply", multipartFile("v", "a 1\nb 3\n"), "Content-Type", multipartType)
 	r.wants(200, `"token":"help-desk"`, "POST", "/v1/apply?force", files, "Content-Type", multipartType)
 	r.wants(200, `"changed":false`, "POST", "/v1/apply", files, "Content-Type", multipartType)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 
 	"postraft/cluster/board"
 	"postraft/dict"
@@ -32,15 +33,17 @@ type Directory interface {
 
 // An ApplyRequest says how to apply a directory.
 type ApplyRequest struct {
-	DryRun bool
-	Force  bool // override all guards that an import can override, and revert the changes of others
+	DryRun       bool
+	Force        bool // override all guards that an import can override, and revert the changes of others
+	KeepModified bool // keep the changes of others in spite of Force
 }
 
-// Apply atomically makes the tables equal to the files of a directory; see tables.ApplyDirectory.
+// Apply atomically writes what the files of a directory have changed; see tables.ApplyDirectory.
 func (s *Session) Apply(ctx context.Context, dir Directory, req ApplyRequest) (api.ApplyReply, []api.Warning, error) {
 	op := &tables.ApplyDirectory{
-		Force:     req.Force,
-		IsWatched: func(table string) bool { return s.service.watchedFilesOf(table) != "" },
+		Force:        req.Force,
+		KeepModified: req.KeepModified,
+		IsWatched:    func(table string) bool { return s.service.watchedFilesOf(table) != "" },
 	}
 	opts := WriteOptions{DryRun: req.DryRun, OverrideSource: req.Force, AcceptProblems: req.Force}
 	// The files may be large, so a hopeless request is rejected before they are read.
@@ -57,6 +60,7 @@ func (s *Session) Apply(ctx context.Context, dir Directory, req ApplyRequest) (a
 
 	op.Marks = s.service.newestMarks()
 	result, err := s.Submit(ctx, op, opts)
+	result, err = Explain(result, err, adviseKeepModified)
 	if err != nil {
 		return api.ApplyReply{}, nil, err
 	}
@@ -76,15 +80,38 @@ func (s *Session) Apply(ctx context.Context, dir Directory, req ApplyRequest) (a
 	}, result.Warnings, err
 }
 
+// adviseKeepModified replaces the advice to use --force alone, which would also revert all changes that earlier runs have kept.
+func adviseKeepModified(err error) error {
+	const override = "--force --keep-modified"
+	refusal := api.Classify(err)
+	switch refusal.Reason {
+	case api.ReasonRemovalLimit:
+		return refusal.AdviseUnchanged("--dry-run shows what would be deleted; if that is intended, use %s, or raise the limit: %s",
+			override, api.RaiseRemovalLimit(refusal.Subject))
+	case api.ReasonEmptyEntries, api.ReasonProblems:
+		return refusal.AdviseUnchanged("correct the files, or apply them anyway with %s", override)
+	case api.ReasonSourceOwned:
+		return refusal.Advise("change the source instead, or use %s", override)
+	default:
+		return err
+	}
+}
+
 // readDirectory adds the files that are not ignored to the operation.
 func (s *Session) readDirectory(ctx context.Context, dir Directory, op *tables.ApplyDirectory, req ApplyRequest) (api.Reading, error) {
 	if err := s.Memory().Reserve(BufferBytes); err != nil {
 		return api.Reading{}, err
 	}
+	types := map[string]string{}
+	for _, table := range s.TableNames() {
+		types[table] = s.TypeOf(table)
+	}
 	var all api.Reading
+	var files []tablefile.DirFile
 	for {
 		name, content, err := dir.Next()
 		if err == io.EOF {
+			all.Warnings = append(all.Warnings, ambiguousNameWarnings(files, types)...)
 			return all, nil
 		}
 		if err != nil {
@@ -97,9 +124,11 @@ func (s *Session) readDirectory(ctx context.Context, dir Directory, op *tables.A
 		if err != nil {
 			return api.Reading{}, err
 		}
+		file = file.Among(types)
 		if err := s.Require(auth.WriteTable, file.Table); err != nil {
 			return api.Reading{}, err
 		}
+		files = append(files, file)
 		if !req.DryRun {
 			s.node.EvictVersionsOnShortage(file.Table)
 		}
@@ -114,6 +143,22 @@ func (s *Session) readDirectory(ctx context.Context, dir Directory, op *tables.A
 			all.Warnings = append(all.Warnings, name+": "+line)
 		}
 	}
+}
+
+// ambiguousNameWarnings warns about each file that has the whole name of one table, but goes to another. types has the existing tables.
+func ambiguousNameWarnings(files []tablefile.DirFile, types map[string]string) []string {
+	var warnings []string
+	for _, file := range files {
+		typ, isTable := types[file.Name]
+		if !isTable || slices.ContainsFunc(files, func(other tablefile.DirFile) bool { return other.Table == file.Name }) {
+			continue
+		}
+		if exported, err := tablefile.FileFor(file.Name, typ); err == nil {
+			warnings = append(warnings, fmt.Sprintf("%s: the file goes to table %s; if you mean table %s, drop %s or rename the file to %s",
+				file.Name, file.Table, file.Name, file.Table, exported.Name))
+		}
+	}
+	return warnings
 }
 
 func (s *Session) readDirFile(ctx context.Context, file tablefile.DirFile, content io.Reader, op *tables.ApplyDirectory) (api.Reading, error) {

@@ -79,17 +79,18 @@ func guardSourceOwnership(r *inspection) error {
 	})
 }
 
-// guardDrift refuses an apply that would revert what others have changed since the last one.
+// guardDrift refuses an apply whose files conflict with what others have changed, or may do so.
 func guardDrift(r *inspection) error {
 	drift := r.plan.CheckDrift()
 	if drift == nil {
 		return nil
 	}
 	what := plural.Count(drift.Len(), "entry", "entries")
-	refusal := api.Errorf(api.Changed, "it would revert %s that others have changed since the last apply", what).Because(api.ReasonDrift)
+	refusal := api.Errorf(api.Changed, "both the files and others have changed %s since the last apply", what).Because(api.ReasonDrift)
 	if len(drift.UnknownBase) > 0 {
 		refusal = api.Errorf(api.Changed, "it would overwrite %s that others may have changed: "+
-			"the state of %s after the last apply is unknown", what, strings.Join(drift.UnknownBase, ", ")).Because(api.ReasonDrift)
+			"the state of %s after the last apply is unknown", what, strings.Join(drift.UnknownBase, ", ")).Because(api.ReasonDrift).
+			AdviseUnchanged("export the table into its file with --notes, apply that, and then repeat your edit")
 	}
 	refusal.Drift = drift
 	return refusal

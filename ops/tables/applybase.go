@@ -3,9 +3,11 @@ package tables
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -17,7 +19,7 @@ import (
 //
 // A dated row is a line of the file with an expiry. It becomes a temporary value, which ends early if the line is deleted.
 
-// An applyBase is what the previous deployment has left in a table.
+// An applyBase is the content of the file that was last deployed to a table.
 type applyBase struct {
 	table *fsm.Table           // for its permanent values and notes; nil if those are unknown
 	dated map[string]dict.Item // by key: the temporary values that came from the file
@@ -32,12 +34,15 @@ func (b applyBase) item(key []byte) dict.Item {
 // baseOf returns the base for the file of an existing table. Each apply stores one with the table. Until then, the history has to tell.
 func (op *ApplyDirectory) baseOf(p *Plan, file *ImportTable) applyBase {
 	current := p.Peek(file.Table)
-	if current.Base() == nil {
+	stored := current.Base()
+	if stored == nil {
 		return baseFromHistory(p, file, op.Marks[file.Table])
 	}
-	base := applyBase{table: current.Deployed(), dated: map[string]dict.Item{}}
-	for key, item := range current.Base().Dated() {
-		base.dated[string(key)] = item
+	base := applyBase{table: current.Deployed(), dated: stored.Dated()}
+
+	// A new export of a watched table differs from the base, although nobody has edited it.
+	if op.isWatched(file.Table) && (base.table == nil || base.table.Permanent().Digest() != file.loaded.Digest()) {
+		base.table = cmp.Or(p.exportedVersion(file.Table, file.loaded, stored.Stamp()), base.table)
 	}
 	return base
 }
@@ -57,7 +62,12 @@ func baseFromHistory(p *Plan, file *ImportTable, mark Mark) applyBase {
 		mark.Index = 0 // The mark refers to the log of another cluster.
 	}
 	base := applyBase{dated: map[string]dict.Item{}}
-	base.table, _ = history.At(p.state, file.Table, lastDeployment(records, mark.Index))
+	applied, imported := lastDeployments(records)
+	applied = max(applied, mark.Index)
+	base.table = p.exportedVersion(file.Table, file.loaded, applied)
+	if base.table == nil {
+		base.table, _ = history.At(p.state, file.Table, cmp.Or(applied, imported))
+	}
 	current := p.Peek(file.Table)
 	if base.table == nil && current.PermanentSignature() == mark.Signature {
 		base.table = current // The history has lost that version, but nobody has changed the table since.
@@ -102,16 +112,15 @@ func (p *Plan) layerChanges(name string, record fsm.Record) iter.Seq[fsm.Change]
 	return fsm.ByLayer(fsm.DiffMetadata(record.Before, after))
 }
 
-// lastDeployment returns the index of the last apply of a table, which is at least applied. Before the first one, it is that of the last
-// complete import or of the creation. It is 0 if none of these is known.
+// lastDeployments returns the index of the last apply of a table, and that of its last complete import or its creation. An index is 0 if it
+// is not known.
 //
 // A merge or a restore does not count, because its result includes whatever people had changed before.
-func lastDeployment(records []fsm.Record, applied uint64) uint64 {
-	var imported uint64
+func lastDeployments(records []fsm.Record) (applied, imported uint64) {
 	for i := range records {
 		switch record := &records[i]; record.Way {
 		case fsm.WayApply:
-			applied = max(applied, record.Index)
+			applied = record.Index
 		case fsm.WayImport, fsm.WayWatchFile, fsm.WayServer:
 			imported = record.Index
 		case fsm.WayCommand, fsm.WayMerge, fsm.WayProxywrite:
@@ -121,15 +130,15 @@ func lastDeployment(records []fsm.Record, applied uint64) uint64 {
 			}
 		}
 	}
-	return cmp.Or(applied, imported)
+	return applied, imported
 }
 
-// withoutDeletedRows ends the dated rows of the base that a file no longer has. dated has the keys of those that it has. A temporary value
+// withoutDeletedRows ends the dated rows of the base that a file no longer has. dated has those that it has. A temporary value
 // that somebody else has written since stays.
-func (b applyBase) withoutDeletedRows(table *fsm.Table, dated map[string]bool) *fsm.Table {
+func (b applyBase) withoutDeletedRows(table *fsm.Table, dated map[string]dict.Item) *fsm.Table {
 	editor := table.EditSorted()
 	for _, key := range slices.Sorted(maps.Keys(b.dated)) {
-		if item := editor.Item([]byte(key)); !dated[key] && b.isDatedRow(key, item) {
+		if item := editor.Item([]byte(key)); !dated[key].IsTemporary() && b.isDatedRow(key, item) {
 			editor.Set([]byte(key), item.WithoutTemporary())
 		}
 	}
@@ -153,13 +162,30 @@ func (b applyBase) countDatedRows(table *fsm.Table) int {
 	return count
 }
 
-// nextBase returns the base to store with a table that has got the content of its file.
-func (op *ImportTable) nextBase(p *Plan, after *fsm.Table) (*fsm.Base, error) {
-	return fsm.NewBase(p.state.Index, func(yield func([]byte, dict.Item) bool) {
-		for key := range op.datedKeys(p.now) {
-			if !yield(key, after.Item(key)) {
-				return
-			}
-		}
-	})
+// datedRows returns the temporary values that the file gives a table, by key. imported is the table after an import of the file.
+func (op *ImportTable) datedRows(imported *fsm.Table, now time.Time) map[string]dict.Item {
+	rows := map[string]dict.Item{}
+	for key := range op.datedKeys(now) {
+		rows[string(key)] = imported.Item(key).WithPermanent(nil)
+	}
+	return rows
+}
+
+// fileDigest returns a text that changes with the entries, the notes and the dated rows of the file.
+func (op *ImportTable) fileDigest() string {
+	digest := op.loaded.Digest()
+	var encoded []byte
+	for _, annotation := range op.annotations {
+		encoded = binary.AppendVarint(encoded[:0], annotation.Expires.Unix())
+		encoded = append(append(encoded, annotation.Key...), 0)
+		encoded = append(append(encoded, annotation.Value...), 0)
+		encoded = append(encoded, annotation.Note...)
+		digest.AddHash(encoded)
+	}
+	return digest.String()
+}
+
+// hasNotes reports whether the file has a note for any permanent value.
+func (op *ImportTable) hasNotes() bool {
+	return slices.ContainsFunc(op.annotations, func(annotation *dict.Annotation) bool { return annotation.Value == nil })
 }

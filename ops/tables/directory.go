@@ -3,21 +3,23 @@ package tables
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"slices"
 
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/tables/changeset"
 )
 
-// ApplyDirectory is the Operation that atomically gives several tables the content of their files, and creates those that are
-// missing. Each table changes as by an import, except that its file also has all notes, and that a dated row ends when the file
-// no longer has it. Tables that are as wanted are not written.
+// ApplyDirectory is the Operation that atomically deploys a directory of files, and creates the tables that are missing. Each table gets
+// what its file has changed since the last apply, and keeps what others have changed. A file also has the notes of its entries, and a dated
+// row ends when the file no longer has it. Tables that are as wanted are not written.
+//
+// Where both sides have changed a key differently, the plan has the value of the file, and Plan.CheckDrift returns the conflict.
 type ApplyDirectory struct {
-	// Force allows what ImportOptions.Force allows, and to revert the changes of others.
-	Force bool
+	// Force allows what ImportOptions.Force allows. Unless KeepModified is set, it also makes the tables equal to their files, which reverts
+	// the changes of others.
+	Force        bool
+	KeepModified bool
 
 	// Marks has the stored marks, by table name. They matter only for a table without an fsm.Base.
 	Marks map[string]Mark
@@ -42,6 +44,10 @@ type Applied struct {
 	Tables []AppliedTable `json:"tables"` // those with a file, in the order of the files
 	Drift
 
+	// Kept lists the changes of others that the files lack, and that stay in the tables.
+	Kept     []Reversal `json:"kept,omitempty"`
+	MoreKept int        `json:"more_kept,omitempty"` // that are not listed
+
 	Hidden     []HiddenChange `json:"hidden,omitempty"`
 	MoreHidden int            `json:"more_hidden,omitempty"` // that are not listed
 }
@@ -56,13 +62,16 @@ type AppliedTable struct {
 	Removed   int    `json:"removed"`
 	Unchanged int    `json:"unchanged"`
 
+	// Skipped is true if a watched file owns the table, and the file in the directory has no edit.
+	Skipped bool `json:"skipped,omitempty"`
+
 	version uint64 // before the change
 }
 
 // Add adds a file to the operation. It keeps only the annotations, so the caller can release the rest before it reads the next file.
 func (op *ApplyDirectory) Add(ctx context.Context, n Node, file DirectoryFile) error {
 	if slices.ContainsFunc(op.files, func(other *ImportTable) bool { return other.Table == file.Table }) {
-		return invalidf("two files are for table %s", file.Table)
+		return invalidf("two files are both for table %s; keep one of them", file.Table)
 	}
 	imported := &ImportTable{
 		Table: file.Table,
@@ -128,106 +137,34 @@ func (op *ApplyDirectory) validate() error {
 
 func (op *ApplyDirectory) plan(p *Plan) error {
 	p.Forced = op.Force
+	p.revertsOthers = op.Force && !op.KeepModified
 	p.way = fsm.WayApply
 	imported := 0
 	for _, file := range op.files {
-		if op.isOutdatedCopy(p, file) {
-			table := p.Peek(file.Table)
-			skipped := AppliedTable{Table: file.Table, Unchanged: table.Len(), version: table.Version}
-			p.result.Applied.Tables = append(p.result.Applied.Tables, skipped)
-			continue
-		}
 		if err := op.planFile(p, file); err != nil {
 			return err
 		}
 		// This includes the tables that need no change. Two overlapping applies could otherwise leave a mixture of their directories.
-		// Temporary values are left out, because bans that come and go must not starve the commit.
-		if p.Peek(file.Table).HasMetadata() {
-			p.dependOnPermanent(file.Table)
-			p.dependencies.On(file.Table).Base = true
-		} else {
-			p.Read(file.Table)
-		}
+		p.dependOnDeployment(file.Table)
 		imported += p.result.Import.Imported()
 	}
 	p.result.Import = ImportResult{Unchanged: imported}
 	return nil
 }
 
-// isOutdatedCopy reports whether a file is as it was last deployed, while a watched file has since changed its table. An export of all tables
-// includes that of a list manager, for example, and the next mailing list must not stop the deployment of the other tables.
-func (op *ApplyDirectory) isOutdatedCopy(p *Plan, file *ImportTable) bool {
-	current := p.Peek(file.Table)
-	if op.Force || op.IsWatched == nil || current == nil || current.Type != file.Options.Type || !op.IsWatched(file.Table) {
-		return false
+// dependOnDeployment makes the commit depend on everything from which a new base of a table is computed. Temporary values are left out,
+// because bans that come and go must not starve the commit.
+func (p *Plan) dependOnDeployment(name string) {
+	if p.Peek(name).HasMetadata() {
+		p.dependOnPermanent(name)
+		p.dependencies.On(name).Base = true
+	} else {
+		p.Read(name)
 	}
-	for range file.datedKeys(p.now) {
-		return false // A dated row may be new, and must not be ignored.
-	}
-	base := op.baseOf(p, file)
-	if base.table == nil || len(base.dated) > 0 {
-		return false
-	}
-	digest := file.loaded.Digest()
-	return digest == base.table.Permanent().Digest() && digest != current.Permanent().Digest()
 }
 
-func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {
-	before := p.Peek(file.Table)
-	if before != nil && before.Type != file.Options.Type {
-		return fmt.Errorf("%w: %s is of type %s, but the name of its file means %s; change the ending of the file, or drop the table first",
-			fsm.ErrExists, file.Table, before.Type, file.Options.Type)
-	}
-	wanted, err := file.contentFor(before, p.now, p.memory)
-	if err != nil {
-		return err
-	}
-	wanted.isAbsolute = false // It must not replace what somebody else writes meanwhile.
-
-	var base applyBase
-	dated := map[string]bool{}
-	if before != nil {
-		base = op.baseOf(p, file)
-		for key := range file.datedKeys(p.now) {
-			dated[string(key)] = true
-		}
-		wanted.after = base.withoutDeletedRows(wanted.after, dated)
-	}
-	table, changed, err := p.addContent(wanted)
-	if err != nil {
-		return err
-	}
-	applied := AppliedTable{
-		Table:     file.Table,
-		Created:   before == nil,
-		Modified:  table.payload.HasWork(),
-		Added:     changed.Added,
-		Changed:   changed.Changed,
-		Removed:   changed.Removed,
-		Unchanged: p.result.Import.Unchanged,
-		version:   changeset.VersionOf(before),
-	}
-	p.result.Applied.Tables = append(p.result.Applied.Tables, applied)
-
-	next, err := file.nextBase(p, wanted.after)
-	if err != nil {
-		return err
-	}
-	// Even a table that needs no change gets a new base if its file has adopted the changes of others.
-	if applied.Modified || !next.Equal(before.Base()) {
-		p.bases[file.Table] = next
-	}
-	if before != nil {
-		p.findHidden(table, base, dated)
-	}
-	if !applied.Modified {
-		p.Tables = p.Tables[:len(p.Tables)-1]
-		return nil
-	}
-	table.limits = newImportLimits(file.Options, before, file.loaded, changed)
-	// The dated rows that end are among the removed entries, so max-removal must count them among the previous ones too.
-	table.limits.entries += base.countDatedRows(before) - base.countDatedRows(wanted.after)
-	return p.findDrift(table, base, &p.result.Applied.Drift)
+func (op *ApplyDirectory) isWatched(table string) bool {
+	return op.IsWatched != nil && op.IsWatched(table)
 }
 
 // Marks returns the marks for the next ApplyDirectory. The operation must not have been a dry run.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -37,23 +38,32 @@ func directoryOp(t *testing.T, n tables.Node, namesAndTexts ...string) *tables.A
 	return op
 }
 
-// TestApplyDirectory_ConcurrentWriter ensures that an entry which arrives between the plan and the commit is not lost unseen.
+// deploy carries out an apply as the agent does, which refuses a conflict with ErrChanged. It returns the result of a refused one too.
+func deploy(t *testing.T, n tables.Node, op *tables.ApplyDirectory) (tables.Applied, error) {
+	t.Helper()
+	result, err := n.Execute(t.Context(), op, tables.ExecuteOptions{Check: func(p *tables.Plan) error {
+		if p.CheckDrift() != nil {
+			return tables.ErrChanged
+		}
+		return n.CheckLimits(p)
+	}})
+	return result.Applied, err
+}
+
+// TestApplyDirectory_ConcurrentWriter ensures that an entry which arrives between the plan and the commit stays a change of others.
 func TestApplyDirectory_ConcurrentWriter(t *testing.T) {
 	for _, text := range []string{"a 1\n", "# note\na 1\n"} {
 		testkit.Simulate(t, func(t *testing.T) {
 			n := on(newCluster(t, 1).Leader())
 			execute(t, n, directoryOp(t, n, "t", text))
-			var drifts []int
-			_, err := n.Execute(t.Context(), directoryOp(t, n, "t", "a 2\n", "u", "a 1\n"), tables.ExecuteOptions{Check: func(p *tables.Plan) error {
-				if drift := p.CheckDrift(); drift != nil {
-					drifts = append(drifts, drift.Len())
-					return tables.ErrChanged
-				}
-				execute(t, n, writeOp("late", "1", tables.Details{}))
+			var once sync.Once
+			_, err := n.Execute(t.Context(), directoryOp(t, n, "t", "a 2\n", "u", "a 1\n"), tables.ExecuteOptions{Check: func(*tables.Plan) error {
+				once.Do(func() { execute(t, n, writeOp("late", "1", tables.Details{})) })
 				return nil
 			}})
-			if _, isCreated := n.FSM().State().Table("u"); !errors.Is(err, tables.ErrChanged) || len(drifts) != 1 || isCreated {
-				t.Errorf("%q: %v; drifts %v; created %v", text, err, drifts, isCreated)
+			kept := execute(t, n, directoryOp(t, n, "t", "a 3\n")).Applied.Kept
+			if err != nil || len(kept) != 1 || kept[0].Key != "late" {
+				t.Errorf("%q: %v; kept %+v", text, err, kept)
 			}
 		})
 	}
@@ -83,8 +93,8 @@ func TestApplyDirectory_EvictedHistory(t *testing.T) {
 
 		op := directoryOp(t, n, "t", "a 1\n", "u", "a 2\n")
 		result, err := n.Execute(t.Context(), op, tables.ExecuteOptions{DryRun: true})
-		if reverts := result.Applied.Reverts; err != nil || len(reverts) != 1 || reverts[0].Key != "other" {
-			t.Errorf("%v: %+v", err, reverts)
+		if kept := result.Applied.Kept; err != nil || len(kept) != 1 || kept[0].Key != "other" || result.Applied.Len() > 0 {
+			t.Errorf("%v: %+v", err, result.Applied)
 		}
 	})
 }
@@ -127,10 +137,10 @@ func TestApplyDirectory_WithoutStoredBase(t *testing.T) {
 		execute(t, n, writeOp("put", "1", tables.Details{}))
 		execute(t, n, importOp(t, "", "merged 1\n", tables.ImportOptions{Merge: true}))
 		dated := "key,value,expires\na,2,\nfair,1,2099-01-01\n"
-		if drift := execute(t, n, directoryOp(t, n, "t.csv", dated)).Applied.Drift; drift.Len() != 2 {
-			t.Errorf("after a merge: %+v", drift)
+		if kept := execute(t, n, directoryOp(t, n, "t.csv", dated)).Applied.Kept; len(kept) != 2 {
+			t.Errorf("after a merge: %+v", kept)
 		}
-		if drift := execute(t, n, directoryOp(t, n, "t", "a 3\n")).Applied.Drift; drift.Len() != 0 || currentTable(n).Len() != 1 {
+		if drift := execute(t, n, directoryOp(t, n, "t", "a 3\n")).Applied.Drift; drift.Len() != 0 || currentTable(n).Len() != 3 {
 			t.Errorf("after the dated row was deleted: %+v, %d entries", drift, currentTable(n).Len())
 		}
 
@@ -157,31 +167,38 @@ func TestApplyDirectory_WithoutStoredBase(t *testing.T) {
 	})
 }
 
-// TestApplyDirectory_WatchedTable ensures that only the unedited file of a watched table is skipped.
+// TestApplyDirectory_WatchedTable ensures that only an unedited file of a watched table is skipped, whenever it was exported.
 func TestApplyDirectory_WatchedTable(t *testing.T) {
-	const deployed = "a 1\n"
+	const first, second, third = "a 1\n", "a 1\nb 1\n", "a 1\nb 1\nc 1\n"
 	for name, test := range map[string]struct {
-		text      string
-		isWatched bool
-		force     bool
-		wantLen   int
+		applied     string // before the last change of the watched file; empty means nothing
+		text        string
+		force       bool
+		wantSkipped bool
 	}{
-		"unedited":    {text: deployed, isWatched: true, wantLen: 2},
-		"edited":      {text: "a 2\n", isWatched: true, wantLen: 1},
-		"forced":      {text: deployed, isWatched: true, force: true, wantLen: 1},
-		"not watched": {text: deployed, wantLen: 1},
+		"unedited":          {applied: second, text: second, wantSkipped: true},
+		"never applied":     {text: second, wantSkipped: true},
+		"exported again":    {applied: first, text: second, wantSkipped: true},
+		"edited":            {applied: second, text: "a 2\nb 1\n"},
+		"edited to the old": {applied: second, text: first},
+		"edited at once":    {text: "a 2\nb 1\n"},
+		"forced":            {applied: second, text: second, force: true},
 	} {
 		testkit.Simulate(t, func(t *testing.T) {
 			n := on(newCluster(t, 1).Leader())
-			execute(t, n, directoryOp(t, n, "t", deployed))
-			execute(t, n, importOp(t, "", "a 1\nb 1\n", tables.ImportOptions{Way: fsm.WayWatchFile}))
+			for _, version := range []string{first, second, third} {
+				execute(t, n, importOp(t, "", version, tables.ImportOptions{Way: fsm.WayWatchFile}))
+				if version == test.applied {
+					execute(t, n, directoryOp(t, n, "t", version))
+				}
+			}
 
 			op := directoryOp(t, n, "t", test.text)
 			op.Force = test.force
-			op.IsWatched = func(string) bool { return test.isWatched }
-			execute(t, n, op) // The guards that would refuse it belong to the service.
-			if got := currentTable(n).Len(); got != test.wantLen {
-				t.Errorf("%s: the table has %d entries, want %d", name, got, test.wantLen)
+			op.IsWatched = func(string) bool { return true }
+			applied := execute(t, n, op).Applied // The guard that would refuse a change belongs to the service.
+			if table := applied.Tables[0]; table.Skipped != test.wantSkipped || table.Modified == test.wantSkipped || len(applied.Kept) > 0 {
+				t.Errorf("%s: %+v", name, applied)
 			}
 		})
 	}
@@ -224,24 +241,20 @@ func TestApplyDirectory_NotesNeedMemory(t *testing.T) {
 	})
 }
 
-// TestApplyDirectory_RevivedRow ensures that an apply names a dated row which the file has deleted, and which has been brought back.
+// TestApplyDirectory_RevivedRow ensures that an apply names a dated row which the file has deleted, and which a restore has brought back.
 func TestApplyDirectory_RevivedRow(t *testing.T) {
-	for name, revive := range map[string]func(index uint64) tables.Operation{
-		"undo":    func(index uint64) tables.Operation { return &tables.UndoChange{Index: index, Guard: allowAll()} },
-		"restore": func(index uint64) tables.Operation { return &tables.RestoreTable{Table: "t", Index: index - 1} },
-	} {
-		testkit.Simulate(t, func(t *testing.T) {
-			n := on(newCluster(t, 1).Leader())
-			const withRow = "key,value,expires\na,1,\nfair,1,2099-01-01\n"
-			execute(t, n, directoryOp(t, n, "t.csv", withRow))
-			execute(t, n, writeOp("holiday", "1", tables.Details{Expires: time.Now().Add(time.Hour)}))
-			execute(t, n, revive(execute(t, n, directoryOp(t, n, "t", "a 1\n")).Index))
-			if hidden := execute(t, n, directoryOp(t, n, "t", "a 1\n")).Applied.Hidden; len(hidden) != 1 || hidden[0].Key != "fair" {
-				t.Errorf("%s: without the row, hidden are %+v", name, hidden)
-			}
-			if hidden := execute(t, n, directoryOp(t, n, "t.csv", withRow)).Applied.Hidden; len(hidden) != 0 {
-				t.Errorf("%s: with the row, hidden are %+v", name, hidden)
-			}
-		})
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		const withRow = "key,value,expires\na,1,\nfair,1,2099-01-01\n"
+		execute(t, n, directoryOp(t, n, "t.csv", withRow))
+		execute(t, n, writeOp("holiday", "1", tables.Details{Expires: time.Now().Add(time.Hour)}))
+		index := execute(t, n, directoryOp(t, n, "t", "a 1\n")).Index
+		execute(t, n, &tables.RestoreTable{Table: "t", Index: index - 1})
+		if hidden := execute(t, n, directoryOp(t, n, "t", "a 1\n")).Applied.Hidden; len(hidden) != 1 || hidden[0].Key != "fair" {
+			t.Errorf("without the row, hidden are %+v", hidden)
+		}
+		if hidden := execute(t, n, directoryOp(t, n, "t.csv", withRow)).Applied.Hidden; len(hidden) != 0 {
+			t.Errorf("with the row, hidden are %+v", hidden)
+		}
+	})
 }

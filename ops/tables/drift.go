@@ -13,11 +13,11 @@ import (
 	"postraft/ops/tables/threeway"
 )
 
-// This file finds the changes of others that an apply would revert. It compares three versions of a table, as a merge in git does: the
-// base, which the last apply has left, the current one, and the file. If the base is unknown, the file stands in for it: every
-// difference then looks like a change of others, which is the cautious assumption.
+// This file finds the changes of others that an apply or an import would revert. It compares three versions of a table, as a merge in git
+// does: the base, which was last deployed, the current one, and the wanted one. If the base is unknown, the wanted version stands in for it:
+// every difference then looks like a change of others, which is the cautious assumption.
 
-// maxListed limits Drift.Reverts and Applied.Hidden.
+// maxListed limits Drift.Reverts, Applied.Kept and Applied.Hidden.
 const maxListed = 200
 
 // Drift lists the changes of others that an apply or an import reverts.
@@ -34,7 +34,7 @@ func (d Drift) Len() int {
 	return len(d.Reverts) + d.MoreReverts
 }
 
-// A Reversal is an entry, or a rule of a pattern table, that somebody else has changed since the last apply or import.
+// A Reversal is an entry, or a rule of a pattern table, that somebody else has changed, so that it differs from the file.
 type Reversal struct {
 	Table string  `json:"table"`
 	Key   string  `json:"key"`     // empty for a rule
@@ -50,20 +50,55 @@ type Reversal struct {
 	User  string    `json:"user,omitempty"`
 }
 
+// A driftSearch has the versions of one table that are compared.
+type driftSearch struct {
+	name    string
+	base    applyBase
+	current *fsm.Table
+	wanted  *fsm.Table
+	changes iter.Seq[fsm.Change] // from current to wanted
+}
+
+// findDrift adds what the change of a table reverts to drift.
 func (p *Plan) findDrift(table *TableChange, base applyBase, drift *Drift) error {
 	if table.Creates {
 		return nil
 	}
-	reverts := revertedEntries(table, base)
-	if dict.IsPattern(table.payload.Before.Type) {
+	search := driftSearch{name: table.Name, base: base, current: table.payload.Before, wanted: table.After(), changes: table.changes}
+	listed := drift.Len()
+	if err := p.listDrift(search, drift); err != nil {
+		return err
+	}
+	if base.table == nil && drift.Len() > listed {
+		drift.UnknownBase = append(drift.UnknownBase, table.Name)
+	}
+	return nil
+}
+
+// findKept adds the changes of others that an apply keeps to Result.Applied. They are what the file alone would revert in the merged table.
+func (p *Plan) findKept(name string, merged, file *fsm.Table) error {
+	if merged == file {
+		return nil
+	}
+	applied := &p.result.Applied
+	kept := Drift{Reverts: applied.Kept, MoreReverts: applied.MoreKept}
+	err := p.listDrift(driftSearch{name: name, current: merged, wanted: file, changes: fsm.DiffItems(merged, file)}, &kept)
+	applied.Kept = kept.Reverts
+	applied.MoreKept = kept.MoreReverts
+	return err
+}
+
+// listDrift adds the changes of others that the wanted version lacks to drift, with their authors.
+func (p *Plan) listDrift(search driftSearch, drift *Drift) error {
+	reverts := revertedEntries(search, p.now)
+	if dict.IsPattern(search.current.Type) {
 		var err error
-		reverts, err = revertedRules(table, base)
+		reverts, err = p.revertedRules(search)
 		if err != nil {
 			return err
 		}
 	}
 
-	inOtherTables := drift.Len()
 	var queries []authorQuery
 	for reversal, query := range reverts {
 		if len(drift.Reverts) == maxListed {
@@ -74,22 +109,20 @@ func (p *Plan) findDrift(table *TableChange, base applyBase, drift *Drift) error
 		queries = append(queries, query)
 		drift.Reverts = append(drift.Reverts, reversal)
 	}
-	if base.table == nil && drift.Len() > inOtherTables {
-		drift.UnknownBase = append(drift.UnknownBase, table.Name)
-	}
-	p.nameAuthors(table.Name, queries, drift.Reverts)
+	p.nameAuthors(search.name, queries, drift.Reverts)
 	return nil
 }
 
 // revertedEntries yields the values of others that the change of a hash table overwrites.
-func revertedEntries(table *TableChange, base applyBase) iter.Seq2[Reversal, authorQuery] {
+func revertedEntries(search driftSearch, now time.Time) iter.Seq2[Reversal, authorQuery] {
+	base := search.base
 	return func(yield func(Reversal, authorQuery) bool) {
 		// Usually nobody else has written a permanent value, and then no key needs a lookup.
-		isUntouched := base.table != nil && !changeset.HasAny(fsm.DiffItems(base.table, table.payload.Before))
-		if isUntouched && len(base.dated)+table.payload.Before.TemporaryLen() == 0 {
+		isUntouched := base.table != nil && !changeset.HasAny(fsm.DiffItems(base.table, search.current))
+		if isUntouched && len(base.dated)+search.current.TemporaryLen() == 0 {
 			return
 		}
-		for change := range fsm.ByLayer(table.changes) {
+		for change := range fsm.ByLayer(search.changes) {
 			items := threeway.Items{Base: change.NewItem(), Current: change.OldItem(), Wanted: change.NewItem()}
 			isTemporary := items.Current.IsTemporary() || items.Wanted.IsTemporary()
 			if isUntouched && !isTemporary {
@@ -99,11 +132,11 @@ func revertedEntries(table *TableChange, base applyBase) iter.Seq2[Reversal, aut
 				items.Base = base.item(change.Key)
 			}
 			// The other value is absent from both Current and Wanted, so it is never overwritten.
-			items = items.At(table.plan.now)
+			items = items.At(now)
 			if !items.Permanent().Overwrites && !items.Temporary().Overwrites {
 				continue
 			}
-			reversal := Reversal{Table: table.Name, Key: string(change.Key), Now: valueOrNull(change.Old), File: valueOrNull(change.New)}
+			reversal := Reversal{Table: search.name, Key: string(change.Key), Now: valueOrNull(change.Old), File: valueOrNull(change.New)}
 			if !yield(reversal, authorQuery{key: reversal.Key, isTemporary: isTemporary}) {
 				return
 			}
@@ -112,13 +145,13 @@ func revertedEntries(table *TableChange, base applyBase) iter.Seq2[Reversal, aut
 }
 
 // revertedRules yields the rules of others that the change of a pattern table overwrites.
-func revertedRules(table *TableChange, base applyBase) (iter.Seq2[Reversal, authorQuery], error) {
-	current := table.payload.Before.Permanent()
-	deployed := cmp.Or(base.table, table.After()).Permanent()
+func (p *Plan) revertedRules(search driftSearch) (iter.Seq2[Reversal, authorQuery], error) {
+	current := search.current.Permanent()
+	deployed := cmp.Or(search.base.table, search.wanted).Permanent()
 	if deployed.Digest() == current.Digest() {
 		return func(func(Reversal, authorQuery) bool) {}, nil
 	}
-	rules, err := table.plan.compareRules(table.After().Type, deployed, current, table.After().Permanent())
+	rules, err := p.compareRules(search.wanted.Type, deployed, current, search.wanted.Permanent())
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +164,7 @@ func revertedRules(table *TableChange, base applyBase) (iter.Seq2[Reversal, auth
 			if change.Network.IsValid() {
 				sought.key = string(pattern.AppendNetwork(nil, change.Network))
 			}
-			if !yield(Reversal{Table: table.Name, Now: lineOrNull(change.Current), File: lineOrNull(change.Wanted)}, sought) {
+			if !yield(Reversal{Table: search.name, Now: lineOrNull(change.Current), File: lineOrNull(change.Wanted)}, sought) {
 				return
 			}
 		}

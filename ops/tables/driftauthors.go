@@ -8,8 +8,8 @@ import (
 	"postraft/fsm"
 )
 
-// An apply that would revert the changes of others names their authors. This file finds them in one pass over the history of a table,
-// from the newest record back to the last apply. The author of a value is that of the newest record that has changed it:
+// An apply names the authors of the changes that it keeps or would revert. This file finds them in one pass over the history of a table,
+// from the newest record backwards. The author of a value is that of the newest record that has changed it, other than an apply:
 //
 //   - The record of one entry has the old and the new item, and so shows that directly.
 //   - The record of a whole table has only the previous version. No newer record has changed the value, so this one has if the previous
@@ -41,8 +41,11 @@ func (p *Plan) nameAuthors(name string, queries []authorQuery, reverts []Reversa
 	records, completeAfter := p.node.FSM().History().Records(p.state, name)
 	for i := range slices.Backward(records) {
 		record := &records[i]
-		if len(queries) == 0 || record.Way == fsm.WayApply {
+		if len(queries) == 0 {
 			return
+		}
+		if record.Way == fsm.WayApply {
+			continue
 		}
 		isRelevant := isSought[string(record.Key)]
 		if record.Whole {

@@ -22,8 +22,8 @@ type HiddenChange struct {
 	Expires time.Time `json:"expires"`
 }
 
-// findHidden adds the hidden changes of an existing table to Result.Applied. dated has the keys whose temporary value is the file's own.
-func (p *Plan) findHidden(table *TableChange, base applyBase, dated map[string]bool) {
+// findHidden adds the hidden changes of an existing table to Result.Applied. dated has the temporary values of the file.
+func (p *Plan) findHidden(table *TableChange, base applyBase, dated map[string]dict.Item) {
 	after := table.After()
 	if after.TemporaryLen() == 0 {
 		return
@@ -54,12 +54,12 @@ func (p *Plan) findHidden(table *TableChange, base applyBase, dated map[string]b
 }
 
 // coveringKeys returns the keys of a hash table that the file has changed, but whose temporary value gives lookups another answer.
-func (p *Plan) coveringKeys(name string, after *fsm.Table, base applyBase, dated map[string]bool) map[string]bool {
+func (p *Plan) coveringKeys(name string, after *fsm.Table, base applyBase, dated map[string]dict.Item) map[string]bool {
 	before := p.Peek(name)
 	revived := p.revivedRows(name)
 	covering := map[string]bool{}
 	for key, item := range after.TemporaryItems() {
-		if dated[string(key)] || changeset.SameValue(item.Permanent.Value, item.Temporary.Value) {
+		if dated[string(key)].IsTemporary() || changeset.SameValue(item.Permanent.Value, item.Temporary.Value) {
 			continue // Lookups get what the file says.
 		}
 		_, wasDated := base.dated[string(key)] // Its row was deleted, but somebody has extended or replaced the value.
@@ -71,7 +71,7 @@ func (p *Plan) coveringKeys(name string, after *fsm.Table, base applyBase, dated
 	return covering
 }
 
-// revivedRows returns the keys whose dated row an apply has ended, and which an undo or a restore has brought back. The base no longer has
+// revivedRows returns the keys whose dated row an apply has ended, and which an undo or a restore has brought back. The base may no longer have
 // those rows, so only the history tells them from the temporary values of others.
 func (p *Plan) revivedRows(name string) map[string]bool {
 	current := p.Peek(name)

@@ -131,9 +131,9 @@ func (t *TableChange) CheckMaxEntries() error {
 		"the table would have %d entries, and its max-entries is %d", t.limits.entriesAfter, limit)
 }
 
-// CheckDrift returns what an apply would revert of the changes of others. It returns nil if that is nothing, or if the apply is forced.
+// CheckDrift returns what an apply would revert of the changes of others. It returns nil if that is nothing, or is intended.
 func (p *Plan) CheckDrift() *Drift {
-	if p.Forced || p.result.Applied.Drift.Len() == 0 {
+	if p.revertsOthers || p.result.Applied.Drift.Len() == 0 {
 		return nil
 	}
 	return new(p.result.Applied.Drift)

@@ -38,6 +38,7 @@ type deployment struct {
 	// These describe the last apply, as long as the history has it.
 	index         uint64
 	before, after slots
+	previousBase  slots
 }
 
 func (d *deployment) allSlots() []slot {
@@ -89,6 +90,24 @@ func (d *deployment) edit() {
 	execute(d, d.node, op)
 }
 
+// importAll replaces the table by a file that differs in a few permanent values, as a nightly job does.
+func (d *deployment) importAll() {
+	text := "zzz OK\n"
+	if d.typ == dict.TypeCIDR {
+		text = "# rules\n"
+	}
+	for key := range modelKeys {
+		s := slot{key: key}
+		if d.random.IntN(4) == 0 {
+			d.table[s] = d.randomValue()
+		}
+		if d.table[s] != "" {
+			text += d.key(s) + " " + d.table[s] + "\n"
+		}
+	}
+	execute(d, d.node, importOp(d, d.typ, text, tables.ImportOptions{Force: true}))
+}
+
 // nextFile returns the last file with a few edits, and with some of the help desk's changes copied into it.
 func (d *deployment) nextFile() slots {
 	file := slots{}
@@ -97,7 +116,7 @@ func (d *deployment) nextFile() slots {
 		case s.isTemporary && d.typ == dict.TypeCIDR: // Rules have no dates.
 		case chance == 0:
 			file[s] = d.randomValue()
-		case chance < 6:
+		case chance < 3:
 			file[s] = d.table[s]
 		default:
 			file[s] = d.base[s]
@@ -126,30 +145,77 @@ func (d *deployment) operation(file slots) *tables.ApplyDirectory {
 	return directoryOp(d.T, d.node, name, text)
 }
 
-// apply deploys a new file regardless of drift, and compares the reported drift with the model.
-func (d *deployment) apply() {
-	file := d.nextFile()
-	before := maps.Clone(d.table)
-	reverts := 0
+// merge returns the table after an apply of a file, and how many changes of others it keeps and conflicts with. The rule is: a value that
+// only one side has changed ends with that change.
+func (d *deployment) merge(file slots) (merged slots, kept, conflicts int) {
+	merged = maps.Clone(d.table)
 	for _, s := range d.allSlots() {
+		isOurs := file[s] != d.base[s]
 		isTheirs := d.table[s] != d.base[s]
-		if s.isTemporary && file[s] == "" && isTheirs {
-			continue
+		switch {
+		case d.table[s] == file[s]:
+		case isTheirs && s.isTemporary && file[s] == "": // A file says nothing about the temporary values of others.
+		case isTheirs && isOurs:
+			conflicts++
+		case isTheirs:
+			kept++
+		default:
+			merged[s] = file[s]
 		}
-		if isTheirs && d.table[s] != file[s] {
-			reverts++
-		}
-		d.table[s] = file[s]
 	}
-	applied := execute(d, d.node, d.operation(file)).Applied
-	if applied.Len() != reverts || applied.UnknownBase != nil {
-		d.Fatalf("want %d reverts, got %+v\nbase %v\ntable %v\nfile %v", reverts, applied.Drift, d.base, before, file)
-	}
-	d.base = file
-	d.index, d.before, d.after = applied.Index, before, maps.Clone(d.table)
+	return merged, kept, conflicts
 }
 
-// undo takes the last apply back, except for the values that have changed again.
+// apply deploys a new file, unless that has a conflict.
+func (d *deployment) apply() {
+	file := d.nextFile()
+	merged, kept, conflicts := d.merge(file)
+	op := d.operation(file)
+	op.Force = true // Random files would exceed the removal limit.
+	op.KeepModified = true
+	applied, err := deploy(d.T, d.node, op)
+	if applied.Len() != conflicts || len(applied.Kept) != kept || applied.UnknownBase != nil || (err != nil) != (conflicts > 0) {
+		d.Fatalf("want %d conflicts and %d kept, got %v and %+v\nbase %v\ntable %v\nfile %v", conflicts, kept, err, applied, d.base, d.table, file)
+	}
+	if err != nil {
+		return
+	}
+	d.recordApply(applied.Index, file, merged)
+	if again, err := deploy(d.T, d.node, d.operation(file)); err != nil || again.Index != 0 || len(again.Kept) != kept {
+		d.Fatalf("a second run gives %v and %+v", err, again)
+	}
+}
+
+// forceApply makes the table equal to a new file.
+func (d *deployment) forceApply() {
+	file := d.nextFile()
+	_, kept, conflicts := d.merge(file)
+	forced := maps.Clone(d.table)
+	for _, s := range d.allSlots() {
+		isTheirTemporary := s.isTemporary && file[s] == "" && d.table[s] != d.base[s]
+		if !isTheirTemporary {
+			forced[s] = file[s]
+		}
+	}
+	op := d.operation(file)
+	op.Force = true
+	applied, err := deploy(d.T, d.node, op)
+	if err != nil || applied.Len() != kept+conflicts || len(applied.Kept) > 0 {
+		d.Fatalf("want %d reverts, got %v and %+v\nbase %v\ntable %v\nfile %v", kept+conflicts, err, applied, d.base, d.table, file)
+	}
+	d.recordApply(applied.Index, file, forced)
+}
+
+func (d *deployment) recordApply(index uint64, file, result slots) {
+	d.index = index
+	d.previousBase = d.base
+	d.before = d.table
+	d.after = maps.Clone(result)
+	d.base = file
+	d.table = result
+}
+
+// undo reverts the last apply and its base, except for the values that have changed again.
 func (d *deployment) undo() {
 	if d.index == 0 {
 		return
@@ -168,7 +234,10 @@ func (d *deployment) undo() {
 	}
 	if hasConflict {
 		// It fails if nothing is left to undo, and the check of the table covers that.
-		attempt(d.Context(), d.node, &tables.UndoChange{Index: d.index, Guard: allowAll(), KeepModified: true})
+		_, err = attempt(d.Context(), d.node, &tables.UndoChange{Index: d.index, Guard: allowAll(), KeepModified: true})
+	}
+	if err == nil {
+		d.base = d.previousBase
 	}
 	d.index = 0
 }
@@ -214,6 +283,45 @@ func (d *deployment) evictHistory() {
 	d.index = 0
 }
 
+// newDeployment starts with a table that an apply has created.
+func newDeployment(t *testing.T, typ string, seed uint64) *deployment {
+	d := &deployment{
+		T:      t,
+		node:   on(newCluster(t, 1).Leader()),
+		typ:    typ,
+		random: rand.New(rand.NewPCG(76, seed)),
+		end:    time.Now().Add(300 * dict.Day).UTC().Truncate(time.Second),
+		table:  slots{},
+	}
+	execute(t, d.node, d.operation(nil))
+	return d
+}
+
+// run takes some random steps, and compares the table with the model after each.
+func (d *deployment) run(count int) {
+	steps := []func(){d.edit, d.edit, d.edit, d.edit, d.importAll, d.apply, d.apply, d.apply, d.forceApply, d.undo, d.undo}
+	for range count {
+		step := d.random.IntN(len(steps))
+		steps[step]()
+		d.check(fmt.Sprint("a step of kind ", step))
+	}
+}
+
+// TestDeployments_RandomHistories ensures that a value which only one side has changed ends with that change, and that no entry is lost
+// that nobody has deleted, for any sequence of applies, puts, imports, merges and undos.
+func TestDeployments_RandomHistories(t *testing.T) {
+	for _, typ := range []string{dict.TypeHash, dict.TypeCIDR} {
+		for seed := range uint64(testkit.Size(12, 300)) {
+			t.Run(fmt.Sprint(typ, "/seed", seed), func(t *testing.T) {
+				if seed >= 2 {
+					testkit.Long(t)
+				}
+				testkit.Simulate(t, func(t *testing.T) { newDeployment(t, typ, seed).run(150) })
+			})
+		}
+	}
+}
+
 // TestDeployments_LikeModel ensures that apply and undo tell their own changes from those of others, value by value, whatever happens to
 // the settings, the history or the cluster in between.
 func TestDeployments_LikeModel(t *testing.T) {
@@ -223,22 +331,9 @@ func TestDeployments_LikeModel(t *testing.T) {
 				testkit.Long(t)
 			}
 			testkit.Simulate(t, func(t *testing.T) {
-				d := &deployment{
-					T:      t,
-					node:   on(newCluster(t, 1).Leader()),
-					typ:    typ,
-					random: rand.New(rand.NewPCG(76, 1)),
-					end:    time.Now().Add(300 * dict.Day).UTC().Truncate(time.Second),
-					table:  slots{},
-				}
-				execute(t, d.node, d.operation(nil))
-				steps := []func(){d.edit, d.edit, d.edit, d.edit, d.edit, d.apply, d.apply, d.undo, d.undo}
+				d := newDeployment(t, typ, 1)
 				for _, event := range []func(){d.limit, d.moveToNewCluster, d.limit, d.evictHistory, d.limit, d.moveToNewCluster, d.limit} {
-					for range testkit.Size(60, 2000) {
-						step := d.random.IntN(len(steps))
-						steps[step]()
-						d.check(fmt.Sprint("a step of kind ", step))
-					}
+					d.run(testkit.Size(60, 2000))
 					event()
 					d.check("an event")
 				}

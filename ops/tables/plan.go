@@ -44,6 +44,9 @@ type Plan struct {
 	// command is set only by AlterTable, whose changes are not about entries. It is committed instead of Tables, which then only describe it.
 	command fsm.Body
 
+	// revertsOthers is set only by ApplyDirectory. The plan may then overwrite the changes of others.
+	revertsOthers bool
+
 	// dropsOthers is set only by LoadSnapshot. The commit then drops every table that the snapshot lacks.
 	dropsOthers bool
 

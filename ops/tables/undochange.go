@@ -69,6 +69,11 @@ func (op *UndoChange) plan(p *Plan) error {
 	if err != nil {
 		return err
 	}
+	if parts[0].records[0].Way == fsm.WayApply {
+		if err := op.restoreBases(p, parts); err != nil {
+			return err
+		}
+	}
 
 	p.result.Undone.Sample = p.sampleOfUndo()
 	p.result.Undone.listNamed()

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -99,7 +98,7 @@ func TestApply_IsOneChange(t *testing.T) {
 	succeed(t, c, "put", "virtual", "sales@example.com", "carol", "--expires", "1h")
 	succeed(t, c, "put", "clients", "198.51.100.1", "REJECT", "--expires", "1h")
 	first := c.Everything()
-	dir.write("virtual", "info@example.com ann\nsales@example.com dave\n", "clients.cidr", "192.0.2.0/25 REJECT\n", "new.regexp", "/x/ OK\n")
+	dir.write("virtual", "# new\ninfo@example.com ann\nsales@example.com dave\n", "clients.cidr", "192.0.2.0/25 REJECT\n", "new.regexp", "/x/ OK\n")
 	index = applyDir(t, c, dir)
 	if got := c.OK("table", "export", "virtual", "--notes"); strings.Contains(got, "ticket") || !strings.Contains(got, "dave") {
 		t.Errorf("the table is %q", got)
@@ -112,8 +111,9 @@ func TestApply_IsOneChange(t *testing.T) {
 	clitest.Has(t, c.OK("list", "virtual", "--long"), "ticket 7")
 	clitest.Has(t, c.OK("history", "virtual", "sales@example.com"), " apply ", " undo ")
 
-	// Whoever has undone a deployment does not want the next run to repeat it.
-	refuseDir(t, c, dir, cli.ExitNotFound, "(undo, index")
+	// The undo has restored the base too, so the same files deploy their edits again.
+	applyDir(t, c, dir)
+	clitest.Has(t, c.OK("table", "export", "virtual")+c.OK("table", "export", "clients"), "dave", "192.0.2.0/25")
 }
 
 func TestApply_RefusesAsAWhole(t *testing.T) {
@@ -146,31 +146,58 @@ func TestApply_KeepsChangesOfOthers(t *testing.T) {
 	succeed(t, c, "put", "virtual", "c", "1", "--note", "ask ann")
 	succeed(t, c, "put", "clients", "198.51.100.0/24", "OK")
 	dir.write("virtual", "a 1\nb 1\nc 1\nd 3\n")
-	refusal := refuseDir(t, c, dir, cli.ExitNotFound, "revert 5 entries", "--force",
-		"virtual: added was changed by", "virtual: a was", "virtual: b was", "another note", "the table has 198.51.100.0/24")
-	if strings.Contains(refusal, "virtual: d") || strings.Contains(refusal, "no longer shows") {
+	for range 2 {
+		clitest.Has(t, succeed(t, c, "apply", dir.path),
+			"added was added by", "a was changed by", "b was deleted by", "c was changed by", `the rule 198.51.100.0/24`)
+	}
+	if got := c.OK("table", "export", "virtual", "--notes"); got != "a\t2\nadded\t2\n# ask ann\nc\t1\nd\t3\n" {
+		t.Errorf("the table is %q", got)
+	}
+	if kept, _ := c.Object("apply", dir.path)["kept"].([]any); len(kept) != 5 {
+		t.Errorf("the JSON lists %v", kept)
+	}
+
+	// Only a key that both sides have changed differently is refused, and a put settles that.
+	dir.write("virtual", "a 3\nc 1\nd 4\n")
+	refusal := refuseDir(t, c, dir, cli.ExitNotFound, "have changed 1 entry", "virtual: a was changed by", "postraft put")
+	if strings.Contains(refusal, "--force") || strings.Contains(refusal, "virtual: b") {
 		t.Errorf("the refusal is: %s", refusal)
 	}
-	clitest.Has(t, succeed(t, c, "apply", dir.path, "--dry-run"), "would be refused", "virtual: added was changed by")
-
-	// Once the files have those changes, they are the repository's, although that run commits nothing.
-	dir.write("virtual", "a 2\nadded 2\n# ask ann\nc 1\nd 1\n")
-	if err := os.Remove(filepath.Join(dir.path, "clients.cidr")); err != nil {
-		t.Fatal(err)
-	}
-	clitest.Has(t, c.OK("apply", dir.path), "no changes")
-	dir.write("virtual", "a 3\nc 1\nd 1\n", "clients.cidr", "192.0.2.0/24 REJECT\n198.51.100.0/24   OK\n")
+	clitest.Has(t, succeed(t, c, "apply", dir.path, "--dry-run"), "would be refused", "virtual: a was changed by")
+	c.Fails(cli.ExitNotFound, []string{"virtual: a was"}, "apply", dir.path, "--force", "--keep-modified")
+	succeed(t, c, "put", "virtual", "a", "3")
 	applyDir(t, c, dir)
 
-	succeed(t, c, "put", "virtual", "a", "4")
-	refuseDir(t, c, dir, cli.ExitNotFound, "revert 1 entry")
-	applyDir(t, c, dir, "--force")
-	clitest.Has(t, c.OK("get", "virtual", "a"), "3")
+	// The override of a safety check keeps the changes of others.
+	dir.write("clients.cidr", "")
+	refuseDir(t, c, dir, cli.ExitData, "would delete 1 of 1", "--force --keep-modified")
+	applyDir(t, c, dir, "--force", "--keep-modified")
+	clitest.Has(t, c.OK("get", "clients", "198.51.100.1"), "OK")
 
-	// Before the first apply, the last import was the deployment.
-	succeed(t, c, "table", "import", "imported", filepath.Join(dir.path, "virtual"))
-	succeed(t, c, "put", "imported", "added", "2")
-	refuseDir(t, c, newTableDir(t, "imported", "a 9\nc 1\nd 1\n"), cli.ExitNotFound, "revert 1 entry", "imported: added")
+	applyDir(t, c, dir, "--force")
+	if got := c.OK("table", "export", "virtual", "--notes") + c.OK("table", "export", "clients"); got != "a\t3\nc\t1\nd\t4\n" {
+		t.Errorf("after --force, the tables are %q", got)
+	}
+}
+
+// TestApply_OriginalNames ensures that a file goes to the table that a migration has named after it, and that an export still does.
+func TestApply_OriginalNames(t *testing.T) {
+	t.Parallel()
+	c := clitest.StartAgent(t).CLI
+	succeed(t, c, "table", "create", "clients.cidr", "--type", "cidr")
+	succeed(t, c, "table", "create", "clients.regexp", "--type", "regexp")
+	succeed(t, c, "table", "create", "header_checks", "--type", "pcre")
+	dir := newTableDir(t, "clients.cidr", "192.0.2.0/24 REJECT\n", "clients.regexp", "/x/ OK\n", "header_checks", "/y/ HOLD\n")
+	applyDir(t, c, dir)
+	clitest.Has(t, c.OK("get", "clients.cidr", "192.0.2.1")+c.OK("get", "header_checks", "y"), "REJECT", "HOLD")
+
+	exported := filepath.Join(t.TempDir(), "tables")
+	succeed(t, c, "table", "export", "--all", exported)
+	clitest.Has(t, c.OK("apply", exported), "no changes")
+	c.Fails(cli.ExitData, []string{"already has the file clients.cidr"}, "table", "export", "--all", dir.path)
+
+	succeed(t, c, "table", "create", "clients", "--type", "cidr")
+	clitest.Has(t, succeed(t, c, "apply", newTableDir(t, "clients.cidr", "192.0.2.1 OK\n").path), "clients: 1 added", "clients.cidr.cidr")
 }
 
 func TestExportAll_AppliesWithoutChange(t *testing.T) {

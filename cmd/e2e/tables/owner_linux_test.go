@@ -49,13 +49,13 @@ func TestApply_WatchedTable(t *testing.T) {
 	n.Must("a 1\n", "table", "import", "virtual", "-")
 
 	dir := t.TempDir()
-	n.OK("table", "export", "--all", dir)
-	n.OK("apply", dir)
+	clitest.Has(t, n.OK("table", "export", "--all", dir), "a watched file owns them: lists", "wrote virtual\n")
+	clitest.WriteFile(t, filepath.Join(dir, "lists"), []byte(n.OK("table", "export", "lists")))
 	clitest.WriteFile(t, watched, []byte("talk@example.com OK\nnews@example.com OK\n"))
 	n.Finds("lists", "news@example.com", "OK")
 
 	clitest.WriteFile(t, filepath.Join(dir, "virtual"), []byte("a 2\n"))
-	n.OK("apply", dir)
+	clitest.Has(t, n.OK("apply", dir), "lists: unchanged; skipped")
 	n.Finds("virtual", "a", "2")
 	n.Finds("lists", "news@example.com", "OK")
 

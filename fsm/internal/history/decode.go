@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"postraft/dict"
@@ -20,6 +21,8 @@ import (
 // Decoded is the history of a snapshot, before it is compared with the snapshot's tables. The zero value stands for a snapshot
 // without one.
 type Decoded struct {
+	FileDigests map[string]string // see Saved
+
 	present       bool // the snapshot has a history, readable or not
 	completeSince uint64
 	tables        []*decodedTable
@@ -49,7 +52,7 @@ func Decode(in io.Reader, index uint64) Decoded {
 	if d.atEnd() {
 		return Decoded{}
 	}
-	decoded := Decoded{present: true}
+	decoded := Decoded{present: true, FileDigests: map[string]string{}}
 	start := string(d.take(uint64(len(magic))))
 	d.withItems = start == magicWithItems
 	if start != magic && !d.withItems {
@@ -61,7 +64,12 @@ func Decode(in io.Reader, index uint64) Decoded {
 	for d.err == nil && !d.atEnd() {
 		t := d.table(index)
 		name = t.name
-		if d.err == nil {
+		if d.err != nil {
+			break
+		}
+		if tableName, digest, isDigest := strings.Cut(t.name, " "); isDigest && len(t.records) == 0 {
+			decoded.FileDigests[tableName] = digest
+		} else {
 			decoded.tables = append(decoded.tables, t)
 		}
 	}

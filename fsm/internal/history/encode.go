@@ -19,7 +19,8 @@ import (
 //
 // The previous version of a rename has no blocks: the reader rebuilds it from the table and the later records.
 //
-// A writer must never produce a table without records, or a rename that cannot be rebuilt.
+// Each of Saved.FileDigests follows as a table without records, whose name is that of its table, a space and the digest. A release that does
+// not know the digests skips such a table. A writer must never produce any other table without records, or a rename that cannot be rebuilt.
 //
 // A history with notes or temporary values begins with magicWithItems instead. Each record then ends with two more texts,
 // the encoded old and new item, which are empty if both items are plain. The blocks of a previous version are followed by those of
@@ -45,6 +46,9 @@ const (
 
 // Saved is the content of a History at one index, as a snapshot has it.
 type Saved struct {
+	// FileDigests has the digest of the last applied file, by table. It travels with the history, because nodes need not agree on it.
+	FileDigests map[string]string
+
 	completeSince uint64
 	tables        []tableHistory // sorted by name
 }
@@ -70,6 +74,9 @@ func (s *Saved) Encode(emit func([]byte)) {
 	emit(binary.AppendUvarint([]byte(start), s.completeSince))
 	for i := range s.tables {
 		e.table(&s.tables[i])
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.FileDigests)) {
+		e.table(&tableHistory{name: name + " " + s.FileDigests[name]})
 	}
 }
 

@@ -3,6 +3,7 @@ package table
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -30,7 +31,7 @@ func numberedKey(i int) []byte {
 }
 
 func deploy(t *testing.T, content *Table) *Table {
-	base, err := NewBase(1, func(func([]byte, dict.Item) bool) {})
+	base, err := NewBase(Deployment{Stamp: 1, FileDigest: "digest", File: content, Table: content})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +90,44 @@ func TestBase_IsBounded(t *testing.T) {
 	for i := range maxEarlierBytes / valueBytes {
 		editor.Put(numberedKey(i), []byte("other"))
 	}
-	if edited := editor.Table(1); edited.Base() == nil || edited.Base().Records().Len() > 0 || edited.Deployed() != nil {
+	edited := editor.Table(1)
+	if edited.Base() == nil || edited.Base().Records().Len() > 0 || edited.Deployed() != nil {
 		t.Error("want a base that says that it is unknown")
+	}
+	if digest := edited.Base().FileDigest(); digest != "digest" {
+		t.Errorf("the digest of the file is %q", digest)
+	}
+}
+
+// TestBase_Undos ensures that a base returns the undos that it was given, and that it never keeps one without all later ones.
+func TestBase_Undos(t *testing.T) {
+	empty := New(&packed.Table{}, dict.TypeHash, 0, dict.Settings{})
+	storedUndos := func(undos []BaseUndo) []BaseUndo {
+		base, err := NewBase(Deployment{File: empty, Table: empty, Undos: undos})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return base.Undos()
+	}
+	var undos []BaseUndo
+	for stamp := range uint64(maxUndos + 1) {
+		undos = append(undos, BaseUndo{
+			Stamp:          250 + stamp,
+			FileDigest:     "new",
+			PreviousDigest: "old",
+			Permanent:      map[string]dict.Item{"": dict.PlainItem([]byte("1")), "added": {}},
+			Dated:          map[string]dict.Item{"fair": {}},
+		})
+	}
+	if got := storedUndos(undos); !reflect.DeepEqual(got, undos[1:]) {
+		t.Errorf("the base has %+v", got)
+	}
+
+	const valueBytes = 32 << 10
+	for i := range maxUndoBytes / valueBytes {
+		undos[maxUndos-1].Permanent[string(numberedKey(i))] = dict.PlainItem(make([]byte, valueBytes))
+	}
+	if got := storedUndos(undos); !reflect.DeepEqual(got, undos[maxUndos:]) {
+		t.Errorf("after a large undo, the base has %d", len(got))
 	}
 }

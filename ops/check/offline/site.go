@@ -67,7 +67,7 @@ func Open(ctx context.Context, dirs Dirs) (*Site, error) {
 		return s, nil
 	}
 
-	listed, err := tablefile.ListDir(dirs.Tables)
+	listed, err := s.listTableFiles(dirs.Tables)
 	if err != nil {
 		return nil, fmt.Errorf("read the directory of tables: %w", err)
 	}
@@ -80,6 +80,29 @@ func Open(ctx context.Context, dirs Dirs) (*Site, error) {
 	}
 	s.findMirrors()
 	return s, nil
+}
+
+// listTableFiles returns the files of a directory of tables. The raft tables in the configuration stand in for those of the cluster, so that
+// clients.cidr is the file of proxy:raft:clients.cidr, as it is for "postraft apply".
+func (s *Site) listTableFiles(dir string) ([]tablefile.DirFile, error) {
+	files, err := tablefile.ListDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	isUsed := map[string]bool{}
+	for _, use := range conf.TablesOf(s.setup.Config.UsedServices()) {
+		isUsed[s.setup.RaftTableBehind(use.Table)] = true
+	}
+	for i, file := range files {
+		types := map[string]string{} // The configuration has no types, so the ending of the file decides.
+		for _, table := range []string{file.Name, file.Table} {
+			if isUsed[table] {
+				types[table] = file.Type
+			}
+		}
+		files[i] = file.Among(types)
+	}
+	return files, tablefile.CheckDistinct(files)
 }
 
 // loadRaftFile loads the file of one raft table. It records invalid lines, and treats an encrypted file as unknown.

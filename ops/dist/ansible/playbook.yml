@@ -144,6 +144,22 @@
           command: postraft apply {{ staging.path }} --json {{ '--dry-run' if ansible_check_mode else '' }}
           register: applied
           changed_when: applied.rc == 0 and (applied.stdout | from_json).changed
+        - name: Show the counts, the warnings and the undo of the deployment
+          vars:
+            result: "{{ applied.stdout | from_json }}"
+            report: |-
+              {% for table in result.tables if table.modified %}
+              {{ table.table }}: {{ table.added }} added, {{ table.changed }} changed, {{ table.removed }} removed, {{ table.unchanged }} unchanged
+              {% endfor %}
+              {% for table in result.tables if table.skipped | default(false) %}
+              {{ table.table }}: skipped, because a watched file owns the table
+              {% endfor %}
+              {% if result.index > 0 %}
+              to undo: postraft undo --index {{ result.index }}
+              {% endif %}
+            messages: "{{ applied.stderr_lines + report.splitlines() }}"
+          debug: {msg: "{{ messages }}"}
+          when: messages != []
       always:
         - name: Remove the temporary directory
           file: {path: "{{ staging.path }}", state: absent}

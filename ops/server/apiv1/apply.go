@@ -12,13 +12,13 @@ import (
 	"postraft/ops/service"
 )
 
-// applyDirectory makes the tables equal to the files in a multipart body.
+// applyDirectory deploys the files in a multipart body.
 func applyDirectory(r *gate.Request) (api.ApplyReply, error) {
 	_, params, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if err != nil || params["boundary"] == "" {
 		return api.ApplyReply{}, api.Errorf(api.Usage, "want the files as multipart/form-data, as curl -F file=@virtual sends them")
 	}
-	request := service.ApplyRequest{DryRun: r.Flag("dry_run"), Force: r.Flag("force")}
+	request := service.ApplyRequest{DryRun: r.Flag("dry_run"), Force: r.Flag("force"), KeepModified: r.Flag("keep_modified")}
 	reply, warnings, err := r.Session.Apply(r.Context(), newUploadedDirectory(r.Body, params["boundary"]), request)
 	r.SetWarnings(warnings)
 	return reply, err

@@ -135,7 +135,7 @@ func NewHandler(g *gate.Gate, all Endpoints) http.Handler {
 func serveEndpoint(g *gate.Gate, e Endpoint) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, httpReq *http.Request) {
 		w.Header().Set(api.VersionHeader, api.Version)
-		w.Header().Set(api.FeaturesHeader, api.FeatureDryRun+", "+api.FeatureNotes+", "+api.FeatureApply)
+		w.Header().Set(api.FeaturesHeader, api.FeatureDryRun+", "+api.FeatureNotes+", "+api.FeatureApply+", "+api.FeatureApplyMerge)
 		r := g.NewRequest(w, httpReq)
 		err := g.Serve(r, e.Policy, func() error { return e.handle(r) })
 		if err != nil {

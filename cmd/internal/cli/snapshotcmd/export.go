@@ -66,7 +66,7 @@ func (c *exportCommand) run(_ context.Context, args []string) error {
 
 // exportAll writes the tables into a directory. The files are as private as a backup, because a table may contain passwords.
 func (c *exportCommand) exportAll(snapshot *fsm.Snapshot, dir string, write tableexport.TableWriter) error {
-	selection, err := tableexport.Select(exportableTables(snapshot), snapshot.Sources, nil)
+	selection, err := tableexport.Select(exportableTables(snapshot), snapshot.Sources, nil, nil)
 	if err != nil {
 		return cmderr.AsMissingTable(err)
 	}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,16 +19,18 @@ import (
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/ops/tables"
 )
 
 type applyCommand struct {
 	*app.App
-	dryRun bool
-	force  bool
+	dryRun       bool
+	force        bool
+	keepModified bool
 }
 
-// A driftResult is the JSON result of an apply that was refused for reverting the changes of others.
+// A driftResult is the JSON result of an apply that was refused for conflicts with the changes of others.
 type driftResult struct {
 	Changed bool   `json:"changed"`
 	Refused string `json:"refused"`
@@ -38,15 +42,16 @@ func NewApply(a *app.App) *cobra.Command {
 	c := &applyCommand{App: a}
 	cmd := &cobra.Command{
 		Use:   "apply DIR",
-		Short: "Make the tables equal to a directory of files",
-		Long: `Imports each file of DIR into the table of its name, as one atomic change that "postraft undo --index" reverts. The endings
-.cidr, .regexp, .pcre, .aliases and .csv give the type or the format, and are not part of the name. Hidden files, subdirectories,
-*.md and README* are ignored. The comment above an entry is its note. A CSV row with an end date is a temporary entry, which ends
-when the row is deleted. Other temporary entries and tables without a file stay.
+		Short: "Deploy a directory of files to the tables",
+		Long: `Writes what each file of DIR has changed since the last apply into the table of its name, as one atomic change that
+"postraft undo --index" reverts. The endings .cidr, .regexp, .pcre, .aliases and .csv give the type or the format. They are not part
+of the name, unless only a table with the whole name exists. Hidden files, subdirectories, *.md and README* are ignored. The comment
+above an entry is its note, and a file that has none of the table's notes deletes none. A CSV row with an end date is a temporary
+entry, which ends when the row is deleted. Other temporary entries and tables without a file stay.
 
-If it would revert what others have changed since the last apply, it lists those entries with their authors, changes nothing
-and exits 1. The limits of "postraft table import" apply too. A table with a watched file is not changed, and an edit of its file in
-DIR is refused.`,
+What others have changed in a table stays too, and each run lists those entries with their authors. If a file has changed such an
+entry differently, the command changes nothing and exits 1. The limits of "postraft table import" apply too. A table with a watched
+file is skipped, and an edit of its file in DIR is refused.`,
 		Example: `  postraft apply tables --dry-run
   postraft apply tables`,
 		Args: app.ExactArgs(1),
@@ -55,7 +60,8 @@ DIR is refused.`,
 	a.AddWaitAllFlag(cmd)
 	app.AddDryRunFlag(cmd, &c.dryRun)
 	cmd.Flags().BoolVar(&c.force, "force", false,
-		`revert what others have changed since the last apply, change a watched table, and override the checks of "table import"`)
+		`make the tables equal to the files, even a watched table, and override the checks of "table import"`)
+	cmd.Flags().BoolVar(&c.keepModified, "keep-modified", false, "with --force: only override the checks, and keep what others have changed")
 	return cmd
 }
 
@@ -68,7 +74,7 @@ func (c *applyCommand) run(ctx context.Context, args []string) error {
 	var appliedIndex uint64 // of the agent when it replied
 	reply, wasUnknown, err := retryBulk(ctx, c.BulkTimeout(size), "apply", func(timeout time.Duration) (api.ApplyReply, error) {
 		agent := c.ChangeClient(c.dryRun).WithTimeout(timeout)
-		reply, err := agent.Apply(ctx, os.DirFS(dir), names, c.force)
+		reply, err := c.send(ctx, agent, os.DirFS(dir), names)
 		appliedIndex = agent.Index()
 		return reply, err
 	})
@@ -90,6 +96,13 @@ func (c *applyCommand) run(ctx context.Context, args []string) error {
 	}
 	// Even if nothing has changed, some node may still lack an earlier run.
 	return c.WaitAllIfRequested(ctx, max(reply.Index, appliedIndex))
+}
+
+func (c *applyCommand) send(ctx context.Context, agent *client.Client, dir fs.FS, names []string) (api.ApplyReply, error) {
+	if c.force && c.keepModified {
+		return agent.ApplyUnchecked(ctx, dir, names)
+	}
+	return agent.Apply(ctx, dir, names, c.force)
 }
 
 // listTableFiles returns the names of the files to apply, and their total size.
@@ -116,6 +129,7 @@ func (c *applyCommand) listTableFiles(dir string) (names []string, size int64, e
 func (c *applyCommand) print(ctx context.Context, reply api.ApplyReply) error {
 	c.WarnOfEach(reply.Warnings)
 	c.warnOfDrift(reply.Drift)
+	c.warnOfKept(reply.Applied)
 	c.warnOfHidden(reply.Applied)
 	if c.JSON {
 		return c.PrintJSON(reply)
@@ -136,6 +150,8 @@ func (c *applyCommand) print(ctx context.Context, reply api.ApplyReply) error {
 		c.PrintWrappedf("left alone, because they have no file: %s", strings.Join(reply.WithoutFile, ", "))
 	}
 	switch {
+	case !reply.Changed && mayDiffer(reply.Applied):
+		c.Printf("no changes: the tables already have all edits of the directory")
 	case !reply.Changed:
 		c.Printf("no changes: the tables already equal the directory")
 	case c.dryRun:
@@ -145,6 +161,11 @@ func (c *applyCommand) print(ctx context.Context, reply api.ApplyReply) error {
 		return c.PrintChange(app.Confirmationf("Applied the directory.").WithUndo(undo), reply, "applied; to revert it: %s", undo)
 	}
 	return nil
+}
+
+// mayDiffer reports whether a table may have entries that its file lacks.
+func mayDiffer(applied tables.Applied) bool {
+	return len(applied.Kept) > 0 || slices.ContainsFunc(applied.Tables, func(table tables.AppliedTable) bool { return table.Skipped })
 }
 
 func (c *applyCommand) undoCommand(ctx context.Context, reply api.ApplyReply) app.Suggestion {
@@ -171,9 +192,13 @@ func describePlannedApply(reply api.ApplyReply) []string {
 		case table.Modified:
 			counts := describe.EntryCounts{Added: table.Added, Changed: table.Changed, Removed: table.Removed}
 			sentences = append(sentences, describe.PlannedChange(table.Table, counts))
+		case table.Skipped:
+			sentences = append(sentences, "The table "+table.Table+" would be skipped, because a watched file owns it.")
 		}
 	}
-	if !reply.Changed {
+	if !reply.Changed && mayDiffer(reply.Applied) {
+		sentences = append(sentences, "The tables already have all edits of the directory.")
+	} else if !reply.Changed {
 		sentences = append(sentences, "The tables already equal the directory.")
 	}
 	if len(reply.WithoutFile) > 0 {
@@ -183,6 +208,9 @@ func describePlannedApply(reply api.ApplyReply) []string {
 }
 
 func describeApplied(table tables.AppliedTable) string {
+	if table.Skipped {
+		return "unchanged; skipped, because a watched file owns the table"
+	}
 	if !table.Modified {
 		return "unchanged"
 	}
@@ -193,7 +221,7 @@ func describeApplied(table tables.AppliedTable) string {
 	return counts
 }
 
-// warnOfDrift lists the changes of others that the files revert.
+// warnOfDrift lists the changes of others that the files conflict with, or have reverted.
 func (c *applyCommand) warnOfDrift(drift tables.Drift) {
 	for _, reversal := range drift.Reverts {
 		c.Warnf("%s: %s", reversal.Table, describeReversal(reversal))
@@ -201,6 +229,35 @@ func (c *applyCommand) warnOfDrift(drift tables.Drift) {
 	if drift.MoreReverts > 0 {
 		c.Warnf("and %d more changes of others", drift.MoreReverts)
 	}
+}
+
+// warnOfKept lists the changes of others that the files lack. It leaves out the values of entries, because each run repeats the list in a
+// log or a mail from cron, and a table may hold passwords.
+func (c *applyCommand) warnOfKept(applied tables.Applied) {
+	for _, kept := range applied.Kept {
+		c.Warnf("%s: kept a change that the file lacks: %s", kept.Table, describeKept(kept))
+	}
+	if applied.MoreKept > 0 {
+		c.Warnf("and %d more changes of others were kept", applied.MoreKept)
+	}
+}
+
+func describeKept(kept tables.Reversal) string {
+	subject := screen.FormatField([]byte(kept.Key))
+	if kept.Key == "" {
+		subject = "the rule " + describe.ValueOr(cmp.Or(kept.Now, kept.File), "")
+	}
+	verb := "changed"
+	if kept.Now == nil {
+		verb = "deleted"
+	} else if kept.File == nil {
+		verb = "added"
+	}
+	if kept.Index == 0 {
+		return fmt.Sprintf("%s was %s; the history no longer shows by whom", subject, verb)
+	}
+	author := describe.Author(kept.Node, cmp.Or(kept.Token, kept.User))
+	return fmt.Sprintf("%s was %s by %s at %s (%s, index %d)", subject, verb, author, screen.TimeOrDash(kept.Time), kept.Way, kept.Index)
 }
 
 // warnOfHidden lists the changes of the files that temporary values keep from taking effect.

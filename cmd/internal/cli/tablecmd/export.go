@@ -14,6 +14,7 @@ import (
 	"postraft/dict/base/safefile"
 	"postraft/dict/csvtable"
 	"postraft/dict/tablefile"
+	"postraft/ops/api"
 	"postraft/ops/route/conf"
 )
 
@@ -38,7 +39,7 @@ With --format csv, it prints CSV that also imports to the same table, with notes
 would take for a formula, such as @example.com, starts with an apostrophe.
 
 With --all, it writes a file for each table into DIR, in the form that "postraft apply" reads, and replaces files of the same names.
-Only its owner can read a new file, and an existing one keeps its mode. Caches, tables that are synchronized from a source, and
+Only its owner can read a new file, and an existing one keeps its mode. Caches, tables with a source or a watched file, and
 tables of passwords, such as that of smtp_sasl_password_maps, are left out, but you can export them by name.`,
 		Example: `  postraft table export virtual_alias --format csv >aliases.csv
   postraft table export --all tables`,
@@ -75,11 +76,11 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string, write tableex
 
 	// Listing the tables has waited for every acknowledged write, so the requests for their content need not ask the leader again.
 	c.Local = true
-	passwords, err := c.passwordTables(ctx)
+	purposes, err := c.Client().Purposes(ctx)
 	if err != nil {
 		return err
 	}
-	selection, err := tableexport.Select(infos, sources, passwords)
+	selection, err := tableexport.Select(infos, sources, watchedTables(purposes), passwordTables(purposes))
 	if err != nil {
 		return err
 	}
@@ -88,18 +89,25 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string, write tableex
 
 // passwordTables returns the tables that hold passwords. The directory of an export usually goes into a repository, where others would
 // read them.
-func (c *exportCommand) passwordTables(ctx context.Context) ([]string, error) {
-	purposes, err := c.Client().Purposes(ctx)
-	if err != nil {
-		return nil, err
-	}
+func passwordTables(purposes []api.TablePurpose) []string {
 	var names []string
 	for _, purpose := range purposes {
 		if conf.HoldsPasswords(purpose.Table, purpose.UsedBy) {
 			names = append(names, purpose.Table)
 		}
 	}
-	return names, nil
+	return names
+}
+
+// watchedTables returns the tables that a watched file owns. An apply could not deploy their files.
+func watchedTables(purposes []api.TablePurpose) []string {
+	var names []string
+	for _, purpose := range purposes {
+		if purpose.Source == api.FileSource {
+			names = append(names, purpose.Table)
+		}
+	}
+	return names
 }
 
 func (c *exportCommand) exportTable(ctx context.Context, out io.Writer, name string, format tablefile.Options) error {

@@ -21,20 +21,25 @@ import (
 // A dirResult is the JSON result of an export with --all.
 type dirResult struct {
 	Files   []string `json:"files"`
-	LeftOut []string `json:"left_out"` // caches, tables with a source, and tables of passwords
+	LeftOut []string `json:"left_out"` // caches, tables with a source or a watched file, and tables of passwords
 }
 
 // A Selection says which tables get a file.
 type Selection struct {
 	files     []tablefile.DirFile
 	automatic []string // the caches and the tables with a source, which get none
+	watched   []string // the tables with a watched file, which get none
 	passwords []string // the tables of passwords that get none
+
+	types map[string]string // of all tables, by name
 }
 
-// Select selects the tables that people maintain. It leaves out the caches, the tables that are keys of sources, and those in passwords.
-func Select(infos []fsm.TableInfo, sources map[string]string, passwords []string) (Selection, error) {
-	var selection Selection
+// Select selects the tables that people maintain. It leaves out the caches, the tables that are keys of sources, and those in watched and
+// passwords.
+func Select(infos []fsm.TableInfo, sources map[string]string, watched, passwords []string) (Selection, error) {
+	selection := Selection{types: map[string]string{}}
 	for _, info := range infos {
+		selection.types[info.Name] = info.Type
 		_, hasSource := sources[info.Name]
 		switch {
 		case dict.IsReserved(info.Name):
@@ -42,6 +47,8 @@ func Select(infos []fsm.TableInfo, sources map[string]string, passwords []string
 			selection.automatic = append(selection.automatic, info.Name)
 		case slices.Contains(passwords, info.Name):
 			selection.passwords = append(selection.passwords, info.Name)
+		case slices.Contains(watched, info.Name):
+			selection.watched = append(selection.watched, info.Name)
 		default:
 			file, err := tablefile.FileFor(info.Name, info.Type)
 			if err != nil {
@@ -56,14 +63,14 @@ func Select(infos []fsm.TableInfo, sources map[string]string, passwords []string
 
 	err := api.Errorf(api.NotFound, "there is no table to export").Because(api.ReasonUnknownTable)
 	if leftOut := selection.leftOut(); len(leftOut) > 0 {
-		err = err.Advise("caches, tables of passwords and tables with a source must be exported by name: %s", strings.Join(leftOut, ", "))
+		err = err.Advise("caches, tables of passwords and tables with a source or a watched file must be exported by name: %s", strings.Join(leftOut, ", "))
 	}
 	return Selection{}, err
 }
 
 // leftOut returns the names of the tables that get no file. It is never nil, because the JSON result needs an array.
 func (s Selection) leftOut() []string {
-	return append([]string{}, slices.Concat(s.automatic, s.passwords)...)
+	return append([]string{}, slices.Concat(s.automatic, s.watched, s.passwords)...)
 }
 
 // WriteDir writes the selected files into a directory, which it creates if necessary, and prints the result.
@@ -71,7 +78,7 @@ func WriteDir(a *app.App, dir string, selection Selection, options safefile.Opti
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if err := checkOtherFiles(a, dir, selection.files); err != nil {
+	if err := checkOtherFiles(a, dir, selection); err != nil {
 		return err
 	}
 
@@ -100,6 +107,9 @@ func WriteDir(a *app.App, dir string, selection Selection, options safefile.Opti
 	if len(selection.automatic) > 0 && !a.JSON {
 		a.Printf("left out, because they are caches or have a source: %s", strings.Join(selection.automatic, ", "))
 	}
+	if len(selection.watched) > 0 && !a.JSON {
+		a.Printf("left out, because a watched file owns them: %s", strings.Join(selection.watched, ", "))
+	}
 	if len(selection.passwords) > 0 && !a.JSON {
 		a.Printf("left out, because they hold passwords: %s", strings.Join(selection.passwords, ", "))
 	}
@@ -108,16 +118,17 @@ func WriteDir(a *app.App, dir string, selection Selection, options safefile.Opti
 }
 
 // checkOtherFiles refuses a directory that would have two files for one table, and warns of the files that the export does not replace.
-func checkOtherFiles(a *app.App, dir string, files []tablefile.DirFile) error {
+func checkOtherFiles(a *app.App, dir string, selection Selection) error {
 	existing, err := tablefile.ListDir(dir)
 	if err != nil {
 		return err
 	}
 	fileOfTable := map[string]string{}
-	for _, file := range files {
+	for _, file := range selection.files {
 		fileOfTable[file.Table] = file.Name
 	}
 	for _, old := range existing {
+		old = old.Among(selection.types)
 		name, isExported := fileOfTable[old.Table]
 		if !isExported {
 			a.Warnf("%s is not from this export, and an apply would import it", filepath.Join(dir, old.Name))

@@ -1,0 +1,237 @@
+package tables_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/dict"
+	"postraft/dict/base/testkit"
+	"postraft/dict/pattern"
+	"postraft/ops/tables"
+)
+
+// mustDeploy applies files, from alternating names and texts, and fails the test if that is refused.
+func mustDeploy(t *testing.T, n tables.Node, namesAndTexts ...string) tables.Applied {
+	t.Helper()
+	applied, err := deploy(t, n, directoryOp(t, n, namesAndTexts...))
+	if err != nil {
+		t.Fatalf("apply %q: %v: %+v", namesAndTexts, err, applied)
+	}
+	return applied
+}
+
+// wantText compares the permanent content of the table t with a file.
+func wantText(t *testing.T, n tables.Node, want string) {
+	t.Helper()
+	table := currentTable(n)
+	got := ""
+	if dict.IsPattern(table.Type) {
+		got = string(pattern.Text(table.Permanent().All()))
+	} else {
+		for key, item := range table.WithItems(table.Permanent().All()) {
+			if item.Permanent.Note != "" {
+				got += "# " + item.Permanent.Note + "\n"
+			}
+			got += fmt.Sprintf("%s %s\n", key, item.Permanent.Value)
+		}
+	}
+	if got != want {
+		t.Errorf("the table is %q, want %q", got, want)
+	}
+}
+
+// TestApplyDirectory_MergesRules ensures that the rules of both sides keep their places, and that a doubtful order is a conflict.
+func TestApplyDirectory_MergesRules(t *testing.T) {
+	for name, test := range map[string]struct {
+		typ                string
+		base, theirs, file string
+		want               string // empty for a conflict
+	}{
+		"other rules": {
+			typ:    dict.TypeRegexp,
+			base:   "/a/ OK\n/b/ OK\n/c/ OK\n",
+			theirs: "/a/ OK\n/new/ HOLD\n/b/ OK\n",
+			file:   "# why\n/a/ REJECT\n/b/ OK\n/c/ OK\n/d/ OK\n",
+			want:   "# why\n/a/ REJECT\n/new/ HOLD\n/b/ OK\n/d/ OK\n",
+		},
+		"one rule": {typ: dict.TypeRegexp, base: "/a/ OK\n", theirs: "/a/ HOLD\n", file: "/a/ REJECT\n"},
+		"their move": {
+			typ:    dict.TypeRegexp,
+			base:   "/a/ OK\n/b/ HOLD\n",
+			theirs: "/b/ HOLD\n/a/ OK\n",
+			file:   "/a/ REJECT\n/b/ HOLD\n",
+			want:   "/b/ HOLD\n/a/ REJECT\n",
+		},
+		"a new condition": {
+			typ:    dict.TypePCRE,
+			base:   "/a/ OK\n/b/ OK\n",
+			theirs: "/a/ HOLD\n/b/ OK\n",
+			file:   "if /x/\n/a/ OK\nendif\n/b/ OK\n",
+		},
+		"their network is adopted too late": {
+			typ:    dict.TypeCIDR,
+			base:   "10.0.0.0/8 REJECT\n",
+			theirs: "10.0.0.1 OK\n10.0.0.0/8 REJECT\n",
+			file:   "10.0.0.0/8 REJECT\n10.0.0.1 OK\n",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testkit.Simulate(t, func(t *testing.T) {
+				n := on(newCluster(t, 1).Leader())
+				fileName := "t." + test.typ
+				mustDeploy(t, n, fileName, test.base)
+				execute(t, n, importOp(t, test.typ, test.theirs, tables.ImportOptions{}))
+				applied, err := deploy(t, n, directoryOp(t, n, fileName, test.file))
+				if test.want == "" {
+					if !errors.Is(err, tables.ErrChanged) {
+						t.Errorf("want a conflict, got %v and %+v", err, applied)
+					}
+					return
+				}
+				wantText(t, n, test.want)
+				if again := mustDeploy(t, n, fileName, test.file); again.Index != 0 || len(again.Kept) == 0 || again.Kept[0].Way != "import" {
+					t.Errorf("a second run gives %+v", again)
+				}
+
+				execute(t, n, &tables.UndoChange{Index: applied.Index, Guard: allowAll()})
+				wantText(t, n, test.theirs)
+				mustDeploy(t, n, fileName, test.file)
+				wantText(t, n, test.want)
+			})
+		})
+	}
+}
+
+// TestApplyDirectory_KeepsPutNetwork ensures that a network of others still precedes both the new rules of the file and an earlier ban.
+func TestApplyDirectory_KeepsPutNetwork(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		mustDeploy(t, n, "t.cidr", "192.0.2.0/24 REJECT\n")
+		execute(t, n, writeOp("10.0.0.0/24", "REJECT banned", tables.Details{Expires: time.Now().Add(time.Hour)}))
+		execute(t, n, writeOp("10.0.0.1", "OK", tables.Details{}))
+		mustDeploy(t, n, "t.cidr", "10.0.0.0/8 HOLD\n192.0.2.0/24 REJECT\n")
+		for address, want := range map[string]string{"10.0.0.1": "OK", "10.0.0.2": "REJECT banned", "10.1.0.1": "HOLD"} {
+			if got, _, err := n.FSM().State().Lookup("t", []byte(address)); err != nil || string(got) != want {
+				t.Errorf("%s gets %q, want %q: %v", address, got, want, err)
+			}
+		}
+	})
+}
+
+// TestApplyDirectory_Notes ensures that an export without notes deletes none, whereas a file with notes can delete one.
+func TestApplyDirectory_Notes(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		mustDeploy(t, n, "t", "# one\na 1\n# two\nb 1\n# three\nc 1\n# four\nd 1\n")
+		mustDeploy(t, n, "t", "# one\na 1\n# two\nb 1\n# three\nc 1\nd 1\n")
+		wantText(t, n, "# one\na 1\n# two\nb 1\n# three\nc 1\nd 1\n")
+
+		for _, withoutNotes := range []string{"a 1\nb 1\nc 1\nd 1\n", "a 2\nb 1\nd 1\n"} {
+			if kept := mustDeploy(t, n, "t", withoutNotes).Kept; len(kept) > 0 {
+				t.Errorf("the notes count as changes of others: %+v", kept)
+			}
+		}
+		wantText(t, n, "# one\na 2\n# two\nb 1\nd 1\n")
+
+		for range 2 {
+			mustDeploy(t, n, "t", "# first\na 2\nb 1\n# new\nd 1\n")
+			wantText(t, n, "# first\na 2\n# two\nb 1\n# new\nd 1\n")
+		}
+	})
+}
+
+// TestApplyDirectory_NoteOfOthers ensures that the file may change the value under a colleague's note, but does not delete it unseen.
+func TestApplyDirectory_NoteOfOthers(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		mustDeploy(t, n, "t", "a 1\nb 1\n")
+		execute(t, n, writeOp("a", "1", tables.Details{Note: new("ask ann")}))
+		mustDeploy(t, n, "t", "a 2\nb 1\n")
+		wantText(t, n, "# ask ann\na 2\nb 1\n")
+		if _, err := deploy(t, n, directoryOp(t, n, "t", "b 1\n")); !errors.Is(err, tables.ErrChanged) {
+			t.Errorf("the deletion gives %v", err)
+		}
+	})
+}
+
+// TestApplyDirectory_FirstAfterImport ensures that an export does not revert an import that has preceded its first apply.
+func TestApplyDirectory_FirstAfterImport(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		execute(t, n, importOp(t, "", "a 1\n", tables.ImportOptions{}))
+		execute(t, n, writeOp("b", "1", tables.Details{}))
+		execute(t, n, importOp(t, "", "a 2\nb 1\nc 1\n", tables.ImportOptions{}))
+		if applied := mustDeploy(t, n, "t", "a 1\nb 1\n"); applied.Index != 0 || len(applied.Kept) != 2 {
+			t.Errorf("the first apply gives %+v", applied)
+		}
+		mustDeploy(t, n, "t", "a 1\n")
+		wantText(t, n, "a 2\nc 1\n")
+	})
+}
+
+// TestApplyDirectory_EmptyFile ensures that the entries of others do not get an emptied file past the removal limit.
+func TestApplyDirectory_EmptyFile(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		mustDeploy(t, n, "t", "a 1\nb 1\n")
+		execute(t, n, writeOp("theirs", "1", tables.Details{}))
+		if _, err := deploy(t, n, directoryOp(t, n, "t", "")); !errors.Is(err, tables.ErrRemovalLimit) {
+			t.Errorf("the apply gives %v", err)
+		}
+	})
+}
+
+// TestApplyDirectory_UnknownBase ensures that an unchanged file is never refused, however much others have changed.
+func TestApplyDirectory_UnknownBase(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		var large strings.Builder
+		for i := range 300 {
+			fmt.Fprintf(&large, "key%03d %030000d\n", i, i)
+		}
+		mustDeploy(t, n, "t", large.String())
+		execute(t, n, importOp(t, "", "a 1\n", tables.ImportOptions{Force: true}))
+
+		applied := mustDeploy(t, n, "t", large.String(), "u", "a 1\n")
+		if applied.Tables[0].Modified || len(applied.Kept)+applied.MoreKept != 301 || currentTable(n).Base().IsKnown() {
+			t.Errorf("the unchanged file gives %+v, and %d kept", applied.Tables, len(applied.Kept)+applied.MoreKept)
+		}
+		for _, edited := range []string{large.String() + "new 1\n", "# note\n" + large.String()} {
+			if applied, err := deploy(t, n, directoryOp(t, n, "t", edited)); !errors.Is(err, tables.ErrChanged) || len(applied.UnknownBase) != 1 {
+				t.Errorf("an edited file gives %v", err)
+			}
+		}
+
+		// This is what the refusal advises.
+		mustDeploy(t, n, "t", "a 1\n")
+		mustDeploy(t, n, "t", "a 1\nnew 1\n")
+	})
+}
+
+// TestUndoApply_EarlierOne ensures that an undo restores its part of the base, also after later applies and in an unchanged table.
+func TestUndoApply_EarlierOne(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		undo := func(applied tables.Applied) {
+			execute(t, n, &tables.UndoChange{Index: applied.Index, Guard: allowAll()})
+		}
+		mustDeploy(t, n, "t", "a 1\n")
+		execute(t, n, writeOp("theirs", "1", tables.Details{}))
+		op := directoryOp(t, n, "t", "a 1\nb 1\n")
+		op.Force = true
+		forced := execute(t, n, op).Applied
+		mustDeploy(t, n, "t", "a 1\nb 1\nc 1\n")
+		undo(forced)
+		wantText(t, n, "a 1\nc 1\ntheirs 1\n")
+		mustDeploy(t, n, "t", "a 1\nb 1\nc 1\n")
+		wantText(t, n, "a 1\nb 1\nc 1\ntheirs 1\n")
+
+		// A commit adopts their entry, and has a mistake in another table. It is undone, and then reverted in git.
+		undo(mustDeploy(t, n, "t", "a 1\nb 1\nc 1\ntheirs 1\n", "u", "mistake 1\n"))
+		mustDeploy(t, n, "t", "a 1\nb 1\nc 1\n")
+		wantText(t, n, "a 1\nb 1\nc 1\ntheirs 1\n")
+	})
+}
