@@ -83,7 +83,7 @@ func TestApplyDirectory_MergesRules(t *testing.T) {
 				n := on(newCluster(t, 1).Leader())
 				fileName := "t." + test.typ
 				mustDeploy(t, n, fileName, test.base)
-				execute(t, n, importOp(t, test.typ, test.theirs, tables.ImportOptions{}))
+				execute(t, n, importOp(t, "", test.theirs, tables.ImportOptions{Type: test.typ}))
 				applied, err := deploy(t, n, directoryOp(t, n, fileName, test.file))
 				if test.want == "" {
 					if !errors.Is(err, tables.ErrChanged) {
@@ -193,7 +193,7 @@ func TestApplyDirectory_UnknownBase(t *testing.T) {
 			fmt.Fprintf(&large, "key%03d %030000d\n", i, i)
 		}
 		mustDeploy(t, n, "t", large.String())
-		execute(t, n, importOp(t, "", "a 1\n", tables.ImportOptions{Force: true}))
+		execute(t, n, importOp(t, "", "a 1\n", tables.ImportOptions{}))
 
 		applied := mustDeploy(t, n, "t", large.String(), "u", "a 1\n")
 		if applied.Tables[0].Modified || len(applied.Kept)+applied.MoreKept != 301 || currentTable(n).Base().IsKnown() {

@@ -105,7 +105,7 @@ func (d *deployment) importAll() {
 			text += d.key(s) + " " + d.table[s] + "\n"
 		}
 	}
-	execute(d, d.node, importOp(d, d.typ, text, tables.ImportOptions{Force: true}))
+	execute(d, d.node, importOp(d, "", text, tables.ImportOptions{Type: d.typ}))
 }
 
 // nextFile returns the last file with a few edits, and with some of the help desk's changes copied into it.
@@ -125,9 +125,15 @@ func (d *deployment) nextFile() slots {
 	return file
 }
 
-// operation returns the apply of a file. It spells each network in one of two ways.
+// operation returns the apply of a file.
 func (d *deployment) operation(file slots) *tables.ApplyDirectory {
-	name, text := "t.csv", "key,value,expires\nzzz,OK,\n"
+	name, text := d.write(file)
+	return directoryOp(d.T, d.node, name, text)
+}
+
+// write returns the name and the text of a file. It spells each network in one of two ways.
+func (d *deployment) write(file slots) (name, text string) {
+	name, text = "t.csv", "key,value,expires\nzzz,OK,\n"
 	if d.typ == dict.TypeCIDR {
 		name, text = "t.cidr", "# rules\n"
 	}
@@ -142,7 +148,7 @@ func (d *deployment) operation(file slots) *tables.ApplyDirectory {
 			text += d.key(s) + "," + file[s] + ",\n"
 		}
 	}
-	return directoryOp(d.T, d.node, name, text)
+	return name, text
 }
 
 // merge returns the table after an apply of a file, and how many changes of others it keeps and conflicts with. The rule is: a value that
@@ -170,7 +176,8 @@ func (d *deployment) merge(file slots) (merged slots, kept, conflicts int) {
 func (d *deployment) apply() {
 	file := d.nextFile()
 	merged, kept, conflicts := d.merge(file)
-	op := d.operation(file)
+	name, text := d.write(file)
+	op := directoryOp(d.T, d.node, name, text)
 	op.Force = true // Random files would exceed the removal limit.
 	op.KeepModified = true
 	applied, err := deploy(d.T, d.node, op)
@@ -181,7 +188,7 @@ func (d *deployment) apply() {
 		return
 	}
 	d.recordApply(applied.Index, file, merged)
-	if again, err := deploy(d.T, d.node, d.operation(file)); err != nil || again.Index != 0 || len(again.Kept) != kept {
+	if again, err := deploy(d.T, d.node, directoryOp(d.T, d.node, name, text)); err != nil || again.Index != 0 || len(again.Kept) != kept {
 		d.Fatalf("a second run gives %v and %+v", err, again)
 	}
 }
