@@ -42,7 +42,10 @@ func (op *ApplyDirectory) baseOf(p *Plan, file *ImportTable) applyBase {
 
 	// A new export of a watched table differs from the base, although nobody has edited it.
 	if op.isWatched(file.Table) && (base.table == nil || base.table.Permanent().Digest() != file.loaded.Digest()) {
-		base.table = cmp.Or(p.exportedVersion(file.Table, file.loaded, stored.Stamp()), base.table)
+		records, _ := p.node.FSM().History().Records(p.state, file.Table)
+		applied, _ := lastDeployments(records)
+		since := max(applied, stored.Stamp()) // An apply that has changed only the base has no record.
+		base.table = cmp.Or(p.exportedVersion(file.Table, file.loaded, since), base.table)
 	}
 	return base
 }

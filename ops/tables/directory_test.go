@@ -204,6 +204,20 @@ func TestApplyDirectory_WatchedTable(t *testing.T) {
 	}
 }
 
+// TestApplyDirectory_WatchedAfterForce ensures that the version which the last apply has replaced does not count as an unedited export.
+func TestApplyDirectory_WatchedAfterForce(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		execute(t, n, importOp(t, "", "a 1\n", tables.ImportOptions{Way: fsm.WayWatchFile}))
+		execute(t, n, directoryOp(t, n, "t", "a 2\n"))
+		op := directoryOp(t, n, "t", "a 1\n")
+		op.IsWatched = func(string) bool { return true }
+		if table := execute(t, n, op).Applied.Tables[0]; table.Skipped {
+			t.Errorf("the edit is skipped: %+v", table)
+		}
+	})
+}
+
 func TestApplyDirectory_BesideTemporaryValues(t *testing.T) {
 	for _, name := range []string{"t", "t.cidr"} {
 		testkit.Simulate(t, func(t *testing.T) {

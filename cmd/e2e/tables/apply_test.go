@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/dict/base/testkit"
+	"postraft/ops/api"
 )
 
 // A tableDir is a directory of tables.
@@ -153,8 +155,9 @@ func TestApply_KeepsChangesOfOthers(t *testing.T) {
 	if got := c.OK("table", "export", "virtual", "--notes"); got != "a\t2\nadded\t2\n# ask ann\nc\t1\nd\t3\n" {
 		t.Errorf("the table is %q", got)
 	}
-	if kept, _ := c.Object("apply", dir.path)["kept"].([]any); len(kept) != 5 {
-		t.Errorf("the JSON lists %v", kept)
+	var reply api.ApplyReply
+	if err := json.Unmarshal([]byte(c.Run("apply", dir.path, "--json").Out), &reply); err != nil || len(reply.Kept) != 5 {
+		t.Errorf("the JSON lists %v: %v", reply.Kept, err)
 	}
 
 	// Only a key that both sides have changed differently is refused, and a put settles that.

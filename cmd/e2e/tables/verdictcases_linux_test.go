@@ -200,8 +200,9 @@ func applyChanges() verdictChanges {
 		refused: []verdictChange{
 			{
 				setup:       []string{"put aliases info@example.com eve@example.com"},
+				files:       map[string]string{"tables/aliases": "info@example.com bob@example.com\n"},
 				args:        "DIR/tables",
-				wantMessage: "copy their changes",
+				wantMessage: "copy each value",
 			},
 		},
 	}
