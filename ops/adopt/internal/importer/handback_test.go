@@ -104,6 +104,36 @@ func TestHandBack_Commit(t *testing.T) {
 	adopttest.WantError(t, "after an edit", handBack.Commit(t.Context(), write), "edited meanwhile")
 }
 
+// TestHandBack_PutDuringWrite ensures that the import of the written file does not revert a change that has been made since it was written.
+func TestHandBack_PutDuringWrite(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	fill(t, agent, "t", "ann", "1")
+	// The file gets this entry as a permanent one, so it differs from the raft table, and must be imported.
+	adopttest.Must(t, agent.PutWithDetails(t.Context(), "t", []byte("gone"), []byte("eve"), api.EntryDetails{Expires: "90d"}, false))
+	handBacks, _, err := findHandBacks(t, agent, plan.Options{}, "ann 1\n")
+	adopttest.Must(t, err)
+	var written []string
+	write := func(table *fsm.Table, kept []load.KeptEntry) error {
+		if len(written) == 0 {
+			adopttest.Must(t, agent.Put(t.Context(), "t", []byte("bob"), []byte("3"), false))
+		}
+		var text []byte
+		for key, value := range load.WithKeptEntries(table.Permanent(), kept).All() {
+			text = slices.Concat(text, key, []byte(" "), value, []byte("\n"))
+		}
+		written = append(written, string(text))
+		return os.WriteFile(handBacks[0].Original.Map, text, 0o644)
+	}
+
+	adopttest.Must(t, handBacks[0].Commit(t.Context(), write))
+
+	adopttest.WantList(t, "the texts", written, []string{"ann 1\ngone eve\n", "ann 1\nbob 3\ngone eve\n"})
+	table, err := fetchTable(t.Context(), agent, "t")
+	adopttest.Must(t, err)
+	adopttest.WantEqual(t, "the raft table has the new entry", hasEntry(table.Permanent(), "bob", []byte("3")), true)
+}
+
 // TestHandBack_TemporaryEntries ensures that a needed temporary entry reaches the file even if nothing else has changed, that a later write
 // still marks it as kept, and that a file which cannot get it is refused.
 func TestHandBack_TemporaryEntries(t *testing.T) {
