@@ -35,6 +35,10 @@ type TextEditor interface {
 	// generated as for any other Source.
 	EditText(format dict.SourceOptions) (text []byte, isEdited bool)
 
+	// AmendText returns the text to install, given the one from which the database has been built. It can add lines that must have no
+	// effect until somebody runs postmap(1). It is not called for a target without a database.
+	AmendText(built []byte, format dict.SourceOptions) []byte
+
 	// Permissions returns the fields Mode, Owner and Like for writing the text or the database at path.
 	Permissions(path string) safefile.Options
 }

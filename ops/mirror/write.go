@@ -144,8 +144,26 @@ func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name)
 	if err := m.buildDatabase(ctx, temp, entries, format); err != nil {
 		return nil, omitted, err
 	}
+	if editor, isEditor := m.Node.(TextEditor); isEditor {
+		if err := amendText(editor, temp.Map, format); err != nil {
+			return nil, omitted, fmt.Errorf("write the source file: %w", err)
+		}
+	}
 	// Postfix warns about a database that is older than its text file, so the database goes first.
 	return []string{databaseSuffix, ""}, omitted, nil
+}
+
+// amendText lets an editor change the text at path. An unchanged text is not written, because it would become newer than its database.
+func amendText(editor TextEditor, path string, format dict.SourceOptions) error {
+	built, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	amended := editor.AmendText(built, format)
+	if bytes.Equal(amended, built) {
+		return nil
+	}
+	return os.WriteFile(path, amended, 0o600)
 }
 
 // publish installs the files, and arranges for running Postfix processes to read them. A file that they read only once is kept

@@ -298,7 +298,9 @@ func (rt *relayTable) finishRun(command string) {
 // revert migrates a relay back to its original files.
 func (s *site) revert(r *relay) {
 	before := map[*relayTable]map[string]fs.FileInfo{}
+	forgottenKeys := map[*relayTable]string{}
 	for _, rt := range r.tables {
+		forgottenKeys[rt] = rt.addForgottenLine()
 		before[rt] = rt.statFiles()
 	}
 	s.adopt(r, "--leave")
@@ -306,5 +308,8 @@ func (s *site) revert(r *relay) {
 		rt.logStep("adopt --leave")
 		rt.checkNotMoreReadable(before[rt])
 		rt.checkTextBuildsTable()
+		if key := forgottenKeys[rt]; key != "" {
+			rt.checkLineKept(key)
+		}
 	}
 }

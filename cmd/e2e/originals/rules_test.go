@@ -10,7 +10,7 @@ package originals
 //
 //  1. Without --repair, adopt carries over only what has changed in the text since its last merge, and prints the undo.
 //  2. The command that a warning advises either clears the warning, or prints what else the operator must do.
-//  3. If a table had a text at its migration, the revert leaves a text from which postmap builds the same table.
+//  3. If a table had a text at its migration, the revert leaves a text from which postmap builds the same table, plus its unmerged lines.
 //  4. The revert gives no file additional readers, and removes nothing that another Postfix instance needs.
 //  5. A line that the agent has seen in the raft table counts as merged, whatever happens to other lines.
 //  6. An edit that conflicts with the raft table is printed by each run, and stays in the status, until a repair has shown it.
@@ -223,7 +223,7 @@ func (rt *relayTable) checkTextBuildsTable() {
 	if hasText {
 		rt.touch(rt.path) // Postfix waits for a texthash file that has just been written.
 	}
-	if found := rt.lookUp(rt.keys); !maps.Equal(found, rt.inRaft) {
+	if found := rt.lookUp(rt.keys); !rt.equalsRaftExceptEdits(found) {
 		rt.failf("after the revert, Postfix finds other entries than the raft table has: %v", found)
 	}
 	switch {
@@ -235,9 +235,46 @@ func (rt *relayTable) checkTextBuildsTable() {
 		rt.failf("the revert has left no text")
 	case rt.builder != "":
 		rt.run("", rt.builder, rt.name())
-		if found := rt.lookUp(rt.keys); !maps.Equal(found, rt.inRaft) {
+		if found := rt.lookUp(rt.keys); !rt.equalsRaftExceptEdits(found) {
 			rt.failf("the revert has left an outdated text, from which %s builds %v", rt.builder, found)
 		}
+	}
+}
+
+// equalsRaftExceptEdits reports whether the entries after a revert differ from the raft table only where they have kept an edit of the files.
+func (rt *relayTable) equalsRaftExceptEdits(found entries) bool {
+	for _, key := range differingKeys(found, rt.inRaft) {
+		value := found[key]
+		isFromFiles := value != "" && (value == rt.text[key] || value == rt.database[key])
+		isKeptEdit := isFromFiles && value != rt.atMigration[key]
+
+		// The rules of a pattern table are merged as one text, so its deletions count too.
+		isKeptDeletion := rt.hasRules && value == "" && rt.text != nil && rt.text[key] == ""
+		if !isKeptEdit && !isKeptDeletion {
+			return false
+		}
+	}
+	return true
+}
+
+// addForgottenLine adds a line to a text without running postmap, so that no merge takes it. It returns the key, or "" if the table has no
+// such text.
+func (rt *relayTable) addForgottenLine() string {
+	if rt.builder == "" || rt.text == nil || rt.isDatabaseOnly {
+		return ""
+	}
+	key := rt.newKey()
+	rt.writeText(rt.text.with(key, rt.newValue()))
+	rt.logStep("add a line, and forget postmap")
+	return key
+}
+
+// checkLineKept checks that a revert has left the line of a key in the text, at least as a comment.
+func (rt *relayTable) checkLineKept(key string) {
+	text, err := os.ReadFile(rt.path)
+	kit.Must(rt.t, err)
+	if !strings.Contains(string(text), key+rt.separator+rt.text[key]) {
+		rt.failf("the revert has removed the unmerged line of %s:\n%s", key, text)
 	}
 }
 

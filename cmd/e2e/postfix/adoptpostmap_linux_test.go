@@ -5,7 +5,6 @@ package postfix
 // difference as an edit only after the next postmap.
 
 import (
-	"regexp"
 	"strings"
 	"testing"
 
@@ -110,18 +109,19 @@ func TestAdopt_ManyTextsDiffer(t *testing.T) {
 	}
 }
 
-// TestAdoptLeave_ForgottenPostmap ensures that "adopt --leave" reports the backup that contains an alias which was never imported.
+// TestAdoptLeave_ForgottenPostmap ensures that "adopt --leave" keeps the line of an alias which was never imported, and that the alias takes
+// effect only with the next postmap.
 func TestAdoptLeave_ForgottenPostmap(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := newAliasRelay(t)
 	r.write(r.path("virtual"), infoAlias+workshopAlias)
 	r.mustAdopt(adoptRun{flags: "--yes"})
+	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
 
-	out := r.agent.Must("", "adopt", "--leave", "--apply", "--yes", "--config-dir", r.Config())
-	backup := regexp.MustCompile(`now only in (\S+): "workshop@alias.test"`).FindStringSubmatch(out)
-	if backup == nil {
-		t.Fatalf("no backup is named in:\n%s", out)
-	}
-	wantAll(t, r.read(backup[1]), workshopAlias)
+	r.mustAdopt(adoptRun{flags: "--leave --yes", wantOutput: `only after postmap or postalias: "workshop@alias.test"`})
+
+	wantAll(t, r.read(r.path("virtual")), infoAlias+workshopAlias, "new@alias.test")
+	listDatabase := "postmap -c " + r.Config() + " -s lmdb:" + r.path("virtual")
+	r.shell(listDatabase + " | grep new@alias.test && ! " + listDatabase + " | grep workshop@alias.test")
 }

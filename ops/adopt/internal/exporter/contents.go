@@ -12,6 +12,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/verify"
 	"postraft/ops/mirror"
@@ -31,10 +32,11 @@ import (
 type contents struct {
 	name    string            // of the raft table
 	table   *fsm.Table        // the raft table
-	entries *packed.Table     // the permanent ones, and those in kept
+	entries *packed.Table     // those that Postfix must find: the permanent ones, those in kept, and the effective unmerged ones
 	notes   map[string]string // by key; they become comments
 
-	kept []load.KeptEntry // the temporary entries that become permanent
+	kept     []load.KeptEntry // the temporary entries that become permanent
+	unmerged unmergedLines
 }
 
 func newContents(name string, table *fsm.Table, entries *packed.Table) *contents {
@@ -112,6 +114,22 @@ func (c *contents) keep(kept []load.KeptEntry) {
 	}
 	c.entries = load.WithKeptEntries(c.entries, kept)
 	c.kept = kept
+}
+
+// keepUnmerged adds the lines of the file that the raft table has never received.
+func (c *contents) keepUnmerged(lines unmergedLines) {
+	c.entries = withValues(c.entries, lines.effective)
+	c.unmerged = lines
+}
+
+// explains reports whether a text differs from its database in exactly the lines that wait for postmap(1). mismatch may be nil.
+func (c *contents) explains(mismatch *adoptedfile.Changes) bool {
+	if mismatch == nil || len(mismatch.Deleted) > 0 {
+		return false
+	}
+	differing := slices.Concat(mismatch.Added, mismatch.Changed)
+	slices.Sort(differing)
+	return slices.Equal(differing, sortedKeys(c.unmerged.textOnly))
 }
 
 // describeTemporaryEntries returns notes for the operator about the temporary entries that the file gets, and about those that it lacks.

@@ -70,6 +70,35 @@ func editText(original []byte, format dict.SourceOptions, entries *packed.Table,
 	return edited, nil
 }
 
+// disabledPrefix turns an unmerged line that must have no effect into a comment.
+const disabledPrefix = "# not merged: "
+
+// disableEntries returns a text in which all lines with the keys of the given entries are comments.
+func disableEntries(original []byte, format dict.SourceOptions, entries map[string][]byte) ([]byte, error) {
+	if len(entries) == 0 {
+		return original, nil
+	}
+	format.Lenient = true
+	e := &textEditor{format: format}
+	if err := e.read(original); err != nil {
+		return nil, err
+	}
+	for line, err := range dict.LogicalLines(bytes.NewReader(original)) {
+		if err != nil {
+			return nil, err
+		}
+		if line.Comment || line.Orphan {
+			continue
+		}
+		if _, isDisabled := entries[e.keyOf(string(line.Text))]; isDisabled {
+			for _, i := range e.linesOfEntry(line.Line - 1) {
+				e.lines[i] = disabledPrefix + e.lines[i]
+			}
+		}
+	}
+	return []byte(strings.Join(e.lines, "")), nil
+}
+
 // read splits the original text into lines, and notes the entries that postmap(1) finds in it.
 func (e *textEditor) read(original []byte) error {
 	source, warnings, err := dict.LoadSource(bytes.NewReader(original), e.format)
@@ -178,19 +207,27 @@ func (e *textEditor) isSameValue(wanted, stored string) bool {
 	return wanted == stored || e.format.Aliases && load.IsStoredAs(wanted, stored)
 }
 
-// deleteLines deletes the entry that starts at lines[first], but not the comments between its continuation lines.
+// deleteLines deletes the entry that starts at lines[first].
 func (e *textEditor) deleteLines(first int) {
-	e.lines[first] = ""
+	for _, i := range e.linesOfEntry(first) {
+		e.lines[i] = ""
+	}
+}
+
+// linesOfEntry returns the indexes of the entry that starts at lines[first], without the comments between its continuation lines.
+func (e *textEditor) linesOfEntry(first int) []int {
+	indexes := []int{first}
 	for i := first + 1; i < len(e.lines); i++ {
 		text := strings.TrimLeft(e.lines[i], dict.Blanks)
 		if text == "" || text[0] == '#' {
 			continue
 		}
 		if text == e.lines[i] {
-			return // The next entry starts here.
+			break // The next entry starts here.
 		}
-		e.lines[i] = ""
+		indexes = append(indexes, i)
 	}
+	return indexes
 }
 
 // withValue returns the first line of an entry with another value. The key keeps its spelling, and the value its column.

@@ -81,7 +81,6 @@ func Prepare(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, 
 		if err := e.compareFile(ctx, t); err != nil {
 			return nil, err
 		}
-		e.warnOfLostLines(t)
 	}
 	for _, t := range onServers {
 		e.testServer(ctx, t)

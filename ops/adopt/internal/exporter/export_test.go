@@ -9,8 +9,10 @@ import (
 	"testing"
 
 	"postraft/dict"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/source"
 	"postraft/ops/tables"
@@ -60,6 +62,9 @@ func TestExport_Write(t *testing.T) {
 		importTable(t, agent, test.entries)
 
 		p := revert(t, "hash:"+link)
+		adopttest.AddAgent(t, p.Observed)
+		digest := tableOf(map[string]string{"zoe@x": "1", "ann@x": "2"}).Digest().String()
+		adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "t", Path: link, Digest: digest}})
 		export, err := Prepare(t.Context(), p, postfix.Run, agent)
 		if err != nil {
 			t.Fatal(err)

@@ -25,8 +25,8 @@ import (
 // This file decides what the file of an original table must contain when a migration is reverted, and whether it already does.
 // Nothing is written here.
 //
-// A file usually gets the permanent entries of its raft table. The exceptions are files that Postfix reads at present, because mail may
-// depend on what they have now:
+// A file usually gets the permanent entries of its raft table, and keeps the lines which that table has never received (unmerged.go). The
+// exceptions are files that Postfix reads at present, because mail may depend on what they have now:
 //
 //   - main.cf may name the file again already, for example because configuration management has overwritten the migrated main.cf. The
 //     plan calls that a Drift. Such a file keeps the edits that it has had since the migration.
@@ -46,28 +46,32 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 	}
 
 	entries := raftTable.Permanent()
+	isWatched := e.revert.IsWatchedHere(t.RaftTable)
 	isBackInUse := slices.ContainsFunc(e.revert.Drifts, func(drift baseline.Drift) bool { return drift.Table.Name == t.Name })
-	if isBackInUse || e.revert.IsWatchedHere(t.RaftTable) {
+	if isBackInUse || isWatched {
 		entries = e.mergeFileEdits(ctx, t, raftTable)
-	} else if original := e.trackedOriginal(t); original.IsEdited {
-		t.AddNote(describeUnmergedEdit(original))
 	}
-	e.contents[t] = newContents(t.RaftTable, raftTable, entries)
-	e.contents[t].keep(e.findNeededEntries(ctx, t.RaftTable, raftTable))
-	for _, note := range e.contents[t].describeTemporaryEntries() {
+
+	// The raft table receives all lines of a watched file, and an alias file that is in use is not written.
+	mayLoseLines := !isWatched && !e.isAliasFileInUse(t)
+	if mayLoseLines && dict.IsPattern(raftTable.Type) {
+		entries = e.withUnmergedRules(t, raftTable, entries)
+	}
+	wanted := newContents(t.RaftTable, raftTable, entries)
+	wanted.keep(e.findNeededEntries(ctx, t.RaftTable, raftTable))
+	for _, note := range wanted.describeTemporaryEntries() {
 		t.AddNote(note)
 	}
+	if mayLoseLines && !dict.IsPattern(raftTable.Type) {
+		wanted.keepUnmerged(e.findUnmergedLines(ctx, t, wanted.entries))
+	}
+	e.contents[t] = wanted
 	return nil
 }
 
-// describeUnmergedEdit says what becomes of an edit that the raft table lacks. A repair would also apply a dormant edit on all relays, so
-// the advice then has a condition.
-func describeUnmergedEdit(original adoptedfile.Original) string {
-	if original.HasDormantEdits() {
-		return "its text " + adoptedfile.DormantEditCause + ", and stays only in a backup; if the text is right, first run " +
-			"--apply --repair, and correct any conflict that it lists with postraft put or delete"
-	}
-	return "its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair"
+// savedMergeState returns the versions of an original file that the agent has saved. Those that it lacks are nil.
+func (e *Export) savedMergeState(original adoptedfile.Original) adoptedfile.MergeState {
+	return adoptedfile.Store(e.revert.Observed.AgentDataDir()).MergeState(original)
 }
 
 // trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.
@@ -103,11 +107,7 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 	if err != nil {
 		return raftTable.Permanent() // Postfix cannot read the file either, so no mail depends on its edits.
 	}
-	editor := new(packed.Table).Edit()
-	for key, value := range current.All {
-		editor.Put(key, value)
-	}
-	inUse := editor.Table()
+	inUse := tableOfSource(current)
 	if e.awaitsImport(t, inUse) && inUse.Digest() != raftTable.Permanent().Digest() {
 		t.AddAdvice(fmt.Sprintf("its watched file is newer than the raft table, and keeps its entries; to see what it lacks, run: "+
 			"postraft table diff %s %s", t.RaftTable, tablefile.ShellQuote(t.Name.Map)))
@@ -117,7 +117,7 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 	original := e.trackedOriginal(t)
 	var saved adoptedfile.MergeState
 	if !original.WasRemoved {
-		saved = adoptedfile.Store(e.revert.Observed.AgentDataDir()).MergeState(original)
+		saved = e.savedMergeState(original)
 	}
 	facts := adoptedfile.Facts{MergeState: adoptedfile.MergeState{Base: saved.Base, PreviousFile: saved.Base}, File: inUse}
 	if text, err := adoptedfile.ReadEntries(original.AdoptedFile); err == nil && isTextNewer(t.Name) {
@@ -127,6 +127,14 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 	facts.Table = raftTable.Permanent()
 	facts.TableType = raftTable.Type
 	return adoptedfile.Decide(facts).Entries
+}
+
+func tableOfSource(source *load.Source) *packed.Table {
+	editor := new(packed.Table).Edit()
+	for key, value := range source.All {
+		editor.Put(key, value)
+	}
+	return editor.Table()
 }
 
 func isTextNewer(table dict.Name) bool {
@@ -204,7 +212,8 @@ func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 	}
 	t.IsAliasFile = current.Aliases // A site may build its aliases with postmap(1), which would take a colon for part of the name.
 	e.hasEntriesOnDisk[t] = current.Entries > 0
-	if current.Kind != load.SourceText && !e.isAliasFileInUse(t) && !e.mayBeBare(t) {
+	isTextInOrder := current.Kind == load.SourceText || e.contents[t].explains(current.TextMismatch)
+	if !isTextInOrder && !e.isAliasFileInUse(t) && !e.mayBeBare(t) {
 		return nil // No text file agrees with the database, so both will be replaced.
 	}
 

@@ -100,16 +100,6 @@ func agentWithAnn(t *testing.T) *client.Client {
 	return agent
 }
 
-// TestDescribeUnmergedEdit ensures that an old text is not taken for an edit that the operator should apply on all relays.
-func TestDescribeUnmergedEdit(t *testing.T) {
-	for textDigest, want := range map[string]string{"": "to keep it", "imported": "to keep it", "older": "if the text is right"} {
-		original := adoptedfile.Original{AdoptedFile: api.AdoptedFile{Digest: "imported", TextDigest: textDigest}}
-		if got := describeUnmergedEdit(original); !strings.Contains(got, want) {
-			t.Errorf("with the text digest %q, the note is %q, want %q", textDigest, got, want)
-		}
-	}
-}
-
 // TestExport_RestoresText ensures that a table gets its text back even if its database has all entries.
 func TestExport_RestoresText(t *testing.T) {
 	t.Parallel()

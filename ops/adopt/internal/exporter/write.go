@@ -15,6 +15,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/base/safefile"
 	"postraft/dict/tablefile"
+	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
@@ -44,18 +45,46 @@ func (f tableFile) EditText(format dict.SourceOptions) (text []byte, isEdited bo
 	if dict.IsPattern(f.table.Name.Type) {
 		return nil, false
 	}
-	original, err := os.ReadFile(f.table.Name.Map)
+	text, err := f.editOriginal(format, f.entries)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, false
-	}
-	if err == nil {
-		text, err = editText(original, format, f.entries, f.notes)
 	}
 	if err != nil {
 		f.table.AddNote(fmt.Sprintf("its file is generated instead of edited, so its comments and its order remain only in the saved copy: %v", err))
 		return nil, false
 	}
 	return text, true
+}
+
+// AmendText implements mirror.TextEditor. It restores the unmerged lines that must not reach the database.
+func (f tableFile) AmendText(built []byte, format dict.SourceOptions) []byte {
+	if len(f.unmerged.textOnly)+len(f.unmerged.disabled) == 0 {
+		return built
+	}
+	text, err := f.editOriginal(format, withValues(f.entries, f.unmerged.textOnly))
+	if err == nil {
+		return text
+	}
+	// The text has been generated, so the lines have lost their places.
+	for _, values := range []map[string][]byte{f.unmerged.textOnly, f.unmerged.disabled} {
+		for _, key := range sortedKeys(values) {
+			built = fmt.Appendf(built, "%s%s %s\n", disabledPrefix, key, values[key])
+		}
+	}
+	return built
+}
+
+// editOriginal returns the text that is on disk, edited to have the given entries.
+func (f tableFile) editOriginal(format dict.SourceOptions, entries *packed.Table) ([]byte, error) {
+	text, err := os.ReadFile(f.table.Name.Map)
+	if err != nil {
+		return nil, err
+	}
+	text, err = disableEntries(text, format, f.unmerged.disabled)
+	if err != nil {
+		return nil, err
+	}
+	return editText(text, format, entries, f.notes)
 }
 
 // Permissions implements mirror.TextEditor.
@@ -118,9 +147,6 @@ func (e *Export) backUpFiles(t *plan.Table, databaseSuffix string) error {
 			return fmt.Errorf("save a copy of %s: %w", t.Name.Map+suffix, err)
 		}
 		t.AddNote(fmt.Sprintf("the previous content of %s is saved in %s", t.Name.Map+suffix, backup+suffix))
-	}
-	if keys := e.keysOfLostLines(t); len(keys) > 0 {
-		t.AddNote(fmt.Sprintf("the lines that the raft table lacks are now only in %s: %s", backup, verify.Abridge(keys)))
 	}
 	return nil
 }
