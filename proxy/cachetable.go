@@ -65,7 +65,7 @@ type cacheTable struct {
 func newCacheTable(committed *raftTable, buffer *CacheBuffer, raftName string) *cacheTable {
 	buffered := bufferedTable{buffer: buffer, name: raftName, committed: committed.handle}
 	return &cacheTable{
-		raftTable: &raftTable{session: committed.session, name: committed.name, handle: buffered},
+		raftTable: &raftTable{session: committed.session, name: committed.name, raftName: raftName, handle: buffered, writes: allWritesAllowed{}},
 		buffered:  buffered,
 	}
 }

@@ -44,7 +44,7 @@ func (o *openTables) newLagQuery(name, raftName string) *table {
 		instance:  o.session.service.Instance,
 		raftTable: raftName,
 	}
-	local := &raftTable{session: o.session, name: name, handle: query}
+	local := &raftTable{session: o.session, name: name, handle: query, writes: allWritesAllowed{}}
 	isApproved := o.approval.Allows(name) || o.approval.Allows(dict.RaftType+":"+raftName) || o.approval.allowsAllRaft()
 	return &table{name: name, isDenied: !isApproved, backend: local, local: local}
 }

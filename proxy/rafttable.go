@@ -14,9 +14,11 @@ import (
 
 // A raftTable is the backend of a raft table for one client. Its exported methods implement failover.StandIn.
 type raftTable struct {
-	session *session
-	name    string // as Postfix names it, such as raft:virtual
-	handle  Table
+	session  *session
+	name     string // as Postfix names it, such as raft:virtual
+	raftName string // as the cluster names it, such as virtual
+	handle   Table
+	writes   WriteChecker
 }
 
 // open returns the flags of the table. It succeeds even if the table does not exist yet.
@@ -71,6 +73,9 @@ func (t *raftTable) update(r *request) (wire.Reply, error) {
 	if !r.IsValidText(r.Value) {
 		return wire.Reply{Status: wire.OK}, nil
 	}
+	if err := t.writes.CheckUpdate(t.raftName); err != nil {
+		return t.failure(r, err), nil
+	}
 	key := t.Key(&r.Request)
 	t.session.server.cursors.forget(t.cursorKey(), key)
 
@@ -97,6 +102,9 @@ func (t *raftTable) delete(r *request) (wire.Reply, error) {
 		return wire.Reply{Status: wire.OK}, nil
 	}
 	key := t.Key(&r.Request)
+	if err := t.writes.CheckDelete(t.raftName, key); err != nil {
+		return t.failure(r, err), nil
+	}
 
 	ctx, cancel := t.writeContext()
 	defer cancel()

@@ -48,10 +48,25 @@ type MissChecker interface {
 	CheckMiss(instance string, miss stale.Miss) error
 }
 
+// A WriteChecker can refuse a client's change of a raft table, which is given by its bare name. An error is logged, so it must not contain
+// the key. The methods must not block, and must not keep the key. The writes of verify(8) and postscreen(8) are not checked, because mail
+// depends on those daemons.
+type WriteChecker interface {
+	CheckUpdate(table string) error
+	CheckDelete(table string, key []byte) error
+}
+
+// allWritesAllowed is the default WriteChecker.
+type allWritesAllowed struct{}
+
+func (allWritesAllowed) CheckUpdate(string) error         { return nil }
+func (allWritesAllowed) CheckDelete(string, []byte) error { return nil }
+
 // Config has the settings of a Server. A zero value means the default.
 type Config struct {
 	Tables       Tables        // may be nil if no raft table is requested
 	Misses       MissChecker   // nil: every miss is answered with NOKEY
+	Writes       WriteChecker  // nil: no write is refused
 	PatternsFile string        // see patterns
 	Logger       *slog.Logger  // should not block; default: no log
 	WriteTimeout time.Duration // maximum time for a write, see also Table.WriteWithin; default 4.5 s
@@ -107,6 +122,9 @@ type Server struct {
 func New(cfg Config) *Server {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	if cfg.Writes == nil {
+		cfg.Writes = allWritesAllowed{}
 	}
 	cfg.WriteTimeout = cmp.Or(cfg.WriteTimeout, 4500*time.Millisecond)
 	cfg.MaxClients = cmp.Or(cfg.MaxClients, maxClients())

@@ -70,6 +70,38 @@ func TestServer_Statuses(t *testing.T) {
 	}
 }
 
+// refusedWrites is a WriteChecker that refuses each update of the table t, and the deletion of its key a.
+type refusedWrites struct{}
+
+func (refusedWrites) CheckUpdate(table string) error {
+	if table == "t" {
+		return dict.ErrReadOnly
+	}
+	return nil
+}
+
+func (r refusedWrites) CheckDelete(table string, key []byte) error {
+	if string(key) == "a" {
+		return r.CheckUpdate(table)
+	}
+	return nil
+}
+
+// TestServer_RefusedWrites ensures that a write which Config.Writes refuses fails, and leaves the table unchanged.
+func TestServer_RefusedWrites(t *testing.T) {
+	h := serve(t, proxy.Config{Writes: refusedWrites{}}, nil)
+	h.tables.set("t", table{entries: map[string]string{"a": "1", "b": "1"}})
+	c := h.dial()
+	c.send("request|update|table|raft:t|flags|0|key|a|value|2||")
+	c.want("status|5||")
+	c.send("request|delete|table|raft:t|flags|0|key|a||")
+	c.want("status|5||")
+	c.send("request|delete|table|raft:t|flags|0|key|b||")
+	c.want("status|0||")
+	c.send(lookupA)
+	c.want("status|0|value|1||")
+}
+
 // TestServer_CreatesOnWrite ensures that opening an approved raft table on a proxywrite service makes it, and
 // that on a proxymap service it does not.
 func TestServer_CreatesOnWrite(t *testing.T) {

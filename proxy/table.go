@@ -124,7 +124,7 @@ func (o *openTables) newStockTable(name string) *table {
 
 func (o *openTables) newRaftTable(name, raftName string) *table {
 	cfg := &o.session.server.cfg
-	local := &raftTable{session: o.session, name: name, handle: cfg.Tables.Table(raftName)}
+	local := &raftTable{session: o.session, name: name, raftName: raftName, handle: cfg.Tables.Table(raftName), writes: cfg.Writes}
 	isApproved := o.approval.Allows(name) || o.approval.allowsAllRaft()
 	t := &table{
 		name:     name,

@@ -89,6 +89,7 @@ func (f *features) extendProxy(proxyConfig *proxy.Config) {
 	proxyConfig.Catalog = f.databases.Fallbacks()
 	proxyConfig.Mailboxes = f.mirrors
 	proxyConfig.Tables = f.caches
+	proxyConfig.Writes = watchedfiles.WriteGuard{Machine: f.core.node.FSM(), Files: f.databases.Syncer().WatchedFiles}
 	proxyConfig.Caches = f.caches.Buffer()
 	proxyConfig.CachePeers = f.caches
 }
@@ -97,6 +98,7 @@ func (f *features) newService(serviceConfig service.Config) server.Config {
 	core := f.core
 	serviceConfig.Sources = f.databases.Syncer()
 	serviceConfig.WatchedFiles = f.databases.Syncer().WatchedFiles
+	serviceConfig.IsFileMissingOrRefused = f.databases.Syncer().IsFileMissingOrRefused
 	serviceConfig.StaleTable = f.staleness.Of
 	serviceConfig.Configuration = configuration{current: core.current, reloadCh: core.reloadCh, unusableSources: f.databases.UnusableSources}
 	serverConfig, relayHandler := newServiceWithRoutes(serviceConfig, requestParts{

@@ -244,8 +244,10 @@ func TestAPI_WatchedFile(t *testing.T) {
 	r.wants(409, want, "PUT", "/v1/tables/t/entries/a", `{"value": "3"}`)
 	r.wants(200, want, "GET", "/tables/t/entry?key=a", "")
 
-	// An import of rules is allowed, but their editor in the console is not.
+	// An import may create the table, but the editor in the console may not change its rules.
 	r.step("PUT", "/v1/tables/u?type=regexp", "/a/ OK\n")
+	r.step("PUT", "/v1/tables/u?type=regexp", "/a/ OK\n") // This one changes nothing.
+	r.wants(409, "/u on mx2", "PUT", "/v1/tables/u?type=regexp", "/a/ HOLD\n")
 	r.send(409, "Change the file instead.", "/tables/u/import", "text", "/a/ REJECT\n")
 }
 

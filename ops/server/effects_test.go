@@ -135,14 +135,13 @@ func TestEffects_EqualVerdicts(t *testing.T) {
 					isPermanent := e.before.value != e.after.value
 					wantStatus, want := 200, e.after
 					switch {
-					case table == "synchronized" && isPermanent, table == "watched" && isPermanent && way != "import":
+					case table != "plain" && isPermanent:
 						wantStatus, want = 409, e.before
 					case e.breaksMail:
 						wantStatus, want = 422, e.before
 					case way == "console":
 						wantStatus = 303
 					case header.Get("Postraft-Warning") != "":
-						// An import by hand is the usual way to get a refused file into its table, so it gets no warning.
 						t.Errorf("%s by %s: the warning is %q", name, way, header.Get("Postraft-Warning"))
 					}
 					item := node.Item(table, []byte(effectKey))

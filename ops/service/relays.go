@@ -19,6 +19,9 @@ type Relays interface {
 	// OtherUsersOf returns the sorted names of the other nodes whose Postfix uses a table.
 	OtherUsersOf(table string) []string
 
+	// UsesOfFile returns the uses in which the Postfix of a node reads a file, which is given by its path or as type:path.
+	UsesOfFile(node, file string) []catalog.Use
+
 	// Dependents returns the directories of this host's instances that need the agent, and whether it could read all instances.
 	Dependents(ctx context.Context) (dirs []string, isComplete bool, err error)
 
@@ -34,6 +37,7 @@ type noRelays struct{}
 
 func (n noRelays) Usage(context.Context) catalog.Usage                    { return n }
 func (noRelays) OtherUsersOf(string) []string                             { return nil }
+func (noRelays) UsesOfFile(string, string) []catalog.Use                  { return nil }
 func (noRelays) Dependents(context.Context) ([]string, bool, error)       { return nil, false, nil }
 func (noRelays) LocalUses(context.Context, string) ([]catalog.Use, error) { return nil, nil }
 func (noRelays) AllFoldUTF8(context.Context) bool                         { return false }

@@ -95,6 +95,9 @@ type Config struct {
 
 	// WatchedFiles returns the files that any node imports into tables. With nil, those in the leader's last report count.
 	WatchedFiles func() []cluster.WatchedFile
+
+	// IsFileMissingOrRefused reports whether the watched file of a table cannot be imported until somebody acts. Nil means that none is.
+	IsFileMissingOrRefused func(table string) bool
 }
 
 // A Service provides the operations of one node. It is safe for concurrent use.
@@ -116,6 +119,9 @@ func New(config Config) *Service {
 	}
 	if config.WatchedFiles == nil {
 		config.WatchedFiles = config.Node.WatchedFiles
+	}
+	if config.IsFileMissingOrRefused == nil {
+		config.IsFileMissingOrRefused = func(string) bool { return false }
 	}
 	if config.Relays == nil {
 		config.Relays = noRelays{}

@@ -25,7 +25,7 @@ type WriteOptions struct {
 	// import will overwrite the change.
 	OverrideSource bool
 
-	// IsEdit says that an import only saves a person's edit of the table's own text. A watched table refuses it as it does a put.
+	// IsEdit says that an import only saves a person's edit of the table's own text. A watched table always refuses it, as it does a put.
 	IsEdit bool
 
 	// AcceptProblems makes the change even if it would break mail and the policy of a table is to refuse that.

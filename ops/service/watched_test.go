@@ -1,14 +1,17 @@
 package service
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
 
 	"postraft/cluster"
 	"postraft/dict/base/testkit"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
 )
@@ -17,7 +20,20 @@ func oneWatchedFile() []cluster.WatchedFile {
 	return []cluster.WatchedFile{{Node: "mx2", Table: "watched", Path: "/etc/postfix/virtual"}}
 }
 
-// TestSubmit_WatchedTable ensures that a watched table refuses exactly the changes of permanent values that are no imports or restores.
+// fileReaders is the Relays of a site whose Postfix on mx2 has these uses for its watched file.
+type fileReaders struct {
+	noRelays
+	uses []catalog.Use
+}
+
+func (f fileReaders) UsesOfFile(node, file string) []catalog.Use {
+	if node != "mx2" || file != "/etc/postfix/virtual" {
+		return nil
+	}
+	return f.uses
+}
+
+// TestSubmit_WatchedTable ensures that a watched table refuses exactly the changes that its watcher would revert, except restores.
 func TestSubmit_WatchedTable(t *testing.T) {
 	const table = "watched"
 	put := func(key string) *tables.WriteEntry {
@@ -37,15 +53,25 @@ func TestSubmit_WatchedTable(t *testing.T) {
 
 	testkit.Simulate(t, func(t *testing.T) {
 		node := opstest.NewNode(t, nil)
-		session := New(Config{Node: node.Node, Sources: guardedSite{}, WatchedFiles: oneWatchedFile}).Session(auth.Operator())
+		var isFileRefused bool
+		service := New(Config{
+			Node:                   node.Node,
+			Sources:                guardedSite{},
+			WatchedFiles:           oneWatchedFile,
+			IsFileMissingOrRefused: func(name string) bool { return isFileRefused && name == table },
+		})
+		session := service.Session(auth.Operator())
+		job := service.Session(auth.Job())
 		opstest.Import(t, node, table, opstest.Pairs("a", "1"))
 		added := opstest.Execute(t, node, put("b")).Index
 		opstest.Execute(t, node, ban("banned"))
 
 		for name, test := range map[string]struct {
-			op          tables.Operation
-			options     WriteOptions
-			wantRefusal bool
+			op            tables.Operation
+			options       WriteOptions
+			session       *Session // nil means that of the operator
+			isFileRefused bool
+			wantRefusal   bool
 		}{
 			"put":           {op: put("c"), wantRefusal: true},
 			"delete":        {op: remove("a"), wantRefusal: true},
@@ -54,12 +80,23 @@ func TestSubmit_WatchedTable(t *testing.T) {
 			"forced put":    {op: put("c"), options: WriteOptions{OverrideSource: true}},
 			"temporary put": {op: ban("a")},
 			"delete a ban":  {op: remove("banned")},
-			"import":        {op: importing(tables.ImportOptions{})},
-			"merge":         {op: importing(tables.ImportOptions{Merge: true})},
 			"restore":       {op: &tables.RestoreTable{Table: table, Index: added - 1}},
+
+			"import":           {op: importing(tables.ImportOptions{}), wantRefusal: true},
+			"merge":            {op: importing(tables.ImportOptions{Merge: true}), wantRefusal: true},
+			"forced import":    {op: importing(tables.ImportOptions{}), options: WriteOptions{OverrideSource: true}},
+			"equal import":     {op: &tables.ImportTable{Table: table, Entries: opstest.Pairs("a", "1", "b", "new")}},
+			"table watch-file": {op: importing(tables.ImportOptions{Way: fsm.WayWatchFile}), wantRefusal: true},
+			"the watcher":      {op: importing(tables.ImportOptions{Way: fsm.WayWatchFile}), session: job},
+
+			"import, refused file": {op: importing(tables.ImportOptions{}), isFileRefused: true},
+			"merge, refused file":  {op: importing(tables.ImportOptions{Merge: true}), isFileRefused: true},
+			"put, refused file":    {op: put("c"), isFileRefused: true, wantRefusal: true},
+			"job, refused file":    {op: importing(tables.ImportOptions{Merge: true}), session: job, isFileRefused: true, wantRefusal: true},
 		} {
 			test.options.DryRun = true
-			result, err := session.Submit(t.Context(), test.op, test.options)
+			isFileRefused = test.isFileRefused
+			result, err := cmp.Or(test.session, session).Submit(t.Context(), test.op, test.options)
 			if err != nil || (result.Refusal != nil) != test.wantRefusal {
 				t.Errorf("%s: error %v, refusal %v", name, err, result.Refusal)
 			}
@@ -71,6 +108,49 @@ func TestSubmit_WatchedTable(t *testing.T) {
 		}
 		if session.CheckWritable(table) == nil || session.CheckTemporaryWritable(table) != nil {
 			t.Error("a front end must offer only temporary changes")
+		}
+	})
+}
+
+// TestSubmit_TemporaryEntryInPublishedTable ensures that a temporary entry is refused if a relay would ignore it, except in an access table,
+// and that an existing one can still be ended.
+func TestSubmit_TemporaryEntryInPublishedTable(t *testing.T) {
+	const table = "watched"
+	temporary := func(key, value string, duration time.Duration) *tables.WriteEntry {
+		return &tables.WriteEntry{Table: table, Key: []byte(key), Value: []byte(value), Details: tables.Details{Expires: time.Now().Add(duration)}}
+	}
+	aliases := []catalog.Use{{Parameter: "virtual_alias_maps"}}
+
+	testkit.Simulate(t, func(t *testing.T) {
+		node := opstest.NewNode(t, nil)
+		opstest.Import(t, node, table, opstest.Pairs("ann", "1"))
+		opstest.Execute(t, node, temporary("eve", "1", 2*time.Hour))
+
+		for name, test := range map[string]struct {
+			uses        []catalog.Use
+			op          tables.Operation
+			isForced    bool
+			wantRefusal bool
+		}{
+			"new key":      {uses: aliases, op: temporary("bob", "1", time.Hour), wantRefusal: true},
+			"existing key": {uses: aliases, op: temporary("ann", "2", time.Hour), wantRefusal: true},
+			"other value":  {uses: aliases, op: temporary("eve", "2", time.Hour), wantRefusal: true},
+			"prolonged":    {uses: aliases, op: temporary("eve", "1", 3*time.Hour), wantRefusal: true},
+			"shortened":    {uses: aliases, op: temporary("eve", "1", time.Hour)},
+			"ended":        {uses: aliases, op: &tables.WriteEntry{Table: table, Key: []byte("eve")}},
+			"forced":       {uses: aliases, op: temporary("bob", "1", time.Hour), isForced: true},
+			"unread file":  {op: temporary("bob", "1", time.Hour)},
+			"postscreen":   {uses: []catalog.Use{{Parameter: "postscreen_access_list"}}, op: temporary("bob", "reject", time.Hour)},
+			"access table": {
+				uses: []catalog.Use{{Parameter: "smtpd_sender_restrictions", Restriction: "check_sender_access"}},
+				op:   temporary("bob", "OK", time.Hour),
+			},
+		} {
+			service := New(Config{Node: node.Node, Sources: guardedSite{}, WatchedFiles: oneWatchedFile, Relays: fileReaders{uses: test.uses}})
+			result, err := service.Session(auth.Operator()).Submit(t.Context(), test.op, WriteOptions{DryRun: true, OverrideSource: test.isForced})
+			if err != nil || api.HasKind(result.Refusal, api.Refused) != test.wantRefusal {
+				t.Errorf("%s: error %v, refusal %v", name, err, result.Refusal)
+			}
 		}
 	})
 }

@@ -112,11 +112,9 @@ func (p *Plan) OnlyConfigures() bool {
 	})
 }
 
-// IsImportOrRestore reports whether the plan takes its entries from a file, a source, a snapshot or an earlier version. An apply does not
-// count, because its directory is meant to own the tables.
-func (p *Plan) IsImportOrRestore() bool {
-	ways := []fsm.Way{fsm.WayImport, fsm.WayMerge, fsm.WayWatchFile, fsm.WayServer, fsm.WayRestore, fsm.WaySnapshot}
-	return slices.Contains(ways, p.way)
+// Way returns the label that the change gets in the history, such as "import" or "undo".
+func (p *Plan) Way() fsm.Way {
+	return p.way
 }
 
 // IsApply reports whether the plan takes its entries from a deployed directory.

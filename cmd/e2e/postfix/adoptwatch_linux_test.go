@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
 )
@@ -126,17 +127,83 @@ func TestAdoptWatch_ListManager(t *testing.T) {
 	}
 	first.awaitPublished("a@two.test")
 	first.agent.Must("", "check", "--strict")
-	wantAll(t, second.agent.Must("", "put", "addresses", "x@one.test", "discard:", "--expires", "1h"), "n1 will not see this change")
+	forced := second.agent.Must("", "put", "addresses", "x@one.test", "discard:", "--expires", "1h", "--force")
+	wantAll(t, forced, "n1 will not see this change")
 	first.apply("", "--yes", 0, "There was nothing to change")
 	if info, err := os.Stat(first.Path("lists/addresses")); err != nil || info.Mode().Perm() != 0o660 {
 		t.Errorf("the list manager's text has another mode: %v, %v", info, err)
 	}
 
-	second.apply("", "--leave --yes", 0)
+	second.apply("", "--leave --yes", 0, "the raft table addresses is filled from a watched file on n1")
 	first.apply("", "--leave --yes", 0)
+	if sources := first.agent.Must("", "source", "list"); strings.Contains(sources, "watch_file") {
+		t.Errorf("no relay uses the tables any more, but the cluster misses their files:\n%s", sources)
+	}
 	if after := first.files() + second.files(); after != before {
 		t.Errorf("after the way back, the configurations are\n%s\nwant\n%s", after, before)
 	}
+}
+
+// TestAdoptWatch_RefusedWrites ensures that no way of writing succeeds if the watcher would revert it, or if the first relay would ignore it,
+// and that an import can stand in for a missing file.
+func TestAdoptWatch_RefusedWrites(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	relays := newListRelays(t, 2, "a@one.test")
+	first, second := relays[0], relays[1]
+	first.apply("", "--yes --watch addresses --watch domains", 0)
+	second.settings["proxy_write_maps"] = "proxy:raft:addresses"
+	second.configure()
+	second.apply("", "--yes", 0)
+	kit.AwaitCaughtUp(t, first.agent, second.agent)
+
+	const newEntry = "new@one.test discard:\n"
+	merge := []string{"table", "import", "addresses", "-", "--merge"}
+	for _, args := range [][]string{merge, {"put", "addresses", "new@one.test", "discard:", "--expires", "1h"}} {
+		out, status := second.agent.Command(newEntry, args...)
+		if status != cli.ExitUsage {
+			t.Errorf("%q exits %d: %s", args, status, out)
+		}
+		wantAll(t, out, first.Path("lists/addresses"), "n1", "--force")
+	}
+	if out, status := second.postmap("-d", "a@one.test", "raft:addresses"); status == 0 || !strings.Contains(out, "delete error") {
+		t.Errorf("postmap -d exits %d: %s", status, out)
+	}
+	second.agent.Must("", "get", "addresses", "a@one.test")
+
+	first.asListManager("rm addresses.db")
+	testkit.Eventually(t, "an import to be allowed", func() error {
+		if out, status := second.agent.Command(newEntry, merge...); status != 0 {
+			return fmt.Errorf("it exits %d: %s", status, out)
+		}
+		return nil
+	})
+}
+
+// TestAdoptWatch_PublisherGoesBack ensures that the second relay defers unknown recipients once the first has gone back to plain Postfix,
+// because the list manager may have added them since, and that "source forget" ends that.
+func TestAdoptWatch_PublisherGoesBack(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	relays := newListRelays(t, 2, "a@one.test")
+	first, second := relays[0], relays[1]
+	first.apply("", "--yes --watch addresses --watch domains", 0)
+	second.apply("", "--yes", 0)
+	kit.AwaitCaughtUp(t, first.agent, second.agent)
+
+	first.apply("", "--leave --yes", 0, "still used by n2", "postraft source forget addresses")
+	first.writeLists("a@one.test", "b@one.test")
+	testkit.Eventually(t, "the second relay to defer", func() error {
+		if reply, err := second.rcpt("a@sender.test", "b@one.test"); err != nil || !strings.HasPrefix(reply, "4") {
+			return fmt.Errorf("the new list gets %q, %v", reply, err)
+		}
+		return nil
+	})
+	second.wantRcpt("a@sender.test", "a@one.test", "250")
+
+	second.agent.Must("", "source", "forget", "addresses")
+	second.agent.Must("", "source", "forget", "domains")
+	testkit.Eventually(t, "the second relay to reject", func() error { return second.checkLists([]string{"a@one.test"}, []string{"b@one.test"}) })
 }
 
 // TestAdoptWatch_PutsFilesBack ensures that a relay whose main.cf has raft tables in place of the watched files keeps working, that --watch
@@ -200,7 +267,7 @@ func TestAdoptWatch_FileOwnsTable(t *testing.T) {
 	r.writeLists("a@one.test", "c@one.test")
 	r.awaitPublished("c@one.test")
 
-	r.agent.Must("", "put", "addresses", "x@one.test", "discard:", "--expires", "1h")
+	r.agent.Must("", "put", "addresses", "x@one.test", "discard:", "--expires", "1h", "--force")
 	r.agent.Must("", "delete", "addresses", "c@one.test", "--force")
 	r.awaitPublished("c@one.test")
 	r.awaitPublished("x@one.test")

@@ -27,7 +27,7 @@ func TestWatchedTable_UndoHints(t *testing.T) {
 		"put t a@example.com bob@example.net --expires 1h",
 		"replace ann@example.net bob@example.net --table t --force",
 		"apply " + dir + " --force",
-		"table import t " + other,
+		"table import t --force " + other,
 	} {
 		changed := n.RunOnTerminal("yes", strings.Fields(command)...)
 		n.Finds("t", "a@example.com", "bob@example.net")

@@ -43,7 +43,7 @@ type Config struct {
 	// FailedEdits is dbsettings.Watcher.Failures.
 	FailedEdits func() []dbsettings.Failure
 
-	// Unwatched returns the raft tables that had a watched file on a node that is no longer a member.
+	// Unwatched returns the raft tables that had a watched file on a node that has been removed, or migrated back.
 	Unwatched func() []string
 
 	// WatchedElsewhere names the files from which other nodes import a table, as in "/etc/postfix/virtual on mx1", or returns "".

@@ -185,6 +185,27 @@ func TestView_WithoutPostfix(t *testing.T) {
 	})
 }
 
+// TestSite_UsesOfFile ensures that every node knows which files the Postfix of another one reads, however the file is named.
+func TestSite_UsesOfFile(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		relays := startRelays(t, "canonical_maps = proxy:hash:/srv/read\nproxy_read_maps = proxy:hash:/srv/approved\n", "")
+		reader, other := relays[0].node.Name(), relays[1].node.Name()
+		for _, test := range []struct {
+			node, file string
+			want       int
+		}{
+			{node: reader, file: "/srv/read", want: 1},
+			{node: reader, file: "lmdb:/srv/read", want: 1},
+			{node: reader, file: "/srv/approved"},
+			{node: other, file: "/srv/read"},
+		} {
+			if uses := relays[1].UsesOfFile(test.node, test.file); len(uses) != test.want {
+				t.Errorf("%s on %s has the uses %v, want %d", test.file, test.node, uses, test.want)
+			}
+		}
+	})
+}
+
 // TestView_Roles ensures that the configuration of any relay decides what a table is for, and that its entries do otherwise.
 func TestView_Roles(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {

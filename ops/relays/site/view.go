@@ -2,9 +2,11 @@ package site
 
 import (
 	"maps"
+	"path/filepath"
 	"slices"
 
 	"postraft/cluster"
+	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/postfix"
 	"postraft/ops/postfix/catalog"
@@ -117,6 +119,35 @@ func (s *Site) OtherUsersOf(table string) []string {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// UsesOfFile returns the uses in which the Postfix of a node reads a file, which is given by its path or as type:path. The type does not
+// count, because all databases with one path are built from the same text.
+func (s *Site) UsesOfFile(node, file string) []catalog.Use {
+	path := pathOf(file)
+	var uses []catalog.Use
+	for _, group := range s.postedView().Groups {
+		i := slices.IndexFunc(group.Members, func(member *Member) bool { return member.Name == node })
+		if i < 0 {
+			continue
+		}
+		member := group.Members[i]
+		for _, use := range member.Uses() {
+			isRead := !catalog.OnlyApproves(use.Parameter) && member.RaftTable(use.Table) == "" // An alias can redirect the lookups.
+			if isRead && pathOf(dict.TrimProxy(use.Table)) == path {
+				uses = append(uses, use)
+			}
+		}
+	}
+	return uses
+}
+
+// pathOf returns /etc/postfix/virtual both for that path and for hash:/etc/postfix/virtual.
+func pathOf(file string) string {
+	if name, err := dict.ParseName(file); err == nil && !filepath.IsAbs(file) {
+		return filepath.Clean(name.Map)
+	}
+	return filepath.Clean(file)
 }
 
 // Servers returns all nodes, with or without Postfix.

@@ -71,6 +71,9 @@ type Report struct {
 	// IsHeld is true if the State is Delayed on purpose, because the file lacks most entries and a script may still be writing it.
 	IsHeld bool
 
+	// IsPublished repeats that field of the Poll.
+	IsPublished bool
+
 	// DiffersSince is when the file began to differ from Poll.SharedTable. It is zero if the two are equal, or if there is no such table.
 	DiffersSince time.Time
 }

@@ -23,6 +23,8 @@ type fileReport struct {
 	IsOverdue bool            `json:"overdue,omitempty"` // the watcher hangs, in the file system or in a commit
 	IsHeld    bool            `json:"held,omitempty"`    // see filestate.Report
 	Receipt   receipt         `json:"receipt"`
+
+	IsPublished bool `json:"published,omitempty"` // see filestate.Poll
 }
 
 // ownFiles holds the files that this node watches. The zero value has none, and it is safe for concurrent use.
@@ -32,11 +34,12 @@ type ownFiles struct {
 }
 
 type ownFile struct {
-	path     string
-	state    filestate.State
-	isHeld   bool
-	polledAt time.Time
-	receipts receipts
+	path        string
+	state       filestate.State
+	isHeld      bool
+	isPublished bool
+	polledAt    time.Time
+	receipts    receipts
 
 	// checked is the index up to which the watcher has been told of restores. It is 0 for a file that this node has not watched before.
 	checked uint64
@@ -79,6 +82,36 @@ func (s *Syncer) WatchedFiles() []cluster.WatchedFile {
 	}
 	slices.SortFunc(files, func(a, b cluster.WatchedFile) int { return cmp.Compare(a.Node, b.Node) })
 	return files
+}
+
+// IsFileMissingOrRefused reports whether a table is waiting for an operator: the file of some node is unreadable, invalid or refused, or no
+// node finds its file. A node that is down counts with the last state that it has reported.
+func (s *Syncer) IsFileMissingOrRefused(table string) bool {
+	c := s.coordinator.Load()
+	if c == nil {
+		return false
+	}
+	var states []filestate.State
+	for _, w := range c.site.Load().watchers[table] {
+		if w.ID != c.node.ID() {
+			states = append(states, w.State)
+		}
+	}
+	// This node's status shows a refusal before its record does, and the operator may act on it at once.
+	if own, isWatched := s.files.stateOf(table); isWatched {
+		states = append(states, own)
+	}
+
+	isRefused := slices.Contains(states, filestate.Failed) || slices.Contains(states, filestate.Outdated)
+	isFound := slices.ContainsFunc(states, func(state filestate.State) bool { return state != filestate.Missing })
+	return isRefused || len(states) > 0 && !isFound
+}
+
+func (f *ownFiles) stateOf(table string) (state filestate.State, isWatched bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	file, isWatched := f.byTable[table]
+	return file.state, isWatched
 }
 
 func (f *ownFiles) list(node string) []cluster.WatchedFile {
@@ -150,6 +183,7 @@ func (s *Syncer) ReportFile(table string, report filestate.Report) {
 		}
 		file.state = report.State
 		file.isHeld = report.IsHeld
+		file.isPublished = report.IsPublished
 		file.polledAt = time.Now()
 	})
 }
@@ -173,11 +207,12 @@ func (f *ownFiles) reports(requested func(table string) uint64) map[string]fileR
 		file.receipts.serve(requested(table))
 		f.byTable[table] = file
 		reports[table] = fileReport{
-			Path:      file.path,
-			State:     file.state,
-			IsOverdue: file.isOverdue(),
-			IsHeld:    file.isHeld,
-			Receipt:   file.receipts.posted,
+			Path:        file.path,
+			State:       file.state,
+			IsOverdue:   file.isOverdue(),
+			IsHeld:      file.isHeld,
+			Receipt:     file.receipts.posted,
+			IsPublished: file.isPublished,
 		}
 	}
 	return reports

@@ -14,6 +14,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/host/task"
+	"postraft/ops/opstest"
 	"postraft/ops/source/filestate"
 	"postraft/ops/tables"
 )
@@ -253,6 +254,37 @@ func TestStaleTables_RemovedWatcher(t *testing.T) {
 	})
 }
 
+// TestStaleTables_RevertedPublisher ensures that a table stays stale after the node whose Postfix reads the file has stopped watching it,
+// until that node watches it again, or an operator forgets the file.
+func TestStaleTables_RevertedPublisher(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 3)
+		for _, node := range s.Nodes {
+			s.start(node, "")
+		}
+		owner, other := s.agent(s.Followers()[0]), s.agent(s.Followers()[1])
+		opstest.Import(t, tables.Node{Node: s.Leader().Node}, "t", opstest.Pairs("a", "1"))
+		publishAndRevert := func() {
+			owner.SetWatchedFiles([]cluster.WatchedFile{{Table: "t", Path: "/file"}})
+			// The watch begins before the migration is recorded, and ends after the revert is.
+			for _, isPublished := range []bool{false, true, false} {
+				owner.ReportFile("t", filestate.Report{State: filestate.Failed, IsPublished: isPublished})
+				s.allStale("/file")
+			}
+			owner.SetWatchedFiles(nil)
+			s.allStale("no node defines its source")
+		}
+
+		publishAndRevert()
+		publishAndRevert()
+		s.allReport("watch_file:/file")
+		if err := other.Forget("t"); err != nil {
+			t.Fatal(err)
+		}
+		s.allStale(noneStale)
+	})
+}
+
 // TestStaleTables_WatchedFiles ensures that all nodes agree on what the states of two nodes' files mean for their table.
 func TestStaleTables_WatchedFiles(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
@@ -268,10 +300,11 @@ func TestStaleTables_WatchedFiles(t *testing.T) {
 		for _, test := range []struct {
 			first, second filestate.State
 			want          string
+			wantImports   bool // an operator may import into the table
 		}{
-			{first: filestate.Imported, second: filestate.Failed, want: "/second"},
-			{first: filestate.Imported, second: filestate.Outdated, want: noneStale},
-			{first: filestate.Missing, second: filestate.Missing, want: "is missing"},
+			{first: filestate.Imported, second: filestate.Failed, want: "/second", wantImports: true},
+			{first: filestate.Imported, second: filestate.Outdated, want: noneStale, wantImports: true},
+			{first: filestate.Missing, second: filestate.Missing, want: "is missing", wantImports: true},
 			{first: filestate.Delayed, second: filestate.Imported, want: "is delayed"},
 			{first: filestate.Missing, second: filestate.Imported, want: noneStale},
 		} {
@@ -282,6 +315,14 @@ func TestStaleTables_WatchedFiles(t *testing.T) {
 			}
 			reporting.Go(func() { task.Every(ctx, time.Second, report) })
 			s.allStale(test.want)
+			testkit.Eventually(t, "all nodes agree on imports", func() error {
+				for _, node := range s.Nodes {
+					if s.agent(node).IsFileMissingOrRefused("t") != test.wantImports {
+						return fmt.Errorf("%s disagrees with %+v", node.Name(), test)
+					}
+				}
+				return nil
+			})
 			stop()
 			reporting.Wait()
 		}

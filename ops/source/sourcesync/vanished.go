@@ -19,8 +19,12 @@ import (
 // only by a deliberate step: "source forget", dropping the table, or giving the table a watched file instead. A snapshot file
 // carries the registrations to a cluster that is rebuilt from it.
 //
-// A watched file is registered too, together with one node that watches it. That node ends the registration when it stops watching. If it
-// is removed from the cluster first, the file counts as a source that has vanished.
+// A watched file is registered too, together with one node that watches it. That node ends the registration when it stops watching. In two
+// cases the file counts as a source that has vanished instead:
+//
+//   - The node is removed from the cluster first.
+//   - The file was published, which means that Postfix on that node reads it. After "adopt --leave" there, the file keeps getting new
+//     recipients, which the other relays must not reject.
 
 // A registration says that a table has a source or a watched file. One that has ended is kept without either, so that a node which was
 // down at the time cannot bring the older one back.
@@ -31,11 +35,42 @@ type registration struct {
 	// These describe a watched file.
 	File    string `json:"file,omitempty"`    // its path
 	Watcher string `json:"watcher,omitempty"` // a server id
+
+	// WasPublished stays true when the file is no longer published, because "adopt --leave" ends that shortly before it ends the watch.
+	WasPublished bool `json:"published,omitempty"`
 }
 
 // compareRegistrations orders registrations by age. Two nodes may have used the same generation, and all must then choose alike.
 func compareRegistrations(a, b registration) int {
-	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Source, b.Source), cmp.Compare(a.Watcher, b.Watcher))
+	order := cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Source, b.Source), cmp.Compare(a.Watcher, b.Watcher))
+	switch {
+	case order != 0 || a.WasPublished == b.WasPublished:
+		return order
+	case a.WasPublished:
+		return 1
+	default:
+		return -1
+	}
+}
+
+// withWatchers returns the registration of a table that has no source, and for which at least one node watches a file.
+func (r registration) withWatchers(watchers []watcher) registration {
+	for _, w := range watchers {
+		if w.ID == r.Watcher {
+			r.WasPublished = r.WasPublished || w.IsPublished
+			return r
+		}
+	}
+	first := watchers[0]
+	return registration{Generation: r.Generation + 1, File: first.Path, Watcher: first.ID, WasPublished: first.IsPublished}
+}
+
+// withoutWatcher returns the registration of a table whose last node has stopped watching its file.
+func (r registration) withoutWatcher() registration {
+	if r.WasPublished {
+		return registration{Generation: r.Generation + 1, Source: api.WatchedFilePrefix + r.File}
+	}
+	return r.ended()
 }
 
 func (r registration) ended() registration {
@@ -52,16 +87,14 @@ func (c *Coordinator) revisedRegistrations(known *site) map[string]registration 
 		}
 	}
 	for table, watchers := range known.watchers {
-		_, hasSource := known.sources[table]
-		isRegistered := slices.ContainsFunc(watchers, func(w watcher) bool { return w.ID == revised[table].Watcher })
-		if !hasSource && !isRegistered {
-			revised[table] = registration{Generation: revised[table].Generation + 1, File: watchers[0].Path, Watcher: watchers[0].ID}
+		if _, hasSource := known.sources[table]; !hasSource {
+			revised[table] = revised[table].withWatchers(watchers)
 		}
 	}
 	for table, registered := range revised {
 		hasStoppedWatching := registered.Watcher == c.node.ID() && len(known.watchers[table]) == 0
 		if hasStoppedWatching {
-			revised[table] = registered.ended()
+			revised[table] = registered.withoutWatcher()
 		}
 	}
 	for table := range c.vanishedSources(known) {

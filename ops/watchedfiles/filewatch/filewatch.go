@@ -189,7 +189,7 @@ func (w *Watcher) endPoll() {
 		w.readAt = w.current.Index
 	}
 	w.comparison.update(w.current.SharedTable)
-	report := filestate.Report{State: w.state, ReadAt: w.readAt, IsHeld: w.isHeld}
+	report := filestate.Report{State: w.state, ReadAt: w.readAt, IsHeld: w.isHeld, IsPublished: w.current.IsPublished}
 
 	// In the other states the table is stale or the file is missing, which explains the difference.
 	if w.state == filestate.Imported || w.state == filestate.Outdated {

@@ -76,6 +76,37 @@ func TestWatcher_LostRecipients(t *testing.T) {
 	}
 }
 
+// TestWatcher_LostRecipientsAfterRestart ensures that a file which was truncated while the agent was down needs a confirmation too, although
+// the new Watcher does not know the keys of the previous version.
+func TestWatcher_LostRecipientsAfterRestart(t *testing.T) {
+	published := filestate.Poll{IsPublished: true, ListsRecipients: true}
+	s := newSites(t)(t, "table")
+	s.prepare(published)
+	s.settle(bans(1, 200))
+
+	s.Watcher = &Watcher{Table: s.Table, Path: s.Path, To: s.To, Logger: s.Logger, Warnings: s.Warnings, ImportedDigest: s.ImportedDigest}
+	s.prepare(published)
+	s.settle(bans(1, 1))
+	s.wait(2 * pollsUntilTrusted)
+	if !s.has("192.0.2.200=") || !strings.Contains(s.warning(), "--force") {
+		t.Errorf("table: %s; warning: %s", s.content(), s.warning())
+	}
+}
+
+// TestWatcher_ReportsPublishedFile ensures that the other nodes learn whether Postfix on this host reads the file.
+func TestWatcher_ReportsPublishedFile(t *testing.T) {
+	s := newSites(t)(t, "table")
+	var last filestate.Report
+	s.AfterPoll = func(report filestate.Report) { last = report }
+	for _, isPublished := range []bool{false, true} {
+		s.prepare(filestate.Poll{IsPublished: isPublished})
+		s.pollAndReport(t.Context())
+		if last.IsPublished != isPublished {
+			t.Errorf("got %+v, want IsPublished to be %t", last, isPublished)
+		}
+	}
+}
+
 // TestWatcher_GrownTable ensures that a published file needs no confirmation to delete the many recipients that somebody else has imported.
 func TestWatcher_GrownTable(t *testing.T) {
 	s := newSites(t)(t, "table")

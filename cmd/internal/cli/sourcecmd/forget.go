@@ -15,7 +15,8 @@ func newForgetCommand(a *app.App) *cobra.Command {
 		Long: `The cluster remembers that a table has a source. If no node defines that source any more, the table counts as stale, and
 "status" warns. This command confirms that the source was removed on purpose. The table keeps its entries.
 
-First remove the source from the settings of every node, and reload their agents.`,
+First remove the source from the settings of every node, and reload their agents. The same applies to a watched file whose node has
+been removed, or migrated back with "adopt --leave".`,
 		Example:           "  postraft source forget virtual_alias",
 		Args:              app.ExactArgs(1),
 		ValidArgsFunction: a.CompleteTable,

@@ -60,7 +60,9 @@ Without --force, an import is refused if it would:
   - create a table from a text with neither entries nor comments;
   - break mail, if the table has --on-problem refuse;
   - change a table that is synchronized from a source, whose next sync
-    reverts the import.
+    reverts the import;
+  - change a table that has a watched file, unless that file is missing or
+    refused.
 
 The import is retried if the leader or this host's agent restarts. After --timeout it exits 75. The table then has either its
 old or its new content, and it is safe to import again.`,

@@ -3,8 +3,10 @@ package apply
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"postraft/dict"
@@ -79,11 +81,32 @@ func (r *Relay) retireSources(ctx context.Context, revert *plan.Revert) {
 		return
 	}
 	for _, t := range revert.Tables {
-		if !load.IsServerTable(t.Name) || r.mayBeUsedElsewhere(ctx, t.RaftTable) {
-			continue
+		hasSource := load.IsServerTable(t.Name) || hasVanishedFile(r.Host.Agent.Sources, t.RaftTable)
+		if hasSource && !r.mayBeUsedElsewhere(ctx, t.RaftTable) {
+			r.forgetSource(ctx, t.RaftTable, time.Now().Add(forgetTimeout))
 		}
-		r.forgetSource(ctx, t.RaftTable, time.Now().Add(forgetTimeout))
 	}
+	for _, table := range slices.Sorted(maps.Keys(revert.Record.WatchedFiles)) {
+		if r.isKnownUnused(ctx, table) {
+			r.forgetSource(ctx, table, time.Now().Add(forgetTimeout))
+		}
+	}
+}
+
+// hasVanishedFile reports whether a raft table had a watched file that no node watches any more, as after the revert of that relay.
+func hasVanishedFile(sources []api.SourceState, table string) bool {
+	return slices.ContainsFunc(sources, func(state api.SourceState) bool {
+		return state.Table == table && state.Vanished && strings.HasPrefix(state.Source, api.WatchedFilePrefix)
+	})
+}
+
+// isKnownUnused reports whether no Postfix instance uses a raft table, not even another one on this host.
+func (r *Relay) isKnownUnused(ctx context.Context, table string) bool {
+	relays, err := r.config.Agent.Relays(ctx)
+	if err != nil || len(relays.Unknown) > 0 {
+		return false
+	}
+	return !slices.ContainsFunc(relays.Groups, func(group api.RelayGroup) bool { return slices.Contains(group.Tables, table) })
 }
 
 // forgetSource runs "source forget", and reports whether the cluster has refused because some node still defines the source. This node's

@@ -153,6 +153,7 @@ func unwatchedTableWarning(host *observe.Host, raftTable, file string) string {
 		return ""
 	}
 	return fmt.Sprintf("the raft table %s no longer gets the changes of %s, but %s, "+
-		"where mail for new entries will be rejected; revert there too, or keep a current copy of the file there, and add it with --watch",
+		"where it becomes stale, so that unknown recipients are deferred; revert there too, or keep a current copy of the file there, "+
+		"and add it with --watch; only if the file no longer matters there, run: postraft source forget %[1]s",
 		raftTable, file, use)
 }

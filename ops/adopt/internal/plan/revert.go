@@ -88,7 +88,7 @@ func (r *Revert) Wanted() *Wanted {
 	wanted := &Wanted{
 		Values:   allValuesAfterEdits(r.Settings, r.renames.EditedValues()),
 		Record:   r.Record.Clone(),
-		Warnings: r.exportWarnings(),
+		Warnings: slices.Concat(r.exportWarnings(), r.frozenFileWarnings()),
 	}
 	wanted.Record.MarkReverted() // The agent then no longer expects Postfix to use raft tables.
 
