@@ -18,6 +18,7 @@ const (
 	TopicRelay   Topic = 20
 	TopicSources Topic = 21
 	TopicCaches  Topic = 22
+	TopicForms   Topic = 23
 )
 
 // An Answerer returns the answer of the node n to a question, in JSON. from is the name of the node that asks.

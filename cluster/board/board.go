@@ -6,7 +6,7 @@
 // The records are not in the raft log. They describe hosts, so they do not belong in a snapshot file or in the history. The price is
 // that a new record takes a moment to arrive.
 //
-// Two nodes make their boards equal in an exchange (exchange.go), and all exchanges go through the leader (rounds.go).
+// Two nodes make their boards equal in an exchange (exchange.go), and the regular exchanges go through the leader (rounds.go).
 package board
 
 import (
@@ -60,6 +60,8 @@ type Board struct {
 	markCurrent func()        // closes currentCh; it may be called repeatedly
 
 	lastRound atomic.Pointer[round] // see Leader; nil while there is no leader
+
+	saveMu sync.Mutex // keeps older records from overwriting newer ones in the file
 
 	mu        sync.Mutex // guards the fields below
 	records   map[key]record
@@ -213,6 +215,8 @@ func (b *Board) current() []record {
 
 // save writes the records to the file. After a failure, they are still known until a restart, and the next change saves them again.
 func (b *Board) save() {
+	b.saveMu.Lock()
+	defer b.saveMu.Unlock()
 	text, err := json.Marshal(b.current())
 	if err == nil {
 		err = private.WriteFile(b.path, text)

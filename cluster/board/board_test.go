@@ -159,3 +159,17 @@ func TestBoard_FollowsTheLeader(t *testing.T) {
 		}
 	})
 }
+
+// TestBoard_Broadcast ensures that a record is on all nodes when Broadcast returns, although no node makes rounds.
+func TestBoard_Broadcast(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 3)
+		s.expect("n1=first n2=first n3=first", s.Nodes...)
+		for _, stop := range s.stops {
+			stop()
+		}
+		s.post(s.Nodes[1], "urgent")
+		s.board(s.Nodes[1]).Broadcast(t.Context())
+		s.expect("n1=first n2=urgent n3=first", s.Nodes...)
+	})
+}

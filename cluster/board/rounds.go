@@ -116,6 +116,16 @@ func (b *Board) makeRound(ctx context.Context) error {
 	return nil
 }
 
+// Broadcast saves the board, and exchanges with all servers that are alive, without waiting for a round or needing a leader. It is for a
+// rare record that must be in effect everywhere when its author replies. A server that does not answer gets the record in a later round.
+func (b *Board) Broadcast(ctx context.Context) {
+	if b.path == "" {
+		return
+	}
+	b.save()
+	b.exchangeWithAll(ctx, b.aliveServers())
+}
+
 // exchangeWithAll exchanges with all other servers at once. It ignores failures, because a later round repairs them.
 func (b *Board) exchangeWithAll(ctx context.Context, servers []cluster.Server) {
 	var exchanges sync.WaitGroup

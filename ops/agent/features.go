@@ -20,6 +20,7 @@ import (
 	"postraft/ops/bans"
 	"postraft/ops/caches"
 	"postraft/ops/connection"
+	"postraft/ops/console/once"
 	"postraft/ops/mirror"
 	"postraft/ops/server"
 	"postraft/ops/service"
@@ -46,6 +47,7 @@ type features struct {
 	staleness  *staleness.Guard // defers unknown recipients while a table may lack changes
 	caches     *caches.Caches   // buffers the writes of verify(8) and postscreen(8)
 	banQueue   *bans.Queue      // keeps the bans of fail2ban until the cluster has them
+	forms      *once.Ledger     // recognizes a form of the console that was sent twice
 	migrations *adopted.Monitor // compares this relay with what "postraft adopt" has set up
 
 	// newService sets this.
@@ -66,6 +68,7 @@ func (f *features) extendNode(nodeConfig *cluster.Config) {
 	nodeConfig.Handlers[cluster.TopicRelay] = f.core.onceOpen(func() cluster.Handler { return f.relayHandler })
 	nodeConfig.Handlers[cluster.TopicSources] = f.core.onceOpen(func() cluster.Handler { return f.databases.Coordinator().Answer })
 	nodeConfig.Handlers[cluster.TopicCaches] = f.core.onceOpen(func() cluster.Handler { return f.caches.Answer })
+	nodeConfig.Handlers[cluster.TopicForms] = f.core.onceOpen(func() cluster.Handler { return f.forms.Answer })
 	nodeConfig.AwaitMirrors = f.mirrors.Await
 
 	// This is only the list for the start. f.watchedFiles replaces it after each reload.
@@ -80,6 +83,7 @@ func (f *features) attachNode() {
 	}
 	f.caches = caches.New(f.core.node.Node, useOf, f.core.fixed.MaxMemory)
 	f.banQueue = bans.OpenQueue(filepath.Join(f.core.fixed.Node.DataDir, bansFile), f.core.warnings)
+	f.forms = once.NewLedger(f.core.node.Node)
 	f.migrations = openMigrationMonitor(f.core, f.databases, f.staleness)
 }
 
@@ -109,6 +113,7 @@ func (f *features) newService(serviceConfig service.Config) server.Config {
 		migrations:    f.migrations,
 		banQueue:      f.banQueue,
 		caches:        f.caches,
+		forms:         f.forms,
 		checkSettings: func() []error { return preflight.CheckRunning(core.current) },
 	})
 	f.relayHandler = relayHandler

@@ -15,6 +15,7 @@ import (
 	"postraft/ops/caches"
 	"postraft/ops/check/review"
 	"postraft/ops/console"
+	"postraft/ops/console/once"
 	"postraft/ops/helpdesk"
 	"postraft/ops/mirror"
 	"postraft/ops/relays/mta"
@@ -30,7 +31,7 @@ import (
 )
 
 // requestParts are the parts of a running agent that the features use to serve requests. An agent sets all of them, and
-// NewServerConfig only relays and postfix.
+// NewServerConfig only relays, postfix and forms.
 type requestParts struct {
 	relays        *site.Site
 	postfix       *mta.Host
@@ -39,6 +40,7 @@ type requestParts struct {
 	migrations    adopted.Tracker
 	banQueue      *bans.Queue
 	caches        *caches.Caches
+	forms         *once.Ledger
 	checkSettings func() []error
 }
 
@@ -116,6 +118,7 @@ func (r requestFeatures) consolePages(g *gate.Gate, serviceConfig service.Config
 		Logger:                serviceConfig.Logger,
 		Relays:                r.relays,
 		Reviewer:              r.reviewer,
+		Forms:                 r.forms,
 		IgnoredChangeWarnings: r.drift.IgnoredChangeWarnings,
 	})
 }
@@ -128,6 +131,6 @@ func NewServerConfig(serviceConfig service.Config, postfix *mta.Host) server.Con
 	serviceConfig.Board = board.Open(serviceConfig.Node, "", serviceConfig.Logger)
 	relays := site.New(site.Config{Node: serviceConfig.Node, Board: serviceConfig.Board, Postfix: postfix})
 	serviceConfig.Relays = relays
-	config, _ := newServiceWithRoutes(serviceConfig, requestParts{relays: relays, postfix: postfix})
+	config, _ := newServiceWithRoutes(serviceConfig, requestParts{relays: relays, postfix: postfix, forms: once.NewLedger(serviceConfig.Node)})
 	return config
 }

@@ -86,6 +86,7 @@ func (a *agent) serve(ctx context.Context) {
 
 	a.tasks.Go(func() { a.postfix.Run(ctx, a.warnings) })
 	a.tasks.Go(func() { a.relays.Run(ctx) })
+	a.tasks.Go(func() { a.service.KeepLogouts(ctx) })
 	if a.autosave != nil {
 		a.tasks.Go(func() { a.autosave.Run(ctx) })
 	}

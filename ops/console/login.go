@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/console/wording"
 )
 
 const (
@@ -15,7 +16,7 @@ const (
 	// only to this host, and only over HTTPS. They send it to every port of the host, so it must not be the token.
 	SessionCookie = "__Host-postraft"
 
-	// sessionLifetime is how long a session lasts, unless its token expires or is revoked first.
+	// sessionLifetime is how long a session lasts, unless it is logged out, or its token expires or is revoked first.
 	sessionLifetime = 12 * time.Hour
 
 	// maxLoginFormBytes limits the plain login form.
@@ -24,6 +25,8 @@ const (
 	// smallFormBytes is the size up to which forms of anonymous clients are read concurrently.
 	smallFormBytes = 64 << 10
 )
+
+const errStillLoggedIn = wording.FormError("You are still logged in: this relay is not ready. Log out again in a moment.")
 
 // localPath matches the destinations to which a login may redirect. Nothing that a browser would take for another
 // host matches, and no path that leads out of the console with "..".
@@ -63,9 +66,16 @@ func (c *console) logIn(w http.ResponseWriter, httpReq *http.Request) {
 	c.respond(r, redirectTo(next), nil)
 }
 
-func logOut(w http.ResponseWriter, r *http.Request) {
+// logOut ends the session on all relays. If that fails, the browser keeps its cookie, so that the person can try again.
+func (c *console) logOut(w http.ResponseWriter, httpReq *http.Request) {
+	r := c.newRequest(w, httpReq)
+	if err := c.gate.LogOut(r.Context(), r.SessionCredential); err != nil {
+		c.config.Logger.Info("cannot end a session of the console", "err", err)
+		c.render(r, errorPage{}, errStillLoggedIn)
+		return
+	}
 	setCookie(w, SessionCookie, "", -time.Second)
-	redirect(w, r, "/login")
+	redirect(w, httpReq, "/login")
 }
 
 // startSession exchanges a token for a session credential, which authenticates this request and the browser's later

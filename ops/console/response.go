@@ -131,6 +131,7 @@ func (c *console) respond(r *request, resp response, err error) {
 func (c *console) renderResubmission(r *request, err error, newPage func(fields url.Values) page) {
 	fields := r.PostForm
 	fields.Del("token") // a page must never contain a secret that was typed into the login form
+	fields.Del(pageIDField)
 	if !isValidUTF8(fields) {
 		c.render(r, errorPage{}, wording.ErrNotUTF8)
 		return
@@ -170,7 +171,7 @@ func (c *console) render(r *request, p page, err error) {
 	}
 	r.Writer.Header().Set("Content-Type", "text/html; charset=utf-8")
 	r.Writer.WriteHeader(status)
-	r.Writer.Write(withRelativeLinks(body.Bytes(), r.URL)) // fails only if the client has disconnected
+	r.Writer.Write(withRelativeLinks(withPageID(body.Bytes()), r.URL)) // fails only if the client has disconnected
 }
 
 func (c *console) newView(r *request, p page) view {

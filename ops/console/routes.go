@@ -20,6 +20,7 @@ import (
 
 	"postraft/ops/api"
 	checks "postraft/ops/check/review"
+	"postraft/ops/console/once"
 	"postraft/ops/relays/site"
 	"postraft/ops/server/gate"
 	"postraft/ops/server/theme"
@@ -115,6 +116,7 @@ type Config struct {
 	Logger   *slog.Logger
 	Relays   *site.Site
 	Reviewer *checks.Reviewer
+	Forms    *once.Ledger
 
 	// IgnoredChangeWarnings warns about each of the changed tables that some relay ignores.
 	IgnoredChangeWarnings func(changed ...string) []api.Warning
@@ -132,7 +134,7 @@ func (c *console) routes() map[string]http.HandlerFunc {
 	routes := map[string]http.HandlerFunc{
 		"GET /login":     c.showLogin,
 		"POST /login":    c.logIn,
-		"POST /logout":   logOut,
+		"POST /logout":   c.logOut,
 		"GET /style.css": serveStylesheet,
 	}
 	for pattern, route := range protectedRoutes() {
@@ -191,7 +193,7 @@ func (c *console) runHandler(r *request, route protectedRoute) (response, error)
 			return err
 		}
 		var err error
-		resp, err = route.handle(r)
+		resp, err = c.handleOnce(r, route.handle)
 		if err == nil && resp.page != nil {
 			// A confirmation traces mail, so it needs the context and the limits of the gate.
 			r.done = newConfirmation(r)

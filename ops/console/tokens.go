@@ -144,10 +144,14 @@ func revokeToken(r *request) (response, error) {
 	if question.Name == r.token().Name {
 		return redirectTo("/login"), nil
 	}
+	return showRevoked(r, question.Name)
+}
 
+// showRevoked confirms the revocation of a token.
+func showRevoked(r *request, name string) (response, error) {
 	r.Form = formWithLimits(r.token())
 	page, err := newTokensPage(r)
-	page.Revoked = question.Name
-	page.Created = api.TokensCreatedBy(question.Name, page.Tokens)
+	page.Revoked = name
+	page.Created = api.TokensCreatedBy(name, page.Tokens)
 	return show(page), err
 }

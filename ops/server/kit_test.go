@@ -26,6 +26,7 @@ import (
 	"postraft/ops/check/review"
 	"postraft/ops/client"
 	"postraft/ops/console"
+	"postraft/ops/console/once"
 	"postraft/ops/helpdesk"
 	"postraft/ops/host/task"
 	"postraft/ops/opstest"
@@ -103,6 +104,7 @@ func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config
 		Logger:                opts.Logger,
 		Relays:                relays,
 		Reviewer:              reviewer,
+		Forms:                 once.NewLedger(n.Node),
 		IgnoredChangeWarnings: migrations.IgnoredChangeWarnings,
 	}
 	return Config{

@@ -394,6 +394,18 @@ func (m *matrix) addCaller(name string, wanted api.Token) {
 	}
 }
 
+// sessionFor returns the session with which a caller sends the request of a row. A logout gets one of its own, because it ends that.
+func (m *matrix) sessionFor(caller string, row matrixRow) string {
+	if row.target != "/logout" || m.sessions[caller] == "" {
+		return m.sessions[caller]
+	}
+	for {
+		if session := m.remote.logIn(m.secrets[caller]); session != m.sessions[caller] {
+			return session
+		}
+	}
+}
+
 // reset gives the tables the content and the last change that the rows expect.
 func (m *matrix) reset() {
 	opstest.Import(m.t, m.node, "virtual", opstest.Pairs("a@my.org", "a@y.org"))
@@ -407,7 +419,7 @@ func (m *matrix) reset() {
 func (m *matrix) send(caller, method string, row matrixRow) (status int, reply string, changed bool) {
 	header := []string{"Authorization", "Bearer " + m.secrets[caller]}
 	if !strings.HasPrefix(row.target, "/v1/") {
-		header = form(m.sessions[caller])
+		header = form(m.sessionFor(caller, row))
 	}
 	if m.isProxied {
 		header = asPerson(caller, "Content-Type", "application/x-www-form-urlencoded")

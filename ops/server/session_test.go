@@ -80,6 +80,25 @@ func TestSession_Rejected(t *testing.T) {
 	r.http.CloseIdleConnections()
 }
 
+// TestSession_LogOut ensures that a logout ends a copy of the cookie, but neither the token nor a later session, and is no change.
+func TestSession_LogOut(t *testing.T) {
+	t.Parallel()
+	node := opstest.NewNode(t, nil)
+	local, r := serveRemote(t, node, nil)
+	secret := token(t, local, api.Token{Name: "reader"})
+	before := fmt.Sprint(node.FSM().State().Tables())
+	for range 3 {
+		session := r.logIn(secret)
+		r.wants(200, "", "GET", "/tables", "", form(session)...)
+		r.wants(303, "", "POST", "/logout", "", form(session)...)
+		r.wants(303, "", "GET", "/tables", "", form(session)...)
+		r.wants(303, "", "POST", "/logout", "", form(session)...)
+	}
+	if after := fmt.Sprint(node.FSM().State().Tables()); after != before {
+		t.Errorf("a logout has changed the tables from %s to %s", before, after)
+	}
+}
+
 // TestSession_SecretRotation ensures that a session lasts for as long as the secret that has signed it is accepted.
 func TestSession_SecretRotation(t *testing.T) {
 	t.Parallel()
@@ -130,7 +149,7 @@ func TestConsole_BelowPath(t *testing.T) {
 		for _, caller := range []string{"none", "admin-writer"} {
 			m.reset()
 			target := m.expand(caller, row.target)
-			_, page, header := m.remote.do(method, target, m.expand(caller, row.body), form(m.sessions[caller])...)
+			_, page, header := m.remote.do(method, target, m.expand(caller, row.body), form(m.sessionFor(caller, row))...)
 			if location := header.Get("Location"); location != "" {
 				check(target, location)
 			}

@@ -10,13 +10,12 @@ import (
 )
 
 func (s *Service) verifier() auth.Verifier {
-	return auth.Verifier{
-		Node: s.node,
-		IsStale: func() bool {
-			_, isStale := s.Session(auth.Caller{}).Staleness()
-			return isStale
-		},
-	}
+	return auth.Verifier{Node: s.node, IsStale: s.isStale, Logouts: s.logouts}
+}
+
+func (s *Service) isStale() bool {
+	_, isStale := s.Session(auth.Caller{}).Staleness()
+	return isStale
 }
 
 // rightsOf returns the rights of a caller. They read the configurations of Postfix at most once, and only if a decision needs them.
@@ -44,6 +43,7 @@ func (s *Service) LogIn(ctx context.Context, secret string, lifetime time.Durati
 
 // AuthenticateSession returns the caller to whom LogIn has issued a credential; see auth.Verifier.
 func (s *Service) AuthenticateSession(ctx context.Context, credential string) (auth.Caller, error) {
+	s.awaitLogouts(ctx)
 	return s.recordUse(s.verifier().AuthenticateSession(ctx, credential))
 }
 

@@ -23,6 +23,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -108,6 +109,8 @@ type Service struct {
 	requests  *auth.RequestCounter
 	started   time.Time
 	tokenUses tokenUses
+
+	logoutsMu sync.Mutex // guards the update of this node's record of logouts on the board
 }
 
 // New returns a Service. It starts no goroutines and needs no closing.

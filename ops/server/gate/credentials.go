@@ -50,6 +50,11 @@ func (g *Gate) LogIn(ctx context.Context, secret string, lifetime time.Duration)
 	return credential, err
 }
 
+// LogOut ends the session of a credential on all nodes. It does nothing for a credential that is not valid.
+func (g *Gate) LogOut(ctx context.Context, credential string) error {
+	return g.config.Service.LogOut(ctx, credential)
+}
+
 // delayRejection waits for the rest of wrongTokenDelay if a verification that began at start has found a wrong
 // token.
 func delayRejection(start time.Time, err error) {

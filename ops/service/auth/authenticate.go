@@ -36,6 +36,9 @@ type Verifier struct {
 
 	// IsStale reports whether the node has no leader from which it could catch up.
 	IsStale func() bool
+
+	// Logouts returns the sessions that have been logged out, on any node.
+	Logouts func() Logouts
 }
 
 // A tokenProof reports whether a client has shown that it holds a stored token.

@@ -25,7 +25,13 @@ type tokenStore struct {
 
 func storeOn(t *testing.T, node *clustertest.Node) tokenStore {
 	hasNoLeader := func() bool { return node.LeaderID() == "" }
-	return tokenStore{t: t, Verifier: auth.Verifier{Node: tables.Node{Node: node.Node}, IsStale: hasNoLeader}}
+	logouts := auth.Logouts{}
+	verifier := auth.Verifier{
+		Node:    tables.Node{Node: node.Node},
+		IsStale: hasNoLeader,
+		Logouts: func() auth.Logouts { return logouts },
+	}
+	return tokenStore{t: t, Verifier: verifier}
 }
 
 // withStore runs a test with one node on the simulated clock.

@@ -26,7 +26,8 @@ type Caller struct {
 	hash  []byte    // of that token; tells it from a later token with the same name
 	user  string    // login name of an operator; may be empty
 
-	isProxied bool // a reverse proxy has authenticated the tokenHolder
+	session   SessionID // of a tokenHolder who has logged in
+	isProxied bool      // a reverse proxy has authenticated the tokenHolder
 }
 
 // Operator returns the caller for a local user whose identity the server has verified.

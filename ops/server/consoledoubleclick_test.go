@@ -1,0 +1,101 @@
+package server
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+
+	"postraft/ops/api"
+	"postraft/ops/opstest"
+)
+
+// pageID returns the field that identifies a newly loaded page.
+func (r *remote) pageID() []string {
+	r.t.Helper()
+	return []string{"page_id", fieldOf(r.shows(true, "", "/people"), "page_id")}
+}
+
+func shownSecret(page string) string {
+	return regexp.MustCompile(`\w+\.[A-Z2-7]{26}`).FindString(page)
+}
+
+// TestConsole_SentTwice ensures that a form which is sent twice is confirmed twice, and that the same input from a new page is refused.
+func TestConsole_SentTwice(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDesk(t)
+	arrival := hidden(r.send(200, "", "/arrival", "address", "kim@example.com"))
+	for _, test := range []struct {
+		path    string
+		fields  []string
+		status  int
+		text    string
+		refusal int
+	}{
+		{path: "/arrival", fields: arrival, status: 303, text: "Saved.", refusal: 409},
+		{path: membershipPath, fields: []string{"address", anna, "list", "info@example.com"}, status: 303, text: "Saved.", refusal: 409},
+		{path: "/people", fields: []string{"name", "ada"}, status: 200, text: "Token created.", refusal: 409},
+		{path: "/people/revoke", fields: []string{"name", "ada"}, status: 200, text: "Revoked.", refusal: 404},
+	} {
+		fields := append(r.pageID(), test.fields...)
+		first := r.send(test.status, test.text, test.path, fields...)
+		second := r.send(test.status, test.text, test.path, fields...)
+		if unfoldedText(first) != unfoldedText(second) {
+			t.Errorf("%s is confirmed with\n%s\nand then with\n%s", test.path, unfoldedText(first), unfoldedText(second))
+		}
+		r.send(test.refusal, "", test.path, append(r.pageID(), test.fields...)...)
+	}
+}
+
+// TestConsole_AbandonedForm ensures that the second click shows a working token although the browser has closed the first connection in
+// the middle of the change, and that no other caller gets that secret.
+func TestConsole_AbandonedForm(t *testing.T) {
+	t.Parallel()
+	disk := newHeldDisk(t)
+	local, r := serveRemote(t, opstest.NewNode(t, disk.install), nil)
+	r.token = token(t, local, api.Token{Name: "desk", Admin: true})
+	id := r.pageID()
+	body := url.Values{id[0]: {id[1]}, "name": {"ada"}}.Encode()
+
+	ctx, abandon := context.WithCancel(t.Context())
+	first, err := http.NewRequestWithContext(ctx, "POST", r.url+"/people", strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	first.Header.Set("Authorization", "Bearer "+r.token)
+	first.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	disk.hold()
+	go func() {
+		<-disk.reached
+		abandon()
+	}()
+	if reply, err := r.http.Do(first); err == nil {
+		reply.Body.Close()
+		t.Fatalf("the first request has got the reply %s", reply.Status)
+	}
+	disk.release()
+
+	fields := append(id, "name", "ada")
+	ada := *r
+	ada.token = shownSecret(r.send(200, "Token created.", "/people", fields...))
+	ada.wants(200, "", "GET", "/v1/tables", "")
+	r.as(local, api.Token{Name: "other", Admin: true}).send(409, "already", "/people", fields...)
+}
+
+// TestConsole_EveryFormHasPageID ensures that no page has a form for changes whose repetition would go unnoticed.
+func TestConsole_EveryFormHasPageID(t *testing.T) {
+	t.Parallel()
+	m := newMatrix(t)
+	for pattern, row := range permissionMatrix {
+		if strings.HasPrefix(row.target, "/v1/") {
+			continue
+		}
+		method, _, _ := strings.Cut(pattern, " ")
+		_, page, _ := m.send("admin-writer", method, row)
+		if forms, ids := strings.Count(page, `method="post"`), strings.Count(page, `name="page_id"`); forms != ids {
+			t.Errorf("%s has %d forms and %d IDs", pattern, forms, ids)
+		}
+	}
+}
