@@ -98,15 +98,18 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 }
 
 func (v *changeView) summarize(r *request, records []fsm.TableRecord) {
+	// The page of an entry shows only its own record of a change, which may look like an event by itself.
+	isPart := len(records) == 1 && len(wholeChangeOf(r, records[0])) > 1
 	event := describeEvent(r, records)
-	if event == nil {
-		v.What = describeChange(r, r.desk().WithoutEqualTables(records))
-		v.Keys = summarizeKeys(records, r.seeks)
+	verbOf := newKeyVerbs(r).of
+	if event == nil || isPart {
+		v.What = describeChange(r, r.desk().WithoutEqualTables(records), verbOf)
+		v.Keys = summarizeKeys(records, verbOf, r.seeks)
 		return
 	}
 	v.What = event.What
 	v.Outcome = event.Outcome
-	v.Keys = summarizeKeys(records, func(change fsm.Change) bool {
+	v.Keys = summarizeKeys(records, verbOf, func(change fsm.Change) bool {
 		// A new entry of such an event is a forward or a refusal. "Added" would present it as a new address.
 		return change.Old != nil && !slices.Contains(event.named, string(change.Key)) && r.seeks(change)
 	})
@@ -186,45 +189,49 @@ func describeDomainChange(r *request, records []fsm.TableRecord) string {
 }
 
 // describeChange returns a sentence without its subject, such as "changed 3 entries of virtual by an import".
-func describeChange(r *request, records []fsm.TableRecord) string {
+func describeChange(r *request, records []fsm.TableRecord, verbOf func(fsm.TableRecord) keyVerb) string {
 	if len(records) == 0 {
 		return "restored tables without changing any entry"
 	}
 	names := tablesOf(records)
 	slices.Sort(names)
-	return describeAction(records) + " " + strings.Join(names, ", ") + waySuffixes[records[0].Way] + describeDomainChange(r, records)
+	return describeAction(records, verbOf) + " " + strings.Join(names, ", ") + waySuffixes[records[0].Way] + describeDomainChange(r, records)
 }
 
 // describeAction returns the start of a sentence about a change. The names of its tables complete it.
-func describeAction(records []fsm.TableRecord) string {
+func describeAction(records []fsm.TableRecord, verbOf func(fsm.TableRecord) keyVerb) string {
 	first := records[0]
+	verb := commonVerb(records, verbOf)
 	switch {
 	case isAboutTable(first) && first.Way != fsm.WayRename && len(tablesOf(records)) > 1:
 		return "changed the tables" // A restore may create one table and drop another.
 	case isAboutTable(first):
 		return tableVerbs[first.Op] + " the table"
-	case first.EndsTemporary():
+	case verb == forwardEnded && len(records) == 1 && !first.EndsTemporary():
+		return "ended a forward in"
+	case verb == forwardEnded && !first.EndsTemporary():
+		return "ended " + wording.Number(len(records)) + " forwards in"
+	case verb == entryEnded || first.EndsTemporary():
 		return "ended " + wording.Count(len(records), "temporary entry", "temporary entries") + " of"
+	case len(records) > 1 && verb == keyDeleted:
+		return "deleted " + wording.Number(len(records)) + " entries of"
 	case len(records) > 1:
-		return verbForMany(records) + " " + wording.Number(len(records)) + " entries of"
+		return "changed " + wording.Number(len(records)) + " entries of"
+	case verb == addressReopened:
+		return "reopened an address in"
 	case first.NewItem().IsTemporary() && !first.OldItem().IsTemporary():
 		return "added a temporary entry to"
 	case first.Old == nil:
 		return "added an entry to"
-	case first.New == nil:
+	case verb == keyDeleted:
 		return "deleted an entry of"
+	case first.New == nil:
+		return "removed the entry for an existing address from"
 	case first.IsEmpty():
 		return "saved an unchanged entry of"
 	default:
 		return "changed an entry of"
 	}
-}
-
-func verbForMany(records []fsm.TableRecord) string {
-	if slices.ContainsFunc(records, func(record fsm.TableRecord) bool { return record.New != nil }) {
-		return "changed"
-	}
-	return "deleted"
 }
 
 // undoTarget returns the path that undoes a change, or "" if the change cannot be undone.

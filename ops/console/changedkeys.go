@@ -4,58 +4,143 @@ package console
 //
 //	Added: anna.lind@example.com
 //	Changed: sales@example.com, team@example.com, all@example.com and 2 more
+//
+// A reader takes "Deleted: anna@example.com" for the end of that address. So an entry that is gone counts as deleted only if it was permanent,
+// and the address has neither a mailbox nor an alias left.
 
 import (
+	"bytes"
 	"slices"
 
 	"postraft/fsm"
+	"postraft/ops/helpdesk/people"
+	"postraft/ops/postfix/catalog"
+	"postraft/ops/relays/site"
 )
 
-// keysPerVerb is how many added keys a row names, and likewise how many changed and deleted ones.
+// keysPerVerb is how many keys a row names with each verb.
 const keysPerVerb = 3
+
+// A keyVerb says what a change has done to a key.
+type keyVerb string
+
+const (
+	keyAdded        keyVerb = "Added"
+	keyChanged      keyVerb = "Changed"
+	forwardEnded    keyVerb = "Forward ended"
+	entryEnded      keyVerb = "Temporary entry ended"
+	addressReopened keyVerb = "Reopened"
+	keyDeleted      keyVerb = "Deleted"
+)
 
 // changedKeys are the keys to which a change has done the same thing.
 type changedKeys struct {
-	Verb string
+	Verb keyVerb
 	Keys []string
 	More int // the number of further keys
 }
 
+// keyVerbs chooses the verbs for the records that a request shows.
+type keyVerbs struct {
+	r             *request
+	roles         *site.Roles
+	uses          map[string][]catalog.Use // caches Desk.UsesOf by table
+	addressTables []string                 // the tables of mailboxes and of aliases
+}
+
+func newKeyVerbs(r *request) keyVerbs {
+	verbs := keyVerbs{r: r, roles: r.desk().Roles(r.Context()), uses: map[string][]catalog.Use{}}
+	for _, table := range r.Session.TableNames() {
+		if use := verbs.roles.Of(table); use.Role == catalog.Recipients || use.HoldsRecipientLists() {
+			verbs.addressTables = append(verbs.addressTables, table)
+		}
+	}
+	return verbs
+}
+
+// of returns the verb for the record of an entry.
+func (v keyVerbs) of(record fsm.TableRecord) keyVerb {
+	before := record.OldItem()
+	after := record.NewItem()
+	endsTemporary := before.IsTemporary() && !after.IsTemporary() && bytes.Equal(before.Permanent.Value, after.Permanent.Value)
+	switch {
+	case endsTemporary && v.roles.Of(record.Table).HoldsRecipientLists():
+		return forwardEnded
+	case endsTemporary:
+		return entryEnded
+	case record.Old == nil:
+		return keyAdded
+	case record.New != nil:
+		return keyChanged
+	case v.reopensAddress(record):
+		return addressReopened
+	case v.existsElsewhere(record):
+		return keyChanged
+	default:
+		return keyDeleted
+	}
+}
+
+// reopensAddress reports whether a deleted entry was one with which a departure had closed an address.
+func (v keyVerbs) reopensAddress(record fsm.TableRecord) bool {
+	if _, isCached := v.uses[record.Table]; !isCached {
+		v.uses[record.Table] = v.r.desk().UsesOf(v.r.Context(), record.Table)
+	}
+	isAddress := bytes.IndexByte(record.Key, '@') > 0
+	return isAddress && people.ClosesAddress(v.uses[record.Table], record.Old)
+}
+
+// existsElsewhere reports whether the address of a deleted entry has a mailbox or a permanent alias in another table.
+func (v keyVerbs) existsElsewhere(record fsm.TableRecord) bool {
+	return slices.ContainsFunc(v.addressTables, func(table string) bool {
+		return table != record.Table && v.r.Session.Item(table, record.Key).Permanent.Value != nil
+	})
+}
+
+// commonVerb returns the verb that all records have, or else keyChanged.
+func commonVerb(records []fsm.TableRecord, verbOf func(fsm.TableRecord) keyVerb) keyVerb {
+	verb := verbOf(records[0])
+	if slices.ContainsFunc(records[1:], func(record fsm.TableRecord) bool { return verbOf(record) != verb }) {
+		return keyChanged
+	}
+	return verb
+}
+
 // summarizeKeys sorts the keys of one change by what has happened to them. The records must be all those that the caller may see,
-// newest first. A key is named, once, if isNamed accepts one of its records. It counts as changed unless all of its records have added it,
-// or all have deleted it. For example, a change may delete the mailbox of an address, and add a forward for it.
-func summarizeKeys(records []fsm.TableRecord, isNamed func(fsm.Change) bool) []changedKeys {
-	added := &changedKeys{Verb: "Added"}
-	changed := &changedKeys{Verb: "Changed"}
-	deleted := &changedKeys{Verb: "Deleted"}
+// newest first. A key is named, once, if isNamed accepts one of its records. It counts as changed unless all of its records have the same
+// verb. For example, a change may delete the mailbox of an address, and add a forward for it.
+func summarizeKeys(records []fsm.TableRecord, verbOf func(fsm.TableRecord) keyVerb, isNamed func(fsm.Change) bool) []changedKeys {
 	var keys []string
-	groupOf := map[string]*changedKeys{}
+	verbs := map[string]keyVerb{}
 	named := map[string]bool{}
 	for _, record := range slices.Backward(records) {
-		group := changed
-		switch {
-		case record.IsEmpty():
+		if record.IsEmpty() {
 			continue // The record is about a whole table, or its entry was saved unchanged.
-		case record.Old == nil:
-			group = added
-		case record.New == nil:
-			group = deleted
 		}
 		key := string(record.Key)
+		verb := verbOf(record)
 		named[key] = named[key] || isNamed(record.Change)
-		if groupOf[key] == nil {
+		if verbs[key] == "" {
 			keys = append(keys, key)
-			groupOf[key] = group
-		} else if groupOf[key] != group {
-			groupOf[key] = changed
+			verbs[key] = verb
+		} else if verbs[key] != verb {
+			verbs[key] = keyChanged
 		}
 	}
-	for _, key := range keys {
-		if named[key] {
-			groupOf[key].add(key)
+
+	var groups []changedKeys
+	for _, verb := range []keyVerb{keyAdded, keyChanged, forwardEnded, entryEnded, addressReopened, keyDeleted} {
+		group := changedKeys{Verb: verb}
+		for _, key := range keys {
+			if named[key] && verbs[key] == verb {
+				group.add(key)
+			}
+		}
+		if len(group.Keys) > 0 {
+			groups = append(groups, group)
 		}
 	}
-	return slices.DeleteFunc([]changedKeys{*added, *changed, *deleted}, func(group changedKeys) bool { return len(group.Keys) == 0 })
+	return groups
 }
 
 func (c *changedKeys) add(key string) {

@@ -15,6 +15,12 @@ func TestSummarizeKeys_Departure(t *testing.T) {
 	record := func(table, key string, before, after dict.Item) fsm.TableRecord {
 		return (&fsm.Record{Change: fsm.NewChange([]byte(key), before, after)}).In(table)
 	}
+	verbOf := func(record fsm.TableRecord) keyVerb {
+		if record.New == nil {
+			return keyDeleted
+		}
+		return keyAdded
+	}
 	got := summarizeKeys([]fsm.TableRecord{
 		record("virtual", "carol", dict.Item{}, value),
 		record("mailboxes", "carol", value, dict.Item{}),
@@ -22,7 +28,7 @@ func TestSummarizeKeys_Departure(t *testing.T) {
 		record("virtual", "c.smith", value, dict.Item{}),
 		record("logins", "c.smith", value, dict.Item{}),
 		record("virtual", "unsought", value, dict.Item{}),
-	}, func(change fsm.Change) bool { return change.New != nil || string(change.Key) == "c.smith" })
+	}, verbOf, func(change fsm.Change) bool { return change.New != nil || string(change.Key) == "c.smith" })
 	if want := "[{Changed [carol] 0} {Deleted [c.smith] 0}]"; fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
 	}

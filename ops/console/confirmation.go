@@ -24,6 +24,9 @@ type confirmation struct {
 	// Lead says in one or two short sentences what happens to mail now. It is empty if that is not known, or has not changed.
 	Lead string
 
+	// NotRejoined names the lists that an undo has left without a member whom the undone change had removed. It may be empty.
+	NotRejoined string
+
 	// Mail has the details, which a page folds.
 	Mail []wording.MailRow
 
@@ -51,6 +54,9 @@ func newConfirmation(r *request) *confirmation {
 	}
 	for _, warning := range r.config.IgnoredChangeWarnings(tablesOf(records)...) {
 		done.Lead = strings.TrimSpace(wording.Warning(warning) + " " + done.Lead)
+	}
+	if undone := r.number("undone"); undone != 0 && records[0].Way == fsm.WayUndo {
+		done.NotRejoined = describeListsNotRejoined(r, undone)
 	}
 	if outlook.IsPartial {
 		done.Caveats = append(done.Caveats, "Not all addresses that this change may affect were traced.")

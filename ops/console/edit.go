@@ -11,6 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/console/wording"
+	"postraft/ops/helpdesk"
 	"postraft/ops/helpdesk/people"
 	"postraft/ops/service"
 	"postraft/ops/tables"
@@ -60,6 +61,9 @@ type entryForm struct {
 
 	// Current is the entry as it is stored, for the description of a temporary one.
 	Current fsm.Entry
+
+	// Others are the forwards for the other addresses of a departed person. They follow the recipients and the expiry of this entry.
+	Others []people.Entry
 
 	write tables.WriteEntry // what the submitted form asks for
 }
@@ -143,6 +147,9 @@ func showNewEntry(r *request) (response, error) {
 // byte. The key of a new entry is a field.
 func saveEntry(r *request) (response, error) {
 	form := readEntryForm(r)
+	if err := form.findOthers(r); err != nil {
+		return show(form), err
+	}
 	if err := form.parse(r); err != nil {
 		return show(form), err
 	}
@@ -183,6 +190,19 @@ func readEntryForm(r *request) *entryForm {
 		form.Afterwards = form.formatValue(form.Current.Permanent)
 	}
 	return form
+}
+
+// findOthers sets Others.
+func (f *entryForm) findOthers(r *request) error {
+	if f.New || !f.Purpose.List {
+		return nil
+	}
+	// The other forwards are not covered by Seen, so they must be read from current tables.
+	return r.Session.WithQuorum(r.Context(), func(context.Context) error {
+		var err error
+		f.Others, err = findOtherForwards(r, string(r.FoldedKey()), r.Session.Item(r.Table, r.FoldedKey()))
+		return err
+	})
 }
 
 // parse validates the form, and sets write.
@@ -268,6 +288,19 @@ func (f *entryForm) send(r *request, opts service.WriteOptions) (service.Result,
 	seen := cmp.Or(fsm.Condition(f.Seen), fsm.IfAbsent)
 	opts.If = tables.IfEntry(r.Table, f.write.Key, seen.Holds)
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Submit(ctx, &f.write, opts)
+		return r.Session.Submit(ctx, f.operation(), opts)
 	})
+}
+
+// operation returns the write of the entry. If that changes its recipients or its expiry, Others follow in the same atomic change.
+func (f *entryForm) operation() tables.Operation {
+	isSameForward := string(f.write.Value) == f.Current.Value && f.write.Expires.Equal(f.Current.Expires)
+	if len(f.Others) == 0 || isSameForward {
+		return &f.write
+	}
+	edits := []tables.Edit{{Table: f.write.Table, Key: f.write.Key, Value: f.write.Value, Details: f.write.Details}}
+	for _, other := range f.Others {
+		edits = append(edits, helpdesk.FollowForward(other, f.write.Value, f.write.Expires))
+	}
+	return &tables.EditEntries{Edits: edits}
 }

@@ -20,11 +20,14 @@ import (
 // maxChangesPerEntry is how far the search goes back in each table. A ban that is renewed all day has thousands of changes.
 const maxChangesPerEntry = 50
 
-// An endOfAddress is the change that has ended an address. At most one of its fields is set.
+// An endOfAddress is the change that has ended an address. At most one of its first three fields is set.
 type endOfAddress struct {
 	Departure *changeView
 	Deletion  *fsm.TableRecord
 	Expiry    *fsm.TableRecord // of an address that had only a temporary entry
+
+	// StillWorks is true if Postfix accepts the address in spite of the Deletion, as for a mailbox outside postraft.
+	StillWorks bool
 }
 
 // findEndOfAddress returns the newest change that has ended a traced address, that the caller may see, and that has not been reverted.
@@ -50,7 +53,7 @@ func findEndOfAddress(r *request, address string, trace route.Result) endOfAddre
 			continue
 		}
 		if permanent == nil && !hasEntry[record.Table] && record.Way != fsm.WayRename {
-			return endOfAddress{Deletion: &record}
+			return endOfAddress{Deletion: &record, StillWorks: works}
 		}
 		mayBeDeparted = false // The address has been given another entry since.
 	}

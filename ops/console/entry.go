@@ -9,9 +9,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"postraft/dict"
-	"postraft/fsm"
-	"postraft/ops/console/wording"
 	"postraft/ops/helpdesk/people"
 	"postraft/ops/route"
 	"postraft/ops/tables"
@@ -59,7 +56,9 @@ func showEntry(r *request) (response, error) {
 		Entry:      lookup,
 	}
 	for _, step := range page.Steps {
-		step.PartOf = describeEvent(r, wholeChangeOf(r, step.In(r.Table)))
+		if whole := wholeChangeOf(r, step.In(r.Table)); len(whole) > 1 {
+			step.PartOf = describeEvent(r, whole)
+		}
 	}
 	page.Editable = !page.Rules || page.HasEntries && isNetwork(page.Key)
 	if page.Editable {
@@ -74,8 +73,9 @@ func showEntry(r *request) (response, error) {
 	}
 	if page.Purpose.List {
 		page.AfterForward = describeEndOfForward(r, page.Key)
+		page.Others, err = findOtherForwards(r, page.Key, r.Session.Item(r.Table, []byte(page.Key)))
 	}
-	return show(page), nil
+	return show(page), err
 }
 
 // describeEndOfForward traces the mail for an address without its alias, if that alias is only temporary. Otherwise it returns "".
@@ -84,13 +84,7 @@ func describeEndOfForward(r *request, address string) string {
 	if !alias.IsTemporary() || alias.Permanent.Value != nil {
 		return ""
 	}
-	expiry := &fsm.Record{Change: fsm.NewChange([]byte(address), alias, dict.Item{})}
-	for _, effect := range r.desk().PastOutlook(r.Context(), []fsm.TableRecord{expiry.In(r.Table)}).Effects {
-		if effect.Address == address && !effect.Unknown {
-			return wording.EndOfForward(effect)
-		}
-	}
-	return "The forward then ends, and the mail goes where it would go without this alias."
+	return describeExpiry(r, r.Table, address, alias)
 }
 
 // tryRoute traces a message to an address. It returns nil on failure, because the page is useful without the trace.

@@ -1,6 +1,6 @@
 package console
 
-// "Changed 11 entries of recipients, transport, virtual_alias" does not tell a help desk that somebody has left. This file words the two
+// "Changed 11 entries of recipients, transport, virtual_alias" does not tell a help desk that somebody has left. This file words the
 // events that package people can recognize in the history:
 //
 //	maria recorded that anna@example.com has left
@@ -8,13 +8,14 @@ package console
 
 import (
 	"slices"
+	"strings"
 
 	"postraft/fsm"
 	"postraft/ops/console/wording"
 	"postraft/ops/helpdesk/people"
 )
 
-// An eventSummary describes a departure or a change of name.
+// An eventSummary describes an arrival, a departure or a change of name.
 type eventSummary struct {
 	What    string // a sentence without its subject, who is the author
 	Outcome string // a sentence about who gets the mail; empty if the caller cannot see that
@@ -23,7 +24,7 @@ type eventSummary struct {
 	ended []string // the addresses that a departure has ended
 }
 
-// describeEvent returns nil unless the records show a departure or a change of name. They are all that the caller sees of one change.
+// describeEvent returns nil unless the records show an event. They are all that the caller sees of one change.
 func describeEvent(r *request, records []fsm.TableRecord) *eventSummary {
 	change := r.desk().PastChange(r.Context(), records)
 	rename := change.Rename()
@@ -33,6 +34,9 @@ func describeEvent(r *request, records []fsm.TableRecord) *eventSummary {
 			Outcome: "The old address became an alias of the new one.",
 			named:   []string{rename.OldAddress, rename.NewAddress},
 		}
+	}
+	if arrival := change.Arrival(); arrival != nil {
+		return describeArrival(arrival, len(records))
 	}
 	departure := change.Departure()
 	if departure == nil {
@@ -53,6 +57,22 @@ func describeEvent(r *request, records []fsm.TableRecord) *eventSummary {
 		summary.Outcome = "The new address is " + shorten(departure.MovedTo) + "."
 	case !change.MayBeIncomplete:
 		summary.Outcome = "No forward was set."
+	}
+	return summary
+}
+
+// describeArrival words an arrival that has written some number of entries.
+func describeArrival(arrival *people.PastArrival, entries int) *eventSummary {
+	summary := &eventSummary{
+		What:  "added a new person",
+		named: append([]string{arrival.Address}, arrival.Aliases...),
+	}
+	// A page shows the key of a single entry anyway.
+	if entries > 1 {
+		summary.What += ", " + arrival.Address
+	}
+	if len(arrival.Aliases) > 0 {
+		summary.Outcome = "Other addresses: " + shorten(strings.Join(arrival.Aliases, ", ")) + "."
 	}
 	return summary
 }

@@ -28,7 +28,7 @@ type personPage struct {
 	MoreMembers int
 	ListEntry   api.Place
 
-	Running []runningForward // those of Forwards that the caller may end
+	Running []runningForward
 
 	// These are the aliases of a people.Person.
 	Forwards   entryList
@@ -49,12 +49,6 @@ type personPage struct {
 	History changeList
 
 	Aliases string // the table for a holiday forward; empty if the caller cannot make one
-}
-
-// A runningForward is a temporary alias of the address, such as a holiday forward.
-type runningForward struct {
-	tables.Hit
-	Seen string // see entryForm
 }
 
 // A member is one recipient on the page of a list.
@@ -82,10 +76,12 @@ func showPerson(r *request) (response, error) {
 	var nested []people.NestedList
 	var members []string
 	var otherTables []string
+	var forwards []forwardGroup
 	err = r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
 		person = directory.Find(address)
 		members = directory.Members(address)
 		nested = directory.NestedLists(person)
+		forwards = groupForwards(directory, person)
 		forwarding := directory.ForwardingTables()
 		otherTables = slices.DeleteFunc(r.Session.TableNames(), func(table string) bool { return slices.Contains(forwarding, table) })
 		return nil
@@ -108,7 +104,9 @@ func showPerson(r *request) (response, error) {
 		IsInUse:    person.IsInUse,
 		Entries:    listEntries(r, entriesOfKey(r, otherTables, person.Address), ""),
 	}
-	page.Running = runningForwards(r, person.Forwards)
+	for _, group := range forwards {
+		page.Running = append(page.Running, newRunningForward(r, group))
+	}
 	page.addMembers(r, members, person.Forwards)
 	page.addLists(r, person.Lists, nested)
 	if table := aliasTableFor(r); table != "" && r.Session.RequireKey(table, []byte(person.Address)) == nil {
@@ -116,18 +114,6 @@ func showPerson(r *request) (response, error) {
 	}
 	page.History, err = historyOfAddress(r, person.Address)
 	return show(page), err
-}
-
-// runningForwards returns the temporary ones of some aliases, if the caller may end them.
-func runningForwards(r *request, aliases []people.Entry) []runningForward {
-	var running []runningForward
-	for _, alias := range aliases {
-		if alias.IsTemporary() && r.Session.CheckTemporaryWritable(alias.Table) == nil {
-			hit := tables.Hit{Table: alias.Table, Entry: fsm.NewItemEntry([]byte(alias.Key), alias.Item)}
-			running = append(running, runningForward{Hit: hit, Seen: seenItem(alias.Item)})
-		}
-	}
-	return running
 }
 
 // addMembers fills in the first members of a list. entries are the aliases of its address.

@@ -103,7 +103,8 @@ func (p *undoPage) warnOfLargerChange(r *request, reverted fsm.TableRecord) {
 		return // The entries of an import are independent.
 	}
 	records := wholeChangeOf(r, reverted)
-	if reverted.Together <= 1 && (len(records) <= 1 || verbForMany(records) == "deleted") {
+	writesEntry := slices.ContainsFunc(records, func(record fsm.TableRecord) bool { return record.New != nil })
+	if reverted.Together <= 1 && (len(records) <= 1 || !writesEntry) {
 		return // So are those that somebody has selected in one table, and deleted.
 	}
 	item := "The change also has entries in tables that you may not read."
@@ -150,7 +151,7 @@ func (p *undoPage) commit(r *request) (response, error) {
 	if p.key != nil {
 		return redirectTo(savedEntryPath(r, p.key) + "&undone"), nil
 	}
-	return redirectTo(fmt.Sprintf("/changes?undone&done=%d", result.Undone.Index)), nil
+	return redirectTo(fmt.Sprintf("/changes?undone=%d&done=%d", p.index, result.Undone.Index)), nil
 }
 
 func (p *undoPage) send(r *request, opts service.WriteOptions) (service.Result, error) {

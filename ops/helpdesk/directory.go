@@ -50,11 +50,15 @@ func (d *Desk) withPeopleWithin(ctx context.Context, lookupTime time.Duration, u
 func (d *Desk) newDirectory(ctx context.Context, found domains.Site) *people.Directory {
 	state := d.node.FSM().State()
 	relays := d.relays.View(ctx)
+	departures := pastDepartures{desk: d, byIndex: map[uint64]*people.PastDeparture{}}
 	directory := &people.Directory{
 		Site:       found,
 		Uses:       map[string][]catalog.Use{},
 		Delimiters: "+",
 		Batch:      func(work func()) { work() },
+		PastDeparture: func(alias api.Place) *people.PastDeparture {
+			return departures.behind(ctx, alias)
+		},
 		Size: func(table string) int {
 			info, _ := state.TableInfo(table)
 			return info.Entries

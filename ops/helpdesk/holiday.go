@@ -5,9 +5,11 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/dict"
 	"postraft/dict/mailaddr"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/helpdesk/domains"
 	"postraft/ops/helpdesk/people"
@@ -34,10 +36,27 @@ func (d *Desk) PlanHoliday(ctx context.Context, holiday Holiday) (people.Plan, e
 	var plan people.Plan
 	err = d.WithPeople(ctx, func(directory *people.Directory) error {
 		plan = directory.PlanForward(forward)
+		alias := people.Entry{Table: forward.Table, Key: string(forward.Key), Item: d.Item(forward.Table, forward.Key)}
+		for _, other := range directory.OtherForwards(alias) {
+			plan.Edits = append(plan.Edits, FollowForward(other, joinRecipients([]string{holiday.To}), forward.Expires))
+			plan.Intent.Diverted = append(plan.Intent.Diverted, other.Key)
+		}
 		plan.Intent.StandIns = dict.BareRecipients(holiday.To)
 		return nil
 	})
 	return plan, err
+}
+
+// FollowForward returns the edit that gives one of people.Directory.OtherForwards new recipients and a new expiry. Nil recipients end the
+// forward, and the zero expiry makes it permanent.
+func FollowForward(other people.Entry, recipients []byte, expires time.Time) tables.Edit {
+	edit := tables.Edit{Table: other.Table, Key: []byte(other.Key), Value: recipients, If: fsm.IfItem(other.Item)}
+	if recipients == nil {
+		edit.OnlyTemporary = true
+	} else {
+		edit.Expires = expires
+	}
+	return edit
 }
 
 func (d *Desk) holidayAlias(ctx context.Context, holiday Holiday) (tables.Edit, error) {

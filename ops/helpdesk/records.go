@@ -46,13 +46,13 @@ func (d *Desk) RecordsAt(index uint64) ([]fsm.TableRecord, error) {
 	return visible, nil
 }
 
-// PastChange prepares the records of one change, as RecordsAt returns them, for the question whether it was a departure or a change of
-// name. The result has no entries for a change that cannot be either, such as an import or an undo.
+// PastChange prepares the records of one change, as RecordsAt returns them, for the question whether it was an arrival, a departure or a
+// change of name. The result has no entries for a change that can be none of them, such as an import or an undo.
 func (d *Desk) PastChange(ctx context.Context, records []fsm.TableRecord) people.PastChange {
 	isOtherKind := func(record fsm.TableRecord) bool {
 		return record.Way != fsm.WayCommand || record.Together == 0 || record.Whole
 	}
-	if len(records) < 2 || len(records) > maxDraftEntries || slices.ContainsFunc(records, isOtherKind) {
+	if len(records) > maxDraftEntries || slices.ContainsFunc(records, isOtherKind) {
 		return people.PastChange{}
 	}
 	roles := d.Roles(ctx)

@@ -3,6 +3,8 @@ package server
 import (
 	"strings"
 	"testing"
+
+	"postraft/ops/api"
 )
 
 const membershipPath = "/person/lists"
@@ -86,4 +88,38 @@ func TestConsole_SearchTellsPeopleFromLists(t *testing.T) {
 	r.shows(true, "People and lists", "/search?q=dora@old.example")
 	r.shows(false, "People and lists", "/search?q=nobody@example.com")
 	r.shows(true, "No person or list", "/search?q=nobody@example.com")
+}
+
+// TestConsole_PersonAsList ensures that every caller is asked before somebody joins a person whose mailbox is elsewhere, or her alias.
+func TestConsole_PersonAsList(t *testing.T) {
+	t.Parallel()
+	local, r := newSiteDesk(t)
+	r.put("aliases", "jane@example.com", "u17@far.example")
+	r.put("aliases", "sunny@example.com", "jane@example.com")
+	r.put("aliases", "dave@example.com", "u18@far.example")
+	const warning = "Somebody gains mail that may not be meant for them"
+	for _, caller := range []*remote{
+		r,
+		r.as(local, api.Token{Name: "delegate", Write: true, Domains: []string{"example.com"}}),
+		r.as(local, api.Token{Name: "limited", Write: true, Tables: []string{"aliases"}}),
+	} {
+		for _, list := range []string{"jane@example.com", "sunny@example.com"} {
+			caller.send(422, warning, membershipPath, "address", "dave@example.com", "list", list)
+			caller.send(422, warning, membershipPath, "address", "bob@example.com", "list", list, "from_list", "on")
+		}
+	}
+	r.send(200, warning, "/arrival", "address", "kim@example.com", "lists", "jane@example.com")
+	r.hasValue("aliases", "jane@example.com", "u17@far.example")
+}
+
+// TestConsole_PersonAsListUntraced ensures that the question is also asked if a table that cannot be read keeps the mail from being traced.
+func TestConsole_PersonAsListUntraced(t *testing.T) {
+	t.Parallel()
+	local, r := newSiteDeskWith(t, "virtual_alias_maps = proxy:raft:aliases, proxy:raft:hidden", "hidden")
+	r.put("aliases", "jane@example.com", "u17@far.example")
+	r.put("hidden", "u17@far.example", "u17@store.example")
+	r.put("hidden", "bob@example.com", "bob@store.example")
+	limited := r.as(local, api.Token{Name: "limited", Write: true, Tables: []string{"aliases"}})
+	fields := []string{"address", "bob@example.com", "list", "jane@example.com"}
+	limited.send(422, "bob@example.com would get the mail for jane@example.com", membershipPath, fields...)
 }

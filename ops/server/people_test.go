@@ -16,7 +16,7 @@ func TestConsole_ArrivalAndNameChange(t *testing.T) {
 	r.shows(false, "Add this person", "/person?address="+anna)
 	r.send(409, "already in use", "/arrival", "address", anna)
 	preview := r.send(200, "Gains:</strong> kim@", "/arrival", "address", "kim@example.com", "aliases", "k@example.com", "lists", "info@example.com")
-	r.send(303, "You changed 3 entries", "/arrival", hidden(preview)...)
+	r.send(303, "You added a new person, kim@example.com.", "/arrival", hidden(preview)...)
 
 	preview = r.send(200, "Preview</h2>", "/name-change", "address", "kim@example.com", "new_address", "kay@example.com")
 	r.send(303, "Saved.", "/name-change", hidden(preview)...)

@@ -89,9 +89,9 @@ func TestConsole(t *testing.T) {
 		n.ReportTo(t)
 	}
 	for round := range testkit.Size(1, len(screens)) {
-		for i, task := range d.tasks() {
+		for i, task := range append(d.tasks(), d.mishaps()...) {
 			// A browser is expensive, so "make test" has every third task. The tests of package server have all, without one.
-			if i%testkit.Size(3, 1) != 0 {
+			if i%testkit.Size(3, 1) != 0 && i < len(d.tasks()) {
 				continue
 			}
 			s := screens[(i+round)%len(screens)]

@@ -165,6 +165,11 @@ func (r *cautionReview) surprisesOf(effect api.Effect) []Surprise {
 		add(api.TakesOver, effect)
 	case r.createsTemporaryAddress(effect.Address):
 		add(api.TemporaryAddress, effect)
+	case effect.Unknown:
+		// The trace cannot tell who gains the mail, but the entry does.
+		if untraced := r.effectOfEntry(effect.Address); r.joinsPerson(untraced) {
+			add(api.SharesMail, untraced)
+		}
 	}
 	isExplained := len(found) > 0 || effect.Unknown
 	if r.losesProtection(effect.Address) {
@@ -285,6 +290,16 @@ func (r *cautionReview) reachesStandIn(effect api.Effect) bool {
 // joinsPerson reports whether somebody gains the mail of an address that is meant to be a list, but is one person's.
 func (r *cautionReview) joinsPerson(effect api.Effect) bool {
 	return slices.Contains(r.intent.JoinedLists, effect.Address) && len(newRecipientsOf(effect)) > 0 && r.isPersonal(effect.Address)
+}
+
+// effectOfEntry returns an effect in which the new members of the written alias for an address gain its mail.
+func (r *cautionReview) effectOfEntry(address string) api.Effect {
+	effect := api.Effect{Address: address}
+	if at, isWritten := r.writtenAlias(address); isWritten {
+		members := distinct(allRecipientsOf(r.Item(at.Table, []byte(at.Key))))
+		effect.Now.Gains = without(distinct(allRecipientsOf(r.after[at])), members)
+	}
+	return effect
 }
 
 // newRecipientsOf returns who gains mail, permanently or for some time. It leaves out permanent recipients who merely get their mail back

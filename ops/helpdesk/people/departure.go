@@ -66,6 +66,7 @@ func (e Departure) Plan(d *Directory) (Plan, error) {
 
 	entered := e.Address
 	e.Address = d.behindAliasDomains(entered)
+	e.SamePerson = distinct(e.SamePerson, d.stillForwarded(e.Address)) // A second departure corrects the first for all addresses.
 	p := departurePlanner{planner: d.newPlanner(), Departure: e, person: d.Find(e.Address, e.SamePerson...)}
 	if err := p.decideHandOver(); err != nil {
 		return Plan{}, err

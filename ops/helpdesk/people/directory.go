@@ -51,6 +51,10 @@ type Directory struct {
 	Containing func(table, text string) iter.Seq2[[]byte, dict.Item]
 	WithPrefix func(table, text string) iter.Seq2[[]byte, dict.Item]
 
+	// PastDeparture returns the departure that has written the latest forward of an alias. It returns nil if another change has, or if
+	// the history does not tell.
+	PastDeparture func(alias api.Place) *PastDeparture
+
 	// Tracer returns a tracer for a version of the tables. It is nil if no relay has Postfix.
 	Tracer func(Version) route.Tracer
 

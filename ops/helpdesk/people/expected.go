@@ -66,17 +66,6 @@ func (r *cautionReview) isList(address string) bool {
 	return hop.HasOwnAlias() && len(hop.Next) > 1
 }
 
-// isPersonal reports whether an address has been a mailbox before the change, or a short form such as anna@ or ab@ for anna.berg@.
-func (r *cautionReview) isPersonal(address string) bool {
-	recipients := recipientsForLocalSender(r.Tracer(r.before.Permanent), address)
-	// A private forward does not make an address a list.
-	recipients = slices.DeleteFunc(recipients, func(recipient string) bool { return !r.hosts(r.before.Permanent, mailaddr.Domain(recipient)) })
-	if len(recipients) != 1 {
-		return slices.Contains(recipients, address)
-	}
-	return recipients[0] == address || isSpellingOf(address, recipients[0]) || mailaddr.LocalPart(address) == initialsOf(recipients[0])
-}
-
 // isFurtherName reports whether an address is just another name for a person or a list, and so is expected to follow their forwards. That
 // holds in an alias domain, after a change of name, and for a new alias with one recipient.
 func (r *cautionReview) isFurtherName(effect api.Effect) bool {

@@ -39,10 +39,7 @@ func (d *Directory) Members(address string) []string {
 		return nil
 	}
 	// The alias "anna.berg@ ab@store.example, anna@private.example" has her name among its recipients, and no colleague.
-	isOwnName := func(member string) bool {
-		isInitials := mailaddr.LocalPart(member) == initialsOf(address) || mailaddr.LocalPart(address) == initialsOf(member)
-		return isInitials || isSpellingOf(address, member)
-	}
+	isOwnName := func(member string) bool { return isSameName(address, member) }
 	isColleague := func(member string) bool { return !isOwnName(member) && d.isHosted(mailaddr.Domain(member)) }
 	if slices.ContainsFunc(hop.Next, isOwnName) && !slices.ContainsFunc(hop.Next, isColleague) {
 		return nil

@@ -106,6 +106,39 @@ func TestOutlook_OfEvents(t *testing.T) {
 			event:   people.Arrival{Address: "nina@x.test", Lists: []string{"tb@x.test"}},
 			want:    "shares-mail tb",
 		},
+		"joining a person whose mailbox is elsewhere": {
+			entries: tom + "virtual jane@old.test u17@far.test",
+			event:   people.Joining{Address: "una@x.test", List: "jane@old.test"},
+			want:    "shares-mail jane@old.test",
+		},
+		"joining an alias that is unlike the name": {
+			entries: tom + "virtual jane@old.test u17@far.test; virtual sunny@old.test jane@old.test",
+			event:   people.Arrival{Address: "nina@x.test", Lists: []string{"sunny@old.test"}},
+			want:    "shares-mail sunny@old.test",
+		},
+		"joining a person with two mailboxes elsewhere": {
+			entries: tom + "virtual jane.doe@old.test jd@far.test, me@home.test",
+			event:   people.Joining{Address: "una@x.test", List: "jane.doe@old.test"},
+			want:    "shares-mail jane.doe@old.test",
+		},
+		"joining a person with an assistant": {
+			entries: tom + "virtual jane@old.test jane@far.test, vic@x.test",
+			event:   people.Joining{Address: "una@x.test", List: "jane@old.test"},
+			want:    "shares-mail jane@old.test",
+		},
+		"joining somebody who has left": {
+			entries: tom + "virtual uwe@old.test ~vic@x.test",
+			event:   people.Joining{Address: "una@x.test", List: "uwe@old.test"},
+			want:    "shares-mail uwe@old.test",
+		},
+		"joining another name of a list": {
+			entries: tom + "virtual chess@x.test vic, carol; virtual games@x.test chess",
+			event:   people.Joining{Address: "una@x.test", List: "games@x.test"},
+		},
+		"joining a list of outsiders": {
+			entries: tom + "virtual chess@x.test a@far.test, b@far.test",
+			event:   people.Joining{Address: "una@x.test", List: "chess@x.test"},
+		},
 		"joining during a holiday": {
 			entries: tom + "virtual team@x.test una; virtual vic@x.test ~vic, temp@far.test",
 			event:   people.Joining{Address: "vic@x.test", List: "team@x.test"},

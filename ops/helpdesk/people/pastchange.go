@@ -1,9 +1,9 @@
 package people
 
 // The history stores which entries a change has written, but not why. To report "Carol has left" instead of five unrelated entries,
-// pastdeparture.go and pastrename.go infer the reason from those entries. This file has their input, and the tests that they share.
+// pastarrival.go, pastdeparture.go and pastrename.go infer the reason from those entries. This file has their input and shared tests.
 //
-// Both find the address that the change is about, and then check that this address explains every entry. For example, a script's batch
+// Each finds the address that the change is about, and then checks that this address explains every entry. For example, a script's batch
 // that deletes Carol's mailbox and also a domain is no departure.
 
 import (

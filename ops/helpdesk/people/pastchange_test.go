@@ -9,7 +9,7 @@ import (
 	"postraft/ops/service/auth"
 )
 
-// TestPastChange ensures that the records of a departure and of a change of name are recognized, and that similar changes are not.
+// TestPastChange ensures that the records of an arrival, a departure and a change of name are recognized, and that similar changes are not.
 func TestPastChange(t *testing.T) {
 	t.Parallel()
 	const lists = "virtual jobs@x.test carol@x.test; virtual team@x.test carol+t, erin;"
@@ -58,7 +58,19 @@ func TestPastChange(t *testing.T) {
 			want:    "ida@x.test became ivy@x.test",
 		},
 
-		"an arrival":           {event: people.Arrival{Address: "kim@x.test", Aliases: []string{"k@x.test"}}},
+		"an arrival":            {event: people.Arrival{Address: "kim@x.test", Aliases: []string{"k@x.test"}}, want: "kim@x.test arrived"},
+		"an arrival with lists": {entries: lists, event: people.Arrival{Address: "kim@x.test", Lists: []string{"team@x.test"}}, want: "kim@x.test arrived"},
+		"a mailbox elsewhere":   {event: people.Arrival{Address: "kim@old.test", DeliverTo: "k7@far.test"}, want: "kim@old.test arrived"},
+		"a reopened address": {
+			entries: "transport kim@open.test error:5.1.1 User unknown",
+			event:   people.Arrival{Address: "kim@open.test"},
+			want:    "kim@open.test arrived",
+		},
+
+		"a new nickname":       {edits: "virtual cc@x.test carol@x.test"},
+		"a new function":       {edits: "virtual support@x.test desk@far.test"},
+		"a new member":         {entries: lists, event: people.Joining{Address: "dave@x.test", List: "team@x.test"}},
+		"two new mailboxes":    {edits: "users kim@x.test OK; users lea@x.test OK"},
 		"two mailboxes":        {edits: "users carol@x.test; users dave@x.test"},
 		"a whole domain":       {entries: "virtual x.test OK", edits: "users carol@x.test; virtual x.test"},
 		"an unrelated entry":   {edits: "users carol@x.test; virtual new@x.test erin@x.test"},
@@ -100,6 +112,9 @@ func describePast(change people.PastChange) string {
 	text := ""
 	if rename := change.Rename(); rename != nil {
 		text += rename.OldAddress + " became " + rename.NewAddress
+	}
+	if arrival := change.Arrival(); arrival != nil {
+		text += arrival.Address + " arrived"
 	}
 	if departure := change.Departure(); departure != nil {
 		text += departure.Address + " left to " + string(departure.Forward.Temporary.Value) + departure.MovedTo

@@ -23,6 +23,9 @@ type PastRename struct {
 
 // Rename returns the change of name that the change shows, or nil.
 func (c PastChange) Rename() *PastRename {
+	if len(c.Entries) < 2 {
+		return nil
+	}
 	// The person's other aliases now lead to the new address too, so there may be several candidates.
 	var candidates []PastRename
 	for _, entry := range c.Entries {
