@@ -6,6 +6,7 @@ import (
 	"postraft/ops/adopt/internal/apply"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 )
 
@@ -71,6 +72,11 @@ func (r *Relay) Close() {
 // AgentError returns why the agent was not reached, or nil.
 func (r *Relay) AgentError() error {
 	return r.host.Agent.Err
+}
+
+// IsMigrated reports whether an earlier run has completed the migration of this relay, and none has reverted it since.
+func (r *Relay) IsMigrated() bool {
+	return r.host.Record.State == migration.Migrated
 }
 
 // Diff returns the changes that some steps make to main.cf and master.cf.

@@ -80,6 +80,11 @@ type migration struct {
 	*adopt.Migration
 }
 
+// isUpdate reports whether the relay is already migrated, and the run adds no table, as after an upgrade of postraft.
+func (m *migration) isUpdate() bool {
+	return m.relay.IsMigrated() && len(m.Shared()) == 0
+}
+
 // New returns the command "postraft adopt".
 func New(a *app.App) *cobra.Command {
 	c := &adoptCommand{App: a}

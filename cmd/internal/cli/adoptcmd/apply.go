@@ -78,10 +78,16 @@ func (c *adoptCommand) applyMigration(ctx context.Context) error {
 	if c.WantsShortForm() {
 		c.printShortTables(m)
 	} else if !c.JSON {
-		c.printOverview(m)
+		c.printTables(m)
 	}
+	// This check precedes the notes, because its error explains a conflict, and a note would do that again.
 	if err := m.Plan.CheckConflicts(); err != nil {
 		return err
+	}
+	if c.WantsShortForm() {
+		c.printShortTableAdvice(m)
+	} else if !c.JSON {
+		c.printTableNotes(m.Tables())
 	}
 	if err := c.decideOnGeneratedFiles(m); err != nil {
 		return err
@@ -230,7 +236,7 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 	c.printNotes(c.generalNotes(m))
 
 	var outages []string
-	for _, dependency := range outcome.Dependencies {
+	for _, dependency := range dependenciesToPrint(outcome) {
 		outages = append(outages, dependency.String())
 		if rehearsal := dependency.RehearsalResult(); rehearsal != "" {
 			outages = append(outages, "    "+rehearsal)
@@ -238,6 +244,15 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 	}
 	c.printSection("What keeps working on this relay:", outages)
 	return nil
+}
+
+// dependenciesToPrint returns what keeps working in each kind of outage, or nil if the run has changed nothing. An earlier run has then
+// printed it, and "postraft status --verbose" still does.
+func dependenciesToPrint(outcome *adopt.Outcome) []api.Dependency {
+	if !outcome.Changed {
+		return nil
+	}
+	return outcome.Dependencies
 }
 
 func (c *adoptCommand) printBackups(outcome *adopt.Outcome) {

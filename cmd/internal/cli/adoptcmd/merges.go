@@ -32,6 +32,9 @@ func (m merge) headline() string {
 // migrationQuestion returns the question that asks for consent to the steps. A migration affects one relay, but a merge affects all.
 func migrationQuestion(m *migration) string {
 	steps := m.steps
+	if len(steps.FileEdits) == 0 && m.isUpdate() {
+		return "Update the configuration of this relay now?"
+	}
 	if len(steps.FileEdits) == 0 {
 		return "Migrate this relay now?"
 	}

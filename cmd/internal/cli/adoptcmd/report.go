@@ -128,15 +128,20 @@ func (c *adoptCommand) printChangeScript(steps *adopt.Steps) {
 	c.printLines(c.script(steps.FrontEnd, steps.Change))
 }
 
-// printOverview prints the heading of a migration, one row for each table, and the notes about the tables.
+// printOverview prints the tables of a migration, and the notes about them.
 func (c *adoptCommand) printOverview(m *migration) {
+	c.printTables(m)
+	c.printTableNotes(m.Tables())
+}
+
+// printTables prints the heading of a migration, and one row for each table.
+func (c *adoptCommand) printTables(m *migration) {
 	if m.status != nil {
 		c.printHeading(m.progress, describeAgent(m.status))
 	} else {
 		c.printHeading(m.progress, "the raft tables were not checked: "+api.Classify(m.agentErr).Text)
 	}
 	c.PrintFittedGrid(adoptGrid(m))
-	c.printTableNotes(m.Tables())
 }
 
 // printHeading prints which Postfix instance a plan is for, and some words about its agent.

@@ -25,7 +25,7 @@ func (c *adoptCommand) shortName(p *progress, table *adopt.Table) string {
 	return table.Name.Type + ":" + strings.TrimPrefix(table.Name.Map, c.postfixInfo(p).ConfigDirectory+"/")
 }
 
-// printShortTables prints the tables that change, and what the operator should do about any table.
+// printShortTables prints the tables that change, and counts the others.
 func (c *adoptCommand) printShortTables(m *migration) {
 	tables := m.Tables()
 	var changing []*adopt.Table
@@ -35,7 +35,7 @@ func (c *adoptCommand) printShortTables(m *migration) {
 		if isCoveredOnServer(table) {
 			byDatabase[databaseOf(table)]++
 			covered++
-		} else if table.Raft != "" {
+		} else if isChanging(table) {
 			changing = append(changing, table)
 		}
 	}
@@ -65,13 +65,16 @@ func (c *adoptCommand) printShortTables(m *migration) {
 		c.PrintFittedGrid(g)
 	}
 	c.PrintBlankLine()
+}
 
+// printShortTableAdvice prints what the operator should do about any table.
+func (c *adoptCommand) printShortTableAdvice(m *migration) {
 	// The operator is about to agree to the tables that change, so no note about those is left out.
 	var otherAdvice []string
-	for _, table := range tables {
+	for _, table := range m.Tables() {
 		for _, sentence := range table.Advice {
 			note := c.shortName(m.progress, table) + ": " + sentence
-			if slices.Contains(changing, table) {
+			if isChanging(table) {
 				c.PrintWrapped("Note: " + note)
 			} else {
 				otherAdvice = append(otherAdvice, note)
@@ -79,6 +82,11 @@ func (c *adoptCommand) printShortTables(m *migration) {
 		}
 	}
 	c.printShortAdvice(otherAdvice)
+}
+
+// isChanging reports whether a table gets its answers from a raft table after the migration.
+func isChanging(table *adopt.Table) bool {
+	return table.Raft != "" && !isCoveredOnServer(table)
 }
 
 // isCoveredOnServer reports whether Postfix keeps getting the answers for a table from its server, and postraft's while that is down.
@@ -141,6 +149,7 @@ func (c *adoptCommand) printShortChanges(p *progress) {
 
 func (c *adoptCommand) printShortPreview(m *migration) {
 	c.printShortTables(m)
+	c.printShortTableAdvice(m)
 	c.printDifferences(m.Shared())
 	c.printShortChanges(m.progress)
 	if !m.isPending() && len(m.Shared()) == 0 {
@@ -152,7 +161,11 @@ func (c *adoptCommand) printShortPreview(m *migration) {
 		c.PrintWrapped("Nothing was changed. To merge, add --apply. To list all keys, add --verbose.")
 		return
 	}
-	c.PrintWrapped("Nothing was changed. To migrate, add --apply. For a diff and all notes, add --verbose.")
+	action := "migrate"
+	if m.isUpdate() {
+		action = "update this relay"
+	}
+	c.PrintWrappedf("Nothing was changed. To %s, add --apply. For a diff and all notes, add --verbose.", action)
 }
 
 // printDifferences prints the comparisons that have failed.
@@ -168,7 +181,7 @@ func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 	result, canRevert := c.describeResult(m, outcome)
 	c.PrintWrapped(result)
 	c.printTestedKeys(m.Shared())
-	for _, dependency := range outcome.Dependencies {
+	for _, dependency := range dependenciesToPrint(outcome) {
 		c.PrintWrapped(describe.Dependency(dependency))
 		if rehearsal := dependency.RehearsalResult(); rehearsal != "" {
 			c.PrintWrapped("  " + rehearsal)
