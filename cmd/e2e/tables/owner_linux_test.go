@@ -2,6 +2,7 @@ package tables
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -115,4 +116,35 @@ func TestImport_ChangesOfOthers(t *testing.T) {
 		t.Errorf("unattended: %+v", nightly)
 	}
 	n.Finds("t", "jobs", "")
+}
+
+// TestApply_NamesChangesAsHistory ensures that apply gives the change of another the number and the time that the history shows, both on
+// a terminal and in a pipe.
+func TestApply_NamesChangesAsHistory(t *testing.T) {
+	t.Parallel()
+	n := clitest.StartAgent(t)
+	dir := newTableDir(t, "t", "a 1\n")
+	applyDir(t, n.CLI, dir)
+	n.OK("put", "t", "jobs", "1")
+
+	// In both forms of the history, a row begins with the number and the time, and at least two spaces separate the columns.
+	row := regexp.MustCompile(`(?m)^(\d+)  +(.+?)  `)
+	wantAlike := func(history, applied string) {
+		t.Helper()
+		columns := row.FindStringSubmatch(history)
+		if columns == nil {
+			t.Fatalf("the history is: %s", history)
+		}
+		clitest.Has(t, strings.Join(strings.Fields(applied), " "), "in change "+columns[1]+" ("+columns[2]+",")
+	}
+	wantAlike(n.OK("history", "t", "jobs"), succeed(t, n.CLI, "apply", dir.path))
+
+	// A terminal has "today" only until midnight, so the history is read before and after.
+	before := n.RunOnTerminal("", "history", "t", "jobs").Out
+	applied := n.RunOnTerminal("", "apply", dir.path).Out
+	if after := n.RunOnTerminal("", "history", "t", "jobs").Out; after != before {
+		applied = n.RunOnTerminal("", "apply", dir.path).Out
+		before = after
+	}
+	wantAlike(before, applied)
 }

@@ -51,6 +51,14 @@ func TimeOrDash(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
+// FormatTime formats a time with FormatWhen if the results go to a person at a terminal, and otherwise with TimeOrDash.
+func (s *Screen) FormatTime(t time.Time) string {
+	if IsTerminal(s.Stdout) && !s.JSON {
+		return FormatWhen(t, time.Now())
+	}
+	return TimeOrDash(t)
+}
+
 // FormatWhen formats a time for a person, in the time zone of now: "today 14:02", "30 Dec 09:15", or "30 Dec 2025" if it is so far from
 // now that the year is in doubt.
 func FormatWhen(t, now time.Time) string {

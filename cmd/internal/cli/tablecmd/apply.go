@@ -224,7 +224,7 @@ func describeApplied(table tables.AppliedTable) string {
 // warnOfDrift lists the changes of others that the files conflict with, or have reverted.
 func (c *applyCommand) warnOfDrift(drift tables.Drift) {
 	for _, reversal := range drift.Reverts {
-		c.Warnf("%s: %s", reversal.Table, describeReversal(reversal))
+		c.Warnf("%s: %s", reversal.Table, describeReversal(c.Screen, reversal))
 	}
 	if drift.MoreReverts > 0 {
 		c.Warnf("and %d more changes of others", drift.MoreReverts)
@@ -235,14 +235,14 @@ func (c *applyCommand) warnOfDrift(drift tables.Drift) {
 // log or a mail from cron, and a table may hold passwords.
 func (c *applyCommand) warnOfKept(applied tables.Applied) {
 	for _, kept := range applied.Kept {
-		c.Warnf("%s: kept a change that the file lacks: %s", kept.Table, describeKept(kept))
+		c.Warnf("%s: kept a change that the file lacks: %s", kept.Table, describeKept(c.Screen, kept))
 	}
 	if applied.MoreKept > 0 {
 		c.Warnf("and %d more changes of others were kept", applied.MoreKept)
 	}
 }
 
-func describeKept(kept tables.Reversal) string {
+func describeKept(s *screen.Screen, kept tables.Reversal) string {
 	subject := screen.FormatField([]byte(kept.Key))
 	if kept.Key == "" {
 		subject = "the rule " + describe.ValueOr(cmp.Or(kept.Now, kept.File), "")
@@ -256,15 +256,14 @@ func describeKept(kept tables.Reversal) string {
 	if kept.Index == 0 {
 		return fmt.Sprintf("%s was %s; the history no longer shows by whom", subject, verb)
 	}
-	author := describe.Author(kept.Node, cmp.Or(kept.Token, kept.User))
-	return fmt.Sprintf("%s was %s by %s at %s (%s, index %d)", subject, verb, author, screen.TimeOrDash(kept.Time), kept.Way, kept.Index)
+	return fmt.Sprintf("%s was %s %s", subject, verb, describeOrigin(s, kept))
 }
 
 // warnOfHidden lists the changes of the files that temporary values keep from taking effect.
 func (c *applyCommand) warnOfHidden(applied tables.Applied) {
 	for _, hidden := range applied.Hidden {
 		c.Warnf("%s: the temporary value of %s hides the change until %s, and lookups still get %s; to end it: %s",
-			hidden.Table, screen.FormatField([]byte(hidden.Key)), screen.TimeOrDash(hidden.Expires), describe.ValueOr(&hidden.Value, ""),
+			hidden.Table, screen.FormatField([]byte(hidden.Key)), c.FormatTime(hidden.Expires), describe.ValueOr(&hidden.Value, ""),
 			c.Suggest("delete", hidden.Table, hidden.Key).With("--temporary"))
 	}
 	if applied.MoreHidden > 0 {
@@ -272,7 +271,7 @@ func (c *applyCommand) warnOfHidden(applied tables.Applied) {
 	}
 }
 
-func describeReversal(r tables.Reversal) string {
+func describeReversal(s *screen.Screen, r tables.Reversal) string {
 	subject := "a rule"
 	if r.Key != "" {
 		subject = screen.FormatField([]byte(r.Key))
@@ -287,6 +286,12 @@ func describeReversal(r tables.Reversal) string {
 	if r.Index == 0 {
 		return fmt.Sprintf("%s may have been changed by others, which the history no longer shows: %s", subject, values)
 	}
+	return fmt.Sprintf("%s was changed %s: %s", subject, describeOrigin(s, r), values)
+}
+
+// describeOrigin returns a phrase such as "by mx2 (ann) in change 61 (today 14:02, console)", with the number and the time that
+// "postraft history" shows.
+func describeOrigin(s *screen.Screen, r tables.Reversal) string {
 	author := describe.Author(r.Node, cmp.Or(r.Token, r.User))
-	return fmt.Sprintf("%s was changed by %s at %s (%s, index %d): %s", subject, author, screen.TimeOrDash(r.Time), r.Way, r.Index, values)
+	return fmt.Sprintf("by %s in change %d (%s, %s)", author, r.Index, s.FormatTime(r.Time), r.Way)
 }

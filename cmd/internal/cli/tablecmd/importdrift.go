@@ -4,7 +4,7 @@ package tablecmd
 // called drift. A person at a terminal is asked first:
 //
 //	The import deletes or reverts 1 change that others have made since the last import:
-//	  jobs@example.com was changed by ann on mx2 at ...: the table has ann@example.net, the file has none
+//	  jobs@example.com was changed by mx2 (ann) in change 61 (...): the table has ann@example.net, the file has none
 //	Import anyway? Type yes:
 //
 // A nightly job must not stop because somebody has written, so without a terminal the import goes ahead, and warns of each entry.
@@ -79,7 +79,7 @@ func (c *importCommand) previewDrift(ctx context.Context, name string, content d
 func (c *importCommand) askAboutDrift(drift tables.Drift) error {
 	c.PrintWrappedf("The import deletes or reverts %s that others have made since the last import:", plural.Count(drift.Len(), "change", "changes"))
 	for _, reversal := range drift.Reverts {
-		c.PrintItem("  ", describeReversal(reversal))
+		c.PrintItem("  ", describeReversal(c.Screen, reversal))
 	}
 	if drift.MoreReverts > 0 {
 		c.Printf("  and %d more", drift.MoreReverts)
