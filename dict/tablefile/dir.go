@@ -89,7 +89,8 @@ func CheckDistinct(files []DirFile) error {
 	nameOf := map[string]string{}
 	for _, file := range files {
 		if other, isTaken := nameOf[file.Table]; isTaken {
-			return fmt.Errorf("the files %s and %s are both for table %s; keep one of them: %w", other, file.Name, file.Table, dict.ErrBadSource)
+			return fmt.Errorf("the files %s and %s are both for table %s; keep one of them: %w",
+				other, file.Name, file.Table, dict.ErrBadSource)
 		}
 		nameOf[file.Table] = file.Name
 	}

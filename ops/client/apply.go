@@ -30,8 +30,8 @@ func (c *Client) ApplyUnchecked(ctx context.Context, dir fs.FS, names []string) 
 		return api.ApplyReply{}, err
 	}
 	if !slices.Contains(strings.Split(header.Get(api.FeaturesHeader), ", "), api.FeatureApplyMerge) {
-		return api.ApplyReply{}, api.Errorf(api.Refused, "the agent at %s is too old to keep the changes of others in a forced apply", c.address).
-			AdviseUnchanged("upgrade that agent, or use another relay")
+		tooOld := api.Errorf(api.Refused, "the agent at %s is too old to keep the changes of others in a forced apply", c.address)
+		return api.ApplyReply{}, tooOld.AdviseUnchanged("upgrade that agent, or use another relay")
 	}
 	return c.apply(ctx, dir, names, url.Values{"force": {"true"}, "keep_modified": {"true"}})
 }

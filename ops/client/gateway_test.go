@@ -72,6 +72,22 @@ func TestClient_ReadOutlastsBadGateway(t *testing.T) {
 	}
 }
 
+// TestClient_UncheckedApplyNeedsFeature ensures that an agent which would revert the changes of others does not get the files.
+func TestClient_UncheckedApplyNeedsFeature(t *testing.T) {
+	t.Parallel()
+	c := clientOf(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet {
+			t.Errorf("the client has sent %s %s", r.Method, r.URL)
+		}
+		w.Header().Set(api.VersionHeader, api.Version)
+		w.Header().Set(api.FeaturesHeader, api.FeatureApply)
+		w.Write([]byte("{}"))
+	})
+	if _, err := c.ApplyUnchecked(t.Context(), nil, nil); !api.HasKind(err, api.Refused) {
+		t.Errorf("the apply returns %v", err)
+	}
+}
+
 // TestClient_RedirectedChange ensures that a change does not succeed as the GET that a redirect would make of it.
 func TestClient_RedirectedChange(t *testing.T) {
 	t.Parallel()

@@ -161,8 +161,8 @@ func newTableContext(r *request) tableContext {
 
 // deployedNotice says what becomes of a change in a table that "postraft apply" deploys.
 func deployedNotice(table string) string {
-	return "The table " + table + " is deployed from a file, usually in git. Deployments keep your change, but have it copied into that file, " +
-		"or an edit of the same entry there will be refused."
+	return "The table " + table + " is deployed from a file, usually in git. Deployments keep your change. " +
+		"Have it copied into that file too, or a later edit of the same entry there will be refused."
 }
 
 // formatValue returns a value as the entry form shows it.

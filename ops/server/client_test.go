@@ -178,6 +178,8 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("edit a token", edited.Write, true, err)
 	applied, err := c.Apply(ctx, fstest.MapFS{"applied": {Data: []byte("k v\n")}}, []string{"applied"}, false)
 	check("apply", applied.Changed, true, err)
+	applied, err = c.ApplyUnchecked(ctx, fstest.MapFS{"applied": {Data: []byte("k v\n")}}, []string{"applied"})
+	check("unchecked apply", applied.Changed, false, err)
 	_, err = c.Apply(ctx, fstest.MapFS{"applied": {Data: []byte("k other\n")}}, []string{"applied", "missing"}, false)
 	refused("a directory with an unreadable file", err, api.BadData)
 	check("revoke a token", nil, nil, c.RevokeToken(ctx, "n"))

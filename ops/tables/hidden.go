@@ -71,8 +71,8 @@ func (p *Plan) coveringKeys(name string, after *fsm.Table, base applyBase, dated
 	return covering
 }
 
-// revivedRows returns the keys whose dated row an apply has ended, and which an undo or a restore has brought back. The base may no longer have
-// those rows, so only the history tells them from the temporary values of others.
+// revivedRows returns the keys whose dated row an apply has ended, and which an undo or a restore has brought back. The base may no longer
+// have those rows, so only the history tells them from the temporary values of others.
 func (p *Plan) revivedRows(name string) map[string]bool {
 	current := p.Peek(name)
 	if current.Type != dict.TypeHash {

@@ -225,7 +225,8 @@ func (t *Table) Deployed() *Table {
 	return t.withPermanentItems(t.base.items(earlierRecord))
 }
 
-// WithPermanentItems returns the table with other permanent values and notes for some keys. The key of a line of a pattern table is its number.
+// WithPermanentItems returns the table with other permanent values and notes for some keys. In a pattern table, the key of a line
+// is its number.
 func (t *Table) WithPermanentItems(items map[string]dict.Item) *Table {
 	return t.withPermanentItems(sortedItems(items))
 }

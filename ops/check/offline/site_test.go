@@ -30,6 +30,23 @@ func TestOffline_Checkout(t *testing.T) {
 	})
 }
 
+// TestOffline_OriginalName ensures that a file stands for the table that a migration has named after it, as it does for an apply.
+func TestOffline_OriginalName(t *testing.T) {
+	for _, table := range []string{"clients", "clients.cidr"} {
+		config, tables := t.TempDir(), t.TempDir()
+		checktest.WriteFiles(t, config, checktest.Texts{"main.cf": "smtpd_client_restrictions = check_client_access proxy:raft:" + table + "\n"})
+		checktest.WriteFiles(t, tables, checktest.Texts{"clients.cidr": "192.0.2.0/24 REJECT\n"})
+		site, err := offline.Open(t.Context(), offline.Dirs{Config: config, Tables: tables})
+		if err != nil {
+			t.Fatal(err)
+		}
+		review, err := site.Audit(t.Context(), nil)
+		if err != nil || strings.Contains(checktest.KindsOf(review), "missing-table") {
+			t.Errorf("%s: %v: %+v", table, err, review)
+		}
+	}
+}
+
 func TestOffline_SyntaxErrors(t *testing.T) {
 	for text, line := range map[string]int{
 		"# Ours\rbiff = no\r": 1, "biff = no\nbiff\n": 2, "\ufeffbiff = no\n": 1, "\xff\xfeb\x00=\x00": 1, "b\x00=\x00": 1,

@@ -63,7 +63,8 @@ func Select(infos []fsm.TableInfo, sources map[string]string, watched, passwords
 
 	err := api.Errorf(api.NotFound, "there is no table to export").Because(api.ReasonUnknownTable)
 	if leftOut := selection.leftOut(); len(leftOut) > 0 {
-		err = err.Advise("caches, tables of passwords and tables with a source or a watched file must be exported by name: %s", strings.Join(leftOut, ", "))
+		err = err.Advise("caches, tables of passwords and tables with a source or a watched file must be exported by name: %s",
+			strings.Join(leftOut, ", "))
 	}
 	return Selection{}, err
 }
