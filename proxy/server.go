@@ -14,6 +14,7 @@ import (
 	"postraft/dict/base/throttle"
 	"postraft/dict/base/wait"
 	"postraft/dict/stale"
+	"postraft/proxy/copylag"
 	"postraft/proxy/internal/eventloop"
 	"postraft/proxy/internal/failover"
 	"postraft/proxy/master"
@@ -75,6 +76,9 @@ type Config struct {
 
 	// Catalog describes the raft tables that answer while an SQL or LDAP server is down. If it is nil, no table has a fallback copy.
 	Catalog failover.Catalog
+
+	// Lags knows which of those raft tables have fallen behind their servers, and must not answer. It may be nil.
+	Lags *copylag.Tracker
 
 	// Caches answers verify(8) and postscreen(8); see cachetable.go. If it is nil, they wait for each commit like other clients.
 	Caches *CacheBuffer
@@ -138,7 +142,7 @@ func New(cfg Config) *Server {
 		warnings: throttle.New(maxCauses),
 		counters: counters{services: map[string]*serviceCounters{}, instances: map[string]*atomic.Uint64{}},
 		denials:  denials{byKey: map[denialKey]Denial{}},
-		failover: failover.Site{Catalog: cfg.Catalog, NoSharing: cfg.NoSharing},
+		failover: failover.Site{Catalog: cfg.Catalog, Lags: cfg.Lags, NoSharing: cfg.NoSharing},
 	}
 	if cfg.Catalog == nil {
 		s.failover.Catalog = noFallbacks{}

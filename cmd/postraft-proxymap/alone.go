@@ -23,6 +23,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/fsm/standby"
 	"postraft/proxy"
+	"postraft/proxy/copylag"
 	"postraft/proxy/master"
 )
 
@@ -44,9 +45,18 @@ func (s *service) hasStandbyCopy() bool {
 
 // serveAlone answers clients until an agent can, or until ctx ends. why is the reason that no agent has taken the sockets.
 func (s *service) serveAlone(ctx context.Context, sockets []int, why error) error {
-	server, err := s.newOwnServer(why)
+	var lags *lagRecorder
+	if s.wantsStandby() {
+		lags = &lagRecorder{tracker: copylag.NewStandbyTracker(), file: s.openLagFile(), outage: s.beginOutage()}
+		defer lags.close()
+	}
+	server, err := s.newOwnServer(why, lags)
 	if err != nil {
 		return err
+	}
+	if lags != nil {
+		stopRecording := lags.start(s.warnOfLagFile)
+		defer stopRecording()
 	}
 	ctx, exit := s.untilOutdated(ctx)
 	defer exit()
@@ -84,15 +94,11 @@ func listen(sockets []int) ([]net.Listener, error) {
 	return listeners, nil
 }
 
-// newOwnServer drops the privileges of the process, loads the standby copy if it is wanted, and logs what Postfix can expect.
-func (s *service) newOwnServer(why error) (*proxy.Server, error) {
+// newOwnServer drops the privileges of the process, loads the standby copy if it is wanted, and logs what Postfix can expect. lags is
+// nil unless the copy is wanted.
+func (s *service) newOwnServer(why error, lags *lagRecorder) (*proxy.Server, error) {
 	stored := openStandbyFile(s.dataDir())
 	defer stored.close()
-	var outage *master.OutageRecord
-	if s.wantsStandby() {
-		outage = s.beginOutage()
-		defer outage.Close()
-	}
 
 	// There is no chroot, because awaitAgent must see the socket of the agent.
 	if err := s.dropPrivileges(noChroot); err != nil {
@@ -104,11 +110,18 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 
 	tables := unavailableTables(errors.New("the agent is down"))
 	var caches *proxy.CacheBuffer
+	var tracker *copylag.Tracker
 	switch {
 	case s.wantsStandby():
 		tables = stored.load(s.env.ConfigDir)
 		tables.originals = s.loadOriginals(stored)
+		if err := lags.load(tables.standIns()); err != nil {
+			s.warnOfLagFile(err)
+		}
+		tracker = lags.tracker
+		outage := lags.outage
 		outage.Outage = tables.describe(outage.Since)
+		outage.Behind = lags.describeBehind()
 		s.warnIfUnrecorded("the standby", outage.Save())
 		s.warn(outage.String() + "; " + withAdvice(why))
 	case s.opts.Standby:
@@ -123,6 +136,7 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 		Misses:           tables,
 		Domains:          tables,
 		Catalog:          tables,
+		Lags:             tracker,
 		Caches:           caches,
 		PatternsFile:     filepath.Join(s.runDir(), proxy.PatternsFile),
 		PatternsReadOnly: true,

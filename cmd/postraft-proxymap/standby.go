@@ -10,8 +10,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -159,6 +161,16 @@ func (c *standbyTables) Copies() fallback.Copies {
 // Originals implements proxy.Config.Catalog.
 func (c *standbyTables) Originals() fallback.Originals {
 	return c.originals
+}
+
+// standIns returns the raft tables that answer while an SQL or LDAP server is down, sorted.
+func (c *standbyTables) standIns() []string {
+	tables := slices.Collect(maps.Keys(c.originals))
+	for _, fallbackCopy := range c.Copies() {
+		tables = append(tables, fallbackCopy.Table)
+	}
+	slices.Sort(tables)
+	return tables
 }
 
 // IsOverridden implements proxy.Config.Catalog. A forced value does not count, because the standby would never see the sync that ends it.

@@ -91,6 +91,7 @@ func (f *features) extendProxy(proxyConfig *proxy.Config) {
 	proxyConfig.Misses = f.staleness
 	proxyConfig.Domains = f.staleness
 	proxyConfig.Catalog = f.databases.Fallbacks()
+	proxyConfig.Lags = f.databases.Lags()
 	proxyConfig.Mailboxes = f.mirrors
 	proxyConfig.Tables = f.caches
 	proxyConfig.Writes = watchedfiles.WriteGuard{Machine: f.core.node.FSM(), Files: f.databases.Syncer().WatchedFiles}

@@ -15,6 +15,7 @@ type FallbackState struct {
 	Ready      bool   `json:"ready"`                // the copy has been filled for this relay's query
 	Incomplete string `json:"incomplete,omitempty"` // why it answers only the keys that it has asked
 	Distrusted bool   `json:"distrusted,omitempty"` // it is not used, because it differs from this relay's server
+	Behind     bool   `json:"behind,omitempty"`     // it is not used, because its syncs had stopped while the server was up
 	Refilling  bool   `json:"refilling,omitempty"`  // it lacks some answers until they have been looked up again
 
 	// MaxAgeSeconds is how old an answer can be while the reader works. It is zero if the reader watches all that the answers depend on.

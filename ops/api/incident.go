@@ -99,4 +99,5 @@ const (
 	OriginMissingTables                       // tables do not exist
 	OriginOther                               // any other cause that warnings share; Name is never shown
 	OriginDisk                                // the node Name cannot write to its disk; without a Name, it is this node
+	OriginCopiesBehind                        // copies of SQL or LDAP tables have fallen behind their servers
 )

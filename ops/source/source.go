@@ -26,6 +26,9 @@ var (
 	// ErrLoginRefused means that a server has refused the login, or that the handshake has failed. Trying again may lock Postfix out.
 	ErrLoginRefused = dberr.ErrLoginRefused
 
+	// ErrLookupDenied means that the account lacks a privilege that Postfix's own query needs.
+	ErrLookupDenied = dberr.ErrLookupDenied
+
 	// ErrUnreachable means that a login has failed without being refused. With several hosts, an error can be both this and ErrLoginRefused.
 	ErrUnreachable = dberr.ErrUnreachable
 

@@ -35,6 +35,9 @@ type Outage struct {
 	Expires   time.Time `json:"expires,omitzero"`   // when the first table exceeds max_staleness; zero without such a limit
 	Problem   string    `json:"problem,omitempty"`  // why mail is deferred nevertheless; empty if it is not
 
+	// Behind names the copies of SQL and LDAP tables that have fallen behind their servers. It is empty if there are none.
+	Behind string `json:"behind,omitempty"`
+
 	// Unknown recipients are deferred unless one of these fields is set.
 	Gaps       string `json:"gaps,omitempty"`        // the settings because of which a new recipient may be rejected, separated by commas
 	DefersNone bool   `json:"defers_none,omitempty"` // no raft table is in a position to defer an unknown recipient
@@ -54,7 +57,15 @@ func (o Outage) String() string {
 	if !o.Expires.IsZero() {
 		text += "; max_staleness defers lookups from " + localTime(o.Expires) + " on"
 	}
+	if o.Behind != "" {
+		text += "; " + o.DescribeBehind()
+	}
 	return text
+}
+
+// DescribeBehind says what the field Behind means for mail.
+func (o Outage) DescribeBehind() string {
+	return "mail is deferred whenever its database fails, because these copies are behind their servers: " + o.Behind
 }
 
 func localTime(t time.Time) string {

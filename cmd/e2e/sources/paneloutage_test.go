@@ -90,7 +90,8 @@ func (s *outageSite) prepareChanges() []func() string {
 }
 
 // changeAndStopServer makes some changes in a random order, sends a message after each, and repeats those messages in an outage.
-func (s *outageSite) changeAndStopServer(changes []func() string) {
+// It returns the fates in that outage, by address.
+func (s *outageSite) changeAndStopServer(changes []func() string) map[string]fate {
 	judge := s.startRelay()
 	accepted, err := judge.deliver(s.unchanged...)
 	kit.Must(s.t, err)
@@ -110,26 +111,34 @@ func (s *outageSite) changeAndStopServer(changes []func() string) {
 	kit.Must(s.t, err)
 	for address, before := range accepted {
 		after := inOutage[address]
-		isRightlyDeferred := after.outcome == deferred && !slices.Contains(s.unchanged, address)
-		if before.outcome != delivered || after != before && !isRightlyDeferred {
+		if before.outcome != delivered || after != before && after.outcome != deferred {
 			s.t.Errorf("the mail for %s was %v, and in the outage it is %v", address, before, after)
 		}
 	}
+	return inOutage
 }
 
 // TestPanel_ChangesBeforeOutage changes domains and aliases and then stops the database, with and without a quorum. The invariants are:
 //
 //   - While the database is up, each message fares as with plain Postfix.
 //   - In the outage, a message that the relay has accepted since the change has the same destination or is deferred.
-//   - Mail for unchanged recipients keeps flowing.
+//   - Mail for unchanged recipients keeps flowing if the syncs were working. Without a quorum, the server has contradicted copies that no
+//     sync could correct, so these are behind, and that mail is deferred too.
 func TestPanel_ChangesBeforeOutage(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	for _, kind := range hostingKinds() {
 		withSourcesAndCopies(t, kind, func(s *outageSite) {
+			wantUnchanged := func(fates map[string]fate, want outcome) {
+				for _, address := range s.unchanged {
+					if got := fates[address].outcome; got != want {
+						s.t.Errorf("in the outage, the mail for the unchanged %s is %v, want %v", address, got, want)
+					}
+				}
+			}
 			changes := s.prepareChanges()
 			s.synchronize()
-			s.changeAndStopServer(changes)
+			wantUnchanged(s.changeAndStopServer(changes), delivered)
 
 			s.server.start()
 			s.relay.restartPostfix()
@@ -138,7 +147,7 @@ func TestPanel_ChangesBeforeOutage(t *testing.T) {
 			s.synchronize()
 			s.agents[1].Kill()
 			awaitNoLeader(s.relay.agent)
-			s.changeAndStopServer(changes)
+			wantUnchanged(s.changeAndStopServer(changes), deferred)
 		})
 	}
 }

@@ -191,7 +191,8 @@ func writeRequestMetrics(w metricWriter, serviceLabel label, table proxy.TableCo
 func writeFallbackMetrics(w metricWriter, states []api.FallbackState) {
 	for _, state := range states {
 		table := label{"table", state.Table}
-		w.flag("fallback_ready", "1 if the fallback copy of a Postfix table can answer.", state.Ready && !state.Distrusted, table)
+		canAnswer := state.Ready && !state.Distrusted && !state.Behind
+		w.flag("fallback_ready", "1 if the fallback copy of a Postfix table can answer.", canAnswer, table)
 		w.flag("fallback_complete", "1 if a fallback copy also answers keys that it has not asked.", state.Ready && state.Incomplete == "", table)
 		w.flag("fallback_active", "1 if the last lookup in a table has found its server failing.", !state.FailingSince.IsZero(), table)
 

@@ -68,6 +68,8 @@ func originIn(status api.Status, warning api.Warning) api.Origin {
 	lastContact := time.Now().Add(-status.Staleness)
 	isNewImportFailure := isImportFailure(warning) && warning.Since.After(lastContact)
 	switch {
+	case origin.Kind == api.OriginCopiesBehind:
+		return origin
 	case warning.Kind == api.WarnFallback && warning.Impact == api.ImpactDeferred:
 		return failingDatabaseOf(status, warning.Table)
 	case hasDiskFailure && origin.Kind == api.OriginDatabase:

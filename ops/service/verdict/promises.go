@@ -56,6 +56,9 @@ func doubtAboutPostfix(status api.Status) string {
 	isRefusedLogin := func(w api.Warning) bool { return w.Kind == api.WarnFallback && w.Origin.Kind == api.OriginDatabase }
 	// The warning about a sync has this impact if the server refuses Postfix's login, even before that has deferred a lookup.
 	isRefusedSync := func(w api.Warning) bool { return w.Origin.Kind == api.OriginDatabase && w.Impact == api.ImpactUnknown }
+	isDeferringCopy := func(w api.Warning) bool {
+		return w.Origin.Kind == api.OriginCopiesBehind && w.Impact == api.ImpactDeferred
+	}
 	switch {
 	case slices.ContainsFunc(status.TypedWarnings, concernsOwnDisk):
 		return queueMayBeFull
@@ -63,6 +66,8 @@ func doubtAboutPostfix(status api.Status) string {
 		return "the effect is not known while Postfix is not connected to this agent"
 	case slices.ContainsFunc(status.TypedWarnings, isRefusedLogin):
 		return "mail is deferred while a database refuses Postfix's login"
+	case slices.ContainsFunc(status.TypedWarnings, isDeferringCopy):
+		return "mail is deferred while a database fails whose copy is behind"
 	case slices.ContainsFunc(status.TypedWarnings, isRefusedSync):
 		return "mail is deferred unless Postfix can still log in to its database"
 	case slices.ContainsFunc(status.TypedWarnings, hasNewAddress):

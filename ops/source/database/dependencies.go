@@ -95,12 +95,18 @@ func (m *Manager) dependenciesOf(instance *mta.Instance, fallbacks []api.Fallbac
 		MaxStaleness: m.maxStalenessOf,
 	})
 	for i, d := range dependencies {
+		dependencies[i].Obstacles = dependency.Join(d.Obstacles, m.lagObstacles(databases[d.Without]))
 		dependencies[i].LoginRefused = slices.ContainsFunc(databases[d.Without], m.keeper.IsRefusedFor)
 	}
 	if !m.isReachableFrom(instance) {
 		dependencies = slices.DeleteFunc(dependencies, func(d api.Dependency) bool { return d.Without == api.WithoutAgent })
 	}
-	return dependencies, rehearsal.Subject{Instance: instance, Databases: databases, Fallbacks: fallbacks}
+	return dependencies, rehearsal.Subject{
+		Instance:  instance,
+		Databases: databases,
+		Fallbacks: fallbacks,
+		Behind:    m.copiesBehind(),
+	}
 }
 
 // isReachableFrom reports whether the lookups of an instance can arrive at this agent. Those of the demo cannot, because its main.cf

@@ -7,6 +7,7 @@
 //
 //	sourcesync   synchronizes raft tables and fallback copies from their sources
 //	fallbacks    compares live answers with a fallback copy, and reports differences to its reader
+//	copylag      notices when a copy has fallen behind its server, so that it does not answer in the next outage
 //	dbsettings   notices an edit of Postfix's SQL or LDAP file, and uses the new settings once they have passed a test
 //	dependency   says which mail needs which database
 //	rehearsal    traces sample messages with and without the server, and so tests whether known mail flows

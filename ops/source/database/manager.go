@@ -31,6 +31,7 @@ import (
 	"postraft/ops/staleness"
 	"postraft/ops/tables"
 	"postraft/proxy"
+	"postraft/proxy/copylag"
 	"postraft/proxy/master"
 	"postraft/proxy/postcmd"
 )
@@ -66,7 +67,8 @@ type Attachment struct {
 // A Manager owns everything about the databases of a relay: their settings, the syncs, the fallback copies, and the rehearsal of outages.
 //
 // Call New, Attach, Configure and Run, in this order. The first two are separate because the parts in an Attachment are themselves built
-// with the results of Syncer, Fallbacks and AdviseOnForcedDeletions. All other methods require Attach, and are safe for concurrent use.
+// with the results of Syncer, Fallbacks, Lags and AdviseOnForcedDeletions. All other methods require Attach, and are safe for concurrent
+// use.
 type Manager struct {
 	config   Config
 	settings atomic.Pointer[Settings]
@@ -75,6 +77,7 @@ type Manager struct {
 	store  *dbsettings.Store  // has the logins and queries in effect
 	keeper *fallbacks.Keeper  // knows which raft table answers while a server is down
 	syncer *sourcesync.Syncer // knows the sources of this node
+	lags   *copylag.Tracker   // knows which of those raft tables have fallen behind their servers
 
 	// Attach sets these.
 	node        tables.Node
@@ -101,6 +104,8 @@ func New(config Config) *Manager {
 		PostfixConfigDir: config.Settings.PostfixConfig,
 		CompareEvery:     config.Poll,
 	})
+	m.lags = copylag.NewTracker(m.syncer.SyncState)
+	m.reportLagFile(m.loadLags())
 	return m
 }
 
@@ -152,6 +157,8 @@ func (m *Manager) Configure(settings Settings) {
 func (m *Manager) Run(ctx context.Context) {
 	var jobs sync.WaitGroup
 	jobs.Go(func() { m.keeper.Run(ctx) })
+	jobs.Go(func() { m.trackLags(ctx) })
+	jobs.Go(func() { task.Every(ctx, lastSyncInterval, func() { m.noteLastSyncs(ctx) }) })
 	jobs.Go(func() { m.watchUsage(ctx) })
 	jobs.Go(func() { m.rehearser.Run(ctx) })
 	jobs.Go(func() { m.coordinator.Run(ctx) })

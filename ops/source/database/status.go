@@ -16,7 +16,9 @@ const failingTablePeriod = 5 * time.Minute
 // AddTo adds the sources, the fallback copies and the outages of databases to a status. The status must already have the warnings about
 // stale tables, because the summary of an outage replaces those that it explains.
 func (m *Manager) AddTo(status *api.Status) {
+	m.updateLags() // A sync may just have ended.
 	m.keeper.AddTo(status)
+	m.addLagWarnings(status)
 	m.addFailingTables(status)
 	m.coordinator.SummarizeOutages(status, m.staleness.EffectOf)
 	status.Notes = append(status.Notes, m.settings.Load().noConfirmationNotes()...)

@@ -100,6 +100,12 @@ func (w *Watcher) withReceivedFilesLocked(checked map[string]fileLogin) map[stri
 	return logins
 }
 
+// PostfixLogin returns the login in Postfix's file for a raft table; see source.Source.Login.
+func (w *Watcher) PostfixLogin(table string) (login string, isKnown bool) {
+	file, isKnown := w.currentLogins()[table]
+	return file.login.id, isKnown
+}
+
 // TablesWithSameLogin returns a raft table, and all others for which Postfix's files have the same login, sorted.
 func (w *Watcher) TablesWithSameLogin(table string) []string {
 	logins := w.currentLogins()

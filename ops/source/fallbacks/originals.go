@@ -57,6 +57,18 @@ func (k *Keeper) standIns() []fallback.Copy {
 	return all
 }
 
+// ServerTables returns the SQL or LDAP table for which each of those raft tables can answer, by raft table.
+func (k *Keeper) ServerTables() map[string]string {
+	tables := map[string]string{}
+	for name, c := range k.Copies() {
+		tables[c.Table] = name
+	}
+	for raftTable, original := range k.Originals() {
+		tables[raftTable] = original.Name
+	}
+	return tables
+}
+
 // standInOf describes the raft table that can answer for an SQL or LDAP table. It returns the zero value if there is none.
 func (k *Keeper) standInOf(table string) fallback.Copy {
 	for raftTable, original := range k.Originals() {

@@ -37,6 +37,12 @@ func (k *Keeper) seemsToWork(c fallback.Copy) bool {
 	return time.Since(lastUsed) >= recentUse || lastUsed.Before(k.readerFailures.last(c.Table))
 }
 
+// IsInOutage reports whether Postfix's last lookup in an SQL or LDAP table has failed, and nothing shows that the server has recovered.
+func (k *Keeper) IsInOutage(table string) bool {
+	_, isOngoing := k.outageOf(k.standInOf(table))
+	return isOngoing
+}
+
 // outageOf returns the start of the outage in which the last lookup has failed, unless the server has recovered since that lookup.
 func (k *Keeper) outageOf(c fallback.Copy) (start time.Time, isOngoing bool) {
 	use := k.parts.Proxy.UseOf(c)

@@ -21,6 +21,7 @@ func (k *Keeper) States() []api.FallbackState {
 			Table:        name,
 			Copy:         c.Table,
 			Distrusted:   c.IsDistrusted,
+			Behind:       use.IsBehind,
 			FailingSince: use.FailingSince,
 			Answered:     use.Answered,
 			Deferred:     use.Deferred,
@@ -69,7 +70,7 @@ func (k *Keeper) outageWarnings(states []api.FallbackState) []api.Warning {
 	since := time.Now()
 	isReaderFailing := false
 	for _, state := range states {
-		isInUse := state.Ready && !state.Distrusted && !state.FailingSince.IsZero()
+		isInUse := state.Ready && !state.Distrusted && !state.Behind && !state.FailingSince.IsZero()
 		if !isInUse || k.IsLoginRefused(state.Copy) {
 			continue
 		}

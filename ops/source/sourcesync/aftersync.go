@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 
+	"postraft/ops/api"
 	"postraft/ops/source"
 )
 
@@ -44,6 +45,8 @@ func (b *batch) report(t *tableSync, began syncStart) {
 		t.src.recordRead(b.readResult.Busy)
 	}
 	b.reportLogin(t)
+	isUnstorable := t.err != nil && (!t.isPrepared || api.HasKind(t.err, api.Full))
+	t.src.recordFailureKind(b.deniedLogin(t), isUnstorable)
 	t.src.recordSync(began, t.result.Import, t.attributedError())
 }
 
@@ -57,6 +60,15 @@ func (b *batch) reportLogin(t *tableSync) {
 		b.database.pause.Reset()
 	}
 	t.src.recordAccount(refused, b.readResult)
+}
+
+// deniedLogin returns the loginHint of the batch's login if that lacks a privilege for Postfix's query for a table, and otherwise "".
+func (b *batch) deniedLogin(t *tableSync) string {
+	c := b.syncer.coordinator.Load()
+	if c == nil || !errors.Is(t.outcome.Err, source.ErrLookupDenied) {
+		return ""
+	}
+	return loginHint(c.digestKey(), b.database.login)
 }
 
 // A phase says how far the sync of a table has come.

@@ -202,7 +202,7 @@ func (c *Coordinator) tryOnce(ctx context.Context, job syncJob, sources []*track
 		if t.err == nil {
 			b.rememberTrial(t)
 		}
-		t.src.recordTrial(starts[i], t.err)
+		t.src.recordTrial(starts[i], t.err, b.deniedLogin(t))
 		if interval := b.intervalFor(t, start, since); i == 0 || interval < pause {
 			pause = interval
 		}

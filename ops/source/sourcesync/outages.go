@@ -90,7 +90,7 @@ func (d *database) summary(status *api.Status, mailEffect func(tables []string) 
 	if slices.ContainsFunc(status.StaleTables, func(state api.StaleTable) bool { return d.hasTable(state.Table) }) {
 		line += "; they are stale" + mailEffect(failedTables)
 	}
-	isDeferring := slices.ContainsFunc(status.TypedWarnings, reportsRefusedLogin)
+	isDeferring := slices.ContainsFunc(status.TypedWarnings, reportsUnusedCopy)
 	if !isDeferring && slices.ContainsFunc(fallbacksInUse(status.Fallbacks), d.hasTable) {
 		line += "; fallback copies answer in place of the server"
 	}
@@ -114,16 +114,17 @@ func listsFallbacksInUse(warning api.Warning) bool {
 	return warning.Kind == api.WarnFallback && warning.Table == ""
 }
 
-// reportsRefusedLogin recognizes the warning that mail is deferred because a database refuses Postfix's login.
-func reportsRefusedLogin(warning api.Warning) bool {
-	return warning.Kind == api.WarnFallback && warning.Origin.Kind == api.OriginDatabase
+// reportsUnusedCopy recognizes the warnings that a copy does not answer, because it is behind or its database refuses Postfix's login.
+func reportsUnusedCopy(warning api.Warning) bool {
+	origin := warning.Origin.Kind
+	return warning.Kind == api.WarnFallback && (origin == api.OriginDatabase || origin == api.OriginCopiesBehind)
 }
 
 // fallbacksInUse returns the raft tables of the fallback copies that are answering in place of their servers.
 func fallbacksInUse(states []api.FallbackState) []string {
 	var tables []string
 	for _, state := range states {
-		if state.Ready && !state.Distrusted && !state.FailingSince.IsZero() {
+		if state.Ready && !state.Distrusted && !state.Behind && !state.FailingSince.IsZero() {
 			tables = append(tables, state.Copy)
 		}
 	}

@@ -17,11 +17,12 @@ import (
 
 // A staleList is the result of one update. It is immutable.
 type staleList struct {
+	madeAt  time.Time
 	index   uint64 // that the node had applied
 	outages uint64 // the value of cluster.Node.Outages that the list accounts for
 
 	stale   []api.StaleTable // sorted by table
-	current []string         // the other synchronized tables
+	current []string         // the other synchronized tables, sorted
 }
 
 // StaleTables returns the tables that may lack changes of their source or watched file, sorted by name. It does not block. The caller must
@@ -74,7 +75,7 @@ func (c *Coordinator) updateStaleLocked(known *site) {
 	if leader := c.node.LeaderID(); leader != c.node.ID() {
 		seen.ofLeader = known.stale[leader]
 	}
-	next := &staleList{index: state.Index, outages: outages}
+	next := &staleList{madeAt: seen.now, index: state.Index, outages: outages}
 	if isCutOff {
 		next.outages = 0 // An outage is accounted for when it has ended.
 	} else {

@@ -133,6 +133,14 @@ func (o *trackedSource) recordAccount(refused loginRefusal, result source.RoundR
 	o.state.AccountAdvice = result.Advice
 }
 
+// recordFailureKind records the details of a sync's failure; see sourceReport.
+func (o *trackedSource) recordFailureKind(deniedLogin string, isUnstorable bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.state.DeniedLogin = deniedLogin
+	o.state.IsUnstorable = isUnstorable
+}
+
 func (o *trackedSource) setEmptied(isEmptied bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -192,10 +200,11 @@ func (o *trackedSource) recordSyncLocked(began syncStart, result tables.ImportRe
 	}
 }
 
-func (o *trackedSource) recordTrial(began syncStart, err error) {
+func (o *trackedSource) recordTrial(began syncStart, err error, deniedLogin string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.CanTakeOver = err == nil && began.digest == o.state.Digest
+	o.state.DeniedTrialLogin = deniedLogin
 }
 
 func (o *trackedSource) setLastTrial(trial trialRead) {
@@ -290,6 +299,7 @@ func (o *trackedSource) forgetSyncs() {
 	o.state.IsNodeFault = false
 	o.state.IsRemoteStale = false
 	o.state.IsEmptied = false
+	o.state.DeniedLogin = ""
 	o.dueBy = time.Time{}
 	o.copyProgress.replacement.Store(nil)
 	if o.trial.hasExpired() {
@@ -302,6 +312,7 @@ func (o *trackedSource) forgetTrial() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.CanTakeOver = false
+	o.state.DeniedTrialLogin = ""
 }
 
 // publishable returns an error with its advice, in a form that JSON preserves. It returns nil for nil.

@@ -4,7 +4,8 @@ package failover
 // tells this relay its new target, and then fails before the next sync. The stand-in must not send mail to the previous target again.
 //
 // So each answer of the server is compared with that of the stand-in, and this file remembers where they have differed. It stores only
-// hashes, because keys are personal data, and values may be passwords. A restart forgets them.
+// hashes, because keys are personal data, and values may be passwords. A restart forgets them. While the syncs fail, a difference
+// therefore also keeps the whole stand-in from answering (lag.go).
 //
 // Senders choose the keys, so the memory must be bounded. But forgetting a contradiction could misroute mail. So when there are too many,
 // they move into Bloom filters, whose only possible error is to defer a key needlessly. That limits one table to about 2 MB.
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"postraft/dict/fallback"
+	"postraft/proxy/copylag"
 	"postraft/proxy/internal/nonblock"
 	"postraft/proxy/internal/wire"
 )
@@ -33,11 +35,11 @@ const (
 	domainGracePeriod = time.Hour
 )
 
-// compareWithStandIn compares each answer of the server with that of the stand-in, and records where they differ. It does not block.
+// compareWithStandIn compares an answer of the server with that of the stand-in. It records and returns the difference, and does not block.
 //
 // For example, if the server finds a new alias that the stand-in lacks, a lookup of that alias is deferred in an outage, instead of
 // bouncing mail.
-func (q *Query) compareWithStandIn(live wire.Reply) {
+func (q *Query) compareWithStandIn(live wire.Reply) copylag.Difference {
 	lookup := q.request.Request
 	isOnServer := live.Status == wire.OK
 	value, isInStandIn, err := q.standIn.Find(lookup, nonblock.NoWait)
@@ -51,17 +53,27 @@ func (q *Query) compareWithStandIn(live wire.Reply) {
 
 	// If the server fails before that sync, the history keeps the outdated answer from being used.
 	history := q.table.state.contradictions
-	history.record(key, comparison{
+	answers := comparison{
 		askedAt:              q.request.Arrived,
 		server:               history.hashAnswer(live.Value, isOnServer),
 		standIn:              history.hashAnswer(value, isInStandIn),
 		isStandInUnavailable: isUnavailable(q.facts.kind, err),
-	})
+	}
+	history.record(key, answers)
 
 	// A mirror is a file that is written from the stand-in. It lacks a new key too, so local(8) must not bounce mail for a while.
 	isNewKey := isOnServer && err == nil && !isInStandIn
 	if isNewKey && q.table.hasMirror {
 		q.table.state.lastNewKey.store(q.request.Arrived)
+	}
+
+	switch {
+	case err != nil || answers.server == answers.standIn: // A stand-in without an answer has no wrong one either.
+		return copylag.NoDifference
+	case isOnServer:
+		return copylag.ChangedKey
+	default:
+		return copylag.DeletedKey
 	}
 }
 

@@ -20,7 +20,9 @@ type facts struct {
 	// isLoginRefused says that the server has failed, and is known to refuse Postfix's login.
 	isLoginRefused bool
 
-	standInChecks // known once the stand-in has answered
+	// These are known once the stand-in has been asked.
+	isBehind bool // the syncs of the stand-in had stopped while the server was still working
+	standInChecks
 }
 
 func (f *facts) addStandInAnswer(answer standInAnswer) {
@@ -60,6 +62,7 @@ const (
 	useOverride
 
 	deferRefusedLogin
+	deferBehind
 	deferUnanswered
 	deferContradicted
 	deferDeletedDomain
@@ -91,6 +94,8 @@ func decideInOutage(f facts) action {
 	switch {
 	case f.standIn == notAsked:
 		return askStandIn
+	case f.isBehind:
+		return deferBehind // Any answer of the stand-in may be outdated, and the miss of an emptied table would bounce mail.
 	case f.standIn == unusable && f.server == notFound:
 		return useServer // Nobody knows better than the emptied table.
 	case f.standIn == unusable || f.standIn == failed:

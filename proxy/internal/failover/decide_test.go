@@ -7,23 +7,25 @@ import (
 )
 
 // policy states the action for every combination of facts. Unlike the cases of decide, its rows have no order: exactly one must match.
-// A dash matches any value. The server is "down" if it has failed, or has refused a migrated table. It is "empty" if it has found nothing
-// in an emptied table, and "misconfigured" if it has refused a table with a copy. A deletion from an emptied table is no contradiction.
+// A dash matches any value, and "!x" any but x. The server is "down" if it has failed, or has refused a migrated table. It is "empty" if it
+// has found nothing in an emptied table, and "misconfigured" if it has refused a table with a copy. A deletion from an emptied table is no
+// contradiction.
 const policy = `
-overridden  server          stand-in        contradicted  deleted-domain  miss-checked  action
-yes         -               -               -             -               -             useOverride
-no          notAsked        -               -             -               -             askServer
-no          found,notFound  -               -             -               -             useServer
-no          misconfigured   -               -             -               -             useServer
-no          down,empty      notAsked        -             -               -             askStandIn
-no          empty           unusable        -             -               -             useServer
-no          down            unusable        -             -               -             deferUnanswered
-no          down,empty      failed          -             -               -             deferUnanswered
-no          down,empty      found,notFound  yes           -               -             deferContradicted
-no          down,empty      found           no            -               -             useStandIn
-no          down,empty      notFound        no            no              yes           useStandIn
-no          down,empty      notFound        no            no              no            deferUncheckedMiss
-no          down,empty      notFound        no            yes             -             deferDeletedDomain`
+overridden  server          stand-in        behind  contradicted  deleted-domain  miss-checked  action
+yes         -               -               -       -             -               -             useOverride
+no          notAsked        -               -       -             -               -             askServer
+no          found,notFound  -               -       -             -               -             useServer
+no          misconfigured   -               -       -             -               -             useServer
+no          down,empty      notAsked        -       -             -               -             askStandIn
+no          down,empty      !notAsked       yes     -             -               -             deferBehind
+no          empty           unusable        no      -             -               -             useServer
+no          down            unusable        no      -             -               -             deferUnanswered
+no          down,empty      failed          no      -             -               -             deferUnanswered
+no          down,empty      found,notFound  no      yes           -               -             deferContradicted
+no          down,empty      found           no      no            -               -             useStandIn
+no          down,empty      notFound        no      no            no              yes           useStandIn
+no          down,empty      notFound        no      no            no              no            deferUncheckedMiss
+no          down,empty      notFound        no      no            yes             -             deferDeletedDomain`
 
 // describe returns the facts in the words and the order of the policy's columns.
 func describe(f facts) []string {
@@ -42,7 +44,10 @@ func describe(f facts) []string {
 	if f.contradiction == deletedOnServer && f.isEmptied {
 		isContradicted = false
 	}
-	return []string{yesNo[f.isOverridden], server, outcomes[f.standIn], yesNo[isContradicted], yesNo[f.isDeletedDomain], yesNo[f.isMissChecked]}
+	return []string{
+		yesNo[f.isOverridden], server, outcomes[f.standIn],
+		yesNo[f.isBehind], yesNo[isContradicted], yesNo[f.isDeletedDomain], yesNo[f.isMissChecked],
+	}
 }
 
 // vary returns each of the cases with each of the values in a field.
@@ -61,6 +66,7 @@ func allFacts() []facts {
 	all := []facts{{kind: fallbackCopy}, {kind: migratedTable}}
 	all = vary(all, func(f *facts) *bool { return &f.isOverridden }, false, true)
 	all = vary(all, func(f *facts) *bool { return &f.isEmptied }, false, true)
+	all = vary(all, func(f *facts) *bool { return &f.isBehind }, false, true)
 	all = vary(all, func(f *facts) *outcome { return &f.server }, notAsked, found, notFound, failed, refused)
 	all = vary(all, func(f *facts) *outcome { return &f.standIn }, notAsked, found, notFound, failed, unusable)
 	all = vary(all, func(f *facts) *contradiction { return &f.contradiction }, uncontradicted, addedOnServer, changedOnServer, deletedOnServer)
@@ -76,12 +82,16 @@ func TestDecide(t *testing.T) {
 		useServer:          "useServer",
 		useStandIn:         "useStandIn",
 		useOverride:        "useOverride",
+		deferBehind:        "deferBehind",
 		deferUnanswered:    "deferUnanswered",
 		deferContradicted:  "deferContradicted",
 		deferDeletedDomain: "deferDeletedDomain",
 		deferUncheckedMiss: "deferUncheckedMiss",
 	}
 	matches := func(cell, value string) bool {
+		if excluded, isNegated := strings.CutPrefix(cell, "!"); isNegated {
+			return value != excluded
+		}
 		return cell == "-" || slices.Contains(strings.Split(cell, ","), value)
 	}
 	rows := strings.Split(strings.TrimSpace(policy), "\n")[1:]

@@ -6,6 +6,8 @@
 // A server that refuses Postfix's login is not down. Its rows can change while the stand-in cannot be synchronized, so such a failure
 // gets RETRY too. Postfix then defers the message at that table, and no further table causes a failed login.
 //
+// Nor does a stand-in answer if its syncs had stopped while the server was still working. Package copylag calls such a stand-in behind.
+//
 // # Terms
 //
 // The server is always the SQL or LDAP server. Lookups reach it through the stock service, which is Postfix's own proxymap(8).
@@ -25,8 +27,9 @@
 //	query.go      one request: it gathers the facts and performs the actions
 //	server.go     asking the server, with hang.go and trial.go, which notice a hang and a recovery
 //	health.go     what all lookups on one server share; misslog.go and lookupstats.go record what became of them
-//	knownkey.go   the lookups with which hang.go and trial.go test a server
+//	knownkey.go   the lookups with which hang.go, trial.go and lag.go test a server
 //	standin.go    asking the stand-in, with contradictions.go, which finds and remembers its outdated answers
+//	lag.go        reporting the server's answers while the syncs fail, which shows that the stand-in is behind
 //	miss.go       afterwards, deferring the last miss in Postfix's search for a recipient, in whichever table it occurs
 //	predict.go    the same decisions for a simulated lookup, as "postraft route" makes it
 //

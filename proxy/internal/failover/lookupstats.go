@@ -37,6 +37,7 @@ type Use struct {
 	LastUsed     time.Time // when a lookup has last needed the stand-in
 	Answered     uint64    // lookups that the stand-in has answered
 	Deferred     uint64    // lookups for which it had no answer
+	IsBehind     bool      // it does not answer, because it has fallen behind the server
 
 	// LastServerAnswer is when the server has last answered a lookup in any of its tables. It is zero if one has failed since.
 	LastServerAnswer time.Time
@@ -55,6 +56,7 @@ func (s *Site) UseOf(standIn fallback.Copy) Use {
 		LastUsed:          stats.lastFailure.load(),
 		Answered:          stats.answeredByCopy.Load(),
 		Deferred:          stats.deferred.Load(),
+		IsBehind:          s.isBehind(standIn.Table),
 		LastServerAnswer:  server.lastAnswer.load(),
 		LastLoginDeferral: stats.lastRefusedLogin.load(),
 	}

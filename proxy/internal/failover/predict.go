@@ -54,6 +54,8 @@ func (s *Site) Predict(lookup SimulatedLookup, findTargets TargetFinder) Predict
 	switch s.decideSimulated(lookup) {
 	case deferRefusedLogin:
 		return Prediction{Deferral: fmt.Errorf("its server refuses Postfix's login: %w", dict.ErrRetry)}
+	case deferBehind:
+		return Prediction{Deferral: inOutage(errBehind)}
 	case deferContradicted:
 		return Prediction{Deferral: inOutage(errContradicted), IsDueToChange: true}
 	case deferDeletedDomain:
@@ -84,6 +86,7 @@ func (s *Site) decideSimulated(lookup SimulatedLookup) action {
 		kind:         kind,
 		server:       failed,
 		isEmptied:    table.config.IsEmptied,
+		isBehind:     s.isBehind(table.config.Table),
 		isOverridden: kind == migratedTable && s.Catalog.IsOverridden(table.config.Table, key),
 	}
 	// A simulation does not try a login that may be refused, so only Postfix's own lookups show that it fails.

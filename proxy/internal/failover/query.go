@@ -21,6 +21,7 @@ var ErrInterrupted = errors.New("the request was interrupted")
 // The reasons to withhold an answer. In the log, each follows "the server of table NAME fails, and".
 var (
 	errLoginRefused  = errors.New("it refuses the login in that file, so postraft's copy may be outdated and does not answer")
+	errBehind        = errors.New("postraft's copy does not answer, because its syncs had stopped while the server was up")
 	errContradicted  = errors.New("its fallback copy has an outdated answer for this key")
 	errDeletedDomain = errors.New("this domain was deleted shortly before")
 	errUncheckedMiss = errors.New("it is not known whether this miss in its fallback copy would reject a recipient")
@@ -166,6 +167,8 @@ func (q *Query) lookUp(ctx context.Context, mode nonblock.Mode) (Result, error) 
 		case deferRefusedLogin:
 			q.table.state.stats.lastRefusedLogin.store(q.request.Arrived)
 			return q.deferLookup(errLoginRefused), nil
+		case deferBehind:
+			return q.deferLookup(errBehind), nil
 		case deferContradicted:
 			return q.deferLookup(errContradicted), nil
 		case deferDeletedDomain:
@@ -184,10 +187,11 @@ func (q *Query) askStandIn() {
 	answer := reader.lookUp(q.request.Request)
 	q.fromStandIn = q.standInResult(answer.reply, answer.err)
 	q.facts.addStandInAnswer(answer)
+	q.facts.isBehind = q.session.site.isBehind(q.table.config.Table)
 }
 
 func (q *Query) useStandIn() Result {
-	q.table.recordFailure(q.request.Arrived)
+	q.session.site.recordFailure(q.table, q.request.Arrived)
 	q.table.state.stats.answeredByCopy.Add(1)
 	if q.facts.standIn == notFound {
 		misses := &q.session.site.standInMisses
@@ -197,7 +201,7 @@ func (q *Query) useStandIn() Result {
 }
 
 func (q *Query) deferLookup(cause error) Result {
-	q.table.recordFailure(q.request.Arrived)
+	q.session.site.recordFailure(q.table, q.request.Arrived)
 	q.table.state.stats.deferred.Add(1)
 	return q.standInResult(wire.Reply{Status: wire.Retry}, cause)
 }

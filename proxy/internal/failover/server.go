@@ -77,7 +77,8 @@ func (q *Query) useServer() Result {
 		if q.hasReachedServer {
 			q.table.recordServerAnswer(q.request.Arrived)
 		}
-		q.compareWithStandIn(reply)
+		difference := q.compareWithStandIn(reply)
+		q.reportAnswer(difference)
 		q.share(reply)
 	}
 	return q.fromServer
@@ -99,7 +100,8 @@ func (q *Query) pollServer(ctx context.Context) (wire.Reply, error) {
 
 // askThroughBreaker returns the reply to a lookup. It fails early if the server is known to fail or hang.
 func (q *Query) askThroughBreaker(ctx context.Context) (wire.Reply, error) {
-	if !q.standIn.IsUsable() || q.session.site.isLoginRefused(q.table) {
+	site := q.session.site
+	if !q.standIn.IsUsable() || site.isBehind(q.table.config.Table) || site.isLoginRefused(q.table) {
 		// The stand-in would not answer, so giving up early gains nothing. The server may only be slow, or accept the login again.
 		return q.forwardAndDiagnose(ctx)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
+	"postraft/proxy/copylag"
 	"postraft/proxy/internal/sharing"
 	"postraft/proxy/internal/stock"
 )
@@ -58,6 +59,9 @@ type Site struct {
 
 	// ExtraMissCheck can defer a miss for other reasons than an outage. It may be nil, and may block only in miss.IsInOriginal.
 	ExtraMissCheck func(instance string, miss stale.Miss) error
+
+	// Lags knows which stand-ins have fallen behind their servers. If it is nil, none ever does.
+	Lags *copylag.Tracker
 
 	// NoSharing sends every lookup to the server, even if an identical one has just been answered.
 	NoSharing bool

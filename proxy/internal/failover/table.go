@@ -24,6 +24,7 @@ type serverTable struct {
 type tableState struct {
 	stats           lookupStats
 	hangCheck       hangCheck
+	lagCheck        lagCheck
 	contradictions  *answerHistory
 	failedKnownKeys atomic.Uint64 // tests with a known key that have failed; selects the next key
 	lastNewKey      timestamp     // when the server has last found a key that a mirrored stand-in lacks
@@ -75,9 +76,12 @@ func (t *serverTable) recordServerAnswer(at time.Time) {
 }
 
 // recordFailure records that a lookup has got no answer from the server.
-func (t *serverTable) recordFailure(at time.Time) {
+func (s *Site) recordFailure(t serverTable, at time.Time) {
 	t.server.lastAnswer.store(time.Time{})
 	t.state.stats.lastFailure.store(at)
+	if s.Lags != nil {
+		s.Lags.NoteFailure(t.config.Table, at)
+	}
 }
 
 // appendLookup appends a lookup in this table, with the protocol version and the flags of a client's request. proxymap(8) then uses the

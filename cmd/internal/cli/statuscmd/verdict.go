@@ -72,6 +72,8 @@ func (c *statusCommand) agentIncident(err error) api.Incident {
 func describeStandbyMail(outage master.Outage) (impact api.Impact, mail string) {
 	const flows = "known mail flows from the standby copy"
 	switch {
+	case outage.Behind != "":
+		return api.ImpactUnknown, outage.DescribeBehind()
 	case outage.Gaps != "":
 		return api.ImpactRejected, flows + ", but recipients that were added on other relays may be rejected, because of " + outage.Gaps
 	case outage.DefersNone:

@@ -37,6 +37,9 @@ var (
 	// ErrKeyFails means that the server works, but that Postfix gets an error for one key.
 	ErrKeyFails = errors.New("the lookup of a key fails")
 
+	// ErrNoPrivilege means that the server has denied a query because the account lacks a privilege. A missing table is no such error.
+	ErrNoPrivilege = errors.New("the account lacks a privilege")
+
 	// ErrTableReplaced means that a transaction has seen a table that was truncated or replaced after its snapshot was taken.
 	ErrTableReplaced = errors.New("a table was truncated or replaced while it was being read")
 

@@ -15,6 +15,9 @@ var (
 	// such attempts, and Postfix uses the same account, so the login must not be repeated soon.
 	ErrLoginRefused = errors.New("the server has refused the login")
 
+	// ErrLookupDenied means that the server has accepted the login, but the account lacks a privilege that Postfix's own query needs.
+	ErrLookupDenied = errors.New("the account may not run Postfix's query")
+
 	// ErrWrites means that a query has tried to change the database, which only a query that was written for postraft may do.
 	ErrWrites = errors.New("its query writes to the database, and postraft only reads")
 

@@ -9,6 +9,8 @@ import (
 	goldap "github.com/go-ldap/ldap/v3"
 	"golang.org/x/sync/errgroup"
 
+	"postraft/ops/source/internal/conn"
+	"postraft/ops/source/internal/dberr"
 	"postraft/ops/source/internal/tablecf"
 )
 
@@ -102,6 +104,9 @@ func (c *client) send(query search, controls ...goldap.Control) (*goldap.SearchR
 	result, err := c.session.conn.Search(request)
 	if err == nil || isServerLimit(err) {
 		c.received.Add(1)
+	}
+	if goldap.IsErrorWithCode(err, goldap.LDAPResultInsufficientAccessRights) {
+		return result, dberr.WithKind(conn.ErrNoPrivilege, err)
 	}
 	return result, err
 }

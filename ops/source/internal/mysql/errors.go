@@ -21,11 +21,15 @@ const (
 	erParseError              = 1064
 	erHostIsBlocked           = 1129
 	erHostNotPrivileged       = 1130
+	erTableAccessDenied       = 1142
+	erColumnAccessDenied      = 1143
+	erSpecificAccessDenied    = 1227
 	erNotSupportedAuthMode    = 1251
 	erMixOfCollations         = 1267
 	erMixOf3Collations        = 1270
 	erMixOfManyCollations     = 1271
 	erInvalidString           = 1300
+	erProcAccessDenied        = 1370
 	erPluginIsNotLoaded       = 1524
 	erAccessDeniedNoPassword  = 1698
 	erReadOnlyTransaction     = 1792
@@ -74,6 +78,11 @@ func isRefusal(err error) bool {
 		gomysql.ErrInvalidConn, gomysql.ErrMalformPkt, gomysql.ErrPktSync,
 	}
 	return !slices.ContainsFunc(transient, func(target error) bool { return errors.Is(err, target) })
+}
+
+// lacksPrivilege reports whether a server has refused a query because of the grants of the account.
+func lacksPrivilege(err error) bool {
+	return hasNumber(err, erDBAccessDenied, erTableAccessDenied, erColumnAccessDenied, erSpecificAccessDenied, erProcAccessDenied)
 }
 
 // isCausedByKey reports whether a server has refused a lookup because of the key or of its rows, so that other keys may work.

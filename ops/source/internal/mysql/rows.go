@@ -59,6 +59,8 @@ func (s *session) run(ctx context.Context, query string, take sqltable.RowFunc) 
 		s.hasAbandoned = true
 	case hasNumber(err, erReadOnlyTransaction):
 		return shape, fmt.Errorf("%w: %w", dberr.ErrWrites, err)
+	case lacksPrivilege(err):
+		return shape, dberr.WithKind(conn.ErrNoPrivilege, err)
 	}
 	return shape, err
 }

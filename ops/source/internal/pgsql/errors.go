@@ -42,10 +42,12 @@ func isRefusal(err error, hasFailedProof bool) bool {
 	if state == protocolViolation {
 		return hasFailedProof
 	}
-	if state == insufficientPrivilege {
-		return !isFileAccessError(err)
-	}
-	return strings.HasPrefix(state, invalidAuthorizationClass)
+	return lacksPrivilege(err) || strings.HasPrefix(state, invalidAuthorizationClass)
+}
+
+// lacksPrivilege reports whether a server has refused a login or a query because of the grants of the account.
+func lacksPrivilege(err error) bool {
+	return stateOf(err) == insufficientPrivilege && !isFileAccessError(err)
 }
 
 // isFileAccessError reports whether the server has failed to use one of its own files, for example because its disk has become read-only.

@@ -108,6 +108,9 @@ func (s *session) run(ctx context.Context, statements string, read resultFunc) e
 	if stateOf(err) == readOnlyTransaction {
 		return fmt.Errorf("%w: %w", dberr.ErrWrites, err)
 	}
+	if lacksPrivilege(err) {
+		return dberr.WithKind(conn.ErrNoPrivilege, err)
+	}
 	return err
 }
 

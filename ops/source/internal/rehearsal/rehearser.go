@@ -36,6 +36,7 @@ type Subject struct {
 	*mta.Instance
 	Databases map[string][]string // the tables that fail with each database, by its description
 	Fallbacks []api.FallbackState
+	Behind    []string // the raft tables that have fallen behind their servers, sorted
 
 	// IsRulePending says that the agent has yet to derive from main.cf which misses reject a recipient. In those few moments, an outage
 	// could defer any message, so a rehearsal would only raise a false alarm.
@@ -85,7 +86,7 @@ type version struct {
 }
 
 func (s Subject) version() version {
-	copies := fmt.Sprint(s.Databases)
+	copies := fmt.Sprint(s.Databases, s.Behind)
 	for _, state := range s.Fallbacks {
 		copies += fmt.Sprintln(state.Table, state.Copy, state.Ready, state.Incomplete, state.Distrusted, state.Refilling)
 	}

@@ -73,8 +73,10 @@ func withoutKey(err error, key string) error {
 		return conn.ErrKeyFails
 	}
 	redacted := errors.New("look up a key: " + strings.ReplaceAll(err.Error(), key, "(key)"))
-	if errors.Is(err, dberr.ErrWrites) {
-		return dberr.WithKind(dberr.ErrWrites, redacted)
+	for _, kind := range []error{dberr.ErrWrites, conn.ErrNoPrivilege} {
+		if errors.Is(err, kind) {
+			return dberr.WithKind(kind, redacted)
+		}
 	}
 	return redacted
 }

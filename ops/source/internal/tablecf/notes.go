@@ -116,7 +116,7 @@ func (n *Notes) Redact(err error) error {
 	}
 	kinds := []error{
 		dberr.ErrConfig, dberr.ErrData, dberr.ErrLoginRefused, dberr.ErrWrites, dberr.ErrUnreachable, dberr.ErrTooSlow,
-		budget.ErrExhausted,
+		dberr.ErrLookupDenied, budget.ErrExhausted,
 	}
 	redacted := errors.New(text)
 	for _, kind := range kinds {

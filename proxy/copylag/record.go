@@ -1,0 +1,142 @@
+package copylag
+
+// This file has the evidence about one table, and the rules that follow from it. A Record is a value, and no method changes it.
+//
+// The two minutes are the sum of the intervals between answers, without those in which a lookup has failed:
+//
+//	10:00:00   an answer    0 s
+//	10:01:30   an answer    90 s
+//	10:01:40   a failure    90 s; the rows cannot change while the server is down
+//	11:00:00   an answer    90 s
+//	11:00:30   an answer    120 s, so the copy is behind
+
+import "time"
+
+// maxAnswerTime is how long a server may answer while the syncs fail. It covers a restart of an agent, an election, and the minute that
+// may pass between the recovery of a server and the next sync.
+const maxAnswerTime = 2 * time.Minute
+
+// A Record has what a relay knows about the copy of one table. It is stored, so the JSON names must not change.
+type Record struct {
+	LastSync time.Time `json:"last_sync,omitzero"` // when the last applied sync began; zero if that is not known
+	IsHeld   bool      `json:"held,omitempty"`     // the syncs have been in the state Held since they last worked
+
+	// Generation counts how often the evidence has been discarded. Evidence from an earlier generation is about an older copy.
+	Generation uint64 `json:"generation,omitempty"`
+
+	Evidence
+}
+
+// Evidence is what the server of a table has done since the syncs began to fail.
+type Evidence struct {
+	AnswerTime  time.Duration `json:"answer_time,omitempty"` // for how long it has answered
+	LastAnswer  time.Time     `json:"last_answer,omitzero"`
+	LastFailure time.Time     `json:"last_failure,omitzero"` // only the first failure after an answer is recorded
+
+	HasChangedKey bool `json:"changed_key,omitempty"`
+	HasDeletedKey bool `json:"deleted_key,omitempty"`
+	IsDenied      bool `json:"denied,omitempty"`
+}
+
+// A Cause says why a copy is behind.
+type Cause int
+
+// The causes.
+const (
+	NotBehind Cause = iota
+	PrivilegeDenied
+	KeptAnswering
+	KeyChanged
+	KeyDeleted
+)
+
+// Cause returns the weightiest reason for which the copy is behind.
+func (e Evidence) Cause() Cause {
+	switch {
+	case e.IsDenied:
+		return PrivilegeDenied
+	case e.AnswerTime >= maxAnswerTime:
+		return KeptAnswering
+	case e.HasChangedKey:
+		return KeyChanged
+	case e.HasDeletedKey:
+		return KeyDeleted
+	default:
+		return NotBehind
+	}
+}
+
+// IsBehind reports whether the copy may lack changes of its server, and therefore must not answer.
+func (e Evidence) IsBehind() bool {
+	return e.Cause() != NotBehind
+}
+
+// DescribeLastSync returns a phrase such as "last synchronized at 2027-01-08 14:02:11", in local time.
+func (r Record) DescribeLastSync() string {
+	if r.LastSync.IsZero() {
+		return "last synchronized at an unknown time"
+	}
+	return "last synchronized at " + r.LastSync.Local().Format(time.DateTime)
+}
+
+// isAnswering reports whether the server has answered, and has not failed since.
+func (e Evidence) isAnswering() bool {
+	return e.LastAnswer.After(e.LastFailure)
+}
+
+func (r Record) withAnswer(at time.Time, difference Difference) Record {
+	switch {
+	case r.IsHeld:
+		// This copy differs from its server on purpose, so a difference during a restart or an election proves nothing.
+	case difference == ChangedKey:
+		r.HasChangedKey = true
+	case difference == DeletedKey:
+		r.HasDeletedKey = true
+	}
+	if at.Before(r.LastAnswer) {
+		return r // A slow reply has been overtaken by a newer one.
+	}
+	if r.isAnswering() {
+		r.AnswerTime += at.Sub(r.LastAnswer)
+	}
+	r.LastAnswer = at
+	return r
+}
+
+func (r Record) withFailure(at time.Time) Record {
+	if r.isAnswering() {
+		r.LastFailure = later(at, r.LastAnswer) // A lookup that hangs may have begun before the last answer.
+	}
+	return r
+}
+
+// withoutEvidence begins the next generation. A record without evidence stays as it is, so that its file need not be written.
+func (r Record) withoutEvidence() Record {
+	if r.Evidence != (Evidence{}) {
+		r.Evidence = Evidence{}
+		r.Generation++
+	}
+	return r
+}
+
+// mergedWith adds the evidence that another process has collected about the same copy. The order of two merges does not matter, and
+// repeating one changes nothing.
+func (r Record) mergedWith(other Record) Record {
+	if other.Generation != r.Generation {
+		return r
+	}
+	r.AnswerTime = max(r.AnswerTime, other.AnswerTime)
+	r.LastAnswer = later(r.LastAnswer, other.LastAnswer)
+	r.LastFailure = later(r.LastFailure, other.LastFailure)
+	r.HasChangedKey = r.HasChangedKey || other.HasChangedKey
+	r.HasDeletedKey = r.HasDeletedKey || other.HasDeletedKey
+	r.IsDenied = r.IsDenied || other.IsDenied
+	return r
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
