@@ -170,3 +170,8 @@ const (
 
 // Undo returns a table as it was before the changes in records. now is the table after them.
 func Undo(records []Record, now *Table) *Table { return history.Undo(records, now) }
+
+// EditAuthor returns the Origin.User for the edit of a file, such as "edit of /etc/postfix/virtual".
+func EditAuthor(path string) string {
+	return history.EditAuthor(path)
+}

@@ -12,7 +12,7 @@
 // A known recipient is found before that search ends. So RETRY for the last miss defers exactly the unknown recipients.
 //
 // Two other searches can decide about a recipient: that of an access table (access.go), and that of the aliases where smtpd(8) does not
-// validate the recipient (unlisted.go). A table that lacks only a few known addresses defers only those (edits.go).
+// validate the recipient (unlisted.go).
 //
 // An unknown domain cannot be deferred in this way, and has a lookup of its own (domains.go).
 //
@@ -37,9 +37,6 @@ type Miss struct {
 	Table     string // as Postfix names it, without "proxy:": raft:virtual or unix:passwd.byname
 	RaftTable string // the raft table that has answered; empty if the stock proxymap(8) has
 	Key       []byte // need not be folded
-
-	// Search follows the misses of the process that has made the lookup. It may be nil.
-	Search *Search
 
 	// IsInOriginal reports whether the SQL or LDAP table that a raft table has replaced has a key. It may block, and may be nil.
 	IsInOriginal func(raftTable string, key []byte) bool
@@ -86,9 +83,6 @@ type Rule struct {
 	// These have the tables whose entries make a recipient or a domain valid, by Miss.Table. They are not stored.
 	RecipientTables []string `json:"-"`
 	DomainTables    []string `json:"-"`
-
-	// Aliases is not stored either, because only unmerged edits need it.
-	Aliases Aliases `json:"-"`
 }
 
 // InOutage returns the rule that applies while raft tables answer in place of SQL or LDAP servers. It returns nil for a nil rule.

@@ -190,3 +190,12 @@ func (r *Rule) plainForm(address []byte) []byte {
 	user, _ = cutExtension(user, r.Delimiters)
 	return slices.Concat(user, []byte("@"), domain)
 }
+
+// cutExtension returns "jobs" for the local part "jobs+cv", if "+" is one of the delimiters.
+func cutExtension(localPart []byte, delimiters string) (user []byte, hasExtension bool) {
+	i := bytes.IndexAny(localPart, delimiters)
+	if i <= 0 {
+		return localPart, false
+	}
+	return localPart[:i], true
+}

@@ -48,11 +48,12 @@ func newMirrors(core *agent) *mirror.Set {
 }
 
 // newStalenessGuard returns what defers unknown recipients while a table may lack changes. It needs the node.
-func newStalenessGuard(core *agent, databases *database.Manager) *staleness.Guard {
+func newStalenessGuard(core *agent, databases *database.Manager, migrations *adopted.Monitor) *staleness.Guard {
 	return staleness.New(staleness.Config{
 		Node:            core.node.Node,
 		Postfix:         &core.postfix,
 		StaleImports:    databases.Syncer().StaleTables,
+		EditedTables:    migrations.EditedTables,
 		StaleForPostfix: databases.Fallbacks().StaleForPostfix,
 		Mirrors:         core.mirroredTables,
 		Fallbacks:       databases.Fallbacks().Copies,
@@ -63,7 +64,7 @@ func newStalenessGuard(core *agent, databases *database.Manager) *staleness.Guar
 }
 
 // openMigrationMonitor returns what compares this relay with the record of "postraft adopt". It needs the node.
-func openMigrationMonitor(core *agent, databases *database.Manager, guard *staleness.Guard) *adopted.Monitor {
+func openMigrationMonitor(core *agent, databases *database.Manager) *adopted.Monitor {
 	runDir, _ := filepath.Abs(core.fixed.RunDir) // The agent has just created it, so the working directory exists.
 	return adopted.Open(adopted.Config{
 		Store:       adoptedfile.Store(core.fixed.Node.DataDir),
@@ -76,7 +77,6 @@ func openMigrationMonitor(core *agent, databases *database.Manager, guard *stale
 		Peers:       core.relays.OtherRelays,
 		FailedEdits: databases.FailedEdits,
 		Unwatched:   func() []string { return filestate.TablesWithFiles(databases.Syncer().Vanished()) },
-		EditGuard:   guard,
 
 		WatchedElsewhere: func(table string) string {
 			return describeOtherFiles(databases.Syncer().WatchedFiles(), table, core.node.Name())

@@ -21,9 +21,6 @@ import (
 // migrationCheckInterval is how often the agent compares this relay with its migration.
 const migrationCheckInterval = 2 * time.Second
 
-// editCheckInterval is how often the agent looks for edits of the original files. Until it has seen one, Postfix rejects the added addresses.
-const editCheckInterval = 100 * time.Millisecond
-
 // configure passes the reloadable settings to the features that keep them, at the start and after each reload. It also lets the agent's
 // own lookups, as for "postraft route", use the fallback copies of databases.
 func (f *features) configure(settings *config.Reloadable, postfix *mta.Settings) {
@@ -42,7 +39,8 @@ func (f *features) jobs() []func(context.Context) {
 		f.caches.Run,
 		f.commitBans,
 		f.checkMigrations,
-		f.checkOriginalFiles,
+		f.migrations.WatchOriginals,
+		f.mergeEdits,
 		f.createLastTables,
 		f.watchedFiles.Run,
 		f.standby.Run,
@@ -69,9 +67,9 @@ func (f *features) createLastTables(ctx context.Context) {
 	task.Every(ctx, interval, func() { f.migrations.CreateLastTables(ctx, f.core.service) })
 }
 
-// checkOriginalFiles keeps looking for addresses that somebody has added to a migrated file, until ctx ends.
-func (f *features) checkOriginalFiles(ctx context.Context) {
-	task.Every(ctx, editCheckInterval, func() { f.migrations.CheckOriginals(ctx) })
+// mergeEdits keeps merging the edits of migrated files into their tables, until ctx ends.
+func (f *features) mergeEdits(ctx context.Context) {
+	f.migrations.MergeEdits(ctx, f.core.service)
 }
 
 // prepareOwnSockets waits briefly until the agent knows which lookups on its own sockets can reject a recipient.

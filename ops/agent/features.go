@@ -76,7 +76,8 @@ func (f *features) extendNode(nodeConfig *cluster.Config) {
 }
 
 func (f *features) attachNode() {
-	f.staleness = newStalenessGuard(f.core, f.databases)
+	f.migrations = openMigrationMonitor(f.core, f.databases)
+	f.staleness = newStalenessGuard(f.core, f.databases, f.migrations)
 	f.mirrors.Attach(f.core.node, f.core.board, f.staleness)
 	useOf := func(ctx context.Context, table string) tables.TableUse {
 		return service.UseOf(f.core.relays.Usage(ctx), table)
@@ -84,7 +85,6 @@ func (f *features) attachNode() {
 	f.caches = caches.New(f.core.node.Node, useOf, f.core.fixed.MaxMemory)
 	f.banQueue = bans.OpenQueue(filepath.Join(f.core.fixed.Node.DataDir, bansFile), f.core.warnings)
 	f.forms = once.NewLedger(f.core.node.Node)
-	f.migrations = openMigrationMonitor(f.core, f.databases, f.staleness)
 }
 
 func (f *features) extendProxy(proxyConfig *proxy.Config) {

@@ -37,13 +37,16 @@ type FileEdit struct {
 	Command string `json:"command"` // merges the edits of all files on the relay
 
 	// The remedy consists of these steps, in this order.
-	FirstStep       string `json:"first_step,omitempty"`       // may be empty
-	NeedsDeployment bool   `json:"needs_deployment,omitempty"` // see DeploymentAdvice
-	NeedsCommand    bool   `json:"needs_command,omitempty"`
+	FirstStep    string `json:"first_step,omitempty"` // may be empty
+	NeedsCommand bool   `json:"needs_command,omitempty"`
+
+	// Deprecated: NeedsDeployment is never set, because "postraft apply" keeps a merged edit.
+	NeedsDeployment bool `json:"needs_deployment,omitempty"`
 }
 
-// DeploymentAdvice returns the remedy for edited files whose tables "postraft apply" deploys. The next deployment would refuse to revert
-// a merge, so the edits must take the same way as all other changes.
+// DeploymentAdvice returns the advice to copy the edits of some files into the directory that "postraft apply" deploys.
+//
+// Deprecated: The agent merges such edits, and "postraft apply" keeps them.
 func DeploymentAdvice(paths ...string) string {
 	return "copy the edited lines of " + strings.Join(paths, " and ") + " into the directory that postraft apply deploys, and deploy it"
 }

@@ -195,7 +195,16 @@ func describeChange(r *request, records []fsm.TableRecord, verbOf func(fsm.Table
 	}
 	names := tablesOf(records)
 	slices.Sort(names)
-	return describeAction(records, verbOf) + " " + strings.Join(names, ", ") + waySuffixes[records[0].Way] + describeDomainChange(r, records)
+	action := describeAction(records, verbOf) + " " + strings.Join(names, ", ")
+	return action + describeWay(records[0].Origin) + describeDomainChange(r, records)
+}
+
+// describeWay completes the description of a change. The author of a merged edit already says how that was made.
+func describeWay(origin fsm.Origin) string {
+	if _, isEdit := origin.EditedFile(); isEdit {
+		return ""
+	}
+	return waySuffixes[origin.Way]
 }
 
 // describeAction returns the start of a sentence about a change. The names of its tables complete it.

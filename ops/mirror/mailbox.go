@@ -73,11 +73,10 @@ func (s *Set) mayHaveAddress(ctx context.Context, configDir, tableName, address 
 }
 
 // mayBeAddedElsewhere reports whether smtpd(8) would defer an address that a table lacks. It does so if the address may be a new alias in
-// another table that is stale, or if somebody has added it to a file that Postfix no longer reads.
+// another table that is stale.
 func (s *Set) mayBeAddedElsewhere(configDir, tableName string, keys []string) bool {
-	var search stale.Search // The lookups for one address share this state.
 	for _, key := range keys {
-		miss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(key), Search: &search}
+		miss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(key)}
 		if reasonToDefer := s.staleness.CheckMiss(configDir, miss); reasonToDefer != nil {
 			return true
 		}

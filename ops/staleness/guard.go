@@ -15,7 +15,7 @@
 // Guard.MayHaveMissedDomain answers the defer lookup, which keeps Postfix from rejecting a new domain (domains.go).
 //
 // Guard.CheckMiss applies the rule to Postfix's lookups. The rules are derived in the background (plans.go), so a lookup never waits for
-// Postfix's files. status.go tells the operator. The rule also defers the recipients that an unmerged edit adds (edits.go).
+// Postfix's files. status.go tells the operator.
 package staleness
 
 import (
@@ -68,6 +68,9 @@ type Config struct {
 	// StaleImports returns the tables that may lack changes of their source or watched file. Each miss calls it, so it must be cheap.
 	StaleImports func() []api.StaleTable
 
+	// EditedTables returns the tables that are about to get an edit of their migrated file. It must be cheap too, and may be nil.
+	EditedTables func() []api.StaleTable
+
 	// Mirrors returns the raft table of each mirror on this host, by its type:path.
 	Mirrors func() map[string]string
 
@@ -91,10 +94,8 @@ type Config struct {
 type Guard struct {
 	config    Config
 	plans     atomic.Pointer[plans]
-	edits     atomic.Pointer[[]stale.Edit]
 	searches  openSearches
 	targets   instanceCache[stale.Targets]
-	members   instanceCache[stale.Targets]
 	forecasts instanceCache[forecast.Forecast]
 	prepareCh chan prepareRequest
 
@@ -103,9 +104,11 @@ type Guard struct {
 
 // New returns a Guard, which has no rules until Run is called.
 func New(config Config) *Guard {
+	if config.EditedTables == nil {
+		config.EditedTables = func() []api.StaleTable { return nil }
+	}
 	g := &Guard{config: config, prepareCh: make(chan prepareRequest, maxPrepareRequests)}
 	g.plans.Store(&plans{policy: config.Policy()})
-	g.SetEdits(nil)
 	return g
 }
 
@@ -124,12 +127,18 @@ func (g *Guard) causeOf(table string) (state api.StaleTable, isStale bool) {
 		isTransient := time.Since(outage.Since) < outageWarningDelay
 		return api.StaleTable{Table: table, Reason: outage.Reason, Since: outage.Since, Transient: isTransient}, true
 	}
-	imports := g.config.StaleImports()
-	i := slices.IndexFunc(imports, func(imported api.StaleTable) bool { return imported.Table == table })
+	if state, isStale := findTable(g.config.StaleImports(), table); isStale {
+		return state, true
+	}
+	return findTable(g.config.EditedTables(), table)
+}
+
+func findTable(states []api.StaleTable, table string) (state api.StaleTable, isFound bool) {
+	i := slices.IndexFunc(states, func(state api.StaleTable) bool { return state.Table == table })
 	if i < 0 {
 		return api.StaleTable{}, false
 	}
-	return imports[i], true
+	return states[i], true
 }
 
 // firstStale is Of for the first stale one among some tables.
@@ -144,21 +153,13 @@ func (g *Guard) firstStale(tables []string) (state api.StaleTable, isStale bool)
 
 func (g *Guard) areAllCurrent() bool {
 	_, isCutOff := g.config.Node.Outage()
-	return !isCutOff && len(g.config.StaleImports()) == 0 && g.searches.isEmpty()
+	return !isCutOff && len(g.config.StaleImports()) == 0 && len(g.config.EditedTables()) == 0 && g.searches.isEmpty()
 }
 
 // CheckMiss returns an error if Postfix must get RETRY instead of "not found". instance is the configuration directory of the Postfix
 // that asks, or OwnSockets. CheckMiss allocates nothing while all tables are current. It waits for no disk or network outside
 // miss.IsInOriginal, but the first unknown recipient after a change of stale aliases has it read all of them.
 func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
-	if err := g.checkStaleTables(instance, miss); err != nil {
-		return err
-	}
-	return g.checkEdits(instance, miss)
-}
-
-// checkStaleTables returns an error if a miss is harmful, and a stale table may have caused it.
-func (g *Guard) checkStaleTables(instance string, miss stale.Miss) error {
 	if g.areAllCurrent() {
 		return nil
 	}

@@ -144,8 +144,7 @@ func (g *Guard) Prepare(ctx context.Context, instance string) {
 		return
 	}
 	timeout := prepareTimeout
-	hasEdits := len(*g.edits.Load()) > 0
-	if !hasPlan && (hasEdits || !g.areAllCurrent()) {
+	if !hasPlan && !g.areAllCurrent() {
 		timeout = firstPrepareTimeout
 	}
 	select {

@@ -121,6 +121,8 @@ type files struct {
 	text     entries
 	database entries
 	renamed  entries // the text that was last renamed
+
+	insertedKeys []string // those that were added only to the database
 }
 
 // name returns the table as main.cf names it.
@@ -190,18 +192,17 @@ func (f *files) run(stdin, command string, args ...string) string {
 	return output
 }
 
-// build runs postmap or postalias on the text.
+// build runs postmap or postalias on the text. A database keeps its real time, because the agent takes an older one for a backup.
 func (f *files) build() {
 	f.run("", f.builder, f.name())
-	f.touch(f.databasePath())
 	f.database = f.text
 }
 
 // insert adds an entry to the database only, as "postmap -i" does.
 func (f *files) insert(key, value string) {
 	f.run(key+f.separator+value+"\n", f.builder, "-i", f.name())
-	f.touch(f.databasePath())
 	f.database = f.database.with(key, value)
+	f.insertedKeys = append(f.insertedKeys, key)
 }
 
 // copyDatabase replaces the database by one that was built elsewhere, and leaves the text alone.
@@ -215,7 +216,6 @@ func (f *files) copyDatabase(content entries) {
 	temporary := f.path + ".new"
 	kit.Must(f.t, os.WriteFile(temporary, built, privateMode))
 	kit.Must(f.t, os.Chmod(temporary, f.mode))
-	f.touch(temporary)
 	kit.Must(f.t, os.Rename(temporary, f.databasePath()))
 	f.database = content
 }

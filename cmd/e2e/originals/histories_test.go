@@ -13,7 +13,8 @@ package originals
 //
 // Some sites end after step 2 by handing their tables back to the files; see handback_test.go.
 //
-// The agent examines the files after each step, so its periodic check changes nothing, and a seed always has the same result.
+// The agent examines the files after each step, so its periodic check changes nothing, and a seed always has the same result. It merges
+// nothing, because a group can write the directory of the files. agentmerge_test.go has the histories in which it does.
 
 import (
 	"cmp"
@@ -38,6 +39,7 @@ const stepsPerPhase = 3
 type scenario struct {
 	scripts      []script // fixed histories, which need one relay, and two rounds unless they end with a hand-back
 	randomTables int      // the number of tables with a random history
+	mergedTables int      // the number of tables whose edits the agents merge, on a site without other tables
 	relayCount   int
 	rounds       int
 	hasKills     bool // agents and runs of adopt are killed
@@ -49,8 +51,6 @@ type scenario struct {
 // TestHistories ensures that generated histories obey the rules in rules_test.go. HISTORY_SEED selects other ones.
 func TestHistories(t *testing.T) {
 	kit.NeedPostfix(t)
-	firstSeed, err := strconv.ParseUint(cmp.Or(os.Getenv("HISTORY_SEED"), "1"), 10, 64)
-	kit.Must(t, err)
 
 	// The cost of a run grows faster than its number of tables, so the short test has two small sites.
 	scenarios := []scenario{
@@ -67,7 +67,7 @@ func TestHistories(t *testing.T) {
 		scenario{randomTables: 24, relayCount: 2, rounds: 8, hasKills: true, hasDeployments: true},
 	)
 	for i, config := range scenarios {
-		seed := firstSeed + uint64(i)
+		seed := firstSeed(t) + uint64(i)
 		t.Run(fmt.Sprintf("seed %d on %d relays", seed, config.relayCount), func(t *testing.T) {
 			if config.hasKills {
 				testkit.Long(t)
@@ -76,6 +76,12 @@ func TestHistories(t *testing.T) {
 			newSite(t, seed, config).run()
 		})
 	}
+}
+
+func firstSeed(t *testing.T) uint64 {
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("HISTORY_SEED"), "1"), 10, 64)
+	kit.Must(t, err)
+	return seed
 }
 
 // A site is a cluster of relays that have the same tables.
@@ -91,10 +97,17 @@ type site struct {
 func newSite(t *testing.T, seed uint64, config scenario) *site {
 	s := &site{scenario: config, t: t, random: rand.New(rand.NewPCG(seed, 0))}
 	for _, agent := range kit.NewCluster(t, kit.ClusterConfig{Size: config.relayCount, Program: kit.Program(t, "postraft")}) {
-		s.relays = append(s.relays, newRelay(t, agent))
+		r := newRelay(t, agent)
+		if config.mergedTables == 0 {
+			kit.Must(t, os.Chmod(r.postfix.Path("tables"), 0o775))
+		}
+		s.relays = append(s.relays, r)
 	}
 	for i := range config.randomTables {
 		s.addHistory(kinds()[i%len(kinds())], nil)
+	}
+	for i := range config.mergedTables {
+		s.addHistory(mergedKinds()[i%len(mergedKinds())], nil)
 	}
 	for _, scripted := range config.scripts {
 		i := slices.IndexFunc(kinds(), func(k kind) bool { return k.name == scripted.kind })
@@ -225,8 +238,6 @@ func (s *site) observeStatus(r *relay) {
 		rt.checkReported(warnings)
 		rt.markSettled()
 		if _, isReported := warnings[rt.table]; !isReported && !rt.isHidden {
-			isPresumedImported := isEdited && rt.isDatabaseOnly && !rt.isReadableByAgent()
-			rt.isMergeUnknown = rt.isMergeUnknown || isPresumedImported
 			rt.markMerged()
 		}
 	}
@@ -246,13 +257,6 @@ func (s *site) merge(r *relay, flags ...string) {
 	output, wasKilled := s.adopt(r, flags...)
 	for _, rt := range r.tables {
 		after := r.raftTable(rt.history)
-		if rt.isDeployed {
-			rt.checkDeployedKept(after, output)
-		}
-		if rt.isDeployed && rt.adviceToDeploy(output) != "" {
-			rt.logStep("adopt, which says to deploy the edit")
-			continue
-		}
 		rt.checkOnlyChangesMerged(after)
 		rt.checkEditsMerged(after)
 		rt.checkConflictsPrinted(after, output)
@@ -288,9 +292,6 @@ func (s *site) repair(r *relay) {
 // finishRun brings the model up to date after a run of adopt. Call it after the checks, which need the state from before the run.
 func (rt *relayTable) finishRun(command string) {
 	rt.refreshRaftTable(rt.relay)
-	if !maps.Equal(rt.source(), rt.lastMerged) {
-		rt.isMergeUnknown = false
-	}
 	rt.markMerged()
 	rt.logStep(command)
 }

@@ -24,7 +24,6 @@ type history struct {
 	log      []string // the steps so far
 
 	mayBeDeployed bool // the history may have steps that run "postraft apply"
-	isDeployed    bool // one of those steps has been taken
 
 	lastNumber int      // makes each new key and value unique
 	keys       []string // all keys that the history has used
@@ -48,10 +47,6 @@ type relayTable struct {
 
 	lastMerged entries // the source at the migration, or at its last merge
 	wasMissing bool    // the source has been missing since its last merge
-
-	// The agent cannot read a private database. If its raft table changes later, the agent presumes that a job has imported it, and no
-	// longer knows what was merged. That lasts until adopt merges a later change of the database.
-	isMergeUnknown bool
 
 	isWoken    bool            // the source has been edited, or the database has been rebuilt from it
 	conflicts  entries         // the lines of the source that a run has left out because of the raft table, by key; "" is a removed line

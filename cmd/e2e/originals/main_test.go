@@ -7,7 +7,7 @@
 //	database         the file that postmap(1) or postalias(1) builds from the text
 //	bare database    a database that had no text at the migration, as a hosting control panel writes it
 //	old difference   what the text and the database disagreed on at the migration
-//	merge            a run of "postraft adopt --apply" that carries the edits of a file over to its raft table
+//	merge            the agent or a run of "postraft adopt --apply" carries the edits of a file over to its raft table
 //	history          the steps that one table goes through, such as "add a line, postmap, delete, adopt"
 //
 // histories_test.go generates the histories from the steps in steps_test.go, and rules_test.go judges them. The judges see only the files,

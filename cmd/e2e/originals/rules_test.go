@@ -59,7 +59,7 @@ func (rt *relayTable) checkUndoPrinted(output string) {
 // mayLookReplaced reports whether the source has lost so many keys that adopt may treat it as a different file, and merge only additions.
 func (rt *relayTable) mayLookReplaced() bool {
 	source := rt.source()
-	if rt.wasMissing || rt.isMergeUnknown || len(source) == 0 {
+	if rt.wasMissing || len(source) == 0 {
 		return true
 	}
 	lostKeys := slices.DeleteFunc(rt.lastMerged.sortedKeys(), func(key string) bool { return source[key] != "" })

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
 )
 
@@ -21,70 +22,107 @@ func (r *relay) awaitRcpt(recipient, code string) {
 	})
 }
 
-// TestAdopt_UnmergedEditDefers ensures that a relay defers the recipients that edits of its original files add, and no others, until
-// somebody merges or reverts the edits.
-func TestAdopt_UnmergedEditDefers(t *testing.T) {
+// TestAdopt_MergesEdits ensures that a recipient is never rejected after postmap has added it, that the history shows the edit, and that a
+// text without postmap has no effect.
+func TestAdopt_MergesEdits(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	const boxes = "box@relay.test x\n"
-	r := newRelay(t, map[string]string{
-		"recipient_delimiter":  "+",
-		"virtual_alias_maps":   "lmdb:$config_directory/virtual",
-		"relay_recipient_maps": "lmdb:$config_directory/recipients",
-	}, map[string]string{"lmdb:virtual": infoAlias, "lmdb:recipients": boxes})
+	r := newAliasRelay(t)
 	r.start()
-	r.mustAdopt(adoptRun{flags: "--yes"})
+	r.mustAdopt(adoptRun{flags: "--yes", wantOutput: "later edits of " + r.path("virtual") + " will reach all relays"})
+	r.agent.Must("", "put", "virtual", "team@alias.test", "box@relay.test")
 
-	r.agent.Must("", "put", "virtual", "team@alias.test", "box@relay.test, jobs@alias.test")
+	r.write(r.path("virtual"), infoAlias+workshopAlias)
+	r.awaitStatus("no effect until somebody runs postmap")
+	r.wantRcpt("a@sender.test", "workshop@alias.test", "550")
 
-	r.write(r.path("recipients"), boxes+"kim@relay.test x\n")
-	r.write(r.path("virtual"), infoAlias+workshopAlias+"box@relay.test box@far.test\nann+cv@relay.test box@relay.test\n"+
-		"jobs@alias.test box@relay.test\n")
 	r.postmapVirtual()
-	r.awaitRcpt("kim@relay.test", "451")
-	r.awaitRcpt("workshop@alias.test", "451")
+	if reply, err := r.rcpt("a@sender.test", "workshop@alias.test"); err != nil || strings.HasPrefix(reply, "5") {
+		t.Errorf("right after postmap, the reply is %q, %v", reply, err)
+	}
+	r.awaitRcpt("workshop@alias.test", "250")
+	r.wantRcpt("a@sender.test", "team@alias.test", "250")
+	r.awaitRcpt("nobody@alias.test", "550")
+	r.wantNoRepair()
 
-	// All recipients go through one smtpd(8) process, in this order.
-	recipients := []struct{ address, code string }{
-		{address: "Workshop+2@Alias.test", code: "451"},
-		{address: "nobody@alias.test", code: "550"},
-		{address: "box@relay.test", code: "250"},
-		{address: "nobody@relay.test", code: "550"},
-		{address: "ann+cv@relay.test", code: "451"},
-		{address: "ann@relay.test", code: "550"},
-		{address: "info@alias.test", code: "250"},
-	}
-	commands := []string{"EHLO client.test", "MAIL FROM:<a@sender.test>"}
-	for _, recipient := range recipients {
-		commands = append(commands, "RCPT TO:<"+recipient.address+">")
-	}
-	replies, err := r.dialog(commands...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, recipient := range recipients {
-		if reply := replies[2+i]; !strings.HasPrefix(reply, recipient.code) {
-			t.Errorf("%s gets %q, want %s", recipient.address, reply, recipient.code)
+	screen := clitest.NewCLI(t, r.agent.Path("run")).RunOnTerminal("", "history", "virtual", "--limit", "1").Out
+	wantAll(t, screen, "on n1", "added workshop@alias.test")
+	wantAll(t, r.agent.Must("", "history", "virtual", "--limit", "1"), "n1 (edit of "+r.path("virtual")+")")
+	r.agent.Must("", "undo", "virtual", "workshop@alias.test")
+	r.awaitRcpt("workshop@alias.test", "550")
+
+	// A mistake is merged, and logged.
+	r.write(r.path("virtual"), infoAlias+workshopAlias+"sales@alias.test typo@alias.test\n")
+	r.postmapVirtual()
+	r.awaitCommand("check", 1, "typo@alias.test")
+	r.wantRcpt("a@sender.test", "workshop@alias.test", "550")
+}
+
+// TestAdopt_EditsCopiedWithRsync ensures that a site which edits on one relay and copies the files to the other answers as a relay with plain
+// Postfix does.
+func TestAdopt_EditsCopiedWithRsync(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	plain := newAliasRelay(t)
+	plain.start()
+	relays := newMigratedAliasRelays(t)
+	editor := relays[0]
+
+	const payroll = "payroll@alias.test "
+	for round, text := range []string{
+		infoAlias + workshopAlias + payroll + "former@relay.test\n",
+		infoAlias + payroll + "ann@relay.test\n",
+		infoAlias + workshopAlias + payroll + "former@relay.test\n",
+	} {
+		editor.write(editor.path("virtual"), text)
+		editor.postmapVirtual()
+		for _, r := range []*relay{plain, relays[1]} {
+			r.shell("rsync -a " + editor.path("virtual") + " " + editor.path("virtual.lmdb") + " " + r.Config())
+		}
+		plain.reload()
+
+		for _, recipient := range []string{"info@alias.test", "workshop@alias.test", "payroll@alias.test", "nobody@alias.test"} {
+			reply, err := plain.rcpt("a@sender.test", recipient)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, r := range relays {
+				r.awaitRcpt(recipient, reply[:3])
+			}
+		}
+		_, mailbox, _ := strings.Cut(strings.TrimSpace(text), payroll)
+		for _, r := range append(relays, plain) {
+			r.mustSend("payroll@alias.test")
+			r.awaitDeliveries("payroll@alias.test", mailbox, 1+round/2)
 		}
 	}
+	for _, r := range relays {
+		r.wantNoRepair()
+	}
+}
 
-	// An added address that is a member of a list must not stop the mail for the other members.
-	r.mustSend("team@alias.test")
-	r.wantDelivery("box@relay.test", "sent")
+// newMigratedAliasRelays returns two running relays of one cluster, which have migrated their table "virtual".
+func newMigratedAliasRelays(t *testing.T) []*relay {
+	settings := map[string]string{"virtual_alias_maps": "lmdb:$config_directory/virtual"}
+	var relays []*relay
+	for _, agent := range kit.NewCluster(t, kit.ClusterConfig{Size: 2, Program: kit.Program(t, "postraft")}) {
+		relays = append(relays, newRelayBeside(t, agent, settings, map[string]string{"lmdb:virtual": infoAlias}))
+	}
+	for _, r := range relays {
+		r.agent.AwaitReady(len(relays))
+		r.start()
+		r.mustAdopt(adoptRun{flags: "--yes"})
+	}
+	return relays
+}
 
-	trace, _ := r.agent.Command("", "route", "workshop@alias.test")
-	wantAll(t, trace, "451", "has not been merged into table virtual")
-	testkit.Eventually(t, "one problem for both files", func() error {
-		screen := clitest.NewCLI(t, r.agent.Path("run")).RunOnTerminal("", "status").Out
-		words := strings.Join(strings.Fields(screen), " ")
-		if !strings.Contains(words, "2 adopted files differ") || !strings.Contains(words, "defers") || strings.Count(words, "--repair") != 1 {
-			return fmt.Errorf("status says: %s", screen)
+// awaitDeliveries waits until the mail log has so many deliveries of mail for an alias to a mailbox.
+func (r *relay) awaitDeliveries(alias, mailbox string, want int) {
+	r.t.Helper()
+	testkit.Eventually(r.t, "mail for "+alias+" to reach "+mailbox, func() error {
+		if got := strings.Count(r.Log(), "to=<"+mailbox+">, orig_to=<"+alias+">"); got != want {
+			return fmt.Errorf("the log has %d deliveries, want %d", got, want)
 		}
 		return nil
 	})
-
-	r.write(r.path("recipients"), boxes)
-	r.awaitRcpt("kim@relay.test", "550")
-	r.mustAdopt(adoptRun{flags: "--yes --repair"})
-	r.wantRcpt("a@sender.test", "workshop@alias.test", "250")
 }

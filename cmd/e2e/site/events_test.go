@@ -165,7 +165,10 @@ func restoreAgentTemplate(s *site, victim *relay) {
 func editOriginal(s *site, victim *relay) {
 	alias := recipient{address: s.newName() + "@alias.example", destination: "bob@relay.example"}
 	victim.run("cd /etc/postfix; echo %s %s >>virtual; postmap virtual", alias.address, alias.destination)
-	victim.followAdvice(victim.awaitWarning("/etc/postfix/virtual"))
+	await(s.t, "the agent has merged the edit", func() error {
+		_, err := victim.try("postraft get virtual " + alias.address)
+		return err
+	})
 	s.keys["virtual"] = append(s.keys["virtual"], alias.address)
 	s.checkDuringFailure([]recipient{alias})
 }

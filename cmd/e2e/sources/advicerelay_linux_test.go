@@ -123,6 +123,7 @@ func adviseOnEditedOriginal(s *adviceSite) {
 	n.Must("", "put", "virtual", "new@example.com", "bob@far.test")
 	s.settle()
 	n.postfix.Write("virtual", "info@example.com ann@far.test\nsales@example.com ann@far.test\n")
+	kit.Must(s.t, os.Chmod(n.postfixFile("virtual"), 0o664)) // The agent merges no file that a group can write.
 	n.wantProblem("1 added", "known mail flows").runOn(n)
 	n.Must("", "get", "virtual", "sales@example.com")
 }

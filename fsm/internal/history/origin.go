@@ -50,7 +50,20 @@ type Origin struct {
 	Node  string // name of the node that accepted the change; empty if it is not known
 	Way   Way
 	Token string // name of the token that allowed it, if the request came from another host
-	User  string // login name of the operator, if the request came from this host and the system knows it
+	User  string // login name of the operator, if the request came from this host and the system knows it; or see EditAuthor
+}
+
+// editPrefix begins the User of a merged edit. No login name contains a space.
+const editPrefix = "edit of "
+
+// EditAuthor returns the User for the edit of a file, such as "edit of /etc/postfix/virtual". Nobody knows which person has made the edit.
+func EditAuthor(path string) string {
+	return editPrefix + path
+}
+
+// EditedFile returns the path from EditAuthor. isEdit is false for any other change.
+func (o Origin) EditedFile() (path string, isEdit bool) {
+	return strings.CutPrefix(o.User, editPrefix)
 }
 
 // userMark precedes the name of a user in the place of a token's name, which cannot contain it. So a user needs no field of its own in a

@@ -1,57 +1,58 @@
 package adopted
 
-// An edit of an original file has no effect until somebody merges it, and its author gets no error. This file describes such an edit for
-// the status: what has changed, how to merge it, and what becomes of the mail until then.
+// An edit that the agent does not merge has no effect, and its author gets no error. This file describes such an edit for the status: what
+// has changed, why it was not merged, and what to do.
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/api"
 )
 
-// editFinding returns the finding for an original file that has an edit which its table lacks.
-func (m *Monitor) editFinding(f *adoptedfile.TrackedFile, configDir string) finding {
-	command := m.adoptCommand(configDir, "--repair")
-	report := f.Report(command)
-	table := m.config.Table(f.Table)
-	watchedFile := m.config.WatchedElsewhere(f.Table)
-	if watchedFile != "" {
-		report = f.ReportWatched(command, watchedFile)
-	} else if table != nil && table.Base() != nil {
-		report = f.ReportDeployed(command)
+// editFindingsLocked returns a finding for each original file that has an edit which its table lacks. dirByTable has the configuration
+// directory of an instance that uses the table.
+func (m *Monitor) editFindingsLocked(dirByTable map[string]string, settings Settings) []finding {
+	var findings []finding
+	for _, f := range m.originals.Sorted() {
+		if f.IsRetired || settings.Manages(f.AdoptedFile) {
+			continue
+		}
+		report, differs := m.reportOn(f, cmp.Or(dirByTable[f.Table], settings.ConfigDir))
+		isPosted := slices.ContainsFunc(m.posted, func(posted finding) bool { return posted.Summary == report.Summary })
+		if !differs || m.edits.isAboutToMerge(f.Table) && !isPosted {
+			continue
+		}
+		findings = append(findings, finding{
+			Table:   f.Table,
+			Summary: report.Summary,
+			Details: report.Details,
+			Advice:  report.Advice,
+			Impact:  report.Impact,
+			Edit:    report.Edit,
+		})
 	}
-	found := finding{
-		Table:   f.Table,
-		Summary: report.Summary,
-		Details: report.Details,
-		Advice:  report.Advice,
-		Impact:  report.Impact,
-		Edit:    report.Edit,
-	}
+	return findings
+}
 
-	additions := f.Additions()
-	if additions != nil && m.config.EditGuard != nil {
-		found.Impact = m.config.EditGuard.ImpactOf(m.newEdit(f, additions))
+func (m *Monitor) reportOn(f *adoptedfile.TrackedFile, configDir string) (report adoptedfile.Report, differs bool) {
+	if !f.IsEdited {
+		return f.ReportDatabase()
 	}
-	if found.Impact == api.ImpactNewDeferred {
-		found.Details += "; that relay defers mail for the added recipients"
+	command := m.adoptCommand(configDir, "--repair")
+	if watchedFile := m.config.WatchedElsewhere(f.Table); watchedFile != "" {
+		return f.ReportWatched(command, watchedFile), true
 	}
-	return found
+	return f.Report(command), true
 }
 
 // describeMailAfterEdit returns the effect on mail of a warning about an edited file, or "" if that is not known.
 func describeMailAfterEdit(warning api.Warning) string {
-	missesChanges := fmt.Sprintf("known mail flows, but Postfix on %s misses the changes", strings.Join(warning.Nodes, " and "))
-	switch warning.Impact {
-	case api.ImpactOutdated:
-		return missesChanges
-	case api.ImpactNewDeferred:
-		return missesChanges + ", and defers the recipients that they add; relays without the edit reject them"
-	case api.ImpactRejected:
-		return missesChanges + ", and may reject the recipients that they add"
-	default:
+	if warning.Impact != api.ImpactOutdated {
 		return ""
 	}
+	return fmt.Sprintf("known mail flows, but Postfix on %s misses the changes", strings.Join(warning.Nodes, " and "))
 }

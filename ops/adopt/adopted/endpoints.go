@@ -43,7 +43,7 @@ func (p Reporter) Endpoints() apiv1.Endpoints {
 	}
 }
 
-// recordFiles makes the agent warn when one of the files in the body changes.
+// recordFiles makes the agent follow the edits of the files in the body.
 func (p Reporter) recordFiles(r *gate.Request) (map[string]string, error) {
 	files, err := decodeFiles(r)
 	if err != nil {

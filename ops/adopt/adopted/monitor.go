@@ -1,7 +1,6 @@
 package adopted
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -11,19 +10,19 @@ import (
 	"sync/atomic"
 
 	"postraft/cluster/board"
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
 	"postraft/ops/postfix/cfedit"
-	"postraft/ops/postfix/dbfile"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/source/dbsettings"
 )
 
-// Config is the configuration of a Monitor. All fields but EditGuard are required.
+// Config is the configuration of a Monitor. All fields are required.
 type Config struct {
 	Store   adoptedfile.Store
 	RunDir  string // of the agent, as an absolute path
@@ -48,9 +47,6 @@ type Config struct {
 
 	// WatchedElsewhere names the files from which other nodes import a table, as in "/etc/postfix/virtual on mx1", or returns "".
 	WatchedElsewhere func(table string) string
-
-	// EditGuard learns of the addresses that unmerged edits of the original files add.
-	EditGuard EditGuard
 }
 
 // Settings are those of the agent that matter to a migration.
@@ -59,6 +55,7 @@ type Settings struct {
 	Mirrors   map[string]string // see migration.Record
 	Aliases   map[string]string
 	Watched   []string // the raft tables that have a watch_file
+	MaxChange float64  // the setting watch_max_change, in percent; 0 means no limit
 
 	// Manages reports whether the agent itself imports or writes a file, whose edits then need no warning.
 	Manages func(file api.AdoptedFile) bool
@@ -71,16 +68,18 @@ type Monitor struct {
 	published atomic.Pointer[map[string]string] // see PublishedFile; nil until the first check
 
 	watchedFiles watchedFiles
+	edits        *editQueue
 
-	mu           sync.Mutex // guards the fields below, and is held for a whole check
-	originals    *adoptedfile.Tracker
-	migrated     []string        // the configuration directories of the migrated instances, sorted
-	differed     map[string]bool // the directories of those that differed in the previous check
-	peers        *peerComparer
-	routes       map[string]*routeCache       // by directory
-	checkedStats map[string]adoptedfile.Stats // by table, as of the last CheckOriginals
-	posted       []finding
-	isFailing    bool // the previous Check has failed, so a further failure is not logged
+	mu        sync.Mutex // guards the fields below, and is held for a whole check
+	originals *adoptedfile.Tracker
+	migrated  []string        // the configuration directories of the migrated instances, sorted
+	differed  map[string]bool // the directories of those that differed in the previous check
+	peers     *peerComparer
+	routes    map[string]*routeCache // by directory
+	posted    []finding
+	isFailing bool // the previous Check has failed, so a further failure is not logged
+
+	areOriginalsKnown bool // a check has found out which of the tracked files are migrated
 }
 
 // An instance is a Postfix instance that this agent has a record for.
@@ -106,7 +105,10 @@ func Open(config Config) *Monitor {
 
 		watchedFiles: watchedFiles{byTable: map[string]WatchedFile{}},
 	}
-	m.updateEditGuardLocked()
+	m.edits = newEditQueue(originals.MayMerge)
+	if len(originals.Files) > 0 {
+		m.followOriginalsLocked(config.Settings()) // A file may have changed while the agent was down.
+	}
 	return m
 }
 
@@ -133,6 +135,7 @@ func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[stri
 	if err := m.checkLocked(ctx); err != nil {
 		return failures, err
 	}
+	m.edits.retryNow() // An operator may have removed an obstacle.
 	for _, file := range files {
 		if tracked := m.originals.Files[file.Table]; tracked != nil {
 			if err := m.config.Store.DeleteObsoleteVersions(tracked.Original); err != nil {
@@ -189,7 +192,10 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 	dirByTable := m.dirsByTableLocked(instances)
 	m.discoverOriginalsLocked(instances)
 	m.retireOriginalsLocked(instances, dirByTable)
-	trackErr := m.checkOriginalsLocked(ctx, settings)
+	m.areOriginalsKnown = true
+	m.followOriginalsLocked(settings)
+	m.originals.Read = readerOf(ctx, settings)
+	trackErr := m.originals.Check(settings.Manages)
 	findings := slices.Concat(m.compareLocked(instances, settings), m.serverFileFindings(dirByTable))
 	findings = slices.Concat(findings, m.compareWithPeersLocked(ctx, settings), m.otherReaderFindingsLocked(ctx, dirByTable, settings))
 	findings = append(findings, m.differingFileFindings(settings.Watched)...)
@@ -197,11 +203,7 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 		findings = append(findings, unreadableMirrorFindings(in)...)
 		findings = append(findings, retypedMirrorFindings(in, m.adoptCommand(in.dir, "--repair", "--keep", "--yes"))...)
 	}
-	for _, f := range m.originals.Sorted() {
-		if f.IsEdited {
-			findings = append(findings, m.editFinding(f, cmp.Or(dirByTable[f.Table], settings.ConfigDir)))
-		}
-	}
+	findings = append(findings, m.editFindingsLocked(dirByTable, settings)...)
 	return errors.Join(saveErr, trackErr, m.postLocked(findings), m.postPublished(instances))
 }
 
@@ -294,17 +296,17 @@ func (m *Monitor) dirsByTableLocked(instances []instance) map[string]string {
 	return dirByTable
 }
 
-// discoverOriginalsLocked starts tracking the original files that only the records know, and tells the tracker the database of each file.
+// discoverOriginalsLocked starts tracking the original files that only the records know, and tells the tracker the type of each file.
 func (m *Monitor) discoverOriginalsLocked(instances []instance) {
 	for _, in := range instances {
 		for _, replacement := range m.replacementsLocked(in) {
 			original := in.live.OriginalOf(replacement)
 			m.originals.Discover(replacement.RaftTable, original)
-			m.originals.SetDatabase(replacement.RaftTable, original)
+			m.originals.SetOriginal(replacement.RaftTable, original)
 		}
 		for table, raftTable := range in.record.Aliases {
-			if original, isDatabase := dbfile.ParseName(table); isDatabase {
-				m.originals.SetDatabase(raftTable, original)
+			if original, err := dict.ParseName(table); err == nil {
+				m.originals.SetOriginal(raftTable, original)
 			}
 		}
 	}

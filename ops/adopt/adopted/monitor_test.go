@@ -128,13 +128,14 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 	}
 }
 
-// testEditedOriginal ensures that an edit of the file which Postfix no longer reads is a problem from the first check on.
+// testEditedOriginal ensures that an edit which the agent has not merged is a problem.
 func testEditedOriginal(t *testing.T, posts *board.Board) {
 	r := newMonitoredRelay(t, posts)
 	r.write("virtual", originalEntries+"added 2\n")
+	r.checkAfterMerge()
 
 	want := reported{problems: []string{"on n1, the adopted file DIR/virtual differs from table virtual: " +
-		"it was edited after the migration, and postmap does not update the table (1 added, 0 changed, 0 deleted)"}}
+		"it was edited after the migration (1 added, 0 changed, 0 deleted)"}}
 	r.wantNextCheck(want)
 	r.wantNextCheck(want)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"postraft/cluster/board"
 	"postraft/cluster/clustertest"
@@ -109,6 +110,16 @@ func (r *monitoredRelay) check() {
 	if _, err := r.Record(ctx, nil); err != nil {
 		r.t.Fatal(err)
 	}
+}
+
+// checkAfterMerge runs a check after an attempt to merge the original file has changed nothing.
+func (r *monitoredRelay) checkAfterMerge() {
+	r.edits.poll(time.Now())
+	settled := time.Now().Add(textSettleTime)
+	for _, merge := range r.edits.due(settled) {
+		r.edits.finish(merge, settled, time.Time{})
+	}
+	r.check()
 }
 
 // reported has the messages of one check, with DIR for the configuration directory.

@@ -55,6 +55,11 @@ func (c Changes) IsEmpty() bool {
 	return len(c.Added)+len(c.Changed)+len(c.Deleted) == 0
 }
 
+// keys returns all keys that differ, in order.
+func (c Changes) keys() []string {
+	return slices.Sorted(slices.Values(slices.Concat(c.Added, c.Changed, c.Deleted)))
+}
+
 // Counts summarizes the changes without any key.
 func (c Changes) Counts() string {
 	return fmt.Sprintf("%d added, %d changed, %d deleted", len(c.Added), len(c.Changed), len(c.Deleted))
@@ -94,6 +99,14 @@ func withValuesFrom(table, source *packed.Table, keys []string) *packed.Table {
 		}
 	}
 	return editor.Table()
+}
+
+// withKeysFrom is withValuesFrom for a table of any type. The keys of a pattern table are its patterns.
+func withKeysFrom(tableType string, table, source *packed.Table, keys []string) *packed.Table {
+	if !dict.IsPattern(tableType) || len(keys) == 0 {
+		return withValuesFrom(table, source, keys)
+	}
+	return tableOfLines(threeway.WithRulesFrom(tableType, textOfLines(table), textOfLines(source), keys))
 }
 
 // withCommonEntries returns base with each entry that a file and a table have in common.

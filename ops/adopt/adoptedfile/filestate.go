@@ -22,12 +22,10 @@ const (
 	// The entries of the file cannot be read, for example because it has passwords, and only root may read it.
 	stateUnreadableChanged // the file may have an edit
 	stateUnreadableQuiet   // nothing suggests an edit
-	stateReimported        // the file has changed, and somebody has presumably imported it into the table since
 
 	// The entries of the file were compared with the table.
 	stateDiffers    // the file has an edit that the table lacks
 	stateInSync     // the table has every edit of the file
-	stateRecreated  // the file was deleted and created again, perhaps by a package, and has no new entry
 	stateEmptied    // the file has lost all its entries, and the table has not
 	stateKnownEmpty // the same, but the operator has acknowledged that, or had deleted the file before
 )
@@ -47,10 +45,8 @@ type observation struct {
 	isEmptyAcknowledged bool // the operator knows that the file has no entries
 
 	// These describe a file that is not readable.
-	hasNewStat          bool // its size or modification time has changed since the last merge
-	hasPendingEdits     bool // it has earlier edits that are waiting for an operator
-	isBinaryDatabase    bool // it is a database such as virtual.db, which has no source text
-	isTableChangedLater bool // the table has changed after the file did
+	hasNewStat      bool // its size or modification time has changed since the last merge
+	hasPendingEdits bool // it has earlier edits that are waiting for an operator
 
 	// These describe a file that is readable.
 	isEmptied           bool
@@ -80,11 +76,7 @@ func stateOfReadable(o observation) fileState {
 		return stateKnownEmpty
 	case o.isEmptied:
 		return stateEmptied
-	case o.mergeChangesTable:
-		return stateDiffers
-	case o.isRecreated:
-		return stateRecreated // The operator had discarded the file, so the entries that it now lacks or contradicts do not matter.
-	case o.mergeLeavesEditsOut:
+	case o.mergeChangesTable, o.mergeLeavesEditsOut:
 		return stateDiffers
 	default:
 		return stateInSync
@@ -93,8 +85,6 @@ func stateOfReadable(o observation) fileState {
 
 func stateOfUnreadable(o observation) fileState {
 	switch {
-	case o.isBinaryDatabase && o.hasNewStat && o.isTableChangedLater:
-		return stateReimported // Sites import such a database from a scheduled job, and the change of the table suggests that it has run.
 	case o.isEmptyAcknowledged:
 		return stateUnreadableQuiet
 	case o.hasNewStat, o.hasPendingEdits:

@@ -20,13 +20,11 @@ import (
 // A fileCache has the results of the expensive steps for one version of a file. The zero value is empty.
 type fileCache struct {
 	stat         fsutil.Stat // of the file when it was read
-	tableVersion uint64      // of the table when the file was last read or compared
+	tableVersion uint64      // of the table when the file was last compared
 	facts        Facts       // the input of the merge; step 2 sets its File, and step 3 its Table
 	repair       Decision    // the result of the most complete merge, which "postraft adopt --repair" would make
 
-	// The users of the result keep these fields here, so that they expire with it.
-	isRecorded bool
-	additions  additionsCache
+	isRecorded bool // the store has what the comparison has found
 }
 
 func (c *fileCache) isReadable() bool {
@@ -56,7 +54,7 @@ func (t *Tracker) observe(f *TrackedFile, table *fsm.Table) (observation, error)
 	if err != nil {
 		return observation{isInaccessible: true}, nil
 	}
-	if t.isChanged(f, stat, table) {
+	if t.isChanged(f, stat) {
 		return t.observeEntries(f, stat, table), nil
 	}
 
@@ -70,20 +68,20 @@ func (t *Tracker) observe(f *TrackedFile, table *fsm.Table) (observation, error)
 }
 
 // isChanged reports whether a file may have other entries than at its last merge, whose stat is f.Stat.
-func (t *Tracker) isChanged(f *TrackedFile, stat fsutil.Stat, table *fsm.Table) bool {
+func (t *Tracker) isChanged(f *TrackedFile, stat fsutil.Stat) bool {
 	if stat == f.Stat {
 		return false
 	}
-	t.readIntoCache(f, stat, table)
+	t.readIntoCache(f, stat)
 	return stat != f.Stat
 }
 
 // readIntoCache reads a file, unless the cache has this version. A failure is cached too. If the file was only touched, f.Stat advances.
-func (t *Tracker) readIntoCache(f *TrackedFile, stat fsutil.Stat, table *fsm.Table) {
+func (t *Tracker) readIntoCache(f *TrackedFile, stat fsutil.Stat) {
 	if f.cache.stat == stat {
 		return
 	}
-	f.cache = fileCache{stat: stat, tableVersion: table.Version}
+	f.cache = fileCache{stat: stat}
 	entries, err := t.Read(f.AdoptedFile)
 	if err != nil {
 		return
@@ -96,19 +94,16 @@ func (t *Tracker) readIntoCache(f *TrackedFile, stat fsutil.Stat, table *fsm.Tab
 
 // observeEntries compares the entries of a file with its table, if they can be read.
 func (t *Tracker) observeEntries(f *TrackedFile, stat fsutil.Stat, table *fsm.Table) observation {
-	t.readIntoCache(f, stat, table)
-	isTableChanged := table.Version != f.cache.tableVersion
+	t.readIntoCache(f, stat)
 	if !f.cache.isReadable() {
 		return observation{
 			isEmptyAcknowledged: stat == f.EmptiedStat, // Any other version may have entries again.
 			hasNewStat:          stat != f.Stat,
 			hasPendingEdits:     f.hasPendingEdits(),
-			isBinaryDatabase:    f.Database != "",
-			isTableChangedLater: isTableChanged,
 		}
 	}
 
-	if !f.cache.isCompared() || isTableChanged {
+	if !f.cache.isCompared() || table.Version != f.cache.tableVersion {
 		f.cache = compareWithTable(f.cache, table)
 	}
 	return observation{

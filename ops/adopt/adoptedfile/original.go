@@ -41,6 +41,33 @@ type Original struct {
 
 	// EmptiedStat is zero unless the file has no entries, and the operator has acknowledged that. It is then the stat of the empty file.
 	EmptiedStat fsutil.Stat `json:"emptied_stamp,omitzero"`
+
+	// LastMerge is zero until the agent knows a version with which it can compare the next one, as after an upgrade.
+	LastMerge LastMerge `json:"last_merge,omitzero"`
+}
+
+// A LastMerge describes the version of a file that the agent has last merged, or else the version of the migration.
+type LastMerge struct {
+	Stats  Stats  `json:"stats"`
+	Digest string `json:"digest"` // of its effective entries
+
+	// NewestTime is the latest modification time of any merged version, in nanoseconds since 1970. It is zero before the first merge.
+	NewestTime int64 `json:"newest_time,omitempty"`
+
+	// Index is a place in the history of the table. The table's changes up to that place are older than the next edit of the file.
+	Index uint64 `json:"index"`
+
+	// HasUnmergedKeys is true if the merge has left out changes that only the database has, such as those of "postmap -d".
+	HasUnmergedKeys bool `json:"unmerged_keys,omitempty"`
+}
+
+func (m LastMerge) isKnown() bool {
+	return m.Digest != ""
+}
+
+// versionDigests returns the digests of the versions that the store must keep.
+func (o Original) versionDigests() []string {
+	return []string{o.Digest, o.TextDigest, o.LastMerge.Digest}
 }
 
 // HasDormantEdits reports whether the file, at its last merge or at the migration, had edits that have never reached the table.
@@ -65,14 +92,6 @@ func (o *Original) markUnchanged() {
 	if o.EmptiedStat != o.Stat {
 		o.EmptiedStat = fsutil.Stat{}
 	}
-}
-
-// markReimported records that somebody else has imported the file into the table. The entries of both are unknown from then on.
-func (o *Original) markReimported(stat fsutil.Stat) {
-	o.Stat = stat
-	o.Digest = ""
-	o.TextDigest = ""
-	o.IsPartlyMerged = false
 }
 
 // markSaved records that the store has got a new state for the next merge. entries and stat are those that the file has now.

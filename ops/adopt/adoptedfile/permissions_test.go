@@ -43,7 +43,7 @@ func TestTracker_Permissions(t *testing.T) {
 			}
 			check := func() {
 				must(tracker.Track(file)) // A repair tracks the file again.
-				tracker.SetDatabase(file.Table, dict.Name{Type: "hash", Map: file.Path})
+				tracker.SetOriginal(file.Table, dict.Name{Type: "hash", Map: file.Path})
 				must(tracker.Check(func(api.AdoptedFile) bool { return false }))
 			}
 			check()

@@ -6,23 +6,11 @@ package adoptedfile
 import (
 	"context"
 
-	"postraft/dict"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
-	"postraft/ops/postfix/dbfile"
 	"postraft/proxy/postcmd"
 )
-
-// SetDatabase tells the tracker which Postfix table, such as hash:/etc/postfix/virtual, a raft table has replaced. The tracker needs the type
-// to find the database. A type without a database, such as cidr, is ignored.
-func (t *Tracker) SetDatabase(raftTable string, original dict.Name) {
-	file := t.Files[raftTable]
-	hasDatabase := dict.DatabaseSuffix(original.Type) != ""
-	if file != nil && file.Path == original.Map && hasDatabase {
-		file.IndexedAs = original.String()
-	}
-}
 
 // database returns the database of a text, in the form that ReadOriginal takes.
 func (o Original) database() api.AdoptedFile {
@@ -94,21 +82,4 @@ func (t *Tracker) detectRebuild(file *TrackedFile) error {
 		return t.store.SaveVersion(file.Table, databaseEntries.All())
 	}
 	return nil
-}
-
-// statOfDatabase returns the stat of a database. Postfix 3.11 can redirect the types hash and btree to lmdb or cdb, so the newest of the
-// possible files counts.
-func statOfDatabase(name string) (newest fsutil.Stat, exists bool) {
-	database, isDatabase := dbfile.ParseName(name)
-	if !isDatabase {
-		return fsutil.Stat{}, false
-	}
-	for _, databaseType := range []string{database.Type, "lmdb", "cdb"} {
-		candidate, err := fsutil.StatOf(database.Map + dict.DatabaseSuffix(databaseType))
-		if err == nil && candidate.Modified >= newest.Modified {
-			newest = candidate
-			exists = true
-		}
-	}
-	return newest, exists
 }

@@ -55,14 +55,15 @@ func newDatabaseSite(t *testing.T, writeFiles func(*databaseSite)) *databaseSite
 	if err := s.tracker.Track(text); err != nil {
 		t.Fatal(err)
 	}
-	s.tracker.SetDatabase("t", dict.Name{Type: "hash", Map: s.path})
+	s.tracker.SetOriginal("t", dict.Name{Type: "hash", Map: s.path})
 	return s
 }
 
 // restart replaces the tracker, as a restart of the agent does.
 func (s *databaseSite) restart() {
 	s.trackedSite.restart()
-	s.tracker.SetDatabase("t", dict.Name{Type: "hash", Map: s.path})
+	s.tracker.SetOriginal("t", dict.Name{Type: "hash", Map: s.path})
+	s.tracker.CheckWriters = func(...string) error { return nil }
 	s.tracker.Read = func(file api.AdoptedFile) (*packed.Table, error) {
 		s.reads++
 		if s.isPrivate {
@@ -120,7 +121,7 @@ func TestTracker_ForgottenPostmap(t *testing.T) {
 	s := newDatabaseSite(t, withNewerText)
 	s.wantWarning("after the migration", noWarning)
 	s.postmap()
-	s.wantWarning("after postmap", "it "+DormantEditCause+", and postmap does not update the table (1 added")
+	s.wantWarning("after postmap", "it "+DormantEditCause+" (1 added")
 	s.restart()
 	s.wantWarning("after a restart", "1 added")
 
@@ -132,7 +133,7 @@ func TestTracker_ForgottenPostmap(t *testing.T) {
 	s.postmap()
 	s.wantWarning("after a deletion from the table, and another postmap", noWarning)
 	s.writeText("a 1\nb 2\nc 3\nd 4\n")
-	s.wantWarning("after a later edit", "edited after the migration, and postmap does not update the table (1 added")
+	s.wantWarning("after a later edit", "edited after the migration (1 added")
 }
 
 // TestTracker_AdviceOnOlderText ensures that no warning advises, without a condition, to apply a text that would delete "b".
@@ -224,7 +225,7 @@ func TestTracker_PartlyMerged(t *testing.T) {
 		if err := s.tracker.Track(merged); err != nil {
 			t.Fatal(err)
 		}
-		s.tracker.SetDatabase("t", dict.Name{Type: "hash", Map: s.path})
+		s.tracker.SetOriginal("t", dict.Name{Type: "hash", Map: s.path})
 		s.wantWarning("after the merge", want)
 		s.restart()
 		s.postmap()

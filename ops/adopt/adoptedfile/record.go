@@ -1,11 +1,11 @@
 package adoptedfile
 
-// This file remembers what the check of a migrated file has found, for later checks and for "postraft adopt", which merges the file's edits
-// into its table. That command runs too seldom to notice everything itself. For example:
+// This file remembers what the check of a migrated file has found, for later checks and merges. A merge may come much later than the edit,
+// and so cannot notice everything itself. For example:
 //
 //  1. Somebody adds jobs@example.com to both the file and the table. A check sees that they agree, and records the line as merged.
 //  2. Somebody deletes the address from the table.
-//  3. "postraft adopt" finds the line in the file. Without the record, it would take the line for a new edit, and add the address again.
+//  3. Somebody runs postmap. Without the record, the merge would take the line for a new edit, and add the address again.
 //
 // A check changes no table, so an edit that a merge would give to the table must never be recorded as merged.
 
@@ -25,14 +25,12 @@ func (t *Tracker) record(f *TrackedFile, state fileState) error {
 		f.cache = fileCache{}
 	case stateUnchanged:
 		f.cache = fileCache{} // The entries can take much memory.
-	case stateReimported:
-		f.markReimported(f.cache.stat)
 	case stateKnownEmpty:
 		// The operator's acknowledgement extends to another empty version, because a deployment may write one every day.
 		if f.EmptiedStat != (fsutil.Stat{}) {
 			f.EmptiedStat = f.cache.stat
 		}
-	case stateDiffers, stateInSync, stateRecreated:
+	case stateDiffers, stateInSync:
 		f.EmptiedStat = fsutil.Stat{} // The operator is warned if the file is emptied again.
 		return t.recordComparison(f, state)
 	}
@@ -60,15 +58,11 @@ func (t *Tracker) recordComparison(f *TrackedFile, state fileState) error {
 }
 
 func nextMergeState(state fileState, cache fileCache) MergeState {
-	switch state {
-	case stateDiffers:
+	if state == stateDiffers {
 		return cache.repair.StateWithoutMerge
-	case stateRecreated:
-		return cache.repair.StateAfterMerge // The new file is accepted as a whole, so that its later edits count as ordinary ones.
-	default:
-		// A merge would not change the table, so it counts as done. It does not count as a repair, because no operator has reviewed it.
-		return Decide(cache.facts).StateAfterMerge
 	}
+	// A merge would not change the table, so it counts as done. It does not count as a repair, because no operator has reviewed it.
+	return Decide(cache.facts).StateAfterMerge
 }
 
 // saveBase makes sure that the store has the merge base of a file, which is the entries that the table has got from the file.
@@ -79,5 +73,5 @@ func (t *Tracker) saveBase(f *TrackedFile, table *fsm.Table) error {
 		}
 		f.mayLackBase = false
 	}
-	return t.store.renameToBase(f.Table, f.Digest)
+	return t.store.renameToBase(f.Original)
 }

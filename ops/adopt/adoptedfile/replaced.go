@@ -3,8 +3,9 @@ package adoptedfile
 // A line that is deleted from a file such as /etc/aliases is normally deleted from its table too. But suppose that a package upgrade
 // overwrites a file of 400 aliases with its default of 10. Merging that as an edit would delete 390 aliases, and bounce their mail.
 //
-// This file recognizes such a replaced file, which the merge then allows only to add entries. A file counts as replaced if it was deleted
-// and created again, or if it has lost more than half of its keys at once. One lost key is an ordinary edit, even in a file of one line.
+// This file recognizes such a replaced file, of which the agent merges nothing, and "postraft adopt" only the additions. A file counts as
+// replaced if it was deleted and created again, or if it has lost more than half of its keys at once. One lost key is an ordinary edit, even
+// in a file of one line.
 
 import (
 	"postraft/dict"
@@ -51,17 +52,17 @@ func keysPresentIn(table *packed.Table, keys []string) []string {
 	return present
 }
 
-// keysOf returns a table whose keys are those that a person sees in the file. Its values have no meaning.
+// keysOf returns the keys and values that a person sees in a file.
 //
-// A pattern table, such as cidr, is stored as a list of lines. The key of its line "10.1.0.0/16 REJECT" is the pattern 10.1.0.0/16, and
-// a comment has none.
+// A pattern table, such as cidr, is stored as a list of lines. Its line "10.1.0.0/16 REJECT" has the key 10.1.0.0/16 and the value REJECT,
+// and a comment has neither.
 func keysOf(tableType string, entries *packed.Table) *packed.Table {
 	if !dict.IsPattern(tableType) {
 		return entries
 	}
 	patterns := new(packed.Table).Edit()
 	for rule := range pattern.RuleTexts(tableType, pattern.Text(entries.All())) {
-		patterns.Put([]byte(rule.Pattern), []byte{})
+		patterns.Put([]byte(rule.Pattern), []byte(rule.Result))
 	}
 	return patterns.Table()
 }

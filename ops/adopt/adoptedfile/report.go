@@ -3,9 +3,11 @@ package adoptedfile
 // This file words the warning of "postraft status" about an adopted file.
 
 import (
+	"errors"
 	"fmt"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/postfix/localtarget"
 )
@@ -45,33 +47,91 @@ func (f *TrackedFile) Report(command string) Report {
 
 // reportDifference describes a file whose entries differ from the table. cause says why they do.
 func (f *TrackedFile) reportDifference(cause, command string) Report {
-	rebuildCommand := "postmap"
-	if f.Type == dict.TypeAliases {
-		rebuildCommand = "newaliases"
-	}
 	repair := f.cache.repair
 	changes := Compare(f.cache.facts.TableType, f.cache.facts.Table, repair.Entries)
 	changeCounts := counts(changes, repair)
 	report := Report{
 		Summary: f.differsSummary(),
-		Details: fmt.Sprintf("%s, and %s does not update the table (%s)", cause, rebuildCommand, changeCounts),
+		Details: fmt.Sprintf("%s (%s)", cause, changeCounts),
 		Advice:  f.adviceOnDifference(command),
 		Impact:  api.ImpactOutdated,
 		Edit:    api.FileEdit{Path: f.Path, Changes: changeCounts, Command: command, NeedsCommand: true},
 	}
 
-	addsCommandOrFileAlias := f.Type == dict.TypeAliases && len(changes.LocalTargets(repair.Entries)) > 0
+	if f.obstacle != nil {
+		report.Details += "; the agent does not merge it, because " + f.obstacle.Error()
+	}
+
+	addsCommandOrFileAlias := f.Type == dict.TypeAliases && localtarget.AreIntroduced(f.cache.facts.Table.All(), repair.Entries.All())
 	switch {
 	case addsCommandOrFileAlias:
 		report.Details += "; a new alias " + localtarget.Consequence
 		report.Advice = "move such aliases to a file that is not migrated, and add that to alias_maps; then, " + report.Advice
 		report.Edit.FirstStep = fmt.Sprintf("move the new command and file aliases of %s to a file that is not migrated, and add that to alias_maps",
 			f.Path)
-	case f.isSafeToWatch():
+	case errors.Is(f.obstacle, errOtherWriters):
+		report.Advice += "; " + f.adviceOnWriters()
+	case f.awaitsRebuild():
+		step := fmt.Sprintf(`run "%s"`, f.rebuildCommand())
+		report.Details += fmt.Sprintf("; that has no effect until somebody runs %s", f.rebuildProgram())
+		report.Advice = fmt.Sprintf(`%s on that relay; to review the keys first, run "%s"; to discard them, rename the file`, step, command)
+		report.Edit.FirstStep = step
+		report.Edit.NeedsCommand = false
+	case !f.isMigrated && f.isSafeToWatch():
 		report.Advice += "; to let the file replace the table whenever it changes, reload the agent with this in postraft.cf: watch_file = " +
 			WatchSetting(f.AdoptedFile)
 	}
 	return report
+}
+
+// awaitsRebuild reports whether the text has an edit that the agent will merge as soon as postmap(1) has built the database.
+func (f *TrackedFile) awaitsRebuild() bool {
+	facts := f.cache.facts
+	if !f.isMigrated || f.IndexedAs == "" || f.obstacle != nil || facts.checkMergeable() != nil {
+		return false
+	}
+	return Decide(facts).Entries.Digest() != facts.Table.Digest()
+}
+
+func (f *TrackedFile) rebuildProgram() string {
+	if f.Type == dict.TypeAliases {
+		return "postalias"
+	}
+	return "postmap"
+}
+
+func (f *TrackedFile) rebuildCommand() string {
+	return f.rebuildProgram() + " " + tablefile.ShellQuote(f.IndexedAs)
+}
+
+func (f *TrackedFile) adviceOnWriters() string {
+	return "to have each edit take effect, let only root write the file and its directory, or publish it with postraft adopt --apply --watch " +
+		f.Table
+}
+
+// ReportDatabase returns the warning about changes that only the database has, as after "postmap -d". ok is false if none are unmerged.
+func (f *TrackedFile) ReportDatabase() (report Report, ok bool) {
+	report = Report{
+		Summary: fmt.Sprintf("the indexed file of %s differs from its text and from table %s", f.Path, f.Table),
+		Advice: fmt.Sprintf(`if the indexed file is right, make the same change in the text; then run "%s" on that relay`,
+			f.rebuildCommand()),
+		Impact: api.ImpactOutdated,
+	}
+	switch {
+	case f.IndexedAs == "" || f.snapshot.err != nil:
+		return Report{}, false
+	case f.obstacle != nil && f.snapshot.hasDatabaseEdit():
+		report.Details = "the agent does not merge it, because " + f.obstacle.Error()
+		if errors.Is(f.obstacle, errOtherWriters) {
+			report.Advice = f.adviceOnWriters()
+		}
+		return report, true
+	case f.LastMerge.HasUnmergedKeys:
+		report.Details = "the agent deletes a key only if the text has lost it too, and merges neither conflicts nor an older indexed file"
+		return report, true
+	default:
+		return Report{}, false
+	}
 }
 
 func (f *TrackedFile) differsSummary() string {
@@ -106,16 +166,6 @@ func (f *TrackedFile) reportEmptied(command string) Report {
 	}
 }
 
-// ReportDeployed is Report for a table that "postraft apply" deploys. It advises no merge, because the next deployment would stop at that.
-func (f *TrackedFile) ReportDeployed(command string) Report {
-	report := f.Report(command)
-	if f.repairOnlyListsKeys() {
-		return report
-	}
-	report.Edit.NeedsDeployment = true
-	return f.withoutMerge(report, joinSteps(report.Edit.FirstStep, api.DeploymentAdvice(f.Path)))
-}
-
 // ReportWatched is Report for a table that another relay imports from watchedFile, such as "hash:/etc/postfix/virtual on mx1". It advises no
 // merge, because the next import would revert that.
 func (f *TrackedFile) ReportWatched(command, watchedFile string) Report {
@@ -124,6 +174,9 @@ func (f *TrackedFile) ReportWatched(command, watchedFile string) Report {
 		return report
 	}
 	copyLines := fmt.Sprintf("copy the edited lines of %s into the watched file %s", f.Path, watchedFile)
+	if f.cache.isReadable() && f.awaitsRebuild() {
+		report.Edit.FirstStep = "" // postmap would not help.
+	}
 	report.Edit.FirstStep = joinSteps(report.Edit.FirstStep, copyLines)
 	return f.withoutMerge(report, report.Edit.FirstStep)
 }

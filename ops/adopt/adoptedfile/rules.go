@@ -9,7 +9,8 @@ package adoptedfile
 //	10.1.0.0/16 OK    10.1.0.0/16 HOLD    10.1.0.0/16 REJECT   10.1.0.0/16 REJECT   both have changed it: a conflict
 //	                  10.2.0.0/16 OK                           10.2.0.0/16 OK       only the file has changed it
 //
-// The table wins every conflict, and the conflict is reported at each merge until an operator has reviewed it with --repair.
+// The table wins every conflict, and the conflict is reported at each merge until an operator has reviewed it with --repair. A rule in
+// which the previous version of the file already differed from the merge base is a dormant edit, and also waits for a repair.
 
 import (
 	"slices"
@@ -19,13 +20,36 @@ import (
 	"postraft/ops/tables/threeway"
 )
 
-// mergeRules gives the table all additions, changes and deletions of the file that are not in conflict. It reports each rule by
-// its pattern, such as 10.1.0.0/16.
+// mergeRules gives the table all additions, changes and deletions of the file that are neither in conflict nor dormant. It reports each
+// rule by its pattern, such as 10.1.0.0/16.
 func mergeRules(f Facts) Decision {
-	rules := parseRules(f.TableType, f.Base, f.Table, f.File)
+	complete := mergeVersion(f, f.File)
+	hasDormantEdits := f.PreviousFile.Len() > 0 && f.PreviousFile.Digest() != f.Base.Digest()
+	if !hasDormantEdits {
+		return complete
+	}
+
+	// The file wins the conflicts of this merge, because a line that was edited again is no longer dormant.
+	withoutDormantEdits := parseRules(f.TableType, f.PreviousFile, f.File, f.Base).Merge()
+	partial := mergeVersion(f, tableOfLines(withoutDormantEdits.Text))
+	dormantEdits := Compare(f.TableType, partial.Entries, complete.Entries).keys()
+	complete.DormantEdits = dormantEdits
+	if f.IsRepair || len(dormantEdits)+len(complete.Conflicts) == 0 {
+		return complete
+	}
+	partial.Conflicts = complete.Conflicts
+	partial.DormantEdits = dormantEdits
+	partial.StateAfterMerge.PreviousFile = f.File
+	partial.StateAfterMerge.IsPartlyMerged = true
+	return partial
+}
+
+// mergeVersion merges one version of the file into the table.
+func mergeVersion(f Facts, file *packed.Table) Decision {
+	rules := parseRules(f.TableType, f.Base, f.Table, file)
 	merged := rules.Merge()
 
-	next := fullyMerged(f.File) // The file is the base of the next merge.
+	next := fullyMerged(file) // The file is the base of the next merge.
 	if len(merged.Conflicts) > 0 && !f.IsRepair {
 		// This base keeps the old line of each rule in conflict, so that the next merge finds the conflict again.
 		next.Base = tableOfLines(rules.NextBase(merged))

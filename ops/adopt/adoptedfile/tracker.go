@@ -1,7 +1,7 @@
 package adoptedfile
 
-// Somebody who adds jobs@example.com to a migrated file out of habit sees no effect, and no error. So each host tracks its migrated
-// files, and warns of such an edit.
+// The agent merges most edits of a migrated file. Any other edit has no effect, and its author gets no error. So each host tracks its
+// migrated files, and warns of such an edit.
 //
 // This file keeps the list of those files, checks each in turn, and saves the list so that it survives a restart. The warning about a
 // file must last exactly as long as the file has an edit that its table lacks. A check never changes the file or the table.
@@ -17,6 +17,7 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
+	"postraft/ops/postfix/dbfile"
 )
 
 // A Tracker notices the edits of migrated files. It is not safe for concurrent use.
@@ -27,6 +28,9 @@ type Tracker struct {
 	// Read returns the entries that a file has now. A caller may replace it.
 	Read func(api.AdoptedFile) (*packed.Table, error)
 
+	// CheckWriters returns an error unless only root can write some files. A caller may replace it.
+	CheckWriters func(paths ...string) error
+
 	findTable func(name string) *fsm.Table // returns nil if this host does not have the table yet
 	store     Store
 	lastSaved []Original // the list as the store has it
@@ -36,14 +40,17 @@ type Tracker struct {
 type TrackedFile struct {
 	Original // the part that is saved
 
-	state       fileState // the result of the last check
 	cache       fileCache // spares a check the work of the previous one
 	mayLackBase bool      // the store may not have the file's merge base yet, which is a copy of its entries as they were imported
+
+	isMigrated bool     // a migrated Postfix instance has used the file, so it is known whether it is a text table
+	snapshot   snapshot // the files as the last merge has read them; it is kept while that merge must be tried again
+	obstacle   error    // why the last merge has not been made; nil if it has
 }
 
-// IsChecked reports whether the last check has examined the file.
-func (f *TrackedFile) IsChecked() bool {
-	return f.state != stateNotChecked
+// IsMigrated reports whether SetOriginal has named the file since the agent has started.
+func (f *TrackedFile) IsMigrated() bool {
+	return f.isMigrated
 }
 
 // OpenTracker returns a tracker with the files that the store has. After an error, the tracker is usable but empty.
@@ -53,10 +60,18 @@ func OpenTracker(store Store, findTable func(name string) *fsm.Table) (*Tracker,
 	for _, original := range originals {
 		files[original.Table] = &TrackedFile{Original: original, mayLackBase: !store.hasBase(original.Table)}
 	}
-	return &Tracker{Files: files, Read: ReadEntries, findTable: findTable, store: store, lastSaved: originals}, err
+	tracker := &Tracker{
+		Files:        files,
+		Read:         ReadEntries,
+		CheckWriters: checkOnlyRootWrites,
+		findTable:    findTable,
+		store:        store,
+		lastSaved:    originals,
+	}
+	return tracker, err
 }
 
-// Track starts to report the changes that a file gets from now on. It replaces any other file of the same table.
+// Track starts to follow the changes that a file gets from now on. It replaces any other file of the same table.
 //
 // After a permission error, the file is tracked nevertheless, because "postraft adopt" runs as root and can still examine it.
 func (t *Tracker) Track(file api.AdoptedFile) error {
@@ -68,9 +83,44 @@ func (t *Tracker) Track(file api.AdoptedFile) error {
 	previous := t.Files[file.Table]
 	if previous != nil && previous.Path == file.Path && !previous.IsRetired {
 		original.Permissions = previous.Permissions // The file that is there now may be a copy with looser permissions.
+		original.LastMerge = previous.LastMerge
+	} else {
+		original.LastMerge = t.versionOfMigration(original)
+		t.store.forgetOwnWrite(file.Table)
 	}
 	t.Files[file.Table] = &TrackedFile{Original: original, mayLackBase: true}
 	return err
+}
+
+// versionOfMigration describes a file whose effective entries have just been imported.
+func (t *Tracker) versionOfMigration(o Original) LastMerge {
+	// The type of the database is not known yet. This name finds one of any usual type.
+	database, _ := statOfDatabase("hash:" + o.Path)
+	version := LastMerge{Stats: Stats{Text: o.Stat, Database: database}, Digest: o.Digest}
+	if table := t.findTable(o.Table); table != nil {
+		version.Index = table.Version
+	}
+	return version
+}
+
+// SetOriginal tells the tracker which Postfix table, such as hash:/etc/postfix/virtual, a raft table has replaced. The type says whether
+// Postfix has read the text or a database.
+func (t *Tracker) SetOriginal(raftTable string, original dict.Name) {
+	file := t.Files[raftTable]
+	if file == nil {
+		return
+	}
+	if bareDatabase, isBare := dbfile.ParseName(file.Database); isBare {
+		file.isMigrated = file.isMigrated || bareDatabase.Map == original.Map
+		return
+	}
+	if file.Path != original.Map {
+		return
+	}
+	file.isMigrated = true
+	if dict.DatabaseSuffix(original.Type) != "" {
+		file.IndexedAs = original.String()
+	}
 }
 
 // Discover rebuilds the list after the store was lost. If a table has no file yet, it tracks the file of the Postfix table that was
@@ -81,8 +131,11 @@ func (t *Tracker) Discover(tableName string, postfixTable dict.Name) {
 		return
 	}
 	file, ok := describeFile(tableName, table, postfixTable)
-	if ok {
-		t.Track(file) // It fails only if the file has just been removed.
+	if !ok {
+		return
+	}
+	if err := t.Track(file); err == nil { // It fails only if the file has just been removed.
+		t.Files[tableName].LastMerge = LastMerge{} // The database may have other entries than the text.
 	}
 }
 
@@ -99,7 +152,6 @@ func (t *Tracker) AcknowledgeEmptied(tableName string) error {
 	f.EmptiedStat = stat
 
 	// The next check reads the file again, in case it has just got new entries.
-	f.state = stateNotChecked
 	f.cache = fileCache{}
 	return nil
 }
@@ -117,17 +169,13 @@ func (t *Tracker) Sorted() []*TrackedFile {
 // check of the other files. isManaged reports the files that are kept in sync with their tables in another way.
 func (t *Tracker) Check(isManaged func(api.AdoptedFile) bool) error {
 	var errs []error
-	var originals []Original
 	for _, f := range t.Sorted() {
 		f.Permissions = f.CurrentPermissions()
 		state, err := t.checkFile(f, isManaged)
-		f.state = state
 		f.IsEdited = state.needsWarning()
-
 		errs = append(errs, err)
-		originals = append(originals, f.Original)
 	}
-	errs = append(errs, t.saveList(originals))
+	errs = append(errs, t.saveList())
 	return errors.Join(errs...)
 }
 
@@ -145,7 +193,11 @@ func (t *Tracker) checkFile(f *TrackedFile, isManaged func(api.AdoptedFile) bool
 }
 
 // saveList writes the list to the store, if it has changed. After a failure, the next check tries again.
-func (t *Tracker) saveList(originals []Original) error {
+func (t *Tracker) saveList() error {
+	var originals []Original
+	for _, f := range t.Sorted() {
+		originals = append(originals, f.Original)
+	}
 	if slices.Equal(originals, t.lastSaved) {
 		return nil
 	}

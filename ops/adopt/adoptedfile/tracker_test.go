@@ -102,7 +102,7 @@ func TestTracker(t *testing.T) {
 }
 
 // TestTracker_RecreatedFile ensures that a file which is removed and created again deletes and changes nothing, even across a restart,
-// and that later edits of it count again.
+// and that it does not become the merge base.
 func TestTracker_RecreatedFile(t *testing.T) {
 	s := newTrackedSite(t)
 	s.write("a: 1\nb: 1\nc: 1\n")
@@ -119,14 +119,12 @@ func TestTracker_RecreatedFile(t *testing.T) {
 	}
 
 	recreate("a: stub\nb: 1\n")
-	s.wantWarning("with a stub", "")
-	s.write("a: stub\nb: 22\n")
-	if advice := s.wantWarning("after an edit of the stub", "(0 added, 1 changed, 0 deleted)"); strings.Contains(advice, "--yes") {
+	if advice := s.wantWarning("with a stub", "(0 added, 0 changed, 0 deleted, 2 kept"); strings.Contains(advice, "--yes") {
 		t.Errorf("the advice skips the confirmation: %s", advice)
 	}
 	recreate("a: 1\nlist: 1\n")
 	s.wantWarning("with a new entry",
-		"replaced after the migration, and newaliases does not update the table (1 added, 0 changed, 0 deleted, 1 kept")
+		"replaced after the migration (1 added, 0 changed, 0 deleted, 2 kept")
 }
 
 // TestTracker_EmptiedFile ensures that the warning about a file without entries names "delete", and ends with its acknowledgement. The saved
@@ -174,7 +172,7 @@ func TestTracker_EmptyStub(t *testing.T) {
 	s.wantWarning("after the file has returned", "")
 }
 
-// TestTracker_Database ensures that a changed database is reported until its table changes.
+// TestTracker_Database ensures that a changed database stays reported when its table changes, because that may be an unrelated put.
 func TestTracker_Database(t *testing.T) {
 	s := newTrackedSite(t)
 	if err := s.tracker.Track(api.AdoptedFile{Table: "t", Path: s.path, Database: "hash:/lists"}); err != nil {
@@ -184,7 +182,7 @@ func TestTracker_Database(t *testing.T) {
 	s.write("\x00larger database")
 	s.wantWarning("after a change of the database", "--repair")
 	s.setTable("d=4")
-	s.wantWarning("after an import", "")
+	s.wantWarning("after a put", "--repair")
 }
 
 // TestTracker_RetriesStore ensures that a repair, which reads the store, learns of an edit that was noticed while writes failed.
@@ -249,7 +247,7 @@ func TestTracker_SettlesKeys(t *testing.T) {
 	s.wantWarning("after the put", "(2 added")
 	s.wantWarning("at the next check", "(2 added")
 	savedFiles, _ := filepath.Glob(s.tracker.store.path(versionPrefix + "*"))
-	if len(savedFiles) != 2 {
+	if len(savedFiles) != 3 { // They are the merge base, the previous version and the entries of the database.
 		t.Errorf("the store has %q", savedFiles)
 	}
 

@@ -1,7 +1,7 @@
 package adoptedfile
 
-// This file stores the merge base and the previous version of a text in the agent's data directory, each under the digest of its entries.
-// The agent has no permission to read a file with passwords, so two processes share the work:
+// This file stores the merge base, the previous version of a text, and its last effective entries in the agent's data directory, each under
+// its digest. The agent has no permission to read a file with passwords, so two processes share the work:
 //
 //  1. "postraft adopt", as root, saves each version as adopted-virtual@DIGEST, and then sends the digests to the agent.
 //  2. The agent renames the merge base to adopted-virtual, where all releases look for it, and deletes the obsolete versions.
@@ -70,15 +70,7 @@ func hasDigest(entries *packed.Table, digest string) bool {
 
 // Save stores the versions that are not nil.
 func (s Store) Save(table string, saved MergeState) error {
-	for _, entries := range slices.Compact([]*packed.Table{saved.Base, saved.PreviousFile}) {
-		if entries == nil {
-			continue
-		}
-		if err := s.SaveVersion(table, entries.All()); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.saveVersions(table, saved.Base, saved.PreviousFile)
 }
 
 // replaceVersions is Save for the agent, and writes nothing if the store has the versions. It deletes only the version that it replaces,
@@ -92,7 +84,9 @@ func (s Store) replaceVersions(previous Original, next MergeState) error {
 	if err := s.Save(previous.Table, next); err != nil {
 		return err
 	}
-	if !hasDigest(next.PreviousFile, previous.TextDigest) && !hasDigest(next.Base, previous.TextDigest) {
+	isStillNeeded := hasDigest(next.PreviousFile, previous.TextDigest) || hasDigest(next.Base, previous.TextDigest) ||
+		previous.TextDigest == previous.LastMerge.Digest
+	if !isStillNeeded {
 		os.Remove(s.path(versionName(previous.Table, previous.TextDigest))) // DeleteObsoleteVersions deletes any leftover.
 	}
 	return nil
@@ -103,25 +97,29 @@ func versionName(table, digest string) string {
 	return versionPrefix + table + "@" + digest
 }
 
-// SaveVersion stores a version of the entries of a table's original file. The file belongs to the agent's user, even if root calls this.
+// SaveVersion stores a version of the entries of a table's original file.
 func (s Store) SaveVersion(table string, entries iter.Seq2[[]byte, []byte]) error {
-	dir, err := os.Stat(string(s))
-	if err != nil {
-		return err
-	}
-	name := versionName(table, packed.DigestOf(entries).String())
-	options := safefile.Options{IfExists: safefile.Overwrite, TempName: name + ".tmp"} // A leftover counts as an obsolete version.
-	if os.Geteuid() == 0 {
-		owner := dir.Sys().(*syscall.Stat_t)
-		options.Owner = &safefile.Owner{UID: int(owner.Uid), GID: int(owner.Gid)}
-	}
-	return safefile.WriteFunc(s.path(name), options, func(file *os.File) error {
+	return s.writeForAgent(versionName(table, packed.DigestOf(entries).String()), func(file *os.File) error {
 		buffered := bufio.NewWriter(file)
 		if err := fsm.WriteChanges(buffered, fsm.Additions(entries)); err != nil {
 			return err
 		}
 		return buffered.Flush()
 	})
+}
+
+// writeForAgent replaces a file of the store. The file belongs to the agent's user, even if root calls this.
+func (s Store) writeForAgent(name string, write func(*os.File) error) error {
+	dir, err := os.Stat(string(s))
+	if err != nil {
+		return err
+	}
+	options := safefile.Options{IfExists: safefile.Overwrite, TempName: name + ".tmp"} // A leftover counts as an obsolete version.
+	if os.Geteuid() == 0 {
+		owner := dir.Sys().(*syscall.Stat_t)
+		options.Owner = &safefile.Owner{UID: int(owner.Uid), GID: int(owner.Gid)}
+	}
+	return safefile.WriteFunc(s.path(name), options, write)
 }
 
 // version returns the entries with the given digest, or nil if the store lacks them.
@@ -177,15 +175,49 @@ func (s Store) recoverBase(o Original, table *fsm.Table, read func(api.AdoptedFi
 	return s.SaveVersion(o.Table, entries.All())
 }
 
-// renameToBase gives a version the usual name of the merge base, if the store has it under its digest.
-func (s Store) renameToBase(table, digest string) error {
-	if !s.hasVersion(table, digest) {
+// renameToBase gives the merge base of a file its usual name, if the store has it under its digest.
+func (s Store) renameToBase(o Original) error {
+	if !s.hasVersion(o.Table, o.Digest) {
 		return nil
 	}
-	return os.Rename(s.path(versionName(table, digest)), s.path(versionPrefix+table))
+	// The previous merge base, which the rename overwrites, may be the only copy of the last effective entries.
+	effectiveDigest := o.LastMerge.Digest
+	if effectiveDigest != o.Digest && !s.hasVersion(o.Table, effectiveDigest) {
+		if effective := s.version(o.Table, effectiveDigest); effective != nil {
+			if err := s.SaveVersion(o.Table, effective.All()); err != nil {
+				return err
+			}
+		}
+	}
+	return os.Rename(s.path(versionName(o.Table, o.Digest)), s.path(versionPrefix+o.Table))
 }
 
-// DeleteObsoleteVersions deletes all versions of a file except the merge base and the previous version.
+// saveVersions stores each of some versions once.
+func (s Store) saveVersions(table string, versions ...*packed.Table) error {
+	isSaved := map[packed.Digest]bool{}
+	for _, entries := range versions {
+		if entries == nil || isSaved[entries.Digest()] {
+			continue
+		}
+		if err := s.SaveVersion(table, entries.All()); err != nil {
+			return err
+		}
+		isSaved[entries.Digest()] = true
+	}
+	return nil
+}
+
+// deleteReplacedVersions deletes the versions that a file needed before a merge, and no longer needs. It leaves all others, because
+// "postraft adopt" may just have saved them.
+func (s Store) deleteReplacedVersions(before, after Original) {
+	for _, digest := range before.versionDigests() {
+		if !slices.Contains(after.versionDigests(), digest) {
+			os.Remove(s.path(versionName(before.Table, digest))) // DeleteObsoleteVersions deletes any leftover.
+		}
+	}
+}
+
+// DeleteObsoleteVersions deletes all versions of a file that no merge needs any more.
 func (s Store) DeleteObsoleteVersions(o Original) error {
 	files, err := os.ReadDir(string(s))
 	if err != nil {
@@ -193,7 +225,7 @@ func (s Store) DeleteObsoleteVersions(o Original) error {
 	}
 	for _, file := range files {
 		digest, isVersion := strings.CutPrefix(file.Name(), versionName(o.Table, ""))
-		if !isVersion || digest == o.Digest || digest == o.TextDigest {
+		if !isVersion || slices.Contains(o.versionDigests(), digest) {
 			continue
 		}
 		if err := fsutil.Remove(s.path(file.Name())); err != nil {

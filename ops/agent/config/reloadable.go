@@ -125,6 +125,7 @@ func (r *Reloadable) ForMigrations() adopted.Settings {
 		Mirrors:   mirrors.Tables(),
 		Aliases:   aliases,
 		Watched:   watched.Tables(),
+		MaxChange: r.WatchMaxChange,
 		Manages:   func(file api.AdoptedFile) bool { return watched.Imports(file) || mirrors.Writes(file) },
 	}
 }

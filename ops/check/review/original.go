@@ -22,7 +22,6 @@ type originalAsker struct {
 	viewer   Viewer
 	instance *mta.Instance
 	remarks  []string
-	search   stale.Search
 }
 
 // withOriginals returns a tracer that prefers the answer of a raft table's original.
@@ -68,7 +67,6 @@ func (a *originalAsker) missOf(query route.Query) stale.Miss {
 		Table:              dict.TrimProxy(query.Table),
 		RaftTable:          a.instance.RaftTable(query.Table),
 		Key:                []byte(query.Key),
-		Search:             &a.search,
 		IsInOriginal:       a.isInOriginal,
 		IsAnsweredByServer: a.instance.IsAnsweredByServer,
 	}

@@ -50,6 +50,11 @@ func Job() Caller {
 	return Caller{kind: job}
 }
 
+// JobNamed is Job for a task whose changes the history attributes to an author.
+func JobNamed(author string) Caller {
+	return Caller{kind: job, user: author}
+}
+
 // Holder returns the caller for a token that the server has verified.
 func Holder(token api.Token) Caller {
 	return Caller{kind: tokenHolder, token: token}

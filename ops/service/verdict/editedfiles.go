@@ -42,7 +42,7 @@ func describeEditedFiles(warnings []api.Warning) api.Incident {
 	relays := strings.Join(incident.Nodes, " and ")
 
 	incident.Summary = fmt.Sprintf("on %s, %d adopted files differ from their tables", relays, len(warnings))
-	incident.Cause = "postmap does not update the tables of " + strings.Join(files, ", ")
+	incident.Cause = "the agent has not merged the edits of " + strings.Join(files, ", ")
 	incident.Action = adviceOnEditedFiles(warnings, relays)
 	return incident
 }
@@ -50,20 +50,13 @@ func describeEditedFiles(warnings []api.Warning) api.Incident {
 // adviceOnEditedFiles returns the steps that end all warnings. The command merges every file, so the steps by hand must precede it.
 func adviceOnEditedFiles(warnings []api.Warning, relays string) string {
 	var steps []string
-	var deployed []string
 	needsCommand := false
 	for _, warning := range warnings {
 		edit := warning.Edit
 		if edit.FirstStep != "" {
 			steps = append(steps, edit.FirstStep)
 		}
-		if edit.NeedsDeployment {
-			deployed = append(deployed, edit.Path)
-		}
 		needsCommand = needsCommand || edit.NeedsCommand
-	}
-	if len(deployed) > 0 {
-		steps = append(steps, api.DeploymentAdvice(deployed...))
 	}
 	if needsCommand {
 		steps = append(steps, fmt.Sprintf(`to review and merge the changes, run "%s" on %s`, warnings[0].Edit.Command, relays))

@@ -19,18 +19,18 @@ func editedFile(relay, path string, impact api.Impact) api.Warning {
 	}
 }
 
-// TestIncidents_EditedFiles ensures that the edited files of a relay are one incident, whose remedy deploys before it merges.
+// TestIncidents_EditedFiles ensures that the edited files of a relay are one incident, whose remedy runs postmap before it merges.
 func TestIncidents_EditedFiles(t *testing.T) {
-	deployed := editedFile("mx1", "/recipients", api.ImpactOutdated)
-	deployed.Edit.NeedsDeployment = true
-	deployed.Edit.NeedsCommand = false
+	unbuilt := editedFile("mx1", "/recipients", api.ImpactOutdated)
+	unbuilt.Edit.FirstStep = "run postmap"
+	unbuilt.Edit.NeedsCommand = false
 	var status api.Status
 	status.Ready = true
 	status.SetWarnings([]api.Warning{
 		editedFile("mx1", "/senders", api.ImpactOutdated),
 		editedFile("mx2", "/transport", api.ImpactOutdated),
 		editedFile("mx1", "/virtual", api.ImpactNewDeferred),
-		deployed,
+		unbuilt,
 	})
 
 	incidents := verdict.Incidents(status)
@@ -38,7 +38,7 @@ func TestIncidents_EditedFiles(t *testing.T) {
 		t.Fatalf("want one incident for each relay: %+v", incidents)
 	}
 	got := incidents[0]
-	want := api.DeploymentAdvice("/recipients") + `; then, to review and merge the changes, run "REPAIR" on mx1; ` +
+	want := `run postmap; then, to review and merge the changes, run "REPAIR" on mx1; ` +
 		"to discard the changes of a file, rename it"
 	if got.Action != want {
 		t.Errorf("the action is %q, want %q", got.Action, want)

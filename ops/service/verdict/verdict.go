@@ -58,9 +58,7 @@ func withReadiness(incidents []api.Incident, status api.Status) []api.Incident {
 func withoutPrematureReload(incidents []api.Incident, status api.Status) []api.Incident {
 	isReload := func(incident api.Incident) bool { return incident.Kind == api.WarnDeferred }
 	stillDefers := slices.ContainsFunc(incidents, func(incident api.Incident) bool {
-		// An edited file defers only the recipients that it adds, and may do so for weeks.
-		defersUnknown := incident.Impact == api.ImpactNewDeferred && incident.Kind != api.WarnAdoptedFile
-		return !isReload(incident) && (incident.Impact == api.ImpactDeferred || defersUnknown)
+		return !isReload(incident) && (incident.Impact == api.ImpactDeferred || incident.Impact == api.ImpactNewDeferred)
 	})
 	if !stillDefers && !slices.ContainsFunc(status.TypedWarnings, mayDeferKnownMail) {
 		return incidents

@@ -94,17 +94,6 @@ func Make(setup mta.Setup, plan *stalerule.Plan, tables Tables) Forecast {
 	return forecast
 }
 
-// RejectsNewDomains reports whether an outside client gets a permanent error for a domain that no table has yet. That is so with
-// reject_unauth_destination, but not with defer_unauth_destination.
-func RejectsNewDomains(setup mta.Setup, plan *stalerule.Plan, tables Tables) bool {
-	p := probe{
-		forecaster: &forecaster{setup: setup, plan: plan, tables: tables, uses: setup.RaftTableUses()},
-		mail:       route.Mail{To: inventedUser + "@" + inventedDomain},
-		domain:     domain{name: inventedDomain},
-	}
-	return p.trace(scenario{}) == rejected
-}
-
 // examine takes the three steps for one message.
 func (f *forecaster) examine(class stalerule.Class, p probe) {
 	current := p.trace(scenario{})

@@ -112,7 +112,6 @@ func Derive(instance Instance) *Plan {
 		NoUTF8:     !isEnabled(p.Config.Master(), "smtputf8_enable"),
 		Delimiters: p.delimiters(),
 	}
-	p.plan.Rule.Aliases = stale.Aliases{Tables: union(p.RaftTablesOf(aliasMaps), p.RaftTablesOf("alias_maps")), Origin: p.origin()}
 
 	for _, search := range p.searches {
 		if len(search.dependsOn) == 0 || search.acceptsEverybody() {

@@ -1,5 +1,7 @@
 package threeway
 
+import "cmp"
+
 // A Merge leaves out our change of a rule that they have changed too. This file shows such a conflict, and keeps it open for the next merge.
 //
 //	base         current (theirs)   wanted (ours)   merged     next base
@@ -54,6 +56,24 @@ func (r *Rules) NextBase(merge Merge) []byte {
 			return r.base.find(id)
 		}
 		return r.wanted.find(id)
+	}))
+}
+
+// WithRulesFrom returns a text in which the rules with some patterns are those of source. A rule that source lacks is removed.
+func WithRulesFrom(typ string, target, source []byte, patterns []string) []byte {
+	isTaken := map[string]bool{}
+	for _, pattern := range patterns {
+		isTaken[pattern] = true
+	}
+	targetText := parse(typ, target)
+	sourceText := parse(typ, source)
+	return join(interleave(targetText, sourceText, func(id ruleID) *rule {
+		inTarget := targetText.find(id)
+		inSource := sourceText.find(id)
+		if isTaken[cmp.Or(inTarget, inSource).pattern] {
+			return inSource
+		}
+		return inTarget
 	}))
 }
 

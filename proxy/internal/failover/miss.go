@@ -48,7 +48,6 @@ func (s *Session) CheckMiss(ctx context.Context, lookup Request, mode nonblock.M
 	if mode == nonblock.NoWait {
 		return nonblock.ErrWouldBlock
 	}
-	miss.Search.End()
 	return err
 }
 
@@ -60,7 +59,6 @@ func (s *Site) outageRule(instance string) *stale.Rule {
 // A missChecker checks the misses of one session, one at a time.
 type missChecker struct {
 	session     *Session
-	search      stale.Search
 	searchStart time.Time // the earliest time at which Postfix may have begun the search that has led to the current miss
 
 	// isAnsweredByServerFunc is the method of that name. Creating the method value for each miss would allocate.
@@ -74,7 +72,6 @@ func (c *missChecker) begin(lookup Request) stale.Miss {
 		Table:              lookup.TableName,
 		RaftTable:          lookup.RaftTable,
 		Key:                lookup.Key,
-		Search:             &c.search,
 		IsAnsweredByServer: c.isAnsweredByServerFunc,
 	}
 }

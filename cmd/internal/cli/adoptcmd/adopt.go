@@ -105,13 +105,16 @@ up mirrors (local files that the agent keeps in sync) where Postfix needs them o
 configurations of Postfix and the agent. If a step fails, it restores both configurations. On a relay without tables to migrate, it
 only connects Postfix to the agent.
 
+You can keep editing a migrated file that only root can write. After postmap, the agent merges the edited keys into the raft table, on
+all relays. To keep a table on this relay alone, specify it with --except.
+
 If another program generates a table, such as a mailing list manager or a hosting control panel, specify it with --watch. Postfix
 then keeps reading the file on this host, and the agent publishes each change for the other relays. If a file seems to be generated,
 --apply asks on a terminal, and otherwise stops until you give --watch, --except or --force. --watch also hands a migrated table back to
 a file that people edit: it first writes the table's changes into that file.
 
 Repeating --apply repairs the relay: it restores the settings that a configuration management tool has overwritten in main.cf,
-master.cf or postraft.cf. If an original table file was edited, it applies only that edit to the raft table. --lines template prints
+master.cf or postraft.cf. It also merges the edits of original files that the agent has left out. --lines template prints
 the settings that the tool's templates need.
 
 --leave reverts the migration. It writes the current entries and their notes into the original files, and keeps their previous content

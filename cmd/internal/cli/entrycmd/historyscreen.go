@@ -126,7 +126,7 @@ func (c *historyCommand) changesGrid(changes [][]fsm.TableRecord, now time.Time)
 		for _, part := range splitRecords(change, keyOf) {
 			first := part[0]
 			for _, what := range describeRecords(part, now) {
-				g.Add(first.Index, screen.FormatWhen(first.Time, now), describeAuthor(first.Origin), first.Table, what+describeWay(first.Way))
+				g.Add(first.Index, screen.FormatWhen(first.Time, now), describeAuthor(first.Origin), first.Table, what+describeWay(first.Origin))
 			}
 		}
 	}
@@ -141,11 +141,17 @@ func describeAuthor(origin fsm.Origin) string {
 	if origin.Node == "" {
 		return screen.TextOrDash(origin.Author())
 	}
+	if _, isEdit := origin.EditedFile(); isEdit {
+		return "on " + origin.Node
+	}
 	return cmp.Or(origin.Author(), "on "+origin.Node)
 }
 
 // describeWay returns the end of a row for a change that was not simply made with a command, the API or the console.
-func describeWay(way fsm.Way) string {
+func describeWay(origin fsm.Origin) string {
+	if path, isEdit := origin.EditedFile(); isEdit {
+		return " (edit of " + path + ")"
+	}
 	return map[fsm.Way]string{
 		fsm.WayApply:      " (apply)",
 		fsm.WayExpiry:     " (expired or evicted)",
@@ -155,7 +161,7 @@ func describeWay(way fsm.Way) string {
 		fsm.WayServer:     " (sync from the source)",
 		fsm.WayUndo:       " (undo)",
 		fsm.WayWatchFile:  " (watched file)",
-	}[way]
+	}[origin.Way]
 }
 
 // describeRecords returns the rows for what one change has done to one table.

@@ -45,7 +45,7 @@ type Steps struct {
 	Notes      []string `json:"notes"`
 	Advice     []string `json:"-"` // those of the Notes on which the operator should act
 
-	Reasons   []string `json:"reasons,omitempty"`    // explain the changes of main.cf that replace no table
+	Reasons   []string `json:"reasons,omitempty"`    // see plan.Wanted
 	Warnings  []string `json:"warnings,omitempty"`   // what the operator should know before the change
 	Template  []string `json:"template,omitempty"`   // the new lines for the templates of a tool that manages the files
 	ListFiles []string `json:"list_files,omitempty"` // describes the plain list files, which stay local

@@ -19,6 +19,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/tablefile"
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/verify"
@@ -143,6 +144,10 @@ func (e *Export) replaceFiles(ctx context.Context, t *plan.Table, configDir stri
 	databaseSuffix := dict.DatabaseSuffix(databaseType)
 	if err := e.backUpFiles(t, databaseSuffix); err != nil {
 		return err
+	}
+	// A revert is the way out of an emergency, so it continues if the agent's disk fails.
+	if err := adoptedfile.Store(e.revert.Observed.AgentDataDir()).AnnounceOwnWrite(t.RaftTable); err != nil {
+		t.AddNote(fmt.Sprintf("the agent may merge the written file as an edit, and so make its temporary entries permanent: %v", err))
 	}
 	return e.writeFiles(ctx, t, databaseSuffix, configDir)
 }

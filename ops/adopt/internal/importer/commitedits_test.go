@@ -234,8 +234,7 @@ func TestFindOriginalEdits_Verbose(t *testing.T) {
 	adopttest.WantLines(t, "the merge", r.merges[0].KeyLines, `"new23", "new24"`)
 }
 
-// TestCommit_DeployedTable ensures that only a repair merges an edit into a table that apply deploys, and that deploying the edit ends the
-// warning.
+// TestCommit_DeployedTable ensures that a table which apply deploys gets an edit like any other.
 func TestCommit_DeployedTable(t *testing.T) {
 	t.Parallel()
 	r := newEditedRelay(t)
@@ -247,15 +246,8 @@ func TestCommit_DeployedTable(t *testing.T) {
 		adopttest.Must(t, err)
 	}
 	deploy("ann 1\n", "10.1.0.0/16 OK\n")
-	for range 2 {
-		r.run(plan.Options{}, `(added: "kim"); copy the edited lines`, `(added: "10.2.0.0/16"); copy the edited lines`)
-		r.wantTable("t", "ann=1")
-	}
-
-	deploy("ann 2\n", "10.1.0.0/16 OK\n10.2.0.0/16 OK\n")
-	r.run(plan.Options{}, `(added: "kim")`)
-	r.run(plan.Options{Repair: true}, "1 added", `"kim"`, "into the deployed directory too")
-	r.wantTable("t", "ann=2 kim=1")
+	r.run(plan.Options{}, "1 added", `"kim"`, "1 added", `"10.2.0.0/16"`)
+	r.wantTable("t", "ann=1 kim=1")
 }
 
 // TestCommit_TableWatchedElsewhere ensures that no run merges an edit which the file of another relay would revert, or forgets that edit.

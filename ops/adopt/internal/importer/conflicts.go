@@ -72,8 +72,6 @@ func conflictAdvice(e fileEdit, decision adoptedfile.Decision) string {
 	switch {
 	case e.otherWatchers != "":
 		advice = "if the text is right, copy its lines into the watched file"
-	case e.isDeployed:
-		advice = "if the text is right, copy its lines into the deployed directory"
 	case dict.IsPattern(e.facts.TableType) && e.facts.TableType != dict.TypeCIDR:
 		advice = "if the text is right, export the table, correct those rules, and import it"
 	default:

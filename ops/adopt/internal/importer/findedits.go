@@ -9,9 +9,8 @@ package importer
 //	conflicts, in a repair  a line and warnings    once the operator has agreed
 //	a text without entries  a warning              never
 //
-// A table that "postraft apply" deploys belongs to its directory, and the next apply would refuse to revert a merge. So without --repair,
-// its edits get only a warning. A table that another relay imports from a watched file belongs to that file, which would revert a merge
-// within seconds. So not even a repair merges its edits.
+// The agent merges most edits by itself, so these are the ones that it has left, or has not reached yet. A table that another relay imports
+// from a watched file belongs to that file, which would revert a merge within seconds. So not even a repair merges its edits.
 //
 // A skipped key gets no line, because a playbook would then report a change at every run. adopt runs as root, so it can also read the files
 // that the agent cannot; hiddenfile.go and unknownversion.go have what is special about those.
@@ -102,13 +101,12 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 		hasLocalAliases: original.Type == dict.TypeAliases || p.HasLocalAliasesIn(original.Table),
 		allowsCommands:  p.IsNamedByOnly(original.Table),
 		isHidden:        isHiddenFromAgent(p, original),
-		isDeployed:      table.Base() != nil,
 		otherWatchers:   p.DescribeOtherWatchers(original.Table),
 	}
 	edit.facts.Table = table.Permanent()
 	edit.facts.TableType = table.Type
 	// With --watch, the operator asks to publish the text. No mail can be lost by a dormant edit that only adds entries.
-	isPublished := slices.Contains(p.NewlyWatchedTables, original.Table) && !edit.isDeployed
+	isPublished := slices.Contains(p.NewlyWatchedTables, original.Table)
 	edit.facts.IsRepair = p.Options.Repair || (isPublished && dormantEditsOnlyAdd(edit.facts))
 	o.planMerge(ctx, p, edit)
 	return nil
@@ -141,11 +139,7 @@ func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, edit fileEd
 			file.Path, edit.otherWatchers, o.summarizeKeys(edit))
 		return
 	}
-	if edit.isDeployed && !edit.changes().IsEmpty() {
-		o.planDeployedEdit(edit)
-		return
-	}
-	needsImport := edit.changesTable() && !edit.isDeployed && !isWatchedElsewhere // A table keeps the comments of its owner.
+	needsImport := edit.changesTable() && !isWatchedElsewhere // A table keeps the comments of its owner.
 	discardsValues := edit.facts.IsRepair && len(decision.Conflicts) > 0
 	if needsImport || discardsValues {
 		o.addEdit(edit)
@@ -157,19 +151,6 @@ func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, edit fileEd
 		return
 	}
 	o.pendingRecords = append(o.pendingRecords, fileRecord{file: file, saved: decision.StateAfterMerge})
-}
-
-// planDeployedEdit asks the operator to copy an edit into the directory from which its table is deployed. Only a repair merges the edit.
-func (o *OriginalEdits) planDeployedEdit(edit fileEdit) {
-	file := edit.original
-	if edit.facts.IsRepair {
-		o.addEdit(edit)
-		o.warnf("postraft apply deploys the raft table %s, and refuses to revert a merge; copy the edited lines of %s into the deployed "+
-			"directory too", file.Table, file.Path)
-		return
-	}
-	o.warnf("the edit of %s is NOT merged, because postraft apply deploys the raft table %s (%s); copy the edited lines into the deployed "+
-		"directory, and apply that; to discard the edit, rename the file", file.Path, file.Table, o.summarizeKeys(edit))
 }
 
 // summarizeKeys returns the keys that an edit adds, changes and deletes, on one line.
@@ -203,11 +184,10 @@ func (o *OriginalEdits) planEmptiedFile(edit fileEdit, keptKeys []string) {
 
 // dormantEditsOnlyAdd reports whether a text has dormant edits, and the table lacks all of their keys.
 func dormantEditsOnlyAdd(facts adoptedfile.Facts) bool {
-	dormantEdits := adoptedfile.Decide(facts).DormantEdits
-	return len(dormantEdits) > 0 && !slices.ContainsFunc(dormantEdits, func(key string) bool {
-		_, isInTable := facts.Table.Get([]byte(key))
-		return isInTable
-	})
+	withoutRepair := adoptedfile.Decide(facts)
+	facts.IsRepair = true
+	changes := adoptedfile.Compare(facts.TableType, withoutRepair.Entries, adoptedfile.Decide(facts).Entries)
+	return len(changes.Added) > 0 && len(changes.Added) == len(withoutRepair.DormantEdits)
 }
 
 func (o *OriginalEdits) warnf(format string, args ...any) {

@@ -15,8 +15,8 @@ import (
 
 // Postfix no longer reads an original after a migration, but people and tools keep editing it. This file keeps such edits from being lost:
 //
-//   - RecordFiles, in record.go, tells the agent which files were imported, so that it warns when one of them changes.
-//   - FindOriginalEdits and Commit carry the edits over in a repeated migration.
+//   - RecordFiles, in record.go, tells the agent which files were imported, so that it merges their edits.
+//   - FindOriginalEdits and Commit carry over, in a repeated migration, the edits that the agent has not merged.
 //
 // An edit is either a change of the entries in a table file (fileedits.go), or a new password or query in the file of an SQL or LDAP
 // table, of which the agent has a .cf copy (cfcopyupdates.go).

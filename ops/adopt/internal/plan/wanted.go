@@ -33,7 +33,7 @@ type Wanted struct {
 
 	AddsDeferLookup bool // a list of restrictions gains the defer lookup
 
-	Reasons  []string // explain the changes of main.cf that replace no table
+	Reasons  []string // explain the changes of main.cf that replace no table, and what becomes of later edits
 	Notes    []string
 	Advice   []string // those of the Notes on which the operator should act
 	Warnings []string

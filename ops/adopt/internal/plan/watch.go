@@ -124,11 +124,14 @@ func (p *Plan) AddWatches(ctx context.Context, postfix postcmd.Postfix, wanted *
 		}
 		p.addWatch(wanted, t, file)
 	}
+	var unwatched []*Table
 	for _, t := range p.Applicable() {
 		if t.HasOriginalFile() && !p.willWatch(wanted, t.RaftTable) {
 			p.adviseOnWriter(wanted, t)
+			unwatched = append(unwatched, t)
 		}
 	}
+	p.explainLaterEdits(wanted, unwatched)
 	return nil
 }
 
