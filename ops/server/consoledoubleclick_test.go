@@ -2,12 +2,14 @@ package server
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"regexp"
 	"strings"
 	"testing"
 
+	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
 )
@@ -76,6 +78,12 @@ func TestConsole_AbandonedForm(t *testing.T) {
 		t.Fatalf("the first request has got the reply %s", reply.Status)
 	}
 	disk.release()
+	testkit.Eventually(t, "the abandoned request has created the token", func() error {
+		if _, tokens, _ := r.do("GET", "/v1/tokens", ""); !strings.Contains(tokens, `"ada"`) {
+			return errors.New("the tokens are " + tokens)
+		}
+		return nil
+	})
 
 	fields := append(id, "name", "ada")
 	ada := *r
