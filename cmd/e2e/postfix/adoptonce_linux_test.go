@@ -45,4 +45,17 @@ func TestAdopt_SaysEachThingOnce(t *testing.T) {
 	// A template has put the original table back.
 	r.shell("postconf -c " + r.Config() + " 'virtual_alias_maps = lmdb:$config_directory/virtual'")
 	wantCount(t, r.adoptOnTerminal("yes"), "Update the configuration of this relay now?", 1)
+
+	// The file and the table have changed the same key.
+	r.agent.Must("", "put", "virtual", "info@alias.test", "table@relay.test")
+	r.write(r.path("virtual"), "info@alias.test file@relay.test\n")
+	r.postmapVirtual()
+	r.awaitStatus("in conflict")
+	plan, _, isAsked := strings.Cut(r.adoptOnTerminal("yes", "--repair"), "Merge these edits")
+	if !isAsked {
+		t.Errorf("the repair asks no question:\n%s", plan)
+	}
+	wantCount(t, plan, "info@alias.test", 1)
+	wantCount(t, plan, "conflict", 1)
+	wantAll(t, plan, `"file@relay.test"`, `"table@relay.test"`, "discarded")
 }

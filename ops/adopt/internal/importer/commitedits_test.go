@@ -155,7 +155,7 @@ func TestCommit_ConflictSincePlan(t *testing.T) {
 
 		r.wantTable("t", "ann=3")
 		adopttest.WantLines(t, "the notices", r.notices, "has just come into conflict")
-		r.run(plan.Options{}, `NOT carried over: "ann"`, `"ann" is`)
+		r.run(plan.Options{}, "are NOT carried over", `"ann" is`)
 	}
 }
 
@@ -179,6 +179,28 @@ func TestFindOriginalEdits_ConflictValues(t *testing.T) {
 	adopttest.WantEqual(t, "mentions of the file's value", strings.Count(printed, "of-file"), 1)
 }
 
+// TestFindOriginalEdits_ManyConflicts ensures that a plan names each key of a conflict once, also beyond those whose values it shows.
+func TestFindOriginalEdits_ManyConflicts(t *testing.T) {
+	t.Parallel()
+	var keys []string
+	for i := range maxDetailedConflicts + 2 {
+		keys = append(keys, fmt.Sprint("key", i))
+	}
+	r := newEditedRelay(t)
+	r.addTable("t", dict.TypeHash, strings.Join(keys, " old\n")+" old\n", strings.Join(keys, " of-file\n")+" of-file\n")
+	for _, key := range keys {
+		r.put("t", key, "of-table")
+	}
+
+	for _, options := range []plan.Options{{}, {Repair: true}} {
+		edits := r.find(options)
+		printed := strings.Join(slices.Concat(edits.Descriptions, edits.Warnings), "\n")
+		for _, key := range keys {
+			adopttest.WantEqual(t, "mentions of "+key, strings.Count(printed, `"`+key+`"`), 1)
+		}
+	}
+}
+
 // TestDescribeChange ensures that a change names its token or its user.
 func TestDescribeChange(t *testing.T) {
 	change := fsm.TableRecord{Record: &fsm.Record{Index: 57, Origin: fsm.Origin{Node: "mx1", Token: "desk"}}}
@@ -198,11 +220,11 @@ func TestCommit_RulesInConflict(t *testing.T) {
 	}
 	deploy()
 
-	const keys, values = `NOT carried over: "/a/"`, `but "TABLE" in the raft table t, whose last changes were made on n1 at `
-	r.run(plan.Options{}, "1 added, 0 changed, 0 deleted", `added: "/new/"`, keys, values)
+	const open, values = "are NOT carried over", `but "TABLE" in the raft table t, whose last changes were made on n1 at `
+	r.run(plan.Options{}, "1 added, 0 changed, 0 deleted", `added: "/new/"`, open, values)
 	deploy() // This deletes the merged rule again.
-	r.run(plan.Options{}, keys, `"/a/" is "FILE" in `)
-	r.run(plan.Options{Repair: true}, "0 added, 0 changed, 0 deleted", `is discarded: "/a/"`, keys, values)
+	r.run(plan.Options{}, open, `"/a/" is "FILE" in `)
+	r.run(plan.Options{Repair: true}, "0 added, 0 changed, 0 deleted", "are discarded", values)
 	r.run(plan.Options{Repair: true})
 }
 

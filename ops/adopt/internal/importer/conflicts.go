@@ -38,11 +38,12 @@ const (
 // unknownAuthor ends the warning about a conflict if the history has nothing on it.
 const unknownAuthor = "and this node's history does not say who has changed it"
 
-// warnOfConflicts adds one warning that lists the conflicts of an edit, and then one for each conflict, with both values.
+// warnOfConflicts adds one warning that says what becomes of the conflicts of an edit, and then one for each conflict, with both values.
+// No other part of a plan names these keys.
 func (o *OriginalEdits) warnOfConflicts(ctx context.Context, p *plan.Plan, e fileEdit, decision adoptedfile.Decision) {
 	file := e.original
-	o.warnf("%s is in conflict with the raft table %s, which has a change of its own, so these keys are NOT carried over: %s; %s",
-		file.Path, file.Table, o.listKeys(decision.Conflicts), conflictAdvice(e, decision))
+	o.warnf("%s is in conflict with the raft table %s, which has a change of its own, so the following edits are %s; %s",
+		file.Path, file.Table, conflictOutcome(e), conflictAdvice(e, decision))
 
 	conflicts := decision.ConflictValues(e.facts)
 	if !o.isVerbose && len(conflicts) > maxDetailedConflicts {
@@ -59,11 +60,26 @@ func (o *OriginalEdits) warnOfConflicts(ctx context.Context, p *plan.Plan, e fil
 			return strconv.Quote(*value)
 		}
 	}
+	otherKeys := slices.Clone(decision.Conflicts)
 	for _, conflict := range conflicts {
+		otherKeys = slices.DeleteFunc(otherKeys, func(key string) bool { return key == conflict.Key })
 		author := describeAuthor(ctx, o.agent, e, conflict.Key)
 		o.warnf("%q is %s in %s, but %s in the raft table %s, %s",
 			conflict.Key, describeValue(conflict.InText), file.Path, describeValue(conflict.InTable), file.Table, author)
 	}
+	if len(otherKeys) > 0 {
+		o.warnf("the same applies to %s; --verbose shows their values", o.listKeys(otherKeys))
+	}
+}
+
+// conflictOutcome says what a run does with the conflicts of an edit. A repair discards them, unless another relay watches the table and
+// the file has further edits, because the repair then leaves the whole file alone.
+func conflictOutcome(e fileEdit) string {
+	isLeftAlone := e.otherWatchers != "" && !e.changes().IsEmpty()
+	if e.facts.IsRepair && !isLeftAlone {
+		return "discarded"
+	}
+	return "NOT carried over"
 }
 
 // conflictAdvice says how the operator can resolve the conflicts of an edit. That depends on where the raft table is maintained.

@@ -46,7 +46,7 @@ func TestFindOriginalEdits(t *testing.T) {
 		"--keep":              {record: usesTable, text: "bob 2\n", options: plan.Options{Keep: true}, want: []string{"--keep does not carry"}},
 		"of another instance": {text: "bob 2\n"},
 		"--repair": {text: "ann 2\n", options: plan.Options{Repair: true}, want: []string{
-			"0 added, 0 changed, 0 deleted", `is discarded: "ann"`, "is unknown", `NOT carried over: "ann"`, `"ann" is (hidden)`,
+			"0 added, 0 changed, 0 deleted", "is unknown", "are discarded", `"ann" is (hidden)`,
 		}},
 	} {
 		file := api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "v"), Type: dict.TypeHash}

@@ -155,14 +155,14 @@ func TestCommit_Conflict(t *testing.T) {
 	fill(t, h.agent, "t", "ann", "1", "payroll", "2")
 	h.postfix.Write("t", "ann 1\n")
 	const (
-		keys   = `NOT carried over: "payroll"`
+		open   = "are NOT carried over"
 		values = `but "2" in the raft table t, changed on n1 at `
 	)
 	for range 2 {
-		h.adopt(plan.Options{}, "ann=1 payroll=2", keys, values)
+		h.adopt(plan.Options{}, "ann=1 payroll=2", open, values)
 		adopttest.WantEqual(t, "the agent is to keep warning", h.original.IsPartlyMerged, true)
 	}
-	h.adopt(plan.Options{Repair: true}, "ann=1 payroll=2", "0 added, 0 changed, 0 deleted", `is discarded: "payroll"`, keys, values)
+	h.adopt(plan.Options{Repair: true}, "ann=1 payroll=2", "0 added, 0 changed, 0 deleted", "are discarded", values)
 	adopttest.WantEqual(t, "the agent is to keep warning", h.original.IsPartlyMerged, false)
 	h.adopt(plan.Options{}, "ann=1 payroll=2")
 }
