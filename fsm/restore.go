@@ -21,6 +21,9 @@ type Snapshot struct {
 	// Sources names the source of each table that had one, such as "mysql:/etc/postraft/virtual.cf". Only snapshot files record that.
 	Sources map[string]string
 
+	// UsedBy is SiteFacts.UsedBy. Only snapshot files record that.
+	UsedBy map[string][]string
+
 	sessions map[ID]session
 	stages   map[ID]*stage
 	history  history.Decoded // empty unless it was asked for
@@ -97,7 +100,9 @@ func readSnapshot(r io.Reader, wantHistory func(index uint64) bool) (*Snapshot, 
 		if wantHistory(head.Index) {
 			s.history = history.Decode(appendix, head.Index)
 		} else {
-			s.Sources = readSources(appendix)
+			facts := readSiteFacts(appendix)
+			s.Sources = facts.Sources
+			s.UsedBy = facts.UsedBy
 		}
 	})
 	if err != nil {
@@ -129,13 +134,13 @@ func readSnapshot(r io.Reader, wantHistory func(index uint64) bool) (*Snapshot, 
 	return s, nil
 }
 
-// readSources returns the sources in a fileAppendix, or nil if the appendix is empty or a history. The frame's checksum detects damage.
-func readSources(appendix io.Reader) map[string]string {
-	var decoded fileAppendix
-	if err := json.NewDecoder(appendix).Decode(&decoded); err != nil {
-		return nil
+// readSiteFacts returns the facts in an appendix, or none if the appendix is empty or a history. The frame's checksum detects damage.
+func readSiteFacts(appendix io.Reader) SiteFacts {
+	var facts SiteFacts
+	if err := json.NewDecoder(appendix).Decode(&facts); err != nil {
+		return SiteFacts{}
 	}
-	return decoded.Sources
+	return facts
 }
 
 func readStage(in *snapshot.Reader, head stageHead) (*stage, error) {

@@ -82,17 +82,21 @@ func addStage(body *snapshot.Body, id ID, s *stage) stageHead {
 // WriteSnapshot writes the tables of s to out. It needs little memory, whatever the size of the tables. Index and Term
 // of header are ignored: those of s are written. After an error, which may be ErrCorruptMemory, the caller must discard the output.
 func WriteSnapshot(out io.Writer, s *State, header SnapshotHeader) error {
-	return WriteSnapshotWithSources(out, s, header, nil)
+	return WriteSnapshotFile(out, s, header, SiteFacts{})
 }
 
-// A fileAppendix follows the head of a snapshot file, where raft's own snapshots have the history. It is separate because a reader refuses
-// an unknown field in the head.
-type fileAppendix struct {
+// SiteFacts are what a snapshot file records about its tables besides the replicated state. They follow the head, where raft's own
+// snapshots have the history, because a reader refuses an unknown field in the head. The names of the fields are those in the file.
+type SiteFacts struct {
+	// Sources names the source of each table that had one, such as "mysql:/etc/postraft/virtual.cf".
 	Sources map[string]string
+
+	// UsedBy has the Postfix parameters and restrictions that were known to use each table, such as smtp_sasl_password_maps.
+	UsedBy map[string][]string `json:",omitempty"`
 }
 
-// WriteSnapshotWithSources is like WriteSnapshot, and also records Snapshot.Sources.
-func WriteSnapshotWithSources(out io.Writer, s *State, header SnapshotHeader, sources map[string]string) error {
+// WriteSnapshotFile is like WriteSnapshot, and also records facts.
+func WriteSnapshotFile(out io.Writer, s *State, header SnapshotHeader, facts SiteFacts) error {
 	header.Index = s.Index
 	header.Term = s.Term
 	head := snapshotHead{SnapshotHeader: header}
@@ -101,8 +105,8 @@ func WriteSnapshotWithSources(out io.Writer, s *State, header SnapshotHeader, so
 		head.Tables = append(head.Tables, body.AddTable(name, t))
 	}
 	var appendix snapshot.Appendix
-	if len(sources) > 0 {
-		appendix = func(emit func([]byte)) { emit(wire.JSON(fileAppendix{Sources: sources})) }
+	if len(facts.Sources) > 0 || len(facts.UsedBy) > 0 {
+		appendix = func(emit func([]byte)) { emit(wire.JSON(facts)) }
 	}
 	return snapshot.Write(out, head, appendix, &body)
 }

@@ -50,7 +50,13 @@ func (a *agent) open(ctx context.Context) error {
 		return err
 	}
 	a.board = board.Open(a.node.Node, filepath.Join(a.fixed.Node.DataDir, board.FileName), a.log)
-	a.relays = site.New(site.Config{Node: a.node.Node, Board: a.board, Postfix: &a.postfix, Mirrors: a.mirroredTables})
+	a.relays = site.New(site.Config{
+		Node:          a.node.Node,
+		Board:         a.board,
+		Postfix:       &a.postfix,
+		Mirrors:       a.mirroredTables,
+		ImportedFiles: func() []site.ImportedFile { return a.reloadable().ImportedFiles() },
+	})
 	a.features.attachNode()
 
 	a.proxy = a.newProxy()

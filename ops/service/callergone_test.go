@@ -19,6 +19,8 @@ type withoutSources struct{ service.Sources }
 
 func (withoutSources) Problems() api.Problems { return nil }
 
+func (withoutSources) Registered() map[string]string { return nil }
+
 func (withoutSources) SourceOf(string) (api.SourceState, bool) {
 	return api.SourceState{}, false
 }

@@ -10,6 +10,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
 )
@@ -123,13 +124,21 @@ func countTables(names []string) string {
 	return fmt.Sprintf("%d tables (%s)", len(names), list)
 }
 
-// SaveSnapshot writes a snapshot of all tables to w, with the names of their sources.
-func (s *Service) SaveSnapshot(_ context.Context, w io.Writer) error {
+// SaveSnapshot writes a snapshot of all tables to w, with the names of their sources and of the parameters that use them. An export
+// of the file needs those parameters to recognize a table of passwords.
+func (s *Service) SaveSnapshot(ctx context.Context, w io.Writer) error {
 	state, err := s.node.State()
 	if err != nil {
 		return fmt.Errorf("save snapshot: %w", err)
 	}
-	return fsm.WriteSnapshotWithSources(w, state, s.node.SnapshotHeader(), s.config.Sources.Registered())
+	facts := fsm.SiteFacts{Sources: s.config.Sources.Registered(), UsedBy: map[string][]string{}}
+	usage := s.config.Relays.Usage(ctx)
+	for table := range state.Each() {
+		if users := catalog.Users(usage.Uses(table)); len(users) > 0 {
+			facts.UsedBy[table] = users
+		}
+	}
+	return fsm.WriteSnapshotFile(w, state, s.node.SnapshotHeader(), facts)
 }
 
 // SaveSnapshot writes a snapshot of all tables to w.

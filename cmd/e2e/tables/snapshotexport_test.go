@@ -95,7 +95,7 @@ func TestSnapshotExport_LeftOut(t *testing.T) {
 	kit.Must(t, err)
 	var withSource bytes.Buffer
 	sources := map[string]string{"virtual": "mysql:/etc/postraft/virtual.cf"}
-	kit.Must(t, fsm.WriteSnapshotWithSources(&withSource, snapshot.State, snapshot.SnapshotHeader, sources))
+	kit.Must(t, fsm.WriteSnapshotFile(&withSource, snapshot.State, snapshot.SnapshotHeader, fsm.SiteFacts{Sources: sources}))
 	clitest.WriteFile(t, backup, withSource.Bytes())
 
 	n.Fails(cli.ExitData, []string{"never exported"}, "snapshot", "export", backup, dict.TokenTable)

@@ -2,6 +2,7 @@ package config
 
 import (
 	"log/slog"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -9,6 +10,8 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/mirror"
+	"postraft/ops/postfix/dbfile"
+	"postraft/ops/relays/site"
 	"postraft/ops/source/database"
 	"postraft/ops/source/sourcesync"
 	"postraft/ops/watchedfiles"
@@ -100,6 +103,29 @@ func (r *Reloadable) ForWatchedFiles() watchedfiles.Settings {
 		MaxChange:     r.WatchMaxChange,
 		PostfixConfig: r.PostfixConfig,
 	}
+}
+
+// ImportedFiles returns the watched files, and the .cf files of the SQL and LDAP sources, under the paths that main.cf would have.
+func (r *Reloadable) ImportedFiles() []site.ImportedFile {
+	var files []site.ImportedFile
+	for _, watched := range r.WatchFiles {
+		path := watched.Path
+		if name, isIndexed := dbfile.ParseName(path); isIndexed {
+			path = name.Map
+		}
+		files = append(files, site.ImportedFile{Table: watched.Table, Path: path})
+	}
+	for _, synced := range r.Sources {
+		if !synced.Source.IsServer() {
+			continue
+		}
+		_, path, _ := strings.Cut(synced.Source.String(), ":")
+		if duplicate, isDerived := synced.Source.Duplicate(); isDerived {
+			path = duplicate.Original.Map
+		}
+		files = append(files, site.ImportedFile{Table: synced.Table, Path: path})
+	}
+	return files
 }
 
 // ForDatabases returns the settings of the sources and the fallback copies.

@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/source"
 )
 
 // loaded parses a command line and loads the rest from an environment and the text of a file.
@@ -220,5 +221,18 @@ func TestExamples_Parse(t *testing.T) {
 		if lines == 0 {
 			t.Errorf("%s holds no lines", name)
 		}
+	}
+}
+
+// TestSettings_ImportedFiles ensures that each file that fills a raft table is listed under the path that main.cf has for it.
+func TestSettings_ImportedFiles(t *testing.T) {
+	s, _, err := loaded(t, "watch_file = text=/etc/postfix/a, indexed=hash:/etc/postfix/b\n"+
+		"source = own=mysql:/etc/postfix/c.cf, derived=ldap:/etc/postfix/d.cf"+source.CopySuffix+", program=command:/usr/bin/e\n", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "[{text /etc/postfix/a} {indexed /etc/postfix/b} {own /etc/postfix/c.cf} {derived /etc/postfix/d.cf}]"
+	if got := fmt.Sprint(s.reloadable.ImportedFiles()); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

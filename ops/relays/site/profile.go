@@ -22,6 +22,8 @@ type hostProfile struct {
 	Instances []instanceProfile `json:"instances"`
 	HasMore   bool              `json:"has_more,omitempty"` // the host has instances that do not use postraft
 	Failure   string            `json:"failure,omitempty"`  // why the present files of an instance cannot be used
+
+	PasswordUses []passwordUse `json:"password_uses,omitempty"` // also those of the instances that do not use postraft
 }
 
 type instanceProfile struct {
@@ -45,6 +47,21 @@ func describeHost(setups []mta.Setup, hasMore bool, failure error) hostProfile {
 		})
 	}
 	return host
+}
+
+// A hostState is what the posted profile of this host is built from.
+type hostState struct {
+	inUse    []mta.Setup
+	hasMore  bool // see hostProfile.HasMore
+	imported []ImportedFile
+	readers  []mta.Setup // the instances that may read an imported file, including those of inUse
+}
+
+func (h hostState) equal(other hostState) bool {
+	return h.hasMore == other.hasMore &&
+		slices.Equal(h.imported, other.imported) &&
+		slices.EqualFunc(h.inUse, other.inUse, hasSameProfile) &&
+		slices.EqualFunc(h.readers, other.readers, hasSameProfile)
 }
 
 // hasSameProfile reports whether an instance is unchanged. Its Config is replaced whenever a file of its snapshot changes.

@@ -47,12 +47,13 @@ func TestProfile_HasNoSecrets(t *testing.T) {
 			"mailbox_command = /usr/bin/deliver --key "+secret+"\n"+
 			"smtpd_client_restrictions = reject_rbl_client "+secret+".zen.example\n"+
 			"postscreen_dnsbl_sites = "+secret+".zen.example\n",
-		"out unix - - n - - smtp -o smtp_sasl_password_maps=static:user:"+secret+"\n"+
+		"union unix - - n - - smtp -o { smtp_sasl_password_maps = unionmap:{static:user:a, static:user:a"+secret+", proxy:raft:logins} }\n"+
+			"out unix - - n - - smtp -o smtp_sasl_password_maps=static:user:"+secret+"\n"+
 			"hook unix - n n - - pipe user=nobody argv=/usr/bin/hook --token "+secret+"\n")
 	if position := strings.Index(string(posted), secret); position >= 0 {
 		t.Errorf("the profile has a secret after %s", posted[max(0, position-200):position])
 	}
-	if !strings.Contains(string(posted), "proxy:raft:virtual") {
+	if !strings.Contains(string(posted), "proxy:raft:virtual") || !strings.Contains(string(posted), "proxy:raft:logins") {
 		t.Errorf("the profile lacks the tables: %s", posted)
 	}
 }

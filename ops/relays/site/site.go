@@ -34,6 +34,9 @@ type Config struct {
 
 	// Mirrors returns the raft table of each mirror on this host, by its type:path.
 	Mirrors func() map[string]string
+
+	// ImportedFiles returns the files on this host from which raft tables get their entries. Nil means that there are none.
+	ImportedFiles func() []ImportedFile
 }
 
 // A Site is what one node knows about the relays. It is safe for concurrent use.
@@ -41,8 +44,7 @@ type Site struct {
 	config Config
 
 	mu       sync.Mutex // guards the fields below
-	posted   []mta.Setup
-	hadMore  bool                   // see hostProfile.HasMore
+	posted   hostState
 	isPosted bool                   // the board has the profile of posted, without a failure
 	decoded  map[string]decodedHost // by server id
 	view     *View
@@ -56,6 +58,9 @@ func New(config Config) *Site {
 	}
 	if config.Mirrors == nil {
 		config.Mirrors = func() map[string]string { return nil }
+	}
+	if config.ImportedFiles == nil {
+		config.ImportedFiles = func() []ImportedFile { return nil }
 	}
 	return &Site{config: config, decoded: map[string]decodedHost{}}
 }
@@ -73,20 +78,40 @@ func (s *Site) publish(ctx context.Context) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	instances, hasMore, err := s.config.Postfix.LastGood(ctx, mta.InUse, s.config.Mirrors())
-	defer closeAll(instances)
+	state, err := s.readHostState(ctx)
 	if ctx.Err() != nil {
 		return
 	}
-
-	setups := setupsOf(instances)
-	if err == nil && s.isPosted && s.hadMore == hasMore && slices.EqualFunc(setups, s.posted, hasSameProfile) {
+	if err == nil && s.isPosted && state.equal(s.posted) {
 		return
 	}
-	s.posted = setups
-	s.hadMore = hasMore
+	s.posted = state
 	s.isPosted = err == nil
-	board.Post(s.config.Board, subject, describeHost(setups, hasMore, err)) // These types always encode.
+
+	profile := describeHost(state.inUse, state.hasMore, err)
+	profile.PasswordUses = findPasswordUses(state.readers, state.imported)
+	board.Post(s.config.Board, subject, profile) // These types always encode.
+}
+
+// readHostState returns the last good configurations of this host. The error says why the present files of an instance cannot be used,
+// and may accompany a result.
+func (s *Site) readHostState(ctx context.Context) (hostState, error) {
+	mirrors := s.config.Mirrors()
+	inUse, hasMore, err := s.config.Postfix.LastGood(ctx, mta.InUse, mirrors)
+	defer closeAll(inUse)
+	state := hostState{
+		inUse:    setupsOf(inUse),
+		hasMore:  hasMore,
+		imported: s.config.ImportedFiles(),
+	}
+	state.readers = state.inUse
+	if hasMore && len(state.imported) > 0 {
+		// A fault in an instance that does not use postraft is not this agent's concern.
+		all, _, _ := s.config.Postfix.LastGood(ctx, mta.All, mirrors)
+		defer closeAll(all)
+		state.readers = setupsOf(all)
+	}
+	return state, err
 }
 
 func closeAll(instances []*mta.Instance) {

@@ -180,15 +180,22 @@ func (v *View) MembersOn(id string) []*Member {
 	return members
 }
 
-// Uses returns the uses of a raft table on all relays.
+// Uses returns the uses of a raft table on all relays. Reading the file from which the table is imported counts as a use only if the file
+// holds passwords; see passwords.go.
 func (v *View) Uses(table string) []catalog.Use {
 	var uses []catalog.Use
-	for _, group := range v.Groups {
-		for _, use := range group.Uses[table] {
+	add := func(found []catalog.Use) {
+		for _, use := range found {
 			if !slices.Contains(uses, use) {
 				uses = append(uses, use)
 			}
 		}
+	}
+	for _, group := range v.Groups {
+		add(group.Uses[table])
+	}
+	for _, host := range v.hosts {
+		add(host.profile.passwordUsesOf(table))
 	}
 	return uses
 }

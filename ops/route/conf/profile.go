@@ -91,7 +91,7 @@ func (c *Config) Profile() Profile {
 // newPublisher returns a function that selects the parameters of a Profile, and removes the secrets from their values.
 func (c *Config) newPublisher() func(parameters map[string]string) map[string]string {
 	isClass := map[string]bool{}
-	var replacements []string
+	var secrets []string
 	all := []map[string]string{c.parameters}
 	for _, s := range c.services {
 		all = append(all, s.overrides)
@@ -101,16 +101,16 @@ func (c *Config) newPublisher() func(parameters map[string]string) map[string]st
 			isClass[class] = true
 		}
 		for name, value := range parameters {
-			if !IsSecret(name) {
-				continue
-			}
-			// Other parameters, such as proxy_read_maps, repeat these tables.
-			for _, table := range dict.Words(value) {
-				if strings.Contains(table, "static:") || strings.Contains(table, "{") {
-					replacements = append(replacements, table, "static:private")
-				}
+			if IsSecret(name) {
+				secrets = append(secrets, inlineTables(dict.Words(value))...)
 			}
 		}
+	}
+	// Other parameters, such as proxy_read_maps, repeat these tables. The longest comes first, because another may be a prefix of it.
+	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })
+	var replacements []string
+	for _, secret := range secrets {
+		replacements = append(replacements, secret, "static:private")
 	}
 	hideSecrets := strings.NewReplacer(replacements...)
 
@@ -127,6 +127,22 @@ func (c *Config) newPublisher() func(parameters map[string]string) map[string]st
 		}
 		return published
 	}
+}
+
+// inlineTables returns the tables whose names contain their entries, such as static:user:password. Of a unionmap or pipemap, it returns
+// only such members, because other nodes must still learn of a raft table among the rest.
+func inlineTables(tables []string) []string {
+	var inline []string
+	for _, table := range tables {
+		members := Members(TrimDebug(dict.TrimProxy(TrimDebug(table))))
+		switch {
+		case len(members) > 0:
+			inline = append(inline, inlineTables(members)...)
+		case strings.Contains(table, "static:") || strings.Contains(table, "{"):
+			inline = append(inline, table)
+		}
+	}
+	return inline
 }
 
 // Config returns a configuration with which traces and checks have the same results as with the original one.

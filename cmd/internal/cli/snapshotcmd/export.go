@@ -21,6 +21,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/export"
 	"postraft/ops/api"
+	"postraft/ops/route/conf"
 )
 
 type exportCommand struct {
@@ -38,7 +39,8 @@ needs no agent, and reads the files of all earlier versions. If the file is dama
 only an error, and exits with 65.
 
 With --all, it writes a file for each table into DIR, and replaces files of the same names. Only their owner can read them.
-Caches and tables that were synchronized from a source are left out, but you can export them by name.
+Caches, tables that were synchronized from a source, and tables of passwords are left out, but you can export them by name.
+If the file does not say what Postfix used a table for, only a name with "passw" or "sasl" identifies a table of passwords.
 
 Tokens and the fallback copies of SQL and LDAP tables are never exported.`,
 		Example: `  postraft snapshot export /var/backups/postraft.snap virtual_alias | grep alice
@@ -64,15 +66,26 @@ func (c *exportCommand) run(_ context.Context, args []string) error {
 	return tableexport.WriteTable(c.App, c.Out, args[1], c.Format, write)
 }
 
-// exportAll writes the tables into a directory. The files are as private as a backup, because a table may contain passwords.
+// exportAll writes the tables into a directory. The files are as private as a backup, because a table of passwords may go unrecognized.
 func (c *exportCommand) exportAll(snapshot *fsm.Snapshot, dir string, write tableexport.TableWriter) error {
-	selection, err := tableexport.Select(exportableTables(snapshot), snapshot.Sources, nil, nil)
+	selection, err := tableexport.Select(exportableTables(snapshot), snapshot.Sources, nil, passwordTables(snapshot))
 	if err != nil {
 		return cmderr.AsMissingTable(err)
 	}
 	// Overwrite keeps a new file from inheriting the permissions of the one that it replaces.
 	options := safefile.Options{IfExists: safefile.Overwrite, Mode: 0o600}
 	return tableexport.WriteDir(c.App, dir, selection, options, write)
+}
+
+// passwordTables returns the tables that are known to hold passwords, or whose names suggest it.
+func passwordTables(snapshot *fsm.Snapshot) []string {
+	var names []string
+	for name := range snapshot.State.Each() {
+		if conf.HoldsPasswords(name, snapshot.UsedBy[name]) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // writeSnapshotTable writes one table of a snapshot as postmap source text or as CSV.

@@ -91,5 +91,5 @@ func (c *saveCommand) writeRescue(out io.Writer, rescued *rescuedDir) error {
 		Node:    cmp.Or(rescued.Node, "unknown"),
 		Program: c.Config.Version,
 	}
-	return fsm.WriteSnapshotWithSources(out, rescued.State, header, rescued.sources)
+	return fsm.WriteSnapshotFile(out, rescued.State, header, fsm.SiteFacts{Sources: rescued.sources})
 }
