@@ -10,6 +10,10 @@ type Recipient struct {
 	// Address is in Postfix's internal form, which has no quotes: "a b"@example.com is a b@example.com.
 	Address string
 
+	// Masked has the length of Address, and its operators in the same places. A character that is quoted or escaped is no operator, so
+	// its word is replaced by letters. For example, ann\@example.com is the name of an account, and its Masked has no "@".
+	Masked string
+
 	// Text is the member as it is written, with its display name and comments. It lacks the name of a group.
 	Text string
 
@@ -38,7 +42,15 @@ func splitPlainList(list string) (recipients []Recipient, isPlain bool) {
 		if address != "" {
 			start := offset + strings.IndexByte(field, address[0])
 			end := start + len(address)
-			recipients = append(recipients, Recipient{Address: address, Text: address, start: start, end: end, from: start, to: end})
+			recipients = append(recipients, Recipient{
+				Address: address,
+				Masked:  address,
+				Text:    address,
+				start:   start,
+				end:     end,
+				from:    start,
+				to:      end,
+			})
 		}
 		offset += len(field) + len(",")
 	}
@@ -61,6 +73,7 @@ func parseAnyList(list string) []Recipient {
 
 		r := Recipient{
 			Address: joinTexts(tokens[m.address.from:m.address.to]),
+			Masked:  maskQuoted(tokens[m.address.from:m.address.to]),
 			start:   tokens[whole.from].start,
 			end:     tokens[whole.to-1].end,
 			from:    tokens[m.address.from].start,

@@ -126,6 +126,20 @@ func unescapeUntil(s, stops string) (word, rest string) {
 	return string(b), ""
 }
 
+// maskQuoted is like joinTexts, but replaces each byte of a word that needs quotes by a letter, so that none looks like an operator.
+func maskQuoted(tokens []token) string {
+	var b strings.Builder
+	for _, t := range tokens {
+		switch {
+		case t.isWord() && strings.ContainsFunc(t.text, needsQuotes):
+			b.WriteString(strings.Repeat("x", len(t.text)))
+		case t.kind != commentToken:
+			b.WriteString(t.text)
+		}
+	}
+	return b.String()
+}
+
 // joinTexts returns the internal form of an address: its tokens without quotes, white space and comments.
 func joinTexts(tokens []token) string {
 	var b strings.Builder

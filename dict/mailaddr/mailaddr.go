@@ -71,11 +71,16 @@ func Quote(address string) string {
 
 // QuoteLocalPart encloses a local part in quotes, unless it is a dot-string (quote_822_local.c).
 func QuoteLocalPart(localPart string) string {
-	if isDotString(localPart) {
+	if !NeedsQuotes(localPart) {
 		return localPart
 	}
 	escaped := strings.ReplaceAll(localPart, `\`, `\\`)
 	return `"` + strings.ReplaceAll(escaped, `"`, `\"`) + `"`
+}
+
+// NeedsQuotes reports whether the external form of a local part is enclosed in quotes.
+func NeedsQuotes(localPart string) bool {
+	return !isDotString(localPart)
 }
 
 // isDotString reports whether text is a sequence of atoms with single dots between them.

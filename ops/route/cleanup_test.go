@@ -229,3 +229,29 @@ func TestTrace_AutomaticBCC(t *testing.T) {
 		},
 	})
 }
+
+// TestTrace_QuotedMembers ensures that a quoted or escaped "@", "%" or "!" is a part of a name, unless the resolver may look between quotes.
+func TestTrace_QuotedMembers(t *testing.T) {
+	const account = "bob@box.test@local.test local:local.test"
+	var cases []traceCase
+	for _, test := range []struct{ value, literal, dequoted string }{
+		{value: `bob\@box.test`, literal: account, dequoted: "bob@box.test virtual:box.test"},
+		{value: `"bob@box.test"`, literal: account, dequoted: "bob@box.test virtual:box.test"},
+		{value: `"bob@box.test"%local.test`, literal: account, dequoted: "bob@box.test virtual:box.test"},
+		{value: `local.test!bob\@box.test`, literal: account, dequoted: "bob@box.test virtual:box.test"},
+		{value: `"a b%far.test"`, literal: "a b%far.test@local.test local:local.test", dequoted: "a b@far.test smtp:far.test"},
+		{value: `"a b!c%far.test"`, literal: "a b!c%far.test@local.test local:local.test", dequoted: "a b!c@far.test smtp:far.test"},
+		{value: `"bob%box.test"`, literal: "bob@box.test virtual:box.test", dequoted: "bob@box.test virtual:box.test"},
+	} {
+		for setting, recipient := range map[string]string{"no": test.literal, "yes": test.dequoted} {
+			cases = append(cases, traceCase{
+				name:   test.value + " " + setting,
+				params: params{"resolve_dequoted_address": setting},
+				tables: tables{"hash:virtual": {"ann@alias.test": test.value}},
+				to:     "ann@alias.test",
+				want:   accepted(recipient),
+			})
+		}
+	}
+	runCases(t, cases)
+}

@@ -85,7 +85,7 @@ func (s *services) hop(address string) (Hop, error) {
 		return s.hop(user + "@" + domain)
 	}
 	for _, target := range mappingTargets(address, entry) {
-		hop.Next = append(hop.Next, s.config.fold(s.rewriter.standardize(target)))
+		hop.Next = append(hop.Next, s.config.fold(s.rewriter.standardizeMember(target)))
 	}
 	return hop, nil
 }
@@ -175,8 +175,5 @@ func (tracer Tracer) Alias(parameter, address string) (recipients string, known 
 	if err != nil || t.recorder.aborted() {
 		return "", false
 	}
-	if strings.HasPrefix(entry.value, "@") {
-		return strings.Join(mappingTargets(address, entry), ", "), true
-	}
-	return entry.value, true
+	return mappedList(address, entry), true
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/route/internal/local"
 )
 
@@ -168,6 +169,12 @@ func (s *localSystem) Standardize(address string) string {
 	unmute := s.agent.recorder.mute()
 	defer unmute()
 	return s.agent.rewriter.standardize(address)
+}
+
+func (s *localSystem) StandardizeMember(member dict.Recipient) string {
+	unmute := s.agent.recorder.mute()
+	defer unmute()
+	return s.agent.rewriter.standardizeMember(member)
 }
 
 func (s *localSystem) Explain(parameter, format string, args ...any) {

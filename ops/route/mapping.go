@@ -182,7 +182,7 @@ func (s *services) mapAddress(maps addressMaps, address string) ([]string, error
 
 	results := make([]string, 0, len(targets))
 	for _, target := range targets {
-		result := s.rewriter.standardize(target)
+		result := s.rewriter.standardizeMember(target)
 		if entry.extension != "" && s.propagatesExtensions(maps) {
 			result = mailaddr.WithExtension(result, entry.extension)
 			s.recorder.explain("propagate_unmatched_extensions", "The extension %s is kept.", entry.extension)
@@ -204,17 +204,21 @@ func (s *services) propagatesExtensions(maps addressMaps) bool {
 	return s.config.hasWord("propagate_unmatched_extensions", feature)
 }
 
-// mappingTargets returns the addresses in the entry that was found for an address. A value of the form @otherdomain
-// keeps the local part.
-func mappingTargets(address string, entry match) []string {
+// mappingTargets returns the addresses in the entry that was found for an address.
+func mappingTargets(address string, entry match) []dict.Recipient {
 	if entry.value == nullSender {
-		return []string{""}
+		return []dict.Recipient{{}}
 	}
+	return dict.ParseRecipients(mappedList(address, entry))
+}
+
+// mappedList returns the value of the entry that was found for an address. A value of the form @otherdomain gets the local part.
+func mappedList(address string, entry match) string {
 	if !strings.HasPrefix(entry.value, "@") {
-		return dict.RecipientAddresses(entry.value)
+		return entry.value
 	}
 	user := strings.TrimSuffix(mailaddr.LocalPart(address), entry.extension)
-	return dict.RecipientAddresses(mailaddr.Quote(user + entry.value))
+	return mailaddr.Quote(user + entry.value)
 }
 
 // errAliasLimit means that an expansion exceeds one of the virtual_alias_*_limit parameters.

@@ -138,7 +138,8 @@ func (q *queueManager) routeToDestination(rcpt recipient) delivery {
 	case dest.malformed:
 		dest.transport = transportError
 		dest.nexthop = smtp.StatusBadRecipientSyntax.Prefix("bad address syntax")
-		q.recorder.explainCause(CauseInvalidAddress, "", "%s is not a valid address.", rcpt.address)
+		q.recorder.explainCause(CauseInvalidAddress, "", "%s is not a valid address.", dest.resolved)
+		d.address = dest.resolved
 		d.failure = new(q.recorder.finding)
 	case dest.hidden:
 		q.recorder.record(Step{Unknown: true}, newFinding("", "The token may not see the transport for %s.", rcpt.address))

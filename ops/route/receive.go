@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/internal/smtp"
 )
@@ -77,6 +78,16 @@ func (tracer Tracer) Destinations(address string) []Destination {
 		return []Destination{explainedDestination(address, "", StatusUnknown, newFinding("", "%s", t.recorder.abortReason))}
 	}
 	return destinations
+}
+
+// Members returns the standard addresses in the value of a virtual alias, in the form that Destinations takes.
+func (tracer Tracer) Members(value string) []string {
+	daemon := newTableTrace(tracer).daemon(tracer.Config.Master().Cleanup())
+	var addresses []string
+	for _, member := range dict.ParseRecipients(value) {
+		addresses = append(addresses, daemon.rewriter.standardizeMember(member))
+	}
+	return addresses
 }
 
 // TraceTables is Trace for a caller that is concerned only with the content of the tables. It assumes that every daemon starts and can

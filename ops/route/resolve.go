@@ -128,7 +128,7 @@ func (r *resolver) resolve(address, sender string) (destination, error) {
 		address = localPart + "@" + domain
 	}
 	if !r.isValidDomain(domain) {
-		return destination{malformed: true}, nil
+		return destination{resolved: address, malformed: true}, nil
 	}
 
 	class, err := r.classify(domain)

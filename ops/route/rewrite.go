@@ -3,6 +3,7 @@ package route
 import (
 	"strings"
 
+	"postraft/dict"
 	"postraft/dict/mailaddr"
 )
 
@@ -23,19 +24,26 @@ type rewriter struct {
 	lists    *listMatcher
 }
 
-// standardize returns the standard form of an address. The null address stays empty.
+// standardize returns the standard form of an address in internal form, such as one in an envelope. The null address stays empty.
+//
+// Postfix quotes the local part first if it needs that, so the "%" is an operator in "ann%example.com", but not in "ann b%example.com".
 func (r *rewriter) standardize(address string) string {
-	if address == "" || address == "@" {
+	address, masked := withoutSourceRoute(address, address)
+	if !strings.Contains(address, "@") && mailaddr.NeedsQuotes(address) {
+		masked = strings.Repeat("x", len(address))
+	}
+	return r.standardizeMember(dict.Recipient{Address: address, Masked: masked})
+}
+
+// standardizeMember returns the standard form of an address that was written in a table or a file. Only the operators that are neither
+// quoted nor escaped count. So ann\@example.com has no domain, and becomes "ann@example.com"@$myorigin.
+func (r *rewriter) standardizeMember(member dict.Recipient) string {
+	if member.Masked == "" || member.Masked == "@" {
 		return ""
 	}
-
-	// A source route such as @relay:user@domain is dropped.
-	_, mailbox, hasRoute := strings.Cut(address, ":")
-	if hasRoute && address[0] == '@' && mailbox != "" {
-		address = mailbox
-	}
-	if !strings.Contains(address, "@") {
-		address = r.addDomain(address)
+	address, masked := withoutSourceRoute(member.Address, member.Masked)
+	if !strings.Contains(masked, "@") {
+		address = r.addDomain(address, masked)
 	}
 
 	localPart, domain := mailaddr.Split(address)
@@ -49,15 +57,24 @@ func (r *rewriter) standardize(address string) string {
 	return localPart + "@" + mailaddr.TrimTrailingDot(domain)
 }
 
-// addDomain returns the form user@domain of host!user, user%domain or user.
-func (r *rewriter) addDomain(address string) string {
-	host, user, hasBang := strings.Cut(address, "!")
-	percent := strings.LastIndexByte(address, '%')
+// withoutSourceRoute drops the start of an address such as @relay:user@domain. For masked, see dict.Recipient.
+func withoutSourceRoute(address, masked string) (mailbox, maskedMailbox string) {
+	_, rest, hasColon := strings.Cut(masked, ":")
+	if !hasColon || masked[0] != '@' || rest == "" {
+		return address, masked
+	}
+	return address[len(masked)-len(rest):], rest
+}
+
+// addDomain returns the form user@domain of host!user, user%domain or user. For masked, see dict.Recipient.
+func (r *rewriter) addDomain(address, masked string) string {
+	bang := strings.IndexByte(masked, '!')
+	percent := strings.LastIndexByte(masked, '%')
 
 	var parameter, result string
 	switch {
-	case hasBang && r.config.enabled("swap_bangpath"):
-		parameter, result = "swap_bangpath", user+"@"+host
+	case bang >= 0 && r.config.enabled("swap_bangpath"):
+		parameter, result = "swap_bangpath", address[bang+1:]+"@"+address[:bang]
 	case percent >= 0 && r.config.enabled("allow_percent_hack"):
 		parameter, result = "allow_percent_hack", address[:percent]+"@"+address[percent+1:]
 	case r.config.enabled("append_at_myorigin"):
@@ -76,6 +93,9 @@ func (r *rewriter) unwrap(address string) (string, error) {
 		if address == "" {
 			address = r.config.value("empty_address_recipient")
 		}
+		if !strings.Contains(address, "@") && r.namesAnotherHost(address) {
+			address = r.addressIn(address)
+		}
 		if !strings.Contains(address, "@") {
 			return address + "@" + r.config.value("myhostname"), nil
 		}
@@ -88,12 +108,27 @@ func (r *rewriter) unwrap(address string) (string, error) {
 		if err != nil || !isLocal {
 			return address, err
 		}
-		address = r.standardize(localPart)
+		address = r.addressIn(localPart)
 	}
 }
 
-// namesAnotherHost reports whether a local part contains a routing operator that is enabled.
+// addressIn returns the standard form of the address in a local part that names another host.
+func (r *rewriter) addressIn(localPart string) string {
+	// Between quotes, Postfix looks for "%" before it looks for "!".
+	user, domain, hasPercent := strings.CutLast(localPart, "%")
+	isQuotedPercentForm := hasPercent && mailaddr.NeedsQuotes(localPart) && !strings.Contains(localPart, "@")
+	if isQuotedPercentForm && r.config.enabled("allow_percent_hack") {
+		return r.standardize(user + "@" + domain)
+	}
+	return r.standardizeMember(dict.Recipient{Address: localPart, Masked: localPart})
+}
+
+// namesAnotherHost reports whether a local part contains a routing operator that is enabled. With
+// resolve_dequoted_address = no, a local part that needs quotes is only a name, as "ann@example.com" is that of an account.
 func (r *rewriter) namesAnotherHost(localPart string) bool {
+	if mailaddr.NeedsQuotes(localPart) && r.config.disabled("resolve_dequoted_address") {
+		return false
+	}
 	return strings.Contains(localPart, "@") ||
 		(strings.Contains(localPart, "!") && r.config.enabled("swap_bangpath")) ||
 		(strings.Contains(localPart, "%") && r.config.enabled("allow_percent_hack"))

@@ -17,8 +17,9 @@ import (
 // This file finds the typing errors that a change adds to a single entry, such as "bob@example" or "REJCET". Package syntax judges the
 // values. Unlike an audit, a write also reports its mere doubts, because whoever has just typed the value can tell.
 
-// bareName matches a user without a domain, or a transport without a colon.
-var bareName = regexp.MustCompile(`^[\pL\pN_.+-]+$`)
+// bareName matches a user without a domain, or a transport without a colon. The name of a user may be escaped or quoted, as in
+// ann\@example.com.
+var bareName = regexp.MustCompile(`^([\pL\pN_.+-]|\\.)+$|^"[^"]+"$`)
 
 // A validator knows what the entries of one table look like.
 type validator struct {

@@ -19,6 +19,7 @@ func TestValidator_Flaws(t *testing.T) {
 	}{
 		{values: catalog.AddressList, key: "root", value: "ann, bob@x, eve@x.test", want: []string{"bob@x"}},
 		{values: catalog.AddressList, key: "a b@x.test", value: "@y.test", want: []string{"a b@x.test"}},
+		{values: catalog.AddressList, key: "ann@x.test", value: `ann\@x.test, "bob@x.test"`},
 		{values: catalog.AddressList, key: "x.test", value: "any@thing"},
 		{values: catalog.LocalTargets, key: "root", value: "ann, /dev/null"},
 		{values: catalog.AccessAction, key: "x.test", value: "REJCET", want: []string{"REJCET"}},

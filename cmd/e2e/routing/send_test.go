@@ -211,7 +211,7 @@ func describeCopy(address, transport string, status route.Status) string {
 	return unquote(address) + " " + string(status) + " " + strings.ToLower(transport)
 }
 
-// unquote returns an address in lower case and without quotes.
+// unquote returns an address in lower case and without quotes. The log escapes a quote that is a part of the name.
 func unquote(address string) string {
-	return strings.ToLower(strings.ReplaceAll(address, `"`, ""))
+	return strings.ToLower(strings.NewReplacer(`\"`, "", `"`, "").Replace(address))
 }

@@ -57,6 +57,10 @@ func (cand *candidate) isDomain() bool {
 
 func (c *Checker) addressesOf(cand *candidate) []string {
 	switch {
+	case cand.kind == recipientList && c.Uses[cand.Table].HasRole(catalog.Aliases):
+		return c.TracerAfter.Members(cand.members)
+	case cand.kind == recipientList && strings.ContainsAny(cand.members, `"\`):
+		return []string{cand.members} // Postfix does not parse a BCC or REDIRECT address, so the quotes become a part of the name.
 	case cand.kind == recipientList:
 		return dict.RecipientAddresses(cand.members)
 	case cand.kind == localAlias:

@@ -98,8 +98,9 @@ func (d *delivery) propagatesExtension(kind source) bool {
 
 // toList delivers to each member of a list, and returns their number (token.c).
 func (d *delivery) toList(s state, list string) int {
-	members := dict.RecipientAddresses(list)
-	for _, member := range members {
+	members := dict.ParseRecipients(list)
+	for _, recipient := range members {
+		member := recipient.Address
 		switch {
 		case strings.HasPrefix(member, "/") || strings.HasPrefix(member, "~/"):
 			// In an alias, "~" is the home directory of whoever owns the database. The trace does not know that owner, and assumes
@@ -112,7 +113,7 @@ func (d *delivery) toList(s state, list string) int {
 		case len(member) >= len(includePrefix) && strings.EqualFold(member[:len(includePrefix)], includePrefix):
 			d.toInclude(s, member[len(includePrefix):])
 		default:
-			d.toAddress(s, member)
+			d.toAddress(s, d.system.StandardizeMember(recipient))
 		}
 	}
 	return len(members)

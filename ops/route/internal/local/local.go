@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/dict/mailaddr"
 )
 
@@ -43,6 +44,9 @@ type System interface {
 
 	// Standardize returns the standard user@domain form of an address.
 	Standardize(address string) string
+
+	// StandardizeMember is Standardize for a member of a list, in which quotes and backslashes count.
+	StandardizeMember(member dict.Recipient) string
 
 	// Resolve returns the resolved form of a standard address and the name of its transport, which is empty if the address
 	// is malformed.
@@ -223,10 +227,14 @@ func (d *delivery) toUnknownUser(s state) {
 	template := d.system.Parameter("luser_relay")
 	if template != "" {
 		target, _ := expand(template, s, "", d.system)
-		if d.system.Fold(d.system.Standardize(target)) != d.system.Fold(s.address) {
+		standard := d.system.Standardize(target)
+		if members := dict.ParseRecipients(target); len(members) == 1 {
+			standard = d.system.StandardizeMember(members[0])
+		}
+		if d.system.Fold(standard) != d.system.Fold(s.address) {
 			d.system.Explain("luser_relay", "%s is not a local user, so the message goes to %s.", s.address, target)
 			s.unmatched = ""
-			d.toAddress(s, target)
+			d.toAddress(s, standard)
 			return
 		}
 	} else if s.user == "postmaster" || s.user == "mailer-daemon" {
@@ -260,10 +268,10 @@ func (d *delivery) passes(s state, parameter string) bool {
 	return true
 }
 
-// toAddress delivers to an address from a list, directly if it resolves to this service (resolve.c).
+// toAddress delivers to a standard address from a list, directly if it resolves to this service (resolve.c).
 func (d *delivery) toAddress(s state, address string) {
 	s.level++
-	resolved, transport, err := d.system.Resolve(d.system.Standardize(address))
+	resolved, transport, err := d.system.Resolve(address)
 	if err != nil {
 		d.add(s, LookupFailed, "")
 		return

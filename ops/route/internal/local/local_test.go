@@ -46,6 +46,10 @@ func (host) Account(user string) (home string, found bool, err error) {
 	return "/home/" + user, user == "ann" || user == "bob", nil
 }
 
+func (h host) StandardizeMember(member dict.Recipient) string {
+	return h.Standardize(member.Address)
+}
+
 func (host) Standardize(address string) string {
 	if strings.Contains(address, "@") {
 		return address
