@@ -58,11 +58,34 @@ func (o *Options) Set(name, value string) error {
 		return err
 	}
 	if o.Format == Text && o.CSV.IsCustomized() {
-		return fmt.Errorf("the text format does not support the options %s; leave out the format to use them",
-			strings.Join(csvtable.OptionNames(), ", "))
+		return fmt.Errorf("the text format does not support the options %s; if the file is CSV, leave out the format; otherwise, %s",
+			strings.Join(csvtable.OptionNames(), ", "), o.stepsForText())
 	}
 	o.flags = append(o.flags, Flag(name, value))
 	return nil
+}
+
+// stepsForText says what must happen before a file for which CSV options were given can be read as text.
+func (o Options) stepsForText() string {
+	const leaveOut = "leave out the CSV options"
+	if o.CSV.Encoding == "" {
+		return leaveOut
+	}
+	return fmt.Sprintf(`convert it with "iconv -f %s -t UTF-8", and %s`, o.CSV.Encoding, leaveOut)
+}
+
+// withStepsForText corrects the advice to select the text format, which cannot be followed beside CSV options.
+func (o Options) withStepsForText(err error) error {
+	formatErr, hasRemedies := errors.AsType[*dict.FormatError](err)
+	if !hasRemedies || !o.CSV.IsCustomized() {
+		return err
+	}
+	for i, remedy := range formatErr.Remedies {
+		if remedy.Option == "format" && Format(remedy.Value) == Text {
+			formatErr.Remedies[i].Purpose += " (first " + o.stepsForText() + ")"
+		}
+	}
+	return err
 }
 
 // Flags returns the options that have been set, as flags for a shell.
@@ -121,6 +144,12 @@ func Load(r io.Reader, name, typ string, text dict.SourceOptions, opts Options) 
 	csv.NoUTF8 = text.NoUTF8
 	csv.Memory = text.Memory
 	csv.Clock = text.Clock
+	file, err := loadCSVAs(r, typ, csv)
+	return file, opts.withStepsForText(err)
+}
+
+// loadCSVAs reads CSV for a table of the given type.
+func loadCSVAs(r io.Reader, typ string, csv csvtable.Options) (File, error) {
 	switch {
 	case typ == dict.TypeCIDR:
 		return loadNetworks(r, csv)

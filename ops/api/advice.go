@@ -79,6 +79,7 @@ var fixedAdvice = map[Reason]string{
 	ReasonSourceOwned:     "change the source instead, or use --force",
 	ReasonFileOwned:       "change the file instead; if its host is down, repeat the command with --force",
 	ReasonInvalidText:     "correct the text",
+	ReasonBadSnapshot:     "if it is in an archive or compressed, unpack it first",
 	ReasonEmptyEntries:    "correct them, or import with --force",
 	ReasonChangeLimit:     "if the text is correct, import it with --force",
 	ReasonEmptyAlias:      "add another recipient, or delete such aliases with --force",

@@ -56,7 +56,10 @@ func summaryOf(err error) Summary {
 	case errors.Is(err, fsm.ErrNewerSnapshot):
 		return Summary{Cause: "the snapshot is from a newer version of postraft", Hint: "upgrade postraft first"}
 	case errors.Is(err, fsm.ErrBadSnapshot):
-		return Summary{Cause: "the file is damaged, or is not a snapshot", Hint: `give a file that "postraft snapshot save" has written`}
+		return Summary{
+			Cause: "the file is damaged, or is not a snapshot",
+			Hint:  `give a file that "postraft snapshot save" has written; ` + fixedAdvice[ReasonBadSnapshot],
+		}
 	case errors.Is(err, dict.ErrNoTable):
 		return Summary{Cause: "there is no table with that name"}
 	default:
