@@ -63,6 +63,7 @@ func (a *agent) open(ctx context.Context) error {
 	serverConfig := a.features.newService(a.serviceConfig())
 	a.service = serverConfig.Service
 	a.autosave = a.newAutosave()
+	autosave.Announce(a.board, autosave.Announcement{IsOn: a.autosave != nil})
 	a.features.attachService()
 	close(a.serviceReadyCh) // The questions of other nodes have been waiting for this.
 

@@ -9,6 +9,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
+	"postraft/ops/autosave"
 	"postraft/proxy/master"
 )
 
@@ -42,6 +43,7 @@ func (a *agent) Status() api.Status {
 		state := a.autosave.State()
 		status.Snapshots = &state
 	}
+	status.NoSnapshots = len(status.Voters) > 0 && autosave.IsOffEverywhere(a.board)
 	if a.fixed.API != "" {
 		status.ConsoleURL = "https://" + a.advertised.OfListener(a.fixed.API)
 		status.APIFingerprint = a.certificate.Fingerprint()

@@ -37,6 +37,9 @@ type Status struct {
 
 	Snapshots *SnapshotState `json:"snapshots,omitempty"` // nil if automatic snapshots are off
 
+	// NoSnapshots says that automatic snapshots are known to be off on every node. That is no fault, because a script may save them.
+	NoSnapshots bool `json:"no_snapshots,omitempty"`
+
 	// APIFingerprint is the fingerprint that remote clients can pin. APICertificate is nil unless
 	// the agent uses a self-signed certificate. Both are empty if the HTTPS listener is off.
 	APIFingerprint string            `json:"api_fingerprint,omitempty"`

@@ -24,6 +24,8 @@ services:
       POSTRAFT_PROXYMAP_SOCKET: "/sockets/proxymap"
       POSTRAFT_APPROVE_ALL_RAFT: "yes"
       POSTRAFT_POSTFIX_CONFIG: "/etc/postfix"
+      POSTRAFT_SNAPSHOT_DIR: "/var/lib/postraft"
+      POSTRAFT_SNAPSHOT_KEEP: "3"
     secrets: [postraft]
     volumes:
       - data:/var/lib/postraft

@@ -56,6 +56,8 @@ spec:
         - {name: POSTRAFT_PROXYMAP_SOCKET, value: "/sockets/proxymap"}
         - {name: POSTRAFT_APPROVE_ALL_RAFT, value: "yes"}
         - {name: POSTRAFT_POSTFIX_CONFIG, value: "/etc/postfix"}
+        - {name: POSTRAFT_SNAPSHOT_DIR, value: "/var/lib/postraft"}
+        - {name: POSTRAFT_SNAPSHOT_KEEP, value: "3"}
         startupProbe:
           exec: {command: [postraft, status, --ready]}
           periodSeconds: 2
@@ -101,7 +103,7 @@ spec:
   - metadata: {name: data}
     spec:
       accessModes: [ReadWriteOnce]
-      # The tables may fill a quarter of the agent's memory limit. The volume needs 15 times their size, plus 500 MB.
+      # The tables may fill a quarter of the agent's memory limit. The volume needs 18 times their size, plus 500 MB.
       resources: {requests: {storage: 5Gi}}
   - metadata: {name: queue}
     spec:

@@ -74,6 +74,9 @@ func (c *statusCommand) printNode(status api.Status) {
 	if status.Snapshots != nil {
 		g.Add("snapshots", describeSnapshots(*status.Snapshots))
 	}
+	if status.NoSnapshots {
+		g.Add("snapshots", noSnapshotsText)
+	}
 	addCertificateRows(g, status)
 	for _, note := range status.Notes {
 		g.Add("note", note)

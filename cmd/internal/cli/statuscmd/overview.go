@@ -20,6 +20,8 @@ import (
 	"postraft/ops/api"
 )
 
+const noSnapshotsText = "no node saves snapshots; set snapshot_dir, and restart the agent"
+
 func (c *statusCommand) printOverview(status api.Status) {
 	for _, line := range describePostfix(status) {
 		c.printPart("Postfix", line)
@@ -35,6 +37,9 @@ func (c *statusCommand) printOverview(status api.Status) {
 	c.printPart("Refill", describeRefill(status.Fallbacks))
 	if status.Snapshots != nil {
 		c.printPart("Backup", describeBackup(*status.Snapshots))
+	}
+	if status.NoSnapshots {
+		c.printPart("Backup", noSnapshotsText)
 	}
 	c.printPart("Console", status.ConsoleURL)
 	c.printPart("Agent", describeAgent(status))

@@ -116,6 +116,7 @@ func TestStatus_Overview(t *testing.T) {
 	status.Alive = []string{"mx1", "mx2"}
 	status.Failed = []string{"mx3"}
 	status.Tables = []fsm.TableInfo{{Name: "virtual", Entries: 4310}}
+	status.NoSnapshots = true
 
 	var out strings.Builder
 	c := &statusCommand{App: app.New(app.Config{Stdout: &out})}
@@ -124,6 +125,7 @@ func TestStatus_Overview(t *testing.T) {
 Postfix   /etc/postfix-out: uses no raft table
 Cluster   2 of 3 nodes are up, and mx2 is the leader
 Tables    1, with 4,310 entries
+Backup    no node saves snapshots; set snapshot_dir, and restart the agent
 Console   https://192.0.2.1:7953
 Agent     mx1, postraft 1.9; it was killed
 Details   postraft status --verbose
