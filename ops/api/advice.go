@@ -73,7 +73,7 @@ var fixedAdvice = map[Reason]string{
 	ReasonUnknownToken:    "see: postraft token list",
 	ReasonTokenTable:      "see: postraft token --help",
 	ReasonModified:        "read it again and retry",
-	ReasonHistoryTooShort: "list the versions that can be restored with: postraft history TABLE",
+	ReasonHistoryTooShort: "list the versions that can be restored with: postraft history TABLE --json",
 	ReasonUndoRename:      "see: postraft table rename",
 	ReasonPatternTable:    "edit its rules and import them: postraft table import NAME FILE",
 	ReasonSourceOwned:     "change the source instead, or use --force",

@@ -128,19 +128,26 @@ func TestFirstDay_Hints(t *testing.T) {
 	n.Failed(r, cli.ExitOK, []string{"warning", "source check"}, "import of a query file")
 }
 
-// TestFirstDay_History ensures that the history of a table leads to the change of an entry.
+// TestFirstDay_History ensures that a pipe gets each change of a table's entries, also those of a restore, with a number for --at-version.
 func TestFirstDay_History(t *testing.T) {
 	t.Parallel()
 	n := clitest.StartAgent(t)
 	n.OK("table", "create", "virtual")
-	n.OK("put", "virtual", "info@example.com", "ann@example.com")
-
-	r := n.Run("history", "virtual")
-	_, command, hasCommand := strings.Cut(r.Err, "with: postraft ")
-	if r.Code != cli.ExitOK || !hasCommand || strings.Count(r.Out, "\n") != 2 {
-		t.Fatalf("history: %+v", r)
+	n.OK("put", "virtual", "bob@example.com", "bob@example.net")
+	n.OK("delete", "virtual", "bob@example.com")
+	changesOfBob := func() [][]string {
+		return regexp.MustCompile(`(?m)^(\d+) +\S+ +(\w+) .*bob@example.com`).FindAllStringSubmatch(n.OK("history", "virtual"), -1)
 	}
-	clitest.Has(t, n.OK(strings.Fields(command)...), "info@example.com")
+
+	changes := changesOfBob()
+	if len(changes) != 2 || changes[0][2] != "delete" || changes[1][2] != "put" {
+		t.Fatalf("the changes are %q", changes)
+	}
+	n.OK("table", "restore", "virtual", "--at-version", changes[1][1])
+	clitest.Has(t, n.OK("get", "virtual", "bob@example.com"), "bob@example.net")
+	if changes := changesOfBob(); len(changes) != 3 {
+		t.Errorf("after the restore, the changes are %q", changes)
+	}
 }
 
 // TestFirstDay_UndoOfEviction ensures that undo does not deny an eviction that the history lists, but says what to undo instead.

@@ -47,7 +47,7 @@ func testHistory(t *testing.T, n clitest.CLI) {
 	n.Document(&info, "table", "info", "rules")
 	n.RunIn("10.0.0.0/8 1\n10.0.0.0/9 2\n", "table", "import", "--force", "rules", "-")
 	n.RunIn("10.0.0.0/8 1\n", "table", "import", "--force", "rules", "-")
-	versions := fmt.Sprintf(`(?s)^VERSION .*\n%d +1 +\S+Z +import +n1( \(\S+\))?\n\d+ +2 +\S+Z +import +n1( \(\S+\))?\n`, info.Version)
+	versions := fmt.Sprintf(`^INDEX .*\n(\d+ +\S+Z +replace +import +n1 .*\n){2}%d +\S+Z +create +import +n1 `, info.Version)
 	if out := n.OK("history", "rules"); !regexp.MustCompile(versions).MatchString(out) {
 		t.Errorf("history of a table: %q", out)
 	}
@@ -114,7 +114,7 @@ func testRename(t *testing.T, n clitest.CLI) {
 	if out := n.OK("history", "newer", "k"); !changes.MatchString(out) {
 		t.Errorf("history of a key of the renamed table: %s", out)
 	}
-	if out := n.OK("history", "newer"); strings.Count(out, " rename ") != 2 {
+	if out := n.OK("history", "newer"); strings.Count(out, " rename  rename ") != 2 {
 		t.Errorf("history of the renamed table: %s", out)
 	}
 	n.OK("table", "restore", "newer", "--at-version", fmt.Sprint(was.Version))

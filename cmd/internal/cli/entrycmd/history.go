@@ -1,9 +1,7 @@
 package entrycmd
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -36,14 +34,12 @@ On a terminal, it lists them newest first, with local times, and says how to und
 --limit or --since, it shows the newest 20. The caches of Postfix are left out, unless you name one. A restore is shown
 with the entries that it has changed.
 
-In a pipe or with --json, the times are in UTC, and the column WAY says how a change was made. The list then depends on
-the arguments:
-  - Without arguments, it has one line for each changed entry, newest first.
-  - With TABLE, it has the previous versions of that table: one for each
-    import, restore, rename or drop.
-  - With TABLE and KEY, it has the changes of that entry, oldest first.
+In a pipe, there is one line for each changed entry, newest first, and no limit. The times are in UTC, and the column WAY
+says how a change was made. The first column is the number for --index and --at-version. With TABLE and KEY, the oldest
+change comes first.
 
-The flags --by, --since, --no-caches and --limit always select the first form.`,
+With TABLE, --json prints the previous versions of that table, and the changes of KEY. With --by, --since, --no-caches or
+--limit, both a pipe and --json always get the list of changes, newest first.`,
 		Example: `  postraft history --since 7d --no-caches
   postraft history virtual_alias info@example.com`,
 		Args:              app.RangeArgs(0, 2),
@@ -88,6 +84,10 @@ func (c *historyCommand) run(ctx context.Context, args []string) error {
 	if screen.IsTerminal(c.Stdout) && !c.JSON {
 		return c.showOnTerminal(ctx)
 	}
+	if len(args) == 1 && !c.JSON {
+		c.filter.ExpandRestores = true // A pipe gets the same changes of a table as a terminal.
+		return c.showChanges(ctx)
+	}
 	if len(args) == 0 || c.hasFilterFlags() {
 		return c.showChanges(ctx)
 	}
@@ -96,15 +96,10 @@ func (c *historyCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	switch {
-	case c.JSON:
+	if c.JSON {
 		return c.PrintJSON(history)
-	case hasKey:
-		c.printEvents(history)
-	default:
-		c.printVersions(history)
-		c.pointToEntryChanges(ctx)
 	}
+	c.printEvents(history)
 	return nil
 }
 
@@ -175,7 +170,7 @@ func (c *historyCommand) showChanges(ctx context.Context) error {
 		return err
 	}
 	if len(changes) == 0 && c.filter.Table != "" {
-		if err := c.checkTableExists(ctx); err != nil {
+		if err := c.checkTableIsKnown(ctx); err != nil {
 			return err
 		}
 	}
@@ -211,32 +206,4 @@ func (c *historyCommand) printEvents(history tables.History) {
 	} else {
 		c.Printf("nothing is known of index %d and before", history.Begin)
 	}
-}
-
-func (c *historyCommand) printVersions(history tables.History) {
-	g := screen.NewGrid("VERSION", "ENTRIES", "UNTIL", "WAY", "NODE")
-	for _, version := range history.Versions {
-		g.Add(version.Version, version.Entries, screen.TimeOrDash(version.Until),
-			screen.TextOrDash(version.Way), describe.Author(version.Node, cmp.Or(version.Token, version.User)))
-	}
-	c.PrintFittedGrid(g)
-	if len(history.Versions) == 0 {
-		c.Printf("table restore can return the table to any index from %d on", history.From)
-		return
-	}
-	c.PrintWrappedf("table restore can bring these back, and what the table was at any index from %d on", history.From)
-}
-
-// pointToEntryChanges says where to find the latest change of the table, if that was to a single entry and so made no version.
-// It writes to standard error, because scripts read the list of versions.
-func (c *historyCommand) pointToEntryChanges(ctx context.Context) {
-	latest, err := c.Client().Changes(ctx, tables.Filter{Table: c.filter.Table, Limit: 1})
-	if err != nil {
-		return // The versions are the result, and are complete without this note.
-	}
-	if len(latest) == 0 || len(latest[0].Key) == 0 {
-		return
-	}
-	screen.PrintMessage(c.Stderr, fmt.Sprintf("postraft: changes of single entries, such as change %d, are not versions; "+
-		"list them with: %s", latest[0].Index, c.Suggest("history", c.filter.Table).With("--limit", "20")))
 }

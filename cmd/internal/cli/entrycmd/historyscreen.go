@@ -12,9 +12,7 @@ package entrycmd
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"postraft/cmd/internal/cli/describe"
@@ -52,11 +50,7 @@ func (c *historyCommand) showScreen(ctx context.Context) error {
 	if slices.ContainsFunc(changes, func(change []fsm.TableRecord) bool { return change[0].Author() == "" }) {
 		c.PrintWrapped("Where no user or token is known, WHO names the node of the change.")
 	}
-	if c.filter.Table == "" {
-		c.PrintWrappedf("To undo a change: %s", c.Suggest("undo --index CHANGE"))
-		return nil
-	}
-	return c.printWaysBack(ctx, changes[len(changes)-1][0].Index)
+	return c.printWaysBack(ctx, changes)
 }
 
 func (c *historyCommand) showNoChanges(ctx context.Context) error {
@@ -69,7 +63,7 @@ func (c *historyCommand) showNoChanges(ctx context.Context) error {
 	return nil
 }
 
-// checkTableIsKnown returns an error for a mistyped table. It repeats the checks of the output for pipes, so that the exit code is the same.
+// checkTableIsKnown returns an error for a mistyped table. It repeats the checks of --json, so that the exit code is the same.
 func (c *historyCommand) checkTableIsKnown(ctx context.Context) error {
 	if c.hasFilterFlags() {
 		return c.checkTableExists(ctx)
@@ -218,34 +212,4 @@ func countRecords(records []fsm.TableRecord) string {
 		}
 	}
 	return "entries: " + counts.String()
-}
-
-// printWaysBack says how to revert the changes of a table or a key, and how far back that is possible. oldest is the last change shown.
-func (c *historyCommand) printWaysBack(ctx context.Context, oldest uint64) error {
-	history, err := c.Client().History(ctx, c.filter.Table, c.filter.Key)
-	if err != nil {
-		return err
-	}
-	if c.filter.Key != nil {
-		if history.Begin > 0 {
-			c.PrintWrappedf("The history may lack changes up to number %d.", history.Begin)
-		}
-		c.Printf("To undo a change of this entry:\n  %s", entryUndoCommand(c.App, c.filter.Table, c.filter.Key).With("--index", "CHANGE"))
-		return nil
-	}
-
-	c.Printf("To undo one change:\n  %s", c.Suggest("undo --index CHANGE"))
-	c.Printf("To return the table to its state after a change:\n  %s",
-		c.Suggest("table restore", c.filter.Table).With("--at-version", "CHANGE"))
-	if history.From > oldest {
-		var restorable []string
-		for _, version := range history.Versions {
-			if version.Version < history.From {
-				restorable = append(restorable, fmt.Sprint(version.Version))
-			}
-		}
-		restorable = append(restorable, fmt.Sprintf("all from %d on", history.From))
-		c.PrintWrappedf("That is possible for these changes: %s.", strings.Join(restorable, ", "))
-	}
-	return nil
 }
