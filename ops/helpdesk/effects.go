@@ -16,6 +16,9 @@ import (
 // maxDraftEntries is the size of the largest change whose effects are traced. A larger one would run out of time.
 const maxDraftEntries = 10_000
 
+// maxDraftBytes limits the values of such a change, because each effect lists the recipients of an address.
+const maxDraftBytes = 1 << 20
+
 // maxUntracedEntries limits a draft by the entries of tables that no relay is known to use for mail. They can still hold a surprise.
 const maxUntracedEntries = 1000
 
@@ -66,8 +69,9 @@ func (d *Desk) Outlook(ctx context.Context, result service.Result, intent people
 	matters := d.tablesWithEffects(ctx)
 	affectsMail := false
 	draft := people.Draft{}
+	draftBytes := 0
 	for table, layer := range result.Preview {
-		isDraftable := len(draft) < maxDraftEntries && d.TypeOf(table) == dict.TypeHash
+		isDraftable := len(draft) < maxDraftEntries && draftBytes < maxDraftBytes && d.TypeOf(table) == dict.TypeHash
 		if matters[table] && !isDraftable {
 			return people.Outlook{IsPartial: true}
 		}
@@ -81,6 +85,7 @@ func (d *Desk) Outlook(ctx context.Context, result service.Result, intent people
 			item = d.Item(table, layer.Key)
 		}
 		draft[at] = WithLayer(item, layer)
+		draftBytes += len(layer.Old) + len(layer.New)
 	}
 	if len(draft) == 0 {
 		return people.Outlook{}
@@ -117,6 +122,7 @@ func (d *Desk) PastOutlook(ctx context.Context, records []fsm.TableRecord) peopl
 	matters := d.tablesWithEffects(ctx)
 	before := people.Draft{}
 	after := people.Draft{}
+	draftBytes := 0
 	for _, record := range records {
 		if !matters[record.Table] {
 			continue
@@ -126,12 +132,13 @@ func (d *Desk) PastOutlook(ctx context.Context, records []fsm.TableRecord) peopl
 			changes = d.ExpandRecord(record)
 		}
 		for change := range changes {
-			if len(after) == maxDraftEntries || d.TypeOf(record.Table) != dict.TypeHash {
+			if len(after) == maxDraftEntries || draftBytes >= maxDraftBytes || d.TypeOf(record.Table) != dict.TypeHash {
 				return people.Outlook{IsPartial: true}
 			}
 			at := api.Place{Table: record.Table, Key: string(change.Key)}
 			before[at] = change.OldItem()
 			after[at] = change.NewItem()
+			draftBytes += len(change.Old) + len(change.New)
 		}
 	}
 	if len(after) == 0 {

@@ -31,7 +31,7 @@ func guardLocalTargets(r *inspection) error {
 		return context.Cause(r.ctx)
 	}
 	return r.eachTable(func(table *tables.TableChange) error {
-		if len(newLocalTargets(relays, r.plan, table)) == 0 {
+		if _, count := newLocalTargets(relays, r.plan, table); count == 0 {
 			return nil
 		}
 		if isOrdinaryToken {
@@ -52,13 +52,13 @@ func (s *Session) localTargetWarnings(ctx context.Context, plan *tables.Plan) []
 	relays := s.service.config.Relays.Usage(ctx)
 	var warnings []api.Warning
 	for _, table := range plan.Tables {
-		keys := newLocalTargets(relays, plan, table)
-		if len(keys) == 0 || !IsHashTable(plan, table) {
+		firstKey, count := newLocalTargets(relays, plan, table)
+		if count == 0 || !IsHashTable(plan, table) {
 			continue // Each line of a pattern table looks like a path.
 		}
-		which := fmt.Sprintf("the alias %.100q", keys[0])
-		if len(keys) > 1 {
-			which += fmt.Sprintf(" (like %d more)", len(keys)-1)
+		which := fmt.Sprintf("the alias %.100q", firstKey)
+		if count > 1 {
+			which += fmt.Sprintf(" (like %d more)", count-1)
 		}
 		warnings = append(warnings, api.Warning{
 			Kind:  api.WarnFlawedEntry,
@@ -71,17 +71,20 @@ func (s *Session) localTargetWarnings(ctx context.Context, plan *tables.Plan) []
 	return warnings
 }
 
-// newLocalTargets returns the keys whose new values have a local target, if local(8) reads a mirror of the table.
-func newLocalTargets(relays catalog.Usage, plan *tables.Plan, table *tables.TableChange) []string {
+// newLocalTargets counts the keys whose new values have a local target, if local(8) reads a mirror of the table.
+func newLocalTargets(relays catalog.Usage, plan *tables.Plan, table *tables.TableChange) (firstKey string, count int) {
 	if !relays.HasLocalAliasesIn(table.Name) {
-		return nil
+		return "", 0
 	}
-	var keys []string
 	for key, value := range table.Writes() {
 		isKept := bytes.Equal(value, plan.Peek(table.Name).Item(key).Permanent.Value)
-		if !isKept && localtarget.NeedsRights(string(value)) {
-			keys = append(keys, string(key))
+		if isKept || !localtarget.NeedsRights(string(value)) {
+			continue
 		}
+		if count == 0 {
+			firstKey = string(key)
+		}
+		count++
 	}
-	return keys
+	return firstKey, count
 }

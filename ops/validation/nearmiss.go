@@ -33,6 +33,9 @@ const (
 
 	// maxSuspectedDomains limits the distinct domains of one change that are compared with the hosted ones.
 	maxSuspectedDomains = 1000
+
+	// maxTargets is how many targets are remembered before only the first of each further domain is.
+	maxTargets = 10_000
 )
 
 // A target is an address to which a changed entry newly sends mail.
@@ -41,24 +44,46 @@ type target struct {
 	address string
 }
 
-// addTargets records those addresses of an entry that are not in the domain of its key.
-func (v *findings) addTargets(entry api.Place, addresses []string) {
+// A targetSample has some targets of a change. An import can have millions, and a commit consumes its entries before they are compared.
+// The size of the sample is limited, but it has a target in each domain that will be compared.
+type targetSample struct {
+	targets []target
+	domains map[string]bool // those of the targets
+}
+
+// add records those addresses of an entry that are not in the domain of its key.
+func (s *targetSample) add(entry api.Place, addresses []string) {
 	for _, address := range addresses {
-		if domain := mailaddr.Domain(address); domain != "" && domain != mailaddr.Domain(entry.Key) {
-			v.targets = append(v.targets, target{entry: entry, address: address})
+		domain := mailaddr.Domain(address)
+		if domain == "" || domain == mailaddr.Domain(entry.Key) || !s.hasRoomFor(domain) {
+			continue
 		}
+		if s.domains == nil {
+			s.domains = map[string]bool{}
+		}
+		// The address is a part of the entry's value, and would keep all of that in memory.
+		address = strings.Clone(address)
+		s.targets = append(s.targets, target{entry: entry, address: address})
+		s.domains[mailaddr.Domain(address)] = true
 	}
+}
+
+func (s *targetSample) hasRoomFor(domain string) bool {
+	if s.domains[domain] {
+		return len(s.targets) < maxTargets
+	}
+	return len(s.domains) < maxSuspectedDomains
 }
 
 // addNearMisses adds a flaw for each recorded target whose domain looks like a mistyped hosted one.
 func (v *findings) addNearMisses(ctx context.Context, desk *helpdesk.Desk) {
-	if len(v.targets) == 0 {
+	if len(v.sample.targets) == 0 {
 		return
 	}
 	// The error only says that this node has no tables yet, and then there is nothing to compare with.
 	_ = desk.WithDomains(ctx, func(site domains.Site) error {
 		search := v.newSearch(desk.Node(), site)
-		for _, to := range v.targets {
+		for _, to := range v.sample.targets {
 			if suggestion := search.Suggest(to.address); suggestion != "" {
 				v.addFlaw(service.Flaw{
 					Place:      to.entry,
@@ -91,9 +116,9 @@ func sendsMailTo(node tables.Node, state *fsm.State, names []string, domain stri
 }
 
 func (v *findings) newSearch(node tables.Node, site domains.Site) *nearmiss.Search {
-	sampled, largeTables := sampleDomains(site, v.targets)
+	sampled, largeTables := sampleDomains(site, v.sample.targets)
 	aliasTables := site.AddressTables()
-	for _, to := range v.targets {
+	for _, to := range v.sample.targets {
 		if !slices.Contains(aliasTables, to.entry.Table) {
 			aliasTables = append(aliasTables, to.entry.Table)
 		}

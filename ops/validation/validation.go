@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -32,9 +33,9 @@ const (
 // findings are the result of validating one plan.
 type findings struct {
 	service.Validation
-	guessed []string   // the tables whose use is only a guess
-	targets []target   // see addNearMisses
-	before  *fsm.State // the tables without the change
+	guessed []string     // the tables whose use is only a guess
+	sample  targetSample // see addNearMisses
+	before  *fsm.State   // the tables without the change
 }
 
 // Advise returns the adviser that sets service.Result.Validation. It leaves out what is a problem already, so it must follow the review.
@@ -98,7 +99,7 @@ func (v *findings) add(table string, entries validator, changes iter.Seq[fsm.Cha
 			flaw.Place = at
 			v.addFlaw(flaw)
 		}
-		v.addTargets(at, entries.AddedTargets(change))
+		v.sample.add(at, entries.AddedTargets(change))
 		validated++
 		if validated == limit {
 			return
@@ -111,6 +112,7 @@ func (v *findings) addFlaw(flaw service.Flaw) {
 		v.Unlisted++
 		return
 	}
+	flaw.Text = strings.Clone(flaw.Text) // One member of a list would keep the whole list in memory.
 	v.Flaws = append(v.Flaws, flaw)
 }
 

@@ -58,6 +58,7 @@ func (s *Search) meantBy(typed string) string {
 	if s.meant == nil {
 		s.meant = map[string]string{}
 	}
+	typed = strings.Clone(typed) // It may be a part of a long list, which the map would keep in memory.
 	s.meant[typed] = ""
 	for _, candidate := range Among(typed, s.Candidates(typed)) {
 		if s.IsMistake(typed, candidate) {

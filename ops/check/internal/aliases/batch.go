@@ -13,6 +13,11 @@ const (
 	// batchSize is how many candidates are examined together.
 	batchSize = 4096
 
+	// maxBatchBytes limits the members of a batch, and maxUnreportedFaults the faults that wait for step 3. Without these limits, the
+	// memory of a check would grow with the length of the lists.
+	maxBatchBytes       = 512 << 10
+	maxUnreportedFaults = 10_000
+
 	// MaxExactTraces is how many candidates of a change are traced even if the screen has passed them.
 	MaxExactTraces = 100
 )
@@ -20,7 +25,8 @@ const (
 // enqueue schedules a candidate for the next Flush.
 func (c *Checker) enqueue(cand candidate) {
 	c.pending = append(c.pending, cand)
-	if len(c.pending) == batchSize {
+	c.pendingBytes += len(cand.members)
+	if len(c.pending) == batchSize || c.pendingBytes >= maxBatchBytes {
 		c.Flush()
 	}
 }
@@ -29,6 +35,7 @@ func (c *Checker) enqueue(cand candidate) {
 func (c *Checker) Flush() {
 	batch := c.pending
 	c.pending = c.pending[:0]
+	c.pendingBytes = 0
 	if len(batch) == 0 {
 		return
 	}
@@ -36,9 +43,22 @@ func (c *Checker) Flush() {
 	alwaysTraced := c.reserveExactTraces(len(batch))
 	c.screenBatch(batch)
 
-	var finished int
-	c.Batch(func() { finished = c.traceBatch(batch, alwaysTraced) })
+	for len(batch) > 0 {
+		var finished int
+		c.Batch(func() { finished = c.traceBatch(batch, alwaysTraced) })
+		done := finished
+		if c.MustStop() {
+			done = len(batch) // The rest is never traced.
+		}
+		c.reportBatch(batch[:done], finished)
+		clear(batch[:done])
+		batch = batch[done:]
+		alwaysTraced -= done
+	}
+}
 
+// reportBatch reports the problems of some candidates. Those from the position finished on have not been traced.
+func (c *Checker) reportBatch(batch []candidate, finished int) {
 	for i := range batch {
 		cand := &batch[i]
 		lacksTrace := cand.isSuspect && i >= finished
@@ -81,17 +101,18 @@ func (c *Checker) screenBatch(batch []candidate) {
 }
 
 // traceBatch sets the verdicts of the first alwaysTraced candidates, and of all suspect ones. It returns the position at which it had to
-// stop, or len(batch).
+// stop, or len(batch). It also stops once it has found maxUnreportedFaults.
 func (c *Checker) traceBatch(batch []candidate, alwaysTraced int) int {
 	for i := range batch {
 		batch[i].verdict = verdict{}
 	}
+	faults := 0
 	for i := range batch {
 		cand := &batch[i]
 		if !cand.isSuspect && i >= alwaysTraced {
 			continue
 		}
-		if c.MustStop() {
+		if c.MustStop() || faults >= maxUnreportedFaults {
 			return i
 		}
 		result := c.judge(cand)
@@ -103,6 +124,7 @@ func (c *Checker) traceBatch(batch []candidate, alwaysTraced int) int {
 			return i
 		}
 		cand.verdict = result
+		faults += len(result.faults)
 	}
 	return len(batch)
 }

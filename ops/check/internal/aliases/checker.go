@@ -13,10 +13,11 @@ import (
 // A Checker follows the aliases of one pass.
 type Checker struct {
 	*pass.Pass
-	screen      *screen     // spares most aliases a trace
-	pending     []candidate // the entries that wait for Flush
-	exactTraces int         // how much of MaxExactTraces has been used
-	suggestions int         // how much of maxSuggestions has been used
+	screen       *screen     // spares most aliases a trace
+	pending      []candidate // the entries that wait for Flush
+	pendingBytes int         // the length of their members
+	exactTraces  int         // how much of MaxExactTraces has been used
+	suggestions  int         // how much of maxSuggestions has been used
 
 	nearMisses      *nearmiss.Search
 	nearMissRemarks int // how much of maxNearMisses has been used

@@ -28,11 +28,14 @@ import (
 	"postraft/ops/route"
 )
 
+// maxSampledMembers is how many members of an alias show whether it only redirects outgoing mail.
+const maxSampledMembers = 10
+
 type domainEntries struct {
-	first  model.Entry
-	keys   []string // the first few
-	values []string // the values of those keys
-	count  int
+	first         model.Entry // without its value
+	keys          []string    // the first few
+	memberDomains []string    // those of the first members of these keys; "" for a member without one
+	count         int
 
 	onlyAliases bool // all are virtual aliases, and none is a mailbox
 	hasCatchAll bool // one entry sends all mail to fixed addresses, unlike "@old.example @new.example"
@@ -51,6 +54,7 @@ func (c *Checker) noteDomain(e model.Entry, uses model.Uses) {
 			return
 		}
 		entries = &domainEntries{first: e, onlyAliases: true}
+		entries.first.Value = ""
 		c.domains[domain] = entries
 	}
 	entries.count++
@@ -62,7 +66,16 @@ func (c *Checker) noteDomain(e model.Entry, uses model.Uses) {
 	}
 	if len(entries.keys) < findings.MaxExamples {
 		entries.keys = append(entries.keys, e.Key)
-		entries.values = append(entries.values, e.Value)
+		entries.addMemberDomains(e.Value)
+	}
+}
+
+func (d *domainEntries) addMemberDomains(value string) {
+	members := dict.RecipientAddresses(strings.ToLower(value))
+	for _, member := range members[:min(len(members), maxSampledMembers)] {
+		if domain := mailaddr.Domain(member); !slices.Contains(d.memberDomains, domain) {
+			d.memberDomains = append(d.memberDomains, strings.Clone(domain)) // A part of the value would keep all of it in memory.
+		}
 	}
 }
 
@@ -104,8 +117,7 @@ func notHostedProblem(domain string, entries *domainEntries) api.Problem {
 // redirectedDomains says for some foreign domains whether their aliases only redirect outgoing mail. Such aliases lead to the outside
 // again, and their domain is not one typing error away from a hosted one.
 func (c *Checker) redirectedDomains(foreign []string) map[string]bool {
-	isInternal := func(member string) bool {
-		domain := mailaddr.Domain(member)
+	isInternal := func(domain string) bool {
 		return domain == "" || c.Hosts(domain)
 	}
 	isRedirected := map[string]bool{}
@@ -115,8 +127,7 @@ func (c *Checker) redirectedDomains(foreign []string) map[string]bool {
 			if entries.hasCatchAll {
 				continue // A catch-all is almost always meant for incoming mail, so somebody has forgotten to list its domain.
 			}
-			members := dict.RecipientAddresses(strings.ToLower(strings.Join(entries.values, ",")))
-			isRedirected[domain] = !slices.ContainsFunc(members, isInternal)
+			isRedirected[domain] = !slices.ContainsFunc(entries.memberDomains, isInternal)
 		}
 	})
 
@@ -187,8 +198,8 @@ func (c *Checker) aliasTargets(domains []string) map[string]bool {
 			}
 			aliasDomain := mailaddr.Domain(string(key))
 			for _, member := range dict.RecipientAddresses(strings.ToLower(string(members))) {
-				if domain := mailaddr.Domain(member); domain != aliasDomain {
-					isTarget[domain] = true
+				if domain := mailaddr.Domain(member); domain != aliasDomain && sought.domains[domain] {
+					isTarget[strings.Clone(domain)] = true
 				}
 			}
 		}

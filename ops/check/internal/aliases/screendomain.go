@@ -75,6 +75,7 @@ func (s *screen) domain(name string) *domainInfo {
 	if class, isClassified := s.tracer.Classify(name); isClassified {
 		info = s.describeDomain(name, class)
 	}
+	name = strings.Clone(name) // It is a part of a list, which the cache would keep in memory.
 	s.domains[name] = info
 	s.newDomains = append(s.newDomains, name) // The answers may be provisional, in which case forget deletes the result.
 	return info

@@ -27,8 +27,9 @@ type Checker struct {
 	// LostDomains has the domains for which the loss of mail has been reported.
 	LostDomains map[string]bool
 
-	causes  []cause  // those noted so far
-	exposed exposure // what a change brings within the reach of existing causes
+	causes     []cause  // those noted so far
+	causeBytes int      // the memory that they take
+	exposed    exposure // what a change brings within the reach of existing causes
 
 	// linesMatchingStranger caches, by table, the lines of the rules that match an arbitrary sender and an arbitrary HELO name.
 	linesMatchingStranger map[string][]int
@@ -57,7 +58,21 @@ type cause struct {
 	senders []route.Mail
 }
 
+const (
+	// maxCauseBytes limits the memory for causes. It suffices for the catch-alls of about 100,000 domains.
+	maxCauseBytes = 16 << 20
+
+	// causeOverhead is what a cause takes besides its key and its value.
+	causeOverhead = 128
+)
+
+// addCause notes a cause. If there are too many, it counts the entry as unchecked instead.
 func (c *Checker) addCause(e model.Entry) {
+	if c.causeBytes >= maxCauseBytes {
+		c.Found.Report.Unchecked++
+		return
+	}
+	c.causeBytes += causeOverhead + len(e.Key) + len(e.Value)
 	c.causes = append(c.causes, c.newCause(e))
 }
 

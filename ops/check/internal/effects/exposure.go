@@ -26,7 +26,7 @@ type exposure struct {
 
 // NoteExposure records the address or the domain that a changed entry exposes, if any. The value of a deleted entry is empty.
 func (c *Checker) NoteExposure(e model.Entry, uses model.Uses) {
-	if len(c.exposed.addresses)+len(c.exposed.domains) >= maxSamples {
+	if len(c.exposed.addresses)+len(c.exposed.domains) >= maxSamples || len(c.exposed.causes) >= maxExposedDomains {
 		return
 	}
 	if e.IsNewDomain(uses) && len(c.standingCausesFor(e.Key)) > 0 {
@@ -38,11 +38,13 @@ func (c *Checker) NoteExposure(e model.Entry, uses model.Uses) {
 	}
 
 	isDeleted := e.Value == ""
+	address := e
+	address.Value = "" // The members of a list are not needed, and may be long.
 	switch {
 	case e.Origin == model.Added && uses.HasRole(catalog.Recipients):
 		// This is a new mailbox.
 		if len(c.standingCausesFor(domain)) > 0 {
-			c.exposed.addresses = append(c.exposed.addresses, e)
+			c.exposed.addresses = append(c.exposed.addresses, address)
 		}
 	case isDeleted && uses.ActsOnRecipients():
 		// The entry, such as an alias of the address to itself, may have taken precedence over a cause.
@@ -51,7 +53,7 @@ func (c *Checker) NoteExposure(e model.Entry, uses model.Uses) {
 		}
 	case !isDeleted && uses.HasRole(catalog.Aliases):
 		if slices.ContainsFunc(c.standingCausesFor(domain), c.canHarmAlias) {
-			c.exposed.addresses = append(c.exposed.addresses, e)
+			c.exposed.addresses = append(c.exposed.addresses, address)
 		}
 	}
 }

@@ -15,6 +15,9 @@ const (
 	// maxSamples is how many addresses are traced for one change or audit.
 	maxSamples = 500
 
+	// maxExposedDomains is for how many domains of one change the standing causes are looked up and remembered.
+	maxExposedDomains = 20_000
+
 	// minGroupSamples is the smallest share of a group, even if the shares then add up to more than maxSamples.
 	minGroupSamples = 10
 )
