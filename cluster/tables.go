@@ -241,8 +241,7 @@ func (n *Node) checkWrite(w *writequeue.Write) error {
 	}
 	queued, _ := n.queue.Load()
 	if m := n.TableMemory(); m.Limit > 0 && !n.fsm.Fits(body, int64(queued), m.Limit) {
-		return fmt.Errorf("%w: %v; nothing was changed; delete entries or drop a table, or raise --max-table-bytes on every "+
-			"node", dict.ErrFull, m)
+		return &FullError{Memory: m, Needed: n.fsm.Growth(body)}
 	}
 	return nil
 }

@@ -10,28 +10,47 @@ import (
 // Fits reports whether the tables take at most limit bytes of memory after a command. waiting is the size of the writes
 // that will be applied before. A command that does not make the tables grow always fits.
 func (f *FSM) Fits(body Body, waiting, limit int64) bool {
+	size := f.State().Size()
+	growth := f.Growth(body)
+	if _, isChunk := unconditional(body).(*StageChunk); isChunk {
+		// While a table is replaced, both versions are in memory. The new one may use as much as all tables.
+		return f.StagedSize()+growth <= max(limit, size)
+	}
+	return growth <= 0 || size+waiting+growth <= limit
+}
+
+// unconditional returns a command without its conditions. The result is nil if it has only conditions.
+func unconditional(body Body) Body {
+	if conditional, isConditional := body.(*IfUnchanged); isConditional {
+		return unconditional(conditional.Then.Body)
+	}
+	return body
+}
+
+// Growth estimates how many bytes of memory a command adds to the tables, or to a stage. It is negative if the command frees memory.
+func (f *FSM) Growth(body Body) int64 {
 	s := f.State()
-	growth := int64(0)
-	switch c := body.(type) {
-	case *StageChunk: // while a table is replaced, both versions are in memory: the new one may use as much as all tables
-		return f.StagedSize()+int64(c.size()) <= max(limit, s.Size())
-	case *IfUnchanged:
-		return c.Then.Body == nil || f.Fits(c.Then.Body, waiting, limit)
+	switch c := unconditional(body).(type) {
+	case nil:
+		return 0
+	case *StageChunk:
+		return int64(c.size())
 	case *StageCommit:
-		growth = f.commitGrowth(s, c)
+		return f.commitGrowth(s, c)
 	case *Set:
-		growth = f.settingsGrowth(s, c)
+		return f.settingsGrowth(s, c)
 	case *Write:
+		growth := int64(0)
 		for _, op := range c.Ops {
 			t, _ := s.Table(op.Table)
 			growth += entryGrowth(t, op.Kind, op.Key, op.Value)
 		}
+		return growth
 	default:
 		b := f.clone().newBatch()
-		body.apply(b)
-		growth = b.finish().Size() - s.Size()
+		c.apply(b)
+		return b.finish().Size() - s.Size()
 	}
-	return growth <= 0 || s.Size()+waiting+growth <= limit
 }
 
 // settingsGrowth estimates by how many bytes a table grows with new settings. A table that becomes a cache needs memory for the order

@@ -201,8 +201,9 @@ func (n Node) CheckRuleMemory(plan *Plan) error {
 	if growth > 0 {
 		memory := n.TableMemory()
 		if memory.Limit > 0 && memory.Taken+growth > memory.Limit {
-			return fmt.Errorf("%w: %v, and these rules would take %s once they are compiled; nothing was changed; "+
-				"use fewer rules, or raise --max-table-bytes on every node", dict.ErrFull, memory, budget.FormatSize(size))
+			text := fmt.Sprintf("these rules would take %s once they are compiled, and do not fit into the tables: %v; nothing was changed; "+
+				"use fewer rules, or raise --max-table-bytes on every node", budget.FormatSize(size), memory)
+			return &Refusal{Reason: dict.ErrFull, Text: text}
 		}
 	}
 	return n.checkExcess(plan, growth)
@@ -244,9 +245,10 @@ func (n Node) checkExcess(plan *Plan, growth int64) error {
 	if memory.Limit == 0 || excess <= allowed {
 		return nil
 	}
-	return fmt.Errorf("%w: %v, and the repeat counts of all regular expressions need another %s instead of at most %s; nothing was changed; "+
-		"use smaller {repeat counts}, or raise --max-table-bytes on every node",
-		dict.ErrFull, memory, budget.FormatSize(excess), budget.FormatSize(max(allowed, 0)))
+	text := fmt.Sprintf("the repeat counts of all regular expressions need another %s instead of at most %s, and do not fit into the tables: "+
+		"%v; nothing was changed; use smaller {repeat counts}, or raise --max-table-bytes on every node",
+		budget.FormatSize(excess), budget.FormatSize(max(allowed, 0)), memory)
+	return &Refusal{Reason: dict.ErrFull, Text: text}
 }
 
 // excessOf returns by how many bytes compiled rules exceed the estimate for their entries.

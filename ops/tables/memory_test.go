@@ -165,3 +165,21 @@ func TestNode_MaxEntriesOnFullTables(t *testing.T) {
 		}
 	})
 }
+
+// TestNode_ImportSaysWhatItNeeds ensures that an import which is too large for empty tables reports its whole size, and not that of a chunk.
+func TestNode_ImportSaysWhatItNeeds(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		const limit = 1 << 20
+		node := on(newWith(t, 1, func(cfg *cluster.Config) { cfg.MaxTableBytes = limit }).Leader())
+		_, err := importInto(patient(t), node, "t", tables.ImportOptions{}, generation(200_000, "v"))
+		full, isFull := errors.AsType[*cluster.FullError](err)
+		if !isFull || !errors.Is(err, dict.ErrFull) || strings.Contains(err.Error(), "are full") || strings.Contains(err.Error(), "delete") {
+			t.Fatalf("got %v, want a refusal that does not blame the empty tables", err)
+		}
+
+		larger := on(newWith(t, 1, func(cfg *cluster.Config) { cfg.MaxTableBytes = full.Needed + limit/2 }).Leader())
+		if _, err := importInto(patient(t), larger, "t", tables.ImportOptions{}, generation(200_000, "v")); err != nil {
+			t.Errorf("with the %d bytes that it was said to need: %v", full.Needed, err)
+		}
+	})
+}

@@ -25,6 +25,7 @@ func TestAgent_TableLimit(t *testing.T) {
 	}
 	full := []string{"max_table_bytes on n1 is 1.0 MB",
 		"delete entries or drop a table, or raise --max-table-bytes on every node"}
+	tooLarge := append([]string{"the change needs 0.2 MB", "for example to 2M"}, full...)
 	if r := n.RunIn(source(9), "table", "import", "t", "-"); r.Code != cli.ExitOK {
 		t.Fatal(r.Err)
 	}
@@ -34,7 +35,7 @@ func TestAgent_TableLimit(t *testing.T) {
 	long := strings.Repeat("y", 150_000)
 	began := time.Now()
 	n.Fails(cli.ExitTempFail, full, "--timeout", "1h", "put", "t", "new", long)
-	n.Failed(n.RunIn(source(11), "--timeout", "1h", "table", "import", "t", "-"), cli.ExitTempFail, full, "table", "import")
+	n.Failed(n.RunIn(source(11), "--timeout", "1h", "table", "import", "t", "-"), cli.ExitTempFail, tooLarge, "table", "import")
 	if got := clitest.DialProxymap(t, socket).Ask("request", "update", "table", "raft:t", "flags", "16448", "key", "new", "value",
 		long); got != "status=2" {
 		t.Errorf("update: %s", got)

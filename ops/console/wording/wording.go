@@ -81,7 +81,7 @@ func Error(err error, isSave bool) string {
 	case classified.Kind == api.Retry && classified.Reason == api.ReasonTooManyRequests:
 		return "This relay is busy with too many requests, and nothing was saved. Try again in a moment."
 	case classified.Kind == api.Full:
-		return "Nothing was saved: the tables have reached their memory limit. " + askOperator
+		return "Nothing was saved: the tables would exceed their memory limit. " + askOperator
 	case classified.Kind == api.Retry && !isSave:
 		return "This information is temporarily unavailable. Try again in a moment, or check the Relays page."
 	case classified.Kind == api.Retry && classified.Reason != api.ReasonUploadTimeout:

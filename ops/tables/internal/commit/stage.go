@@ -77,10 +77,27 @@ func (s *stage) purpose() string {
 	}
 }
 
+// size returns the bytes of memory that the parts take as tables. The stage must not have been sent yet.
+func (s *stage) size() int64 {
+	var size int64
+	for _, part := range s.parts {
+		size += fsm.SizeOf(part.typ, part.entries)
+		if part.items != nil {
+			size += fsm.SizeOf(fsm.TypeItems, part.items)
+		}
+	}
+	return size
+}
+
 // sendStage sends the chunks of a stage and then its final command. If any step fails, the tables do not change.
 func (l Log) sendStage(ctx context.Context, way fsm.Way, s *stage) (fsm.Result, error) {
+	size := s.size()
 	if err := l.sendChunks(ctx, s); err != nil {
 		l.abortStage(s.id)
+		if full, isFull := errors.AsType[*cluster.FullError](err); isFull {
+			// The node knows only the chunk that it has refused.
+			return fsm.Result{}, &cluster.FullError{Memory: full.Memory, Needed: max(size, full.Needed)}
+		}
 		if errors.Is(err, dict.ErrUnknownOutcome) {
 			// Whatever has become of the chunk, the tables do not change without the final command.
 			return fsm.Result{}, errStageLost
