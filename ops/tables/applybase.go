@@ -38,7 +38,7 @@ func (op *ApplyDirectory) baseOf(p *Plan, file *ImportTable) applyBase {
 	if stored == nil {
 		return baseFromHistory(p, file, op.Marks[file.Table])
 	}
-	base := applyBase{table: current.Deployed(), dated: stored.Dated()}
+	base := applyBase{table: current.Deployed(), dated: storedDatedRows(stored)}
 
 	// A new export of a watched table differs from the base, although nobody has edited it.
 	if op.isWatched(file.Table) && (base.table == nil || base.table.Permanent().Digest() != file.loaded.Digest()) {
@@ -48,6 +48,15 @@ func (op *ApplyDirectory) baseOf(p *Plan, file *ImportTable) applyBase {
 		base.table = cmp.Or(p.exportedVersion(file.Table, file.loaded, since), base.table)
 	}
 	return base
+}
+
+// storedDatedRows returns the dated rows of a stored base, by key.
+func storedDatedRows(base *fsm.Base) map[string]dict.Item {
+	rows := map[string]dict.Item{}
+	for key, item := range base.Dated() {
+		rows[string(key)] = item
+	}
+	return rows
 }
 
 // A Mark says when a table has last equalled its file. Stored data may have a mark instead of a base. Marks are only read, so that the next

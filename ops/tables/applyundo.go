@@ -92,7 +92,7 @@ func (p *Plan) restoreBase(part tablePart, undo fsm.BaseUndo) error {
 	restored := fsm.Deployment{
 		Stamp: p.state.Index,
 		Table: p.plannedTable(part.name),
-		Dated: base.Dated(),
+		Dated: storedDatedRows(base),
 		Undos: base.Undos(),
 	}
 	if restored.Table == nil {

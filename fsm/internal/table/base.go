@@ -207,14 +207,8 @@ func (b *Base) items(kind byte) iter.Seq2[[]byte, dict.Item] {
 	}
 }
 
-// Dated returns the temporary values that the file had by key, including those that have ended since.
-func (b *Base) Dated() map[string]dict.Item {
-	rows := map[string]dict.Item{}
-	for key, item := range b.items(datedRecord) {
-		rows[string(key)] = item
-	}
-	return rows
-}
+// Dated yields the temporary values that the file had, including those that have ended since. A key is valid until the next one.
+func (b *Base) Dated() iter.Seq2[[]byte, dict.Item] { return b.items(datedRecord) }
 
 // Deployed returns the table with the permanent values and notes of its base, or nil if that is not known. The temporary values are the
 // current ones.
