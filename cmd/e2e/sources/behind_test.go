@@ -70,6 +70,18 @@ func (s *lagSite) awaitBehind(names ...string) {
 	})
 }
 
+// awaitNoneBehind waits until the copies of some relays would answer in an outage. After a failure, that can take until the next sync.
+func awaitNoneBehind(relays []*mailRelay) {
+	for _, relay := range relays {
+		relay.agent.AwaitStatus("no copy is behind", func(status api.Status) error {
+			if warnings := strings.Join(status.Warnings, "\n"); strings.Contains(warnings, "is behind its server") {
+				return errors.New(warnings)
+			}
+			return nil
+		})
+	}
+}
+
 // awaitStatusText waits until "postraft status" prints a text, with or without the agent.
 func (s *lagSite) awaitStatusText(text string) {
 	s.t.Helper()
@@ -85,6 +97,8 @@ func (s *lagSite) awaitStatusText(text string) {
 // wantRecovery waits for a sync with a server that works, and ensures that the copies answer in the next outage.
 func (s *lagSite) wantRecovery(addresses ...string) {
 	s.t.Helper()
+	s.relay.restartPostfix() // Otherwise Postfix avoids a failed host for a minute.
+	s.relay.wantOutcome(delivered, addresses...)
 	syncOnAllReaders(s.t, s.relay.agent)
 	awaitCurrentCopies(s.t, s.relay.agent, s.copies)
 	s.awaitBehind()

@@ -41,6 +41,7 @@ func TestDatabase_Disruptions(t *testing.T) {
 				for _, name := range shuffledCopy(random, slices.Sorted(maps.Keys(disruptions))) {
 					t.Log(name)
 					s.growSite()
+					awaitNoneBehind(s.relays)
 					disruptions[name]()
 					s.wantRecovery()
 				}

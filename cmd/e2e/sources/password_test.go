@@ -21,15 +21,17 @@ type passwordSite struct {
 	queries map[string]string
 }
 
+// passwordSiteCopies is how many of those tables have a fallback copy.
+const passwordSiteCopies = 4
+
 func startPasswordSite(t *testing.T) *passwordSite {
-	const copies = 4
 	s := &passwordSite{hostingSite: startPanelSite(t, "mysql", fixedRandom()), queries: panelQueries("mysql")}
 	s.mariaDB = s.server.(hostingMariaDB)
 	s.mariaDB.exec("SET GLOBAL max_password_errors = 1000") // The failures of the two relays together would lock the account.
 
 	// Only with "proxy:" does plain Postfix share one connection among its daemons, as a migrated relay does.
 	settings := "virtual_mailbox_domains = proxy:" + s.table("domains") + "\nvirtual_alias_maps = proxy:" + s.table("aliases")
-	for i := range copies {
+	for i := range passwordSiteCopies {
 		name := fmt.Sprint("aliases", i)
 		s.queries[name] = fmt.Sprint(s.queries["aliases"], " LIMIT ", i+1)
 		settings += " proxy:" + s.table(name)
@@ -39,7 +41,7 @@ func startPasswordSite(t *testing.T) *passwordSite {
 	s.relay = s.startRelay(defaultAliasDomains, settings+"\n")
 	s.startCluster(1, []*mailRelay{s.relay})
 	s.relay.adopt()
-	awaitCurrentCopies(t, s.relay.agent, copies)
+	awaitCurrentCopies(t, s.relay.agent, passwordSiteCopies)
 	return s
 }
 
@@ -106,11 +108,12 @@ func (s *passwordSite) wantDeferrals() {
 	}
 }
 
-// wantRecovery reloads Postfix, and stops the server as soon as that has answered. The copies must answer in its place.
+// wantRecovery reloads Postfix, and stops the server as soon as that has answered. The copies must answer in its place. No row
+// changes meanwhile, because the syncs may not have resumed yet, and the copies would then be behind.
 func (s *passwordSite) wantRecovery() {
 	s.t.Helper()
 	s.relay.postfix.Control("reload")
-	s.awaitServerAnswers(s.relay)
+	testkit.Eventually(s.t, "the server answers", func() error { return s.relay.send(s.knownAddress(), "250") })
 	if out := s.status(); strings.Contains(out, "refuses Postfix's login") {
 		s.t.Errorf("the status still reports the refusal:\n%s", out)
 	}
@@ -164,5 +167,9 @@ func TestPassword_LockedAccount(t *testing.T) {
 	s.mariaDB.exec("ALTER USER " + s.account.name + " ACCOUNT UNLOCK")
 	s.relay.restartPostfix()
 	s.relay.wantOutcome(delivered, inNewDomain)
+
+	// That answer has shown the copies to be behind, which only a sync ends.
+	syncOnAllReaders(t, s.relay.agent)
+	awaitCurrentCopies(t, s.relay.agent, passwordSiteCopies)
 	s.wantRecovery()
 }

@@ -170,6 +170,7 @@ func TestWelcome_Failures(t *testing.T) {
 				}
 			}
 			withoutDatabase := func(fail func() (repair func())) {
+				awaitNoneBehind(relays)
 				repair := fail()
 				for _, relay := range relays {
 					relay.wantOutcome(deferred, s.unknownAddress())
