@@ -48,6 +48,13 @@ func (t *raftTable) lookup(r *request, mode nonblock.Mode) (wire.Reply, error) {
 		return wire.Reply{}, errInvalidKey
 	}
 
+	if merges := t.session.server.cfg.Merges; merges != nil && merges.IsMergeImminent(t.raftName) {
+		if mode == nonblock.NoWait {
+			return wire.Reply{}, nonblock.ErrWouldBlock
+		}
+		merges.AwaitMerge(t.raftName)
+	}
+
 	value, found, err := t.Find(&r.Request, mode)
 	switch {
 	case err == nil && !found:

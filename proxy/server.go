@@ -49,6 +49,16 @@ type MissChecker interface {
 	CheckMiss(instance string, miss stale.Miss) error
 }
 
+// A MergeWaiter knows when an edit of a migrated file is about to reach a raft table, which is given by its bare name. Lookups in that table
+// wait for the edit, as those of plain Postfix wait for the lock of postmap(1).
+type MergeWaiter interface {
+	// IsMergeImminent is called for each lookup, so it must neither block nor allocate.
+	IsMergeImminent(table string) bool
+
+	// AwaitMerge returns once IsMergeImminent is false, which must be so within a few seconds.
+	AwaitMerge(table string)
+}
+
 // A WriteChecker can refuse a client's change of a raft table, which is given by its bare name. An error is logged, so it must not contain
 // the key. The methods must not block, and must not keep the key. The writes of verify(8) and postscreen(8) are not checked, because mail
 // depends on those daemons.
@@ -67,6 +77,7 @@ func (allWritesAllowed) CheckDelete(string, []byte) error { return nil }
 type Config struct {
 	Tables       Tables        // may be nil if no raft table is requested
 	Misses       MissChecker   // nil: every miss is answered with NOKEY
+	Merges       MergeWaiter   // nil: no lookup waits
 	Writes       WriteChecker  // nil: no write is refused
 	PatternsFile string        // see patterns
 	Logger       *slog.Logger  // should not block; default: no log

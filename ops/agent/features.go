@@ -89,6 +89,7 @@ func (f *features) attachNode() {
 
 func (f *features) extendProxy(proxyConfig *proxy.Config) {
 	proxyConfig.Misses = f.staleness
+	proxyConfig.Merges = f.migrations
 	proxyConfig.Domains = f.staleness
 	proxyConfig.Catalog = f.databases.Fallbacks()
 	proxyConfig.Lags = f.databases.Lags()

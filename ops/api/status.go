@@ -180,6 +180,9 @@ type StaleTable struct {
 
 	// IsImporterDown says that the node which reads the source or watches the file is unreachable.
 	IsImporterDown bool `json:"-"`
+
+	// IsEdited says that this node is about to merge an edit of the table's original file.
+	IsEdited bool `json:"-"`
 }
 
 // String describes the state in one line.

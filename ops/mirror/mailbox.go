@@ -103,8 +103,12 @@ func mayBeOnServer(ctx context.Context, instance *mta.Instance, tableName string
 // exact name up in the raft table. But with the recipient delimiter "-", local(8) reports a missing alias dev-team as the user "dev".
 //
 // Unlike mayHaveAddress, it does not defer merely because the table is stale, which can last for hours. An alias such as
-// "staff: ann, bob" delivers to nobody for as long as the mail for one of its members is deferred.
+// "staff: ann, bob" delivers to nobody for as long as the mail for one of its members is deferred. The exception is an edit of the
+// aliases, whose merge takes only a moment.
 func (s *Set) mayHaveUser(ctx context.Context, configDir, tableName, user string) bool {
+	if state, isStale := s.staleness.Of(tableName); isStale && state.IsEdited {
+		return true
+	}
 	table, exists := s.node.FSM().State().Table(tableName)
 	if !exists || !s.hasLaggingMirror(tableName, table.Version) {
 		return false

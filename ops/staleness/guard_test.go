@@ -36,6 +36,7 @@ type relay struct {
 	isCutOff   atomic.Bool
 	incomplete error
 	imports    atomic.Pointer[[]api.StaleTable]
+	edited     atomic.Pointer[[]api.StaleTable]
 	restarted  atomic.Pointer[fsm.FSM] // replaces the tables of the node, unless it is nil
 }
 
@@ -74,6 +75,7 @@ func (r *relay) startGuard(t testing.TB, dir string, policy staleness.Policy, pr
 		Node:         r,
 		Postfix:      host,
 		StaleImports: func() []api.StaleTable { return *r.imports.Load() },
+		EditedTables: r.editedTables,
 		Mirrors:      func() map[string]string { return nil },
 		Policy:       func() staleness.Policy { return policy },
 		PreviousRun:  previous,
@@ -90,6 +92,13 @@ func (r *relay) startGuard(t testing.TB, dir string, policy staleness.Policy, pr
 		}
 		return nil
 	})
+}
+
+func (r *relay) editedTables() []api.StaleTable {
+	if states := r.edited.Load(); states != nil {
+		return *states
+	}
+	return nil
 }
 
 func siteConfig(t testing.TB) string {
@@ -134,6 +143,15 @@ func TestGuard_FailingSource(t *testing.T) {
 	r.expect(t, "aliases", "@alias.test", stale.ErrUnknownRecipient)
 	r.expectWarning(t, "its source fails; unknown recipients are deferred")
 	r.expectWarning(t, "repair the watched file on mx1")
+}
+
+// TestGuard_EditedTable ensures that a table which is about to get an edit defers unknown recipients.
+func TestGuard_EditedTable(t *testing.T) {
+	t.Parallel()
+	r := startRelay(t, siteConfig(t), staleness.Defer)
+	r.expect(t, "recipients", "@relay.test", nil)
+	r.edited.Store(&[]api.StaleTable{{Table: "recipients", Transient: true}})
+	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
 }
 
 // TestGuard_RecoveryDuringSearch ensures that a recipient is not rejected if it arrives between two lookups of Postfix's search.

@@ -126,3 +126,22 @@ func (r *relay) awaitDeliveries(alias, mailbox string, want int) {
 		return nil
 	})
 }
+
+// TestAdopt_MailRightAfterPostalias ensures that mail for a new local alias does not bounce if sendmail(1) follows postalias at once.
+func TestAdopt_MailRightAfterPostalias(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newManagedRelay(t)
+	r.start()
+	r.mustAdopt(adoptRun{flags: "--yes --only alias_maps"})
+
+	r.write(r.path("aliases"), r.read(r.path("aliases"))+"reports: box@relay.test\n")
+	r.shell("postalias -c "+r.Config()+" lmdb:"+r.path("aliases"), "echo Subject: report | sendmail -C "+r.Config()+" reports@local.test")
+	testkit.Eventually(t, "the delivery of the report", func() error {
+		r.Control("flush") // A slow merge defers the message.
+		if !strings.Contains(r.Log(), "to=<box@relay.test>, orig_to=<reports@local.test>") {
+			return fmt.Errorf("the log is:\n%s", r.Log())
+		}
+		return nil
+	})
+}

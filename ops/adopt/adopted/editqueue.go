@@ -3,7 +3,8 @@ package adopted
 // Somebody who runs "postmap virtual && sendmail jobs" expects the new alias to work at once, but its merge takes a moment. So this file
 // keeps a queue of the files that have changed. Each passes through these states:
 //
-//  1. A poll finds a new size or modification time. The table is stale from now on, so Postfix defers an unknown recipient.
+//  1. A poll finds a new size or modification time. The table is stale from now on, so Postfix defers an unknown recipient. After postmap,
+//     the lookups in the table first wait for a moment, because the merge is usually over by then.
 //  2. The file stays unchanged for its settle time, and its merge is due.
 //  3. The attempt to merge it ends, with whatever result. The table is current again.
 //
@@ -29,17 +30,28 @@ const (
 	// maxSettleWait is how long a file may keep changing before it is merged as far as that is safe.
 	maxSettleWait = 10 * time.Second
 
+	// maxLookupWait is how long after postmap the lookups wait for the merge. Staleness alone would not do: it cannot defer a new alias in
+	// a local domain that gets mail from sendmail(1), and it does not keep a changed forward from using its old value.
+	maxLookupWait = 2 * time.Second
+
 	// retryInterval is how often a merge is tried again after it has met an obstacle.
 	retryInterval = 10 * time.Second
 )
 
 // An editQueue knows which original files wait for their merge. It is safe for concurrent use, and never waits for a merge.
 type editQueue struct {
-	mayMerge    func(adoptedfile.Original) bool // reports whether a new version could change the table
-	staleTables atomic.Pointer[[]api.StaleTable]
+	mayMerge  func(adoptedfile.Original) bool // reports whether a new version could change the table
+	published atomic.Pointer[pendingEdits]
 
 	mu    sync.Mutex // guards files and their fields
 	files map[string]*queuedFile
+}
+
+// pendingEdits is what the lookups need to know about the queue. It is immutable, so they need no lock.
+type pendingEdits struct {
+	staleTables []api.StaleTable
+	waitUntil   map[string]time.Time // by table
+	replacedCh  chan struct{}        // is closed when newer pendingEdits have been published
 }
 
 // A queuedFile is the state of the original file of one table.
@@ -63,7 +75,7 @@ type dueMerge struct {
 
 func newEditQueue(mayMerge func(adoptedfile.Original) bool) *editQueue {
 	q := &editQueue{mayMerge: mayMerge, files: map[string]*queuedFile{}}
-	q.staleTables.Store(new([]api.StaleTable))
+	q.published.Store(&pendingEdits{replacedCh: make(chan struct{})})
 	return q
 }
 
@@ -191,20 +203,26 @@ func (q *editQueue) retryNow() {
 
 // isAboutToMerge reports whether a table is stale because of its file.
 func (q *editQueue) isAboutToMerge(table string) bool {
-	return slices.ContainsFunc(*q.staleTables.Load(), func(state api.StaleTable) bool { return state.Table == table })
+	return slices.ContainsFunc(q.published.Load().staleTables, func(state api.StaleTable) bool { return state.Table == table })
 }
 
 func (q *editQueue) publishLocked() {
-	var states []api.StaleTable
+	next := &pendingEdits{waitUntil: map[string]time.Time{}, replacedCh: make(chan struct{})}
 	for table, file := range q.files {
-		if file.isStale {
-			states = append(states, api.StaleTable{
-				Table:     table,
-				Reason:    "the edit of " + file.original.Path + " is being merged",
-				Since:     file.waitingSince,
-				Transient: true,
-			})
+		if !file.isStale {
+			continue
+		}
+		next.staleTables = append(next.staleTables, api.StaleTable{
+			Table:     table,
+			Reason:    "the edit of " + file.original.Path + " is being merged",
+			Since:     file.waitingSince,
+			Transient: true,
+			IsEdited:  true,
+		})
+		if !file.original.IsTextTable() {
+			next.waitUntil[table] = file.waitingSince.Add(maxLookupWait)
 		}
 	}
-	q.staleTables.Store(&states)
+	previous := q.published.Swap(next)
+	close(previous.replacedCh)
 }

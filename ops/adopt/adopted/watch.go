@@ -21,10 +21,31 @@ import (
 
 const pollInterval = 100 * time.Millisecond
 
-// EditedTables returns the tables that are stale because an edit of their file is about to be merged. It does not block, and the caller must
+// EditedTables returns the tables that are stale because an edit of their file is about to be merged. It does not block. The caller must
 // not modify the result.
 func (m *Monitor) EditedTables() []api.StaleTable {
-	return *m.edits.staleTables.Load()
+	return m.edits.published.Load().staleTables
+}
+
+// IsMergeImminent implements proxy.MergeWaiter.
+func (m *Monitor) IsMergeImminent(table string) bool {
+	deadline, isPending := m.edits.published.Load().waitUntil[table]
+	return isPending && time.Now().Before(deadline)
+}
+
+// AwaitMerge implements proxy.MergeWaiter.
+func (m *Monitor) AwaitMerge(table string) {
+	pending := m.edits.published.Load()
+	timeout := time.NewTimer(time.Until(pending.waitUntil[table]))
+	defer timeout.Stop()
+	for !pending.waitUntil[table].IsZero() {
+		select {
+		case <-pending.replacedCh:
+			pending = m.edits.published.Load()
+		case <-timeout.C:
+			return
+		}
+	}
 }
 
 // WatchOriginals notices the changes of the original files until ctx ends. It reads none of them.

@@ -111,11 +111,12 @@ func (f *TrackedFile) adviceOnWriters() string {
 
 // ReportDatabase returns the warning about changes that only the database has, as after "postmap -d". ok is false if none are unmerged.
 func (f *TrackedFile) ReportDatabase() (report Report, ok bool) {
+	step := fmt.Sprintf(`if the indexed file is right, make the same change in the text; then run "%s"`, f.rebuildCommand())
 	report = Report{
 		Summary: fmt.Sprintf("the indexed file of %s differs from its text and from table %s", f.Path, f.Table),
-		Advice: fmt.Sprintf(`if the indexed file is right, make the same change in the text; then run "%s" on that relay`,
-			f.rebuildCommand()),
-		Impact: api.ImpactOutdated,
+		Advice:  step + " on that relay",
+		Impact:  api.ImpactOutdated,
+		Edit:    api.FileEdit{Path: f.Path, Changes: "only its indexed file has changed", FirstStep: step},
 	}
 	switch {
 	case f.IndexedAs == "" || f.snapshot.err != nil:

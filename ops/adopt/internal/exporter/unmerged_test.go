@@ -232,3 +232,19 @@ func TestExport_UnmergedRuleBesideNote(t *testing.T) {
 		t.Errorf("the text is:\n%s", text)
 	}
 }
+
+// TestExport_AnnouncesWrite ensures that the agent would not merge a file that a revert has written.
+func TestExport_AnnouncesWrite(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	postfix := adopttest.NewPostfix(t)
+	p := editedFile{received: "a 1\n", text: "a 1\n", table: "a 2\n"}.planRevert(t, agent, postfix)
+	tracker, err := adoptedfile.OpenTracker(adoptedfile.Store(p.Observed.Agent.DataDir), nil)
+	adopttest.Must(t, err)
+	tracker.CheckWriters = func(...string) error { return nil }
+	original := tracker.Files["t"].Original
+
+	adopttest.WantEqual(t, "whether an edit before the revert is merged", tracker.MayMerge(original), true)
+	exportTwice(t, p, agent, postfix)
+	adopttest.WantEqual(t, "whether the written file is merged", tracker.MayMerge(original), false)
+}

@@ -1,0 +1,41 @@
+package adopted
+
+import (
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/api"
+	"postraft/ops/opstest"
+)
+
+// TestMonitor_AwaitMerge ensures that a lookup after postmap waits until the merge has ended, but not for a merge that takes long.
+func TestMonitor_AwaitMerge(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "virtual")
+	opstest.WriteOldFile(t, path, "a 1\n", 0o644)
+	opstest.WriteOldFile(t, path+".db", "edited", 0o644)
+	original := adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "virtual", Path: path}, IndexedAs: "hash:" + path}
+
+	for _, mergeTime := range []time.Duration{time.Second, time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			m := &Monitor{edits: newEditQueue(func(adoptedfile.Original) bool { return true })}
+			start := time.Now()
+			m.edits.follow([]adoptedfile.Original{original}, start)
+			if !m.IsMergeImminent("virtual") || m.IsMergeImminent("other") {
+				t.Error("the wrong lookups wait")
+			}
+			merge := time.AfterFunc(mergeTime, func() { m.edits.finish(m.edits.due(time.Now())[0], time.Now(), time.Time{}) })
+			defer merge.Stop()
+
+			m.AwaitMerge("virtual")
+			if waited, want := time.Since(start), min(mergeTime, maxLookupWait); waited != want || m.IsMergeImminent("virtual") {
+				t.Errorf("a lookup has waited %v, want %v", waited, want)
+			}
+			if isStale := len(m.EditedTables()) > 0; isStale != (mergeTime > maxLookupWait) {
+				t.Errorf("after %v of %v, the table is stale: %t", time.Since(start), mergeTime, isStale)
+			}
+		})
+	}
+}
