@@ -131,7 +131,8 @@ func (r *relay) awaitDeliveries(alias, mailbox string, want int) {
 func TestAdopt_MailRightAfterPostalias(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	r := newManagedRelay(t)
+	settings := map[string]string{"alias_maps": "lmdb:$config_directory/aliases", "local_transport": "local"}
+	r := newRelay(t, settings, map[string]string{"lmdb:aliases": "ops: box@relay.test\n"})
 	r.start()
 	r.mustAdopt(adoptRun{flags: "--yes --only alias_maps"})
 

@@ -131,6 +131,7 @@ func TestMerge_TextMergedByAdopt(t *testing.T) {
 	s.setTable("a=2 b=1")
 	s.wantWarning("after adopt", noWarning)
 	s.wantWarning("at the next check", noWarning)
+	s.writeText("a 3\nb 1\n")
 	s.writeDatabase("a 1\nb 1\nc 1\nd 1\n")
 	s.wantMerged("after postmap -i", "a=2 b=1 d=1")
 	s.wantDatabaseWarning("after postmap -i", false)
