@@ -1,38 +1,15 @@
 package console
 
-// A double click sends a form twice, and without JavaScript a page cannot prevent that. This file makes both requests get the same
-// confirmation; package once has the mechanism.
+// A double click sends a form twice, and without JavaScript a page cannot prevent that. The browser shows only the second reply, which
+// would say "already exists". This file runs the handler once, and gives both requests the same confirmation:
 //
-// Two requests count as one submission if they come from the same login and the same page, and have the same fields. To tell pages apart,
-// the forms of each carry a random ID. So somebody who opens a form again, and enters the same name, is still told that it exists.
+//  1. Each request gets a key. Two requests have the same key if their login, URL and fields are equal, including the random page ID.
+//  2. The first request with a key runs the handler, and stores the confirmation as a receipt; see receipt.go.
+//  3. The second request waits for the receipt, and repeats the confirmation. If nothing was saved, it runs the handler itself.
+//
+// Package once does the waiting and stores the receipts, for the whole cluster.
 
-import (
-	"context"
-	"crypto/rand"
-	"encoding/json"
-	"regexp"
-)
-
-// pageIDField is the hidden field with the ID of the page that a form comes from.
-const pageIDField = "page_id"
-
-// postFormTag matches the start tag of a form that is sent with POST. It cannot match data, because html/template escapes every "<" in that.
-var postFormTag = regexp.MustCompile(`<form [^>]*method="post"[^>]*>`)
-
-// withPageID adds a new ID to all such forms of a page.
-func withPageID(page []byte) []byte {
-	field := `<input type="hidden" name="` + pageIDField + `" value="` + rand.Text() + `">`
-	return postFormTag.ReplaceAll(page, []byte("${0}"+field))
-}
-
-// A receipt has what is needed to repeat the confirmation of a saved form, on any node. One of the first three fields is set.
-type receipt struct {
-	Location     string     `json:"location,omitempty"`
-	CreatedToken *tokenPage `json:"created_token,omitempty"`
-	RevokedToken string     `json:"revoked_token,omitempty"`
-
-	Cookies []string `json:"cookies,omitempty"` // the values of Set-Cookie, which the browser has ignored in the first reply
-}
+import "context"
 
 // handleOnce calls a handler, unless the request repeats a form that has just been saved. It then returns the same confirmation.
 func (c *console) handleOnce(r *request, handle handler) (response, error) {
@@ -40,30 +17,39 @@ func (c *console) handleOnce(r *request, handle handler) (response, error) {
 		return handle(r)
 	}
 
-	// The browser closes the first connection. If that canceled the change, its outcome would be unknown.
-	deadline, _ := r.Context().Deadline() // The gate sets one for every remote request.
-	ctx, cancel := context.WithDeadline(context.WithoutCancel(r.Context()), deadline)
-	defer cancel()
-	original := r.Request.Request
-	r.Request.Request = original.WithContext(ctx)
-	defer func() { r.Request.Request = original }()
+	// At the second click, the browser closes the first connection. If that canceled the change, its outcome would be unknown.
+	restore := ignoreDisconnect(r)
+	defer restore()
 
 	var resp response
 	var handlerErr error
-	earlier, err := c.config.Forms.Do(ctx, submissionKey(r), func() []byte {
+	process := func() (receipt []byte) {
 		resp, handlerErr = handle(r)
 		if handlerErr != nil {
 			return nil
 		}
-		return encodeReceipt(r, resp)
-	})
+		return encodeReceipt(resp, r.Writer.Header().Values("Set-Cookie"))
+	}
+	earlierReceipt, err := c.config.Forms.Do(r.Context(), submissionKey(r), process)
 	if err != nil {
 		return response{}, err
 	}
-	if earlier != nil {
-		return repeatConfirmation(r, earlier)
+	if earlierReceipt != nil {
+		return repeatConfirmation(r, earlierReceipt)
 	}
 	return resp, handlerErr
+}
+
+// ignoreDisconnect gives a request a context that ends only at the request's deadline, until the caller calls restore.
+func ignoreDisconnect(r *request) (restore func()) {
+	httpRequest := r.Request.Request
+	deadline, _ := httpRequest.Context().Deadline() // The server sets a deadline for every request from the network.
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(httpRequest.Context()), deadline)
+	r.Request.Request = httpRequest.WithContext(ctx)
+	return func() {
+		r.Request.Request = httpRequest
+		cancel()
+	}
 }
 
 // submissionKey returns a digest that only the requests of one submission share. It covers the caller's token and session, so that
@@ -74,46 +60,4 @@ func submissionKey(r *request) string {
 		session = cookie.Value
 	}
 	return inputDigest(string(r.Session.Caller().TokenID()), session, r.URL.RequestURI(), r.PostForm.Encode())
-}
-
-// encodeReceipt returns the receipt for a response, or nil if that confirms no change, as a preview does not.
-func encodeReceipt(r *request, resp response) []byte {
-	saved := receipt{Location: resp.location, Cookies: r.Writer.Header().Values("Set-Cookie")}
-	switch page := resp.page.(type) {
-	case tokenPage:
-		saved.CreatedToken = &page
-	case tokensPage:
-		saved.RevokedToken = page.Revoked
-	}
-	if saved.Location == "" && saved.CreatedToken == nil && saved.RevokedToken == "" {
-		return nil
-	}
-	encoded, err := json.Marshal(saved)
-	if err != nil {
-		return nil // A second request is then processed by itself.
-	}
-	return encoded
-}
-
-// repeatConfirmation returns the response that a receipt stands for.
-func repeatConfirmation(r *request, encoded []byte) (response, error) {
-	var saved receipt
-	if err := json.Unmarshal(encoded, &saved); err != nil {
-		return response{}, err
-	}
-	for _, cookie := range saved.Cookies {
-		r.Writer.Header().Add("Set-Cookie", cookie)
-	}
-	switch {
-	case saved.CreatedToken != nil:
-		return show(*saved.CreatedToken), nil
-	case saved.RevokedToken != "":
-		// Another node may have revoked the token, and the list must no longer have it.
-		if err := r.Session.Barrier(r.Context()); err != nil {
-			return response{}, err
-		}
-		return showRevoked(r, saved.RevokedToken)
-	default:
-		return redirectTo(saved.Location), nil
-	}
 }

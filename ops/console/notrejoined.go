@@ -1,7 +1,9 @@
 package console
 
-// An undo leaves each entry that somebody has modified since. So after the undo of a departure, the person is missing from every list that
-// was edited in the meantime, and nothing else would tell them. This file names those lists in the confirmation of the undo.
+// An undo skips each entry that somebody has modified in the meantime. Suppose that Carol leaves, Dave then joins sales@, and Carol's
+// departure is undone. Her addresses work again, but she is still missing from sales@, and nothing would tell her.
+//
+// This file finds such lists, for a warning in the confirmation of the undo: "carol@example.com has not rejoined sales@example.com."
 
 import (
 	"maps"
@@ -13,40 +15,55 @@ import (
 	"postraft/ops/console/wording"
 )
 
-// describeListsNotRejoined says which lists still lack a member whom the change at a raft index has removed. It returns "" if none does.
-func describeListsNotRejoined(r *request, index uint64) string {
-	records, err := r.desk().RecordsAt(index)
+// describeListsNotRejoined returns the warning for the undone change at a raft index. It returns "" if all removed members are back.
+func describeListsNotRejoined(r *request, undoneIndex uint64) string {
+	records, err := r.desk().RecordsAt(undoneIndex)
 	if err != nil {
 		return "" // The history has dropped the change.
 	}
-	var departed []string // the main address comes first
+	return formatNotRejoined(findListsNotRejoined(r, records))
+}
+
+// findListsNotRejoined returns, for each member that the records of a change have removed, the lists that still lack the member.
+func findListsNotRejoined(r *request, records []fsm.TableRecord) map[string][]string {
+	// If the change was a departure, these are the addresses of the person who left. The main address comes first.
+	var personAddresses []string
 	if event := describeEvent(r, records); event != nil {
-		departed = event.ended
+		personAddresses = event.ended
 	}
 
-	roles := r.desk().Roles(r.Context())
-	listsOf := map[string][]string{}
+	tableRoles := r.desk().Roles(r.Context())
+	listsByMember := map[string][]string{}
 	for _, record := range records {
 		list := string(record.Key)
-		if record.New == nil || !roles.Of(record.Table).HoldsRecipientLists() || slices.Contains(departed, list) {
+		wasDeleted := record.New == nil
+		isAlias := tableRoles.Of(record.Table).HoldsRecipientLists()
+		if wasDeleted || !isAlias || slices.Contains(personAddresses, list) {
 			continue
 		}
 		for _, member := range stillRemoved(record.Change, r.Session.Item(record.Table, record.Key)) {
-			if len(departed) > 0 {
-				member = departed[0] // A list may have had the person under any of their addresses.
+			if len(personAddresses) > 0 {
+				// A departure removes only one person, so each removed member is one of that person's addresses.
+				member = personAddresses[0]
 			}
-			listsOf[member] = append(listsOf[member], list)
+			listsByMember[member] = append(listsByMember[member], list)
 		}
 	}
+	return listsByMember
+}
+
+// formatNotRejoined returns a sentence for each of the first maxWarningItems members, and counts the rest.
+func formatNotRejoined(listsByMember map[string][]string) string {
+	members := slices.Sorted(maps.Keys(listsByMember))
+	shown := min(len(members), maxWarningItems)
 
 	var sentences []string
-	for _, member := range slices.Sorted(maps.Keys(listsOf)) {
-		if len(sentences) == maxWarningItems {
-			sentences = append(sentences, "The same holds for "+wording.Count(len(listsOf)-len(sentences), "other member.", "other members."))
-			break
-		}
-		lists := slices.Compact(slices.Sorted(slices.Values(listsOf[member])))
+	for _, member := range members[:shown] {
+		lists := slices.Compact(slices.Sorted(slices.Values(listsByMember[member])))
 		sentences = append(sentences, member+" has not rejoined "+strings.Join(lists, ", ")+".")
+	}
+	if omitted := len(members) - shown; omitted > 0 {
+		sentences = append(sentences, "The same holds for "+wording.Count(omitted, "other member.", "other members."))
 	}
 	return strings.Join(sentences, " ")
 }
@@ -54,14 +71,14 @@ func describeListsNotRejoined(r *request, index uint64) string {
 // stillRemoved returns the members whom a change has removed from a list, and whom the present list does not have.
 func stillRemoved(change fsm.Change, present dict.Item) []string {
 	kept := map[string]bool{}
-	for _, member := range slices.Concat(lastingMembers(change.NewItem()), lastingMembers(present)) {
+	for _, member := range slices.Concat(regularMembers(change.NewItem()), regularMembers(present)) {
 		kept[member] = true
 	}
-	return slices.DeleteFunc(lastingMembers(change.OldItem()), func(member string) bool { return kept[member] })
+	return slices.DeleteFunc(regularMembers(change.OldItem()), func(member string) bool { return kept[member] })
 }
 
-// lastingMembers returns the permanent members of a list, or the temporary ones if the whole list expires.
-func lastingMembers(list dict.Item) []string {
+// regularMembers returns the members of a list without any temporary stand-ins. If the whole list expires, all its members count.
+func regularMembers(list dict.Item) []string {
 	if list.Permanent.Value != nil {
 		return dict.BareRecipients(string(list.Permanent.Value))
 	}

@@ -28,7 +28,7 @@ type personPage struct {
 	MoreMembers int
 	ListEntry   api.Place
 
-	Running []runningForward
+	Running []forwardBox
 
 	// These are the aliases of a people.Person.
 	Forwards   entryList
@@ -105,7 +105,7 @@ func showPerson(r *request) (response, error) {
 		Entries:    listEntries(r, entriesOfKey(r, otherTables, person.Address), ""),
 	}
 	for _, group := range forwards {
-		page.Running = append(page.Running, newRunningForward(r, group))
+		page.Running = append(page.Running, newForwardBox(r, group))
 	}
 	page.addMembers(r, members, person.Forwards)
 	page.addLists(r, person.Lists, nested)

@@ -50,14 +50,14 @@ func (d *Desk) withPeopleWithin(ctx context.Context, lookupTime time.Duration, u
 func (d *Desk) newDirectory(ctx context.Context, found domains.Site) *people.Directory {
 	state := d.node.FSM().State()
 	relays := d.relays.View(ctx)
-	departures := pastDepartures{desk: d, byIndex: map[uint64]*people.PastDeparture{}}
+	departures := newDepartureFinder(d)
 	directory := &people.Directory{
 		Site:       found,
 		Uses:       map[string][]catalog.Use{},
 		Delimiters: "+",
 		Batch:      func(work func()) { work() },
 		PastDeparture: func(alias api.Place) *people.PastDeparture {
-			return departures.behind(ctx, alias)
+			return departures.find(ctx, alias)
 		},
 		Size: func(table string) int {
 			info, _ := state.TableInfo(table)

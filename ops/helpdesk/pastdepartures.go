@@ -1,5 +1,15 @@
 package helpdesk
 
+// When a person leaves, which is called a departure, their addresses can be forwarded to a successor for a while. Each forward is a
+// temporary alias, whose note names the person. If the note is missing, only the history can tell whose forward it is.
+//
+// This file searches the history of the alias, from the newest record to the oldest:
+//
+//	index 58   tom@ until May -> tom@ until June   The forward was extended, so the search continues.
+//	index 41   no entry       -> tom@ until May    The forward was created, so the search ends.
+//
+// At each index, package people decides from all entries of that change whether it was a departure.
+
 import (
 	"context"
 	"slices"
@@ -10,47 +20,62 @@ import (
 	"postraft/ops/tables"
 )
 
-// maxChangesOfForward is how far the search for the start of a forward goes back. A forward is rarely changed that often.
-const maxChangesOfForward = 20
+// maxSearchedRecords limits the search in the history of one alias. A forward is rarely changed that often.
+const maxSearchedRecords = 20
 
-// pastDepartures finds departures in the history, for one people.Directory.
-type pastDepartures struct {
-	desk *Desk
+// A departureFinder finds departures in the history. It serves one request, and is not safe for concurrent use.
+type departureFinder struct {
+	desk *Desk // reads the history with the rights of the caller
 
-	// byIndex caches the result of at, because all addresses of a person lead to the same change.
-	byIndex map[uint64]*people.PastDeparture
+	// cache has the results of departureAt by raft index, also the nil ones. All forwards of a person lead to the same index.
+	cache map[uint64]*people.PastDeparture
 }
 
-// behind implements people.Directory.PastDeparture. It goes back to the change that has started the latest forward of an alias.
-func (p pastDepartures) behind(ctx context.Context, alias api.Place) *people.PastDeparture {
-	records, err := p.desk.Changes(tables.Filter{Table: alias.Table, Key: []byte(alias.Key), NoCaches: true, Limit: maxChangesOfForward})
+func newDepartureFinder(desk *Desk) departureFinder {
+	return departureFinder{desk: desk, cache: map[uint64]*people.PastDeparture{}}
+}
+
+// find returns the departure that has written the latest forward of an alias. It returns nil if the forward has another origin, such
+// as a holiday, or if the history does not tell.
+func (f departureFinder) find(ctx context.Context, alias api.Place) *people.PastDeparture {
+	filter := tables.Filter{Table: alias.Table, Key: []byte(alias.Key), NoCaches: true, Limit: maxSearchedRecords}
+	newestFirst, err := f.desk.Changes(filter)
 	if err != nil {
-		return nil // The key is outside the caller's domains.
+		return nil // For example, the caller may not read the history of this key.
 	}
-	for _, record := range records {
-		if !record.NewItem().IsTemporary() || record.Way != fsm.WayCommand {
-			continue // The change has ended a forward, or has only restored one.
+	for _, record := range newestFirst {
+		writesForward := record.NewItem().IsTemporary()
+		isDirectWrite := record.Way == fsm.WayCommand // An undo or a restore only repeats a forward that is older.
+		if !writesForward || !isDirectWrite {
+			continue
 		}
-		departure := p.at(ctx, record.Index)
-		if departure != nil && (departure.Address == alias.Key || slices.Contains(departure.Aliases, alias.Key)) {
+		departure := f.departureAt(ctx, record.Index)
+		if departure != nil && includesAddress(departure, alias.Key) {
 			return departure
 		}
-		if !record.OldItem().IsTemporary() {
-			return nil
+		createsForward := !record.OldItem().IsTemporary()
+		if createsForward {
+			return nil // Any older departure belongs to an earlier forward.
 		}
 	}
 	return nil
 }
 
-// at returns the departure that the change at a raft index shows, or nil.
-func (p pastDepartures) at(ctx context.Context, index uint64) *people.PastDeparture {
-	if departure, isCached := p.byIndex[index]; isCached {
+// departureAt returns the departure that the change at a raft index was, or nil if it was another kind of change.
+func (f departureFinder) departureAt(ctx context.Context, index uint64) *people.PastDeparture {
+	if departure, isCached := f.cache[index]; isCached {
 		return departure
 	}
-	records, err := p.desk.RecordsAt(index)
+	records, err := f.desk.RecordsAt(index)
 	if err != nil {
-		return nil // The history has dropped the change in the meantime.
+		return nil // For example, the history has dropped the change in the meantime.
 	}
-	p.byIndex[index] = p.desk.PastChange(ctx, records).Departure()
-	return p.byIndex[index]
+	departure := f.desk.PastChange(ctx, records).Departure()
+	f.cache[index] = departure
+	return departure
+}
+
+// includesAddress reports whether an address was one of the departed person's.
+func includesAddress(departure *people.PastDeparture, address string) bool {
+	return departure.Address == address || slices.Contains(departure.Aliases, address)
 }

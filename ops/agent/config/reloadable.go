@@ -113,7 +113,7 @@ func (r *Reloadable) ImportedFiles() []site.ImportedFile {
 		if name, isIndexed := dbfile.ParseName(path); isIndexed {
 			path = name.Map
 		}
-		files = append(files, site.ImportedFile{Table: watched.Table, Path: path})
+		files = append(files, site.ImportedFile{RaftTable: watched.Table, Path: path})
 	}
 	for _, synced := range r.Sources {
 		if !synced.Source.IsServer() {
@@ -123,7 +123,7 @@ func (r *Reloadable) ImportedFiles() []site.ImportedFile {
 		if duplicate, isDerived := synced.Source.Duplicate(); isDerived {
 			path = duplicate.Original.Map
 		}
-		files = append(files, site.ImportedFile{Table: synced.Table, Path: path})
+		files = append(files, site.ImportedFile{RaftTable: synced.Table, Path: path})
 	}
 	return files
 }

@@ -289,7 +289,8 @@ func (r *cautionReview) reachesStandIn(effect api.Effect) bool {
 
 // joinsPerson reports whether somebody gains the mail of an address that is meant to be a list, but is one person's.
 func (r *cautionReview) joinsPerson(effect api.Effect) bool {
-	return slices.Contains(r.intent.JoinedLists, effect.Address) && len(newRecipientsOf(effect)) > 0 && r.isPersonal(effect.Address)
+	isJoined := slices.Contains(r.intent.JoinedLists, effect.Address) && len(newRecipientsOf(effect)) > 0
+	return isJoined && r.isPersonal(r.before, effect.Address)
 }
 
 // effectOfEntry returns an effect in which the new members of the written alias for an address gain its mail.

@@ -177,7 +177,8 @@ func (p *departurePlanner) forward(address string) error {
 	if at.Table == "" {
 		return api.Errorf(api.Refused, "a forward needs a table of aliases that you may change, and there is none")
 	}
-	p.set(at, p.forwardOfDeparture(p.planned(at)))
+	forward := p.planned(at).PutTemporary([]byte(p.Successor), p.Until)
+	p.set(at, forward.WithNote(departureNotePrefix+p.person.Address))
 	return nil
 }
 

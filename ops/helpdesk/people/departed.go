@@ -1,124 +1,96 @@
 package people
 
-// A departure with a successor leaves a temporary forward for each address of the person:
+// When Carol leaves and Tom gets her mail until May, each of her addresses gets a temporary alias, which is called a forward:
 //
 //	carol@    tom@ until May    note: Departure of carol@example.com
 //	c.lind@   tom@ until May    note: Departure of carol@example.com
 //
-// To a help desk that is one forward, which must end or be extended as a whole. But the aliases that linked the addresses are gone, and
-// another person may have left with the same successor and date. So each forward names its departure in its note. For a forward whose
-// note lacks that, the history is consulted.
+// A help desk ends or extends these forwards together, so this file finds all forwards of one person. The recipient and the date do not
+// identify them, because a colleague may have left on the same day, with the same successor. So each forward has the person's main
+// address in its note. If the note is missing or has been edited, the history tells which departure has written the forward.
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
-	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/route"
 )
 
-// departureNote is followed by the main address of the person. It is stored, so it must not change.
-const departureNote = "Departure of "
+// departureNotePrefix precedes the person's main address in the note of a forward. It is stored, so it must not change.
+const departureNotePrefix = "Departure of "
 
-// DepartureForwards are the running forwards that one departure has left.
-type DepartureForwards struct {
-	Person  string  // the main address; empty if there is no such departure
-	Entries []Entry // that of Person comes first, unless it has ended
-}
+// DepartureForwards are the unexpired forwards of one departed person. The forward of the main address comes first, if there is one.
+type DepartureForwards []Entry
 
-// To returns those entries that forward to the given recipients. Somebody may have passed one address to another successor since.
-func (f DepartureForwards) To(recipients []byte) []Entry {
-	return slices.DeleteFunc(slices.Clone(f.Entries), func(entry Entry) bool { return !slices.Equal(entry.Temporary.Value, recipients) })
-}
-
-// Beside returns the other entries with the same recipients as an alias. It returns nil unless the alias is one of the entries.
-func (f DepartureForwards) Beside(alias Entry) []Entry {
-	entries := f.To(alias.Temporary.Value)
-	position := slices.IndexFunc(entries, func(entry Entry) bool { return entry.Place == alias.Place })
-	if position < 0 {
-		return nil
+// BySuccessor groups the forwards by their recipients, and keeps their order. There are several groups if somebody has assigned one of
+// the addresses to another successor since the departure.
+func (f DepartureForwards) BySuccessor() []DepartureForwards {
+	var groups []DepartureForwards
+	for _, forward := range f {
+		i := slices.IndexFunc(groups, func(group DepartureForwards) bool { return hasSameSuccessor(group[0], forward) })
+		if i < 0 {
+			groups = append(groups, DepartureForwards{forward})
+		} else {
+			groups[i] = append(groups[i], forward)
+		}
 	}
-	return slices.Delete(entries, position, position+1)
+	return groups
 }
 
-// DepartureForwards returns the forwards of the departure that has ended an address, which may be any of the person's.
-func (d *Directory) DepartureForwards(address string) DepartureForwards {
-	person := address
+// Contains reports whether one of the forwards has the table and the key of an alias.
+func (f DepartureForwards) Contains(alias Entry) bool {
+	return slices.ContainsFunc(f, func(forward Entry) bool { return forward.Place == alias.Place })
+}
+
+// SiblingsOf returns the other forwards that lead to the same successor as an alias. It returns nil if the alias is not one of f.
+func (f DepartureForwards) SiblingsOf(alias Entry) []Entry {
+	for _, group := range f.BySuccessor() {
+		if group.Contains(alias) && hasSameSuccessor(group[0], alias) {
+			return slices.DeleteFunc(group, func(forward Entry) bool { return forward.Place == alias.Place })
+		}
+	}
+	return nil
+}
+
+func hasSameSuccessor(a, b Entry) bool {
+	return bytes.Equal(a.Temporary.Value, b.Temporary.Value)
+}
+
+// FindDepartureForwards returns the forwards of the departed person who had an address. In the example, carol@ and c.lind@ give the
+// same result.
+func (d *Directory) FindDepartureForwards(address string) DepartureForwards {
+	mainAddress := address
 	for _, alias := range d.entriesOf(d.ListTables, address) {
-		if departed := d.departedOwner(alias); departed != "" {
-			person = departed
+		if person := d.departedPersonOf(alias); person != "" {
+			mainAddress = person
 		}
 	}
 
-	var entries []Entry
+	var forwards DepartureForwards
 	for _, table := range d.ListTables {
-		for _, alias := range d.candidatesOfDeparture(table, person) {
-			if d.departedOwner(alias) == person {
-				entries = append(entries, alias)
+		for _, alias := range d.possibleForwards(table, mainAddress) {
+			if d.departedPersonOf(alias) == mainAddress {
+				forwards = append(forwards, alias)
 			}
 		}
 	}
-	if len(entries) == 0 {
-		return DepartureForwards{}
-	}
-	if main := slices.IndexFunc(entries, func(entry Entry) bool { return entry.Key == person }); main > 0 {
-		entries = slices.Concat(entries[main:main+1], entries[:main], entries[main+1:])
-	}
-	return DepartureForwards{Person: person, Entries: entries}
+	return withKeyFirst(forwards, mainAddress)
 }
 
-// candidatesOfDeparture returns the aliases of a table that a note or the history links to a person's departure, sorted by key.
-func (d *Directory) candidatesOfDeparture(table, person string) []Entry {
-	keys := []string{person}
-	for key := range d.Containing(table, departureNote+person) {
-		keys = append(keys, string(key))
-	}
-	if departure := d.PastDeparture(api.Place{Table: table, Key: person}); departure != nil {
-		keys = append(keys, departure.Aliases...)
-	}
-	var candidates []Entry
-	for _, key := range distinct(keys) {
-		candidates = append(candidates, d.entriesOf([]string{table}, key)...)
-	}
-	return candidates
-}
-
-// departedOwner returns the main address of the person whose departure has left an alias as a forward. It returns "" for any other alias.
-func (d *Directory) departedOwner(alias Entry) string {
-	// Under a catch-all, a closed address has a permanent alias to itself.
-	isInUseAfterwards := alias.Permanent.Value != nil && string(alias.Permanent.Value) != alias.Key
-	if !alias.IsTemporary() || isInUseAfterwards {
-		return ""
-	}
-	if person, isNamed := strings.CutPrefix(alias.Temporary.Note, departureNote); isNamed && isParsed(person) {
-		return person
-	}
-	if departure := d.PastDeparture(alias.Place); departure != nil {
-		return departure.Address
-	}
-	return ""
-}
-
-// isParsed reports whether a text is an address as ParseAddress returns it.
-func isParsed(text string) bool {
-	address, err := ParseAddress(text)
-	return err == nil && address == text
-}
-
-// OtherForwards returns the forwards that must follow when an alias is ended or changed. If that is the forward for the main address of a
-// departed person, they are those for the other addresses. Otherwise there are none.
+// OtherForwards returns the forwards that change together with an alias. In the example, a change of carol@ also applies to c.lind@.
+// A change of c.lind@ applies to nothing else, because that is not her main address.
 func (d *Directory) OtherForwards(alias Entry) []Entry {
-	if d.departedOwner(alias) != alias.Key {
+	if d.departedPersonOf(alias) != alias.Key {
 		return nil
 	}
-	return d.DepartureForwards(alias.Key).Beside(alias)
+	return d.FindDepartureForwards(alias.Key).SiblingsOf(alias)
 }
 
-// stillForwarded returns the other addresses that an earlier departure of a person still forwards.
-func (d *Directory) stillForwarded(person string) []string {
+// otherForwardedAddresses returns the keys of OtherForwards, for the main address of a departed person.
+func (d *Directory) otherForwardedAddresses(mainAddress string) []string {
 	var addresses []string
-	for _, alias := range d.entriesOf(d.ListTables, person) {
+	for _, alias := range d.entriesOf(d.ListTables, mainAddress) {
 		for _, other := range d.OtherForwards(alias) {
 			addresses = append(addresses, other.Key)
 		}
@@ -126,20 +98,60 @@ func (d *Directory) stillForwarded(person string) []string {
 	return addresses
 }
 
-// RejectsAfterExpiry reports whether Postfix is known to reject the mail for an address once all temporary entries have expired.
-func (d *Directory) RejectsAfterExpiry(address string) bool {
-	if d.Tracer == nil {
-		return false
+// possibleForwards returns the aliases of a table that may be forwards of a departed person, sorted by key. The text search also
+// matches longer addresses, and the history may be out of date, so the caller must check each alias with departedPersonOf.
+func (d *Directory) possibleForwards(table, mainAddress string) []Entry {
+	keys := []string{mainAddress}
+	for key := range d.Containing(table, departureNotePrefix+mainAddress) {
+		keys = append(keys, string(key))
 	}
-	rejects := false
-	d.Batch(func() {
-		result, err := d.Tracer(Draft(nil).Permanent).TraceTables(route.Mail{To: address})
-		rejects = err == nil && result.Result == route.Rejected
-	})
-	return rejects
+	if departure := d.PastDeparture(api.Place{Table: table, Key: mainAddress}); departure != nil {
+		keys = append(keys, departure.Aliases...)
+	}
+
+	var aliases []Entry
+	for _, key := range distinct(keys) {
+		aliases = append(aliases, d.entriesOf([]string{table}, key)...)
+	}
+	return aliases
 }
 
-// forwardOfDeparture returns an alias with the temporary forward to a successor.
-func (p *departurePlanner) forwardOfDeparture(alias dict.Item) dict.Item {
-	return alias.PutTemporary([]byte(p.Successor), p.Until).WithNote(departureNote + p.person.Address)
+// departedPersonOf returns the main address of the departed person whose forward an alias is. It returns "" for any other alias.
+func (d *Directory) departedPersonOf(alias Entry) string {
+	// A permanent value means that the address stays in use, as after a holiday. The exception is an alias to itself, with which a
+	// departure keeps the address from a catch-all.
+	staysInUse := alias.Permanent.Value != nil && string(alias.Permanent.Value) != alias.Key
+	if !alias.IsTemporary() || staysInUse {
+		return ""
+	}
+	if mainAddress := addressInDepartureNote(alias.Temporary.Note); mainAddress != "" {
+		return mainAddress
+	}
+	if departure := d.PastDeparture(alias.Place); departure != nil {
+		return departure.Address
+	}
+	return ""
+}
+
+// addressInDepartureNote returns the address in a note that a departure has written. It returns "" for a note that a person has
+// written, such as "Departure of Carol".
+func addressInDepartureNote(note string) string {
+	text, hasPrefix := strings.CutPrefix(note, departureNotePrefix)
+	if !hasPrefix {
+		return ""
+	}
+	address, err := ParseAddress(text)
+	if err != nil || address != text {
+		return ""
+	}
+	return address
+}
+
+// withKeyFirst returns the entries with the first one for a key moved to the front.
+func withKeyFirst(entries []Entry, key string) []Entry {
+	i := slices.IndexFunc(entries, func(entry Entry) bool { return entry.Key == key })
+	if i < 0 {
+		return entries
+	}
+	return slices.Concat(entries[i:i+1], entries[:i], entries[i+1:])
 }

@@ -66,7 +66,8 @@ func (e Departure) Plan(d *Directory) (Plan, error) {
 
 	entered := e.Address
 	e.Address = d.behindAliasDomains(entered)
-	e.SamePerson = distinct(e.SamePerson, d.stillForwarded(e.Address)) // A second departure corrects the first for all addresses.
+	// A second departure corrects the first for all addresses.
+	e.SamePerson = distinct(e.SamePerson, d.otherForwardedAddresses(e.Address))
 	p := departurePlanner{planner: d.newPlanner(), Departure: e, person: d.Find(e.Address, e.SamePerson...)}
 	if err := p.decideHandOver(); err != nil {
 		return Plan{}, err
@@ -95,7 +96,7 @@ func (e Departure) Plan(d *Directory) (Plan, error) {
 // behindAliasDomains returns bob@example.com for bob@old.example, if that exists only through "@old.example @example.com". Such an address
 // ends with the one that it stands for, and needs no entry of its own.
 func (d *Directory) behindAliasDomains(address string) string {
-	for range maxSoleWay {
+	for range maxAliasChain {
 		hop := d.permanentHop(address)
 		if !hop.KeepsUser || hop.HasOwnAlias() || hop.Mailbox == route.MailboxListed || hop.Address != address || len(hop.Next) != 1 {
 			break

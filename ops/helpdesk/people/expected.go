@@ -22,8 +22,8 @@ const (
 	// minEmbeddedName is the length from which a name counts as a part of a longer word, as "berg" does in aberg@.
 	minEmbeddedName = 4
 
-	// maxSoleWay limits a chain of aliases, which a pattern table can make endless.
-	maxSoleWay = 10
+	// maxAliasChain limits a chain of aliases, which a pattern table can make endless.
+	maxAliasChain = 10
 )
 
 // isExpectedToFollow reports whether an address only leads to changed aliases of which it is known to be a part.
@@ -61,7 +61,7 @@ func (r *cautionReview) isList(address string) bool {
 		return false
 	}
 	if slices.Contains(r.intent.JoinedLists, address) {
-		return !r.isPersonal(address)
+		return !r.isPersonal(r.before, address)
 	}
 	return hop.HasOwnAlias() && len(hop.Next) > 1
 }
@@ -76,20 +76,20 @@ func (r *cautionReview) isFurtherName(effect api.Effect) bool {
 
 // isNicknameOf reports whether an address is another spelling of a person's name, and leads only to that person.
 func (r *cautionReview) isNicknameOf(address, person string) bool {
-	return address != person && isSpellingOf(address, person) && slices.Contains(r.soleWay(address), person)
+	return address != person && isSpellingOf(address, person) && slices.Contains(r.aliasChain(address), person)
 }
 
-// soleWay returns the addresses through which the mail for an address passes as long as there is neither a mailbox nor a second recipient.
+// aliasChain returns the addresses through which the mail for an address passes, up to a mailbox or a second recipient.
 // For example, bob@old.example may pass through bob@example.com to the mailbox bob.stone@example.com. Temporary values do not count.
-func (d *Directory) soleWay(address string) []string {
-	var way []string
+func (d *Directory) aliasChain(address string) []string {
+	var chain []string
 	for {
 		hop := d.permanentHop(address)
-		if hop.Mailbox == route.MailboxListed || len(hop.Next) != 1 || slices.Contains(way, hop.Next[0]) || len(way) == maxSoleWay {
-			return way
+		if hop.Mailbox == route.MailboxListed || len(hop.Next) != 1 || slices.Contains(chain, hop.Next[0]) || len(chain) == maxAliasChain {
+			return chain
 		}
 		address = hop.Next[0]
-		way = append(way, address)
+		chain = append(chain, address)
 	}
 }
 

@@ -182,11 +182,11 @@ func (r *cautionReview) addressBehindExtension(address string) string {
 
 // mailboxBehind returns the mailbox that is the only recipient of an alias, or "".
 func (d *Directory) mailboxBehind(address string) string {
-	way := d.soleWay(address)
-	if len(way) == 0 {
+	chain := d.aliasChain(address)
+	if len(chain) == 0 {
 		return ""
 	}
-	last := d.permanentHop(way[len(way)-1])
+	last := d.permanentHop(chain[len(chain)-1])
 	hasSameUser := mailaddr.LocalPart(last.Address) == mailaddr.LocalPart(address)
 	// A domain that accepts any address lists no mailboxes, so only the name can tell.
 	isLikelyMailbox := last.Mailbox == route.MailboxPossible && len(last.Next) == 0 && !hasSameUser && isSpellingOf(address, last.Address)

@@ -1,11 +1,19 @@
 package people
 
-// This file recognizes a new person in the history. When Kim arrives, the change has entries like these:
+// The history stores only changed entries, but the console wants to say "New person: kim@". This file recognizes such a change:
 //
+//	table      key     before              after
 //	mailboxes  kim@    no entry         -> OK          her mailbox, or else an alias that leads to it
-//	transport  kim@    error:5.1.1 ...  -> no entry    the address was closed, and is reopened
+//	transport  kim@    error:5.1.1 ...  -> no entry    a departure had closed the address, and it is reopened
 //	virtual    k@      no entry         -> kim@        another address
 //	virtual    sales@  ann@             -> ann@, kim@  she joins a list
+//
+// The steps are:
+//
+//  1. Find the new addresses: kim@ and k@.
+//  2. Set aside the aliases of another new address: k@. Exactly one address must remain, so an import of two people is no arrival.
+//  3. Look for evidence that the address is a new person's.
+//  4. Check that the change does nothing else.
 //
 // If her mailbox is outside postraft and needs no entry, the change looks like any other new alias or member, and is not recognized.
 
@@ -23,78 +31,109 @@ type PastArrival struct {
 
 // Arrival returns the arrival that the change shows, or nil.
 func (c PastChange) Arrival() *PastArrival {
-	var opened []string
-	for _, entry := range c.Entries {
-		if entry.addsMailbox() || entry.reopensAddress() || entry.newSoleRecipient() != "" {
-			opened = append(opened, entry.Key)
-		}
-	}
-	opened = distinct(opened)
-
-	var aliases []string
-	for _, entry := range c.Entries {
-		if _, isOpened := slices.BinarySearch(opened, entry.newSoleRecipient()); isOpened {
-			aliases = append(aliases, entry.Key)
-		}
-	}
-	aliases = distinct(aliases)
-	primary := without(opened, aliases)
-	if len(primary) != 1 || !isUserAddress(primary[0]) || hasGroupName(primary[0]) {
+	newAddresses := findNewAddresses(c.Entries)
+	aliases := findNewAliasesOf(newAddresses, c.Entries)
+	mainAddresses := without(newAddresses, aliases)
+	if len(mainAddresses) != 1 {
 		return nil
 	}
-	arrival := &PastArrival{Address: primary[0], Aliases: aliases}
-	if !c.showsPersonArriving(arrival.Address) || !c.onlyWelcomes(arrival) {
+	address := mainAddresses[0]
+	if !isUserAddress(address) || hasGroupName(address) {
+		return nil // Neither @example.com nor sales@ is a person.
+	}
+
+	hasEvidence := slices.ContainsFunc(c.Entries, func(entry ChangedEntry) bool { return entry.showsNewPerson(address) })
+	if !hasEvidence {
+		return nil
+	}
+	arrival := &PastArrival{Address: address, Aliases: aliases}
+	if !arrival.explainsAll(c.Entries) || slices.ContainsFunc(c.Entries, ChangedEntry.stopsMail) {
 		return nil
 	}
 	return arrival
 }
 
-// showsPersonArriving reports whether a new address is a person's. An alias within its own domain is rather another name for somebody,
-// unless it also joins a list.
-func (c PastChange) showsPersonArriving(address string) bool {
-	return slices.ContainsFunc(c.Entries, func(entry ChangedEntry) bool {
-		if entry.Key != address {
-			return entry.gainsOnly(address)
+// findNewAddresses returns the addresses that get a mailbox, are reopened, or become an alias of one other address. They are sorted.
+func findNewAddresses(entries []ChangedEntry) []string {
+	var addresses []string
+	for _, entry := range entries {
+		if entry.addsMailbox() || entry.reopensAddress() || entry.newAliasTarget() != "" {
+			addresses = append(addresses, entry.Key)
 		}
-		mailbox := entry.newSoleRecipient()
-		isElsewhere := isUserAddress(mailbox) && mailaddr.Domain(mailbox) != mailaddr.Domain(address)
-		return isElsewhere || entry.addsMailbox() || entry.reopensAddress()
-	})
+	}
+	return distinct(addresses)
 }
 
-// onlyWelcomes reports whether the arrival explains every entry, and none of them takes an address out of use.
-func (c PastChange) onlyWelcomes(arrival *PastArrival) bool {
-	users := map[string]bool{baseUser(arrival.Address): true}
-	for _, alias := range arrival.Aliases {
-		users[baseUser(alias)] = true
+// findNewAliasesOf returns the keys of the new aliases that lead to one of the targets. They are sorted.
+func findNewAliasesOf(targets []string, entries []ChangedEntry) []string {
+	isTarget := setOf(targets)
+	var aliases []string
+	for _, entry := range entries {
+		if isTarget[entry.newAliasTarget()] {
+			aliases = append(aliases, entry.Key)
+		}
 	}
-	for _, entry := range c.Entries {
-		isExplained := users[baseUser(entry.Key)] || entry.gainsOnly(arrival.Address)
-		losesRecipient := entry.isAlias() && len(without(entry.removedRecipients(), []string{entry.Key})) > 0
-		if !isExplained || losesRecipient || entry.deletesMailbox() || entry.closesAddress() {
+	return distinct(aliases)
+}
+
+// explainsAll reports whether each entry is for an address of the new person, or adds the person to a list. Only the user names are
+// compared, so that the entries for kim and kim+news@ count as Kim's.
+func (a *PastArrival) explainsAll(entries []ChangedEntry) bool {
+	isOwnUser := map[string]bool{baseUser(a.Address): true}
+	for _, alias := range a.Aliases {
+		isOwnUser[baseUser(alias)] = true
+	}
+	for _, entry := range entries {
+		if !isOwnUser[baseUser(entry.Key)] && !entry.addsOnlyMember(a.Address) {
 			return false
 		}
 	}
 	return true
 }
 
-// reopensAddress reports whether the change deletes a value with which a departure has closed an address.
+// showsNewPerson reports whether the entry is evidence that a new address belongs to a new person. The alias "kim@ kim@provider.example"
+// is evidence. The alias "kim@ ann@", within one domain, is not, because it is probably another name for Ann.
+func (e ChangedEntry) showsNewPerson(address string) bool {
+	if e.Key != address {
+		return e.addsOnlyMember(address)
+	}
+	target := e.newAliasTarget()
+	leadsToOtherDomain := isUserAddress(target) && mailaddr.Domain(target) != mailaddr.Domain(address)
+	return leadsToOtherDomain || e.addsMailbox() || e.reopensAddress()
+}
+
+// stopsMail reports whether the entry deletes a mailbox, closes an address, or removes a recipient. An arrival never does.
+func (e ChangedEntry) stopsMail() bool {
+	if e.deletesMailbox() || e.closesAddress() {
+		return true
+	}
+	// A closed address may have had an alias to itself, which an arrival replaces.
+	isOtherAddress := func(recipient string) bool { return recipient != e.Key }
+	return e.isAlias() && slices.ContainsFunc(e.removedRecipients(), isOtherAddress)
+}
+
+// reopensAddress reports whether the entry loses a value with which a departure has closed the address, such as "error:5.1.1 ...".
 func (e ChangedEntry) reopensAddress() bool {
 	return e.After.Permanent.Value == nil && ClosesAddress(e.Uses, e.Before.Permanent.Value)
 }
 
-// newSoleRecipient returns the recipient of a new permanent alias that leads to one other address, or "".
-func (e ChangedEntry) newSoleRecipient() string {
+// newAliasTarget returns kim@ if the entry is the new permanent alias "k@ kim@". It returns "" if the entry is no alias, if it led to
+// another address before, or if it does not lead to exactly one other address now.
+func (e ChangedEntry) newAliasTarget() string {
+	if !e.isAlias() {
+		return ""
+	}
+	isNew := !e.leadsElsewhere(e.Before.Permanent) && e.leadsElsewhere(e.After.Permanent)
 	recipients := recipientsOf(e.After.Permanent)
-	if !e.isAlias() || e.leadsElsewhere(e.Before.Permanent) || !e.leadsElsewhere(e.After.Permanent) || len(recipients) != 1 {
+	if !isNew || len(recipients) != 1 {
 		return ""
 	}
 	return recipients[0]
 }
 
-// gainsOnly reports whether the entry is an existing list whose only new member is an address.
-func (e ChangedEntry) gainsOnly(address string) bool {
-	before := distinct(allRecipientsOf(e.Before))
-	gained := without(distinct(allRecipientsOf(e.After)), before)
-	return e.isAlias() && len(before) > 0 && slices.Equal(gained, []string{address})
+// addsOnlyMember reports whether the entry is an existing list that gains an address as a member, and nobody else.
+func (e ChangedEntry) addsOnlyMember(address string) bool {
+	oldMembers := distinct(allRecipientsOf(e.Before))
+	addedMembers := without(distinct(allRecipientsOf(e.After)), oldMembers)
+	return e.isAlias() && len(oldMembers) > 0 && slices.Equal(addedMembers, []string{address})
 }

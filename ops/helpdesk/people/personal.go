@@ -1,67 +1,87 @@
 package people
 
-// To Postfix, a list and a person's address are both just aliases. But whoever is added to "jane@ jane@provider.example" reads all of Jane's
-// mail. This file tells the two apart, so that such a change needs a confirmation.
+// To Postfix, a mailing list and a person's address are both just aliases. But whoever is added to Jane's alias reads all of her mail,
+// so that change needs a confirmation. This file guesses which of the two an address is:
 //
-// A wrong "personal" costs a question, and a wrong "list" gives somebody's mail away. So an address is personal unless it shows that it
-// is a list: by leading to several people, or by a name such as sales@.
+//	alias    recipients                    guess     reason
+//	jane@    jane@provider.example         personal  It has one recipient.
+//	jane@    jane@, tom@                   personal  It keeps a copy in her mailbox.
+//	j.roe@   jr@, home@provider.example    personal  The only recipient that we host has her initials.
+//	crew@    jane@, tom@                   list      It has several recipients, and is named after none of them.
+//	ship@    crew@                         list      It is another name for a list.
+//	sales@   jane@                         list      It has the name of a group.
+//
+// A wrong "personal" costs one question, and a wrong "list" gives somebody's mail away. So in doubt, an address is personal.
 
 import (
 	"slices"
-	"strings"
 
 	"postraft/dict/mailaddr"
 	"postraft/ops/route"
 )
 
-// groupNames are the local parts that stand for a group or a function, also while it has only one member. They include those of RFC 2142.
-const groupNames = `abuse accounting accounts all billing board contact everybody everyone finance hello help helpdesk hostmaster hr info
-	jobs legal marketing noc office orders postmaster press root sales security service staff support team webmaster`
-
-func hasGroupName(address string) bool {
-	return slices.Contains(strings.Fields(groupNames), mailaddr.LocalPart(address))
-}
-
-// isPersonal reports whether an address may have been one person's before the change.
-func (r *cautionReview) isPersonal(address string) bool {
-	hop := r.permanentHop(address)
+// isPersonal reports whether an address seems to belong to one person, in the tables as they were before a change.
+func (d *Directory) isPersonal(before Draft, address string) bool {
+	// A hop is the result of one alias lookup, and its field Next has the recipients. A permanent hop ignores holiday forwards.
+	hop := d.permanentHop(address)
 	if hasGroupName(address) {
-		return slices.Contains(hop.Next, hop.Address) // The alias keeps a copy for a mailbox of that name.
+		keepsCopyInMailbox := slices.Contains(hop.Next, hop.Address)
+		return keepsCopyInMailbox
 	}
-	if !hop.HasOwnAlias() {
-		// The alias is only temporary. It is a list that expires, or the forward of somebody who is away or has left.
-		temporary := r.hop(r.before.Current, address)
-		return hop.Mailbox != route.MailboxAbsent || len(temporary.Next) == 1
+	if hop.HasOwnAlias() {
+		return d.isPersonalAlias(before, address, hop)
 	}
-
-	// An alias with one recipient is another name for that recipient.
-	if way := r.soleWay(address); len(way) > 0 {
-		hop = r.permanentHop(way[len(way)-1])
-	}
-	return isMailbox(hop) || len(hop.Next) <= 1 || r.leadsToOwner(address, hop.Next) || r.leadsToOwner(hop.Address, hop.Next)
-}
-
-// leadsToOwner reports whether several recipients are the person after whom an address is named, and their forwards. An example is
-// "anna.berg@ ab@store.example, anna@private.example".
-func (r *cautionReview) leadsToOwner(address string, recipients []string) bool {
-	if hasGroupName(address) {
-		return false
-	}
-	hasSameUser := func(recipient string) bool { return mailaddr.LocalPart(recipient) == mailaddr.LocalPart(address) }
-	if slices.ContainsFunc(recipients, hasSameUser) {
+	if hop.Mailbox != route.MailboxAbsent {
 		return true
 	}
-	hosted := slices.DeleteFunc(slices.Clone(recipients), func(recipient string) bool {
-		return !r.hosts(r.before.Permanent, mailaddr.Domain(recipient))
-	})
-	if len(hosted) == 0 {
-		return slices.ContainsFunc(recipients, func(recipient string) bool { return isSameName(address, recipient) })
-	}
-	return len(hosted) == 1 && isSameName(address, hosted[0])
+
+	// The address can only have a temporary alias. With one recipient, that is the forward of a person who has left. With several, it
+	// is a list that expires.
+	temporaryRecipients := d.hop(before.Current, address).Next
+	return len(temporaryRecipients) == 1
 }
 
-// isSameName reports whether an address is a spelling of the name in another one, or one has the initials of the other.
-func isSameName(address, other string) bool {
-	isInitials := mailaddr.LocalPart(other) == initialsOf(address) || mailaddr.LocalPart(address) == initialsOf(other)
-	return isInitials || isSpellingOf(address, other)
+// isPersonalAlias is isPersonal for an address that has a permanent alias, which is firstHop.
+func (d *Directory) isPersonalAlias(before Draft, address string, firstHop route.Hop) bool {
+	// An alias with one recipient is only another name, as ship@ is for crew@. So the end of a chain of these aliases decides.
+	lastHop := firstHop
+	if chain := d.aliasChain(address); len(chain) > 0 {
+		lastHop = d.permanentHop(chain[len(chain)-1])
+	}
+	recipients := lastHop.Next
+	if isMailbox(lastHop) || len(recipients) <= 1 {
+		return true
+	}
+
+	isHosted := func(recipient string) bool { return d.hosts(before.Permanent, mailaddr.Domain(recipient)) }
+	return isNamedAfterRecipient(address, recipients, isHosted) || isNamedAfterRecipient(lastHop.Address, recipients, isHosted)
+}
+
+// isNamedAfterRecipient reports whether an alias has the name of one of its recipients. The other recipients then only get copies of
+// that person's mail. isHosted reports whether a recipient is in one of the site's own domains.
+func isNamedAfterRecipient(alias string, recipients []string, isHosted func(recipient string) bool) bool {
+	if hasGroupName(alias) {
+		return false
+	}
+	for _, recipient := range recipients {
+		if mailaddr.LocalPart(recipient) == mailaddr.LocalPart(alias) {
+			return true
+		}
+	}
+
+	// A name that is only similar is weaker evidence. Two hosted recipients are probably two colleagues, and so form a list.
+	var hosted []string
+	for _, recipient := range recipients {
+		if isHosted(recipient) {
+			hosted = append(hosted, recipient)
+		}
+	}
+	switch len(hosted) {
+	case 0:
+		return slices.ContainsFunc(recipients, func(recipient string) bool { return isSameName(alias, recipient) })
+	case 1:
+		return isSameName(alias, hosted[0])
+	default:
+		return false
+	}
 }

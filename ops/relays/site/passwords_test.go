@@ -32,6 +32,10 @@ func TestUses_Passwords(t *testing.T) {
 		"watched file":       {mainCF: parameter + "hash:FILES/watched", want: true},
 		"through a link":     {mainCF: parameter + "proxy:texthash:FILES/link//watched", want: true},
 		"file in a unionmap": {mainCF: "lmtp_sasl_password_maps = unionmap:{hash:FILES/watched}", want: true},
+		"behind debug":       {mainCF: parameter + "debug:hash:FILES/watched", want: true},
+		"debug and proxy":    {mainCF: parameter + "debug:proxy:hash:FILES/watched", want: true},
+		"proxy and debug":    {mainCF: parameter + "proxy:debug:hash:FILES/watched", want: true},
+		"debug and raft":     {mainCF: parameter + "proxy:debug:raft:logins", want: true},
 		"variable":           {mainCF: "mine = hash:FILES/watched\n" + parameter + "$mine", want: true},
 		"master.cf":          {masterCF: "out unix - - n - - smtp -o smtp_sasl_password_maps=hash:FILES/watched", want: true},
 		"mirror of keys":     {mainCF: "tls_server_sni_maps = hash:FILES/mirror", want: true},
@@ -50,7 +54,7 @@ func TestUses_Passwords(t *testing.T) {
 				Postfix: host,
 				Mirrors: func() map[string]string { return map[string]string{expand("hash:FILES/mirror"): "logins"} },
 				ImportedFiles: func() []site.ImportedFile {
-					return []site.ImportedFile{{Table: "logins", Path: expand("FILES/watched")}}
+					return []site.ImportedFile{{RaftTable: "logins", Path: expand("FILES/watched")}}
 				},
 			})
 			users := catalog.Users(relays.View(t.Context()).Uses("logins"))
@@ -78,7 +82,7 @@ func TestUses_PasswordsOfUnmigratedInstance(t *testing.T) {
 		t.Errorf("before the file is watched, the table has the uses %v", uses)
 	}
 
-	imported = []site.ImportedFile{{Table: "logins", Path: "/srv/logins"}}
+	imported = []site.ImportedFile{{RaftTable: "logins", Path: "/srv/logins"}}
 	if users := catalog.Users(relays.View(t.Context()).Uses("logins")); !slices.Equal(users, []string{"smtp_sasl_password_maps"}) {
 		t.Errorf("the users are %q", users)
 	}

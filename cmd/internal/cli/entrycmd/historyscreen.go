@@ -50,7 +50,7 @@ func (c *historyCommand) showScreen(ctx context.Context) error {
 	if slices.ContainsFunc(changes, func(change []fsm.TableRecord) bool { return change[0].Author() == "" }) {
 		c.PrintWrapped("Where no user or token is known, WHO names the node of the change.")
 	}
-	return c.printWaysBack(ctx, changes)
+	return c.printRevertHints(ctx, changes)
 }
 
 func (c *historyCommand) showNoChanges(ctx context.Context) error {
