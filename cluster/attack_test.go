@@ -87,6 +87,7 @@ type siege struct {
 	term       uint64
 	goroutines int
 	heap       uint64
+	began      time.Time
 }
 
 func besiege(t *testing.T, edit func(*cluster.Config)) *siege {
@@ -108,6 +109,7 @@ func besiege(t *testing.T, edit func(*cluster.Config)) *siege {
 
 func (s *siege) begin() {
 	s.term, s.goroutines, s.heap, s.lines = s.Leader().Status().Term, runtime.NumGoroutine(), heap(), len(s.log.since(0))
+	s.began = time.Now()
 }
 
 func heap() uint64 {
@@ -119,7 +121,7 @@ func heap() uint64 {
 
 // stands ensures that the cluster is as it was: the same members, a leader of the same term, writes on every
 // node, and no more goroutines, memory and log lines than a few.
-func (s *siege) stands(lines int) {
+func (s *siege) stands(linesPerMinute int) {
 	s.t.Helper()
 	for i, n := range s.Nodes {
 		select {
@@ -142,6 +144,8 @@ func (s *siege) stands(lines int) {
 		}
 		return nil
 	})
+	// The log repeats a warning once a minute, so a slow machine has more lines.
+	lines := linesPerMinute * (1 + int(time.Since(s.began)/time.Minute))
 	if got := s.log.since(s.lines); len(got) > lines {
 		s.t.Errorf("%d log lines, at most %d are right:\n%s", len(got), lines, strings.Join(got, "\n"))
 	}
