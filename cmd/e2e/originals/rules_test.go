@@ -110,7 +110,7 @@ func (rt *relayTable) checkConflictsPrinted(after entries, output string) {
 }
 
 func (rt *relayTable) linesAboutSource(output string) string {
-	return strings.Join(regexp.MustCompile(regexp.QuoteMeta(rt.path)+`\b.*`).FindAllString(output, -1), "\n")
+	return strings.Join(regexp.MustCompile(`.*`+regexp.QuoteMeta(rt.path)+`\b.*`).FindAllString(output, -1), "\n")
 }
 
 // checkSecondRun checks rule 7. flags are those of the first run.
