@@ -78,8 +78,8 @@ type (
 	// A Deployment is what an apply stores in a Base.
 	Deployment = table.Deployment
 
-	// A BaseUndo is what the history cannot tell about the base that one apply has replaced.
-	BaseUndo = table.BaseUndo
+	// A BaseDelta has those parts of the base before an apply that the history of the table does not show.
+	BaseDelta = table.BaseDelta
 
 	// A LimitedRule is a rule of a pattern table at which lookups on this node have exceeded the work limit.
 	LimitedRule = table.LimitedRule

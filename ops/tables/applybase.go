@@ -25,6 +25,10 @@ type applyBase struct {
 	dated map[string]dict.Item // by key: the temporary values that came from the file
 }
 
+func (b applyBase) isKnown() bool {
+	return b.table != nil
+}
+
 func (b applyBase) item(key []byte) dict.Item {
 	item := b.dated[string(key)]
 	item.Permanent = b.table.Item(key).Permanent
@@ -45,7 +49,7 @@ func (op *ApplyDirectory) baseOf(p *Plan, file *ImportTable) applyBase {
 		records, _ := p.node.FSM().History().Records(p.state, file.Table)
 		applied, _ := lastDeployments(records)
 		since := max(applied, stored.Stamp()) // An apply that has changed only the base has no record.
-		base.table = cmp.Or(p.exportedVersion(file.Table, file.loaded, since), base.table)
+		base.table = cmp.Or(p.findVersionWithEntries(file.Table, file.loaded, since), base.table)
 	}
 	return base
 }
@@ -76,7 +80,7 @@ func baseFromHistory(p *Plan, file *ImportTable, mark Mark) applyBase {
 	base := applyBase{dated: map[string]dict.Item{}}
 	applied, imported := lastDeployments(records)
 	applied = max(applied, mark.Index)
-	base.table = p.exportedVersion(file.Table, file.loaded, applied)
+	base.table = p.findVersionWithEntries(file.Table, file.loaded, applied)
 	if base.table == nil {
 		base.table, _ = history.At(p.state, file.Table, cmp.Or(applied, imported))
 	}

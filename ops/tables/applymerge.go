@@ -1,43 +1,95 @@
 package tables
 
-// An apply writes only what its file has changed since the last one. This file merges those edits into a table, in the manner of git. It
-// works with three versions of the table:
+// An apply writes only what its file has changed since the last apply, so that a put by the help desk survives a deployment. This file
+// computes the resulting table with a three-way merge, as git does:
 //
-//   - The base is the file of the last apply (applybase.go).
-//   - The current version also has the changes of others.
-//   - The wanted version is what an import of the new file would leave.
+//	key      base (the last applied file)   current table   new file   result
+//	info@    ann                            bob             ann        bob
+//	sales@   ann                            ann             eve        eve
+//	press@   ann                            bob             eve        eve
 //
-// Invariant: the result has every edit of the file. So a change of others that the result lacks is a conflict, which drift.go finds.
+// Invariant: the result has every edit of the file, even in a conflict such as press@. drift.go finds the conflicts afterwards.
+//
+// Invariant: the next base is the file, and never the result. So info@ still differs from the base, and each later apply keeps it again.
 
 import (
-	"net/netip"
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/tables/changeset"
 	"postraft/ops/tables/threeway"
 )
 
-// keepChangesOfOthers returns the content of a file with the changes that others have made since the base, which must be known.
-func (p *Plan) keepChangesOfOthers(file content, base applyBase) (content, error) {
-	merged := file
-	if file.after.Type == dict.TypeHash {
-		merged.after = mergeEntries(base, file.before, file.after, p.now)
+// A fileMerge is the outcome of merging one file into its table.
+type fileMerge struct {
+	oldBase    applyBase // the file of the last apply; empty for a new table
+	newBase    applyBase // the file of this apply
+	fileDigest string    // of the file of this apply
+	result     content   // the table before and after the apply
+}
+
+// mergeFile computes what a file makes of its table. It does not change the plan.
+func (op *ApplyDirectory) mergeFile(p *Plan, file *ImportTable) (fileMerge, error) {
+	current := p.Peek(file.Table)
+	imported, err := file.contentFor(current, p.now, p.memory) // This is what a plain import of the file would do.
+	if err != nil {
+		return fileMerge{}, err
+	}
+	imported.mayWriteBlindly = false // An apply must not overwrite what somebody writes between its plan and its commit.
+	merge := fileMerge{
+		newBase:    applyBase{table: imported.after, dated: file.datedRows(imported.after, p.now)},
+		fileDigest: file.fileDigest(),
+		result:     imported,
+	}
+	if current == nil {
+		merge.oldBase = applyBase{table: emptyLike(imported.after)}
+		return merge, nil
+	}
+
+	merge.oldBase = op.baseOf(p, file)
+	if !merge.oldBase.isKnown() && current.Base().FileDigest() == merge.fileDigest {
+		merge.oldBase = merge.newBase // The file is unchanged, so it is its own base.
+	}
+	wanted := merge.oldBase.withoutDeletedRows(imported.after, merge.newBase.dated)
+	merge.newBase.table = wanted
+	if !merge.oldBase.isKnown() || p.revertsOthers {
+		merge.result.after = wanted // Without a base, or with --force, the table becomes equal to the file.
+		return merge, nil
+	}
+
+	wanted = restoreOmittedNotes(wanted, merge.oldBase.table)
+	if !file.hasNotes() {
+		merge.newBase.table = wanted // Otherwise each later apply would report the restored notes as changes of others.
+	}
+	merge.result, err = p.mergeWithCurrent(imported, merge.oldBase, wanted)
+	if err != nil {
+		return fileMerge{}, err
+	}
+	return merge, nil
+}
+
+// mergeWithCurrent turns the content of an import into that of a three-way merge. The base must be known.
+func (p *Plan) mergeWithCurrent(imported content, base applyBase, wanted *fsm.Table) (content, error) {
+	current := imported.before
+	merged := imported
+	if wanted.Type == dict.TypeHash {
+		merged.after = mergeHashTable(base, current, wanted, p.now)
 		return merged, nil
 	}
-	after, err := p.mergeRules(base.table, file.before, file.after)
+	after, err := p.mergePatternTable(base.table, current, wanted)
 	if err != nil {
 		return content{}, err
 	}
 	merged.after = after
-	merged.items = fsm.DiffMetadata(file.before.Reimported(after.Table), after)
+
+	// A pattern table is committed as its whole text, followed by the notes and single networks that importing the text would not leave.
+	merged.items = fsm.DiffMetadata(current.Reimported(after.Table), after)
 	return merged, nil
 }
 
-// mergeEntries merges the versions of a hash table.
-func mergeEntries(base applyBase, current, wanted *fsm.Table, now time.Time) *fsm.Table {
+// mergeHashTable merges the three versions key by key.
+func mergeHashTable(base applyBase, current, wanted *fsm.Table, now time.Time) *fsm.Table {
 	// Usually nobody else has written, and then no key of a large file needs a lookup.
 	if len(base.dated) == 0 && !changeset.HasAny(fsm.DiffItems(base.table, current)) {
 		return wanted
@@ -45,87 +97,9 @@ func mergeEntries(base applyBase, current, wanted *fsm.Table, now time.Time) *fs
 	editor := wanted.EditSorted()
 	for change := range fsm.DiffItems(current, wanted) {
 		items := threeway.Items{Base: base.item(change.Key), Current: change.OldItem(), Wanted: change.NewItem()}
-		if deployed := items.Deployed(now); !deployed.Equal(items.Wanted) {
-			editor.Set(change.Key, deployed)
-		}
-	}
-	return editor.Table()
-}
-
-// mergeRules merges the versions of a pattern table.
-func (p *Plan) mergeRules(base, current, wanted *fsm.Table) (*fsm.Table, error) {
-	baseRules := base.Permanent()
-	wantedRules := wanted.Permanent()
-	if wantedRules.Digest() == baseRules.Digest() {
-		return current, nil
-	}
-	if currentDigest := current.Permanent().Digest(); currentDigest == baseRules.Digest() || currentDigest == wantedRules.Digest() {
-		return wanted, nil
-	}
-
-	// A network that only "put" has written stays outside the text. As a line, it would lose its precedence over earlier bans.
-	putRules := putRulesBesides(current, base, wanted)
-	withoutPutRules := current.EditItems()
-	for network := range putRules {
-		key := pattern.AppendNetwork(nil, network)
-		withoutPutRules.Set(key, current.Item(key).WithPermanent(nil))
-	}
-	rules, err := p.compareRules(current.Type, baseRules, withoutPutRules.Table().Permanent(), wantedRules)
-	if err != nil {
-		return nil, err
-	}
-	lines, err := changeset.Pack(p.memory, pattern.Entries(rules.Deployed()))
-	if err != nil {
-		return nil, err
-	}
-
-	merged := withRuleNotes(current.Reimported(lines), current).EditItems()
-	for network := range putRules {
-		key := pattern.AppendNetwork(nil, network)
-		merged.Set(key, current.Item(key))
-	}
-	return merged.Table(), nil
-}
-
-// putRulesBesides returns the permanent networks that were put into a table one by one, and that the other versions lack.
-func putRulesBesides(table *fsm.Table, others ...*fsm.Table) map[netip.Prefix]bool {
-	networks := map[netip.Prefix]bool{}
-	for key, item := range table.AnnotatedItems() {
-		if item.Permanent.Rank > 0 {
-			network, _ := pattern.ParseNetwork(string(key)) // The state machine has verified it.
-			networks[network] = true
-		}
-	}
-	if len(networks) == 0 {
-		return nil
-	}
-	for _, other := range others {
-		for rule := range pattern.NetworkRules(pattern.Text(other.Permanent().After(nil))) {
-			delete(networks, rule.Network)
-		}
-	}
-	return networks
-}
-
-// withOmittedNotes returns the wanted version of a hash table with the notes of the base, if it has none of those. Its file is then an
-// export without notes, in which a missing comment is no edit.
-func withOmittedNotes(wanted, base *fsm.Table) *fsm.Table {
-	if wanted.Type != dict.TypeHash || !base.HasMetadata() {
-		return wanted
-	}
-	editor := wanted.EditSorted()
-	for key, deployed := range base.AnnotatedItems() {
-		note := deployed.Permanent.Note
-		item := editor.Item(key)
-		if note == "" || item.Permanent.Value == nil {
-			continue
-		}
-		if item.Permanent.Note == note {
-			return wanted
-		}
-		if item.Permanent.Note == "" {
-			item.Permanent.Note = note
-			editor.Set(key, item)
+		merged := items.MergePreferringWanted(now)
+		if !merged.Equal(items.Wanted) {
+			editor.Set(change.Key, merged)
 		}
 	}
 	return editor.Table()

@@ -27,14 +27,14 @@ type content struct {
 	items  iter.Seq[fsm.Change]
 	merged *packed.Table // the entries for fsm.ActionMerge
 
-	// isAbsolute is true if action does what the caller wants, whatever the permanent values of before are.
-	isAbsolute bool
+	// mayWriteBlindly is true if action does what the caller wants, whatever the permanent values of before are.
+	mayWriteBlindly bool
 }
 
 // addContent adds the change that gives a table a content, and sets Result.Import.
 //
 // A hash table normally gets only the keys that differ. That is the same as replacing it only while its other permanent values stay as
-// they were compared, so the commit depends on those. After a conflict it no longer does: an absolute content is then sent as a
+// they were compared, so the commit depends on those. After a conflict it no longer does: with mayWriteBlindly, a content is then sent as a
 // whole, and any other depends only on the keys that it changes. So no writer of other keys can starve an import.
 func (p *Plan) addContent(c content) (*TableChange, changeset.Counts, error) {
 	if err := p.checkContent(c); err != nil {
@@ -72,7 +72,7 @@ func (p *Plan) addContent(c content) (*TableChange, changeset.Counts, error) {
 		table.payload.Writes = c.items
 		table.payload.Merged = c.merged
 		table.Structural = c.before == nil || dict.IsPattern(c.after.Type)
-		if !c.isAbsolute {
+		if !c.mayWriteBlindly {
 			p.readReplaced(c)
 		}
 	default:
@@ -114,7 +114,7 @@ func (p *Plan) replacesPostfixCache(c content) bool {
 // mayReplaceWhole reports whether a content may be sent as a whole. The history of a replacement does not list its entries, which a caller
 // with a precondition has seen and may want to undo one by one.
 func (p *Plan) mayReplaceWhole(c content) bool {
-	return c.isAbsolute && !p.isConditional && !p.node.hasDomains()
+	return c.mayWriteBlindly && !p.isConditional && !p.node.hasDomains()
 }
 
 // prefersWhole reports whether a hash table is better replaced than edited. An edit without changes would commit nothing.

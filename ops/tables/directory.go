@@ -145,16 +145,16 @@ func (op *ApplyDirectory) plan(p *Plan) error {
 			return err
 		}
 		// This includes the tables that need no change. Two overlapping applies could otherwise leave a mixture of their directories.
-		p.dependOnDeployment(file.Table)
+		p.dependOnBaseInputs(file.Table)
 		imported += p.result.Import.Imported()
 	}
 	p.result.Import = ImportResult{Unchanged: imported}
 	return nil
 }
 
-// dependOnDeployment makes the commit depend on everything from which a new base of a table is computed. Temporary values are left out,
+// dependOnBaseInputs makes the commit depend on everything from which a new base of a table is computed. Temporary values are left out,
 // because bans that come and go must not starve the commit.
-func (p *Plan) dependOnDeployment(name string) {
+func (p *Plan) dependOnBaseInputs(name string) {
 	if p.Peek(name).HasMetadata() {
 		p.dependOnPermanent(name)
 		p.dependencies.On(name).Base = true

@@ -75,8 +75,8 @@ func (p *Plan) findDrift(table *TableChange, base applyBase, drift *Drift) error
 	return nil
 }
 
-// findKept adds the changes of others that an apply keeps to Result.Applied. They are what the file alone would revert in the merged table.
-func (p *Plan) findKept(name string, merged, file *fsm.Table) error {
+// reportKept adds the changes of others that an apply keeps to Result.Applied. They are what the file alone would revert in the merged table.
+func (p *Plan) reportKept(name string, merged, file *fsm.Table) error {
 	if merged == file {
 		return nil
 	}

@@ -22,8 +22,8 @@ type HiddenChange struct {
 	Expires time.Time `json:"expires"`
 }
 
-// findHidden adds the hidden changes of an existing table to Result.Applied. dated has the temporary values of the file.
-func (p *Plan) findHidden(table *TableChange, base applyBase, dated map[string]dict.Item) {
+// reportHidden adds the hidden changes of an existing table to Result.Applied. dated has the temporary values of the file.
+func (p *Plan) reportHidden(table *TableChange, base applyBase, dated map[string]dict.Item) {
 	after := table.After()
 	if after.TemporaryLen() == 0 {
 		return

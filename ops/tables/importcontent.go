@@ -45,13 +45,13 @@ func (op *ImportTable) contentFor(before *fsm.Table, now time.Time, memory *budg
 	dependsOnCurrentValues := len(op.Options.Keep) > 0 || op.ReadAt != nil || op.Options.Merge && before == nil
 
 	wanted := content{
-		table:      op.Table,
-		before:     before,
-		after:      after,
-		values:     op.valueCount(),
-		action:     fsm.ActionImport,
-		items:      fsm.DiffMetadata(imported, after),
-		isAbsolute: !dependsOnCurrentValues,
+		table:           op.Table,
+		before:          before,
+		after:           after,
+		values:          op.valueCount(),
+		action:          fsm.ActionImport,
+		items:           fsm.DiffMetadata(imported, after),
+		mayWriteBlindly: !dependsOnCurrentValues,
 	}
 	if op.Options.Merge && before != nil {
 		wanted.action = fsm.ActionMerge

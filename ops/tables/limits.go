@@ -45,7 +45,7 @@ type importLimits struct {
 	empty        int  // added or changed entries with an empty key or value
 	blank        bool // the import creates a table from a text without content
 
-	bringsNothing bool // the import into an existing table has no entries
+	isEmptyImport bool // the import into an existing table has no entries
 }
 
 // newImportLimits collects the figures of an import. current is nil if the table does not exist.
@@ -70,10 +70,10 @@ func newImportLimits(opts ImportOptions, current *fsm.Table, next *packed.Table,
 	limits.settings = current.Settings
 	limits.entries = current.Permanent().Len()
 	limits.entriesAfter += current.Len()
-	limits.bringsNothing = counts.Added == 0 && limits.removed == limits.entries
+	limits.isEmptyImport = counts.Added == 0 && limits.removed == limits.entries
 	if dict.IsPattern(current.Type) {
 		limits.removed, limits.entries = countRemovedRules(current, next)
-		limits.bringsNothing = pattern.Count(next.All()) == 0
+		limits.isEmptyImport = pattern.Count(next.All()) == 0
 	}
 	return limits
 }
@@ -174,7 +174,7 @@ func removalLimitError(table, excess string, limits *importLimits) error {
 	if limits != nil {
 		refusal.Type = limits.typ
 		refusal.Removed = limits.removed
-		refusal.IsEmpty = limits.bringsNothing
+		refusal.IsEmpty = limits.isEmptyImport
 		refusal.Percent = (100*limits.removed + limits.entries - 1) / max(limits.entries, 1)
 	}
 	return summarizedError{error: refusal, cause: fmt.Sprintf("table %s would lose %s", table, excess)}

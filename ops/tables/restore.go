@@ -53,13 +53,13 @@ func (op *RestoreTable) plan(p *Plan) error {
 	p.way = fsm.WayRestore
 	after := restoredOver(before, previous, p.now)
 	table, changed, err := p.addContent(content{
-		table:      op.Table,
-		before:     before,
-		after:      after,
-		values:     previous.Len(),
-		action:     fsm.ActionRestore,
-		items:      changeset.None,
-		isAbsolute: before != nil,
+		table:           op.Table,
+		before:          before,
+		after:           after,
+		values:          previous.Len(),
+		action:          fsm.ActionRestore,
+		items:           changeset.None,
+		mayWriteBlindly: before != nil,
 	})
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ const maxEarlierBytes = 8 << 20
 
 // The first byte of a key in Base.records says what the record holds. The rest is a key of the table.
 const (
-	stampRecord   = 'a' // an item whose value has the stamp and the digest of the file; baseundo.go has longer keys of this kind
+	stampRecord   = 'a' // an item whose value has the stamp and the digest of the file; basedelta.go has longer keys of this kind
 	datedRecord   = 'd' // an item with the temporary value that the file has given the key
 	earlierRecord = 'e' // an item with the permanent value that the key had, or an empty item if it had none
 )
@@ -49,7 +49,7 @@ type Deployment struct {
 	Dated map[string]dict.Item // the temporary values of the file, by key
 	Table *Table               // as the apply leaves it, with the changes of others that it keeps
 
-	Undos []BaseUndo // ascending by stamp; the base keeps as many of the last ones as fit
+	Deltas []BaseDelta // ascending by stamp; the base keeps as many of the last ones as fit
 }
 
 // NewBase returns the base of a deployment. It is known even if it exceeds its limit, until the table changes.
@@ -57,8 +57,8 @@ func NewBase(d Deployment) (*Base, error) {
 	var builder packed.Builder
 	stamp := append(binary.AppendUvarint(nil, d.Stamp), d.FileDigest...)
 	builder.Add([]byte{stampRecord}, dict.PlainItem(stamp).Encode())
-	for _, undo := range newestUndos(d.Undos, d.Table.Type) {
-		undo.addTo(&builder)
+	for _, delta := range trimDeltas(d.Deltas, d.Table.Type) {
+		delta.addTo(&builder)
 	}
 	for key, item := range sortedItems(d.Dated) {
 		builder.Add(recordKey(datedRecord, key), item.WithPermanent(nil).Encode())
@@ -183,7 +183,7 @@ func (b *Base) Signature() string {
 	return b.records.Digest().String()
 }
 
-// Equal reports whether two bases are known, and differ at most in their stamps, digests and undos. Either may be nil.
+// Equal reports whether two bases are known, and differ at most in their stamps, digests and deltas. Either may be nil.
 func (b *Base) Equal(other *Base) bool {
 	if !b.IsKnown() || !other.IsKnown() {
 		return false

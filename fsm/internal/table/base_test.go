@@ -99,35 +99,35 @@ func TestBase_IsBounded(t *testing.T) {
 	}
 }
 
-// TestBase_Undos ensures that a base returns the undos that it was given, and that it never keeps one without all later ones.
-func TestBase_Undos(t *testing.T) {
+// TestBase_Deltas ensures that a base returns the deltas that it was given, and that it never keeps one without all later ones.
+func TestBase_Deltas(t *testing.T) {
 	empty := New(&packed.Table{}, dict.TypeHash, 0, dict.Settings{})
-	storedUndos := func(undos []BaseUndo) []BaseUndo {
-		base, err := NewBase(Deployment{File: empty, Table: empty, Undos: undos})
+	storedDeltas := func(deltas []BaseDelta) []BaseDelta {
+		base, err := NewBase(Deployment{File: empty, Table: empty, Deltas: deltas})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return base.Undos()
+		return base.Deltas()
 	}
-	var undos []BaseUndo
-	for stamp := range uint64(maxUndos + 1) {
-		undos = append(undos, BaseUndo{
+	var deltas []BaseDelta
+	for stamp := range uint64(maxDeltas + 1) {
+		deltas = append(deltas, BaseDelta{
 			Stamp:          250 + stamp,
 			FileDigest:     "new",
 			PreviousDigest: "old",
-			Permanent:      map[string]dict.Item{"": dict.PlainItem([]byte("1")), "added": {}},
-			Dated:          map[string]dict.Item{"fair": {}},
+			PermanentItems: map[string]dict.Item{"": dict.PlainItem([]byte("1")), "added": {}},
+			DatedRows:      map[string]dict.Item{"fair": {}},
 		})
 	}
-	if got := storedUndos(undos); !reflect.DeepEqual(got, undos[1:]) {
+	if got := storedDeltas(deltas); !reflect.DeepEqual(got, deltas[1:]) {
 		t.Errorf("the base has %+v", got)
 	}
 
 	const valueBytes = 32 << 10
-	for i := range maxUndoBytes / valueBytes {
-		undos[maxUndos-1].Permanent[string(numberedKey(i))] = dict.PlainItem(make([]byte, valueBytes))
+	for i := range maxDeltaBytes / valueBytes {
+		deltas[maxDeltas-1].PermanentItems[string(numberedKey(i))] = dict.PlainItem(make([]byte, valueBytes))
 	}
-	if got := storedUndos(undos); !reflect.DeepEqual(got, undos[maxUndos:]) {
-		t.Errorf("after a large undo, the base has %d", len(got))
+	if got := storedDeltas(deltas); !reflect.DeepEqual(got, deltas[maxDeltas:]) {
+		t.Errorf("after a large delta, the base has %d", len(got))
 	}
 }

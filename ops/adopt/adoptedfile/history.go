@@ -1,26 +1,22 @@
 package adoptedfile
 
-// A three-way merge knows only the present table. That is not enough if one edit arrives twice, or if it was undone:
+// Before the agent merges an edited key, it asks two questions about the past of the table:
 //
-//	what happens to info@                  file   table   the merge alone would
-//	mx1 merges a deployed edit             bob    bob
-//	somebody undoes that                   bob    ann
-//	the deployment reaches mx2 late        bob    ann     write bob again
-//	somebody edits the line again on mx1   eve    ann     report a conflict
+//   - Has the table already had the new value? Then the same edit has arrived before, perhaps from another relay.
+//   - Have only undos changed the key? Then the table has no value of its own that the edit could overwrite.
 //
-// An agent that dies between its commit and saving the merge base is in the position of mx2. This file answers both questions from the
-// history of the table: whether the table has already had a value, and whether only an undo has taken a value away.
+// The state machine's fsm.History is ordered by Raft index, and stores a pattern table by line number. This file regroups it by key, and
+// answers both questions.
 
 import (
 	"slices"
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/fsm/packed"
 )
 
-// A History lists changes of the permanent values of a table, by key and oldest first. The keys of a pattern table are its patterns.
-type History map[string][]keyChange
+// A KeyHistory lists the changes of each permanent value of a table, oldest first. The keys of a pattern table are its patterns.
+type KeyHistory map[string][]keyChange
 
 type keyChange struct {
 	index  uint64 // in the Raft log
@@ -29,57 +25,63 @@ type keyChange struct {
 	isUndo bool
 }
 
-// ReadHistory returns the changes of a table after an index, and all its undos, as far as this node still knows them.
-func ReadHistory(log *fsm.History, state *fsm.State, tableName string, since uint64) History {
-	history := History{}
+// ReadKeyHistory returns the changes of a table after the Raft index since, and its undos of any age. It leaves out whatever this node's
+// history no longer has, so a very old change is not recognized.
+func ReadKeyHistory(log *fsm.History, state *fsm.State, tableName string, since uint64) KeyHistory {
+	history := KeyHistory{}
 	table, exists := state.Table(tableName)
 	if !exists {
 		return history
 	}
 	records, _ := log.Records(state, tableName)
-	var lastCompared uint64
+	var diffedIndex uint64 // One log entry can have many records, but needs only one diff.
 	for _, record := range records {
-		isUndo := record.Way == fsm.WayUndo
-		if record.Index <= since && !isUndo {
-			continue
-		}
 		change := keyChange{
 			index:  record.Index,
 			before: valueFromBytes(record.OldItem().Permanent.Value),
 			after:  valueFromBytes(record.NewItem().Permanent.Value),
-			isUndo: isUndo,
+			isUndo: record.Way == fsm.WayUndo,
 		}
+		isAboutOneKey := !record.Whole // Otherwise the table was replaced as a whole.
 		switch {
-		case !record.Whole && change.before == change.after:
+		case record.Index <= since && !change.isUndo:
+			// The change is too old.
+		case isAboutOneKey && change.before == change.after:
 			// Only a note or a temporary value has changed.
-		case !record.Whole && !dict.IsPattern(table.Type):
-			history[string(record.Key)] = append(history[string(record.Key)], change)
-		case record.Index != lastCompared:
-			// The record is about the whole table or about a numbered line, so only the two versions show the keys.
+		case isAboutOneKey && !dict.IsPattern(table.Type):
+			history.add(record.Key, change)
+		case record.Index != diffedIndex:
+			// The record names no key, or only a line number. A diff of the two versions shows the keys.
 			before, _ := log.At(state, tableName, record.Index-1)
 			after, _ := log.At(state, tableName, record.Index)
-			history.addDifferences(before, after, change)
-			lastCompared = record.Index
+			history.addDiff(before, after, change)
+			diffedIndex = record.Index
 		}
 	}
 	return history
 }
 
-// addDifferences adds a change for each key in which two versions of a table differ. A version that is no longer known is nil.
-func (h History) addDifferences(before, after *fsm.Table, change keyChange) {
+func (h KeyHistory) add(key []byte, change keyChange) {
+	h[string(key)] = append(h[string(key)], change)
+}
+
+// addDiff adds a copy of change for each key in which two versions of a table differ. It adds nothing if the history has lost a version,
+// which is then nil.
+func (h KeyHistory) addDiff(before, after *fsm.Table, change keyChange) {
 	if before == nil || after == nil {
 		return
 	}
-	for difference := range fsm.Diff(keysOf(before.Type, before.Permanent()), keysOf(after.Type, after.Permanent())) {
+	valuesBefore := keysOf(before.Type, before.Permanent())
+	valuesAfter := keysOf(after.Type, after.Permanent())
+	for difference := range fsm.Diff(valuesBefore, valuesAfter) {
 		change.before = valueFromBytes(difference.Old)
 		change.after = valueFromBytes(difference.New)
-		h[string(difference.Key)] = append(h[string(difference.Key)], change)
+		h.add(difference.Key, change)
 	}
 }
 
-// lastWrite returns the index of the last change that has given a key its value in entries, or 0 if there is none.
-func (h History) lastWrite(key string, entries *packed.Table) uint64 {
-	wanted := valueOf(entries, key)
+// lastWrite returns the index of the last change that has given a key the wanted value, or 0 if there is none.
+func (h KeyHistory) lastWrite(key string, wanted value) uint64 {
 	for _, change := range slices.Backward(h[key]) {
 		if change.after == wanted {
 			return change.index
@@ -88,17 +90,17 @@ func (h History) lastWrite(key string, entries *packed.Table) uint64 {
 	return 0
 }
 
-// isUndone reports whether undos alone have led a key from its value in base to its value in table.
-func (h History) isUndone(key string, base, table *packed.Table) bool {
-	earlier := valueOf(table, key)
+// isChangedOnlyByUndos reports whether an unbroken series of undos has changed a key from an old value to its current one.
+func (h KeyHistory) isChangedOnlyByUndos(key string, old, current value) bool {
+	expected := current
 	for _, change := range slices.Backward(h[key]) {
-		if !change.isUndo || change.after != earlier {
+		if !change.isUndo || change.after != expected {
 			return false
 		}
-		earlier = change.before
-		if earlier == valueOf(base, key) {
+		if change.before == old {
 			return true
 		}
+		expected = change.before
 	}
 	return false
 }

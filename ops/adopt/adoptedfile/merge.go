@@ -1,74 +1,55 @@
 package adoptedfile
 
-// This file connects the agent's merge of one file to the disk. The caller writes the table, between these two steps:
+// When somebody edits a migrated file, such as /etc/postfix/virtual, the agent merges the edit into the raft table in three steps:
 //
-//  1. PlanMerge reads the text, the database and the saved versions, and computes the merged table (edit.go).
-//  2. SaveMerge records that the table has got it. If either step or the write fails, the caller passes the error to SetObstacle.
+//  1. PlanMerge reads the files and computes the merged table.
+//  2. The caller writes that table to the cluster.
+//  3. SaveMerge stores the new merge base (mergesave.go).
 //
-// Invariant: nothing is saved before the table has the edit. After a crash in between, the merge is planned again, and finds the edit in
-// the table or in its history.
+// This file has the first step. If any step fails, the caller passes the error to SetMergeError.
 //
-// A merge that has met an obstacle is planned again every few seconds. It then reads no file, unless one has changed.
+// Invariant: planning writes nothing. After a crash before step 3, the merge is planned again, and finds the edit in the table or in its
+// history.
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
 	"slices"
-	"time"
 
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/host/fsutil"
 )
 
-var errBeingWritten = errors.New("it is still being written")
+// A MergeRequest has the inputs of a merge that the tracker cannot read from the disk.
+type MergeRequest struct {
+	Table   *fsm.Table // the raft table as it is now
+	History KeyHistory // its changes since the last merge of the file
 
-// Circumstances are what the caller knows about a merge.
-type Circumstances struct {
-	Table   *fsm.Table
-	History History // since Original.LastMerge.Index
+	// HasOtherOwner is true if a source or a watched file fills the table, and would revert a merge.
+	HasOtherOwner bool
 
-	HasOtherOwner bool        // a source or a watched file fills the table
-	SettledStat   fsutil.Stat // the EffectiveStat of a version that has stayed unchanged for long enough; zero if there is none
+	// SettledStat is the size and time of a version that has stayed unchanged for long enough to be complete. It is zero if there is none.
+	SettledStat fsutil.Stat
 }
 
 // A Merge is the plan for the edit of one file.
 type Merge struct {
-	File  *TrackedFile
-	Table *fsm.Table // the version on which the plan rests
+	File    *TrackedFile
+	Table   *fsm.Table    // the raft table before the merge
+	Entries *packed.Table // its permanent entries after the merge
 
-	Entries      *packed.Table // the permanent entries that the table is to get
-	RepeatedKeys []string      // the table has had their edit before, so they are not written again
+	// RepeatedKeys are edited keys that the merge skips, because the table has already had their new values and has changed again since.
+	RepeatedKeys []string
 
+	// The rest is what SaveMerge stores.
+	contents  fileContents // from which the merge was planned
 	state     MergeState
-	effective *packed.Table
+	effective *packed.Table // the entries with which the next merge compares the database
 	lastMerge LastMerge
 }
 
 // ChangesTable reports whether the merge needs a write.
 func (m *Merge) ChangesTable() bool {
 	return m.Entries.Digest() != m.Table.Permanent().Digest()
-}
-
-// A snapshot has the entries of all files that a merge needs.
-type snapshot struct {
-	stats     Stats
-	text      *packed.Table
-	effective *packed.Table
-	err       error // why text and effective are nil
-
-	digests           []string // of the saved versions
-	saved             MergeState
-	previousEffective *packed.Table // nil if it is unknown
-}
-
-// hasDatabaseEdit reports whether the database is known to have changed, and to differ from the text.
-func (s snapshot) hasDatabaseEdit() bool {
-	if s.err != nil || s.previousEffective == nil {
-		return false
-	}
-	return s.effective.Digest() != s.previousEffective.Digest() && s.effective.Digest() != s.text.Digest()
 }
 
 // MayMerge reports whether a new version of a file could change its table. It reads no entries, and is safe for concurrent use.
@@ -79,45 +60,43 @@ func (t *Tracker) MayMerge(o Original) bool {
 	if o.LastMerge.isKnown() {
 		return true
 	}
-	text, _ := fsutil.StatOf(o.Path) // The file has just been opened.
-	return text != o.Stat
+
+	// Without an earlier merge, a changed database cannot be recognized, so only a changed text counts.
+	textStat, _ := fsutil.StatOf(o.Path) // CheckReadable has just opened the file.
+	return textStat != o.Stat
 }
 
-// paths returns the text, and the files that its database may have.
+// paths returns the path of the text, and each path that its database may have.
 func (o Original) paths() []string {
 	return append([]string{o.Path}, databaseFiles(o.IndexedAs)...)
 }
 
 // PlanMerge returns what the agent should do with the present version of a file. Its error completes the sentence "The agent does not
 // merge the file, because ...".
-func (t *Tracker) PlanMerge(f *TrackedFile, c Circumstances) (*Merge, error) {
-	files := t.readSnapshot(f)
-	f.snapshot = files
-	if files.err != nil {
-		return nil, files.err
+func (t *Tracker) PlanMerge(f *TrackedFile, request MergeRequest) (*Merge, error) {
+	contents := t.readContents(f.Original, f.lastRead)
+	f.lastRead = contents
+	if contents.err != nil {
+		return nil, contents.err
 	}
-	e := edit{
-		facts:             f.Facts(files.saved, files.text),
-		effective:         files.effective,
-		previousEffective: files.previousEffective,
-		isBareDatabase:    f.Database != "",
-		scope:             t.chooseScope(f.Original, files, c),
-		history:           c.History,
-		lastMergeIndex:    min(f.LastMerge.Index, c.Table.Version), // A cluster that was formed again has lower indexes.
-	}
-	e.facts.Table = c.Table.Permanent()
-	e.facts.TableType = c.Table.Type
-	if e.previousEffective == nil {
-		e.previousEffective = files.effective
-	}
-	if err := e.facts.checkMergeable(); err != nil {
+	e, err := prepareEdit(f.Original, contents, request, t.chooseScope(f.Original, contents, request))
+	if err != nil {
 		return nil, err
 	}
-	if e.scope == additionsForNow && !endsWithNewline(f.Path, files.stats.Text.Size) {
+	if e.scope == additionsUntilSettled && !endsWithNewline(f.Path, contents.stats.Text.Size) {
 		return nil, errBeingWritten
 	}
 
-	merge := newMerge(f, c.Table, e)
+	result := e.merge()
+	merge := &Merge{
+		File:         f,
+		Table:        request.Table,
+		Entries:      result.entries,
+		RepeatedKeys: result.review.repeatedKeys,
+		contents:     contents,
+		state:        result.state,
+	}
+	merge.lastMerge, merge.effective = nextLastMerge(f.Original, contents.stats, e, result)
 	if merge.ChangesTable() {
 		if err := t.CheckWriters(f.paths()...); err != nil {
 			return nil, err
@@ -126,155 +105,55 @@ func (t *Tracker) PlanMerge(f *TrackedFile, c Circumstances) (*Merge, error) {
 	return merge, nil
 }
 
-// chooseScope decides how much of a version may be merged.
-func (t *Tracker) chooseScope(o Original, files snapshot, c Circumstances) scope {
-	stat := o.effectiveOf(files.stats)
-	isFromBackup := stat.Modified < o.newestMergedTime()
-	switch {
-	case c.HasOtherOwner, isFromBackup, t.store.expectsOwnWrite(o):
-		return noChanges
-	case files.previousEffective == nil:
-		return additionsOnly
-	case o.IsTextTable() && stat != c.SettledStat:
-		return additionsForNow
-	default:
-		return allChanges // A database needs no wait, because postmap(1) locks it while it writes.
+// prepareEdit collects the input of the merge. It fails if the file must be left to an operator.
+func prepareEdit(o Original, contents fileContents, request MergeRequest, scope scope) (edit, error) {
+	facts := o.Facts(contents.saved, contents.text)
+	facts.Table = request.Table.Permanent()
+	facts.TableType = request.Table.Type
+	if err := facts.checkMergeable(); err != nil {
+		return edit{}, err
 	}
+	previousEffective := contents.previousEffective
+	if previousEffective == nil {
+		previousEffective = contents.effective // With nothing to compare, the database counts as unchanged.
+	}
+	return edit{
+		text:              contents.text,
+		effective:         contents.effective,
+		previousEffective: previousEffective,
+		table:             facts.Table,
+		saved:             facts.MergeState,
+		tableType:         facts.TableType,
+		scope:             scope,
+		isRecreated:       facts.IsRecreated,
+		isRebuilt:         facts.IsRebuilt,
+		isBareDatabase:    o.Database != "",
+		history:           request.History,
+		lastMergeIndex:    min(o.LastMerge.Index, request.Table.Version), // A cluster that was formed again has lower indexes.
+	}, nil
 }
 
-// newestMergedTime returns the latest modification time among the merged versions of a file. A time in the future does not count, because
-// it would make every edit until then look older.
-func (o Original) newestMergedTime() int64 {
-	newest := max(o.LastMerge.NewestTime, o.effectiveOf(o.LastMerge.Stats).Modified)
-	if newest > time.Now().UnixNano() {
-		return 0
-	}
-	return newest
-}
-
-func newMerge(f *TrackedFile, table *fsm.Table, e edit) *Merge {
-	result := e.merge()
-	merge := &Merge{
-		File:         f,
-		Table:        table,
-		Entries:      result.entries,
-		RepeatedKeys: result.repeatedKeys,
-		state:        result.state,
-		effective:    e.previousEffective,
-		lastMerge:    f.LastMerge,
-	}
-	merge.lastMerge.Index = result.index
-	if e.scope == additionsForNow {
-		return merge // The same version is merged again once it has settled.
+// nextLastMerge describes the version that counts as merged from now on, and returns its effective entries.
+func nextLastMerge(o Original, stats Stats, e edit, result editResult) (LastMerge, *packed.Table) {
+	if e.scope == additionsUntilSettled {
+		// The previous version stays the last merged one, so that the present one is merged again once it has settled.
+		unfinished := o.LastMerge
+		unfinished.Index = result.review.index
+		return unfinished, e.previousEffective
 	}
 
-	// An old difference of the database, which this edit has not caused, needs no warning.
+	// A difference between the database and the text starts a warning only if this edit has caused it.
 	unmergedKeys := e.unmergedDatabaseKeys(result)
-	isNewDifference := func(key string) bool { return valueOf(e.effective, key) != valueOf(e.previousEffective, key) }
-	staysUnmerged := f.LastMerge.HasUnmergedKeys && len(unmergedKeys) > 0
+	isChangedInDatabase := func(key string) bool { return valueOf(e.effective, key) != valueOf(e.previousEffective, key) }
+	startsWarning := slices.ContainsFunc(unmergedKeys, isChangedInDatabase)
+	continuesWarning := o.LastMerge.HasUnmergedKeys && len(unmergedKeys) > 0
 
-	merge.effective = e.effective
-	merge.lastMerge = LastMerge{
-		Stats:           f.snapshot.stats,
+	finished := LastMerge{
+		Stats:           stats,
 		Digest:          e.effective.Digest().String(),
-		NewestTime:      max(f.newestMergedTime(), f.effectiveOf(f.snapshot.stats).Modified),
-		Index:           result.index,
-		HasUnmergedKeys: staysUnmerged || slices.ContainsFunc(unmergedKeys, isNewDifference),
+		NewestTime:      max(o.newestMergedTime(), o.effectiveStatIn(stats).Modified),
+		Index:           result.review.index,
+		HasUnmergedKeys: startsWarning || continuesWarning,
 	}
-	return merge
-}
-
-// SaveMerge records that the table has the entries of a merge. index is that of the write, or 0 if none was needed.
-func (t *Tracker) SaveMerge(merge *Merge, index uint64) error {
-	f := merge.File
-	before := f.Original
-	after := before
-	after.markSaved(merge.state, f.snapshot.text, f.snapshot.stats.Text)
-	after.LastMerge = merge.lastMerge
-	after.LastMerge.Index = cmp.Or(index, after.LastMerge.Index)
-
-	if !slices.Equal(before.versionDigests(), after.versionDigests()) {
-		if err := t.store.saveVersions(f.Table, merge.state.Base, merge.state.PreviousFile, merge.effective); err != nil {
-			return err
-		}
-		f.cache = fileCache{}
-	}
-	if before.IsPartlyMerged != after.IsPartlyMerged {
-		f.cache = fileCache{}
-	}
-	f.Original = after
-	if err := t.saveList(); err != nil {
-		return err
-	}
-	t.store.deleteReplacedVersions(before, after)
-
-	f.obstacle = nil
-	if !after.LastMerge.HasUnmergedKeys {
-		f.snapshot = snapshot{} // The entries can take much memory.
-	}
-	return nil
-}
-
-// SetObstacle records why the merge of a file has failed, for its warning.
-func (f *TrackedFile) SetObstacle(err error) {
-	f.obstacle = err
-}
-
-// NeedsRetry reports whether the last merge of a file has left something that a change of the table or of the host could resolve.
-func (f *TrackedFile) NeedsRetry() bool {
-	isUnreadable := f.snapshot.err != nil && f.snapshot.stats != Stats{} // The same version is not read again.
-	return !isUnreadable && (f.obstacle != nil || f.LastMerge.HasUnmergedKeys)
-}
-
-// readSnapshot reads the files that have changed since the previous snapshot.
-func (t *Tracker) readSnapshot(f *TrackedFile) snapshot {
-	stats, err := f.currentStats()
-	if err != nil {
-		return snapshot{err: fmt.Errorf("it cannot be read: %w", err)}
-	}
-	files := f.snapshot
-	if stats != files.stats {
-		files = t.readFiles(f.Original, stats)
-	}
-	if files.err == nil && !slices.Equal(files.digests, f.versionDigests()) {
-		files.digests = f.versionDigests()
-		files.saved = t.store.MergeState(f.Original)
-		files.previousEffective = files.saved.Base
-		if f.LastMerge.Digest != f.Digest {
-			files.previousEffective = t.store.version(f.Table, f.LastMerge.Digest)
-		}
-	}
-	files.saved.IsPartlyMerged = f.IsPartlyMerged
-	return files
-}
-
-// readFiles reads the text and the database, whose stats have just been taken.
-func (t *Tracker) readFiles(o Original, stats Stats) snapshot {
-	text, err := t.Read(o.AdoptedFile)
-	if err != nil {
-		return snapshot{stats: stats, err: fmt.Errorf("it cannot be read: %w", err)}
-	}
-	if after, _ := fsutil.StatOf(o.Path); after != stats.Text {
-		return snapshot{err: errBeingWritten}
-	}
-	if o.IndexedAs == "" {
-		return snapshot{stats: stats, text: text, effective: text}
-	}
-	effective, err := t.Read(o.database())
-	if err != nil {
-		return snapshot{stats: stats, err: fmt.Errorf("its indexed file cannot be read: %w", err)}
-	}
-	return snapshot{stats: stats, text: text, effective: effective}
-}
-
-// endsWithNewline reports whether the first size bytes of a file end with a complete line.
-func endsWithNewline(path string, size int64) bool {
-	file, err := openRegular(path)
-	if err != nil {
-		return false
-	}
-	defer file.Close()
-	last := make([]byte, 1)
-	_, err = file.ReadAt(last, size-1)
-	return err == nil && last[0] == '\n'
+	return finished, e.effective
 }

@@ -29,13 +29,13 @@ func newMergedSite(t *testing.T) *databaseSite {
 }
 
 // mergeUnder runs one merge, and returns the table afterwards.
-func (s *trackedSite) mergeUnder(c Circumstances) string {
+func (s *trackedSite) mergeUnder(c MergeRequest) string {
 	s.t.Helper()
 	f := s.tracker.Files["t"]
 	c.Table = s.table
 	merge, err := s.tracker.PlanMerge(f, c)
 	if err != nil {
-		f.SetObstacle(err)
+		f.SetMergeError(err)
 		return describeTable(s.table)
 	}
 	s.setEntries(merge.Entries)
@@ -62,7 +62,7 @@ func describeTable(table *fsm.Table) string {
 func (s *trackedSite) wantMerged(when, want string) {
 	s.t.Helper()
 	stat, _ := s.tracker.Files["t"].EffectiveStat()
-	if got := s.mergeUnder(Circumstances{SettledStat: stat}); got != want {
+	if got := s.mergeUnder(MergeRequest{SettledStat: stat}); got != want {
 		s.t.Errorf("%s: the table is %q, want %q", when, got, want)
 	}
 }
@@ -182,25 +182,25 @@ func TestMerge_UnknownBase(t *testing.T) {
 // TestMerge_DormantVersions ensures that a version which nobody has meant as an edit is not merged, not even with the next edit.
 func TestMerge_DormantVersions(t *testing.T) {
 	const version = "a 2\nb 1\nd 1\n"
-	for name, install := range map[string]func(*databaseSite) Circumstances{
-		"from a backup": func(s *databaseSite) Circumstances {
+	for name, install := range map[string]func(*databaseSite) MergeRequest{
+		"from a backup": func(s *databaseSite) MergeRequest {
 			s.clock = s.clock.Add(-time.Hour)
 			s.edit(version)
 			s.clock = s.clock.Add(time.Hour)
-			return Circumstances{}
+			return MergeRequest{}
 		},
-		"with another owner": func(s *databaseSite) Circumstances {
+		"with another owner": func(s *databaseSite) MergeRequest {
 			s.edit(version)
-			return Circumstances{HasOtherOwner: true}
+			return MergeRequest{HasOtherOwner: true}
 		},
-		"written by adopt": func(s *databaseSite) Circumstances {
+		"written by adopt": func(s *databaseSite) MergeRequest {
 			if err := s.tracker.store.AnnounceOwnWrite("t"); err != nil {
 				s.t.Fatal(err)
 			}
-			s.writeFile(s.tracker.store.path(writtenPrefix+"t"), "") // This gives the announcement the time of the site.
+			s.writeFile(s.tracker.store.path(markerPrefix+"t"), "") // This gives the announcement the time of the site.
 			s.edit(version)
 			s.restart()
-			return Circumstances{}
+			return MergeRequest{}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -283,11 +283,11 @@ func newRuleSite(t *testing.T, text string) *databaseSite {
 func TestMerge_UnsettledRules(t *testing.T) {
 	s := newRuleSite(t, "/a/ OK\n/b/ OK\n/c/ OK\n")
 	s.writeText("/a/ HOLD\n/b/ OK\n/d/ REJ")
-	if got := s.mergeUnder(Circumstances{}); got != "/a/ OK /b/ OK /c/ OK" {
+	if got := s.mergeUnder(MergeRequest{}); got != "/a/ OK /b/ OK /c/ OK" {
 		t.Errorf("with a partial line, the table is %q", got)
 	}
 	s.writeText("/a/ HOLD\n/b/ OK\n/d/ REJECT\n")
-	if got := s.mergeUnder(Circumstances{}); got != "/a/ OK /b/ OK /c/ OK /d/ REJECT" {
+	if got := s.mergeUnder(MergeRequest{}); got != "/a/ OK /b/ OK /c/ OK /d/ REJECT" {
 		t.Errorf("before the text has settled, the table is %q", got)
 	}
 	s.wantMerged("once it has settled", "/a/ HOLD /b/ OK /d/ REJECT")

@@ -1,10 +1,10 @@
 package adoptedfile
 
-// "postraft adopt" writes a raft table into its original file before it lets Postfix read that file again. That version is no edit. It may
-// contain a temporary forward, for example, which a merge would make permanent on all relays.
+// "postraft adopt" writes a raft table into its original file before it lets Postfix read that file again. The agent must not merge that
+// version as an edit. It may contain a temporary forward, for example, which a merge would make permanent on all relays.
 //
-// The agent may be down at that time, and adopt may be killed at any moment. So adopt first leaves an empty file in the agent's data
-// directory. While that file is newer than every merged version of the original, the agent merges nothing of the next version.
+// The agent may be down at that time, and adopt may be killed at any moment. So adopt first creates a marker, an empty file in the agent's
+// data directory. The agent skips a version of the original if the marker is newer than the last version that it has processed.
 
 import (
 	"errors"
@@ -14,22 +14,29 @@ import (
 	"postraft/ops/host/fsutil"
 )
 
-// AnnounceOwnWrite records that the next version of a table's original file is no edit. It does nothing on a host without an agent.
+// markerName returns the name of a table's marker in the store.
+func markerName(table string) string {
+	return markerPrefix + table
+}
+
+// AnnounceOwnWrite creates the marker which says that the next version of a table's original file is no edit. It does nothing on a host
+// without an agent.
 func (s Store) AnnounceOwnWrite(table string) error {
-	err := s.writeForAgent(writtenPrefix+table, func(*os.File) error { return nil })
+	writeNothing := func(*os.File) error { return nil }
+	err := s.writeForAgent(markerName(table), writeNothing)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err
 }
 
-// expectsOwnWrite reports whether AnnounceOwnWrite has been called since the last merged version of a file was written.
+// expectsOwnWrite reports whether a file's marker exists, and is newer than every merged version of the file.
 func (s Store) expectsOwnWrite(o Original) bool {
-	announcement, err := fsutil.StatOf(s.path(writtenPrefix + o.Table))
-	return err == nil && announcement.Modified > o.newestMergedTime()
+	marker, err := fsutil.StatOf(s.path(markerName(o.Table)))
+	return err == nil && marker.Modified > o.newestMergedTime()
 }
 
-// forgetOwnWrite removes the announcement when a file is migrated again.
+// forgetOwnWrite removes the marker when a file is migrated again.
 func (s Store) forgetOwnWrite(table string) {
-	os.Remove(s.path(writtenPrefix + table)) // After an error, at worst one edit waits for a repair.
+	os.Remove(s.path(markerName(table))) // After an error, at worst one edit waits for a repair.
 }

@@ -58,8 +58,8 @@ func (f *TrackedFile) reportDifference(cause, command string) Report {
 		Edit:    api.FileEdit{Path: f.Path, Changes: changeCounts, Command: command, NeedsCommand: true},
 	}
 
-	if f.obstacle != nil {
-		report.Details += "; the agent does not merge it, because " + f.obstacle.Error()
+	if f.mergeErr != nil {
+		report.Details += "; the agent does not merge it, because " + f.mergeErr.Error()
 	}
 
 	addsCommandOrFileAlias := f.Type == dict.TypeAliases && localtarget.AreIntroduced(f.cache.facts.Table.All(), repair.Entries.All())
@@ -69,7 +69,7 @@ func (f *TrackedFile) reportDifference(cause, command string) Report {
 		report.Advice = "move such aliases to a file that is not migrated, and add that to alias_maps; then, " + report.Advice
 		report.Edit.FirstStep = fmt.Sprintf("move the new command and file aliases of %s to a file that is not migrated, and add that to alias_maps",
 			f.Path)
-	case errors.Is(f.obstacle, errOtherWriters):
+	case errors.Is(f.mergeErr, errOtherWriters):
 		report.Advice += "; " + f.adviceOnWriters()
 	case f.awaitsRebuild():
 		step := fmt.Sprintf(`run "%s"`, f.rebuildCommand())
@@ -87,7 +87,7 @@ func (f *TrackedFile) reportDifference(cause, command string) Report {
 // awaitsRebuild reports whether the text has an edit that the agent will merge as soon as postmap(1) has built the database.
 func (f *TrackedFile) awaitsRebuild() bool {
 	facts := f.cache.facts
-	if !f.isMigrated || f.IndexedAs == "" || f.obstacle != nil || facts.checkMergeable() != nil {
+	if !f.isMigrated || f.IndexedAs == "" || f.mergeErr != nil || facts.checkMergeable() != nil {
 		return false
 	}
 	return Decide(facts).Entries.Digest() != facts.Table.Digest()
@@ -119,11 +119,11 @@ func (f *TrackedFile) ReportDatabase() (report Report, ok bool) {
 		Edit:    api.FileEdit{Path: f.Path, Changes: "only its indexed file has changed", FirstStep: step},
 	}
 	switch {
-	case f.IndexedAs == "" || f.snapshot.err != nil:
+	case f.IndexedAs == "" || f.lastRead.err != nil:
 		return Report{}, false
-	case f.obstacle != nil && f.snapshot.hasDatabaseEdit():
-		report.Details = "the agent does not merge it, because " + f.obstacle.Error()
-		if errors.Is(f.obstacle, errOtherWriters) {
+	case f.mergeErr != nil && f.lastRead.hasDatabaseEdit():
+		report.Details = "the agent does not merge it, because " + f.mergeErr.Error()
+		if errors.Is(f.mergeErr, errOtherWriters) {
 			report.Advice = f.adviceOnWriters()
 		}
 		return report, true

@@ -26,12 +26,12 @@ func (o Original) EffectiveStat() (fsutil.Stat, error) {
 	if err != nil {
 		return fsutil.Stat{}, err
 	}
-	return o.effectiveOf(stats), nil
+	return o.effectiveStatIn(stats), nil
 }
 
 // IsMerged reports whether the agent has nothing left to do for the version that has the given EffectiveStat.
 func (o Original) IsMerged(effective fsutil.Stat) bool {
-	return o.LastMerge.isKnown() && effective == o.effectiveOf(o.LastMerge.Stats)
+	return o.LastMerge.isKnown() && effective == o.effectiveStatIn(o.LastMerge.Stats)
 }
 
 func (o Original) currentStats() (Stats, error) {
@@ -43,7 +43,7 @@ func (o Original) currentStats() (Stats, error) {
 	return Stats{Text: text, Database: database}, nil
 }
 
-func (o Original) effectiveOf(stats Stats) fsutil.Stat {
+func (o Original) effectiveStatIn(stats Stats) fsutil.Stat {
 	if o.IndexedAs == "" {
 		return stats.Text
 	}

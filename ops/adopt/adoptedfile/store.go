@@ -22,7 +22,7 @@ const (
 	instancesFile = "adopted.instances"
 	versionPrefix = "adopted-" // is followed by the name of a table
 	watchedPrefix = "watched-" // likewise
-	writtenPrefix = "written-" // likewise; see ownwrite.go
+	markerPrefix  = "written-" // likewise; see ownwrite.go
 )
 
 func (s Store) path(name string) string {

@@ -43,9 +43,9 @@ type TrackedFile struct {
 	cache       fileCache // spares a check the work of the previous one
 	mayLackBase bool      // the store may not have the file's merge base yet, which is a copy of its entries as they were imported
 
-	isMigrated bool     // a migrated Postfix instance has used the file, so it is known whether it is a text table
-	snapshot   snapshot // the files as the last merge has read them; it is kept while that merge must be tried again
-	obstacle   error    // why the last merge has not been made; nil if it has
+	isMigrated bool         // a migrated Postfix instance has used the file, so it is known whether it is a text table
+	lastRead   fileContents // the files as the last merge has read them; it is kept while that merge must be tried again
+	mergeErr   error        // why the last merge has not been made; nil if it has
 }
 
 // IsMigrated reports whether SetOriginal has named the file since the agent has started.

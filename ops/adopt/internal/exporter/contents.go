@@ -118,7 +118,7 @@ func (c *contents) keep(kept []load.KeptEntry) {
 
 // keepUnmerged adds the lines of the file that the raft table has never received.
 func (c *contents) keepUnmerged(lines unmergedLines) {
-	c.entries = withValues(c.entries, lines.effective)
+	c.entries = withValues(c.entries, lines.active)
 	c.unmerged = lines
 }
 

@@ -10,7 +10,6 @@ package exporter
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"postraft/dict/pattern"
@@ -21,33 +20,27 @@ import (
 	"postraft/ops/api"
 )
 
-// withUnmergedRules returns the lines that the file of a pattern table must get: the given entries, and its own unmerged lines. It adds a
-// note about those to t, without their text, which may have passwords.
+// withUnmergedRules returns the lines that the file of a pattern table must get: the given entries, and the file's own unmerged lines. If
+// there are any, it adds a note to t. The note does not quote them, because they may contain passwords.
 func (e *Export) withUnmergedRules(t *plan.Table, raftTable *fsm.Table, entries *packed.Table) *packed.Table {
 	file, err := adoptedfile.ReadEntries(api.AdoptedFile{Path: t.Name.Map, Type: t.Name.Type})
 	if err != nil {
 		return entries // A file that is missing or unreadable has no lines to keep.
 	}
-	original := e.trackedOriginal(t)
-	facts := original.Facts(e.savedMergeState(original), file)
-	facts.Table = entries
-	facts.TableType = raftTable.Type
-	isReceived := setOfLines(entries, facts.Base)
+	original := e.trackedOriginal(t) // what the agent has saved about the file
+	mergeInput := original.Facts(e.savedMergeState(original), file)
+	received := newLineSet(entries, mergeInput.Base) // The raft table has these lines, or has had them.
+	fileLines := withoutGeneratedComments(linesOf(file), raftTable, received)
+	unmerged := selectUnmerged(fileLines, received)
 
-	// An earlier revert may have written the notes of the raft table as comments. This one writes them again, so they must not be merged.
-	isNote := commentsOfNotes(raftTable)
-	inFile := slices.DeleteFunc(linesOf(file), func(line string) bool { return isNote[line] && !isReceived[strings.TrimSpace(line)] })
-	facts.File = tableOfLines(inFile)
-
-	unmerged := slices.DeleteFunc(slices.Clone(inFile), func(line string) bool {
-		trimmed := strings.TrimSpace(line)
-		return trimmed == "" || isReceived[trimmed] && !strings.HasPrefix(line, disabledPrefix)
-	})
 	merged := entries
-	if len(unmerged) > 0 && facts.Base != nil {
-		merged = adoptedfile.Decide(facts).Entries
+	if len(unmerged) > 0 && mergeInput.Base != nil {
+		mergeInput.File = tableOfLines(fileLines)
+		mergeInput.Table = entries
+		mergeInput.TableType = raftTable.Type
+		merged = adoptedfile.Decide(mergeInput).Entries
 	}
-	merged = appendAsComments(merged, unmerged)
+	merged = appendMissingAsComments(merged, unmerged)
 	if merged.Digest() != entries.Digest() {
 		t.AddNote(fmt.Sprintf("its file keeps the lines that have never reached the raft table; those that cannot be merged are at its end, "+
 			"behind %q", disabledPrefix))
@@ -55,16 +48,50 @@ func (e *Export) withUnmergedRules(t *plan.Table, raftTable *fsm.Table, entries 
 	return merged
 }
 
-// appendAsComments returns a text with those of the given lines at its end that it lacks, each as a comment.
-func appendAsComments(text *packed.Table, lines []string) *packed.Table {
-	isPresent := setOfLines(text)
+// withoutGeneratedComments removes the comments that an earlier revert has made of the raft table's notes. This revert writes the notes
+// again, so merging those comments would duplicate them.
+func withoutGeneratedComments(lines []string, raftTable *fsm.Table, received lineSet) []string {
+	noteComments := map[string]bool{}
+	for _, item := range raftTable.AnnotatedItems() {
+		if item.Permanent.Note != "" {
+			noteComments["# "+item.Permanent.Note] = true
+		}
+	}
+	var kept []string
+	for _, line := range lines {
+		if received.contains(line) || !noteComments[line] {
+			kept = append(kept, line)
+		}
+	}
+	return kept
+}
+
+// selectUnmerged returns the lines that the raft table has never received.
+func selectUnmerged(lines []string, received lineSet) []string {
+	var unmerged []string
+	for _, line := range lines {
+		if strings.TrimSpace(line) == "" {
+			continue
+		}
+		// A rule that an earlier revert has turned into a comment is still unmerged, even if the merge base has that comment by now.
+		isDisabledRule := strings.HasPrefix(line, disabledPrefix)
+		if isDisabledRule || !received.contains(line) {
+			unmerged = append(unmerged, line)
+		}
+	}
+	return unmerged
+}
+
+// appendMissingAsComments appends each of the lines to a text as a comment, unless the text already has the line or that comment.
+func appendMissingAsComments(text *packed.Table, lines []string) *packed.Table {
+	present := newLineSet(text)
 	var comments []string
 	for _, line := range lines {
 		comment := line
 		if !strings.HasPrefix(strings.TrimSpace(line), "#") {
 			comment = disabledPrefix + line
 		}
-		if !isPresent[strings.TrimSpace(line)] && !isPresent[strings.TrimSpace(comment)] {
+		if !present.contains(line) && !present.contains(comment) {
 			comments = append(comments, comment)
 		}
 	}
@@ -74,20 +101,12 @@ func appendAsComments(text *packed.Table, lines []string) *packed.Table {
 	return tableOfLines(append(linesOf(text), comments...))
 }
 
-// commentsOfNotes returns the set of the lines with which a revert writes the notes of a table.
-func commentsOfNotes(table *fsm.Table) map[string]bool {
-	comments := map[string]bool{}
-	for _, item := range table.AnnotatedItems() {
-		if item.Permanent.Note != "" {
-			comments["# "+item.Permanent.Note] = true
-		}
-	}
-	return comments
-}
+// A lineSet is a set of lines that ignores white space at their beginnings and ends.
+type lineSet map[string]bool
 
-// setOfLines returns the set of the trimmed lines of some texts. It skips a text that is nil.
-func setOfLines(texts ...*packed.Table) map[string]bool {
-	set := map[string]bool{}
+// newLineSet returns the lines of some texts. It skips a text that is nil.
+func newLineSet(texts ...*packed.Table) lineSet {
+	set := lineSet{}
 	for _, text := range texts {
 		if text == nil {
 			continue
@@ -97,6 +116,10 @@ func setOfLines(texts ...*packed.Table) map[string]bool {
 		}
 	}
 	return set
+}
+
+func (s lineSet) contains(line string) bool {
+	return s[strings.TrimSpace(line)]
 }
 
 // linesOf returns the lines of a pattern table, which has one entry for each.

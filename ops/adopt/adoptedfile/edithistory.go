@@ -1,0 +1,47 @@
+package adoptedfile
+
+// A three-way merge sees only the present table. That is not enough if one edit arrives twice, or if it was undone:
+//
+//	what happens to info@                  file   table   the merge alone would
+//	mx1 merges a deployed edit             bob    bob
+//	somebody undoes that                   bob    ann
+//	the deployment reaches mx2 late        bob    ann     write bob again: a repeated edit
+//	somebody edits the line again on mx1   eve    ann     report a conflict: an edit after an undo
+//
+// An edit is also repeated if the agent dies after its commit, before it has saved the merge base. This file finds both kinds of keys.
+
+import "postraft/fsm/packed"
+
+// A historyReview is what the history of a table says about the changed keys of a file.
+type historyReview struct {
+	repeatedKeys []string // the table has had the file's new value since the last merge, and no longer has it
+	undoneKeys   []string // the table differs from the merge base only because of undos
+
+	// index is the highest Raft index at which the table has got one of the file's new values, and at least that of the last merge.
+	index uint64
+}
+
+// reviewHistory looks up the changed keys of a version of the file.
+func (e edit) reviewHistory(version *packed.Table, changedKeys []string) historyReview {
+	file := keysOf(e.tableType, version)
+	base := keysOf(e.tableType, e.saved.Base)
+	table := keysOf(e.tableType, e.table)
+
+	review := historyReview{index: e.lastMergeIndex}
+	for _, key := range changedKeys {
+		inFile := valueOf(file, key)
+		inBase := valueOf(base, key)
+		inTable := valueOf(table, key)
+		writtenAt := e.history.lastWrite(key, inFile)
+		review.index = max(review.index, writtenAt)
+		switch {
+		case inFile == inTable, inFile == inBase:
+			// A merge writes nothing for this key anyway.
+		case writtenAt > e.lastMergeIndex:
+			review.repeatedKeys = append(review.repeatedKeys, key)
+		case e.history.isChangedOnlyByUndos(key, inBase, inTable):
+			review.undoneKeys = append(review.undoneKeys, key)
+		}
+	}
+	return review
+}
