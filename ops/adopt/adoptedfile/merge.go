@@ -113,6 +113,9 @@ func prepareEdit(o Original, contents fileContents, request MergeRequest, scope 
 	if err := facts.checkMergeable(); err != nil {
 		return edit{}, err
 	}
+	if facts.PreviousFile == nil {
+		facts.PreviousFile = facts.Base // The saved versions are lost, and the unchanged text has replaced only the merge base.
+	}
 	previousEffective := contents.previousEffective
 	if previousEffective == nil {
 		previousEffective = contents.effective // With nothing to compare, the database counts as unchanged.

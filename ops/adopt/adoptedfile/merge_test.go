@@ -179,6 +179,20 @@ func TestMerge_UnknownBase(t *testing.T) {
 	s.wantWarning("without the base", errUnknownBase.Error())
 }
 
+// TestMerge_BaseFromUnchangedText ensures that an unchanged text replaces a lost merge base, even if its own digest was never stored.
+func TestMerge_BaseFromUnchangedText(t *testing.T) {
+	s := newMergedSite(t)
+	s.setTable("a=1 c=1")
+	s.tracker.Files["t"].TextDigest = ""
+	if err := os.Remove(s.tracker.store.path(versionPrefix + "t")); err != nil {
+		t.Fatal(err)
+	}
+	s.postmap()
+	s.wantMerged("without the base", "a=1 c=1")
+	s.edit("a 1\nb 1\nc 1\nd 1\n")
+	s.wantMerged("after an edit", "a=1 c=1 d=1")
+}
+
 // TestMerge_DormantVersions ensures that a version which nobody has meant as an edit is not merged, not even with the next edit.
 func TestMerge_DormantVersions(t *testing.T) {
 	const version = "a 2\nb 1\nd 1\n"
