@@ -1,14 +1,15 @@
 package adopted
 
 // Somebody who runs "postmap virtual && sendmail jobs" expects the new alias to work at once, but its merge takes a moment. So this file
-// keeps a queue of the files that have changed. Each passes through these states:
+// keeps a queue of the files that have changed, and says when the merge of each is due:
 //
-//  1. A poll finds a new size or modification time. The table is stale from now on, so Postfix defers an unknown recipient. After postmap,
-//     the lookups in the table first wait for a moment, because the merge is usually over by then.
-//  2. The file stays unchanged for its settle time, and its merge is due.
-//  3. The attempt to merge it ends, with whatever result. The table is current again.
+//	state      event                                            next state
+//	any        a poll finds a new size or modification time     waiting
+//	waiting    the merge has ended, and needs no retry          idle
+//	waiting    the merge has failed, or has left something out  retrying
+//	retrying   the merge has ended, and needs no retry          idle
 //
-// Invariant: a table is stale only between steps 1 and 3. An edit that cannot be merged must not defer mail for weeks.
+// Invariant: a table is stale only while its file is waiting (pendingedits.go). An edit that cannot be merged must not defer mail for weeks.
 
 import (
 	"maps"
@@ -18,23 +19,18 @@ import (
 	"time"
 
 	"postraft/ops/adopt/adoptedfile"
-	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
 )
 
-// The first three waits are like those of a watched file.
 const (
+	// A file has settled, and is taken to be complete, once it has stayed unchanged for one of these times.
 	databaseSettleTime = 200 * time.Millisecond
 	textSettleTime     = 5 * time.Second // No event says that a script has finished writing a text.
 
 	// maxSettleWait is how long a file may keep changing before it is merged as far as that is safe.
 	maxSettleWait = 10 * time.Second
 
-	// maxLookupWait is how long after postmap the lookups wait for the merge. Staleness alone would not do: it cannot defer a new alias in
-	// a local domain that gets mail from sendmail(1), and it does not keep a changed forward from using its old value.
-	maxLookupWait = 2 * time.Second
-
-	// retryInterval is how often a merge is tried again after it has met an obstacle.
+	// retryInterval is how often a merge is tried again after it has failed.
 	retryInterval = 10 * time.Second
 )
 
@@ -47,12 +43,14 @@ type editQueue struct {
 	files map[string]*queuedFile
 }
 
-// pendingEdits is what the lookups need to know about the queue. It is immutable, so they need no lock.
-type pendingEdits struct {
-	staleTables []api.StaleTable
-	waitUntil   map[string]time.Time // by table
-	replacedCh  chan struct{}        // is closed when newer pendingEdits have been published
-}
+// A queueState says whether a file needs a merge.
+type queueState int
+
+const (
+	idle     queueState = iota
+	waiting             // the file has changed, and is merged once it has settled
+	retrying            // the file is merged again at a set time
+)
 
 // A queuedFile is the state of the original file of one table.
 type queuedFile struct {
@@ -61,9 +59,10 @@ type queuedFile struct {
 	stat      fsutil.Stat // at the last poll; zero before the first
 	changedAt time.Time   // when stat was first seen
 
-	waitingSince time.Time // of step 1; zero after step 3
-	isStale      bool
-	retryAt      time.Time // zero if no retry is needed
+	state        queueState
+	waitingSince time.Time // valid in the state waiting
+	isStale      bool      // the file is waiting, and its merge could change the table
+	retryAt      time.Time // valid in the state retrying
 }
 
 // A dueMerge names a file that is to be merged now.
@@ -79,8 +78,8 @@ func newEditQueue(mayMerge func(adoptedfile.Original) bool) *editQueue {
 	return q
 }
 
-// follow replaces the list of files, and polls them.
-func (q *editQueue) follow(originals []adoptedfile.Original, now time.Time) {
+// setFiles replaces the list of files, and polls them.
+func (q *editQueue) setFiles(originals []adoptedfile.Original, now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	files := map[string]*queuedFile{}
@@ -97,7 +96,7 @@ func (q *editQueue) follow(originals []adoptedfile.Original, now time.Time) {
 	q.pollLocked(now)
 }
 
-// paths returns the texts of the files. The name of a database begins with that of its text.
+// paths returns the path of each file, such as /etc/postfix/virtual.
 func (q *editQueue) paths() []string {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -108,7 +107,7 @@ func (q *editQueue) paths() []string {
 	return paths
 }
 
-// poll is step 1. It reads no file.
+// poll looks for files with a new size or modification time. It reads none of them.
 func (q *editQueue) poll(now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -117,20 +116,23 @@ func (q *editQueue) poll(now time.Time) {
 
 func (q *editQueue) pollLocked(now time.Time) {
 	for _, file := range q.files {
-		stat, err := file.original.EffectiveStat()
+		stat, err := file.original.EffectiveStat() // of virtual.db, or of the text if there is no database
 		if err != nil || stat == file.stat || stat == (fsutil.Stat{}) {
 			continue // A missing file counts as unchanged, because many programs remove a file for a moment while they write it.
 		}
 		isFirstPoll := file.stat == fsutil.Stat{}
 		file.stat = stat
 		if isFirstPoll && file.original.IsMerged(stat) {
+			// The file was merged before the agent started. The retries of that merge continue.
 			if file.original.LastMerge.HasUnmergedKeys {
+				file.state = retrying
 				file.retryAt = now
 			}
 			continue
 		}
 		file.changedAt = now
-		if file.waitingSince.IsZero() {
+		if file.state != waiting {
+			file.state = waiting
 			file.waitingSince = now
 		}
 		file.isStale = file.isStale || q.mayMerge(file.original)
@@ -138,29 +140,29 @@ func (q *editQueue) pollLocked(now time.Time) {
 	q.publishLocked()
 }
 
-// due is step 2. If any merge is due, it adds those that wait for a retry, because one edit may remove the obstacle of another.
+// due returns the files that are to be merged now. If there are any, it adds all retries, because one edit may make another one valid.
 func (q *editQueue) due(now time.Time) []dueMerge {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	var first, retries []dueMerge
+	var edits, retries []dueMerge
 	isRetryDue := false
 	for _, table := range slices.Sorted(maps.Keys(q.files)) {
 		file := q.files[table]
 		merge := dueMerge{table: table, stat: file.stat, isSettled: now.Sub(file.changedAt) >= file.settleTime()}
-		switch {
-		case !file.waitingSince.IsZero():
+		switch file.state {
+		case waiting:
 			if merge.isSettled || now.Sub(file.waitingSince) >= maxSettleWait {
-				first = append(first, merge)
+				edits = append(edits, merge)
 			}
-		case !file.retryAt.IsZero():
+		case retrying:
 			retries = append(retries, merge)
 			isRetryDue = isRetryDue || !now.Before(file.retryAt)
 		}
 	}
-	if len(first) == 0 && !isRetryDue {
+	if len(edits) == 0 && !isRetryDue {
 		return nil
 	}
-	return append(first, retries...)
+	return append(edits, retries...)
 }
 
 func (f *queuedFile) settleTime() time.Duration {
@@ -170,8 +172,7 @@ func (f *queuedFile) settleTime() time.Duration {
 	return databaseSettleTime
 }
 
-// finish is step 3. retryAt is zero unless the merge must be tried again. A file that has not settled, or has changed meanwhile, returns
-// to step 1.
+// finish records that a merge has ended, with whatever result. retryAt is zero unless the merge must be tried again.
 func (q *editQueue) finish(merge dueMerge, now, retryAt time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -180,49 +181,28 @@ func (q *editQueue) finish(merge dueMerge, now, retryAt time.Time) {
 	if file == nil {
 		return
 	}
-	file.retryAt = retryAt
 	if !merge.isSettled || file.stat != merge.stat {
+		// The merge has not seen the final version of the file.
+		file.state = waiting
 		file.waitingSince = now
 		return
 	}
-	file.waitingSince = time.Time{}
+	file.state = idle
+	if !retryAt.IsZero() {
+		file.state = retrying
+		file.retryAt = retryAt
+	}
 	file.isStale = false
 	q.publishLocked()
 }
 
-// retryNow makes all retries due.
-func (q *editQueue) retryNow() {
+// expediteRetries makes all retries due.
+func (q *editQueue) expediteRetries(now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, file := range q.files {
-		if !file.retryAt.IsZero() {
-			file.retryAt = time.Now()
+		if file.state == retrying {
+			file.retryAt = now
 		}
 	}
-}
-
-// isAboutToMerge reports whether a table is stale because of its file.
-func (q *editQueue) isAboutToMerge(table string) bool {
-	return slices.ContainsFunc(q.published.Load().staleTables, func(state api.StaleTable) bool { return state.Table == table })
-}
-
-func (q *editQueue) publishLocked() {
-	next := &pendingEdits{waitUntil: map[string]time.Time{}, replacedCh: make(chan struct{})}
-	for table, file := range q.files {
-		if !file.isStale {
-			continue
-		}
-		next.staleTables = append(next.staleTables, api.StaleTable{
-			Table:     table,
-			Reason:    "the edit of " + file.original.Path + " is being merged",
-			Since:     file.waitingSince,
-			Transient: true,
-			IsEdited:  true,
-		})
-		if !file.original.IsTextTable() {
-			next.waitUntil[table] = file.waitingSince.Add(maxLookupWait)
-		}
-	}
-	previous := q.published.Swap(next)
-	close(previous.replacedCh)
 }

@@ -22,7 +22,7 @@ func TestMonitor_AwaitMerge(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := &Monitor{edits: newEditQueue(func(adoptedfile.Original) bool { return true })}
 			start := time.Now()
-			m.edits.follow([]adoptedfile.Original{original}, start)
+			m.edits.setFiles([]adoptedfile.Original{original}, start)
 			if !m.IsMergeImminent("virtual") || m.IsMergeImminent("other") {
 				t.Error("the wrong lookups wait")
 			}

@@ -57,7 +57,7 @@ func (m *Monitor) mergeDue(ctx context.Context, svc *service.Service, now func()
 
 	// The settings and the list of files may have changed since the queue was last asked.
 	settings := m.config.Settings()
-	m.followOriginalsLocked(settings)
+	m.updateQueueLocked(settings)
 	m.originals.Read = readerOf(ctx, settings)
 	due := m.edits.due(now())
 

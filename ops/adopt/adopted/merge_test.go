@@ -67,7 +67,7 @@ func (r *mergingRelay) restart() {
 	r.Monitor = Open(r.config)
 	r.originals.CheckWriters = func(...string) error { return nil } // The test need not run as root.
 	r.edits = newEditQueue(r.originals.MayMerge)
-	r.followOriginalsLocked(r.config.Settings())
+	r.updateQueueLocked(r.config.Settings())
 }
 
 // edit writes the file with a later time than before, and lets the monitor notice that.

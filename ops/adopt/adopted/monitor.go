@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"postraft/cluster/board"
 	"postraft/dict"
@@ -107,7 +108,7 @@ func Open(config Config) *Monitor {
 	}
 	m.edits = newEditQueue(originals.MayMerge)
 	if len(originals.Files) > 0 {
-		m.followOriginalsLocked(config.Settings()) // A file may have changed while the agent was down.
+		m.updateQueueLocked(config.Settings()) // A file may have changed while the agent was down.
 	}
 	return m
 }
@@ -135,7 +136,7 @@ func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[stri
 	if err := m.checkLocked(ctx); err != nil {
 		return failures, err
 	}
-	m.edits.retryNow() // An operator may have removed an obstacle.
+	m.edits.expediteRetries(time.Now()) // An operator may have removed an obstacle.
 	for _, file := range files {
 		if tracked := m.originals.Files[file.Table]; tracked != nil {
 			if err := m.config.Store.DeleteObsoleteVersions(tracked.Original); err != nil {
@@ -193,7 +194,7 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 	m.discoverOriginalsLocked(instances)
 	m.retireOriginalsLocked(instances, dirByTable)
 	m.areOriginalsKnown = true
-	m.followOriginalsLocked(settings)
+	m.updateQueueLocked(settings)
 	m.originals.Read = readerOf(ctx, settings)
 	trackErr := m.originals.Check(settings.Manages)
 	findings := slices.Concat(m.compareLocked(instances, settings), m.serverFileFindings(dirByTable))

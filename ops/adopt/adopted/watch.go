@@ -16,37 +16,9 @@ import (
 	"github.com/fsnotify/fsnotify"
 
 	"postraft/ops/adopt/adoptedfile"
-	"postraft/ops/api"
 )
 
 const pollInterval = 100 * time.Millisecond
-
-// EditedTables returns the tables that are stale because an edit of their file is about to be merged. It does not block. The caller must
-// not modify the result.
-func (m *Monitor) EditedTables() []api.StaleTable {
-	return m.edits.published.Load().staleTables
-}
-
-// IsMergeImminent implements proxy.MergeWaiter.
-func (m *Monitor) IsMergeImminent(table string) bool {
-	deadline, isPending := m.edits.published.Load().waitUntil[table]
-	return isPending && time.Now().Before(deadline)
-}
-
-// AwaitMerge implements proxy.MergeWaiter.
-func (m *Monitor) AwaitMerge(table string) {
-	pending := m.edits.published.Load()
-	timeout := time.NewTimer(time.Until(pending.waitUntil[table]))
-	defer timeout.Stop()
-	for !pending.waitUntil[table].IsZero() {
-		select {
-		case <-pending.replacedCh:
-			pending = m.edits.published.Load()
-		case <-timeout.C:
-			return
-		}
-	}
-}
 
 // WatchOriginals notices the changes of the original files until ctx ends. It reads none of them.
 func (m *Monitor) WatchOriginals(ctx context.Context) {
@@ -63,6 +35,7 @@ func (m *Monitor) WatchOriginals(ctx context.Context) {
 			notifier.watchDirectoriesOf(paths)
 			m.edits.poll(time.Now())
 		case event := <-notifier.events:
+			// A prefix matches both a text and its database, such as virtual and virtual.db.
 			if slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(event.Name, path) }) {
 				m.edits.poll(time.Now())
 			}
@@ -73,19 +46,22 @@ func (m *Monitor) WatchOriginals(ctx context.Context) {
 	}
 }
 
-// followOriginalsLocked gives the queue the files whose edits the agent merges. Until the first check, any tracked file may be one of them.
-func (m *Monitor) followOriginalsLocked(settings Settings) {
+// updateQueueLocked gives the queue the files whose edits the agent merges.
+func (m *Monitor) updateQueueLocked(settings Settings) {
 	var originals []adoptedfile.Original
 	for _, f := range m.originals.Sorted() {
-		// Postfix reads a retired file itself, and the agent keeps a managed one in sync with its table.
-		if f.IsRetired || settings.Manages(f.AdoptedFile) {
-			continue
+		if f.IsRetired {
+			continue // Postfix reads this file itself again.
 		}
+		if settings.Manages(f.AdoptedFile) {
+			continue // The agent already keeps this file and its table in sync, as for a watched file.
+		}
+		// Right after a start, the monitor has not yet found out which files are migrated. It assumes all, so that it misses no edit.
 		if f.IsMigrated() || !m.areOriginalsKnown {
 			originals = append(originals, f.Original)
 		}
 	}
-	m.edits.follow(originals, time.Now())
+	m.edits.setFiles(originals, time.Now())
 }
 
 // A notifier reports the changes in some directories. The zero value watches none, and its channels block.
