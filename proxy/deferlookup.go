@@ -3,8 +3,8 @@ package proxy
 // This file answers the defer lookup, proxy:raft:postraft.defer, with which smtpd(8) asks whether this relay may have missed the domain
 // of a recipient. Package stale explains its answers.
 //
-// Invariant: the lookup never fails, because an error at the head of the restrictions would defer all mail. For the same reason it needs
-// no approval in proxy_read_maps. It has no entries that an approval could protect.
+// Invariant: Postfix never gets an error for this lookup, because an error at the head of the restrictions would defer all mail. So the
+// table need not be listed in proxy_read_maps. That is safe, since it contains no data.
 
 import (
 	"postraft/dict"
@@ -30,15 +30,18 @@ func (deferLookup) open(r *request) (wire.Reply, error) {
 	return wire.Reply{Status: wire.OK, Flags: withKind(r.InstanceFlags, dict.Pattern)}, nil
 }
 
+// lookup answers "not found" or stale.DeferAction. The server first calls it with nonblock.NoWait, which settles most recipients without
+// asking a database. ErrWouldBlock does not reach Postfix: it makes the server call lookup again, from a goroutine that may wait.
 func (d deferLookup) lookup(r *request, mode nonblock.Mode) (wire.Reply, error) {
 	s := d.session
 	checker := s.server.cfg.Domains
-	servers := s.failover.DomainServers(s.forwarding, &r.Request, mode)
+	ctx := s.forwarding
+	servers := s.failover.DomainServers(ctx, &r.Request, mode)
 	if checker == nil || !checker.MayHaveMissedDomain(s.service.Instance, r.Key, servers) {
 		return wire.Reply{Status: wire.NoKey}, nil
 	}
 	if mode == nonblock.NoWait {
-		return wire.Reply{}, nonblock.ErrWouldBlock // A server may still confirm that the domain is foreign.
+		return wire.Reply{}, nonblock.ErrWouldBlock // A database may still confirm that the domain is foreign.
 	}
 	return wire.Reply{Status: wire.OK, Value: []byte(stale.DeferAction)}, nil
 }

@@ -17,7 +17,7 @@ import (
 	"postraft/proxy/master"
 )
 
-// lagSaveInterval is how much of a server's time of answering a crash of the front end can forget.
+// lagSaveInterval is the time between two saves. A crash of the front end loses at most that much evidence.
 const lagSaveInterval = time.Second
 
 // A lagRecorder stores which copies are behind.

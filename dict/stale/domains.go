@@ -1,7 +1,7 @@
 package stale
 
-// A relay can miss a new domain as it can miss a new recipient. But RETRY for an unknown domain would stop all mail, because Postfix
-// also looks up the domain of every sender. So the restrictions of smtpd(8) begin with a lookup of their own, called the defer lookup:
+// A relay can miss a new domain as it can miss a new recipient. But a temporary error for each unknown domain would stop all mail,
+// because Postfix also looks up the domain of every sender. So the restrictions of smtpd(8) begin with a separate lookup, the defer lookup:
 //
 //	smtpd_relay_restrictions = check_recipient_access proxy:raft:postraft.defer, permit_mynetworks, reject_unauth_destination
 //
@@ -33,8 +33,8 @@ const NewDomainTime = 3 * time.Hour
 type Domains struct {
 	Lists []DomainList `json:"lists,omitempty"` // one for each address class, such as relay_domains
 
-	// Served has the raft tables in those lists, including the fallback copies of SQL and LDAP tables.
-	Served []DomainPattern `json:"served,omitempty"`
+	// RaftPatterns has a pattern for each raft table in those lists, including the fallback copies of SQL and LDAP tables.
+	RaftPatterns []DomainPattern `json:"served,omitempty"`
 }
 
 // A DomainHistory knows how current the lists of domains on a relay are. Its methods must not block.
@@ -42,26 +42,27 @@ type DomainHistory interface {
 	// IsStale reports whether a raft table may lack recent changes.
 	IsStale(raftTable string) bool
 
-	// IsNew reports whether a raft table has gained a domain within NewDomainTime. The domain is folded, and the table has it now.
+	// IsNew reports whether a raft table has gained a domain within NewDomainTime. The domain is case-folded, and the table has it now.
 	IsNew(raftTable string, domain []byte) bool
 }
 
 // DomainServers are the SQL and LDAP servers that answer for some lists of domains. A raft table answers only while its server fails.
 type DomainServers interface {
-	// HasMissedInOutage reports whether a raft table has answered "not found" in place of its server within NewDomainTime.
-	HasMissedInOutage(raftTable string) bool
+	// HasRecentFallbackMiss reports whether a raft table has answered "not found" in place of its server within NewDomainTime.
+	HasRecentFallbackMiss(raftTable string) bool
 
-	// ConfirmsAbsence reports whether a raft table has a server that works, and that does not have a domain. It may block.
+	// ConfirmsAbsence looks up a domain on the server of a raft table, and reports whether the answer is "not found". It returns false if
+	// the table has no server, or the server fails. It may block.
 	ConfirmsAbsence(raftTable string, domain []byte) bool
 }
 
-// MayHaveMissedDomain reports whether the defer lookup must answer DeferAction for a recipient, which need not be folded. If the rule
-// does not describe the domains, that is so for every recipient.
+// MayHaveMissedDomain reports whether the defer lookup must answer DeferAction for a recipient. Without a description of the
+// domains, it returns true for every recipient.
 func (r *Rule) MayHaveMissedDomain(recipient []byte, tables Tables, history DomainHistory, servers DomainServers) bool {
 	if r == nil || r.Domains == nil {
 		return true
 	}
-	domain := dict.AppendFoldAs(nil, mailaddr.KeyDomain(recipient), r.NoUTF8)
+	domain := dict.AppendFoldAs(nil, mailaddr.KeyDomain(recipient), r.NoUTF8) // Postfix compares domains in lower case.
 	if r.Domains.contains(domain, withoutNewDomains{tables: tables, history: history}) {
 		return false
 	}
@@ -69,9 +70,9 @@ func (r *Rule) MayHaveMissedDomain(recipient []byte, tables Tables, history Doma
 	if isNew {
 		return true
 	}
-	for _, list := range r.Domains.Served {
-		mayBeOutdated := history.IsStale(list.RaftTable) || servers.HasMissedInOutage(list.RaftTable)
-		if mayBeOutdated && !list.isAbsentOnServer(domain, servers) {
+	for _, pattern := range r.Domains.RaftPatterns {
+		mayBeOutdated := history.IsStale(pattern.RaftTable) || servers.HasRecentFallbackMiss(pattern.RaftTable)
+		if mayBeOutdated && !pattern.isAbsentOnServer(domain, servers) {
 			return true
 		}
 	}
@@ -87,16 +88,25 @@ func (d *Domains) contains(domain []byte, tables Tables) bool {
 	return false
 }
 
-// isAbsentOnServer reports whether the server of a raft table confirms that the pattern does not match a domain.
+// isAbsentOnServer reports whether the server of a raft table confirms that the pattern does not match a domain. If the pattern matches
+// subdomains, the server must also lack each parent domain: a.example.org, then example.org, then org.
 func (p DomainPattern) isAbsentOnServer(domain []byte, servers DomainServers) bool {
-	for servers.ConfirmsAbsence(p.RaftTable, domain) {
+	if !servers.ConfirmsAbsence(p.RaftTable, domain) {
+		return false
+	}
+	if !p.Subdomains {
+		return true
+	}
+	for {
 		_, parent, hasParent := bytes.Cut(domain, []byte("."))
-		if !p.Subdomains || !hasParent {
+		if !hasParent {
 			return true
+		}
+		if !servers.ConfirmsAbsence(p.RaftTable, parent) {
+			return false
 		}
 		domain = parent
 	}
-	return false
 }
 
 // withoutNewDomains presents the raft tables as they were before they gained their new domains.

@@ -29,7 +29,7 @@ func (domainSite) IsNew(_ string, domain []byte) bool {
 	return string(domain) == "fresh.test"
 }
 
-func (s domainSite) HasMissedInOutage(table string) bool {
+func (s domainSite) HasRecentFallbackMiss(table string) bool {
 	return table == s.missedTable
 }
 
@@ -42,8 +42,8 @@ func TestRule_MayHaveMissedDomain(t *testing.T) {
 	relays := stale.DomainPattern{RaftTable: "relays", Subdomains: true}
 	boxes := stale.DomainPattern{RaftTable: "boxes"}
 	rule := &stale.Rule{Domains: &stale.Domains{
-		Lists:  []stale.DomainList{{{Names: []string{"local.test"}}}, {relays}, {boxes}},
-		Served: []stale.DomainPattern{relays, boxes},
+		Lists:        []stale.DomainList{{{Names: []string{"local.test"}}}, {relays}, {boxes}},
+		RaftPatterns: []stale.DomainPattern{relays, boxes},
 	}}
 	for name, test := range map[string]struct {
 		site      domainSite

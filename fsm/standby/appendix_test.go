@@ -75,7 +75,7 @@ func TestWriter_ServerSettings(t *testing.T) {
 func TestWriter_DomainSettings(t *testing.T) {
 	dir := t.TempDir()
 	writer := standby.NewWriter(dir)
-	rules := map[string]*stale.Rule{"/etc/postfix": {Domains: &stale.Domains{Served: []stale.DomainPattern{{RaftTable: "domains"}}}}}
+	rules := map[string]*stale.Rule{"/etc/postfix": {Domains: &stale.Domains{RaftPatterns: []stale.DomainPattern{{RaftTable: "domains"}}}}}
 	added := stale.NewDomains{"domains": {"new.test": time.Unix(1_000_000, 0).UTC()}}
 	for _, settings := range []standby.Settings{
 		{Rules: rules},

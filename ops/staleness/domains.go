@@ -1,31 +1,33 @@
 package staleness
 
-// This file answers the defer lookup (package stale) while the agent runs, and keeps the record of new domains that it needs.
+// Before smtpd(8) rejects a recipient in an unknown domain, it asks whether this relay may have missed that domain. That question is the
+// defer lookup, and package stale has the rule that answers it. This file gives the rule its inputs in the running agent: the tables,
+// which of them are stale, and which domains are new.
 
 import (
 	"postraft/dict/stale"
 	"postraft/fsm"
-	"postraft/ops/staleness/newdomains"
 )
 
-// A PreviousRun is what the agent knew about new domains when it last stopped. Its zero value is that of a first start.
-type PreviousRun struct {
-	NewDomains stale.NewDomains
-	Index      uint64 // of the last log entry that its tables had
+// MayHaveMissedDomain reports whether a rejection of a recipient must be temporary. It implements proxy.DomainChecker.
+func (g *Guard) MayHaveMissedDomain(instance string, recipient []byte, servers stale.DomainServers) bool {
+	plans := g.plans.Load()
+	if plans.policy == Reject {
+		return false // The operator prefers rejections to deferrals.
+	}
+	plan := plans.find(instance)
+	if plan == nil {
+		// The configuration of this Postfix instance is unknown, so any stale table may be one that lists domains.
+		return !g.areAllCurrent()
+	}
+	// A fallback copy stores encoded answers. Resolving decodes them, so that the rule can read it like any other table.
+	tables := plans.fallbacks.Resolving(g.currentState())
+	return plan.Rule.MayHaveMissedDomain(recipient, tables, domainHistory{guard: g}, servers)
 }
 
-// MayHaveMissedDomain implements proxy.DomainChecker.
-func (g *Guard) MayHaveMissedDomain(instance string, recipient []byte, servers stale.DomainServers) bool {
-	current := g.plans.Load()
-	if current.policy == Reject {
-		return false
-	}
-	plan := current.find(instance)
-	if plan == nil {
-		return !g.areAllCurrent() // Any table may be a list of domains.
-	}
-	tables := current.fallbacks.Resolving(g.config.Node.FSM().State())
-	return plan.Rule.MayHaveMissedDomain(recipient, tables, domainHistory{guard: g}, servers)
+// currentState returns the tables as this node has them now.
+func (g *Guard) currentState() *fsm.State {
+	return g.config.Node.FSM().State()
 }
 
 // domainHistory implements stale.DomainHistory.
@@ -39,56 +41,9 @@ func (h domainHistory) IsStale(raftTable string) bool {
 }
 
 func (h domainHistory) IsNew(raftTable string, domain []byte) bool {
-	if tracker := h.guard.newDomains.Load(); tracker != nil {
-		return tracker.IsNew(raftTable, domain)
+	tracker := h.guard.newDomains.Load()
+	if tracker == nil { // The agent is still starting; see newdomains.go.
+		return h.guard.config.PreviousRun.mayBeNew(h.guard.currentState(), raftTable, domain)
 	}
-	// Until the tracker has begun, any domain may be new in a list that has changed since the previous run.
-	previous := h.guard.config.PreviousRun
-	table, exists := h.guard.config.Node.FSM().State().Table(raftTable)
-	hasChanged := exists && previous.Index > 0 && table.Version > previous.Index
-	return hasChanged || previous.NewDomains.Has(raftTable, domain)
-}
-
-// UpdateNewDomains records the domains that the lists have gained up to a state of the tables, and returns all new domains. One goroutine
-// must call it regularly.
-func (g *Guard) UpdateNewDomains(state *fsm.State) stale.NewDomains {
-	previous := g.config.PreviousRun
-	if g.newDomains.Load() == nil {
-		// A node that is still replaying its log has older lists than it had before, so their changes are not new. A leader's proof
-		// ends that wait too, because the indexes of a new cluster begin again.
-		_, isCutOff := g.config.Node.Outage()
-		isReplaying := state.Index < previous.Index && isCutOff
-		if isReplaying || len(g.plans.Load().byDir) == 0 {
-			return previous.NewDomains
-		}
-		g.newDomains.Store(g.previousTracker(state))
-	}
-	return g.newDomains.Load().Update(g.listVersions(state.Table))
-}
-
-// previousTracker returns a tracker that begins with the lists of the previous run, as far as the history still has them.
-func (g *Guard) previousTracker(state *fsm.State) *newdomains.Tracker {
-	previous := g.config.PreviousRun
-	history := g.config.Node.FSM().History()
-	versions := g.listVersions(func(raftTable string) (*fsm.Table, bool) { return history.At(state, raftTable, previous.Index) })
-	return newdomains.NewTracker(previous.NewDomains, versions)
-}
-
-// listVersions returns one version of each raft table in which some instance looks up domains. find returns the table of that version.
-func (g *Guard) listVersions(find func(raftTable string) (*fsm.Table, bool)) map[string]newdomains.Version {
-	current := g.plans.Load()
-	versions := map[string]newdomains.Version{}
-	for _, plan := range current.byDir {
-		for _, list := range plan.Rule.Domains.Served {
-			var version newdomains.Version
-			if table, exists := find(list.RaftTable); exists {
-				version.Table = table
-			}
-			if fallbackCopy, isCopy := current.fallbacks.StoredIn(list.RaftTable); isCopy {
-				version.Copy = &fallbackCopy
-			}
-			versions[list.RaftTable] = version
-		}
-	}
-	return versions
+	return tracker.IsNew(raftTable, domain)
 }

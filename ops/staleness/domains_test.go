@@ -11,7 +11,7 @@ import (
 // noServers is the stale.DomainServers of a relay without a database.
 type noServers struct{}
 
-func (noServers) HasMissedInOutage(string) bool {
+func (noServers) HasRecentFallbackMiss(string) bool {
 	return false
 }
 
@@ -53,7 +53,7 @@ func TestGuard_DeferLookupWithPolicyReject(t *testing.T) {
 	r := startRelay(t, siteConfig(t), staleness.Reject)
 	r.isCutOff.Store(true)
 	r.expectDeferLookup(t, "a@far.test", false)
-	if domains := r.guard.Rule(staleness.OwnSockets).Domains; domains == nil || len(domains.Served) > 0 {
+	if domains := r.guard.Rule(staleness.OwnSockets).Domains; domains == nil || len(domains.RaftPatterns) > 0 {
 		t.Errorf("the standby gets %+v", domains)
 	}
 }

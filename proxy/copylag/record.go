@@ -2,7 +2,8 @@ package copylag
 
 // This file has the evidence about one table, and the rules that follow from it. A Record is a value, and no method changes it.
 //
-// The two minutes are the sum of the intervals between answers, without those in which a lookup has failed:
+// A copy is behind once its server has been up for two minutes while the syncs fail. That uptime is measured from one answer of the
+// server to the next. An interval in which a lookup has failed does not count:
 //
 //	10:00:00   an answer    0 s
 //	10:01:30   an answer    90 s
@@ -12,14 +13,14 @@ package copylag
 
 import "time"
 
-// maxAnswerTime is how long a server may answer while the syncs fail. It covers a restart of an agent, an election, and the minute that
+// maxUptime is how long a server may answer while the syncs fail. It covers a restart of an agent, an election, and the minute that
 // may pass between the recovery of a server and the next sync.
-const maxAnswerTime = 2 * time.Minute
+const maxUptime = 2 * time.Minute
 
 // A Record has what a relay knows about the copy of one table. It is stored, so the JSON names must not change.
 type Record struct {
 	LastSync time.Time `json:"last_sync,omitzero"` // when the last applied sync began; zero if that is not known
-	IsHeld   bool      `json:"held,omitempty"`     // the syncs have been in the state Held since they last worked
+	IsHeld   bool      `json:"held,omitempty"`     // a safety check has kept the old entries since the last good sync
 
 	// Generation counts how often the evidence has been discarded. Evidence from an earlier generation is about an older copy.
 	Generation uint64 `json:"generation,omitempty"`
@@ -29,7 +30,7 @@ type Record struct {
 
 // Evidence is what the server of a table has done since the syncs began to fail.
 type Evidence struct {
-	AnswerTime  time.Duration `json:"answer_time,omitempty"` // for how long it has answered
+	Uptime      time.Duration `json:"answer_time,omitempty"` // for how long the server has been seen to answer
 	LastAnswer  time.Time     `json:"last_answer,omitzero"`
 	LastFailure time.Time     `json:"last_failure,omitzero"` // only the first failure after an answer is recorded
 
@@ -50,12 +51,13 @@ const (
 	KeyDeleted
 )
 
-// Cause returns the weightiest reason for which the copy is behind.
+// Cause returns the strongest reason for which the copy is behind. KeyDeleted must come last, because Tracker.UpdateSyncState takes that
+// result to mean that there is no other evidence.
 func (e Evidence) Cause() Cause {
 	switch {
 	case e.IsDenied:
 		return PrivilegeDenied
-	case e.AnswerTime >= maxAnswerTime:
+	case e.Uptime >= maxUptime:
 		return KeptAnswering
 	case e.HasChangedKey:
 		return KeyChanged
@@ -97,7 +99,7 @@ func (r Record) withAnswer(at time.Time, difference Difference) Record {
 		return r // A slow reply has been overtaken by a newer one.
 	}
 	if r.isAnswering() {
-		r.AnswerTime += at.Sub(r.LastAnswer)
+		r.Uptime += at.Sub(r.LastAnswer)
 	}
 	r.LastAnswer = at
 	return r
@@ -125,7 +127,7 @@ func (r Record) mergedWith(other Record) Record {
 	if other.Generation != r.Generation {
 		return r
 	}
-	r.AnswerTime = max(r.AnswerTime, other.AnswerTime)
+	r.Uptime = max(r.Uptime, other.Uptime)
 	r.LastAnswer = later(r.LastAnswer, other.LastAnswer)
 	r.LastFailure = later(r.LastFailure, other.LastFailure)
 	r.HasChangedKey = r.HasChangedKey || other.HasChangedKey

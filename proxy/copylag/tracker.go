@@ -88,7 +88,7 @@ func (t *Tracker) FellBehind() <-chan struct{} {
 
 // NeedsAnswers reports whether the answers of a table's server count towards the two minutes. While the syncs work, it takes no lock.
 func (t *Tracker) NeedsAnswers(table string) bool {
-	return t.syncState(table) == Failing && t.Record(table).AnswerTime < maxAnswerTime
+	return t.syncState(table) == Failing && t.Record(table).Uptime < maxUptime
 }
 
 // NoteAnswer records that the server has answered a lookup in a table. The caller must have checked NeedsAnswers.
@@ -122,8 +122,13 @@ func (t *Tracker) NoteSync(table string, began time.Time) {
 
 // UpdateSyncState discards the evidence against the copy of a table if its syncs work again. The agent must call it regularly.
 //
-// It also does so if the syncs are held, unless the copy had fallen behind before. A deleted key alone does not show that: after a failed
-// restore, the server's "not found" is the first sign of the damage that the copy is held to cover.
+//	state     evidence so far                       result
+//	Failing   any                                   kept
+//	Working   any                                   discarded
+//	Held      not behind, or only a deleted key     discarded
+//	Held      behind for another cause              kept
+//
+// A deleted key is discarded because it may be the very accident that the hold protects against, such as a table that was emptied.
 func (t *Tracker) UpdateSyncState(table string) {
 	state := t.syncState(table)
 	if state == Failing {

@@ -82,7 +82,7 @@ func (r *Reviewer) routeHere(ctx context.Context, viewer Viewer, mail route.Mail
 	tracer := originals.withOriginals(viewer.Tracer(instance.Setup, files))
 	tracer = r.withStaleRule(viewer, originals, tracer)
 	tracer = r.withFallbackRule(originals, tracer)
-	tracer = r.withDeferLookup(originals, tracer)
+	tracer = r.withDeferLookup(originals.instance, tracer)
 	var result route.Result
 	instance.Batch(ctx, func() { result, err = tracer.Trace(mail) })
 	result.Node = r.config.Node.Name()

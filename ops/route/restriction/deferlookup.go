@@ -1,8 +1,10 @@
 package restriction
 
-// A relay that has missed a new domain takes it for a foreign one. The defer lookup (package stale) then makes a rejection temporary, but
-// only within its own list: the client, helo and sender lists each reset its action, and the compatibility level decides the order of the
-// other two. This file finds the lists that need the lookup, because they can reject a recipient permanently for its domain:
+// A relay that has missed a new domain treats it as foreign, and rejects its mail. The defer lookup (package stale) makes that rejection
+// temporary. It can be relied on only within the restriction list that contains it, because Postfix resets its effect after the client,
+// helo and sender lists, and the order of the relay and recipient lists varies.
+//
+// This file finds the lists that need the lookup, which are those that can reject a recipient permanently for its domain:
 //
 //	permit_mynetworks, reject_unauth_destination     needs it
 //	permit_auth_destination, reject                  needs it
@@ -28,36 +30,41 @@ func LackingDeferLookup(settings Settings) []string {
 	classes := dict.Words(settings("smtpd_restriction_classes"))
 	var lists []List
 	for _, class := range classes {
+		// A table without a check_... before it is read as in the recipient restrictions.
 		lists = append(lists, List{Parameter: class, defaultCheck: RecipientList.defaultCheck})
 	}
 	lists = append(lists, ClientList, HeloList, SenderList, RelayList, RecipientList)
 
-	rejectsPermanently := !strings.HasPrefix(settings("relay_domains_reject_code"), "4")
+	hasTemporaryCode := strings.HasPrefix(settings("relay_domains_reject_code"), "4")
 	var parameters []string
 	for _, list := range lists {
-		enforced := list.enforced(settings(list.Parameter), settings, classes)
-		if canRejectNewDomain(enforced) && (rejectsPermanently || slices.ContainsFunc(enforced, permitsOwnDomains)) {
+		restrictions := list.expandClasses(settings(list.Parameter), settings, classes)
+
+		// That code applies to reject_unauth_destination, but not to the reject in "permit_auth_destination, reject".
+		isRejectionTemporary := hasTemporaryCode && !slices.ContainsFunc(restrictions, permitsOwnDomains)
+		if canRejectNewDomain(restrictions) && !isRejectionTemporary {
 			parameters = append(parameters, list.Parameter)
 		}
 	}
 	return parameters
 }
 
-// enforced returns the restrictions of a text in their order, without those after warn_if_reject. Each of the given classes is replaced by
-// its restrictions.
-func (l List) enforced(text string, settings Settings, classes []string) []Restriction {
+// expandClasses parses a list of restrictions, and replaces the name of each class with the restrictions of that class. It omits a
+// restriction after warn_if_reject, which rejects nothing.
+func (l List) expandClasses(text string, settings Settings, classes []string) []Restriction {
 	var restrictions []Restriction
 	for _, r := range l.Parse(text) {
 		if r.WarnOnly {
 			continue
 		}
-		if !slices.Contains(classes, r.Spelling) {
+		name := r.Spelling // The names of classes are case-sensitive.
+		if !slices.Contains(classes, name) {
 			restrictions = append(restrictions, r)
 			continue
 		}
 		// A class that refers to itself is expanded only once.
-		otherClasses := slices.DeleteFunc(slices.Clone(classes), func(class string) bool { return class == r.Spelling })
-		restrictions = append(restrictions, l.enforced(settings(r.Spelling), settings, otherClasses)...)
+		otherClasses := slices.DeleteFunc(slices.Clone(classes), func(class string) bool { return class == name })
+		restrictions = append(restrictions, l.expandClasses(settings(name), settings, otherClasses)...)
 	}
 	return restrictions
 }

@@ -3,9 +3,11 @@ package database
 // The copy of an SQL or LDAP table must not answer in an outage if it had fallen behind its server before. Package copylag decides that,
 // and the proxymap server gives it the answers of the servers. This file does the rest, in the background:
 //
-//  1. It passes on what the syncs show: that they work again, or that Postfix has lost a privilege.
-//  2. It passes on the time of each table's last sync, which only the node that reads the database knows.
-//  3. It keeps the findings in a file, for the next start and for the standby.
+//   - trackLags reports that the syncs work again, or that Postfix has lost a privilege. It also saves the tracker's records, for the next
+//     start and for the front end that answers while the agent is down.
+//   - noteLastSyncs reports the time of each table's last sync, which only the node that reads the database knows.
+//
+// The Manager runs each of them in a goroutine of its own.
 
 import (
 	"context"
@@ -23,10 +25,10 @@ const (
 	// lagInterval is the usual time between two updates.
 	lagInterval = time.Second
 
-	// behindInterval replaces it while a copy is behind, so that the copy can answer again right after a sync.
+	// behindInterval is the time between two updates while a copy is behind. It is short, so that the copy can answer soon after a sync.
 	behindInterval = 100 * time.Millisecond
 
-	// lastSyncInterval is how often the readers are asked for the times of their syncs.
+	// lastSyncInterval is the time between two calls of noteLastSyncs.
 	lastSyncInterval = 5 * time.Second
 )
 
@@ -52,7 +54,7 @@ func (m *Manager) loadLags() error {
 	return m.lags.Load(file)
 }
 
-// trackLags takes steps 1 and 3 until ctx ends, and then once more, so that a clean stop loses nothing.
+// trackLags updates and saves the records until ctx ends. It does so once more then, so that a clean stop loses nothing.
 func (m *Manager) trackLags(ctx context.Context) {
 	for {
 		m.updateLags()
@@ -72,7 +74,7 @@ func (m *Manager) trackLags(ctx context.Context) {
 	}
 }
 
-// updateLags is step 1.
+// updateLags tells the tracker the state of each table's syncs, and whether the server denies Postfix's login.
 func (m *Manager) updateLags() {
 	for raftTable := range m.keeper.ServerTables() {
 		m.lags.UpdateSyncState(raftTable)
@@ -83,7 +85,8 @@ func (m *Manager) updateLags() {
 	}
 }
 
-// noteLastSyncs is step 2. It ignores a sync whose result may not have reached this node.
+// noteLastSyncs asks the other nodes when each table was last synchronized. Without contact with the leader it records nothing, because
+// the results of those syncs may not have reached this node.
 func (m *Manager) noteLastSyncs(ctx context.Context) {
 	serverTables := m.keeper.ServerTables()
 	if len(serverTables) == 0 {
@@ -94,13 +97,14 @@ func (m *Manager) noteLastSyncs(ctx context.Context) {
 		return
 	}
 	for _, state := range states {
-		if serverTables[state.Table] != "" && !state.Read.IsZero() {
-			m.lags.NoteSync(state.Table, state.Read)
+		lastSync := state.Read
+		if serverTables[state.Table] != "" && !lastSync.IsZero() {
+			m.lags.NoteSync(state.Table, lastSync)
 		}
 	}
 }
 
-// saveLags is step 3. A relay without databases gets no file.
+// saveLags writes the records to their file. A relay without databases gets no file.
 func (m *Manager) saveLags() error {
 	if len(m.keeper.ServerTables()) == 0 {
 		return nil

@@ -2,6 +2,8 @@ package database
 
 // A copy that is behind its server changes nothing while the server works, but defers mail in the next outage. The operator should learn
 // of it before then. So this file adds a warning to the status, and corrects the forecast of what an outage would do.
+//
+// A copy has two names: that of its server table, such as mysql:/etc/postfix/aliases.cf, and that of the raft table that stores it.
 
 import (
 	"fmt"
@@ -32,28 +34,53 @@ func (m *Manager) addLagWarnings(status *api.Status) {
 }
 
 func (m *Manager) lagWarning(raftTable string) api.Warning {
-	table := m.keeper.ServerTables()[raftTable]
+	serverTable := m.keeper.ServerTables()[raftTable]
 	record := m.lags.Record(raftTable)
-	warning := api.Warning{
+	effect := effectInNextOutage()
+	if record.Cause() == copylag.PrivilegeDenied || m.keeper.IsInOutage(serverTable) {
+		effect = effectWhileServerFails()
+	}
+	text := fmt.Sprintf("the copy of %s is behind its server, so %s: it was %s, and %s",
+		serverTable, effect.onCopy, record.DescribeLastSync(), describeCause(record.Cause()))
+	return api.Warning{
 		Kind:   api.WarnFallback,
 		Table:  raftTable,
-		Advice: "repair the syncs; then run: postraft source sync " + raftTable,
+		Text:   text,
+		Advice: lagAdvice(record.Cause(), raftTable),
 		Origin: api.Origin{Kind: api.OriginCopiesBehind},
-		Impact: api.ImpactUnknown,
-		Mail:   "mail that needs this table will be deferred if its server fails",
+		Impact: effect.impact,
+		Mail:   effect.onMail,
 	}
-	effect := "it will not answer in an outage"
-	if record.Cause() == copylag.PrivilegeDenied {
-		warning.Advice = "grant the privilege again; then run: postraft source sync " + raftTable
+}
+
+// A lagEffect describes the consequences of a copy that is behind.
+type lagEffect struct {
+	impact api.Impact
+	onCopy string
+	onMail string
+}
+
+func effectInNextOutage() lagEffect {
+	return lagEffect{
+		impact: api.ImpactUnknown,
+		onCopy: "it will not answer in an outage",
+		onMail: "mail that needs this table will be deferred if its server fails",
 	}
-	if record.Cause() == copylag.PrivilegeDenied || m.keeper.IsInOutage(table) {
-		effect = "it does not answer, and mail is deferred"
-		warning.Impact = api.ImpactDeferred
-		warning.Mail = "mail that needs this table is deferred unless its server answers Postfix"
+}
+
+func effectWhileServerFails() lagEffect {
+	return lagEffect{
+		impact: api.ImpactDeferred,
+		onCopy: "it does not answer, and mail is deferred",
+		onMail: "mail that needs this table is deferred unless its server answers Postfix",
 	}
-	warning.Text = fmt.Sprintf("the copy of %s is behind its server, so %s: it was %s, and %s",
-		table, effect, record.DescribeLastSync(), describeCause(record.Cause()))
-	return warning
+}
+
+func lagAdvice(cause copylag.Cause, raftTable string) string {
+	if cause == copylag.PrivilegeDenied {
+		return "grant the privilege again; then run: postraft source sync " + raftTable
+	}
+	return "repair the syncs; then run: postraft source sync " + raftTable
 }
 
 func describeCause(cause copylag.Cause) string {
@@ -67,19 +94,20 @@ func describeCause(cause copylag.Cause) string {
 	}
 }
 
-// lagObstacles returns an obstacle for each of some SQL or LDAP tables whose copy is behind. It names the table as main.cf does.
-func (m *Manager) lagObstacles(tables []string) []api.Obstacle {
+// lagObstacles returns the reasons why mail would not survive an outage of serverTables: one for each table whose copy is behind.
+func (m *Manager) lagObstacles(serverTables []string) []api.Obstacle {
 	var obstacles []api.Obstacle
 	for _, raftTable := range m.copiesBehind() {
-		table := m.keeper.ServerTables()[raftTable]
-		if !slices.Contains(tables, table) {
+		serverTable := m.keeper.ServerTables()[raftTable]
+		if !slices.Contains(serverTables, serverTable) {
 			continue
 		}
+		nameInMainCF := serverTable
 		if _, isMigrated := m.keeper.Originals()[raftTable]; isMigrated {
-			table = dict.RaftType + ":" + raftTable
+			nameInMainCF = dict.RaftType + ":" + raftTable
 		}
 		reason := "its copy is behind the server, and was " + m.lags.Record(raftTable).DescribeLastSync()
-		obstacles = append(obstacles, api.Obstacle{Table: table, Reason: reason})
+		obstacles = append(obstacles, api.Obstacle{Table: nameInMainCF, Reason: reason})
 	}
 	return obstacles
 }

@@ -53,10 +53,10 @@ type sourceReport struct {
 	HasHostDown   bool   `json:"host_down,omitempty"`      // the last batch has found one of the database's hosts unreachable
 	AccountAdvice string `json:"account_advice,omitempty"` // see source.RoundResult
 
-	// DeniedLogin is the loginHint of a login that lacked a privilege for Postfix's query in the reader's last sync. DeniedTrialLogin is the
+	// DeniedLogin is the loginHint of a login that lacked a privilege for Postfix's query in the reader's last sync. DeniedDryRunLogin is the
 	// same for the last dry run of a node that is not the reader.
-	DeniedLogin      string `json:"denied_login,omitempty"`
-	DeniedTrialLogin string `json:"denied_trial_login,omitempty"`
+	DeniedLogin       string `json:"denied_login,omitempty"`
+	DeniedDryRunLogin string `json:"denied_trial_login,omitempty"`
 
 	// IsUnstorable says that no safety check has caused the Failure. For example, a row is invalid, or the entries exceed the memory.
 	IsUnstorable bool `json:"unstorable,omitempty"`

@@ -204,7 +204,7 @@ func (o *trackedSource) recordTrial(began syncStart, err error, deniedLogin stri
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.CanTakeOver = err == nil && began.digest == o.state.Digest
-	o.state.DeniedTrialLogin = deniedLogin
+	o.state.DeniedDryRunLogin = deniedLogin
 }
 
 func (o *trackedSource) setLastTrial(trial trialRead) {
@@ -312,7 +312,7 @@ func (o *trackedSource) forgetTrial() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.CanTakeOver = false
-	o.state.DeniedTrialLogin = ""
+	o.state.DeniedDryRunLogin = ""
 }
 
 // publishable returns an error with its advice, in a form that JSON preserves. It returns nil for nil.

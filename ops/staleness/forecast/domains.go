@@ -1,6 +1,9 @@
 package forecast
 
-// This file finds the gaps for a new domain. They follow from the configuration alone, so no message is traced.
+// A gap is a case in which mail can still be lost while a table is stale. This file finds the gaps for a domain that this relay has not
+// heard of yet. They follow from the configuration alone, so no message is traced. An example:
+//
+//	while table domains is stale, smtpd_relay_restrictions of /etc/postfix still rejects mail for a new domain; to defer it, run ...
 
 import (
 	"fmt"
@@ -13,25 +16,26 @@ import (
 
 // domainGaps returns the cases in which a stale list of domains still loses the mail for a new domain.
 func domainGaps(setup mta.Setup, plan *stalerule.Plan) []Gap {
-	var lists []string
-	for _, list := range plan.Rule.Domains.Served {
-		lists = withName(lists, list.RaftTable)
+	var raftTables []string
+	for _, pattern := range plan.Rule.Domains.RaftPatterns {
+		raftTables = appendUnique(raftTables, pattern.RaftTable)
 	}
-	if len(lists) == 0 {
+	if len(raftTables) == 0 {
 		return nil
 	}
-	whileStale := "while table " + strings.Join(lists, " or ") + " is stale"
+	whileStale := "while table " + strings.Join(raftTables, " or ") + " is stale"
 
-	// The relay accepts the mail of its own users for any domain. It then finds itself among the mail exchangers of the new one.
+	// The relay accepts mail from its own users for any domain. If it does not know the domain, it tries to deliver to the domain's MX
+	// hosts, and finds that it is one of them.
 	gaps := []Gap{{
-		DependsOn: lists,
+		DependsOn: raftTables,
 		Text:      whileStale + `, mail from this relay's own users for a new domain may bounce with "loops back to myself"`,
 		IsMinor:   true,
 	}}
 	if parameters := lackingDeferLookup(setup); len(parameters) > 0 {
 		text := fmt.Sprintf(`%s, %s of %s still rejects mail for a new domain; to defer it, run "postraft adopt --apply --repair", `+
 			`or begin that list with "%s"`, whileStale, strings.Join(parameters, " or "), setup.Config.Dir(), restriction.DeferLookup)
-		gaps = append(gaps, Gap{DependsOn: lists, Text: text})
+		gaps = append(gaps, Gap{DependsOn: raftTables, Text: text})
 	}
 	return gaps
 }
@@ -44,7 +48,7 @@ func lackingDeferLookup(setup mta.Setup) []string {
 			continue
 		}
 		for _, parameter := range restriction.LackingDeferLookup(service.Value) {
-			parameters = withName(parameters, parameter)
+			parameters = appendUnique(parameters, parameter)
 		}
 	}
 	return parameters

@@ -121,7 +121,7 @@ func (f *forecaster) examine(class stalerule.Class, p probe) {
 func (f *forecaster) record(class stalerule.Class, mail route.Mail, table string, whileStale fate) {
 	switch {
 	case whileStale == deferred:
-		f.deferring = withName(f.deferring, table)
+		f.deferring = appendUnique(f.deferring, table)
 	case whileStale == rejected && f.hasGap(class, table):
 		// Make reports the gap, so this loss would be a duplicate.
 	case whileStale.isLost():
@@ -174,8 +174,8 @@ func (f *forecaster) addLoss(lost loss, mail route.Mail, table string) {
 	if f.isSendmail(mail) {
 		service = sendmail
 	}
-	f.losses[i].services = withName(f.losses[i].services, service)
-	f.losses[i].dependsOn = withName(f.losses[i].dependsOn, table)
+	f.losses[i].services = appendUnique(f.losses[i].services, service)
+	f.losses[i].dependsOn = appendUnique(f.losses[i].dependsOn, table)
 }
 
 func (l loss) gap(dir string) Gap {
@@ -188,8 +188,8 @@ func (l loss) gap(dir string) Gap {
 	return Gap{DependsOn: l.dependsOn, Text: text, IsMinor: l.fate == handedOver || isOnlyLocalMail}
 }
 
-// withName returns a list that has a name once.
-func withName(names []string, name string) []string {
+// appendUnique appends a name, unless the list already contains it.
+func appendUnique(names []string, name string) []string {
 	if slices.Contains(names, name) {
 		return names
 	}

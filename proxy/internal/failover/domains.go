@@ -1,8 +1,12 @@
 package failover
 
-// While its server is down, a list of domains is answered by a stand-in, which may lack a new domain. smtpd(8) remembers that answer, and
-// does not look the domain up again when the sender retries. So after such a miss, only the server can show that a domain is foreign.
-// This file gives the defer lookup (package stale) the means to ask it.
+// While an SQL or LDAP server is down, a raft table answers in its place, and may lack a domain that was added recently. smtpd(8) caches
+// the resulting "not found", and would keep rejecting that domain after the server is back.
+//
+// So before a rejection, the defer lookup (package stale) asks two questions, which this file answers:
+//
+//  1. Has the raft table recently answered "not found" in place of its server?
+//  2. If so, does the server itself confirm that it lacks the domain?
 
 import (
 	"context"
@@ -26,33 +30,37 @@ type domainServers struct {
 	mode        nonblock.Mode
 }
 
-func (d domainServers) HasMissedInOutage(raftTable string) bool {
+// HasRecentFallbackMiss answers question 1.
+func (d domainServers) HasRecentFallbackMiss(raftTable string) bool {
 	since := time.Now().Add(-stale.NewDomainTime)
 	misses := &d.session.site.standInMisses
-	return misses.hasAnyMissSince(since) && misses.table(raftTable).isAfter(since)
+	if !misses.hasAnyMissSince(since) {
+		return false // This is the usual case, and saves the search for the table's record.
+	}
+	return misses.table(raftTable).isAfter(since)
 }
 
+// ConfirmsAbsence answers question 2. A server that cannot be asked confirms nothing.
 func (d domainServers) ConfirmsAbsence(raftTable string, domain []byte) bool {
 	if d.mode == nonblock.NoWait {
 		return false
 	}
-	s := d.session
-	table, hasServer := s.serverTableBehind(raftTable)
-	if !hasServer || !table.isHealthy() || s.site.isLoginRefused(table) {
+	table, hasServer := d.session.findServerTable(raftTable)
+	if !hasServer || !table.isHealthy() || d.session.site.isLoginRefused(table) {
 		return false
 	}
-	unlessHung, stop := s.cancelIfHung(d.ctx, table, d.deferLookup)
-	defer stop()
-	reply, err := s.service.Stock.Forward(unlessHung, nil, table.appendLookup(nil, d.deferLookup, domain))
-	return err == nil && wire.ParseReply(reply, wire.Lookup).Status == wire.NoKey
+	reply, err := d.session.lookUpOnServer(d.ctx, table, d.deferLookup, domain)
+	return err == nil && reply.Status == wire.NoKey
 }
 
-// serverTableBehind returns the SQL or LDAP table for which a raft table is the stand-in, if there is one that this client may use.
-func (s *Session) serverTableBehind(raftTable string) (t serverTable, ok bool) {
+// findServerTable returns the SQL or LDAP table for which a raft table answers in an outage, if there is one that this client may use.
+func (s *Session) findServerTable(raftTable string) (t serverTable, ok bool) {
+	// Either main.cf names the server's table, and the raft table is its fallback copy.
 	for name, fallbackCopy := range s.site.Catalog.Copies() {
 		if fallbackCopy.Table == raftTable && s.service.MayForward(name) {
 			return s.site.newServerTable(name, fallbackCopy), true
 		}
 	}
+	// Or main.cf names the raft table, which was migrated from the server's table.
 	return s.originalOf(raftTable)
 }

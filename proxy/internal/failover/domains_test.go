@@ -38,18 +38,18 @@ func TestDomainServers_ConfirmsAbsence(t *testing.T) {
 	}
 }
 
-// TestDomainServers_HasMissedInOutage ensures that the miss of a stand-in counts for as long as smtpd(8) may remember it.
-func TestDomainServers_HasMissedInOutage(t *testing.T) {
+// TestDomainServers_HasRecentFallbackMiss ensures that the miss of a stand-in counts for as long as smtpd(8) may remember it.
+func TestDomainServers_HasRecentFallbackMiss(t *testing.T) {
 	withRelay(t, func(r *testRelay) {
 		servers := r.domainServers(nonblock.NoWait)
 		r.database.isFailing.Store(true)
 		r.want("boxes", "nobody@a.test", FromStandIn)
 		synctest.Sleep(stale.NewDomainTime / 2)
-		if !servers.HasMissedInOutage("boxes") || servers.HasMissedInOutage("aliases") {
+		if !servers.HasRecentFallbackMiss("boxes") || servers.HasRecentFallbackMiss("aliases") {
 			t.Error("the miss is not remembered for its table alone")
 		}
 		synctest.Sleep(stale.NewDomainTime)
-		if servers.HasMissedInOutage("boxes") {
+		if servers.HasRecentFallbackMiss("boxes") {
 			t.Error("the miss is never forgotten")
 		}
 	})

@@ -1,92 +1,90 @@
 package failover
 
-// A stand-in must not answer in an outage if it had fallen behind its server before. Package copylag decides that, from the answers that
-// the server gives while the syncs fail. This file reports those answers.
+// If an SQL or LDAP server keeps answering while the syncs fail, the local copy of its table falls behind, and must not answer in a later
+// outage. Package copylag decides when that is so. This file reports the server's answers to it.
 //
-// Invariant: only an answer that has come from the server is reported. Otherwise an outage itself could make the stand-in count as behind.
+// Invariant: only an answer that has come from the server is reported. Otherwise an outage itself could make a copy count as behind.
 //
-// That needs care, because Postfix answers some keys with "not found" by itself, such as a bare domain in a query with %d. Ignoring all
-// misses is no option, since many tables have hardly any other answers. So a miss causes a lookup of a known key, whose answer counts.
+// A "not found" may not have come from the server, because Postfix answers some keys by itself, such as a bare domain in a query with %d.
+// But many tables get hardly any other answer. So a "not found" starts a probe: a background lookup of a key that the copy contains.
+// Postfix must send that key to the server, so the answer to the probe is reported instead.
 
 import (
 	"context"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"postraft/proxy/copylag"
 	"postraft/proxy/internal/wire"
 )
 
-// lagCheckInterval is the shortest time between an answer of the server and a lookup of a known key in the same table.
-const lagCheckInterval = 5 * time.Second
+// lagProbeInterval is how long a table needs no probe after an answer or a probe.
+const lagProbeInterval = 5 * time.Second
 
-// A lagCheck limits the lookups of known keys that the misses in one table cause.
-type lagCheck struct {
-	mu       sync.Mutex // held during a lookup
-	lastSeen timestamp  // when the server has last answered, or the last lookup has begun
+// A lagProbe limits the probes of one table to one at a time, and one per lagProbeInterval.
+type lagProbe struct {
+	isRunning    atomic.Bool
+	lastActivity timestamp // when the server last answered, or the last probe began
 }
 
-// isBehind reports whether a stand-in may lack changes that were made before the server failed.
+// isBehind reports whether a copy may lack changes that were made before its server failed.
 func (s *Site) isBehind(raftTable string) bool {
 	return s.Lags != nil && s.Lags.Record(raftTable).IsBehind()
 }
 
-// reportAnswer tells the tracker of the answer in q.fromServer. It does not block, and does nothing while the syncs work.
+// reportAnswer reports that Postfix has answered the query from the server's table. difference says how that answer compares with the
+// copy's. reportAnswer does not block, and does nothing while the syncs work.
 func (q *Query) reportAnswer(difference copylag.Difference) {
 	site := q.session.site
-	name := q.table.config.Table
-	if site.Lags == nil || !site.Lags.NeedsAnswers(name) {
+	raftTable := q.table.config.Table
+	if site.Lags == nil || !site.Lags.NeedsAnswers(raftTable) {
 		return
 	}
 	if !q.hasReachedServer && !q.table.isHealthy() {
-		return // The server has failed, so this miss is probably Postfix's own.
+		return // The server is down, so Postfix has probably answered "not found" by itself.
 	}
 
-	// A key that the stand-in has found is a known key itself.
-	check := &q.table.state.lagCheck
-	if q.hasReachedServer || difference == copylag.DeletedKey {
-		check.lastSeen.store(q.request.Arrived)
-		site.Lags.NoteAnswer(name, q.request.Arrived, difference)
+	probe := &q.table.state.lagProbe
+	now := q.request.Arrived
+	isKeyInCopy := difference == copylag.DeletedKey // This lookup was then as good as a probe.
+	if q.hasReachedServer || isKeyInCopy {
+		probe.lastActivity.store(now)
+		site.Lags.NoteAnswer(raftTable, now, difference)
 		return
 	}
-	isDue := q.request.Arrived.Sub(check.lastSeen.load()) >= lagCheckInterval
-	if isDue && !site.isLoginRefused(q.table) {
-		q.startLagCheck()
+	isProbeDue := now.Sub(probe.lastActivity.load()) >= lagProbeInterval
+	if isProbeDue && !site.isLoginRefused(q.table) {
+		// The probe may outlast the query, so it gets a copy of the flags, and none of the query's memory.
+		flags := wire.Request{Version: q.request.Version, InstanceFlags: q.request.InstanceFlags, Flags: q.request.Flags}
+		q.session.startLagProbe(q.table, flags, now)
 	}
 }
 
-// startLagCheck finds out in the background whether the server answers, unless an earlier check is still running.
-func (q *Query) startLagCheck() {
-	check := &q.table.state.lagCheck
-	if !check.mu.TryLock() {
+// startLagProbe probes a table in the background, unless its previous probe is still running.
+func (s *Session) startLagProbe(table serverTable, flags wire.Request, now time.Time) {
+	probe := &table.state.lagProbe
+	if !probe.isRunning.CompareAndSwap(false, true) {
 		return
 	}
-	check.lastSeen.store(q.request.Arrived)
-
-	// The check may outlast the query, so it must refer to none of the query's memory.
-	session := q.session
-	table := q.table
-	flags := wire.Request{Version: q.request.Version, InstanceFlags: q.request.InstanceFlags, Flags: q.request.Flags}
-	session.service.Go(func(ctx context.Context) {
-		defer check.mu.Unlock()
-		if session.isServerAnswering(ctx, table, &flags) {
-			session.site.Lags.NoteAnswer(table.config.Table, time.Now(), copylag.NoDifference)
+	probe.lastActivity.store(now)
+	s.service.Go(func(ctx context.Context) {
+		defer probe.isRunning.Store(false)
+		if s.isServerAnswering(ctx, table, &flags) {
+			s.site.Lags.NoteAnswer(table.config.Table, time.Now(), copylag.NoDifference)
 		}
 	})
 }
 
-// isServerAnswering looks up a known key, with the flags of a client's request. An empty table has no such key, so a recent answer in
-// another table of the server stands for it.
-func (s *Session) isServerAnswering(ctx context.Context, t serverTable, clientRequest *wire.Request) bool {
-	key := s.site.nextKnownKey(t)
+// isServerAnswering reports whether the server answers a lookup of a key that the copy contains.
+func (s *Session) isServerAnswering(ctx context.Context, table serverTable, flags *wire.Request) bool {
+	key := s.site.nextKnownKey(table)
 	if key == nil {
-		return time.Since(t.server.lastAnswer.load()) < lagCheckInterval
+		// The copy is empty, so a recent answer from any table of the same server has to do.
+		return time.Since(table.server.lastAnswer.load()) < lagProbeInterval
 	}
-	unlessHung, stop := s.cancelIfHung(ctx, t, clientRequest)
-	defer stop()
-	list, err := s.service.Stock.Forward(unlessHung, nil, t.appendLookup(nil, clientRequest, key))
-	if err != nil || !wire.ParseReply(list, wire.Lookup).Status.IsAnswer() {
-		t.state.failedKnownKeys.Add(1)
+	reply, err := s.lookUpOnServer(ctx, table, flags, key)
+	if err != nil || !reply.Status.IsAnswer() {
+		table.state.failedKnownKeys.Add(1) // The key may be at fault, so the next probe takes another.
 		return false
 	}
 	return true

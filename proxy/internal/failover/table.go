@@ -24,7 +24,7 @@ type serverTable struct {
 type tableState struct {
 	stats           lookupStats
 	hangCheck       hangCheck
-	lagCheck        lagCheck
+	lagProbe        lagProbe
 	contradictions  *answerHistory
 	failedKnownKeys atomic.Uint64 // tests with a known key that have failed; selects the next key
 	lastNewKey      timestamp     // when the server has last found a key that a mirrored stand-in lacks

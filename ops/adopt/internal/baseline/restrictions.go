@@ -1,7 +1,12 @@
 package baseline
 
-// This file removes what a migration has written into the restrictions of smtpd(8). That is the defer lookup (package stale), or a
-// defer_unauth_destination that the record lists as a replacement of the site's own word (migration.Deferral).
+// A migration starts from the restrictions of smtpd(8) as the operator wrote them. An earlier migration may have changed them in one of
+// two ways, so that mail for a new domain is deferred instead of rejected:
+//
+//   - Older releases replaced reject_unauth_destination with defer_unauth_destination, and listed that in Record.Deferrals.
+//   - This release inserts the defer lookup (package stale): check_recipient_access proxy:raft:postraft.defer.
+//
+// This file undoes whichever of those changes should not stay.
 
 import (
 	"regexp"
@@ -9,22 +14,26 @@ import (
 	"postraft/dict"
 )
 
-// deferLookup matches the defer lookup with the separators after it. The name of the restriction is missing in proxy_read_maps, and
-// optional in two of the lists.
+// deferLookup matches both forms of the defer lookup, with the separators after it:
+//
+//	check_recipient_access proxy:raft:postraft.defer,
+//	proxy:raft:postraft.defer,      in proxy_read_maps, and in the two restriction lists where that check is the default
 var deferLookup = regexp.MustCompile(
 	`((?i:check_recipient_access)[\s,]+)?proxy:` + dict.RaftType + `:` + regexp.QuoteMeta(dict.DeferTable) + `([\s,]+|$)`)
 
-// correctRestrictions prepares the restrictions for a migration, which adds the defer lookup where it is missing.
-//
-// The site gets its own word back only if the lookup can take its place, or if the operator wants no deferrals at all.
+// correctRestrictions leaves at most one of the two changes in place. A later step inserts the defer lookup where it is missing.
 func (b *Baseline) correctRestrictions() {
-	wantsRejections := b.Observed.RejectsStaleRecipients()
-	canAnswerLookup := b.Observed.DeferLookupObstacle == ""
-	if wantsRejections || canAnswerLookup {
+	switch {
+	case b.Observed.RejectsStaleRecipients():
+		// The operator wants no deferrals at all.
 		b.undoDeferrals()
-	}
-	if wantsRejections || !canAnswerLookup {
 		b.removeDeferLookups()
+	case b.Observed.DeferLookupObstacle != "":
+		// The agent or the front end is too old to answer the lookup, so defer_unauth_destination is still needed.
+		b.removeDeferLookups()
+	default:
+		// The lookup takes the place of defer_unauth_destination.
+		b.undoDeferrals()
 	}
 }
 

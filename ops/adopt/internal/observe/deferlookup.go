@@ -1,8 +1,8 @@
 package observe
 
-// Postfix defers all mail if a table in its restrictions fails. So main.cf may name the defer lookup (package stale) only if both programs
-// that can get it know the name: the agent, and the front end, which answers while the agent is down. During an upgrade, either may still
-// be older than this command.
+// Postfix defers all mail if a table in its restrictions fails. So the defer lookup (package stale) may be added to main.cf only if it will
+// be answered. Normally the agent answers it, and while the agent is down, the front end does. During an upgrade, either program may be too
+// old for that. This file checks both.
 
 import (
 	"bytes"
@@ -12,8 +12,8 @@ import (
 	"postraft/dict"
 )
 
-// findDeferLookupObstacle returns Host.DeferLookupObstacle. An agent that is down, and a front end that is not installed, are assumed to
-// be of this release once they run.
+// findDeferLookupObstacle returns a message that says which program is too old for the defer lookup, or "" if neither is. An agent that
+// is down, and a front end that cannot be run, are assumed to be of this release once they work.
 func findDeferLookupObstacle(ctx context.Context, settings *Settings, agent Agent) string {
 	if agent.Err == nil && !agent.hasDeferLookup {
 		return "the running agent is too old to answer it; restart the agent"
@@ -25,6 +25,8 @@ func findDeferLookupObstacle(ctx context.Context, settings *Settings, agent Agen
 		program = service.Command()
 	}
 	path := settings.DaemonPath(program)
+
+	// A front end that answers the lookup mentions the name of the table in its help text.
 	help, err := exec.CommandContext(ctx, path, "--help").Output()
 	if err == nil && !bytes.Contains(help, []byte(dict.DeferTable)) {
 		return path + " is too old to answer it; install the front end of this release"

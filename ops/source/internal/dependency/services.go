@@ -17,29 +17,35 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// A Lister returns the content of a table that Postfix uses. isListed is false if that is not known.
+// A Lister returns the entries of a table, given one place in the configuration that names it. isListed is false if they are not known.
 type Lister func(use catalog.Use) (listing mta.Listing, isListed bool)
 
-// servicesWithMail returns the services that take part in the way of some message. list may be nil.
+// servicesWithMail returns the services of master.cf that matter for whether mail needs a database. list may be nil.
 func servicesWithMail(config *conf.Config, list Lister) []*conf.Service {
-	// Finding the routes reads whole tables, so it is left out where it cannot change the result.
-	findRoutes := sync.OnceValue(func() mta.Routes {
-		return mta.FindRoutes(config, func(use catalog.Use) (mta.Listing, bool) {
-			if list == nil || !mta.NamesRoutes(use) {
-				return mta.Listing{}, false
-			}
-			return list(use)
-		})
-	})
-
+	// UsedServices considers only the parameters, so it omits a virtual(8) or local(8) that gets its mail through a transport table.
 	services := config.UsedServices()
+
+	// Finding the routes reads whole tables, so it is put off until a service needs it.
+	findRoutes := sync.OnceValue(func() mta.Routes {
+		return mta.FindRoutes(config, list.listIfRouting)
+	})
 	for _, service := range config.Services() {
-		isCandidate := !slices.Contains(services, service) && isTransport(config, service) && opensRemoteTable(service)
-		if isCandidate && findRoutes().Reach(service) {
+		if slices.Contains(services, service) || !isTransport(config, service) || !opensRemoteTable(service) {
+			continue
+		}
+		if findRoutes().Reach(service) {
 			services = append(services, service)
 		}
 	}
 	return services
+}
+
+// listIfRouting lists a table only if all its values are routes, as in transport_maps. A nil Lister lists nothing.
+func (list Lister) listIfRouting(use catalog.Use) (listing mta.Listing, isListed bool) {
+	if list == nil || !mta.NamesRoutes(use) {
+		return mta.Listing{}, false
+	}
+	return list(use)
 }
 
 // isTransport reports whether the queue manager can deliver to a service, which it cannot to one that is disabled.

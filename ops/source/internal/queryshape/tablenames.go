@@ -6,9 +6,13 @@ package queryshape
 //
 // only accounts is a table, even if the database has a table user too. This file finds the names that stand where SQL expects a table.
 //
-// It works on the tokens alone, for two reasons: the parser refuses some queries, and the sample that tests the analysis of a query must
-// not depend on that analysis. The scan tracks which clause it is in at each depth of parentheses, and takes the name that begins each
-// item of a FROM clause.
+// The scan uses tokens instead of a parse tree. It therefore also works for queries that the parser refuses, and its result can be used
+// to check the parser's. It tracks which clause it is in at each depth of parentheses, and takes the first name of each FROM item:
+//
+//	WITH                  begins inWith; the next name defines a common table expression
+//	FROM, TABLE           begin inFrom; the next name is a table
+//	JOIN or a comma       in inFrom, the next name is a table again
+//	SELECT, WHERE, ...    begin inOtherClause
 
 import (
 	"slices"
@@ -25,7 +29,7 @@ type tableName struct {
 
 // newTableName returns the name that consists of some parts between dots. There must be at least one.
 func newTableName(parts []sqltree.Token) tableName {
-	last := len(parts) - 1
+	last := len(parts) - 1 // The Text of an unquoted word is in lower case, and its Spelling has the query's case.
 	name := tableName{table: strings.ToLower(parts[last].Text)}
 	if last > 0 {
 		name.schema = parts[last-1].Spelling
@@ -79,6 +83,7 @@ type scanLevel struct {
 }
 
 // scanTableNames returns the names of the stored tables in a query. A text in double quotes counts as a name, which it is on some servers.
+// In marked, markKey has replaced placeholders such as %u with marks. A name that contains one varies with the key, and is left out.
 func scanTableNames(marked string, dialect Dialect) []tableName {
 	tokens := sqltree.Tokenize(marked, dialect.syntax("ANSI_QUOTES"))
 	var names []tableName

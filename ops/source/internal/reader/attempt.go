@@ -74,7 +74,7 @@ func (a *attempt) run(ctx context.Context) error {
 	}
 
 	for _, t := range a.group() {
-		a.confirmDenial(ctx, t)
+		t.outcome.Err = a.classifyDenial(ctx, t, t.outcome.Err)
 		a.finish(t)
 	}
 	if len(workingTasks(a.group())) == 0 {

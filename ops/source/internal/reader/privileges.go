@@ -1,8 +1,11 @@
 package reader
 
-// A server that denies Postfix a privilege is up, and its rows keep changing. The caller must not treat that as an outage, so it needs to
-// know. But most queries of a round are the reader's own, and may need privileges that Postfix does not. So after a denial, this file
-// runs Postfix's query, and reports the denial only if that query gets one too.
+// "Permission denied" during a sync can mean two things:
+//
+//   - Postfix's own query is denied too. The server is up and its rows keep changing, so the caller must not treat this as an outage.
+//   - Only a query of the sync is denied, for example because it reads more columns than Postfix does. Postfix is not affected.
+//
+// This file tells them apart by running Postfix's query once, with an invented key.
 
 import (
 	"context"
@@ -12,27 +15,45 @@ import (
 	"postraft/ops/source/internal/dberr"
 )
 
-// confirmDenial makes the error of a table a dberr.ErrLookupDenied, if the account lacks a privilege that Postfix's query needs.
-func (a *attempt) confirmDenial(ctx context.Context, t *task) {
-	if errors.Is(t.outcome.Err, conn.ErrNoPrivilege) && a.isLookupDenied(ctx, t) {
-		t.outcome.Err = dberr.WithKind(dberr.ErrLookupDenied, t.outcome.Err)
+// classifyDenial returns syncErr, the error of the sync of one table. It marks the error as dberr.ErrLookupDenied if Postfix's query is
+// denied too.
+func (a *attempt) classifyDenial(ctx context.Context, t *task, syncErr error) error {
+	if !errors.Is(syncErr, conn.ErrNoPrivilege) {
+		return syncErr
 	}
+	table, hasQuery := withPostfixQuery(t.Table)
+	if !hasQuery {
+		return syncErr
+	}
+	tableReader := a.connection.Table(t.work(a.connection))
+	lookupErr := a.runPostfixQuery(ctx, tableReader, table)
+	if !errors.Is(lookupErr, conn.ErrNoPrivilege) {
+		return syncErr
+	}
+	return dberr.WithKind(dberr.ErrLookupDenied, syncErr)
 }
 
-func (a *attempt) isLookupDenied(ctx context.Context, t *task) bool {
-	table := t.Table
-	if !t.isCopy() {
-		query, err := NewQuery(table.Table)
-		if err != nil {
-			return false // The file of this source has no query of Postfix.
-		}
-		table.Query = query
+// withPostfixQuery returns the table with its Query set to the one that Postfix runs for a lookup. hasQuery is false if the table's
+// configuration file has no usable lookup query.
+func withPostfixQuery(table Table) (result Table, hasQuery bool) {
+	if table.Query != nil {
+		return table, true // A fallback copy is filled with that query, so it has it already.
 	}
-	reader := a.connection.Table(t.work(a.connection))
-	err := a.transaction.use(ctx, func(int) error {
-		return a.query(ctx, func(ctx context.Context) error {
-			return tryLookup(ctx, reader, table)
-		})
+	query, err := NewQuery(table.Table)
+	if err != nil {
+		return Table{}, false
+	}
+	table.Query = query
+	return table, true
+}
+
+// runPostfixQuery looks up an invented key, in the transaction of the sync and within its time limit for one statement.
+func (a *attempt) runPostfixQuery(ctx context.Context, tableReader conn.TableReader, table Table) error {
+	lookup := func(ctx context.Context) error {
+		return tryLookup(ctx, tableReader, table)
+	}
+	// The result is discarded, so the serial number of the transaction does not matter.
+	return a.transaction.use(ctx, func(serial int) error {
+		return a.query(ctx, lookup)
 	})
-	return errors.Is(err, conn.ErrNoPrivilege)
 }
