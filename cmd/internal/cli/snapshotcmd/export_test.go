@@ -22,6 +22,7 @@ func TestExport_LeavesOutPasswords(t *testing.T) {
 		"relay_auth":   {"smtp_sasl_password_maps"},
 		"sasl_senders": {"smtpd_sender_login_maps"},
 	}}
+	facts.Sources = map[string]string{"relay_auth": "a watched file"}
 	var snapshot bytes.Buffer
 	if err := fsm.WriteSnapshotFile(&snapshot, node.FSM().State(), fsm.SnapshotHeader{}, facts); err != nil {
 		t.Fatal(err)

@@ -43,10 +43,10 @@ func Select(infos []fsm.TableInfo, sources map[string]string, watched, passwords
 		_, hasSource := sources[info.Name]
 		switch {
 		case dict.IsReserved(info.Name):
-		case hasSource || info.Settings.IsCache():
-			selection.automatic = append(selection.automatic, info.Name)
 		case slices.Contains(passwords, info.Name):
 			selection.passwords = append(selection.passwords, info.Name)
+		case hasSource || info.Settings.IsCache():
+			selection.automatic = append(selection.automatic, info.Name)
 		case slices.Contains(watched, info.Name):
 			selection.watched = append(selection.watched, info.Name)
 		default:
