@@ -101,7 +101,7 @@ func (v *changeView) summarize(r *request, records []fsm.TableRecord) {
 	// The page of an entry shows only its own record of a change, which may look like an event by itself.
 	isPart := len(records) == 1 && len(wholeChangeOf(r, records[0])) > 1
 	event := describeEvent(r, records)
-	verbOf := newKeyVerbs(r).of
+	verbOf := newKeyVerbs(r, len(records)).of
 	if event == nil || isPart {
 		v.What = describeChange(r, r.desk().WithoutEqualTables(records), verbOf)
 		v.Keys = summarizeKeys(records, verbOf, r.seeks)

@@ -6,7 +6,7 @@ package console
 //	Changed: sales@example.com, team@example.com, all@example.com and 2 more
 //
 // A reader takes "Deleted: anna@example.com" for the end of that address. So an entry that is gone counts as deleted only if it was permanent,
-// and the address has neither a mailbox nor an alias left.
+// and the address has neither a mailbox nor an alias left, in postraft or outside it.
 
 import (
 	"bytes"
@@ -18,8 +18,13 @@ import (
 	"postraft/ops/relays/site"
 )
 
-// keysPerVerb is how many keys a row names with each verb.
-const keysPerVerb = 3
+const (
+	// keysPerVerb is how many keys a row names with each verb.
+	keysPerVerb = 3
+
+	// maxTracedRecords is the size of the largest change whose deleted addresses are traced. A cleanup of thousands would delay the page.
+	maxTracedRecords = 20
+)
 
 // A keyVerb says what a change has done to a key.
 type keyVerb string
@@ -46,10 +51,17 @@ type keyVerbs struct {
 	roles         *site.Roles
 	uses          map[string][]catalog.Use // caches Desk.UsesOf by table
 	addressTables []string                 // the tables of mailboxes and of aliases
+	mayTrace      bool
 }
 
-func newKeyVerbs(r *request) keyVerbs {
-	verbs := keyVerbs{r: r, roles: r.desk().Roles(r.Context()), uses: map[string][]catalog.Use{}}
+// newKeyVerbs returns the verbs for one change, which has some number of records.
+func newKeyVerbs(r *request, records int) keyVerbs {
+	verbs := keyVerbs{
+		r:        r,
+		roles:    r.desk().Roles(r.Context()),
+		uses:     map[string][]catalog.Use{},
+		mayTrace: records <= maxTracedRecords,
+	}
 	for _, table := range r.Session.TableNames() {
 		if use := verbs.roles.Of(table); use.Role == catalog.Recipients || use.HoldsRecipientLists() {
 			verbs.addressTables = append(verbs.addressTables, table)
@@ -74,7 +86,7 @@ func (v keyVerbs) of(record fsm.TableRecord) keyVerb {
 		return keyChanged
 	case v.reopensAddress(record):
 		return addressReopened
-	case v.existsElsewhere(record):
+	case v.existsElsewhere(record) || v.worksWithoutEntry(record):
 		return keyChanged
 	default:
 		return keyDeleted
@@ -95,6 +107,16 @@ func (v keyVerbs) existsElsewhere(record fsm.TableRecord) bool {
 	return slices.ContainsFunc(v.addressTables, func(table string) bool {
 		return table != record.Table && v.r.Session.Item(table, record.Key).Permanent.Value != nil
 	})
+}
+
+// worksWithoutEntry reports whether the address of a deleted alias or mailbox still takes mail, although that entry has not returned.
+func (v keyVerbs) worksWithoutEntry(record fsm.TableRecord) bool {
+	isAddress := slices.Contains(v.addressTables, record.Table) && bytes.IndexByte(record.Key, '@') > 0
+	if !v.mayTrace || !isAddress {
+		return false
+	}
+	hasReturned := v.r.Session.Item(record.Table, record.Key).Current().Value != nil
+	return !hasReturned && v.r.workingAddresses.has(v.r, string(record.Key))
 }
 
 // commonVerb returns the verb that all records have, or else keyChanged.

@@ -34,7 +34,7 @@ type endOfAddress struct {
 // It finds none if the address still works through an entry in another table.
 func findEndOfAddress(r *request, address string, trace route.Result) endOfAddress {
 	records, hasEntry := changesOfAddress(r, address)
-	works := trace.Result == route.Accepted && !bouncesLater(trace, address)
+	works := takesMail(trace, address)
 	if works && len(hasEntry) > 0 {
 		return endOfAddress{}
 	}

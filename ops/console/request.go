@@ -43,6 +43,8 @@ type request struct {
 
 	domainTables []string // caches the result of listsDomains; nil until then
 
+	workingAddresses workingAddresses // for the deleted entries in a list of changes
+
 	uploadName string // of the uploaded file; empty if there is none
 	uploadErr  error  // why that file is not part of the field "text"
 }

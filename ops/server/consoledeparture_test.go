@@ -171,3 +171,19 @@ func TestConsole_HistoryOfWorkingAddress(t *testing.T) {
 		}
 	}
 }
+
+// TestConsole_HistoryOfOutsideMailbox ensures that the end of a forward is no deletion if a table outside postraft has the mailbox.
+func TestConsole_HistoryOfOutsideMailbox(t *testing.T) {
+	t.Parallel()
+	const kim, lea = "kim@example.com", "lea@example.com"
+	_, r := newSiteDeskWith(t, "relay_recipient_maps = proxy:raft:recipients inline:{"+kim+"=OK}")
+	for _, address := range []string{kim, lea} {
+		r.put("aliases", address, "bob@example.com")
+		r.wants(200, "", "DELETE", entryPath("aliases", address), "")
+	}
+	r.reads("/changes", "removed the entry for an existing address from aliases: "+kim, "deleted an entry of aliases: "+lea)
+
+	// Lea's address did end, and a later entry does not change that.
+	r.put("aliases", lea, "bob@example.com")
+	r.reads("/changes", "deleted an entry of aliases: "+lea)
+}
