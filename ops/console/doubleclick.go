@@ -6,6 +6,8 @@ package console
 //  1. Each request gets a key. Two requests have the same key if their login, URL and fields are equal, including the random page ID.
 //  2. The first request with a key runs the handler, and stores the confirmation as a receipt; see receipt.go.
 //  3. The second request waits for the receipt, and repeats the confirmation. If nothing was saved, it runs the handler itself.
+//  4. If the change has been reverted since, the request is no double click: somebody has gone back to the form. It starts again at
+//     step 2 with a key that is derived from the old one, so a double click is recognized this time too.
 //
 // Package once does the waiting and stores the receipts, for the whole cluster.
 
@@ -30,14 +32,41 @@ func (c *console) handleOnce(r *request, handle handler) (response, error) {
 		}
 		return encodeReceipt(resp, r.Writer.Header().Values("Set-Cookie"))
 	}
-	earlierReceipt, err := c.config.Forms.Do(r.Context(), submissionKey(r), process)
-	if err != nil {
-		return response{}, err
+	for key := submissionKey(r); ; key = inputDigest(key) {
+		encoded, err := c.config.Forms.Do(r.Context(), key, process)
+		if err != nil {
+			return response{}, err
+		}
+		if encoded == nil {
+			return resp, handlerErr
+		}
+		earlier, err := decodeReceipt(encoded)
+		if err != nil {
+			return response{}, err
+		}
+		if !c.isOutdated(r, earlier) {
+			return repeatConfirmation(r, earlier)
+		}
 	}
-	if earlierReceipt != nil {
-		return repeatConfirmation(r, earlierReceipt)
+}
+
+// repeatsOwnRevocation reports whether a request repeats the form with which a person has revoked their own token. The gate refuses that
+// request, because the first click has ended the session.
+func repeatsOwnRevocation(r *request) bool {
+	if !isRevocation(r) || !r.PostForm.Has(pageIDField) {
+		return false
 	}
-	return resp, handlerErr
+	savesNothing := func() []byte { return nil }
+	encoded, err := r.config.Forms.Do(r.Context(), submissionKey(r), savesNothing)
+	if err != nil || encoded == nil {
+		return false
+	}
+	earlier, err := decodeReceipt(encoded)
+	return err == nil && earlier.Location == "/login"
+}
+
+func isRevocation(r *request) bool {
+	return r.URL.Path == "/people/revoke"
 }
 
 // ignoreDisconnect gives a request a context that ends only at the request's deadline, until the caller calls restore.
@@ -59,5 +88,9 @@ func submissionKey(r *request) string {
 	if cookie, err := r.Cookie(SessionCookie); err == nil {
 		session = cookie.Value
 	}
-	return inputDigest(string(r.Session.Caller().TokenID()), session, r.URL.RequestURI(), r.PostForm.Encode())
+	token := string(r.Session.Caller().TokenID())
+	if isRevocation(r) {
+		token = "" // The second click may no longer have a token, and this receipt contains no secret.
+	}
+	return inputDigest(token, session, r.URL.RequestURI(), r.PostForm.Encode())
 }

@@ -120,6 +120,10 @@ func (c *console) rescueForm(r *request, route protectedRoute, refusal error) {
 		c.render(r, errorPage{}, refusal)
 		return
 	}
+	if isAnonymous && repeatsOwnRevocation(r) {
+		c.respond(r, redirectTo("/login"), nil)
+		return
+	}
 
 	var resp response
 	err := refusal

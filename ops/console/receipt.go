@@ -1,9 +1,17 @@
 package console
 
 // The second request of a double click must show the same confirmation as the first, and may reach another node. This file converts a
-// confirmation to a receipt in JSON, and back.
+// confirmation to a receipt in JSON, and back. It also decides whether a receipt is still true.
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"postraft/ops/api"
+)
 
 // A receipt is the stored form of a confirmation. Most confirmations are redirects. The two pages about tokens are not.
 type receipt struct {
@@ -35,12 +43,55 @@ func encodeReceipt(resp response, cookies []string) []byte {
 	return encoded
 }
 
-// repeatConfirmation returns the response that a receipt stands for.
-func repeatConfirmation(r *request, encoded []byte) (response, error) {
+func decodeReceipt(encoded []byte) (receipt, error) {
 	var saved receipt
 	if err := json.Unmarshal(encoded, &saved); err != nil {
-		return response{}, err
+		return receipt{}, fmt.Errorf("decode the receipt of a form: %w", err)
 	}
+	return saved, nil
+}
+
+// isOutdated reports whether a later change has made a confirmation untrue. If that is not known, the confirmation counts as true.
+func (c *console) isOutdated(r *request, saved receipt) bool {
+	switch {
+	case saved.CreatedToken != nil:
+		_, err := c.gate.LogIn(r.Context(), saved.CreatedToken.Secret, 0) // This only verifies the secret, since a login stores nothing.
+		return api.HasKind(err, api.NoToken)
+	case saved.RevokedToken != "":
+		return hasToken(r, saved.RevokedToken)
+	default:
+		return confirmsOvertakenChange(r, saved.Location)
+	}
+}
+
+// hasToken reports whether a token is known to exist. It first waits until this node has applied the changes of the other nodes.
+func hasToken(r *request, name string) bool {
+	if err := r.Session.Barrier(r.Context()); err != nil {
+		return false
+	}
+	tokens, err := r.Session.Tokens()
+	return err == nil && slices.ContainsFunc(tokens, func(token api.Token) bool { return token.Name == name })
+}
+
+// confirmsOvertakenChange reports whether the target of a redirect confirms a change whose entries have been changed again since.
+func confirmsOvertakenChange(r *request, location string) bool {
+	target, err := url.Parse(location)
+	if err != nil {
+		return false
+	}
+	index, err := strconv.ParseUint(target.Query().Get("done"), 10, 64)
+	if err != nil {
+		return false
+	}
+	records, err := r.desk().RecordsAt(index)
+	if err != nil {
+		return false // This node has not applied the change yet.
+	}
+	return newChangeView(r, records, 0).Overtaken || isTableOvertaken(r, records)
+}
+
+// repeatConfirmation returns the response that a receipt stands for.
+func repeatConfirmation(r *request, saved receipt) (response, error) {
 	for _, cookie := range saved.Cookies {
 		r.Writer.Header().Add("Set-Cookie", cookie)
 	}

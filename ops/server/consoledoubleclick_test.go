@@ -51,6 +51,56 @@ func TestConsole_SentTwice(t *testing.T) {
 	}
 }
 
+// TestConsole_SentAgainAfterRevert ensures that a form is saved again if its first change has been reverted, as after the Back button.
+// The first confirmation would claim something that is no longer true.
+func TestConsole_SentAgainAfterRevert(t *testing.T) {
+	t.Parallel()
+	local, r := newSiteDesk(t)
+	joining := append(r.pageID(), "address", anna, "list", "info@example.com")
+	for range 3 {
+		r.send(303, "Saved.", membershipPath, joining...)
+		r.send(303, "Saved.", membershipPath, joining...)
+		r.hasValue("aliases", "info@example.com", "bob@example.com, "+anna)
+		r.put("aliases", "info@example.com", "bob@example.com")
+	}
+
+	creation := append(r.pageID(), "name", "ada")
+	revocation := append(r.pageID(), "name", "ada")
+	for range 2 {
+		ada := *r
+		ada.token = shownSecret(r.send(200, "Token created.", "/people", creation...))
+		ada.wants(200, "", "GET", "/v1/tables", "")
+		r.send(200, "Revoked.", "/people/revoke", revocation...)
+		ada.wants(401, "", "GET", "/v1/tables", "")
+	}
+
+	// The name now belongs to another token, so the first secret is of no use.
+	token(t, local, api.Token{Name: "ada"})
+	r.send(409, "already", "/people", creation...)
+}
+
+// TestConsole_OwnTokenRevokedTwice ensures that the second click does not claim that nothing was saved, although its session has ended.
+func TestConsole_OwnTokenRevokedTwice(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDesk(t)
+	id := r.pageID()
+	otherID := r.pageID()
+	session := r.logIn(r.token)
+	browser := *r
+	browser.token = ""
+
+	for range 2 {
+		header := browser.wants(303, "", "POST", "/people/revoke", "name=desk&page_id="+id[1], form(session)...)
+		if target := resolve(t, "/people/revoke", header.Get("Location")); target != "/login" {
+			t.Errorf("the revocation leads to %s", target)
+		}
+	}
+	_, page, _ := browser.do("POST", "/people/revoke", "name=desk&page_id="+otherID[1], form(session)...)
+	if !strings.Contains(page, "nothing was saved yet") {
+		t.Errorf("a form from another page is not refused: %s", page)
+	}
+}
+
 // TestConsole_AbandonedForm ensures that the second click shows a working token although the browser has closed the first connection in
 // the middle of the change, and that no other caller gets that secret.
 func TestConsole_AbandonedForm(t *testing.T) {
