@@ -148,6 +148,11 @@ func (m *Migration) TemplateLines(steps *Steps) []string {
 	return diff.TemplateLines(&m.Plan.Baseline, steps)
 }
 
+// DeferLookupObstacle says why the host cannot answer the defer lookup, and what to do about that. It is empty if the host can.
+func (m *Migration) DeferLookupObstacle() string {
+	return m.Plan.Observed.DeferLookupObstacle
+}
+
 // Apply changes and reloads the configurations, once the tables have been imported and verified. Mail keeps flowing meanwhile. If Apply
 // fails, it restores the configurations.
 func (m *Migration) Apply(ctx context.Context, steps *Steps) (*Outcome, error) {
@@ -162,7 +167,7 @@ func (m *Migration) Apply(ctx context.Context, steps *Steps) (*Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.relay.locked.AddStaleLimits(ctx, outcome)
+	m.relay.locked.AddStaleLimits(ctx, m.Plan.Observed, outcome)
 	return outcome, nil
 }
 

@@ -35,12 +35,13 @@ func domainGaps(setup mta.Setup, plan *stalerule.Plan) []Gap {
 	if parameters := lackingDeferLookup(setup); len(parameters) > 0 {
 		text := fmt.Sprintf(`%s, %s of %s still rejects mail for a new domain; to defer it, run "postraft adopt --apply --repair", `+
 			`or begin that list with "%s"`, whileStale, strings.Join(parameters, " or "), setup.Config.Dir(), restriction.DeferLookup)
-		gaps = append(gaps, Gap{DependsOn: raftTables, Text: text})
+		gaps = append(gaps, Gap{DependsOn: raftTables, Text: text, NeedsDeferLookup: true})
 	}
 	return gaps
 }
 
-// lackingDeferLookup returns the lists of restrictions that lack the defer lookup in some smtpd(8) service.
+// lackingDeferLookup returns the lists of restrictions that lack the defer lookup in some smtpd(8) service. A list that differs from
+// main.cf is named with its service, as in 2525/inet/smtpd_relay_restrictions.
 func lackingDeferLookup(setup mta.Setup) []string {
 	var parameters []string
 	for _, service := range setup.Config.Services() {
@@ -48,6 +49,9 @@ func lackingDeferLookup(setup mta.Setup) []string {
 			continue
 		}
 		for _, parameter := range restriction.LackingDeferLookup(service.Value) {
+			if _, isOverridden := service.Overrides()[parameter]; isOverridden {
+				parameter = service.String() + "/" + parameter
+			}
 			parameters = appendUnique(parameters, parameter)
 		}
 	}

@@ -46,6 +46,8 @@ type Gap struct {
 
 	// IsMinor says that the gap concerns only mail from sendmail(1), or mail that the next server decides about. Most sites have one.
 	IsMinor bool
+
+	NeedsDeferLookup bool // the remedy is to add the defer lookup to some restrictions
 }
 
 // A loss is a Gap whose text is not yet assembled.

@@ -67,7 +67,11 @@ func (t tables) Entries(table string) iter.Seq2[[]byte, []byte] {
 var separator = regexp.MustCompile(`; (\w+ =)`)
 
 func forecastFor(t *testing.T, settings string) forecast.Forecast {
-	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, baseMainCF+separator.ReplaceAllString(settings, "\n$1")+"\n", masterCF))
+	return forecastWithServices(t, settings, masterCF)
+}
+
+func forecastWithServices(t *testing.T, settings, services string) forecast.Forecast {
+	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, baseMainCF+separator.ReplaceAllString(settings, "\n$1")+"\n", services))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,6 +173,15 @@ func TestMake_NewDomain(t *testing.T) {
 		if gaps := forecastFor(t, settings).Gaps; !matchGaps(gaps, want) {
 			t.Errorf("%s:\ngot the gaps %+v\nwant %q", settings, gaps, want)
 		}
+	}
+}
+
+// TestMake_NewDomainInOption ensures that the operator is sent to master.cf if the list that rejects a new domain is there.
+func TestMake_NewDomainInOption(t *testing.T) {
+	made := forecastWithServices(t, "", masterCF+"2525 inet n - n - - smtpd -o smtpd_relay_restrictions=reject_unauth_destination\n")
+	const want = "is stale, 2525/inet/smtpd_relay_restrictions of"
+	if !slices.ContainsFunc(made.Gaps, func(gap forecast.Gap) bool { return strings.Contains(gap.Text, want) }) {
+		t.Errorf("no gap has %q: %+v", want, made.Gaps)
 	}
 }
 

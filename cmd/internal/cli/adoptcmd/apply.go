@@ -54,6 +54,9 @@ func (c *adoptCommand) printTemplate(ctx context.Context) error {
 		return c.PrintJSON(plan.TemplateLines(steps))
 	}
 	c.printLines(plan.TemplateLines(steps))
+	if obstacle := plan.DeferLookupObstacle(); obstacle != "" {
+		c.Warnf("these lines cannot have the lookup that keeps mail for a new domain from bouncing, because %s; then print them again", obstacle)
+	}
 	if !steps.IsEmpty() {
 		c.Warnf("this relay does not have all these lines yet; before you deploy them, run: %s", c.suggestAdopt("--apply"))
 	}

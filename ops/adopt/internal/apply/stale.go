@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/fallback"
+	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/client"
 	"postraft/ops/staleness/forecast"
 	"postraft/ops/staleness/stalerule"
@@ -17,13 +18,19 @@ import (
 // status, but only some time after Postfix has reloaded.
 
 // AddStaleLimits adds a sentence to an outcome for each case in which the configuration, as it is now, does not defer a new recipient.
-func (r *Relay) AddStaleLimits(ctx context.Context, outcome *Outcome) {
+func (r *Relay) AddStaleLimits(ctx context.Context, host *observe.Host, outcome *Outcome) {
+	if host.RejectsStaleRecipients() {
+		return // The operator wants no deferrals.
+	}
 	made, err := r.forecast(ctx)
 	if err != nil {
 		outcome.Notes = append(outcome.Notes, "cannot tell what happens to new recipients while a table is stale ("+err.Error()+"); see postraft status")
 		return
 	}
 	for _, limit := range made.Gaps {
+		if limit.NeedsDeferLookup && host.DeferLookupObstacle != "" {
+			continue // The lookup would defer all mail on this host, and the plan has said what to do first.
+		}
 		if limit.IsMinor {
 			outcome.Remarks = append(outcome.Remarks, limit.Text)
 		} else {

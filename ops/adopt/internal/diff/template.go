@@ -115,6 +115,10 @@ func migratedParameters(base *baseline.Baseline, c *Change) []string {
 	for _, assignment := range c.Record.Assignments {
 		names = append(names, assignment.Parameter)
 	}
+	// The defer_unauth_destination of an earlier release stays until the host can answer the defer lookup.
+	for _, deferral := range c.Record.Deferrals {
+		names = append(names, deferral.Parameter)
+	}
 
 	for _, parameter := range base.Observed.Settings.Parameters {
 		if dependsOnAgent(base, parameter) {

@@ -41,7 +41,7 @@ func (b *builder) addDeferLookups(settings *observe.Settings, edits parameterEdi
 		return edits
 	}
 	b.wanted.AddsDeferLookup = true
-	b.wanted.Reasons = append(b.wanted.Reasons, "a lookup is put before the restrictions in "+strings.Join(changed, " and ")+
+	b.wanted.Reasons = append(b.wanted.Reasons, "a lookup is put before the restrictions in "+strings.Join(changed, ", ")+
 		", so that mail for a new domain is deferred while this relay may have missed that domain; the restrictions stay as they are")
 	return allEdits
 }
