@@ -75,7 +75,7 @@ func (c *statusCommand) printNode(status api.Status) {
 		g.Add("snapshots", describeSnapshots(*status.Snapshots))
 	}
 	if status.NoSnapshots {
-		g.Add("snapshots", noSnapshotsText)
+		g.Add("note", noSnapshotsText)
 	}
 	addCertificateRows(g, status)
 	for _, note := range status.Notes {
