@@ -166,8 +166,14 @@ transport_maps = proxy:raft:routes
 		expect(port, "new@relay.test new@box.test new-x@box.test", "451")
 		expect(port, "all@box.test ann-x@box.test sales-eu@box.test bob@relay.test x@far.test", "250")
 	}
-	if !strings.HasSuffix(strings.Join(status.Warnings, "\n"), "its source fails on mx; unknown recipients are deferred") {
+	const effect = "its source fails on mx; unknown recipients are deferred, except where a note says otherwise"
+	if !strings.HasSuffix(strings.Join(status.Warnings, "\n"), effect) {
 		t.Errorf("the warnings are %q", status.Warnings)
+	}
+	// The table lists domains too, and a new domain is the only exception.
+	isForRecipients := func(note string) bool { return strings.Contains(note, " is stale") && !strings.Contains(note, "a new domain") }
+	if slices.ContainsFunc(status.Notes, isForRecipients) {
+		t.Errorf("the notes are %q", status.Notes)
 	}
 }
 
