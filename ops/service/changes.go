@@ -46,9 +46,11 @@ func explainUndoConflict(err error) error {
 	return err
 }
 
-// AlterTable creates, configures, renames or drops a table; see tables.AlterTable. A source does not
-// prevent that, because it only owns the entries.
+// AlterTable creates, configures, renames or drops a table; see tables.AlterTable. A source or a watched file owns only the entries, and so
+// does not prevent that. The exception is the removal of a table that its watcher would create again at once.
 func (s *Session) AlterTable(ctx context.Context, command fsm.Body, opts WriteOptions) (Result, error) {
-	opts.OverrideSource = true
+	if !s.service.wouldWatcherRevert(command) {
+		opts.OverrideSource = true
+	}
 	return s.Submit(ctx, &tables.AlterTable{Command: command, Force: opts.AcceptProblems}, opts)
 }

@@ -6,6 +6,7 @@ package service
 //	change                                   verdict
 //	put, delete, undo, apply                 refused
 //	import                                   refused, unless the file is missing or refused, or the table is missing
+//	drop, rename                             refused, unless the file is missing or refused
 //	restore                                  allowed, because it must work after a disaster
 //	note                                     allowed, because an import of the file leaves it in place
 //	temporary value, such as a forward       allowed for the same reason, unless the Postfix on some relay reads the file itself
@@ -38,6 +39,9 @@ func guardFileOwnership(r *inspection) error {
 		if refusal == nil || r.standsInForFile(table) {
 			return nil
 		}
+		if table.Structural && table.After() == nil {
+			return api.Classify(refusal).AdviseUnchanged("stop watching the file first; if its host is down, repeat the command with --force")
+		}
 		// The verdict rests on the old values, so the commit must depend on them. A deletion that only ends a ban then passes too.
 		table.Changes()
 		if table.KeepsPermanentValues() {
@@ -59,6 +63,20 @@ func (r *inspection) standsInForFile(table *tables.TableChange) bool {
 		return false
 	}
 	return table.Creates || r.session.service.config.IsFileMissingOrRefused(table.Name)
+}
+
+// wouldWatcherRevert reports whether a command drops or renames a table that its watched file would then create again.
+func (s *Service) wouldWatcherRevert(command fsm.Body) bool {
+	var table string
+	switch command := command.(type) {
+	case *fsm.Drop:
+		table = command.Table
+	case *fsm.Rename:
+		table = command.Table
+	default:
+		return false
+	}
+	return s.watchedFilesOf(table) != "" && !s.config.IsFileMissingOrRefused(table)
 }
 
 // checkTemporaryValues returns an error if a change of a watched table writes a temporary value that some relay would ignore.

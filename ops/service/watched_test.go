@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -153,4 +154,44 @@ func TestSubmit_TemporaryEntryInPublishedTable(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestAlterTable_WatchedTable ensures that a table is neither dropped nor renamed while its watcher would create it again.
+func TestAlterTable_WatchedTable(t *testing.T) {
+	const table = "watched"
+	drop := &fsm.Drop{Table: table}
+
+	for name, test := range map[string]struct {
+		command       fsm.Body
+		isEmpty       bool
+		isForced      bool
+		isFileRefused bool
+		wantRefusal   bool
+	}{
+		"drop":               {command: drop, wantRefusal: true},
+		"drop while empty":   {command: drop, isEmpty: true, wantRefusal: true},
+		"rename":             {command: &fsm.Rename{Table: table, To: "other"}, wantRefusal: true},
+		"forced drop":        {command: drop, isForced: true},
+		"drop, refused file": {command: drop, isFileRefused: true},
+		"create again":       {command: &fsm.Create{Table: table, Type: dict.TypeHash}},
+	} {
+		testkit.Simulate(t, func(t *testing.T) {
+			node := opstest.NewNode(t, nil)
+			service := New(Config{
+				Node:                   node.Node,
+				Sources:                guardedSite{},
+				WatchedFiles:           oneWatchedFile,
+				IsFileMissingOrRefused: func(string) bool { return test.isFileRefused },
+			})
+			opstest.Alter(t, node, &fsm.Create{Table: table, Type: dict.TypeHash})
+			if !test.isEmpty {
+				opstest.Import(t, node, table, opstest.Pairs("a", "1"))
+			}
+
+			_, err := service.Session(auth.Operator()).AlterTable(t.Context(), test.command, WriteOptions{OverrideSource: test.isForced})
+			if test.wantRefusal && !api.HasKind(err, api.Refused) || !test.wantRefusal && err != nil {
+				t.Errorf("%s: got the error %v, want a refusal: %t", name, err, test.wantRefusal)
+			}
+		})
+	}
 }

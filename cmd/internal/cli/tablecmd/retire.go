@@ -27,7 +27,7 @@ type dropOrRenameCommand struct {
 func (c *dropOrRenameCommand) addFlags(cmd *cobra.Command) {
 	app.AddYesFlag(cmd, &c.yes)
 	app.AddDryRunFlag(cmd, &c.dryRun)
-	cmd.Flags().BoolVar(&c.force, "force", false, app.ForceProblemsHelp+"; this does not replace --yes")
+	cmd.Flags().BoolVar(&c.force, "force", false, app.ForceProblemsHelp+", or if the table has a watched file; this does not replace --yes")
 }
 
 // printDryRun prints the result of a dry run. A person gets the sentence and the details instead of the agent's preview. That shows who
