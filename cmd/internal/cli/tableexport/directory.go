@@ -40,14 +40,15 @@ func Select(infos []fsm.TableInfo, sources map[string]string, watched, passwords
 	selection := Selection{types: map[string]string{}}
 	for _, info := range infos {
 		selection.types[info.Name] = info.Type
-		_, hasSource := sources[info.Name]
+		source, hasSource := sources[info.Name]
+		isPublished := strings.HasPrefix(source, api.WatchedFilePrefix)
 		switch {
 		case dict.IsReserved(info.Name):
 		case slices.Contains(passwords, info.Name):
 			selection.passwords = append(selection.passwords, info.Name)
-		case hasSource || info.Settings.IsCache():
+		case hasSource && !isPublished, info.Settings.IsCache():
 			selection.automatic = append(selection.automatic, info.Name)
-		case slices.Contains(watched, info.Name):
+		case isPublished, slices.Contains(watched, info.Name):
 			selection.watched = append(selection.watched, info.Name)
 		default:
 			file, err := tablefile.FileFor(info.Name, info.Type)

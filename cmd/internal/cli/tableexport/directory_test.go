@@ -11,15 +11,17 @@ import (
 	"postraft/dict/base/safefile"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
+	"postraft/ops/api"
 )
 
 // TestWriteDir_Exclusions ensures that an excluded table gets no file, and that the result says why.
 func TestWriteDir_Exclusions(t *testing.T) {
 	var infos []fsm.TableInfo
-	for _, name := range []string{"lists", "logins", "mailboxes", dict.TokenTable, "virtual"} {
+	for _, name := range []string{"lists", "logins", "mailboxes", "members", dict.TokenTable, "virtual"} {
 		infos = append(infos, fsm.TableInfo{Name: name, Type: dict.TypeHash})
 	}
-	selection, err := Select(infos, map[string]string{"mailboxes": "mysql"}, []string{"lists"}, []string{"logins"})
+	sources := map[string]string{"mailboxes": "mysql", "members": api.WatchedFilePrefix + "/etc/postfix/members"}
+	selection, err := Select(infos, sources, []string{"lists"}, []string{"logins"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +37,7 @@ func TestWriteDir_Exclusions(t *testing.T) {
 	if err != nil || len(files) != 1 || files[0].Name() != "virtual" {
 		t.Errorf("the directory has %v: %v", files, err)
 	}
-	for _, want := range []string{"have a source: mailboxes\n", "owns them: lists\n", "hold passwords: logins\n"} {
+	for _, want := range []string{"have a source: mailboxes\n", "owns them: lists, members\n", "hold passwords: logins\n"} {
 		if !strings.Contains(stdout.String(), want) {
 			t.Errorf("the result lacks %q:\n%s", want, &stdout)
 		}
