@@ -198,7 +198,7 @@ func TestAdoptApply(t *testing.T) {
 	}
 
 	finish := r.session()
-	r.apply("yes\n", "--wait 100ms", 0, "remain approved", "newaliases")
+	r.apply("yes\n", "--wait 100ms", 0, "remain approved", "will reach all relays")
 	finish("other@relay.test")
 	r.apply("", "--yes", 0, "An earlier run has not finished")
 	mirrors := filepath.Join(r.agent.Dir, "data-mirrors")

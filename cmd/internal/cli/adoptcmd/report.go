@@ -391,12 +391,6 @@ func (c *adoptCommand) printNotes(notes []string) {
 func (c *adoptCommand) generalNotes(m *migration) []string {
 	notes := slices.Clone(m.steps.Notes)
 	notes = append(notes, adopt.FrontEndNotes(m.settings, m.steps)...)
-	for _, table := range m.Verified() {
-		if table.Mirror != "" && table.Source.Aliases && !isToBeWatched(m, table) {
-			notes = append(notes, fmt.Sprintf("after the migration, editing %s and running newaliases has no effect, "+
-				"and postraft status warns of it; instead run: %s", table.Name.Map, c.Suggest("put", table.Raft, "NAME", "VALUE")))
-		}
-	}
 
 	var watchFiles []string
 	for _, table := range m.Verified() {
