@@ -147,7 +147,7 @@ func TestTracker_AdviceOnOlderText(t *testing.T) {
 
 	s.isPrivate = true
 	s.writeText("a 1\nc 3\nd 4\n")
-	s.wantWarning("after an edit that the agent cannot read", "already differed from its database")
+	s.wantWarning("after an edit that the agent cannot read", DormantEditCause)
 	s.wantWarning("after an edit that the agent cannot read", "if the text is right")
 }
 

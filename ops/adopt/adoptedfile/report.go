@@ -13,7 +13,7 @@ import (
 )
 
 // DormantEditCause completes a sentence about a text that has a dormant edit.
-const DormantEditCause = "already differed from its database at the migration, or from the table at its last merge"
+const DormantEditCause = "has edits that were held back because they may be outdated"
 
 // A Report is the warning that a file was edited, and that its raft table does not have the edit. A Report never quotes keys or values.
 type Report struct {
@@ -73,7 +73,10 @@ func (f *TrackedFile) reportDifference(cause, command string) Report {
 		report.Advice += "; " + f.adviceOnWriters()
 	case f.awaitsRebuild():
 		step := fmt.Sprintf(`run "%s"`, f.rebuildCommand())
-		report.Details += fmt.Sprintf("; that has no effect until somebody runs %s", f.rebuildProgram())
+		report.Details += "; that has no effect until somebody runs " + f.rebuildProgram()
+		if f.Type == dict.TypeAliases {
+			report.Details += " or newaliases"
+		}
 		report.Advice = fmt.Sprintf(`%s on that relay; to review the keys first, run "%s"; to discard them, rename the file`, step, command)
 		report.Edit.FirstStep = step
 		report.Edit.NeedsCommand = false

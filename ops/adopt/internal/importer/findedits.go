@@ -129,7 +129,7 @@ func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, edit fileEd
 		edit.shownConflicts = decision.Conflicts
 	}
 	if len(decision.DormantEdits) > 0 && !edit.facts.IsRepair {
-		o.warnf("%s %s, which is not carried over: %s; if the text is right, repeat the command with --repair; if the raft table is right, "+
+		o.warnf("%s %s, and are not carried over: %s; if the text is right, repeat the command with --repair; if the raft table is right, "+
 			"correct or rename the text", file.Path, adoptedfile.DormantEditCause, o.listKeys(decision.DormantEdits))
 	}
 

@@ -219,7 +219,7 @@ func TestFindOriginalEdits_Watch(t *testing.T) {
 		watched []string
 		want    []string // a part of each line of the plan and its warnings
 	}{
-		{text: textWithAddition, watched: []string{"t"}, want: []string{"1 added, 0 changed, 0 deleted", `"forgotten"`, "already differed"}},
+		{text: textWithAddition, watched: []string{"t"}, want: []string{"1 added, 0 changed, 0 deleted", `"forgotten"`, "held back"}},
 		{text: textWithAddition, want: []string{`not carried over: "forgotten"`}},
 		{text: textWithDeletion, watched: []string{"t"}, want: []string{`not carried over: "forgotten", "shop"`}},
 	} {

@@ -129,7 +129,7 @@ func TestCommit_AfterForgottenPostmap(t *testing.T) {
 	h.postfix.Write("t", "ann 2\ndesk old\n")
 	h.adopt(plan.Options{}, "ann=2 desk=new", "1 changed", `"ann"`, `not carried over: "desk"`)
 	h.adopt(plan.Options{}, "ann=2 desk=new", `not carried over: "desk"`)
-	h.adopt(plan.Options{Repair: true}, "ann=2 desk=old", "1 changed", `"desk"`, "already differed")
+	h.adopt(plan.Options{Repair: true}, "ann=2 desk=old", "1 changed", `"desk"`, "held back")
 	h.adopt(plan.Options{}, "ann=2 desk=old")
 }
 
