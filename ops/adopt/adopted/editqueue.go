@@ -70,6 +70,7 @@ type dueMerge struct {
 	table     string
 	stat      fsutil.Stat // the version that the queue has seen
 	isSettled bool
+	dueAt     time.Time
 }
 
 func newEditQueue(mayMerge func(adoptedfile.Original) bool) *editQueue {
@@ -148,7 +149,7 @@ func (q *editQueue) due(now time.Time) []dueMerge {
 	isRetryDue := false
 	for _, table := range slices.Sorted(maps.Keys(q.files)) {
 		file := q.files[table]
-		merge := dueMerge{table: table, stat: file.stat, isSettled: now.Sub(file.changedAt) >= file.settleTime()}
+		merge := dueMerge{table: table, stat: file.stat, isSettled: now.Sub(file.changedAt) >= file.settleTime(), dueAt: now}
 		switch file.state {
 		case waiting:
 			if merge.isSettled || now.Sub(file.waitingSince) >= maxSettleWait {

@@ -166,6 +166,7 @@ func (m *Monitor) planLocked(svc *service.Service, due dueMerge) (*adoptedfile.M
 		Table:         table,
 		History:       adoptedfile.ReadKeyHistory(svc.Node().FSM().History(), state, due.table, file.LastMerge.Index),
 		HasOtherOwner: hasOtherOwner(svc, due.table),
+		Now:           due.dueAt,
 	}
 	if due.isSettled {
 		request.SettledStat = due.stat

@@ -85,6 +85,18 @@ func (r *mergingRelay) mergeAfter(wait time.Duration) {
 	r.mergeDue(r.t.Context(), r.service, func() time.Time { return time.Now().Add(wait) })
 }
 
+// replaceTable gives the table the entries of a text, as another relay or an operator would.
+func (r *mergingRelay) replaceTable(text string, way fsm.Way) {
+	r.write("other", text)
+	file := api.AdoptedFile{Path: filepath.Join(r.dir, "other"), Type: r.config.Table("virtual").Type}
+	entries, err := adoptedfile.ReadEntries(file)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	options := tables.ImportOptions{Type: file.Type, Way: way}
+	opstest.Execute(r.t, r.node, &tables.ImportTable{Table: "virtual", Options: options, Entries: entries.All()})
+}
+
 func (r *mergingRelay) undoLastChange() {
 	undo := tables.UndoChange{Index: r.config.Table("virtual").Version}
 	if _, err := r.service.Session(auth.Operator()).Undo(r.t.Context(), undo, service.WriteOptions{}); err != nil {
@@ -197,6 +209,47 @@ func TestMonitor_UndoneEdit(t *testing.T) {
 			r.mergeAfter(textSettleTime)
 			r.wantTable(fileType+", after the next edit", "192.0.2.1 REJECT\n192.0.2.2 OK\n")
 			r.wantNextCheck(reported{})
+		}
+	}
+}
+
+// TestMonitor_EditThatTheTableHasHad ensures that an edit whose value the table has had and lost is left out in silence only if it can be
+// the late copy of a deployment. Otherwise it may be a new edit, whose mail would bounce unnoticed.
+func TestMonitor_EditThatTheTableHasHad(t *testing.T) {
+	const (
+		first  = "192.0.2.1 OK\n"
+		second = first + "192.0.2.2 OK\n"
+		third  = second + "192.0.2.3 OK\n"
+	)
+	for name, test := range map[string]struct {
+		way         fsm.Way // in which the table has got the value
+		age         time.Duration
+		wantWarning bool
+	}{
+		"merged a moment ago": {way: fsm.WayMerge, age: time.Minute},
+		"merged last week":    {way: fsm.WayMerge, age: 7 * 24 * time.Hour, wantWarning: true},
+		"put a moment ago":    {way: fsm.WayCommand, age: time.Minute, wantWarning: true},
+	} {
+		for _, fileType := range []string{"texthash", "cidr"} {
+			t.Run(name+", "+fileType, func(t *testing.T) {
+				r := newMergingRelay(t, fileType, first)
+				r.replaceTable(second, test.way)
+				r.undoLastChange()
+
+				r.edit(second)
+				r.mergeAfter(test.age)
+				r.wantTable("after the edit", first)
+				if warnings := r.Warnings(); (len(warnings) > 0) != test.wantWarning {
+					t.Errorf("the warnings are %#v", warnings)
+				}
+
+				r.edit(third)
+				r.mergeAfter(2 * test.age)
+				r.wantTable("after the edit of another key", first+"192.0.2.3 OK\n")
+				if warnings := r.Warnings(); (len(warnings) > 0) != test.wantWarning {
+					t.Errorf("after the edit of another key, the warnings are %#v", warnings)
+				}
+			})
 		}
 	}
 }

@@ -15,6 +15,7 @@ package adoptedfile
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm/packed"
@@ -50,6 +51,7 @@ type edit struct {
 
 	history        KeyHistory // of the table
 	lastMergeIndex uint64     // the Raft index of the last merge
+	now            time.Time
 }
 
 // An editResult is the output of the merge of one file.
@@ -82,11 +84,15 @@ func (e edit) threeWayMerge(accepted *packed.Table, review historyReview) Decisi
 	previousFile := withKeysFrom(e.tableType, e.saved.PreviousFile, accepted, review.repeatedKeys)
 	base := e.baseWithRepeatedEdits(accepted, review)
 
+	// A doubtful edit counts as seen but not as merged, which makes it dormant.
+	previousFile = withKeysFrom(e.tableType, previousFile, accepted, review.doubtfulKeys)
+	isPartlyMerged := e.saved.IsPartlyMerged || len(review.doubtfulKeys) > 0
+
 	// An undo does not count as a change of the table, so the next edit of its key is no conflict.
 	base = withKeysFrom(e.tableType, base, e.table, review.undoneKeys)
 
 	return Decide(Facts{
-		MergeState:  MergeState{Base: base, PreviousFile: previousFile, IsPartlyMerged: e.saved.IsPartlyMerged},
+		MergeState:  MergeState{Base: base, PreviousFile: previousFile, IsPartlyMerged: isPartlyMerged},
 		File:        accepted,
 		Table:       e.table,
 		TableType:   e.tableType,

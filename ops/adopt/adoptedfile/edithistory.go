@@ -9,12 +9,25 @@ package adoptedfile
 //	somebody edits the line again on mx1   eve    ann     report a conflict: an edit after an undo
 //
 // An edit is also repeated if the agent dies after its commit, before it has saved the merge base. This file finds both kinds of keys.
+//
+// A new edit can look like a repeated one: somebody has deleted jobs@ from the table, and a colleague adds the same line to the file. If
+// the agent left that out in silence, the mail would bounce unnoticed. So it is silent only if a deployment can explain the edit, and
+// otherwise treats the key as dormant, which the status reports.
 
-import "postraft/fsm/packed"
+import (
+	"time"
+
+	"postraft/fsm"
+	"postraft/fsm/packed"
+)
+
+// maxDeploymentTime is how long a deployment may take to reach its last relay.
+const maxDeploymentTime = 24 * time.Hour
 
 // A historyReview is what the history of a table says about the changed keys of a file.
 type historyReview struct {
 	repeatedKeys []string // the table has had the file's new value since the last merge, and no longer has it
+	doubtfulKeys []string // like repeatedKeys, but no recent deployment has written that value
 	undoneKeys   []string // the table differs from the merge base only because of undos
 
 	// index is the highest Raft index at which the table has got one of the file's new values, and at least that of the last merge.
@@ -32,16 +45,25 @@ func (e edit) reviewHistory(version *packed.Table, changedKeys []string) history
 		inFile := valueOf(file, key)
 		inBase := valueOf(base, key)
 		inTable := valueOf(table, key)
-		writtenAt := e.history.lastWrite(key, inFile)
-		review.index = max(review.index, writtenAt)
+		write := e.history.lastWrite(key, inFile)
+		hasHadValue := write.index > e.lastMergeIndex
+		review.index = max(review.index, write.index)
 		switch {
 		case inFile == inTable, inFile == inBase:
 			// A merge writes nothing for this key anyway.
-		case writtenAt > e.lastMergeIndex:
+		case hasHadValue && write.isRecentDeployment(e.now):
 			review.repeatedKeys = append(review.repeatedKeys, key)
+		case hasHadValue:
+			review.doubtfulKeys = append(review.doubtfulKeys, key)
 		case e.history.isChangedOnlyByUndos(key, inBase, inTable):
 			review.undoneKeys = append(review.undoneKeys, key)
 		}
 	}
 	return review
+}
+
+// isRecentDeployment reports whether a change has come from a file whose copies may still be on their way to the relays.
+func (c keyChange) isRecentDeployment(now time.Time) bool {
+	isFromFile := c.way == fsm.WayMerge || c.way == fsm.WayImport || c.way == fsm.WayApply
+	return isFromFile && now.Sub(c.time) < maxDeploymentTime
 }

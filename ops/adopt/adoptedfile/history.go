@@ -10,6 +10,7 @@ package adoptedfile
 
 import (
 	"slices"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -22,7 +23,8 @@ type keyChange struct {
 	index  uint64 // in the Raft log
 	before value
 	after  value
-	isUndo bool
+	way    fsm.Way
+	time   time.Time
 }
 
 // ReadKeyHistory returns the changes of a table after the Raft index since, and its undos of any age. It leaves out whatever this node's
@@ -40,11 +42,12 @@ func ReadKeyHistory(log *fsm.History, state *fsm.State, tableName string, since 
 			index:  record.Index,
 			before: valueFromBytes(record.OldItem().Permanent.Value),
 			after:  valueFromBytes(record.NewItem().Permanent.Value),
-			isUndo: record.Way == fsm.WayUndo,
+			way:    record.Way,
+			time:   record.Time,
 		}
 		isAboutOneKey := !record.Whole // Otherwise the table was replaced as a whole.
 		switch {
-		case record.Index <= since && !change.isUndo:
+		case record.Index <= since && change.way != fsm.WayUndo:
 			// The change is too old.
 		case isAboutOneKey && change.before == change.after:
 			// Only a note or a temporary value has changed.
@@ -80,21 +83,21 @@ func (h KeyHistory) addDiff(before, after *fsm.Table, change keyChange) {
 	}
 }
 
-// lastWrite returns the index of the last change that has given a key the wanted value, or 0 if there is none.
-func (h KeyHistory) lastWrite(key string, wanted value) uint64 {
+// lastWrite returns the last change that has given a key the wanted value. Its index is 0 if there is none.
+func (h KeyHistory) lastWrite(key string, wanted value) keyChange {
 	for _, change := range slices.Backward(h[key]) {
 		if change.after == wanted {
-			return change.index
+			return change
 		}
 	}
-	return 0
+	return keyChange{}
 }
 
 // isChangedOnlyByUndos reports whether an unbroken series of undos has changed a key from an old value to its current one.
 func (h KeyHistory) isChangedOnlyByUndos(key string, old, current value) bool {
 	expected := current
 	for _, change := range slices.Backward(h[key]) {
-		if !change.isUndo || change.after != expected {
+		if change.way != fsm.WayUndo || change.after != expected {
 			return false
 		}
 		if change.before == old {

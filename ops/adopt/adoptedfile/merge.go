@@ -13,6 +13,7 @@ package adoptedfile
 
 import (
 	"slices"
+	"time"
 
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -29,6 +30,8 @@ type MergeRequest struct {
 
 	// SettledStat is the size and time of a version that has stayed unchanged for long enough to be complete. It is zero if there is none.
 	SettledStat fsutil.Stat
+
+	Now time.Time // tells how old the changes in History are
 }
 
 // A Merge is the plan for the edit of one file.
@@ -133,6 +136,7 @@ func prepareEdit(o Original, contents fileContents, request MergeRequest, scope 
 		isBareDatabase:    o.Database != "",
 		history:           request.History,
 		lastMergeIndex:    min(o.LastMerge.Index, request.Table.Version), // A cluster that was formed again has lower indexes.
+		now:               request.Now,
 	}, nil
 }
 
