@@ -66,7 +66,7 @@ func (t *Tracker) readPreviousEffective(o Original, base *packed.Table) *packed.
 	if o.LastMerge.Digest == baseDigest {
 		return base
 	}
-	return t.store.version(o.Table, o.LastMerge.Digest)
+	return t.store.LastEffective(o)
 }
 
 // readTextAndDatabase reads the two files, whose stats have just been taken.

@@ -35,6 +35,12 @@ func (s Store) MergeState(o Original) MergeState {
 	return saved
 }
 
+// LastEffective returns the entries that Postfix would have found in a file at the agent's last merge, or else at the migration. It returns
+// nil if they are unknown.
+func (s Store) LastEffective(o Original) *packed.Table {
+	return s.version(o.Table, o.LastMerge.Digest)
+}
+
 // Facts returns what Decide must know about a file that has the given text. The caller adds the table.
 func (o Original) Facts(saved MergeState, text *packed.Table) Facts {
 	isUnchanged := hasDigest(text, o.TextDigest)

@@ -21,6 +21,9 @@ type fileVersions struct {
 	database *packed.Table // equals text for a texthash table
 	table    *packed.Table // the entries that the file would get if it had no unmerged lines
 
+	// lastDatabase is database at the agent's last merge, or nil if that is unknown.
+	lastDatabase *packed.Table
+
 	// merged is table after a three-way merge of the text. That merge leaves out conflicts, and edits that are too old to be trusted.
 	merged *packed.Table
 
@@ -39,6 +42,7 @@ func (e *Export) readVersions(ctx context.Context, t *plan.Table, entries *packe
 		text:            new(packed.Table),
 		database:        new(packed.Table),
 		table:           entries,
+		lastDatabase:    adoptedfile.Store(e.revert.Observed.AgentDataDir()).LastEffective(original),
 		hasDatabase:     dict.DatabaseSuffix(t.Name.Type) != "",
 		isDatabaseNewer: !isTextNewer(t.Name),
 		isAliasFile:     original.Type == dict.TypeAliases,

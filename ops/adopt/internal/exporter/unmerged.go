@@ -95,17 +95,36 @@ func (v fileVersions) mayTakeEffect(key, value []byte) bool {
 
 // entriesOnlyInDatabase returns the unmerged entries that "postmap -i" has written without a line in the text.
 func entriesOnlyInDatabase(v fileVersions) map[string][]byte {
-	// A database that is older than its text only has outdated entries.
-	if v.base == nil || !v.hasDatabase || !v.isDatabaseNewer {
+	if v.base == nil || !v.mayDatabaseBeAmended() {
 		return nil
 	}
 	entries := map[string][]byte{}
 	for key, value := range v.database.All() {
+		if v.hasEntry(v.lastDatabase, key, value) {
+			continue // The entry is no edit, but outdated: adopt can merge a text on which nobody has run postmap.
+		}
 		if v.isUnmerged(key, value) && !v.hasEntry(v.text, key, value) && !v.hasTableChanged(key) {
 			entries[string(key)] = bytes.Clone(value)
 		}
 	}
 	return entries
+}
+
+// mayDatabaseBeAmended reports whether the database can be the result of "postmap -i". One that is older than its text cannot. Nor can
+// one that has lost keys, such as a copy from a backup.
+func (v fileVersions) mayDatabaseBeAmended() bool {
+	if !v.hasDatabase || !v.isDatabaseNewer {
+		return false
+	}
+	if v.lastDatabase == nil {
+		return true
+	}
+	for key := range v.lastDatabase.All() {
+		if _, isKept := v.database.Get(key); !isKept {
+			return false
+		}
+	}
+	return true
 }
 
 // isUnmerged reports whether the raft table lacks an entry of the file, and is not known to have received it earlier.

@@ -22,6 +22,7 @@ type editedFile struct {
 	received  string // the merge base; empty if the agent does not know it
 	previous  string // the text at the last merge, if that differs from received
 	built     string // what postmap has last read, if that differs from text
+	lastBuilt string // the database at the agent's last merge; empty if that is unknown
 	text      string
 	table     string // the raft table
 
@@ -57,8 +58,15 @@ func (f editedFile) planRevert(t *testing.T, agent *client.Client, postfix *adop
 	if f.received != "" {
 		saved := parse(f.received)
 		saved.PreviousFile = parse(cmp.Or(f.previous, f.received)).PreviousFile
-		adopttest.Must(t, adoptedfile.Store(p.Observed.Agent.DataDir).Save("t", saved))
-		adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: saved.Describe(file)})
+		store := adoptedfile.Store(p.Observed.Agent.DataDir)
+		adopttest.Must(t, store.Save("t", saved))
+		original := adoptedfile.Original{AdoptedFile: saved.Describe(file)}
+		if f.lastBuilt != "" {
+			database := parse(f.lastBuilt).Base
+			adopttest.Must(t, store.SaveVersion("t", database.All()))
+			original.LastMerge.Digest = database.Digest().String()
+		}
+		adopttest.TrackOriginals(t, p.Observed, original)
 	}
 	return p
 }
@@ -159,6 +167,29 @@ func TestExport_UnmergedLines(t *testing.T) {
 			editedFile: editedFile{received: "a 1\n", built: "a 1\nk 1\n", isBuiltLast: true, text: "a 1\n", table: "a 1\n"},
 			wantText:   "a 1\nk\t1\n",
 			wantValue:  "1",
+		},
+		"postmap -i after adopt has merged the text": {
+			editedFile: editedFile{
+				received:    "k 2\n",
+				lastBuilt:   "gone 1\nk 1\n",
+				built:       "gone 1\nk 1\nnew 1\n",
+				isBuiltLast: true,
+				text:        "k 2\n",
+				table:       "k 2\n",
+			},
+			wantText:  "k 2\nnew\t1\n",
+			wantValue: "2",
+		},
+		"database from a backup": {
+			editedFile: editedFile{
+				received:    "a 1\nb 1\n",
+				lastBuilt:   "a 1\nb 1\n",
+				built:       "a 1\nk 1\n",
+				isBuiltLast: true,
+				text:        "a 1\nb 1\n",
+				table:       "a 1\nb 1\n",
+			},
+			wantText: "a 1\nb 1\n",
 		},
 		"outdated database": {
 			editedFile: editedFile{received: "a 1\n", built: "a 1\nk 1\n", text: "a 1\n", table: "a 1\n"},
