@@ -21,8 +21,8 @@ type fileVersions struct {
 	database *packed.Table // equals text for a texthash table
 	table    *packed.Table // the entries that the file would get if it had no unmerged lines
 
-	// lastDatabase is database at the agent's last merge, or nil if that is unknown.
-	lastDatabase *packed.Table
+	// previousDatabase is database at the agent's last merge, or else at the migration. It is nil if that is unknown.
+	previousDatabase *packed.Table
 
 	// merged is table after a three-way merge of the text. That merge leaves out conflicts, and edits that are too old to be trusted.
 	merged *packed.Table
@@ -42,7 +42,6 @@ func (e *Export) readVersions(ctx context.Context, t *plan.Table, entries *packe
 		text:            new(packed.Table),
 		database:        new(packed.Table),
 		table:           entries,
-		lastDatabase:    adoptedfile.Store(e.revert.Observed.AgentDataDir()).LastEffective(original),
 		hasDatabase:     dict.DatabaseSuffix(t.Name.Type) != "",
 		isDatabaseNewer: !isTextNewer(t.Name),
 		isAliasFile:     original.Type == dict.TypeAliases,
@@ -57,6 +56,7 @@ func (e *Export) readVersions(ctx context.Context, t *plan.Table, entries *packe
 	wasMigratedWithoutText := original.Database != ""
 	if wasMigratedWithoutText {
 		v.base = saved.Base
+		v.previousDatabase = saved.Base // Every merge has read the database.
 		return v, true
 	}
 
@@ -75,6 +75,7 @@ func (e *Export) readVersions(ctx context.Context, t *plan.Table, entries *packe
 
 	v.text = text
 	v.base = mergeInput.Base
+	v.previousDatabase = adoptedfile.Store(e.revert.Observed.AgentDataDir()).LastEffective(original)
 	v.merged = decision.Entries
 	v.suspectKeys = decision.Skipped
 	return v, true

@@ -43,6 +43,9 @@ func (e *Export) findUnmergedLines(ctx context.Context, t *plan.Table, entries *
 		return unmergedLines{}
 	}
 	lines := classifyLines(versions)
+	inserted, outdatedKeys := entriesOnlyInDatabase(versions)
+	maps.Copy(lines.active, inserted)
+	noteKeys(t, "only the indexed file has these entries, which may be outdated, so they stay only in its saved copy", outdatedKeys)
 	noteKeys(t, "these lines have never reached the raft table, and take effect on this relay only", sortedKeys(lines.active))
 	noteKeys(t, "these lines have never reached the raft table, and take effect only after postmap or postalias", sortedKeys(lines.textOnly))
 	noteKeys(t, "these lines differ from the raft table, which may never have received them, so they become comments", sortedKeys(lines.disabled))
@@ -68,7 +71,6 @@ func classifyLines(v fileVersions) unmergedLines {
 			lines.disabled[string(key)] = bytes.Clone(value) // Postfix reads the text itself, so only a comment has no effect.
 		}
 	}
-	maps.Copy(lines.active, entriesOnlyInDatabase(v))
 	return lines
 }
 
@@ -93,38 +95,34 @@ func (v fileVersions) mayTakeEffect(key, value []byte) bool {
 	return !isInTable || v.hasEntry(v.merged, key, value)
 }
 
-// entriesOnlyInDatabase returns the unmerged entries that "postmap -i" has written without a line in the text.
-func entriesOnlyInDatabase(v fileVersions) map[string][]byte {
-	if v.base == nil || !v.mayDatabaseBeAmended() {
-		return nil
+// entriesOnlyInDatabase returns the unmerged entries that have no line in the text. Those that "postmap -i" has written take effect. The
+// others are outdated: "postraft adopt" merges a text without postmap, and the database then still has the entries of an earlier text.
+func entriesOnlyInDatabase(v fileVersions) (inserted map[string][]byte, outdatedKeys []string) {
+	if !v.hasDatabase {
+		return nil, nil
 	}
-	entries := map[string][]byte{}
+	inserted = map[string][]byte{}
 	for key, value := range v.database.All() {
-		if v.hasEntry(v.lastDatabase, key, value) {
-			continue // The entry is no edit, but outdated: adopt can merge a text on which nobody has run postmap.
+		if !v.isUnmerged(key, value) || v.hasEntry(v.text, key, value) {
+			continue
 		}
-		if v.isUnmerged(key, value) && !v.hasEntry(v.text, key, value) && !v.hasTableChanged(key) {
-			entries[string(key)] = bytes.Clone(value)
+		if v.isInserted(key, value) {
+			inserted[string(key)] = bytes.Clone(value)
+		} else {
+			outdatedKeys = append(outdatedKeys, string(key))
 		}
 	}
-	return entries
+	return inserted, outdatedKeys
 }
 
-// mayDatabaseBeAmended reports whether the database can be the result of "postmap -i". One that is older than its text cannot. Nor can
-// one that has lost keys, such as a copy from a backup.
-func (v fileVersions) mayDatabaseBeAmended() bool {
-	if !v.hasDatabase || !v.isDatabaseNewer {
+// isInserted reports whether an entry that only the database has is newer than what the raft table has for its key.
+func (v fileVersions) isInserted(key, value []byte) bool {
+	if v.base == nil || !v.isDatabaseNewer || v.hasTableChanged(key) || v.hasEntry(v.previousDatabase, key, value) {
 		return false
 	}
-	if v.lastDatabase == nil {
-		return true
-	}
-	for key := range v.lastDatabase.All() {
-		if _, isKept := v.database.Get(key); !isKept {
-			return false
-		}
-	}
-	return true
+	// If the raft table has got its value after the previous database was read, the entry may be older than that value.
+	inTable, isInTable := v.table.Get(key)
+	return !isInTable || v.hasEntry(v.previousDatabase, key, inTable)
 }
 
 // isUnmerged reports whether the raft table lacks an entry of the file, and is not known to have received it earlier.

@@ -22,7 +22,7 @@ type editedFile struct {
 	received  string // the merge base; empty if the agent does not know it
 	previous  string // the text at the last merge, if that differs from received
 	built     string // what postmap has last read, if that differs from text
-	lastBuilt string // the database at the agent's last merge; empty if that is unknown
+	lastBuilt string // the database at the agent's last merge; empty if the agent does not know it
 	text      string
 	table     string // the raft table
 
@@ -168,6 +168,11 @@ func TestExport_UnmergedLines(t *testing.T) {
 			wantText:   "a 1\nk\t1\n",
 			wantValue:  "1",
 		},
+		"postmap -i of an existing key": {
+			editedFile: editedFile{received: "k 1\n", lastBuilt: "k 1\n", built: "k 2\n", isBuiltLast: true, text: "k 1\n", table: "k 1\n"},
+			wantText:   "k 2\n",
+			wantValue:  "2",
+		},
 		"postmap -i after adopt has merged the text": {
 			editedFile: editedFile{
 				received:    "k 2\n",
@@ -179,8 +184,9 @@ func TestExport_UnmergedLines(t *testing.T) {
 			},
 			wantText:  "k 2\nnew\t1\n",
 			wantValue: "2",
+			wantNote:  `only in its saved copy: "gone", "k"`,
 		},
-		"database from a backup": {
+		"postmap -i after postmap -d": {
 			editedFile: editedFile{
 				received:    "a 1\nb 1\n",
 				lastBuilt:   "a 1\nb 1\n",
@@ -189,7 +195,18 @@ func TestExport_UnmergedLines(t *testing.T) {
 				text:        "a 1\nb 1\n",
 				table:       "a 1\nb 1\n",
 			},
-			wantText: "a 1\nb 1\n",
+			wantText:  "a 1\nb 1\nk\t1\n",
+			wantValue: "1",
+		},
+		"database from between two merges": {
+			editedFile: editedFile{received: "k 3\n", lastBuilt: "k 1\n", built: "k 2\n", isBuiltLast: true, text: "k 3\n", table: "k 3\n"},
+			wantText:   "k 3\n",
+			wantValue:  "3",
+		},
+		"changed database without a previous version": {
+			editedFile: editedFile{received: "k 2\n", built: "k 1\n", isBuiltLast: true, text: "k 2\n", table: "k 2\n"},
+			wantText:   "k 2\n",
+			wantValue:  "2",
 		},
 		"outdated database": {
 			editedFile: editedFile{received: "a 1\n", built: "a 1\nk 1\n", text: "a 1\n", table: "a 1\n"},
