@@ -215,6 +215,7 @@ func (s *site) awaitAgents() {
 func (s *site) takeSteps(r *relay) {
 	for number := range stepsPerPhase {
 		for _, rt := range r.tables {
+			rt.forgetRemovedEntries() // Another relay may have changed the raft table.
 			if rt.script == nil {
 				rt.takeRandomStep()
 			} else if names := rt.script[s.phase]; number < len(names) {
@@ -235,6 +236,7 @@ func (s *site) observeStatus(r *relay) {
 		isEdited := rt.source() != nil && !maps.Equal(rt.source(), rt.lastMerged)
 		rt.isWoken = rt.isWoken || isEdited || maps.Equal(rt.source(), rt.database)
 		rt.forgetEndedConflicts()
+		rt.forgetRemovedEntries()
 		rt.checkReported(warnings)
 		rt.markSettled()
 		if _, isReported := warnings[rt.table]; !isReported && !rt.isHidden {
@@ -291,7 +293,9 @@ func (s *site) repair(r *relay) {
 
 // finishRun brings the model up to date after a run of adopt. Call it after the checks, which need the state from before the run.
 func (rt *relayTable) finishRun(command string) {
+	before := rt.inRaft
 	rt.refreshRaftTable(rt.relay)
+	rt.markReceived(before)
 	rt.markMerged()
 	rt.logStep(command)
 }

@@ -48,6 +48,8 @@ type relayTable struct {
 	lastMerged entries // the source at the migration, or at its last merge
 	wasMissing bool    // the source has been missing since its last merge
 
+	old oldEntries // for the revert; see received_test.go
+
 	isWoken    bool            // the source has been edited, or the database has been rebuilt from it
 	conflicts  entries         // the lines of the source that a run has left out because of the raft table, by key; "" is a removed line
 	wasLeftOut map[string]bool // the keys of all earlier conflicts
@@ -149,6 +151,7 @@ func (rt *relayTable) markMigrated() {
 	for key := range rt.atMigration {
 		rt.isKnownKey[key] = true
 	}
+	rt.old = newOldEntries(rt.atMigration)
 	rt.lastMerged = rt.source()
 	rt.oldDifference = differingKeys(rt.lastMerged, rt.atMigration)
 	rt.refreshRaftTable(rt.relay)

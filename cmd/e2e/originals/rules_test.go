@@ -223,9 +223,11 @@ func (rt *relayTable) checkTextBuildsTable() {
 	if hasText {
 		rt.touch(rt.path) // Postfix waits for a texthash file that has just been written.
 	}
-	if found := rt.lookUp(rt.keys); !rt.equalsRaftExceptEdits(found) {
+	found := rt.lookUp(rt.keys)
+	if !rt.equalsRaftExceptEdits(found) {
 		rt.failf("after the revert, Postfix finds other entries than the raft table has: %v", found)
 	}
+	rt.checkAwaitsPostmap(found)
 	switch {
 	case rt.isDatabaseOnly && rt.text == nil && rt.database != nil && hasText:
 		rt.failf("the revert has given a bare database a text")
@@ -244,17 +246,20 @@ func (rt *relayTable) checkTextBuildsTable() {
 // equalsRaftExceptEdits reports whether the entries after a revert differ from the raft table only where they have kept an edit of the files.
 func (rt *relayTable) equalsRaftExceptEdits(found entries) bool {
 	for _, key := range differingKeys(found, rt.inRaft) {
-		value := found[key]
-		isFromFiles := value != "" && (value == rt.text[key] || value == rt.database[key])
-		isKeptEdit := isFromFiles && value != rt.atMigration[key]
-
-		// The rules of a pattern table are merged as one text, so its deletions count too.
-		isKeptDeletion := rt.hasRules && value == "" && rt.text != nil && rt.text[key] == ""
-		if !isKeptEdit && !isKeptDeletion {
+		if !rt.isUnmergedEdit(key, found[key]) {
 			return false
 		}
 	}
 	return true
+}
+
+// checkAwaitsPostmap checks that a revert has given no effect to an unmerged line that the database did not have.
+func (rt *relayTable) checkAwaitsPostmap(found entries) {
+	for _, key := range differingKeys(found, rt.inRaft) {
+		if rt.builder != "" && found[key] != rt.database[key] {
+			rt.failf("after the revert, Postfix finds %q for %s, which neither the raft table nor the database had", found[key], key)
+		}
+	}
 }
 
 // addForgottenLine adds a line to a text without running postmap, so that no merge takes it. It returns the key, or "" if the table has no

@@ -82,6 +82,13 @@ func scripts() []script {
 			beforeRepair:    {"touch"},
 		}},
 
+		// The revert must not bring back what only an outdated database still has.
+		{kind: "passwords", steps: map[phase][]string{
+			beforeMigration: {"add a line", "add a line", "postmap"},
+			beforeMerge:     {"remove the last line", "change a line"},
+			beforeRevert:    {"postmap -i"},
+		}},
+
 		// The revert must write a text, and keep it private.
 		{kind: "hash", steps: map[phase][]string{
 			beforeRevert: {"rename the text"},
