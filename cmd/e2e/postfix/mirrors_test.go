@@ -161,7 +161,7 @@ func (r *relay) checkStandaloneSMTP() {
 
 // checkNoReloadNeeded changes pattern tables that running processes have read. Nothing reloads this Postfix.
 func (r *relay) checkNoReloadNeeded() {
-	r.wantRcpt("a@sender.test", "a@far.test", "454")
+	r.wantRcpt("a@sender.test", "a@far.test", "554")
 	out := r.agent.Must("", "put", "networks", "127.0.0.1", "OK", "--wait-all")
 	r.wantRcpt("a@sender.test", "a@far.test", "250")
 
