@@ -51,5 +51,5 @@ func (rt *relayTable) deployEntries(content entries) {
 	// The deployment is forced, because a history also has steps such as "put".
 	_, err := rt.relay.admin.Apply(rt.t.Context(), fstest.MapFS{name: {Data: []byte(text)}}, []string{name}, true)
 	kit.Must(rt.t, err)
-	rt.refreshRaftTable(rt.relay)
+	rt.recordWrites(byApply)
 }

@@ -129,6 +129,7 @@ func (s *site) addHistory(k kind, script map[phase][]string) {
 		script:     script,
 		random:     random,
 		isKnownKey: map[string]bool{},
+		lastWriter: map[entry]writer{},
 
 		mayBeDeployed: s.hasDeployments,
 	}
@@ -237,6 +238,7 @@ func (s *site) observeStatus(r *relay) {
 		rt.isWoken = rt.isWoken || isEdited || maps.Equal(rt.source(), rt.database)
 		rt.forgetEndedConflicts()
 		rt.forgetRemovedEntries()
+		rt.markRepeatedEdits()
 		rt.checkReported(warnings)
 		rt.markSettled()
 		if _, isReported := warnings[rt.table]; !isReported && !rt.isHidden {
@@ -294,7 +296,7 @@ func (s *site) repair(r *relay) {
 // finishRun brings the model up to date after a run of adopt. Call it after the checks, which need the state from before the run.
 func (rt *relayTable) finishRun(command string) {
 	before := rt.inRaft
-	rt.refreshRaftTable(rt.relay)
+	rt.recordWrites(writer(rt.relay.agent.Name))
 	rt.markReceived(before)
 	rt.markMerged()
 	rt.logStep(command)

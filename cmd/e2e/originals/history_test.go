@@ -32,6 +32,8 @@ type history struct {
 
 	// isKnownKey has each key that the raft table has ever had, or that a relay's Postfix had at its migration. Any other key is new.
 	isKnownKey map[string]bool
+
+	lastWriter map[entry]writer // of each entry that the raft table has got since the migration
 }
 
 // A relayTable is the table of a history on one relay.
@@ -48,7 +50,8 @@ type relayTable struct {
 	lastMerged entries // the source at the migration, or at its last merge
 	wasMissing bool    // the source has been missing since its last merge
 
-	old oldEntries // for the revert; see received_test.go
+	old           oldEntries       // for the revert; see received_test.go
+	repeatedEdits map[entry]writer // with the earlier writer of each; see repeated_test.go
 
 	isWoken    bool            // the source has been edited, or the database has been rebuilt from it
 	conflicts  entries         // the lines of the source that a run has left out because of the raft table, by key; "" is a removed line
@@ -143,6 +146,7 @@ func (rt *relayTable) markMigrated() {
 	rt.isMigrated = true
 	rt.conflicts = entries{}
 	rt.wasLeftOut = map[string]bool{}
+	rt.repeatedEdits = map[entry]writer{}
 	rt.isDatabaseOnly = rt.text == nil
 	rt.atMigration = rt.text
 	if rt.builder != "" {

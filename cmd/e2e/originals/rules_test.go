@@ -72,7 +72,7 @@ func (rt *relayTable) mustMerge(key string) bool {
 	if isNewKey {
 		return true
 	}
-	if rt.mayLookReplaced() || slices.Contains(rt.oldDifference, key) {
+	if rt.mayLookReplaced() || slices.Contains(rt.oldDifference, key) || rt.isRepeatedEdit(key) {
 		return false
 	}
 	wasInFile := rt.lastMerged[key] != ""
@@ -97,7 +97,7 @@ func (rt *relayTable) checkConflictsPrinted(after entries, output string) {
 	}
 	for _, key := range differingKeys(rt.lastMerged, rt.source()) {
 		mayBePutBack := rt.wasLeftOut[key] || slices.Contains(rt.oldDifference, key) // The line may have its imported value again.
-		if after[key] != rt.source()[key] && !mayBePutBack {
+		if after[key] != rt.source()[key] && !mayBePutBack && !rt.isLateCopy(key) {
 			rt.conflicts[key] = rt.source()[key]
 		}
 		rt.wasLeftOut[key] = rt.wasLeftOut[key] || after[key] != rt.source()[key]

@@ -220,7 +220,7 @@ func putOtherValue(rt *relayTable) {
 
 func (rt *relayTable) putEntry(key, value string) {
 	kit.Must(rt.t, rt.relay.admin.Put(rt.t.Context(), rt.table, []byte(key), []byte(value), false))
-	rt.refreshRaftTable(rt.relay)
+	rt.recordWrites(byCommand)
 }
 
 func deleteEntry(rt *relayTable) {
@@ -234,5 +234,5 @@ func deleteLastLinesEntry(rt *relayTable) {
 func (rt *relayTable) deleteKey(key string) {
 	_, err := rt.relay.admin.Delete(rt.t.Context(), rt.table, []byte(key), false)
 	kit.Must(rt.t, err)
-	rt.refreshRaftTable(rt.relay)
+	rt.recordWrites(byCommand)
 }
