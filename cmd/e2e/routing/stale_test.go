@@ -171,7 +171,9 @@ transport_maps = proxy:raft:routes
 		t.Errorf("the warnings are %q", status.Warnings)
 	}
 	// The table lists domains too, and a new domain is the only exception.
-	isForRecipients := func(note string) bool { return strings.Contains(note, " is stale") && !strings.Contains(note, "a new domain") }
+	isForRecipients := func(note string) bool {
+		return strings.Contains(note, " is stale") && !strings.Contains(note, "a new domain")
+	}
 	if slices.ContainsFunc(status.Notes, isForRecipients) {
 		t.Errorf("the notes are %q", status.Notes)
 	}
