@@ -3,6 +3,7 @@ package routing
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"html"
 	"io"
 	"net"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
+	"postraft/dict/base/testkit"
 )
 
 // This file fills in the forms of the console, and reads what its pages say about mail.
@@ -24,6 +26,9 @@ const (
 
 	// traceTime is how long the console traces a change before it asks whether an incomplete preview will do.
 	traceTime = 20 * time.Second
+
+	// confirmationTraceTime is how long it traces a saved change for the confirmation.
+	confirmationTraceTime = 5 * time.Second
 )
 
 var (
@@ -88,13 +93,26 @@ func (c console) trySubmit(path, query string) (done submission, isSaved bool) {
 		return submission{preview: page}, false
 	}
 
-	done.confirmation, _, _ = strings.Cut(c.get(location), "<h1>")
+	done.confirmation = c.confirmation(location)
 	button := undoButton.FindStringSubmatch(done.confirmation)
 	if button == nil {
 		t.Fatalf("%s %s cannot be undone: %s", path, query, done.confirmation)
 	}
 	done.undoPath = html.UnescapeString(button[1])
 	return done, true
+}
+
+// confirmation returns the confirmation at the top of a page. It loads the page again if a busy machine has run out of time for its traces.
+func (c console) confirmation(path string) (confirmation string) {
+	testkit.Within(c.lab.t, testkit.LongPatience, "the confirmation is complete", func() error {
+		start := time.Now()
+		confirmation, _, _ = strings.Cut(c.get(path), "<h1>")
+		if strings.Contains(confirmation, "Not all addresses") && time.Since(start) >= confirmationTraceTime {
+			return errors.New(confirmation)
+		}
+		return nil
+	})
+	return confirmation
 }
 
 func (c console) get(path string) string {
