@@ -147,6 +147,7 @@ func TestPanel_ChangesBeforeOutage(t *testing.T) {
 			s.synchronize()
 			s.agents[1].Kill()
 			awaitNoLeader(s.relay.agent)
+			awaitStaleTables(s.relay.agent) // Until then, the relay takes the loss of its leader for an ordinary election.
 			wantUnchanged(s.changeAndStopServer(changes), deferred)
 		})
 	}
