@@ -1,7 +1,5 @@
 package api
 
-import "strings"
-
 // An AdoptedFile is the file from which "postraft adopt" has filled a table on this relay.
 type AdoptedFile struct {
 	Table  string `json:"table"`
@@ -27,26 +25,4 @@ type AdoptedFile struct {
 	// IsEmptied says that the operator knows that the file has lost all its entries. The agent stops reporting
 	// that, and ignores the digests of the request.
 	IsEmptied bool `json:"emptied,omitempty"`
-}
-
-// A FileEdit describes an edit of an original file, such as /etc/postfix/virtual, that its raft table lacks. It has what is needed to give
-// one remedy for several files, and no keys or values. Nodes exchange it, so its JSON names must not change.
-type FileEdit struct {
-	Path    string `json:"path"`
-	Changes string `json:"changes"` // such as "1 added, 0 changed, 0 deleted"
-	Command string `json:"command"` // merges the edits of all files on the relay
-
-	// The remedy consists of these steps, in this order.
-	FirstStep    string `json:"first_step,omitempty"` // may be empty
-	NeedsCommand bool   `json:"needs_command,omitempty"`
-
-	// Deprecated: NeedsDeployment is never set, because "postraft apply" keeps a merged edit.
-	NeedsDeployment bool `json:"needs_deployment,omitempty"`
-}
-
-// DeploymentAdvice returns the advice to copy the edits of some files into the directory that "postraft apply" deploys.
-//
-// Deprecated: The agent merges such edits, and "postraft apply" keeps them.
-func DeploymentAdvice(paths ...string) string {
-	return "copy the edited lines of " + strings.Join(paths, " and ") + " into the directory that postraft apply deploys, and deploy it"
 }

@@ -1,10 +1,10 @@
 package api
 
-import (
-	"time"
+// This file has the reply to an import. Its Reading passes on what the parser has said about the file, as do the replies to a diff and an
+// apply.
 
+import (
 	"postraft/dict/tablefile"
-	"postraft/fsm"
 	"postraft/ops/tables"
 )
 
@@ -31,63 +31,4 @@ type ImportReply struct {
 	tables.ImportResult
 	Reading
 	Review
-}
-
-// An ApplyReply is the result of applying a directory of tables.
-type ApplyReply struct {
-	Changed bool `json:"changed"` // false if the tables already had all edits of their files
-	DryRun  bool `json:"dry_run"`
-	tables.Applied
-
-	// WithoutFile lists the other tables that the caller may read. They are left alone.
-	WithoutFile []string `json:"without_file"`
-
-	Reading // each line starts with the name of its file
-	Review
-}
-
-// A DiffReply is the answer to a diff of source text, of CSV, or of an entry stream with annotations.
-type DiffReply struct {
-	Changes []EntryChange `json:"changes"`
-	Reading
-}
-
-// An EntryChange is the difference in one key, as JSON. Null means that there is no entry. Text that
-// is not UTF-8 is also given in base64.
-type EntryChange struct {
-	Key       string  `json:"key"`
-	Old       *string `json:"old"`
-	New       *string `json:"new"`
-	KeyBase64 string  `json:"key_base64,omitempty"`
-	OldBase64 string  `json:"old_base64,omitempty"`
-	NewBase64 string  `json:"new_base64,omitempty"`
-
-	OldNote    string    `json:"old_note,omitempty"`
-	NewNote    string    `json:"new_note,omitempty"`
-	OldExpires time.Time `json:"old_expires,omitzero"` // only if the value is temporary
-	NewExpires time.Time `json:"new_expires,omitzero"`
-}
-
-// NewEntryChange copies a change.
-func NewEntryChange(change fsm.Change) EntryChange {
-	return EntryChange{
-		Key:       string(change.Key),
-		Old:       stringOrNil(change.Old),
-		New:       stringOrNil(change.New),
-		KeyBase64: fsm.Base64IfBinary(change.Key),
-		OldBase64: fsm.Base64IfBinary(change.Old),
-		NewBase64: fsm.Base64IfBinary(change.New),
-
-		OldNote:    change.OldItem().Current().Note,
-		NewNote:    change.NewItem().Current().Note,
-		OldExpires: change.OldItem().Expires,
-		NewExpires: change.NewItem().Expires,
-	}
-}
-
-func stringOrNil(value []byte) *string {
-	if value == nil {
-		return nil
-	}
-	return new(string(value))
 }

@@ -127,13 +127,3 @@ func (c *Client) RecordAdoptedFiles(ctx context.Context, files []api.AdoptedFile
 	req := request{method: http.MethodPost, path: apiPath("adopted"), document: files}
 	return call[map[string]string](ctx, c, req)
 }
-
-// Configuration says where the agent's settings are.
-func (c *Client) Configuration(ctx context.Context) (api.AgentConfiguration, error) {
-	return call[api.AgentConfiguration](ctx, c, request{path: apiPath("configuration")})
-}
-
-// Reload makes the agent read its settings again. After an error, the previous settings remain in effect.
-func (c *Client) Reload(ctx context.Context) error {
-	return c.exec(ctx, request{method: http.MethodPost, path: apiPath("reload")})
-}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
-	"strings"
 	"sync"
 	"time"
 
@@ -95,27 +94,6 @@ var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(funcs).ParseFS(assets, "assets/*.html"))
 })
 
-// maxNarrowAddress is the length in bytes of the longest address that certainly fits into a column, or onto a phone.
-const maxNarrowAddress = 28
-
-// unbroken escapes a text, and keeps a browser from breaking its addresses in mid-word. An address with a hyphen moves to the next line as a
-// whole. One that does not fit into a line of its own breaks before its at sign.
-func unbroken(text string) template.HTML {
-	words := strings.Split(text, " ")
-	for i, word := range words {
-		words[i] = template.HTMLEscapeString(word)
-		isLong := len(word) > maxNarrowAddress
-		if !strings.Contains(word, "@") || !isLong && !strings.Contains(word, "-") {
-			continue
-		}
-		if isLong {
-			words[i] = strings.Replace(words[i], "@", "<wbr>@", 1)
-		}
-		words[i] = `<span class="address">` + words[i] + "</span>"
-	}
-	return template.HTML(strings.Join(words, " "))
-}
-
 func (c *console) respond(r *request, resp response, err error) {
 	switch {
 	case resp.page != nil:
@@ -194,32 +172,4 @@ func (c *console) newView(r *request, p page) view {
 		_, v.Stale = r.Session.Staleness()
 	}
 	return v
-}
-
-// Templates and handlers write links as absolute paths, such as "/tables". The functions below make them relative before they
-// are sent. The console then works below any path of a reverse proxy, without having to know that path.
-
-// pathToRoot returns the relative URL of the console's start page, as seen from the page at current.
-func pathToRoot(current *url.URL) string {
-	depth := strings.Count(current.EscapedPath(), "/") - 1
-	if depth <= 0 {
-		return "./"
-	}
-	return strings.Repeat("../", depth)
-}
-
-// withRelativeLinks rewrites the links and form actions of the page at current. It cannot alter data, because
-// html/template escapes every quotation mark in that.
-func withRelativeLinks(page []byte, current *url.URL) []byte {
-	root := pathToRoot(current)
-	for _, attribute := range []string{` href="`, ` action="`} {
-		page = bytes.ReplaceAll(page, []byte(attribute+"/"), []byte(attribute+root))
-	}
-	return page
-}
-
-// redirect sends the browser to an absolute path of the console. http.Redirect would not keep the location relative.
-func redirect(w http.ResponseWriter, r *http.Request, path string) {
-	w.Header().Set("Location", pathToRoot(r.URL)+strings.TrimPrefix(path, "/"))
-	w.WriteHeader(http.StatusSeeOther)
 }

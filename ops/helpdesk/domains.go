@@ -12,15 +12,12 @@ import (
 	"postraft/dict/mailaddr"
 	"postraft/dict/stale"
 	"postraft/fsm"
-	"postraft/ops/api"
 	"postraft/ops/check/review"
 	"postraft/ops/helpdesk/domains"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/relays/site"
 	"postraft/ops/route"
-	"postraft/ops/service"
 	"postraft/ops/service/auth"
-	"postraft/ops/tables"
 )
 
 // classTimeout limits the lookups that tell the address classes of domains.
@@ -164,43 +161,4 @@ func (d *Desk) guessDomainTables(found *domains.Site, roles *site.Roles) {
 		}
 	}
 	found.Tables[string(domains.Alias)] = found.Tables[domains.AliasMaps]
-}
-
-// A DomainRemoval is what removing a domain takes: Batch with its edits, and then EndDelegations if it has delegates. That order keeps
-// the tokens if the edits fail.
-type DomainRemoval struct {
-	Edits       []tables.Edit
-	Delegates   []service.Delegate
-	Staying     []domains.Share // in the tables that the caller cannot change
-	StaysHosted bool            // see domains.Site.StaysHosted
-}
-
-// PlanDomainRemoval returns the removal of a domain in each of its spellings.
-func (d *Desk) PlanDomainRemoval(ctx context.Context, name string) (DomainRemoval, error) {
-	var removal DomainRemoval
-	spellings := domains.Spellings(name)
-	err := d.WithDomains(ctx, func(site domains.Site) error {
-		for _, spelling := range spellings {
-			readOnly := slices.DeleteFunc(site.Shares(spelling), func(share domains.Share) bool { return share.Writable })
-			removal.Staying = append(removal.Staying, readOnly...)
-			removal.StaysHosted = removal.StaysHosted || site.StaysHosted(spelling)
-		}
-		var err error
-		removal.Edits, err = site.Removal(name)
-		return err
-	})
-	if err != nil {
-		return DomainRemoval{}, err
-	}
-	// A delegate who can only empty the domain has no say about its other delegates.
-	if !removal.StaysHosted || !d.rights.HasDomains() {
-		removal.Delegates, err = d.Delegates(spellings)
-		if err != nil {
-			return DomainRemoval{}, err
-		}
-	}
-	if len(removal.Edits) == 0 && !slices.ContainsFunc(removal.Delegates, func(delegate service.Delegate) bool { return delegate.CanEnd }) {
-		return DomainRemoval{}, api.Errorf(api.NotFound, "no table that you may change has entries for %s", name)
-	}
-	return removal, nil
 }

@@ -4,18 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/host/hostmemory"
 	"postraft/ops/relays/mta"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
@@ -233,31 +229,4 @@ func (p *plainFiles) assumingAccounts(tracer route.Tracer) route.Tracer {
 		return route.Answer{Found: true, Value: query.Key}, nil
 	}
 	return tracer
-}
-
-// readWithinLimit is os.ReadFile, but it refuses a file that would exhaust the memory, such as an endless device.
-func readWithinLimit(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	info, err := file.Stat()
-	if err != nil {
-		return nil, err
-	}
-
-	// Reading a stream takes twice its size, so it gets half of the limit.
-	limit := hostmemory.InputLimit()
-	if !info.Mode().IsRegular() {
-		limit /= 2
-	}
-	var text []byte
-	if info.Size() <= limit {
-		text, err = io.ReadAll(io.LimitReader(file, limit+1))
-	}
-	if max(info.Size(), int64(len(text))) > limit {
-		return nil, fmt.Errorf("%w: %s is larger than the limit of %s for this host", budget.ErrExhausted, path, budget.FormatSize(limit))
-	}
-	return text, err
 }

@@ -12,8 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/net/idna"
-
 	"postraft/dict"
 	"postraft/dict/mailaddr"
 	"postraft/ops/api"
@@ -239,38 +237,4 @@ func (s Site) keysOf(table string, domains ...string) iter.Seq[[]byte] {
 			}
 		}
 	}
-}
-
-// Spellings returns the folded keys under which Postfix looks up a domain, starting with the given one. Postfix does not convert
-// between the Unicode form of a name and its xn-- form, so each needs its own entries.
-func Spellings(domain string) []string {
-	folded := fold(domain)
-	profile := idna.New(idna.MapForLookup(), idna.StrictDomainName(false))
-	if !dict.IsASCII([]byte(domain)) {
-		ascii, err := profile.ToASCII(domain)
-		if err != nil || ascii == folded {
-			return []string{folded}
-		}
-		return []string{folded, ascii}
-	}
-	unicode, err := profile.ToUnicode(domain)
-	// Folding turns ß into ss, which gives the name of somebody else's domain.
-	if err != nil || unicode == folded || fold(unicode) != unicode {
-		return []string{folded}
-	}
-	return []string{folded, unicode}
-}
-
-// KeySpellings is Spellings for a key of the form user@DOMAIN, @DOMAIN or DOMAIN.
-func KeySpellings(key string) []string {
-	domainStart := len(key) - len(mailaddr.KeyDomain(key))
-	var keys []string
-	for _, domain := range Spellings(key[domainStart:]) {
-		keys = append(keys, fold(key[:domainStart])+domain)
-	}
-	return keys
-}
-
-func fold(text string) string {
-	return string(dict.Fold([]byte(text)))
 }

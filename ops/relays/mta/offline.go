@@ -1,10 +1,7 @@
 package mta
 
-// This file reads a configuration without an agent.
-//
-// A directory with a main.cf either belongs to a Postfix instance of this host, or is a checkout: a copy of another host's files, as in
-// a git repository. On a host a missing database or account is a fault, whereas in a checkout it means nothing. In doubt, a directory is
-// therefore a checkout.
+// This file reads a Postfix configuration without an agent. The directory may belong to this host, or be a checkout: a copy of another
+// host's files, as in a git repository.
 
 import (
 	"cmp"
@@ -13,10 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
-	"postraft/dict"
-	"postraft/ops/host/fsutil"
 	"postraft/ops/postfix"
 	"postraft/ops/route/conf"
 )
@@ -95,45 +89,4 @@ func chooseRelease(ctx context.Context) (release postfix.Release, tableTypes []s
 	}
 	release = postfix.BuiltinRelease()
 	return release, nil, fmt.Sprintf("The defaults are those of Postfix %s with hash and btree tables, because %s.", release.Version(), reason)
-}
-
-// allTableTypes has the types that some build of Postfix supports. The relay of a checkout may have any of them.
-var allTableTypes = strings.Fields(`btree cdb cidr dbm debug environ fail hash inline internal ldap lmdb memcache mongodb mysql netinfo nis
-	nisplus pcre pgsql pipemap proxy randmap regexp sdbm socketmap sqlite static tcp texthash unionmap unix`)
-
-// isOfThisHost reports whether the installed Postfix runs with a configuration.
-func isOfThisHost(snapshot *postfix.Snapshot, config *conf.Config) bool {
-	if isRegistered(config.Dir(), snapshot.Release.DefaultDir()) {
-		return true
-	}
-
-	// An instance that is only started with "postfix -c" shows by its queue, or by the databases in its directory.
-	hasOwnDatabase := false
-	for _, database := range Databases(config) {
-		beside := filepath.Join(config.Dir(), filepath.Base(database.Source))
-		if exists(beside) && !fsutil.IsSameFile(beside, database.Source) {
-			return false // The directory has a copy of a file that main.cf expects elsewhere.
-		}
-		if exists(beside) && exists(database.Compiled) && snapshot.Contain(database.Source) {
-			hasOwnDatabase = true
-		}
-	}
-	queue := config.Value("queue_directory")
-	hasOwnQueue := exists(queue) && !fsutil.IsSameFile(queue, snapshot.Release.Defaults["queue_directory"])
-	return hasOwnDatabase || hasOwnQueue && !snapshot.Contain(postfix.StandardDir)
-}
-
-// isRegistered reports whether a directory is that of the default instance, or one that the default instance lists.
-func isRegistered(dir, defaultDir string) bool {
-	dirs := []string{defaultDir}
-	settings, _ := ReadSettings(defaultDir) // A host need not have a default instance.
-	for _, parameter := range []string{"multi_instance_directories", "alternate_config_directories"} {
-		dirs = append(dirs, dict.Words(settings.Find(parameter, "").Value)...)
-	}
-	return slices.ContainsFunc(dirs, func(registered string) bool { return fsutil.IsSameFile(registered, dir) })
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }
