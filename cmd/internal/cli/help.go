@@ -39,13 +39,6 @@ Exit codes:
   77  permission denied
   78  configuration error`
 
-// postfixTopicStart opens the page "postraft help postfix", which belongs to no command.
-const postfixTopicStart = `Postfix reaches the agent through postraft_proxymap, which replaces its proxymap
-service. "postraft adopt --apply" sets that up, and migrates your tables. To do
-it by hand:
-
-`
-
 // printHelp replaces cobra's help, which does not wrap lines and prints "[=true|false]" after every switch.
 func printHelp(cmd *cobra.Command, _ []string) {
 	out := cmd.OutOrStdout()

@@ -1,11 +1,10 @@
 package app
 
-// This file defines the flags and the checks of arguments that several commands have.
+// This file defines the flags that several commands have.
 
 import (
 	"github.com/spf13/cobra"
 
-	"postraft/cmd/internal/cli/cmderr"
 	"postraft/dict/tablefile"
 )
 
@@ -71,26 +70,4 @@ func AddFormatFlag(cmd *cobra.Command, format *tablefile.Options, name, usage st
 type FlagGroup struct {
 	Title string
 	Names []string // of the flags, in the order in which they are shown
-}
-
-// MaxCheckArgs limits the keys or tables that one comparison takes on the command line.
-const MaxCheckArgs = 10_000
-
-// ExactArgs requires n arguments.
-func ExactArgs(n int) cobra.PositionalArgs {
-	return RangeArgs(n, n)
-}
-
-// RangeArgs requires between minimum and maximum arguments. Unlike cobra's own check, its error
-// shows the usage of the command.
-func RangeArgs(minimum, maximum int) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		if len(args) > 0 && cmd.HasSubCommands() {
-			return cmderr.UnknownCommand(cmd, args[0])
-		}
-		if len(args) < minimum || len(args) > maximum {
-			return cmderr.WrongArgumentCount(cmd, args)
-		}
-		return nil
-	}
 }

@@ -1,12 +1,9 @@
 package keyringcmd
 
 import (
-	"context"
-
 	"github.com/spf13/cobra"
 
 	"postraft/cmd/internal/cli/app"
-	"postraft/ops/keyring"
 )
 
 func newRotateCommand(a *app.App) *cobra.Command {
@@ -23,37 +20,4 @@ the cluster keeps working; repeat the command, on any host, to finish the rotati
 		Args:    app.ExactArgs(1),
 		RunE:    a.RunE(c.rotate),
 	}
-}
-
-func (c *keyringCommand) rotate(ctx context.Context, args []string) error {
-	fingerprint := args[0]
-	agent := c.Client()
-	self, err := agent.Status(ctx)
-	if err != nil {
-		return err
-	}
-	members, err := keyring.Rotate(ctx, agent, self.ID, fingerprint)
-	if err != nil {
-		return err
-	}
-
-	// This command usually runs as root, and so can write a file that the agent cannot.
-	for _, member := range members {
-		if member.ID != self.ID {
-			continue
-		}
-		if err := keyring.KeepOnly(member.File, fingerprint); err != nil {
-			c.Warnf("the rotation is complete, but the old keys remain in the secret file: %v", err)
-		}
-	}
-
-	members, err = agent.Keyring(ctx, keyring.Reload, "")
-	if err != nil {
-		return err
-	}
-	if c.JSON {
-		return c.PrintJSON(members)
-	}
-	c.printText(members, failedMembers(members), keyDisagreements(members))
-	return nil
 }

@@ -1,17 +1,11 @@
 package screen
 
 // This file prints the sentences that only a person gets, such as the confirmation of a change. They go to standard error.
-//
-// Causes and hints are written as clauses in lower case, so that a log can join them in one line. AsHint turns such a clause into a
-// sentence for a terminal. By convention, a command follows a colon, as in "see: postraft status", and must stay fit to be pasted.
 
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 )
 
 // ShowsConfirmations reports whether Tell prints anything. If not, the caller need not look up the details for a confirmation.
@@ -60,37 +54,4 @@ func wrapHint(hint string, width int) string {
 		}
 	}
 	return wrapMessage("", hint, width)
-}
-
-// AsHint punctuates advice, which may be empty. The name of a program keeps its case.
-func AsHint(advice string) string {
-	if advice == "" {
-		return ""
-	}
-	firstWord, _, _ := strings.Cut(advice, " ")
-	if slices.Contains(strings.Split(programs, "|"), firstWord) {
-		return WithPeriod(advice)
-	}
-	if strings.Contains(advice, ": ") {
-		return Capitalize(advice) // What follows the colon is meant to be copied.
-	}
-	return WithPeriod(Capitalize(advice))
-}
-
-// Capitalize turns the first letter of a clause into a capital.
-func Capitalize(clause string) string {
-	if clause == "" {
-		return ""
-	}
-	first, size := utf8.DecodeRuneInString(clause)
-	return string(unicode.ToUpper(first)) + clause[size:]
-}
-
-// WithPeriod ends a sentence, unless it ends with a command, of which the period would seem to be a part.
-func WithPeriod(sentence string) string {
-	lastClause := sentence[strings.LastIndex(sentence, ";")+1:]
-	if strings.Contains(lastClause, ": postraft ") || strings.HasSuffix(sentence, ".") || strings.HasSuffix(sentence, "?") {
-		return sentence
-	}
-	return sentence + "."
 }

@@ -11,10 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rivo/uniseg"
 	"golang.org/x/term"
-
-	"postraft/dict"
 )
 
 const (
@@ -181,17 +178,4 @@ func splitToFit(text string, width int, separators []string) []string {
 		pieces = append(pieces, splitToFit(piece, width, separators[1:])...)
 	}
 	return pieces
-}
-
-// Columns returns the width of a text, without the spaces at its end.
-func Columns(text string) int {
-	return displayWidth(strings.TrimRight(text, " "))
-}
-
-// displayWidth returns the number of columns that a text takes on a terminal: two for "山", and none for a combining accent.
-func displayWidth(text string) int {
-	if dict.IsASCII([]byte(text)) {
-		return len(text) // uniseg would be too slow for a list of a million entries.
-	}
-	return uniseg.StringWidth(text)
 }

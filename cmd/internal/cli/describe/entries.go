@@ -1,13 +1,12 @@
-// Package describe has the texts that several groups of commands print, so that an entry, a table or a member reads the same in all of
-// them. It only formats what it is given, and never contacts an agent. A text that one group uses belongs in that group's package.
 package describe
+
+// This file formats entries for the commands that print them: a value, its note and expiry, and who has changed it.
 
 import (
 	"bufio"
 	"fmt"
 	"time"
 
-	"postraft/cluster"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict"
 )
@@ -51,14 +50,6 @@ func Author(node, token string) string {
 		return fmt.Sprintf("%s (%s)", node, token)
 	}
 	return screen.TextOrDash(node)
-}
-
-// LeaderCell returns the text of the column LEADER.
-func LeaderCell(member cluster.Member) string {
-	if member.Leader {
-		return "leader"
-	}
-	return ""
 }
 
 // ValueOr formats a value for the end of a line. It returns absent if the value is nil.
