@@ -91,8 +91,7 @@ func (l *leader) serverFaults() map[string]string {
 
 // unheardByGossip returns the healthy servers whose gossip at least half of the healthy servers do not hear.
 func (l *leader) unheardByGossip() map[string]bool {
-	// A steady server has been healthy long enough for gossip to have found it.
-	steady := slices.DeleteFunc(l.raft.serverIDs(), func(id string) bool { return !l.healthOf(id).isHealthyFor(2 * gossipSettles) })
+	steady := slices.DeleteFunc(l.raft.serverIDs(), func(id string) bool { return !l.healthOf(id).isSteady() })
 	complaints := map[string]int{}
 	for _, id := range steady {
 		for _, other := range l.healthOf(id).status.Unheard {

@@ -27,6 +27,9 @@ func (s serverHealth) isHealthyFor(d time.Duration) bool {
 	return !s.healthySince.IsZero() && time.Since(s.healthySince) >= d
 }
 
+// isSteady reports whether the server has been healthy long enough for gossip to have found it.
+func (s serverHealth) isSteady() bool { return s.isHealthyFor(2 * gossipSettles) }
+
 // maxLag is how many committed entries a healthy server may lack.
 const maxLag = 256
 

@@ -12,15 +12,21 @@ import (
 	"strings"
 )
 
+// A release describes the program that a server runs.
+type release struct {
+	version string
+	level   int // the highest command level that it supports
+}
+
 // checkSupport returns ErrRefused if some server does not support commands of a level.
 //
 // A server whose release is unknown is ignored. If it does not support the command, it stops with a clear error when it comes back.
 func (l *leader) checkSupport(level int) error {
 	var outdated []string
 	for _, id := range l.raft.serverIDs() {
-		version, supported, isKnown := l.releaseOf(id)
-		if isKnown && supported < level {
-			outdated = append(outdated, fmt.Sprintf("%s runs version %s", nameOf(id), cmp.Or(version, "unknown")))
+		running, isKnown := l.releaseOf(id)
+		if isKnown && running.level < level {
+			outdated = append(outdated, fmt.Sprintf("%s runs version %s", nameOf(id), cmp.Or(running.version, "unknown")))
 		}
 	}
 	if len(outdated) > 0 {
@@ -31,11 +37,11 @@ func (l *leader) checkSupport(level int) error {
 
 // releaseOf returns the release in a server's latest status. For a server that has never answered this leader, such as the leader whose
 // failure caused the election, it relies on gossip. The release is unknown if gossip considers that server to be down.
-func (l *leader) releaseOf(id string) (version string, highestLevel int, isKnown bool) {
+func (l *leader) releaseOf(id string) (running release, isKnown bool) {
 	health := l.healthOf(id)
 	if health.answered {
-		return health.status.Version, health.status.Level, true
+		return release{version: health.status.Version, level: health.status.Level}, true
 	}
 	member, isAlive := l.peers.members.Member(id)
-	return member.Version, member.Level, isAlive
+	return release{version: member.Version, level: member.Level}, isAlive
 }

@@ -117,6 +117,14 @@ func (r *Recovery) explainMissingState(name string) error {
 	return fmt.Errorf("%s: %w", r.dir, ErrNoState)
 }
 
+func (r *Recovery) config() *raft.Config {
+	c := raft.DefaultConfig()
+	c.LocalID = raft.ServerID(r.ID)
+	c.Logger = hclog.NewNullLogger()
+	c.NoLegacyTelemetry = true
+	return c
+}
+
 // Run makes the node the only voter of a new cluster. The cluster keeps every entry that the node has, committed or not.
 // Run returns its tables.
 //
@@ -145,11 +153,9 @@ func (r *Recovery) replaceConfiguration(stores *store.Stores) ([]fsm.TableInfo, 
 	); err != nil {
 		return nil, err
 	}
-	config := raft.DefaultConfig()
-	config.LocalID, config.Logger, config.NoLegacyTelemetry = raft.ServerID(r.ID), hclog.NewNullLogger(), true
 	machine := fsm.New(fsm.Options{})
 	_, transport := raft.NewInmemTransport("")
-	err := raft.RecoverCluster(config, machine, stores.Log, stores.Stable, stores.Snapshots, transport,
+	err := raft.RecoverCluster(r.config(), machine, stores.Log, stores.Stable, stores.Snapshots, transport,
 		raft.Configuration{Servers: []raft.Server{r.self}})
 	if err = errors.Join(err, machine.Err()); err != nil {
 		return nil, fmt.Errorf("recover %s: %w", r.dir, err)

@@ -42,6 +42,11 @@ const (
 	repairRetryPause = time.Second
 )
 
+var (
+	errNoOtherNode    = errors.New("this node knows no other node that has the tables")
+	errNoRepairLeader = errors.New("the other nodes are unreachable, have no quorum without this one, or do not list its ID")
+)
+
 // A repairClient is the damaged node's side of the protocol. It has the node's two ports, but neither Raft nor tables.
 type repairClient struct {
 	serverID string // from the damaged directory
@@ -56,7 +61,7 @@ func (n *Node) requestRepair(serverID string) error {
 	known, _ := gossip.ReadKnown(knownFile) // If this file is damaged too, the join addresses remain.
 	addresses := slices.AppendSeq(slices.Clone(n.cfg.Join), maps.Values(known))
 	if len(addresses) == 0 {
-		return errors.New("this node knows no other node that has the tables")
+		return errNoOtherNode
 	}
 
 	identity, err := trust.New(n.cfg.trustConfig(serverID))
@@ -118,7 +123,7 @@ func (c *repairClient) run(ctx context.Context, gossipAddresses []string) error 
 func (c *repairClient) askLeader(ctx context.Context) error {
 	leader, found := c.findLeader(ctx)
 	if !found {
-		return errors.New("the other nodes are unreachable, have no quorum without this one, or do not list its ID")
+		return errNoRepairLeader
 	}
 	if _, err := c.port.Ask(ctx, leader.Address+"#"+leader.ID, askRepair, []byte(c.token)); err != nil {
 		return fmt.Errorf("request to the leader %s: %w", nameOf(leader.ID), err)

@@ -215,32 +215,6 @@ func (n *Node) peerStatus(from string) peerStatus {
 // ErrRefused says that the cluster rejects a request. The error text gives the reason.
 var ErrRefused = peer.ErrRefused
 
-// A refusedError is an ErrRefused for a request of an operator. It keeps its cause and its hint apart, so that a command can show them
-// as two sentences.
-type refusedError struct {
-	cause string // such as "node mx2 is running"
-	hint  string // may be empty
-}
-
-// Error implements error.
-func (e refusedError) Error() string {
-	text := ErrRefused.Error() + ": " + e.cause
-	if e.hint == "" {
-		return text
-	}
-	return text + "; " + e.hint
-}
-
-// Unwrap returns ErrRefused.
-func (e refusedError) Unwrap() error {
-	return ErrRefused
-}
-
-// Summary returns the cause and the hint.
-func (e refusedError) Summary() (cause, hint string) {
-	return e.cause, e.hint
-}
-
 // nodeIsGone reports whether an error shows that a node's process has ended: nothing listens on its port, or another node
 // does. Gossip needs about ten seconds to notice a killed process.
 func nodeIsGone(err error) bool {

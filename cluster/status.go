@@ -109,8 +109,7 @@ func (n *Node) Status() Status {
 		s.NotReady = err.Error()
 	}
 	s.Behind, s.Events[event.Stranger] = s.CommitIndex-s.AppliedIndex, s.Strangers.Count
-	wall := n.cfg.WallClock().Round(0) // Round(0) strips the monotonic reading, which Sub would otherwise prefer.
-	s.ClockOffset = wall.Sub(n.Now())
+	s.ClockOffset = n.clockOffset()
 	s.Refusal = n.survey.activeRefusal()
 	s.Waiting = n.describeWaiting()
 	s.Notes = n.notes()
@@ -123,34 +122,7 @@ func (n *Node) Status() Status {
 	return s
 }
 
-// A Contact is the part of a Status that says whether the node keeps up with a leader.
-type Contact struct {
-	Leader    string
-	IsLeader  bool
-	Staleness time.Duration
-	Disk      error
-}
-
-// Contact is cheap enough for every request, unlike Status, which describes all tables.
-func (n *Node) Contact() Contact {
-	return Contact{
-		Leader:    nameOf(n.lookups.reportedLeader()),
-		IsLeader:  n.raft.State() == raft.Leader && !n.raft.isStalled(),
-		Staleness: min(n.raft.sinceContact(), n.uptime()),
-		Disk:      n.disk.Err(),
-	}
-}
-
-// LastContact returns the time from which max-staleness counts: that of the last contact with a leader, or the present on the leader.
-// It is zero if the node has had no contact since it was opened.
-func (n *Node) LastContact() time.Time {
-	since := n.raft.sinceContact()
-	if since > n.uptime() {
-		return time.Time{}
-	}
-	return time.Now().Add(-since)
-}
-
+// reportedState returns the value of Status.State.
 func (r *raftNode) reportedState() string {
 	state := r.State()
 	if state != raft.Shutdown && r.isStalled() {

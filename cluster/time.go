@@ -64,3 +64,9 @@ func (n *Node) WaitForTime(ctx context.Context) error {
 	}
 	return nil
 }
+
+// clockOffset returns how far the wall clock of this node is ahead of the agreed time.
+func (n *Node) clockOffset() time.Duration {
+	wall := n.cfg.WallClock().Round(0) // Round(0) strips the monotonic reading, which Sub would otherwise prefer.
+	return wall.Sub(n.Now())
+}

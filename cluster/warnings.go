@@ -1,6 +1,6 @@
 package cluster
 
-// This file finds the warnings and the notes in the Status of a node.
+// This file finds the warnings in the Status of a node.
 
 import (
 	"fmt"
@@ -98,44 +98,6 @@ func (n *Node) nameWarnings() []Condition {
 	return warnings
 }
 
-// A member must run at least this release, because nodes understand only the messages that it and later ones send.
-const (
-	oldestMajor = 2
-	oldestMinor = 0
-)
-
-// isTooOld reports whether a version precedes the oldest one that can be a member. It compares numbers, so 1.13.0 is too old, and
-// 10.0.0+git20270105 is not. A version of another form, such as "dev", counts as recent.
-func isTooOld(version string) bool {
-	var major, minor int
-	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil {
-		return false
-	}
-	if major != oldestMajor {
-		return major < oldestMajor
-	}
-	return minor < oldestMinor
-}
-
-func (n *Node) versionWarnings() []Condition {
-	var outdated []string
-	for _, id := range n.raft.serverIDs() {
-		member, isAlive := n.members.Member(id)
-		if isAlive && id != n.id && isTooOld(member.Version) {
-			outdated = append(outdated, fmt.Sprintf("%s runs version %s", nameOf(id), member.Version))
-		}
-	}
-	if len(outdated) == 0 {
-		return nil
-	}
-	return []Condition{{
-		Text: strings.Join(outdated, ", ") + ", which is too old to share a cluster with this node",
-		Advice: fmt.Sprintf("install %d.%d.0 on all such nodes first, or stop all agents and upgrade them together",
-			oldestMajor, oldestMinor),
-		MayAffectMail: true,
-	}}
-}
-
 // rejoinWarnings reports that a node which was one of two has been reset. The other one cannot admit it without a quorum.
 func (n *Node) rejoinWarnings() []Condition {
 	if n.raft.formed() || !n.disk.Dir.Has(store.RejoinMark) {
@@ -161,49 +123,4 @@ func (n *Node) joinWarnings() []Condition {
 		})
 	}
 	return warnings
-}
-
-// notes returns advice on the layout of a cluster that works as it was set up.
-//
-// A warning reports a fault, fires an alert, and ends with the repair. A site with two relays, or with two data centres, has nothing
-// to repair, and a permanent warning would hide the real ones. So what a site may reasonably live with is a note.
-func (n *Node) notes() []string {
-	return slices.Concat(n.voterNotes(), n.zoneNotes())
-}
-
-// voterNotes reports an even number of voters. A quorum is more than half of them, so the last voter adds no fault tolerance.
-func (n *Node) voterNotes() []string {
-	voters := len(n.raft.voters())
-	if voters == 0 || voters%2 == 1 {
-		return nil
-	}
-	if voters == 2 {
-		return []string{"2 voters: while either one is down, mail flows but tables cannot change; a third node avoids that"}
-	}
-	return []string{fmt.Sprintf("%d voters tolerate no more failures than %d; %d would tolerate one more", voters, voters-1, voters+1)}
-}
-
-// zoneNotes reports voters in exactly two zones. One of the two has at least half of the votes.
-func (n *Node) zoneNotes() []string {
-	voters := map[string]int{}
-	for _, id := range n.raft.voters() {
-		m, _ := n.members.Member(id)
-		if m.Address == "" {
-			return nil // This voter has been down since this node started, so its zone is not known.
-		}
-		voters[m.Zone]++
-	}
-	if len(voters) != 2 {
-		return nil
-	}
-	var counts []string
-	for _, zone := range slices.Sorted(maps.Keys(voters)) {
-		if zone == "" {
-			counts = append(counts, fmt.Sprintf("%d without a zone", voters[zone]))
-		} else {
-			counts = append(counts, fmt.Sprintf("%d in %s", voters[zone], zone))
-		}
-	}
-	return []string{fmt.Sprintf("the voters are in only two zones (%s), so the failure of one zone can cause quorum loss: "+
-		"add a node in a third zone", strings.Join(counts, ", "))}
 }

@@ -13,12 +13,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"iter"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -224,40 +222,4 @@ func (b *Board) save() {
 	if err != nil {
 		b.logger.Debug("cannot save what the nodes have published", "file", b.path, "err", err)
 	}
-}
-
-// FileName is the name of the file in the agent's data directory in which a node saves its board.
-const FileName = "board.json"
-
-// ReadSaved returns what each server had posted about a subject when the file was saved, sorted by the name of the server.
-// It also works while the agent is stopped.
-func ReadSaved[T any](path string, subject Subject) ([]T, error) {
-	records, err := readRecords(path)
-	if err != nil {
-		return nil, err
-	}
-	var contents []T
-	for _, r := range records {
-		if r.Subject != subject {
-			continue
-		}
-		var content T
-		if err := json.Unmarshal(r.Content, &content); err != nil {
-			return nil, fmt.Errorf("%s has an invalid record of %s: %w", path, r.Author, err)
-		}
-		contents = append(contents, content)
-	}
-	return contents, nil
-}
-
-func readRecords(path string) ([]record, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	var records []record
-	if err := json.Unmarshal(text, &records); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	return records, nil
 }

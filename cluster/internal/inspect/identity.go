@@ -55,6 +55,10 @@ func readVotes(dir store.Dir, logTerm uint64) (voteFindings, error) {
 	return voteFindings{term: term}, nil
 }
 
+func (v voteFindings) mayHaveVoted() bool {
+	return v.term > bootstrapTerm
+}
+
 // identityFiles returns the files that a node without any log entries creates again if its vote file is invalid. A full disk or a crash
 // during the first start leaves such a file. The ID is listed first, so that a crash cannot leave the old ID beside a new vote file.
 func identityFiles(dir store.Dir, votes voteFindings) []ObsoleteFile {

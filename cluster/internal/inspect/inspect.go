@@ -126,8 +126,7 @@ func examineFiles(dir store.Dir, log *raftLog, tables *fsm.FSM) (*Report, error)
 	if err != nil {
 		return nil, err
 	}
-	mayHaveVoted := votes.term > bootstrapTerm
-	report.HasState = report.Reached > 0 || report.MayReachFurther || mayHaveVoted
+	report.HasState = report.Reached > 0 || report.MayReachFurther || votes.mayHaveVoted()
 	if !report.HasState {
 		if votes.damage != nil {
 			report.Obsolete = append(report.Obsolete, identityFiles(dir, votes)...)

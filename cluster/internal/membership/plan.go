@@ -3,13 +3,11 @@ package membership
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/event"
-	"postraft/cluster/trust"
 )
 
 // Plan returns the next change of a server, or one of kind None. The first rule that applies decides:
@@ -35,55 +33,6 @@ func (v *View) Plan() Change {
 		return c
 	}
 	return v.planRemoval()
-}
-
-// vacatedMark separates an address from the id of the server that has vacated it.
-const vacatedMark = "@"
-
-// planMove returns the next step towards a configuration that has the current address of every server.
-func (v *View) planMove() Change {
-	for _, s := range v.Servers {
-		id := string(s.ID)
-		m, alive := v.Alive[id]
-		if !alive || m.Address == string(s.Address) || !v.Health(id).Reachable {
-			continue
-		}
-		holder, taken := v.serverAt(m.Address)
-		if !taken {
-			return Change{Kind: Move, ID: id, Address: m.Address, Reason: "its address has changed"}
-		}
-		// Gossip may be out of date about either of the two, so a holder that still answers at the address keeps it.
-		if v.Alive[string(holder.ID)].Address != m.Address || !v.Health(string(holder.ID)).Reachable {
-			return vacateAddress(holder, id)
-		}
-	}
-	return Change{}
-}
-
-func (v *View) serverAt(address string) (server raft.Server, found bool) {
-	for _, s := range v.Servers {
-		if string(s.Address) == address {
-			return s, true
-		}
-	}
-	return raft.Server{}, false
-}
-
-// vacateAddress returns the change that frees a server's address for another node, because raft accepts an address only once. An
-// address is not an identity: the server may be starting elsewhere, so it remains a member and keeps its vote.
-func vacateAddress(holder raft.Server, newHolder string) Change {
-	return Change{
-		Kind:    Vacate,
-		ID:      string(holder.ID),
-		Address: string(holder.Address) + vacatedMark + string(holder.ID),
-		Reason:  trust.NameOf(newHolder) + " has the address now",
-	}
-}
-
-// LastAddress returns the HOST:PORT that a server has in the configuration, or had before it was vacated.
-func LastAddress(s raft.Server) string {
-	address, _, _ := strings.Cut(string(s.Address), vacatedMark)
-	return address
 }
 
 // planDemotion returns the demotion that is due, if the remaining voters are a quorum.
