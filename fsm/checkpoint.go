@@ -26,6 +26,12 @@ func (f *FSM) Checkpoints() []Checkpoint {
 	return append(slices.Clone(f.checkpoints), f.checkpoint(f.State()))
 }
 
+// keepCheckpointLocked stores a checkpoint of s, and forgets the oldest one if there are too many.
+func (f *FSM) keepCheckpointLocked(s *State) {
+	f.checkpoints = append(f.checkpoints, f.checkpoint(s))
+	f.checkpoints = f.checkpoints[max(0, len(f.checkpoints)-keptCheckpoints):]
+}
+
 // checkpoint returns the digest of the head of a snapshot, which has the digests of all tables. The results of sessions
 // are left out, because they contain messages, which can differ between versions of the program.
 func (f *FSM) checkpoint(s *State) Checkpoint {

@@ -154,33 +154,12 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	f.mu.Lock()
 	b := f.newBatch()
 	for i, log := range logs {
-		switch {
-		case f.fatal != nil:
-			responses[i] = f.fatal
-			continue
-		case log.Index <= b.index:
-			continue
-		case log.Type == raft.LogCommand:
-			command, err := DecodeCommand(log.Data)
-			if err != nil {
-				f.fatal = fmt.Errorf("apply entry %d of term %d: %w", log.Index, log.Term, err)
-				responses[i] = f.fatal
-				continue
-			}
-			b.index, b.time = log.Index, log.AppendedAt
-			responses[i] = b.applyOnce(&command)
-			f.history.ForgetFallbacks(b.index, b.isFallback)
-			f.history.FinishEntry(b.index, b.time)
-		}
-		b.index, b.term = log.Index, log.Term
-		if b.index%checkpointEvery == 0 {
-			f.checkpoints = append(f.checkpoints, f.checkpoint(b.finish()))
-			f.checkpoints = f.checkpoints[max(0, len(f.checkpoints)-keptCheckpoints):]
-		}
+		responses[i] = f.applyEntryLocked(b, log)
 	}
 	f.publish(b.finish())
 	fatal := f.fatal
 	f.mu.Unlock()
+
 	if f.opts.OnApplied != nil {
 		f.opts.OnApplied(f.State().Index)
 	}
@@ -188,6 +167,33 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 		f.opts.OnFatal(fatal)
 	}
 	return responses
+}
+
+// applyEntryLocked adds one log entry to a batch, and returns the response for raft. After an entry that it cannot decode, it applies
+// no other, because the tables would then differ from those of the other nodes.
+func (f *FSM) applyEntryLocked(b *batch, log *raft.Log) (response any) {
+	if f.fatal != nil {
+		return f.fatal
+	}
+	if log.Index <= b.index {
+		return nil
+	}
+	if log.Type == raft.LogCommand {
+		command, err := DecodeCommand(log.Data)
+		if err != nil {
+			f.fatal = fmt.Errorf("apply entry %d of term %d: %w", log.Index, log.Term, err)
+			return f.fatal
+		}
+		b.index, b.time = log.Index, log.AppendedAt
+		response = b.applyOnce(&command)
+		f.history.ForgetFallbacks(b.index, b.isFallback)
+		f.history.FinishEntry(b.index, b.time)
+	}
+	b.index, b.term = log.Index, log.Term
+	if b.index%checkpointEvery == 0 {
+		f.keepCheckpointLocked(b.finish())
+	}
+	return response
 }
 
 // publish makes s the current State. The caller holds f.mu.

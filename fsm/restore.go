@@ -155,37 +155,6 @@ func readStage(in *snapshot.Reader, head stageHead) (*stage, error) {
 	return s, nil
 }
 
-// VerifySnapshot checks that a snapshot is complete, and that all its checksums and digests match. It keeps no entries, so a running
-// node can check a file without the memory for a second copy of its tables. The errors are those of ReadSnapshot.
-func VerifySnapshot(r io.Reader) error {
-	in, err := snapshot.NewReader(r)
-	if err != nil {
-		return err
-	}
-	if format0.Detect(in) {
-		// The reader of this format cannot skip entries.
-		_, _, err := format0.Read(in)
-		return err
-	}
-
-	var head snapshotHead
-	skipAppendix := func(io.Reader) {}
-	if err := in.Head(&head, skipAppendix); err != nil {
-		return err
-	}
-	if err := in.VerifyTables(head.Tables); err != nil {
-		return err
-	}
-	for _, stage := range head.Stages {
-		for _, staged := range stage.Tables {
-			if err := in.VerifyBlocks(staged.Entries); err != nil {
-				return err
-			}
-		}
-	}
-	return in.End()
-}
-
 // WriteOrder returns the keys of a cache, the one with the oldest write first. It returns nil for other tables, and if the
 // snapshot has no order. Only raft's own snapshots have one, and only these lack the time of their creation.
 func (s *Snapshot) WriteOrder(name string) (keys [][]byte) {

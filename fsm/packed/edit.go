@@ -19,7 +19,8 @@ type Editor struct {
 // Edit returns an Editor for the next version of t.
 func (t *Table) Edit() *Editor { return &Editor{t: *t} }
 
-// EditBytes estimates the memory that an Editor takes to write one key. It copies the key's leaf, which has several entries or one large one.
+// EditBytes estimates the memory that an Editor takes to write one key. It copies the key's leaf, which has several entries or one large
+// one.
 func (t *Table) EditBytes() int64 {
 	averageEntry := t.Bytes() / int64(max(1, t.Len()))
 	return max(leafSize, averageEntry)
@@ -126,6 +127,7 @@ func (e *Editor) put(n *node, key, value []byte) (left, right *node) {
 	return e.split(n)
 }
 
+// loadEntries sets e.entries to the entries of the leaves.
 func (e *Editor) loadEntries(leaves ...leaf) {
 	e.entries, e.keys = e.entries[:0], e.keys[:0]
 	for _, l := range leaves {

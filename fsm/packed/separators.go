@@ -111,6 +111,7 @@ func (s *separators) push(key []byte) {
 	s.ends = append(s.ends, uint32(len(s.keys)))
 }
 
+// truncate removes all but the first n.
 func (s *separators) truncate(n int) {
 	s.commonPrefix, s.nextBytes = nil, nil
 	s.keys, s.ends = s.keys[:s.ends[n-1]], s.ends[:n]

@@ -58,8 +58,7 @@ func (w *Writer) Write(next *Copy) error {
 	}
 
 	frame := journal.Frame(record)
-	journalSize := w.info.Size() - w.baseSize
-	if journalSize+int64(len(frame)) > budget/journalDivisor {
+	if w.journalSize()+int64(len(frame)) > budget/journalDivisor {
 		return w.replace(next)
 	}
 	return w.append(frame, next)
@@ -75,6 +74,10 @@ func (w *Writer) knowsFile() bool {
 		return false
 	}
 	return os.SameFile(info, w.info) && info.Size() == w.info.Size() && info.ModTime().Equal(w.info.ModTime())
+}
+
+func (w *Writer) journalSize() int64 {
+	return w.info.Size() - w.baseSize
 }
 
 // replace writes a new base without a journal.

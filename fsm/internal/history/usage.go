@@ -1,40 +1,6 @@
 package history
 
-import (
-	"slices"
-
-	"postraft/dict"
-	"postraft/fsm/internal/diff"
-	"postraft/fsm/internal/table"
-)
-
-// The limits of the history apply to estimates of memory, in bytes. An estimate depends only on the content of a record, so a node that
-// has read a snapshot evicts the same records as one that has applied the log.
-const (
-	recordOverhead = 200 // of a Record, besides its key, its values and its previous table
-	itemsOverhead  = 280 // of a change with notes or temporary values, besides their text
-)
-
-// size estimates the memory of the record. A previous table counts in full, although it may share memory with later versions.
-func (r *Record) size() int64 {
-	size := RecordSize(r.Change)
-	if r.holdsOldTable() {
-		size += table.StoredSize(r.Before)
-	}
-	return size
-}
-
-// RecordSize estimates the memory of a Record with this change, in bytes.
-func RecordSize(c diff.Change) int64 {
-	if c.Items == nil {
-		return int64(recordOverhead + len(c.Key) + len(c.Old) + len(c.New))
-	}
-	size := recordOverhead + itemsOverhead + len(c.Key)
-	for _, layer := range []dict.Layer{c.Items.Old.Permanent, c.Items.Old.Temporary, c.Items.New.Permanent, c.Items.New.Temporary} {
-		size += len(layer.Value) + 2*len(layer.Note)
-	}
-	return int64(size)
-}
+import "slices"
 
 // A class says which limit of the history applies to a record. Each record is in exactly one class.
 type class int

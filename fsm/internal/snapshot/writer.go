@@ -19,6 +19,11 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+// frameSum returns the checksum of a frame. start is all that precedes the payload.
+func frameSum(start, payload []byte) uint32 {
+	return crc32.Update(crc32.Checksum(start, castagnoli), castagnoli, payload)
+}
+
 // An Appendix passes what follows the JSON of the head to emit, in parts that are valid during the call. It is called twice, and must
 // emit the same bytes both times.
 type Appendix func(emit func(part []byte))
@@ -54,13 +59,19 @@ func NewWriter(out io.Writer) *Writer {
 // Flush ends the snapshot.
 func (w *Writer) Flush() error { return w.out.Flush() }
 
+func encodeLength(length int) []byte {
+	return binary.LittleEndian.AppendUint32(nil, uint32(length))
+}
+
 // block writes a frame of format 1.
 func (w *Writer) block(payload []byte) error {
-	length := binary.LittleEndian.AppendUint32(w.number[:0], uint32(len(payload)))
-	sum := crc32.Update(crc32.Checksum(length, castagnoli), castagnoli, payload)
-	w.out.Write(length)
+	return w.frame(binary.LittleEndian.AppendUint32(w.number[:0], uint32(len(payload))), payload)
+}
+
+func (w *Writer) frame(start, payload []byte) error {
+	w.out.Write(start)
 	w.out.Write(payload)
-	_, err := w.out.Write(binary.LittleEndian.AppendUint32(w.number[:0], sum))
+	_, err := w.out.Write(binary.LittleEndian.AppendUint32(w.number[:0], frameSum(start, payload)))
 	return err
 }
 
@@ -73,7 +84,7 @@ func (w *Writer) head(inJSON []byte, appendix Appendix) {
 		w.out.Write(part)
 		sum = crc32.Update(sum, castagnoli, part)
 	}
-	write(binary.LittleEndian.AppendUint32(nil, uint32(length)))
+	write(encodeLength(length))
 	write(inJSON)
 	appendix(write)
 	w.out.Write(binary.LittleEndian.AppendUint32(nil, sum))

@@ -46,6 +46,10 @@ type tableVersion struct {
 	table    *table.Table
 }
 
+func newTableChanges() *tableChanges {
+	return &tableChanges{byKey: map[string][]itemVersion{}, byNetwork: map[netip.Prefix][]tableVersion{}}
+}
+
 // add records one log entry, which turns one version of the table into the next. A table that does not exist is nil.
 func (c *tableChanges) add(logIndex uint64, before, after *table.Table) {
 	if blocksAllLookups(before, after) {

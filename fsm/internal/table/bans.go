@@ -2,6 +2,9 @@ package table
 
 // A ban is a temporary value that blocks mail, such as "192.0.2.7 REJECT" until noon. After noon the ban is overdue: it stays in the
 // table until a leader removes it, but lookups ignore it (see dict.Query). This file gives other readers the same view.
+//
+// An item is all that a table holds for a key, and is stored in two places. The entry has the current value. The metadata has the rest:
+// the notes, the expiry, and the permanent value behind a temporary one.
 
 import (
 	"iter"

@@ -27,9 +27,7 @@ func DiffItems(from, to *Table) iter.Seq[diff.Change] {
 // and New are then equal where only the note differs. Neither table may be nil.
 func DiffForCounting(from, to *Table) iter.Seq[diff.Change] {
 	if canSkipDecoding(from, to) {
-		return diffRows(from, to, func(before, after row) diff.Change {
-			return diff.Change{Key: before.key, Old: before.value, New: after.value}
-		})
+		return diffRows(from, to, row.valueChangeTo)
 	}
 	return DiffItems(from, to)
 }

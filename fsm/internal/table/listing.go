@@ -17,7 +17,6 @@ func (t *Table) Listing() *Table {
 	if !t.HasMetadata() || t.meta.networks == nil {
 		return t
 	}
-	bothLayers := func(item dict.Item) dict.Item { return item }
 	rules := t.rankedRules(bothLayers)
 	listing := New(t.linesWith(rules), t.Type, t.Version, t.Settings)
 
@@ -54,6 +53,8 @@ func (t *Table) rankedRules(visible func(dict.Item) dict.Item) []rankedRule {
 	return rules
 }
 
+func bothLayers(item dict.Item) dict.Item { return item }
+
 // linesWith returns the lines of the text, preceded by some rules.
 func (t *Table) linesWith(rules []rankedRule) *packed.Table {
 	if len(rules) == 0 {
@@ -61,7 +62,7 @@ func (t *Table) linesWith(rules []rankedRule) *packed.Table {
 	}
 	var text []byte
 	for _, rule := range rules {
-		text = append(text, pattern.NetworkLine(rule.network, rule.layer.Value)...)
+		text = append(text, rule.line()...)
 		text = append(text, '\n')
 	}
 	// Postfix skips indented lines at the start of a text. After a rule, they would continue it.

@@ -136,6 +136,10 @@ type rankedRule struct {
 	item    dict.Item // this layer alone
 }
 
+func (r rankedRule) line() []byte {
+	return pattern.NetworkLine(r.network, r.layer.Value)
+}
+
 // compareRules orders rules as lookups try them. Concurrent writes can have the same rank.
 func compareRules(a, b rankedRule) int {
 	return cmp.Or(cmp.Compare(b.layer.Rank, a.layer.Rank), bytes.Compare(a.network, b.network))

@@ -33,6 +33,11 @@ func (r row) changeTo(next row) diff.Change {
 	return diff.NewChange(r.key, item, next.item())
 }
 
+// valueChangeTo is changeTo without the items.
+func (r row) valueChangeTo(next row) diff.Change {
+	return diff.Change{Key: r.key, Old: r.value, New: next.value}
+}
+
 // A rowCursor reads the entries and the metadata of a hash table side by side, in key order. Where most keys are of interest, that is
 // several times faster than looking each one up in both.
 type rowCursor struct {
