@@ -15,7 +15,8 @@ import (
 	"postraft/proxy/internal/wire"
 )
 
-// maxKeptOutput is the size of the largest reply buffer that a connection keeps after use, and that does not count towards Config.MaxMemory.
+// maxKeptOutput is the size of the largest reply buffer that a connection keeps after use, and that does not count towards
+// Config.MaxMemory.
 const maxKeptOutput = 64 << 10
 
 var errNoMemory = errors.New("the buffers of the clients have reached their limit")
@@ -38,10 +39,7 @@ type conn struct {
 }
 
 func newConn(stream nonblock.Stream, s *session) *conn {
-	c := &conn{
-		socket:  &socket{recallCh: make(chan struct{}, 1), stream: stream},
-		session: s,
-	}
+	c := &conn{socket: newSocket(stream), session: s}
 	c.in.init(&s.server.headerBuffers)
 	return c
 }

@@ -2,7 +2,10 @@ package proxy
 
 // This file connects a Server to the data with which it keeps answering Postfix while an SQL or LDAP database is down.
 //
-// Package failover chooses for each lookup whether the server or a copy answers. It gets the copies from Config.Catalog.
+// Suppose that Postfix looks up ann@example.com in mysql:/etc/postfix/boxes.cf. The Server normally forwards that lookup to MySQL. If MySQL
+// fails, the Server answers from a fallback copy: a replicated table that is regularly filled from the same database.
+//
+// Package failover makes that choice for each lookup. It gets the copies from Config.Catalog.
 
 import (
 	"postraft/dict"
@@ -10,6 +13,14 @@ import (
 	"postraft/dict/stale"
 	"postraft/proxy/internal/failover"
 )
+
+// catalogFor returns the catalog of fallback copies for a configuration. The result is never nil.
+func catalogFor(config Config) failover.Catalog {
+	if config.Catalog != nil {
+		return config.Catalog
+	}
+	return noFallbacks{}
+}
 
 // noFallbacks is the catalog of a Server without any fallback copy. While a database is down, the lookups in it fail, and Postfix
 // defers the mail.
@@ -62,19 +73,4 @@ type CopyUse = failover.Use
 // UseOf returns the statistics of a fallback copy since the Server was created. It is safe for concurrent use.
 func (s *Server) UseOf(fallbackCopy fallback.Copy) CopyUse {
 	return s.failover.UseOf(fallbackCopy)
-}
-
-// A SimulatedLookup is a lookup that Postfix would make, with the answer that the tables have, and the tables whose servers are down.
-type SimulatedLookup = failover.SimulatedLookup
-
-// A Prediction says whether the Server would defer a lookup instead of giving Postfix the answer, and why.
-type Prediction = failover.Prediction
-
-// A TargetFinder returns the addresses to which the aliases point. It lets the caller cache them from one prediction to the next.
-type TargetFinder = failover.TargetFinder
-
-// Predict lets a simulation of Postfix, such as "postraft route", ask what the Server would do while a database is down.
-// It makes the same decisions for a simulated lookup as for a real one. It has no effect on mail, and is safe for concurrent use.
-func (s *Server) Predict(lookup SimulatedLookup, findTargets TargetFinder) Prediction {
-	return s.failover.Predict(lookup, findTargets)
 }

@@ -39,7 +39,8 @@ func (s *Service) shareClient(client net.Conn) (release func()) {
 	return s.frontEnd.ShareClient(client)
 }
 
-// ServeFrontEnd accepts connections on the listening sockets of a front end until ctx ends.
+// ServeFrontEnd accepts connections on the listening sockets of a front end until ctx ends. A front end is the process that
+// master(8) starts for a service. It passes its sockets to the agent (package master).
 func (s *Server) ServeFrontEnd(ctx context.Context, front *master.FrontEnd) {
 	svc := NewService(&front.Hello)
 	svc.RefreshApproval = front.EndIfOld

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"encoding/json"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +26,12 @@ type patterns struct {
 	names     []string
 	isUnsaved bool // the file may lack a change
 	isSaving  bool // a call of save is due or running
+}
+
+// load reads the file. Without it, all raft tables count as tables of fixed keys.
+func (p *patterns) load() {
+	text, _ := os.ReadFile(p.file)
+	json.Unmarshal(text, &p.names)
 }
 
 // presumedKind returns the flag Fixed or Pattern for a table that cannot be asked now.

@@ -11,20 +11,8 @@ import (
 	"postraft/dict/fallback"
 )
 
-const (
-	aliasesFile   = "aliases.json"
-	originalsFile = "originals.json"
-)
-
-// Save writes the aliases to a run directory, for LoadAliases.
-func (a Aliases) Save(runDir string) error {
-	return saveJSON(filepath.Join(runDir, aliasesFile), a)
-}
-
-// LoadAliases returns the aliases that were last saved in a run directory.
-func LoadAliases(runDir string) (Aliases, error) {
-	return loadJSON[Aliases](filepath.Join(runDir, aliasesFile))
-}
+// originalsFile has the originals of the raft tables.
+const originalsFile = "originals.json"
 
 // SaveOriginals writes the originals to a run directory, for LoadOriginals.
 func SaveOriginals(runDir string, originals fallback.Originals) error {

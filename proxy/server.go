@@ -49,8 +49,8 @@ type MissChecker interface {
 	CheckMiss(instance string, miss stale.Miss) error
 }
 
-// A MergeWaiter knows when an edit of a migrated file is about to reach a raft table, which is given by its bare name. Lookups in that table
-// wait for the edit, as those of plain Postfix wait for the lock of postmap(1).
+// A MergeWaiter knows when an edit of a migrated file is about to reach a raft table, which is given by its bare name. Lookups in that
+// table wait for the edit, as those of plain Postfix wait for the lock of postmap(1).
 type MergeWaiter interface {
 	// IsMergeImminent is called for each lookup, so it must neither block nor allocate.
 	IsMergeImminent(table string) bool
@@ -153,15 +153,12 @@ func New(cfg Config) *Server {
 		warnings: throttle.New(maxCauses),
 		counters: counters{services: map[string]*serviceCounters{}, instances: map[string]*atomic.Uint64{}},
 		denials:  denials{byKey: map[denialKey]Denial{}},
-		failover: failover.Site{Catalog: cfg.Catalog, Lags: cfg.Lags, NoSharing: cfg.NoSharing},
-	}
-	if cfg.Catalog == nil {
-		s.failover.Catalog = noFallbacks{}
+		failover: failover.Site{Catalog: catalogFor(cfg), Lags: cfg.Lags, NoSharing: cfg.NoSharing},
 	}
 	if cfg.Misses != nil {
 		s.failover.ExtraMissCheck = cfg.Misses.CheckMiss
 	}
-	s.patterns.names, _ = loadJSON[[]string](cfg.PatternsFile) // Without the file, all raft tables count as tables of fixed keys.
+	s.patterns.load()
 	s.SetAliases(nil)
 	return s
 }

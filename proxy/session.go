@@ -68,6 +68,7 @@ func (s *session) rememberKind(table string, kind dict.Flags) {
 	})
 }
 
+// noteDeferral calls Service.Deferred if the request is a lookup.
 func (s *session) noteDeferral(r *request) {
 	if r.Op == wire.Lookup && s.service.Deferred != nil {
 		s.service.Deferred()

@@ -29,6 +29,10 @@ type socket struct {
 	drainedAt time.Time // when drain was called; zero before
 }
 
+func newSocket(s nonblock.Stream) *socket {
+	return &socket{recallCh: make(chan struct{}, 1), stream: s}
+}
+
 func (s *socket) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -44,6 +48,7 @@ func (s *socket) drain() {
 	s.applyLocked()
 }
 
+// isEnding reports whether close or drain was called.
 func (s *socket) isEnding() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

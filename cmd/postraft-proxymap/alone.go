@@ -193,7 +193,11 @@ func (s *service) awaitAgent(ctx context.Context, why error) {
 	if isHidden || errors.Is(why, master.ErrRefused) {
 		wait.Sleep(ctx, refusedWait)
 	}
-	master.WaitForAgent(ctx, s.handoffPath(), &master.Hello{Standby: s.hello.Standby})
+	if s.hello.Standby {
+		master.WaitForReadyAgent(ctx, s.handoffPath())
+	} else {
+		master.WaitForAgent(ctx, s.handoffPath())
+	}
 	if s.wantsStandby() && !isHidden && ctx.Err() == nil {
 		s.log.print(slog.LevelInfo, "the agent is back, so the standby ends")
 	}

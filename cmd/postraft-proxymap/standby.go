@@ -219,6 +219,7 @@ func (c *standbyTables) Rule(string) *stale.Rule {
 }
 
 type standbyTable struct {
+	refuseWrites
 	unavailable error // why the table cannot answer; the other fields are zero if it is set
 
 	copy      *standby.Copy
@@ -291,17 +292,18 @@ func (t *standbyTable) AppendFold(dst, key []byte) []byte {
 	return dict.AppendFoldAs(dst, key, t.noUTF8)
 }
 
-// The copy cannot change, so the writing methods of proxy.Table all fail.
-
-func (*standbyTable) Create(context.Context) error                 { return errReadOnly }
-func (*standbyTable) Update(context.Context, []byte, []byte) error { return errReadOnly }
-func (*standbyTable) Delete(context.Context, []byte) (bool, error) { return false, errReadOnly }
-func (*standbyTable) DeleteIf(context.Context, []byte, []byte) (bool, error) {
-	return false, errReadOnly
-}
-func (*standbyTable) WriteWithin() time.Duration { return 0 }
-
 // hostClock decides when a ban is overdue. Only the agent knows the time on which the voters agree.
 type hostClock struct{}
 
 func (hostClock) Now() time.Time { return time.Now() }
+
+// refuseWrites implements the writing methods of proxy.Table. They all fail, because the copy cannot change.
+type refuseWrites struct{}
+
+func (refuseWrites) Create(context.Context) error                 { return errReadOnly }
+func (refuseWrites) Update(context.Context, []byte, []byte) error { return errReadOnly }
+func (refuseWrites) Delete(context.Context, []byte) (bool, error) { return false, errReadOnly }
+func (refuseWrites) DeleteIf(context.Context, []byte, []byte) (bool, error) {
+	return false, errReadOnly
+}
+func (refuseWrites) WriteWithin() time.Duration { return 0 }

@@ -53,7 +53,7 @@ func TestWaitForAgent_Pace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
-		master.WaitForAgent(ctx, path, &master.Hello{})
+		master.WaitForAgent(ctx, path)
 	})
 	if got := attempts.Load(); got < 60 {
 		t.Errorf("%d attempts in 30 s", got)

@@ -61,11 +61,18 @@ func FindAgent(ctx context.Context, path string, hello *Hello, sockets []int) (*
 	}
 }
 
-// WaitForAgent returns when an agent answers at path, when this user has no permission to connect, or when ctx ends. If the hello has
-// Standby, it keeps waiting while the agent would defer lookups.
-//
-// It offers the agent no sockets until it refuses them, which shows that it is running.
-func WaitForAgent(ctx context.Context, path string, hello *Hello) {
+// WaitForAgent returns when an agent answers at path, when this user has no permission to connect, or when ctx ends.
+func WaitForAgent(ctx context.Context, path string) {
+	probeAgent(ctx, path, &Hello{})
+}
+
+// WaitForReadyAgent is like WaitForAgent, but keeps waiting while the agent would defer lookups.
+func WaitForReadyAgent(ctx context.Context, path string) {
+	probeAgent(ctx, path, &Hello{Standby: true})
+}
+
+// probeAgent offers the agent no sockets until it refuses them, which shows that it is running.
+func probeAgent(ctx context.Context, path string, hello *Hello) {
 	for ctx.Err() == nil {
 		if a, err := connect(ctx, path, hello, nil); err == nil || errors.Is(err, ErrRefused) || errors.Is(err, fs.ErrPermission) {
 			a.Close()

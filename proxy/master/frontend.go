@@ -64,7 +64,7 @@ type FrontEnd struct {
 func newFrontEnd(conn *net.UnixConn, isAgentReady func() bool) *FrontEnd {
 	return &FrontEnd{
 		link:         link{conn: conn},
-		outbox:       &outbox{addedCh: make(chan struct{}, 1)},
+		outbox:       newOutbox(),
 		requests:     throttle.Backlog[string]{MaxBytes: maxRequestBytes, ReadyCh: make(chan struct{}, 1)},
 		connected:    time.Now(),
 		gone:         make(chan struct{}),

@@ -285,12 +285,12 @@ func TestFrontEnds_Strangers(t *testing.T) {
 func stranger() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	WaitForAgent(ctx, filepath.Join(os.Getenv("PRIVATE"), "handoff.sock"), &Hello{})
+	WaitForAgent(ctx, filepath.Join(os.Getenv("PRIVATE"), "handoff.sock"))
 	if ctx.Err() != nil {
 		return errors.New("it waits for an agent that it cannot see")
 	}
 	path := os.Getenv("AGENT")
-	WaitForAgent(context.Background(), path, &Hello{})
+	WaitForAgent(context.Background(), path)
 	_, err := FindAgent(context.Background(), path, &Hello{Service: "proxywrite", Write: true}, []int{3})
 	if errors.Is(err, ErrRefused) {
 		_, why, _ := strings.Cut(err.Error(), ": ")

@@ -28,6 +28,10 @@ type outbox struct {
 	isClosed bool
 }
 
+func newOutbox() *outbox {
+	return &outbox{addedCh: make(chan struct{}, 1)}
+}
+
 // offer adds a message that may be lost, and reports whether there was room for it. It takes the descriptors in either case.
 func (o *outbox) offer(m *message, fds ...int) bool {
 	o.mu.Lock()

@@ -7,14 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"time"
-
-	"postraft/dict/base/wait"
 )
 
 // A Postfix runs postconf or postmap for a Postfix instance. said is what the command wrote to standard error. err is an
@@ -64,7 +61,8 @@ func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, ou
 		}
 	}
 	cmd := exec.CommandContext(ctx, PostfixCommand(command), args...)
-	// On a busy host, reading the rest of the output can take a while after the command has exited. A caller that has given up needs none of it.
+	// On a busy host, reading the rest of the output can take a while after the command has exited. A caller that has given up needs none
+	// of it.
 	cmd.WaitDelay = 10 * time.Second
 	cmd.Cancel = func() error {
 		cmd.WaitDelay = time.Second
@@ -79,28 +77,6 @@ func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, ou
 		return stderr.String(), ctx.Err()
 	}
 	return stderr.String(), err
-}
-
-// coolDown is how long Postfix regards a file as hot, counted from the full second of its last change (dict_load_file_xt).
-// It includes a margin for the coarse clock of time(2).
-const coolDown = 2*time.Second + 20*time.Millisecond
-
-// awaitCoolDown waits until main.cf in a directory is no longer hot, or ctx ends.
-//
-// postconf(1) reads a hot file again and again until it has cooled down, so the wait adds no delay. While it does that,
-// Postfix 3.10 and 3.11 forget the option -c, and expand $config_directory to the directory of the default instance.
-func awaitCoolDown(ctx context.Context, configDir string) {
-	info, err := os.Stat(filepath.Join(configDir, "main.cf"))
-	if err != nil {
-		return // postconf(1) reports this.
-	}
-
-	// Postfix does not wait for a file from the future either.
-	remaining := time.Until(info.ModTime().Truncate(time.Second).Add(coolDown))
-	if remaining <= 0 || remaining > coolDown {
-		return
-	}
-	wait.Sleep(ctx, remaining)
 }
 
 // foundNothing reports whether "postmap -q" has ended with err only because it found no key. A failure has the same exit status.

@@ -12,6 +12,7 @@ package failover
 import (
 	"context"
 	"sync"
+	"time"
 
 	"postraft/proxy/internal/breaker"
 )
@@ -23,7 +24,11 @@ const maxLookupsPerServer = 32
 type serverHealth struct {
 	breaker    breaker.Breaker
 	slotsCh    chan struct{} // the semaphore; it holds one element for each running lookup
-	lastAnswer timestamp     // in any of its tables; zero if a lookup has failed since
+	lastAnswer timestamp     // see answeredAt
+}
+
+func newServerHealth() *serverHealth {
+	return &serverHealth{slotsCh: make(chan struct{}, maxLookupsPerServer)}
 }
 
 // acquireSlot waits until another lookup may be sent to the server. It returns false if ctx ends first, or the server hangs. If it
@@ -45,6 +50,21 @@ func (s *serverHealth) releaseSlot() {
 	<-s.slotsCh
 }
 
+// recordAnswer notes that the server has answered a lookup in any of its tables.
+func (s *serverHealth) recordAnswer(at time.Time) {
+	s.lastAnswer.store(at)
+}
+
+// recordFailure notes that a lookup has got no answer from the server.
+func (s *serverHealth) recordFailure() {
+	s.lastAnswer.store(time.Time{})
+}
+
+// answeredAt returns when the server last answered a lookup, or the zero time if a lookup has failed since.
+func (s *serverHealth) answeredAt() time.Time {
+	return s.lastAnswer.load()
+}
+
 // A serverRegistry has the health of all servers. It is safe for concurrent use, and its zero value is empty.
 //
 // Servers are never removed. Their IDs come from the configuration, so a client cannot make the registry grow.
@@ -56,7 +76,7 @@ type serverRegistry struct {
 func (r *serverRegistry) get(id string) *serverHealth {
 	server, ok := r.byID.Load(id)
 	if !ok {
-		server, _ = r.byID.LoadOrStore(id, &serverHealth{slotsCh: make(chan struct{}, maxLookupsPerServer)})
+		server, _ = r.byID.LoadOrStore(id, newServerHealth())
 	}
 	return server.(*serverHealth)
 }

@@ -80,7 +80,7 @@ func (s *Session) isServerAnswering(ctx context.Context, table serverTable, flag
 	key := s.site.nextKnownKey(table)
 	if key == nil {
 		// The copy is empty, so a recent answer from any table of the same server has to do.
-		return time.Since(table.server.lastAnswer.load()) < lagProbeInterval
+		return time.Since(table.server.answeredAt()) < lagProbeInterval
 	}
 	reply, err := s.lookUpOnServer(ctx, table, flags, key)
 	if err != nil || !reply.Status.IsAnswer() {

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"postraft/dict/fallback"
 )
 
 // lookupStats are the statistics of one table. They are safe for concurrent use, and recording a lookup allocates nothing.
@@ -22,51 +20,42 @@ type lookupStats struct {
 	deferred       atomic.Uint64
 }
 
+// recordServerAnswer notes that the server has answered a lookup.
+func (s *lookupStats) recordServerAnswer(at time.Time) {
+	s.lastServerAnswer.store(at)
+}
+
+// recordCopyAnswer notes that the server has failed, and that the local copy has answered instead.
+func (s *lookupStats) recordCopyAnswer(at time.Time) {
+	s.lastFailure.store(at)
+	s.answeredByCopy.Add(1)
+}
+
+// recordDeferral notes that the server has failed, and that Postfix was told to try again later.
+func (s *lookupStats) recordDeferral(at time.Time) {
+	s.lastFailure.store(at)
+	s.deferred.Add(1)
+}
+
+// recordRefusedLogin notes that a refused login is the reason for a deferral. The caller also calls recordDeferral.
+func (s *lookupStats) recordRefusedLogin(at time.Time) {
+	s.lastRefusedLogin.store(at)
+}
+
 // hasRefusedLoginSinceAnswer reports whether the server has refused a login, and has answered no lookup since.
 func (s *lookupStats) hasRefusedLoginSinceAnswer() bool {
 	return s.lastRefusedLogin.load().After(s.lastServerAnswer.load())
 }
 
-// A Use says how one stand-in has been used.
-//
-// LastAnswer and LastServerAnswer count only answers that prove that the server works. A quick "not found" does not, because Postfix
-// gives that without its server for some keys, such as a bare domain in a query with %d.
-type Use struct {
-	FailingSince time.Time // zero unless the last lookup has found the server of the table failing
-	LastAnswer   time.Time // when the server has last answered a lookup in this table
-	LastUsed     time.Time // when a lookup has last needed the stand-in
-	Answered     uint64    // lookups that the stand-in has answered
-	Deferred     uint64    // lookups for which it had no answer
-	IsBehind     bool      // it does not answer, because it has fallen behind the server
-
-	// LastServerAnswer is when the server has last answered a lookup in any of its tables. It is zero if one has failed since.
-	LastServerAnswer time.Time
-
-	// LastLoginDeferral is when a lookup was last deferred because the server refused Postfix's login.
-	LastLoginDeferral time.Time
-}
-
-// UseOf returns how a stand-in has been used since the Site was created.
-func (s *Site) UseOf(standIn fallback.Copy) Use {
-	server := s.servers.get(standIn.Server)
-	stats := &s.stateOf(standIn.Table).stats
+// report returns the statistics for the status. It leaves out the fields that concern the whole server.
+func (s *lookupStats) report() Use {
 	return Use{
-		FailingSince:      server.breaker.OpenSince(standIn.Table),
-		LastAnswer:        stats.lastServerAnswer.load(),
-		LastUsed:          stats.lastFailure.load(),
-		Answered:          stats.answeredByCopy.Load(),
-		Deferred:          stats.deferred.Load(),
-		IsBehind:          s.isBehind(standIn.Table),
-		LastServerAnswer:  server.lastAnswer.load(),
-		LastLoginDeferral: stats.lastRefusedLogin.load(),
+		LastAnswer:        s.lastServerAnswer.load(),
+		LastUsed:          s.lastFailure.load(),
+		LastLoginDeferral: s.lastRefusedLogin.load(),
+		Answered:          s.answeredByCopy.Load(),
+		Deferred:          s.deferred.Load(),
 	}
-}
-
-// HasNewKeySince reports whether, after a given time, a server has found a key that is missing from a raft table with a mirror. A mirror
-// is a local file with the entries of the raft table, so it lacks that key too.
-func (s *Site) HasNewKeySince(raftTable string, since time.Time) bool {
-	table, isKnown := s.tables.Load(raftTable) // A client chooses this name, so it must not be added to the map.
-	return isKnown && table.(*tableState).lastNewKey.load().After(since)
 }
 
 // A timestamp is a time that is safe for concurrent use. Unlike an atomic pointer, it allocates nothing when it is stored.

@@ -10,18 +10,16 @@ package failover
 //
 // That last lookup may be in a table without a stand-in, or reach a server that has just recovered. So for some time after a miss in a
 // stand-in, the misses in all tables are checked against a stale.Rule, which knows the lookups that end a search. The rule can ask
-// two questions about the servers in return, which isAnsweredByServer and isInOriginal answer.
+// two questions about the servers in return, which original.go answers.
 
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/proxy/internal/nonblock"
-	"postraft/proxy/internal/wire"
 )
 
 const (
@@ -32,8 +30,8 @@ const (
 	anyTable = ""
 )
 
-// CheckMiss returns an error if a lookup that has found nothing, in a table of any type, must get RETRY. With nonblock.NoWait, that error is
-// always nonblock.ErrWouldBlock, because asking a server may still show that the miss is harmless.
+// CheckMiss returns an error if a lookup that has found nothing, in a table of any type, must get RETRY. With nonblock.NoWait, that error
+// is always nonblock.ErrWouldBlock, because asking a server may still show that the miss is harmless.
 func (s *Session) CheckMiss(ctx context.Context, lookup Request, mode nonblock.Mode) error {
 	miss := s.misses.begin(lookup)
 	if mode == nonblock.MayWait && len(s.site.Catalog.Originals()) > 0 {
@@ -63,6 +61,11 @@ type missChecker struct {
 
 	// isAnsweredByServerFunc is the method of that name. Creating the method value for each miss would allocate.
 	isAnsweredByServerFunc func(raftTable string) bool
+}
+
+func (c *missChecker) init(session *Session) {
+	c.session = session
+	c.isAnsweredByServerFunc = c.isAnsweredByServer
 }
 
 // begin makes a lookup the current miss, and describes it.
@@ -108,33 +111,6 @@ func (c *missChecker) checkRejection(miss stale.Miss) error {
 	return nil
 }
 
-// Package stale defers an unknown recipient if a raft table that could list it may be outdated. That is unnecessary while the original can
-// vouch for the answer, so that package asks the following two questions.
-
-// isAnsweredByServer reports whether Postfix has got all answers for a raft table from its original during the current search. That is
-// never so for a table with a mirror, which is a local file that Postfix reads without asking the server.
-func (c *missChecker) isAnsweredByServer(raftTable string) bool {
-	original, ok := c.session.originalOf(raftTable)
-	if !ok || original.hasMirror {
-		return false
-	}
-	// If the server has only just recovered, the stand-in may have answered an earlier lookup of the same search.
-	hasJustStoodIn := c.session.site.standInMisses.table(original.config.Table).isAfter(c.searchStart)
-	return original.isHealthy() && !hasJustStoodIn
-}
-
-// isInOriginal reports whether the original has a key. It makes a lookup of its own, with the flags of the client's.
-func (s *Session) isInOriginal(ctx context.Context, raftTable string, key []byte, clientRequest *wire.Request) bool {
-	original, ok := s.originalOf(raftTable)
-	if !ok || !original.isHealthy() {
-		return false
-	}
-	unlessHung, stop := s.cancelIfHung(ctx, original, clientRequest)
-	defer stop()
-	list, err := s.service.Stock.Forward(unlessHung, nil, original.appendLookup(nil, clientRequest, key))
-	return err == nil && wire.ParseReply(list, wire.Lookup).Status == wire.OK
-}
-
 // A TargetFinder returns the addresses to which the aliases point in one version of the raft tables. That means reading whole tables, so
 // it should cache its result.
 type TargetFinder func(rule *stale.Rule, stored fallback.Tables) stale.Targets
@@ -152,26 +128,4 @@ func (s *Site) decisiveTables(instance string, miss stale.Miss, findTargets Targ
 	// A fallback copy is stored in a compressed form, but the rule must see it as Postfix does.
 	tables := s.Catalog.Copies().Resolving(stored)
 	return rule.RejectsOrBounces(miss, tables, func() stale.Targets { return findTargets(rule, stored) }), nil
-}
-
-// targetLifetime is how long a targetCache keeps a result. Aliases hardly change while their server is down.
-const targetLifetime = time.Minute
-
-// A targetCache keeps the addresses to which the aliases of one Postfix instance point, because finding them means reading whole tables.
-type targetCache struct {
-	mu      sync.Mutex // guards the fields below
-	rule    *stale.Rule
-	readAt  time.Time
-	targets stale.Targets
-}
-
-func (c *targetCache) get(rule *stale.Rule, tables stale.Lister) stale.Targets {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if rule != c.rule || time.Since(c.readAt) > targetLifetime {
-		c.rule = rule
-		c.readAt = time.Now()
-		c.targets = rule.Targets(tables)
-	}
-	return c.targets
 }

@@ -56,8 +56,8 @@ type Result struct {
 	Cause       error  // with FromStandIn and FromNobody, the reason for the status Retry; it contains no key
 }
 
-// A Query is one request in progress. It keeps what it has learned, so the event loop can begin it and a goroutine can finish it. It has one
-// user at a time, who calls a Start method, then Run until that no longer returns nonblock.ErrWouldBlock, and finally Close.
+// A Query is one request in progress. It keeps what it has learned, so the event loop can begin it and a goroutine can finish it. It has
+// one user at a time, who calls a Start method, then Run until that no longer returns nonblock.ErrWouldBlock, and finally Close.
 type Query struct {
 	session *Session
 	request Request
@@ -165,7 +165,7 @@ func (q *Query) lookUp(ctx context.Context, mode nonblock.Mode) (Result, error) 
 		case useOverride:
 			return Result{Origin: NotForwarded}, nil
 		case deferRefusedLogin:
-			q.table.state.stats.lastRefusedLogin.store(q.request.Arrived)
+			q.table.state.stats.recordRefusedLogin(q.request.Arrived)
 			return q.deferLookup(errLoginRefused), nil
 		case deferBehind:
 			return q.deferLookup(errBehind), nil
@@ -192,7 +192,7 @@ func (q *Query) askStandIn() {
 
 func (q *Query) useStandIn() Result {
 	q.session.site.recordFailure(q.table, q.request.Arrived)
-	q.table.state.stats.answeredByCopy.Add(1)
+	q.table.state.stats.recordCopyAnswer(q.request.Arrived)
 	if q.facts.standIn == notFound {
 		misses := &q.session.site.standInMisses
 		misses.record(misses.table(q.table.config.Table))
@@ -202,7 +202,7 @@ func (q *Query) useStandIn() Result {
 
 func (q *Query) deferLookup(cause error) Result {
 	q.session.site.recordFailure(q.table, q.request.Arrived)
-	q.table.state.stats.deferred.Add(1)
+	q.table.state.stats.recordDeferral(q.request.Arrived)
 	return q.standInResult(wire.Reply{Status: wire.Retry}, cause)
 }
 

@@ -40,8 +40,8 @@ type Catalog interface {
 	// IsDeletedDomain reports whether a key, which need not be folded, is a domain that a sync has recently deleted from a stand-in.
 	IsDeletedDomain(raftTable string, key []byte) bool
 
-	// CompareAnswers is called with each answer from the server of a table that has a fallback copy, and with the result of the same lookup in
-	// that copy. A difference makes the next sync correct the copy.
+	// CompareAnswers is called with each answer from the server of a table that has a fallback copy, and with the result of the same lookup
+	// in that copy. A difference makes the next sync correct the copy.
 	CompareAnswers(c fallback.Copy, key []byte, live, copied fallback.Answer, copyErr error)
 
 	// IsContradicted reports whether the server is known to have another answer for a key than a fallback copy. The Site itself knows
@@ -109,7 +109,6 @@ type Session struct {
 // NewSession returns the session for a new client.
 func (s *Site) NewSession(service Service) *Session {
 	session := &Session{site: s, service: service}
-	session.misses.session = session
-	session.misses.isAnsweredByServerFunc = session.misses.isAnsweredByServer
+	session.misses.init(session)
 	return session
 }

@@ -1,14 +1,14 @@
 package failover
 
+// This file looks a key up in a stand-in: a replicated table that answers Postfix while an SQL or LDAP server is down. For example, the
+// stand-in of mysql:/etc/postfix/aliases.cf has the aliases that MySQL had when they were last copied.
+//
 // A stand-in may be out of date, and a wrong answer misroutes or bounces mail. So each answer comes with the results of three checks,
-// which standInChecks describes. This file reads and checks the answer. The caller decides whether to use the answer or to defer the mail.
+// which standInChecks describes. This file only makes those checks. The caller decides whether to use the answer or to defer the mail.
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 
-	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/proxy/internal/nonblock"
@@ -117,47 +117,4 @@ func (r standInReader) isKnownToRecipientRule() bool {
 	}
 	// Copies lists the other stand-ins that existed when the rule was derived. This one may have been configured since.
 	return slices.Contains(r.recipientRule.Copies, r.description.Table)
-}
-
-var errCopyUnavailable = errors.New("its fallback copy is unavailable")
-
-// A copyStandIn implements StandIn with a fallback copy, whose stored answers package fallback decodes.
-type copyStandIn struct {
-	session *Session
-	copy    fallback.Copy
-}
-
-// IsUsable implements StandIn.
-func (s *copyStandIn) IsUsable() bool {
-	if s.copy.IsDistrusted {
-		return false // The copy keeps differing from the server even after a sync, so it was filled from other data.
-	}
-	tables, err := s.session.site.Catalog.State(s.copy.Table)
-	if err != nil {
-		return false
-	}
-	// A copy has the zero state if it was never filled, or was filled for another SQL or LDAP query than this relay has.
-	return s.copy.State(tables) != fallback.State{}
-}
-
-// Key implements StandIn. It folds the key as proxymap(8) does before it sends a query.
-func (s *copyStandIn) Key(lookup *wire.Request) []byte {
-	if lookup.Flags&dict.FoldFix == 0 {
-		return lookup.Key
-	}
-	onlyASCII := !lookup.WantsUTF8()
-	return dict.AppendFoldAs(s.session.keyBuffer[:0], lookup.Key, onlyASCII)
-}
-
-// Find implements StandIn. It never blocks.
-func (s *copyStandIn) Find(lookup *wire.Request, _ nonblock.Mode) (value []byte, found bool, err error) {
-	tables, err := s.session.site.Catalog.State(s.copy.Table)
-	if err != nil {
-		return nil, false, fmt.Errorf("%w: %w", errCopyUnavailable, err)
-	}
-	answer, err := s.copy.Lookup(tables, s.Key(lookup))
-	if err != nil {
-		return nil, false, err
-	}
-	return []byte(answer.Value), answer.Found, nil
 }

@@ -69,16 +69,20 @@ func (t *serverTable) isHealthy() bool {
 	return !t.config.IsEmptied && t.server.breaker.IsClosed(t.config.Table)
 }
 
+// failingSince returns the zero time unless the table's last lookup has failed.
+func (t *serverTable) failingSince() time.Time {
+	return t.server.breaker.OpenSince(t.config.Table)
+}
+
 // recordServerAnswer records an answer that has certainly come from the server, and not from Postfix itself.
 func (t *serverTable) recordServerAnswer(at time.Time) {
-	t.state.stats.lastServerAnswer.store(at)
-	t.server.lastAnswer.store(at)
+	t.state.stats.recordServerAnswer(at)
+	t.server.recordAnswer(at)
 }
 
 // recordFailure records that a lookup has got no answer from the server.
 func (s *Site) recordFailure(t serverTable, at time.Time) {
-	t.server.lastAnswer.store(time.Time{})
-	t.state.stats.lastFailure.store(at)
+	t.server.recordFailure()
 	if s.Lags != nil {
 		s.Lags.NoteFailure(t.config.Table, at)
 	}

@@ -28,8 +28,7 @@ func (q *Query) runTrial(trial *breaker.Trial) (wire.Reply, error) {
 
 	// A table also gets trials while another one on its server hangs. It then has no failure to disprove, and needs no second query.
 	var knownLookup *wire.Request
-	failingSince := table.server.breaker.OpenSince(table.config.Table)
-	if !failingSince.IsZero() {
+	if hasFailed := !q.table.failingSince().IsZero(); hasFailed {
 		knownLookup = site.knownLookup(q.table, q.request.Request)
 	}
 
