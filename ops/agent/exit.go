@@ -66,8 +66,7 @@ func (a *agent) leftError(usual api.Kind) error {
 // conflictError returns the error for a node that has stopped because another agent has its name or its ID.
 func (a *agent) conflictError(cause error) error {
 	if !errors.Is(cause, cluster.ErrCopiedData) {
-		return api.Errorf(api.Internal, "the node has stopped: %v", cause).
-			Because(api.ReasonNodeConflict).
+		return api.ReasonNodeConflict.Errorf("the node has stopped: %v", cause).
 			Advise("to see the names in use, run on a member: postraft members")
 	}
 	// A clone that kept restarting would take the place of its original as soon as that was down.

@@ -1,61 +1,15 @@
 package api
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"io/fs"
 	"net/http"
 	"os"
 
-	"postraft/cluster"
 	"postraft/dict"
-	"postraft/dict/budget"
-	"postraft/fsm"
 	"postraft/ops/tables"
 )
-
-// errorClasses maps the errors of the lower packages to kinds and reasons. Many of these errors
-// wrap a more general one, so the specific ones come first and the first match wins.
-var errorClasses = []struct {
-	err    error
-	kind   Kind
-	reason Reason
-}{
-	{tables.ErrRemovalLimit, BadData, ReasonRemovalLimit},
-	{tables.ErrEmptyAlias, BadData, ReasonEmptyAlias},
-	{tables.ErrEmptyEntries, BadData, ReasonEmptyEntries},
-	{tables.ErrNothing, BadData, ReasonEmptyText},
-	{tables.ErrUpgradeNeeded, Refused, ReasonUpgradeNeeded},
-	{tables.ErrUndoCreate, Refused, ReasonUndoCreate},
-	{tables.ErrUndoRename, Refused, ReasonUndoRename},
-	{tables.ErrUndoRestore, Refused, ReasonUndoRestore},
-	{tables.ErrNewestEvicted, NotFound, ReasonNewestEvicted},
-	{tables.ErrResultEvicted, NotFound, ReasonResultEvicted},
-	{tables.ErrOtherDomain, Denied, ReasonNone},
-	{tables.ErrChanged, Changed, ReasonModified},
-	{tables.ErrForgotten, NotFound, ReasonHistoryTooShort},
-	{tables.ErrNoChange, NotFound, ReasonNoSuchChange},
-
-	{cluster.ErrNoMember, NotFound, ReasonUnknownMember},
-	{cluster.ErrRefused, Refused, ReasonNone},
-
-	{fsm.ErrTooMuch, BadData, ReasonRemovalLimit},
-	{fsm.ErrExists, Exists, ReasonNone},
-	{fsm.ErrBadSnapshot, BadData, ReasonBadSnapshot},
-
-	{dict.ErrUnknownOutcome, UnknownOutcome, ReasonNone},
-	{dict.ErrNoTable, NoTable, ReasonUnknownTable},
-	{budget.ErrExhausted, Full, ReasonMemoryBudget},
-	{dict.ErrFull, Full, ReasonNone},
-	{dict.ErrRetry, Retry, ReasonUnavailable},
-	{dict.ErrReadOnly, Config, ReasonPatternTable},
-	{dict.ErrConfig, Config, ReasonNone},
-	{dict.ErrBadSource, BadData, ReasonNone},
-
-	{context.DeadlineExceeded, Retry, ReasonUnavailable},
-	{context.Canceled, Retry, ReasonUnavailable},
-	{fs.ErrPermission, Denied, ReasonFilePermission},
-}
 
 // Classify returns a non-nil err as an *Error. If err is or wraps an *Error, Classify returns that
 // one. An error that it does not recognize has the kind Internal.
@@ -64,15 +18,15 @@ func Classify(err error) *Error {
 		return classified
 	}
 	if rules, ok := errors.AsType[*dict.RulesError](err); ok {
-		return Errorf(BadData, "%v", err).Because(ReasonLooksLikeRules).About(Subject{Type: rules.Types})
+		return ReasonLooksLikeRules.Errorf("%v", err).About(Subject{Type: rules.Types})
 	}
-	for _, class := range errorClasses {
-		if errors.Is(err, class.err) {
+	for _, spec := range reasonSpecs {
+		if spec.sentinel != nil && errors.Is(err, spec.sentinel) {
 			return &Error{
-				Kind:    class.kind,
+				Kind:    spec.kind,
 				Text:    err.Error(),
-				Summary: summaryOf(err),
-				Reason:  class.reason,
+				Summary: cmp.Or(summaryOf(err), spec.summary),
+				Reason:  spec.reason,
 				Subject: subjectOf(err),
 			}
 		}
@@ -95,9 +49,9 @@ func InvalidText(err error) *Error {
 		return Classify(err)
 	}
 	if format, ok := errors.AsType[*dict.FormatError](err); ok && len(format.Remedies) > 0 {
-		return Errorf(BadData, "%v", err).Because(ReasonFileFormat).About(Subject{Format: format})
+		return ReasonFileFormat.Errorf("%v", err).About(Subject{Format: format})
 	}
-	return Errorf(BadData, "%v", err).Because(ReasonInvalidText)
+	return ReasonInvalidText.Errorf("%v", err)
 }
 
 // subjectOf returns the fields of the tables.Refusal that err wraps, if it wraps one.

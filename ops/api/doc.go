@@ -13,7 +13,10 @@
 //
 // # Errors and warnings
 //
-// An Error and a Warning state facts, and carry a kind and fields from which a front end derives
-// its own advice. This package has the advice for operators, who have a shell and the postraft
-// command. The web console has its own.
+// An Error and a Warning state facts, and the advice is added last. Operators have a shell and the postraft command, and users of the
+// web console do not, so each gets advice of their own. Three catalogs hold all of it:
+//
+//   - kinds.go has the exit code and the HTTP status of each Kind of error.
+//   - reasons.go has the kind and the advice of each Reason for an error.
+//   - warningkinds.go has the effect on mail and the advice of each WarningKind.
 package api

@@ -109,7 +109,7 @@ func discardWarnings(status cluster.Status) []Warning {
 		facts = append(facts, fmt.Sprintf("at %s this node discarded its data to fetch all tables from the cluster again: %s",
 			status.Started.Format(time.DateTime), status.Discarded))
 	}
-	advice := "" // Without a file, warningAdvice applies.
+	advice := "" // Without a file, the usual advice for the kind applies.
 	if files := status.DivergedFiles; len(files) > 0 {
 		facts = append(facts, "the cluster may have lost changes that only this node had; its previous tables are saved in "+
 			strings.Join(files, ", "))

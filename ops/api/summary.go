@@ -31,7 +31,7 @@ type summarizer interface {
 	Summary() (cause, hint string)
 }
 
-// summaryOf returns the Summary of an error of a lower package. It is zero if the error has only its text.
+// summaryOf returns the Summary of an error of a lower package. It is zero if the error says no more than the row of its reason.
 func summaryOf(err error) Summary {
 	if errors.Is(err, dict.ErrUnknownOutcome) {
 		return Summary{Cause: "the cluster did not confirm it in time"}
@@ -49,19 +49,10 @@ func summaryOf(err error) Summary {
 		return Summary{Cause: "this user may not access " + pathErr.Path}
 	case errors.Is(err, cluster.ErrNoLeader):
 		return Summary{Cause: "no leader has answered in time"}
-	case errors.Is(err, cluster.ErrNoMember):
-		return Summary{Cause: "the cluster has no member with that name"}
 	case errors.Is(err, tables.ErrContended):
 		return Summary{Cause: "others kept changing the same entries", Hint: "try again"}
 	case errors.Is(err, fsm.ErrNewerSnapshot):
 		return Summary{Cause: "the snapshot is from a newer version of postraft", Hint: "upgrade postraft first"}
-	case errors.Is(err, fsm.ErrBadSnapshot):
-		return Summary{
-			Cause: "the file is damaged, or is not a snapshot",
-			Hint:  `give a file that "postraft snapshot save" has written; ` + fixedAdvice[ReasonBadSnapshot],
-		}
-	case errors.Is(err, dict.ErrNoTable):
-		return Summary{Cause: "there is no table with that name"}
 	default:
 		return Summary{}
 	}

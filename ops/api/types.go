@@ -125,6 +125,6 @@ func CheckChangeLimit(percent float64, entries, changed, removed int) error {
 	if float64(changed+removed)*100 <= percent*float64(entries) {
 		return nil
 	}
-	return Errorf(BadData, "change limit exceeded: %d of %d entries would be changed and %d removed, and max-change is %g%%",
-		changed, entries, removed, percent).Because(ReasonChangeLimit)
+	return ReasonChangeLimit.Errorf("change limit exceeded: %d of %d entries would be changed and %d removed, and max-change is %g%%",
+		changed, entries, removed, percent)
 }

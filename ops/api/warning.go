@@ -1,66 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
-)
-
-// A WarningKind identifies the condition that a Warning reports.
-type WarningKind int
-
-// The kinds of warnings. They are not sent to clients, so their values may change.
-const (
-	// WarnCluster, WarnFault and WarnFrontEnd pass on a message from a lower package.
-	WarnCluster  WarningKind = iota + 1 // about certificates or a second cluster
-	WarnFault                           // the leader has found Nodes faulty
-	WarnFrontEnd                        // about the connection to Postfix
-
-	WarnRejoining    // the node has discarded its data and waits for its cluster
-	WarnNoCluster    // the node has not joined a cluster yet
-	WarnNoLeader     // no leader is known
-	WarnDisk         // the node cannot write to its disk
-	WarnDiscarded    // the node has recently discarded its data automatically
-	WarnUnreachable  // Nodes are down
-	WarnQuorumAtRisk // one more failure loses quorum, because Nodes are down
-	WarnFewVoters    // there are fewer Voters than configured
-	WarnEvenVoters   // not reported: an even number of voters is one of Status.Notes
-	WarnRejectedPeer // a connection from outside the cluster was rejected
-	WarnTables       // about the memory or the freshness of the tables
-	WarnMissingTable // Postfix looks up Table, which does not exist
-	WarnTask         // a background task fails
-	WarnSecretFile   // the secret file contains a key that was removed
-	WarnAdoptedFile  // the configuration of Nodes, or the original file of Table, differs from its migration
-	WarnDeferred     // the Postfix instance in ConfigDir may still answer from cached failures
-
-	WarnMemory          // work has recently been refused for lack of memory; the details are in Cause
-	WarnTooManyRequests // requests have recently been refused with status 429; the details are in Cause
-
-	WarnStale       // the reply may lack recent changes
-	WarnWatchedFile // a watched file will overwrite a change of Table
-	WarnSourceOwned // a source will overwrite a change of Table
-
-	WarnStaleTable   // Table may lack recent changes; without a Table all may, and Cause lists them
-	WarnStaleRejects // a table is stale, and Postfix still rejects unknown recipients; the text includes advice
-
-	WarnRefused     // Nodes are running, but do not share a secret or a CA with this node
-	WarnDeniedTable // Postfix requests a table that it may not open; the table and the advice are in Cause
-
-	WarnReloadNeeded    // a change of Table takes effect on Nodes only after a reload of Postfix
-	WarnMirrorNotLoaded // Postfix has not been reloaded since mirrors changed; their paths are in Cause
-
-	WarnEviction // a change deletes other entries of Table, which is full; Version is its index, or 0 in a dry run
-
-	WarnCachedRejection  // smtpd(8) may still reject an address that a change of Table has made valid
-	WarnNotOnlyAliases   // a replacement changes Table, which Postfix uses for something other than aliases
-	WarnUnknownParameter // the query has a parameter that was ignored
-	WarnFlawedEntry      // a change writes an entry whose syntax does not suit the use of Table, or whose recipient looks mistyped
-	WarnRecipientStays   // after a replacement, aliases that it cannot change still lead to the old recipient
-
-	WarnFallback // the fallback copy in Table is in use or unusable, or Table fails without one; the text may include advice
-	WarnSettings // a line of postraft.cf probably does not do what was meant; the text includes advice
-
-	WarnDisconnected // the lookups of the Postfix instance in ConfigDir do not reach this agent, which is in Nodes
 )
 
 // A Warning is a condition that somebody should know about, but that does not fail a request.
@@ -108,7 +52,36 @@ func (w Warning) Action() string {
 	if w.Advice != "" {
 		return w.Advice
 	}
-	return warningAdvice(w)
+	if advice := warningSpecs[w.Kind].advice; advice != nil {
+		return advice(w)
+	}
+	return ""
+}
+
+// StatusAction returns the step that "postraft status" lists for a warning without an Action. It is never empty.
+func (w Warning) StatusAction() string {
+	if advice := warningSpecs[w.Kind].statusAdvice; advice != nil {
+		return advice(w)
+	}
+	return "correct that; for details, read the agent's log: journalctl -u postraft"
+}
+
+// MailImpact returns the Impact of the warning, or else the usual impact of its kind.
+func (w Warning) MailImpact() Impact {
+	spec := warningSpecs[w.Kind]
+	if w.Impact == "" && spec.impactOf != nil {
+		return spec.impactOf(w)
+	}
+	return cmp.Or(w.Impact, spec.impact, ImpactUnknown)
+}
+
+// ForConsole returns a clause with the facts for a person without a shell, and a sentence of advice that may be empty.
+func (w Warning) ForConsole() (text, advice string) {
+	spec := warningSpecs[w.Kind]
+	if spec.consoleText != nil {
+		return spec.consoleText(w), spec.consoleAdvice
+	}
+	return w.Text, spec.consoleAdvice
 }
 
 // String renders the warning for an operator, as one line with advice.

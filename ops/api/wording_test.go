@@ -8,9 +8,12 @@ import (
 
 // TestForOperator_NoRepetition ensures that an error of any class says each thing once, and nothing about Go's contexts.
 func TestForOperator_NoRepetition(t *testing.T) {
-	for _, class := range errorClasses {
-		inner := fmt.Errorf("%w: entry 7: %w", class.err, class.err)
-		for _, err := range []error{fmt.Errorf("save: save: %w: %w", class.err, inner), Errorf(class.kind, "save: %v: %v", class.err, inner)} {
+	for _, class := range reasonSpecs {
+		if class.sentinel == nil {
+			continue
+		}
+		inner := fmt.Errorf("%w: entry 7: %w", class.sentinel, class.sentinel)
+		for _, err := range []error{fmt.Errorf("save: save: %w: %w", class.sentinel, inner), Errorf(class.kind, "save: %v: %v", class.sentinel, inner)} {
 			text := ForOperator(err).Text
 			clauses := strings.Split(text, ": ")
 			for i, clause := range clauses[1:] {

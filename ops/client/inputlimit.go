@@ -81,8 +81,7 @@ func (l *InputLimit) check(bytes int64, complaint string) error {
 		return nil
 	}
 	bound := l.bound()
-	l.err = api.Errorf(api.Full, "%s the limit of %s, %s", complaint, budget.FormatSize(bound.bytes), bound.origin).
-		Because(api.ReasonMemoryBudget).
+	l.err = api.ReasonMemoryBudget.Errorf("%s the limit of %s, %s", complaint, budget.FormatSize(bound.bytes), bound.origin).
 		AdviseUnchanged("check what has produced the input, or %s", bound.remedy)
 	return l.err
 }
@@ -103,8 +102,7 @@ func (l *InputLimit) Err() error {
 		return l.err
 	}
 	if err := l.memory.Err(); err != nil {
-		return api.Errorf(api.Full, "the input does not fit into this host's memory").
-			Because(api.ReasonMemoryBudget).
+		return api.ReasonMemoryBudget.Errorf("the input does not fit into this host's memory").
 			AdviseUnchanged("check what has produced the input, or use a host with more memory")
 	}
 	return nil

@@ -25,8 +25,7 @@ func noAgentError(socket string) error {
 	record, isRecorded := lastexit.Read(filepath.Dir(socket))
 	if isRecorded && record.Cause != lastexit.Left {
 		when := record.Time.Local().Format(time.DateTime)
-		return api.Errorf(api.NoAgent, "no agent at %s; it failed at %s: %s", socket, when, record.Message).
-			Because(api.ReasonAgentFailed).
+		return api.ReasonAgentFailed.Errorf("no agent at %s; it failed at %s: %s", socket, when, record.Message).
 			Advise("%s", cmp.Or(record.Advice, "correct that, and start it with: "+startCommand()))
 	}
 

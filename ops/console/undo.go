@@ -63,7 +63,7 @@ func (p *undoPage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 	if p.key == nil && len(result.Undone.Tables) == 0 {
-		return nil, api.Errorf(api.Changed, "nothing is left to undo of change %d", p.index).Because(api.ReasonUndoConflict)
+		return nil, api.ReasonUndoConflict.Errorf("nothing is left to undo of change %d", p.index)
 	}
 	if intent.Undo == people.UndoNewest {
 		result.Validation = service.Validation{} // Nobody has typed these entries now.

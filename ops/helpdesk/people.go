@@ -85,8 +85,7 @@ func (d *Desk) revokeAfterDeparture(ctx context.Context, tokens []api.PersonToke
 			continue
 		}
 		if err := d.RevokeToken(ctx, token.Name); err != nil && !api.HasKind(err, api.NotFound) {
-			return api.Errorf(api.UnknownOutcome, "the entries were changed, but the token %s may still work: %v", token.Name, err).
-				Because(api.ReasonTokensUnconfirmed)
+			return api.ReasonTokensUnconfirmed.Errorf("the entries were changed, but the token %s may still work: %v", token.Name, err)
 		}
 	}
 	return nil

@@ -55,7 +55,7 @@ func (s *Session) requirePrivilege(change submission, privilege tables.Privilege
 
 func (s *Session) authorizeTable(change submission, table string) error {
 	if change.SparesTokens && dict.IsReserved(table) {
-		return auth.Denied("tokens cannot be changed this way").Because(api.ReasonTokenTable)
+		return api.ReasonTokenTable.Errorf("tokens cannot be changed this way")
 	}
 	if isSearchPreview(change) {
 		return s.Require(auth.ReadTable, table)

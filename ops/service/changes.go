@@ -15,7 +15,7 @@ import (
 func (s *Session) Batch(ctx context.Context, edits []tables.Edit, opts WriteOptions) (Result, error) {
 	result, err := s.Submit(ctx, &tables.EditEntries{Edits: edits}, opts)
 	if errors.Is(err, tables.ErrChanged) {
-		return Result{}, api.Errorf(api.Changed, "precondition failed: %v", err).Because(api.ReasonConditionFailed)
+		return Result{}, api.ReasonConditionFailed.Errorf("precondition failed: %v", err)
 	}
 	return result, err
 }

@@ -147,7 +147,7 @@ func (s *Session) Join(ctx context.Context, addresses []string) error {
 	if errors.Is(err, dict.ErrUnknownOutcome) {
 		return api.Classify(err).WithCause("no member has answered in time").Because(api.ReasonJoinUnconfirmed)
 	}
-	failure := api.Errorf(api.Retry, "%v", err).Because(api.ReasonJoinFailed)
+	failure := api.ReasonJoinFailed.Errorf("%v", err)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		failure.Summary.Hint = "check the address and the port, and that the agent on that host is running"
 	}

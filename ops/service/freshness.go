@@ -58,7 +58,7 @@ func (s *Session) AwaitCurrent(ctx context.Context, freshness Freshness) ([]api.
 		}
 	}
 	if len(warnings) > 0 && freshness == RequireCurrent {
-		return nil, api.Errorf(api.Retry, "%s", warnings[0].Text).Because(api.ReasonUnavailable)
+		return nil, api.ReasonUnavailable.Errorf("%s", warnings[0].Text)
 	}
 	if err := s.node.WaitReady(ctx); err != nil {
 		return nil, err

@@ -86,10 +86,10 @@ func guardDrift(r *inspection) error {
 		return nil
 	}
 	what := plural.Count(drift.Len(), "entry", "entries")
-	refusal := api.Errorf(api.Changed, "both the files and others have changed %s since the last apply", what).Because(api.ReasonDrift)
+	refusal := api.ReasonDrift.Errorf("both the files and others have changed %s since the last apply", what)
 	if len(drift.UnknownBase) > 0 {
-		refusal = api.Errorf(api.Changed, "it would overwrite %s that others may have changed: "+
-			"the state of %s after the last apply is unknown", what, strings.Join(drift.UnknownBase, ", ")).Because(api.ReasonDrift).
+		refusal = api.ReasonDrift.Errorf("it would overwrite %s that others may have changed: "+
+			"the state of %s after the last apply is unknown", what, strings.Join(drift.UnknownBase, ", ")).
 			AdviseUnchanged("export the table into its file with --notes, apply that, and then repeat your edit")
 	}
 	refusal.Drift = drift
@@ -107,7 +107,7 @@ func (s *Service) checkNotSourceOwned(table string) error {
 	if !owned {
 		return nil
 	}
-	return api.Errorf(api.Refused, "%s", warning.Text).Because(api.ReasonSourceOwned).About(api.Subject{Table: table})
+	return api.ReasonSourceOwned.Errorf("%s", warning.Text).About(api.Subject{Table: table})
 }
 
 // sourceWarning returns the warning for a change of a table that is synchronized from a source. ok is

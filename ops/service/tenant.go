@@ -8,7 +8,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/postfix/role"
-	"postraft/ops/service/auth"
 	"postraft/ops/service/internal/tenant"
 	"postraft/ops/tables"
 )
@@ -42,8 +41,8 @@ func guardTenant(r *inspection) error {
 			item := current.Item(key)
 			for _, old := range [][]byte{item.Permanent.Value, item.Temporary.Value} {
 				if err := rules.Check(key, old, value); err != nil {
-					return auth.Denied("the token %s is limited to domains, and may not make this change to table %s: %v",
-						session.rights.Name(), change.Name, err).Because(api.ReasonAffectsOthers)
+					return api.ReasonAffectsOthers.Errorf("the token %s is limited to domains, and may not make this change to table %s: %v",
+						session.rights.Name(), change.Name, err)
 				}
 			}
 		}

@@ -71,9 +71,8 @@ func (s *Session) storeToken(ctx context.Context, name string, encoded []byte) e
 
 	err := s.writeToken(ctx, name, encoded, fsm.IfAbsent.Holds)
 	if errors.Is(err, tables.ErrChanged) {
-		return api.Errorf(api.Exists, "token %s already exists", name).
-			WithCause("there is already a token %q", name).
-			Because(api.ReasonTokenExists).About(api.Subject{Token: name})
+		return api.ReasonTokenExists.Errorf("token %s already exists", name).
+			WithCause("there is already a token %q", name).About(api.Subject{Token: name})
 	}
 	return err
 }
@@ -105,7 +104,7 @@ func (s *Session) EditToken(ctx context.Context, name string, change api.TokenCh
 }
 
 func unknownTokenError(name string) error {
-	return api.Errorf(api.NotFound, "token %s does not exist", name).WithCause("there is no token %q", name).Because(api.ReasonUnknownToken)
+	return api.ReasonUnknownToken.Errorf("token %s does not exist", name).WithCause("there is no token %q", name)
 }
 
 // RevokeToken deletes a token. A token that the caller may not list is reported as missing.

@@ -88,8 +88,7 @@ func (s *Service) checkTemporaryValues(table *tables.TableChange) error {
 	for change := range table.Changes() {
 		if addsTemporaryValue(change) {
 			cause := fmt.Sprintf("Postfix on %s reads the file %s instead of table %s", file.Node, file.Path, table.Name)
-			return api.Errorf(api.Refused, "%s, and would ignore a temporary entry", cause).
-				Because(api.ReasonFileOwned).
+			return api.ReasonFileOwned.Errorf("%s, and would ignore a temporary entry", cause).
 				About(api.Subject{Table: table.Name}).
 				AdviseUnchanged("put the entry into that file, and remove it there when it ends; " +
 					"or, to have it on the other relays only, repeat the command with --force")
@@ -129,8 +128,8 @@ func (s *Service) checkNotWatched(table string) error {
 		return nil
 	}
 	cause := fmt.Sprintf("table %s is imported from the file %s", table, files)
-	refusal := api.Errorf(api.Refused, "%s, whose next import would undo the change", cause).WithCause("%s", cause)
-	return refusal.Because(api.ReasonFileOwned).About(api.Subject{Table: table})
+	refusal := api.ReasonFileOwned.Errorf("%s, whose next import would undo the change", cause).WithCause("%s", cause)
+	return refusal.About(api.Subject{Table: table})
 }
 
 // watchedFileWarning returns the warning for an allowed change of a table that some node imports from a watched file. ok is false if no

@@ -30,10 +30,10 @@ func adviceCases() map[string]adviceCase {
 	return cases
 }
 
-// kindsOutsideStatus returns the kinds of warnings that never appear in a status. All but the first accompany the reply to a request.
+// kindsOutsideStatus returns the kinds of warnings that never appear in a status. They accompany the reply to a request.
 func kindsOutsideStatus() []string {
 	return []string{
-		"WarnEvenVoters", "WarnStale", "WarnWatchedFile", "WarnSourceOwned", "WarnReloadNeeded", "WarnEviction", "WarnCachedRejection",
+		"WarnStale", "WarnWatchedFile", "WarnSourceOwned", "WarnReloadNeeded", "WarnEviction", "WarnCachedRejection",
 		"WarnNotOnlyAliases", "WarnUnknownParameter", "WarnFlawedEntry", "WarnRecipientStays",
 	}
 }
@@ -72,7 +72,7 @@ func TestAdvice_HasCaseForEachKind(t *testing.T) {
 
 // warningKinds returns the sorted names of the api.WarningKind constants.
 func warningKinds(t *testing.T) []string {
-	file, err := parser.ParseFile(token.NewFileSet(), "../../../ops/api/warning.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "../../../ops/api/warningkinds.go", nil, 0)
 	kit.Must(t, err)
 	var kinds []string
 	for node := range ast.Preorder(file) {

@@ -39,6 +39,7 @@ import (
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/screen"
 	"postraft/ops/agent/logging"
+	"postraft/ops/api"
 )
 
 // Config is the environment in which a command runs.
@@ -46,15 +47,15 @@ type Config = app.Config
 
 // These are the exit codes that Run returns.
 const (
-	ExitOK       = cmderr.ExitOK
-	ExitNotFound = cmderr.ExitNotFound
-	ExitUsage    = cmderr.ExitUsage
-	ExitData     = cmderr.ExitData
-	ExitNoAgent  = cmderr.ExitNoAgent
-	ExitSoftware = cmderr.ExitSoftware
-	ExitTempFail = cmderr.ExitTempFail
-	ExitNoPerm   = cmderr.ExitNoPerm
-	ExitConfig   = cmderr.ExitConfig
+	ExitOK       = api.ExitOK
+	ExitNotFound = api.ExitNotFound
+	ExitUsage    = api.ExitUsage
+	ExitData     = api.ExitData
+	ExitNoAgent  = api.ExitNoAgent
+	ExitSoftware = api.ExitSoftware
+	ExitTempFail = api.ExitTempFail
+	ExitNoPerm   = api.ExitNoPerm
+	ExitConfig   = api.ExitConfig
 )
 
 // Run runs one command line and returns its exit code. When ctx ends, long-running commands shut

@@ -25,9 +25,8 @@ func (c *Change) refusal() error {
 			place = ", and table " + table + " refuses changes with problems"
 		}
 	}
-	refusal := api.Errorf(api.BadData, "the change of table %s is refused, because it would cause %s", table, cause).
-		WithCause("it would cause %s%s", cause, place).
-		Because(api.ReasonProblems).About(api.Subject{Table: table})
+	refusal := api.ReasonProblems.Errorf("the change of table %s is refused, because it would cause %s", table, cause).
+		WithCause("it would cause %s%s", cause, place).About(api.Subject{Table: table})
 	refusal.Review = &api.Review{Problems: problems}
 	if c.viewer.IsJob() {
 		return refusal.AdviseUnchanged("to see the problems, repeat the sync or the import with --dry-run; --force accepts them")

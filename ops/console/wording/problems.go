@@ -77,6 +77,6 @@ func Explain(problem api.Problem) Explanation {
 	case problem.Kind == api.Unchecked:
 		return Explanation{Title: words.title, Advice: "That need not mean that anything is wrong.", Details: message}
 	default:
-		return Explanation{Title: words.title, Advice: askOperator, Details: message}
+		return Explanation{Title: words.title, Advice: api.AskAdministrator, Details: message}
 	}
 }

@@ -1,5 +1,5 @@
 // Package wording turns errors, warnings and problems into sentences for people without a shell. It takes the facts from the error
-// and chooses the advice by its kind and reason. The operator's advice in api.Error.Next is never shown.
+// and the console's advice from the catalogs of package api. The operator's advice in api.Error.Next is never shown.
 package wording
 
 import (
@@ -15,8 +15,6 @@ import (
 	"postraft/dict/base/plural"
 	"postraft/ops/api"
 )
-
-const askOperator = "Contact your mail administrator."
 
 // A FormError says in complete sentences what is wrong with the input of a form.
 type FormError string
@@ -39,31 +37,6 @@ func QuotedError(input, complaint string) error {
 	return FormError(fmt.Sprintf("“%.100s” %s", input, complaint))
 }
 
-// adviceByReason has the console's advice for specific failures.
-var adviceByReason = map[api.Reason]string{
-	api.ReasonUploadTimeout: "Nothing was saved. Try again.",
-	api.ReasonInvalidToken:  "Ask your mail administrator for a token.",
-	api.ReasonTokenExists:   "Choose another name, or revoke that token first.",
-	api.ReasonUndoConflict:  "Nothing was undone.",
-	api.ReasonUndoCreate:    "Only your mail administrator can delete a table.",
-	api.ReasonUndoRename:    "Only your mail administrator can rename a table.",
-	api.ReasonUndoRestore:   "Only your mail administrator can restore them.",
-	api.ReasonPatternTable:  "Use “Edit rules” on the table's page.",
-	api.ReasonSourceOwned:   "Change the source instead.",
-	api.ReasonFileOwned:     "Change the file instead.",
-	api.ReasonInvalidText:   "Correct the text.",
-	api.ReasonFileFormat: "Enter one entry per line: the key, a space and the value. " +
-		"If the text is correct, add the line " + dict.TextDirective,
-	api.ReasonLooksLikeRules:  "Rules need a pattern table, which your mail administrator can create.",
-	api.ReasonEmptyAlias:      "Enter a replacement address, or confirm that those aliases will be deleted.",
-	api.ReasonAffectsOthers:   "Only your mail administrator can make this change.",
-	api.ReasonProblems:        "Nothing was saved.",
-	api.ReasonUpgradeNeeded:   askOperator,
-	api.ReasonHistoryTooShort: "The history only contains recent changes.",
-	api.ReasonNewestEvicted:   "The history only contains recent changes.",
-	api.ReasonResultEvicted:   "The history only contains recent changes.",
-}
-
 // Error returns the message for an error. isSave is true if the request has tried to change something.
 func Error(err error, isSave bool) string {
 	if message, ok := errors.AsType[FormError](err); ok {
@@ -76,12 +49,10 @@ func Error(err error, isSave bool) string {
 	case classified.Kind == api.UnknownOutcome:
 		return "The change may or may not have been saved: the other relays did not confirm it in time. When they are reachable again, " +
 			"check the result or submit it again."
-	case classified.Kind == api.Full && classified.Reason == api.ReasonMemoryBudget:
-		return "This is too large for the memory of this relay, and nothing was saved. Try a smaller part, or try again later."
-	case classified.Kind == api.Retry && classified.Reason == api.ReasonTooManyRequests:
-		return "This relay is busy with too many requests, and nothing was saved. Try again in a moment."
+	case classified.Reason.ConsoleText() != "":
+		return classified.Reason.ConsoleText()
 	case classified.Kind == api.Full:
-		return "Nothing was saved: the tables would exceed their memory limit. " + askOperator
+		return "Nothing was saved: the tables would exceed their memory limit. " + api.AskAdministrator
 	case classified.Kind == api.Retry && !isSave:
 		return "This information is temporarily unavailable. Try again in a moment, or check the Relays page."
 	case classified.Kind == api.Retry && classified.Reason != api.ReasonUploadTimeout:
@@ -89,49 +60,26 @@ func Error(err error, isSave bool) string {
 	}
 
 	message := Sentence(strings.TrimSuffix(classified.Text, ": "+dict.ErrBadSource.Error()))
-	if advice, ok := adviceByReason[classified.Reason]; ok {
+	if advice := classified.Reason.ConsoleAdvice(); advice != "" {
 		return message + " " + advice
 	}
 	if classified.Kind == api.Config || classified.Kind == api.Internal {
-		return message + " " + askOperator
+		return message + " " + api.AskAdministrator
 	}
 	return message
 }
 
 // Warning returns the message for a warning.
 func Warning(warning api.Warning) string {
-	switch warning.Kind {
-	case api.WarnCluster:
-		return "There is a problem with a certificate, or with relays that belong to another cluster."
-	case api.WarnFault:
-		return "One of the relays is unhealthy."
-	case api.WarnFrontEnd:
-		return "The configuration of Postfix on this relay needs an update."
-	case api.WarnNoLeader:
-		return "Too few relays are reachable, so changes cannot be saved."
-	case api.WarnRefused:
-		return "The secret or certificate of this relay does not match that of " + strings.Join(warning.Nodes, ", ") + "."
-	case api.WarnUnreachable:
-		return "Unreachable relays: " + strings.Join(warning.Nodes, ", ") + "."
-	case api.WarnQuorumAtRisk:
-		return "If one more relay fails, changes cannot be saved."
-	case api.WarnFewVoters:
-		return "Fewer relays confirm changes than are configured."
-	case api.WarnWatchedFile:
-		return Sentence("the "+warning.Text) + " Make changes in the file."
-	case api.WarnSourceOwned:
-		return Sentence("the "+warning.Text) + " Change the source instead."
-	case api.WarnStaleRejects:
-		return "This relay may reject recipients that were added recently."
-	case api.WarnStaleTable:
-		if warning.Since.IsZero() {
-			return Sentence(warning.Text)
-		}
-		return fmt.Sprintf("Since %s: %s.", Time(warning.Since), warning.Text)
-	case api.WarnTask:
-		return fmt.Sprintf("Since %s: %s.", Time(warning.Since), warning.Text)
+	text, advice := warning.ForConsole()
+	showsStart := warning.Kind == api.WarnTask || warning.Kind == api.WarnStaleTable && !warning.Since.IsZero()
+	switch {
+	case showsStart:
+		return fmt.Sprintf("Since %s: %s.", Time(warning.Since), text)
+	case advice != "":
+		return Sentence(text) + " " + advice
 	default:
-		return Sentence(warning.Text)
+		return Sentence(text)
 	}
 }
 

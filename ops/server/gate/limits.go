@@ -69,7 +69,7 @@ func (r *Request) applyLimits(policy Policy) (end func(), err error) {
 		header := r.Writer.Header()
 		header.Set("Retry-After", retryAfter)
 		header.Set("Connection", "close") // an idle connection would still take the place of another client
-		return nil, WithStatus(err, http.StatusTooManyRequests)
+		return nil, err
 	}
 
 	r.Session = r.Session.WithMemory(r.NewReservation())

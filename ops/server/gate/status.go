@@ -32,30 +32,7 @@ func StatusOf(err error) int {
 	if override, ok := errors.AsType[*statusError](err); ok {
 		return override.status
 	}
-	switch api.Classify(err).Kind {
-	case api.Usage:
-		return http.StatusBadRequest
-	case api.NoToken:
-		return http.StatusUnauthorized
-	case api.Denied:
-		return http.StatusForbidden
-	case api.NotFound, api.NoTable:
-		return http.StatusNotFound
-	case api.Exists, api.Refused, api.Config:
-		return http.StatusConflict
-	case api.Changed:
-		return http.StatusPreconditionFailed
-	case api.BadData:
-		return http.StatusUnprocessableEntity
-	case api.Retry:
-		return http.StatusServiceUnavailable
-	case api.UnknownOutcome:
-		return http.StatusGatewayTimeout
-	case api.Full:
-		return http.StatusInsufficientStorage
-	default:
-		return http.StatusInternalServerError
-	}
+	return api.Classify(err).HTTPStatus()
 }
 
 // log records the outcome of a request. It logs the route instead of the path, which may contain a key.

@@ -23,7 +23,7 @@ const (
 	writeChunkSize = 16 << 10
 )
 
-var errUploadTimeout = api.Errorf(api.Retry, "the rest of the request did not arrive in time").Because(api.ReasonUploadTimeout)
+var errUploadTimeout = api.ReasonUploadTimeout.Errorf("the rest of the request did not arrive in time")
 
 // A transfer is the body and the ResponseWriter of a remote request. It disconnects clients that make no
 // progress, without limiting the total duration.

@@ -20,14 +20,13 @@ import (
 const tokenCatchUpTimeout = 3 * time.Second
 
 var (
-	errTokenMissing = api.Errorf(api.NoToken, "a token is required").Because(api.ReasonInvalidToken)
+	errTokenMissing = api.ReasonInvalidToken.Errorf("a token is required")
 
-	errTokenUndecided = api.Errorf(api.Retry, "the token cannot be verified, because this node is behind the cluster").
-				Because(api.ReasonUnavailable)
+	errTokenUndecided = api.ReasonUnavailable.Errorf("the token cannot be verified, because this node is behind the cluster")
 
 	// ErrWrongToken means that a credential matches no token. A server should delay its reply to slow
 	// down guessing.
-	ErrWrongToken error = api.Errorf(api.NoToken, "the token is invalid or revoked").Because(api.ReasonInvalidToken)
+	ErrWrongToken error = api.ReasonInvalidToken.Errorf("the token is invalid or revoked")
 )
 
 // A Verifier identifies callers by the tokens in the tables of a node.
@@ -118,8 +117,7 @@ func (v Verifier) verifyLocally(name string, proof tokenProof) (Caller, error) {
 		return Caller{}, ErrWrongToken
 	}
 	if !token.Expires.IsZero() && v.Node.Now().After(token.Expires) {
-		return Caller{}, api.Errorf(api.NoToken, "the token %s expired at %s", token.Name, formatTime(token.Expires)).
-			Because(api.ReasonInvalidToken)
+		return Caller{}, api.ReasonInvalidToken.Errorf("the token %s expired at %s", token.Name, formatTime(token.Expires))
 	}
 
 	return Caller{kind: tokenHolder, token: token.public(), hash: token.Hash}, nil

@@ -28,7 +28,7 @@ import (
 // sessionKeyPurpose separates the signing key from the other keys of the cluster secret.
 const sessionKeyPurpose = "console session"
 
-var errSessionEnded = api.Errorf(api.NoToken, "the session has ended").Because(api.ReasonInvalidToken)
+var errSessionEnded = api.ReasonInvalidToken.Errorf("the session has ended")
 
 // LogIn exchanges the secret of a token for a session credential that is valid for about lifetime.
 // The errors are those of Authenticate.

@@ -119,5 +119,5 @@ func (c *RequestCounter) LastRefusal() budget.Refusal {
 }
 
 func tooMany(format string, limit int) error {
-	return api.Errorf(api.Retry, format, limit).Because(api.ReasonTooManyRequests)
+	return api.ReasonTooManyRequests.Errorf(format, limit)
 }

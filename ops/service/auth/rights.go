@@ -68,11 +68,11 @@ func (r Rights) Require(right Right, table string) error {
 		if token.Admin {
 			return nil
 		}
-		return Denied("the token %s may not manage tokens", token.Name).Because(api.ReasonAdminOnly)
+		return api.ReasonAdminOnly.Errorf("the token %s may not manage tokens", token.Name)
 	case ManageTables:
 		return r.requireManage(table)
 	default:
-		return Denied("this operation is not available with a token").Because(api.ReasonOperatorOnly)
+		return api.ReasonOperatorOnly.Errorf("this operation is not available with a token")
 	}
 }
 
@@ -102,7 +102,7 @@ func (r Rights) requireWrite(table string) error {
 
 func (r Rights) requireManage(table string) error {
 	if !r.token.Manage || r.HasDomains() {
-		return Denied("the token %s may not create, configure or drop tables", r.token.Name).Because(api.ReasonManagerOnly)
+		return api.ReasonManagerOnly.Errorf("the token %s may not create, configure or drop tables", r.token.Name)
 	}
 	if table == "" {
 		return r.RequireWriter()

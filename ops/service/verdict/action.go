@@ -40,30 +40,6 @@ func (g *group) action(status api.Status) string {
 	case g.origin.Kind == api.OriginLeader:
 		return "check the network to the other nodes: postraft members"
 	default:
-		return actionForKind(main)
-	}
-}
-
-// actionForKind returns the advice for a warning that has none of its own.
-func actionForKind(warning api.Warning) string {
-	nodes := strings.Join(warning.Nodes, " and ")
-	switch {
-	case warning.Kind == api.WarnUnreachable:
-		return fmt.Sprintf("on %s, run: systemctl start postraft; if that does not help, check the firewall, "+
-			"and read the log there: journalctl -u postraft; if that host is gone permanently, run here: postraft remove %s", nodes, warning.Nodes[0])
-	case warning.Kind == api.WarnFewVoters:
-		return "wait for a non-voter to catch up, or correct its fault; to see them, run: postraft members"
-	case warning.Kind == api.WarnStaleTable:
-		return "repair the source of the table; to see its state, run: postraft source list"
-	case warning.Kind == api.WarnSettings:
-		return "correct that line; then run: systemctl reload postraft"
-	case warning.Kind == api.WarnFallback:
-		return "repair the server that the mail log names"
-	case warning.Kind == api.WarnTask && warning.Setting == "source" && warning.Table != "":
-		return "repair the source; to test that, run: postraft source sync " + warning.Table
-	case warning.Kind == api.WarnTask:
-		return "remove that cause; the agent then tries again"
-	default:
-		return "correct that; for details, read the agent's log: journalctl -u postraft"
+		return main.StatusAction()
 	}
 }

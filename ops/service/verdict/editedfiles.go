@@ -31,7 +31,7 @@ func describeEditedFiles(warnings []api.Warning) api.Incident {
 		if warning.Since.Before(incident.Since) {
 			incident.Since = warning.Since
 		}
-		worst := incident.Impact.Worse(impactOf(warning))
+		worst := incident.Impact.Worse(warning.MailImpact())
 		if worst != incident.Impact {
 			incident.Impact = worst
 			incident.Mail = describeMail(warning, worst)

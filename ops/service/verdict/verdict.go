@@ -80,7 +80,7 @@ func (g *group) describe(status api.Status) api.Incident {
 		Nodes:   main.Nodes,
 	}
 	for _, warning := range g.warnings {
-		incident.Impact = incident.Impact.Worse(impactOf(warning))
+		incident.Impact = incident.Impact.Worse(warning.MailImpact())
 	}
 	incident.Mail = describeMail(main, incident.Impact)
 	if incident.Impact == api.ImpactUnknown && g.has(mayDeferKnownMail) {
@@ -243,43 +243,5 @@ func (g *group) addUnusableCopy(incident *api.Incident, copies []api.FallbackSta
 			incident.Impact = api.ImpactUnknown
 			incident.Mail = "mail is deferred whenever the server of " + state.Table + " fails, because its fallback copy cannot answer here"
 		}
-	}
-}
-
-func impactOf(warning api.Warning) api.Impact {
-	if warning.Impact != "" {
-		return warning.Impact
-	}
-	switch warning.Kind {
-	case api.WarnUnreachable, api.WarnQuorumAtRisk, api.WarnFewVoters, api.WarnFault, api.WarnRejectedPeer, api.WarnDiscarded,
-		api.WarnSecretFile, api.WarnMemory, api.WarnTooManyRequests:
-		return api.ImpactNone
-	case api.WarnNoLeader, api.WarnRefused, api.WarnDisk, api.WarnMirrorNotLoaded:
-		return api.ImpactOutdated
-	case api.WarnFallback:
-		if listsFallbacksInUse(warning) {
-			return api.ImpactNewDeferred
-		}
-		return api.ImpactNone // See addUnusableCopy.
-	case api.WarnMissingTable, api.WarnDeniedTable:
-		return api.ImpactDeferred
-	case api.WarnStaleRejects:
-		return api.ImpactRejected
-	case api.WarnTask:
-		return impactOfTask(warning.Setting)
-	default:
-		return api.ImpactUnknown
-	}
-}
-
-// impactOfTask returns the impact of a background task that fails, by its setting in postraft.cf.
-func impactOfTask(setting string) api.Impact {
-	switch setting {
-	case "proxymap_socket":
-		return api.ImpactDeferred
-	case "proxywrite_socket", "postfix_config", "mirror":
-		return api.ImpactUnknown
-	default:
-		return api.ImpactNone // If a source or a watched file leaves its table stale, that has a warning of its own.
 	}
 }

@@ -183,7 +183,6 @@ func (b *batch) checkLostAnswers(t *tableSync) error {
 	if excess == "" {
 		return nil
 	}
-	return api.Errorf(api.BadData, "the fallback copy keeps its answers, because it would lose %s", excess).
-		Because(api.ReasonRemovalLimit).
+	return api.ReasonRemovalLimit.Errorf("the fallback copy keeps its answers, because it would lose %s", excess).
 		Advise("restore the database; if it is correct, run: postraft source sync %s --force", t.name())
 }

@@ -83,7 +83,7 @@ func (c *checkCommand) run(ctx context.Context, tables []string) error {
 		return err
 	}
 	if len(review.Problems) > 0 {
-		return cmderr.SilentExit(cmderr.ExitNotFound)
+		return cmderr.SilentExit(api.ExitNotFound)
 	}
 	return nil
 }

@@ -54,8 +54,7 @@ func transferLeader(ctx context.Context, a *app.App, args []string) error {
 		return err
 	}
 	if !isTransferred(status) {
-		return api.Errorf(api.UnknownOutcome, "the transfer was accepted, but this node reports %q as the leader", status.Leader).
-			Because(api.ReasonMembersUnconfirmed)
+		return api.ReasonMembersUnconfirmed.Errorf("the transfer was accepted, but this node reports %q as the leader", status.Leader)
 	}
 	done := app.Confirmationf("Node %s is now the leader.", status.Leader)
 	return a.PrintChange(done, transferResult{Leader: status.Leader}, "%s leads", status.Leader)

@@ -15,28 +15,15 @@ import (
 	"postraft/ops/api"
 )
 
-// The exit codes. Those from 64 on are defined in sysexits.h.
-const (
-	ExitOK       = 0
-	ExitNotFound = 1 // also if a command has found differences
-	ExitUsage    = 64
-	ExitData     = 65
-	ExitNoAgent  = 69
-	ExitSoftware = 70
-	ExitTempFail = 75
-	ExitNoPerm   = 77
-	ExitConfig   = 78
-)
-
 // A SilentExit is an error that only sets the exit code. The command has already printed its result.
 type SilentExit int
 
 // The outcomes that need no error message.
 const (
-	ErrNotFound  SilentExit = ExitNotFound
-	ErrDifferent SilentExit = ExitNotFound
-	ErrUnhealthy SilentExit = ExitNotFound
-	ErrUndecided SilentExit = ExitTempFail
+	ErrNotFound  SilentExit = api.ExitNotFound
+	ErrDifferent SilentExit = api.ExitNotFound
+	ErrUnhealthy SilentExit = api.ExitNotFound
+	ErrUndecided SilentExit = api.ExitTempFail
 )
 
 func (e SilentExit) Error() string {
@@ -101,7 +88,7 @@ func Describe(cmd *cobra.Command, err error) (message string, code int) {
 		if cmd.HasParent() {
 			prefix += ": " + CommandName(cmd)
 		}
-		return fmt.Sprintf("%s: %v; see: %s --help", prefix, err, cmd.CommandPath()), ExitUsage
+		return fmt.Sprintf("%s: %v; see: %s --help", prefix, err, cmd.CommandPath()), api.ExitUsage
 	}
 
 	described := *api.ForOperator(failure.Err)
@@ -109,23 +96,12 @@ func Describe(cmd *cobra.Command, err error) (message string, code int) {
 		described.Text += "; the change may or may not have happened"
 	}
 	if described.Next == "" {
-		described.Next = defaultAdvice(described.Kind)
+		described.Next = described.Kind.DefaultAdvice()
 	}
 	if advised, ok := errors.AsType[*WithCommands](err); ok {
 		described.Next += ": " + strings.Join(advised.Commands, "; ")
 	}
-	return "postraft: " + withHint(failure.withSubject(described.Error()), failure.Hint), ExitCode(described.Kind)
-}
-
-func defaultAdvice(kind api.Kind) string {
-	switch kind {
-	case api.UnknownOutcome:
-		return "check before you repeat it"
-	case api.Internal:
-		return "this is a bug; the agent's log may have details"
-	default:
-		return ""
-	}
+	return "postraft: " + withHint(failure.withSubject(described.Error()), failure.Hint), described.Kind.ExitCode()
 }
 
 // AsMissingTable gives the exit code of a missing table to the error of a request that names no key. The API calls that "not found", and
@@ -137,29 +113,4 @@ func AsMissingTable(err error) error {
 	missing := *api.Classify(err)
 	missing.Kind = api.NoTable
 	return &missing
-}
-
-// ExitCode returns the exit code for a kind of error.
-func ExitCode(kind api.Kind) int {
-	switch kind {
-	case api.NotFound, api.Changed:
-		return ExitNotFound
-	case api.Usage, api.Refused:
-		return ExitUsage
-	case api.BadData, api.Exists:
-		return ExitData
-	case api.NoTable:
-		// A script must not mistake a missing table for a missing key.
-		return ExitData
-	case api.NoAgent:
-		return ExitNoAgent
-	case api.Retry, api.Full, api.UnknownOutcome:
-		return ExitTempFail
-	case api.Denied, api.NoToken:
-		return ExitNoPerm
-	case api.Config:
-		return ExitConfig
-	default:
-		return ExitSoftware
-	}
 }

@@ -18,12 +18,12 @@ func TestDescribeError(t *testing.T) {
 		code int
 		want string
 	}{
-		{api.Errorf(api.NoToken, "revoked"), ExitNoPerm, "postraft: get t: revoked"},
-		{&fs.PathError{Op: "open", Path: "x", Err: fs.ErrPermission}, ExitNoPerm, "as root"},
-		{dict.ErrNoTable, ExitData, "postraft table list"},
-		{dict.ErrUnknownOutcome, ExitTempFail, "may or may not have happened; check before"},
-		{&tables.Refusal{Reason: tables.ErrEmptyAlias, Text: "empty"}, ExitData, "--force"},
-		{fmt.Errorf("unexpected"), ExitSoftware, "this is a bug"},
+		{api.Errorf(api.NoToken, "revoked"), api.ExitNoPerm, "postraft: get t: revoked"},
+		{&fs.PathError{Op: "open", Path: "x", Err: fs.ErrPermission}, api.ExitNoPerm, "as root"},
+		{dict.ErrNoTable, api.ExitData, "postraft table list"},
+		{dict.ErrUnknownOutcome, api.ExitTempFail, "may or may not have happened; check before"},
+		{&tables.Refusal{Reason: tables.ErrEmptyAlias, Text: "empty"}, api.ExitData, "--force"},
+		{fmt.Errorf("unexpected"), api.ExitSoftware, "this is a bug"},
 	}
 	for _, test := range tests {
 		message, code := Describe(nil, &Failure{Command: "get t", Err: test.err})

@@ -36,7 +36,7 @@ func Explain(cmd *cobra.Command, err error) (sentence, hint string) {
 	if described.Summary == (api.Summary{}) {
 		hint = described.Next
 	}
-	hint = cmp.Or(failure.Hint, hint, defaultAdvice(described.Kind))
+	hint = cmp.Or(failure.Hint, hint, described.Kind.DefaultAdvice())
 	return screen.WithPeriod(failure.statement(described)), screen.AsHint(hint)
 }
 

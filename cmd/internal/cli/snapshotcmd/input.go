@@ -38,7 +38,7 @@ func readSnapshotFile(a *app.App, name string) (*fsm.Snapshot, error) {
 		return nil, err
 	}
 	if errors.Is(err, fsm.ErrBadSnapshot) {
-		invalid := api.Errorf(api.BadData, "%s: %v", name, err).Because(api.ReasonBadSnapshot)
+		invalid := api.ReasonBadSnapshot.Errorf("%s: %v", name, err)
 		invalid.Summary = api.Classify(err).Summary
 		return nil, invalid
 	}
@@ -110,7 +110,6 @@ func (r gzipReader) Read(p []byte) (int, error) {
 }
 
 func damagedGzipError(name string, cause error) error {
-	return api.Errorf(api.BadData, "%s is compressed, but cannot be unpacked: %v", app.DescribeInput(name), cause).
-		Because(api.ReasonBadSnapshot).
+	return api.ReasonBadSnapshot.Errorf("%s is compressed, but cannot be unpacked: %v", app.DescribeInput(name), cause).
 		AdviseUnchanged("the file is damaged or cut off, so use another copy")
 }

@@ -37,7 +37,7 @@ func (c *statusCommand) reportFailure(err error) error {
 		return cmderr.ErrUnhealthy
 	case isDown && !c.JSON && screen.IsTerminal(c.Stdout):
 		c.printAgentDown(err)
-		return cmderr.SilentExit(cmderr.ExitCode(kind))
+		return cmderr.SilentExit(kind.ExitCode())
 	default:
 		c.reportStandby()
 		return err

@@ -99,7 +99,6 @@ func init() {
 	const _ ops_api.WarningKind = ops_api.WarnDiscarded
 	const _ ops_api.WarningKind = ops_api.WarnDisconnected
 	const _ ops_api.WarningKind = ops_api.WarnDisk
-	const _ ops_api.WarningKind = ops_api.WarnEvenVoters
 	const _ ops_api.WarningKind = ops_api.WarnEviction
 	const _ ops_api.WarningKind = ops_api.WarnFallback
 	const _ ops_api.WarningKind = ops_api.WarnFault
