@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/api/mailflow"
 )
 
 // This file puts the traced effects of a change into sentences about mail.
@@ -23,7 +24,7 @@ func Confirmation(effect api.Effect, expiry time.Time) string {
 	now := effect.Now
 	until := ""
 	if effect.AfterExpiry != nil && !slices.Equal(effect.AfterExpiry.Recipients, now.Recipients) {
-		until = untilExpiry.words(expiry)
+		until = periodWords(mailflow.UntilExpiry, expiry)
 		// The date alone would read as the end of a change that lasts.
 		if later := effect.AfterExpiry; len(later.Recipients) > 0 && len(later.Gains)+len(later.Loses) > 0 {
 			until += ", and then goes to " + fewRecipients(later.Recipients)
@@ -72,17 +73,17 @@ func Outcome(effect api.Effect) string {
 
 // Gain says who would gain the mail for an address, now or after an expiry.
 func Gain(effect api.Effect) string {
-	return nowOrLater(effect, gainers) + " would get the mail for " + Addressee(effect) + "."
+	return nowOrLater(effect, mailflow.Gain) + " would get the mail for " + Addressee(effect) + "."
 }
 
 // Loss says who would lose the mail for an address, now or after an expiry.
 func Loss(effect api.Effect) string {
-	return nowOrLater(effect, losers) + " would no longer get the mail for " + Addressee(effect) + "."
+	return nowOrLater(effect, mailflow.Loss) + " would no longer get the mail for " + Addressee(effect) + "."
 }
 
-// nowOrLater names the recipients who are on one side of an effect at any time.
-func nowOrLater(effect api.Effect, of side) string {
-	all := slices.Concat(of(effect.Now), of(effect.LastingShift()))
+// nowOrLater names the recipients who gain, or who lose, the mail for an address at any time.
+func nowOrLater(effect api.Effect, direction mailflow.Direction) string {
+	all := slices.Concat(direction.Recipients(effect.Now), direction.Recipients(effect.LastingShift()))
 	slices.Sort(all)
 	return recipients(slices.Compact(all))
 }
@@ -106,10 +107,7 @@ func LostProtection(effect api.Effect) string {
 
 // Addressee returns the address of an effect, or describes the addresses that @DOMAIN stands for.
 func Addressee(effect api.Effect) string {
-	if domain, isDomain := strings.CutPrefix(effect.Address, "@"); isDomain {
-		return "any unlisted address in " + domain
-	}
-	return effect.Address
+	return mailflow.AddressName(effect.Address)
 }
 
 // recipients joins the first of some addresses.
@@ -117,29 +115,5 @@ func recipients(addresses []string) string {
 	if len(addresses) == 0 {
 		return "nobody"
 	}
-	return firstOf(recipientNames(addresses), maxNamedRecipients)
-}
-
-// recipientNames describes the recipients of the form @DOMAIN, to which an alias domain leads.
-func recipientNames(addresses []string) []string {
-	names := slices.Clone(addresses)
-	for i, address := range names {
-		if domain, isDomain := strings.CutPrefix(address, "@"); isDomain {
-			names[i] = "the same name in " + domain
-		}
-	}
-	return names
-}
-
-// firstOf joins up to limit names, and counts the others.
-func firstOf(names []string, limit int) string {
-	last := len(names) - 1
-	switch {
-	case len(names) > limit:
-		return strings.Join(names[:limit], ", ") + " and " + Number(len(names)-limit) + " more"
-	case last > 0:
-		return strings.Join(names[:last], ", ") + " and " + names[last]
-	default:
-		return strings.Join(names, "")
-	}
+	return mailflow.JoinNames(mailflow.RecipientNames(addresses), maxNamedRecipients, Number)
 }

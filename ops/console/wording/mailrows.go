@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"postraft/dict/mailaddr"
 	"postraft/ops/api"
+	"postraft/ops/api/mailflow"
 )
 
 // This file builds the table that says who gains and who loses mail by a change. The input has one effect for each address. Addresses
@@ -16,8 +16,7 @@ import (
 //	jobs@example.com      Loses: anna@example.com
 //	Also in old.example
 //
-// "Also in" names the domains that have a twin of each address: the same user with the same effect, as in an alias domain. A twin gets
-// no row of its own.
+// "Also in" names the domains of the twins, which package mailflow explains. A twin gets no row of its own.
 
 // maxNamedDomains is how many domains with twins a row names.
 const maxNamedDomains = 3
@@ -37,16 +36,14 @@ type MailLine struct {
 
 // MailRows returns the rows of the table, in the order of the effects.
 func MailRows(effects []api.Effect, expiries Expiries) []MailRow {
-	twinDomains := twinDomainsByAddress(effects)
 	var rows []MailRow
 	positions := map[string]int{} // in rows, by what the addresses of a row have in common
-	for _, effect := range effects {
-		isTwin := effect.SameAs != ""
+	for _, address := range mailflow.Describe(effects) {
 		row := MailRow{
-			AlsoIn: firstOf(twinDomains[effect.Address], maxNamedDomains),
-			Lines:  linesOf(effect, expiries[effect.Address]),
+			AlsoIn: mailflow.JoinNames(address.TwinDomains, maxNamedDomains, Number),
+			Lines:  linesOf(address, expiries[address.Address]),
 		}
-		if isTwin || len(row.Lines) == 0 {
+		if len(row.Lines) == 0 {
 			continue
 		}
 		common := fmt.Sprint(row)
@@ -55,43 +52,33 @@ func MailRows(effects []api.Effect, expiries Expiries) []MailRow {
 			rows = append(rows, row)
 		}
 		shared := &rows[positions[common]]
-		shared.Addresses = append(shared.Addresses, Addressee(effect))
+		shared.Addresses = append(shared.Addresses, mailflow.AddressName(address.Address))
 	}
 	return rows
 }
 
-func twinDomainsByAddress(effects []api.Effect) map[string][]string {
-	domains := map[string][]string{}
-	for _, effect := range effects {
-		if effect.SameAs != "" {
-			domains[effect.SameAs] = append(domains[effect.SameAs], mailaddr.Domain(effect.Address))
-		}
-	}
-	return domains
-}
-
 // linesOf returns what changes for one address. It is empty if nothing does. expiry is when its temporary entries end.
-func linesOf(effect api.Effect, expiry time.Time) []MailLine {
-	if effect.Unknown {
+func linesOf(address mailflow.Address, expiry time.Time) []MailLine {
+	if address.Unknown {
 		return []MailLine{{Text: "Not known: a table that you cannot read decides."}}
 	}
-	lines := append(sideLines(effect, expiry, gainers, "Gains"), sideLines(effect, expiry, losers, "Loses")...)
+	lines := append(periodLines(address, expiry, mailflow.Gain, "Gains"), periodLines(address, expiry, mailflow.Loss, "Loses")...)
 	if len(lines) == 0 {
 		return nil
 	}
-	if remark := remarkOn(effect, expiry); remark != "" {
+	if remark := remarkOn(address.Effect, expiry); remark != "" {
 		lines = append(lines, MailLine{Text: remark})
 	}
 	return lines
 }
 
-// sideLines returns a line for those who gain or lose the mail permanently, one for those who do so until the expiry, and one for afterwards.
-func sideLines(effect api.Effect, expiry time.Time, of side, label string) []MailLine {
+// periodLines returns a line for those who gain or lose the mail permanently, one for those who do so until the expiry, and one for afterwards.
+func periodLines(address mailflow.Address, expiry time.Time, direction mailflow.Direction, label string) []MailLine {
 	var lines []MailLine
-	found := byPeriod(effect, of)
-	for _, when := range []period{permanently, untilExpiry, afterExpiry} {
+	found := address.RecipientsByPeriod(direction)
+	for _, when := range []mailflow.Period{mailflow.Permanently, mailflow.UntilExpiry, mailflow.AfterExpiry} {
 		if len(found[when]) > 0 {
-			lines = append(lines, MailLine{Label: label + when.words(expiry), Text: recipients(found[when])})
+			lines = append(lines, MailLine{Label: label + periodWords(when, expiry), Text: recipients(found[when])})
 		}
 	}
 	return lines
@@ -109,7 +96,7 @@ func remarkOn(effect api.Effect, expiry time.Time) string {
 	case len(now.Recipients) == 0:
 		return "Nobody gets it."
 	case later != nil && len(later.Recipients) == 0 && !later.Internal:
-		return "Nobody gets it" + afterExpiry.words(expiry) + "."
+		return "Nobody gets it" + periodWords(mailflow.AfterExpiry, expiry) + "."
 	default:
 		return ""
 	}

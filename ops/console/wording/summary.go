@@ -1,13 +1,13 @@
 package wording
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/api/mailflow"
 )
 
 // A preview opens with at most two sentences, which say who gains mail and who loses it. For a departure with a successor:
@@ -21,113 +21,73 @@ const maxNamedInSummary = 2
 // Expiries has the time at which the temporary entries on the way of a message end, by the address of its effect.
 type Expiries map[string]time.Time
 
-// A period says for how long a recipient gains or loses mail.
-type period int
-
-const (
-	permanently period = iota
-	untilExpiry
-	afterExpiry
-)
-
-// words returns the end of a sentence, such as " until 8 Jan 2030". The expiry is zero if there is no single one.
-func (p period) words(expiry time.Time) string {
+// periodWords returns the end of a sentence, such as " until 8 Jan 2030". The expiry is zero if there is no single one.
+func periodWords(period mailflow.Period, expiry time.Time) string {
 	switch {
-	case p == untilExpiry && expiry.IsZero():
+	case period == mailflow.UntilExpiry && expiry.IsZero():
 		return " for a time"
-	case p == untilExpiry:
+	case period == mailflow.UntilExpiry:
 		return " until " + Day(expiry)
-	case p == afterExpiry && expiry.IsZero():
+	case period == mailflow.AfterExpiry && expiry.IsZero():
 		return " later"
-	case p == afterExpiry:
+	case period == mailflow.AfterExpiry:
 		return " after " + Day(expiry)
 	default:
 		return ""
 	}
 }
 
-// A side selects those who gain or those who lose mail.
-type side func(api.Shift) []string
-
-func gainers(shift api.Shift) []string { return shift.Gains }
-func losers(shift api.Shift) []string  { return shift.Loses }
-
-// byPeriod returns the sorted recipients on one side of an effect.
-func byPeriod(effect api.Effect, of side) map[period][]string {
-	now := of(effect.Now)
-	later := of(effect.LastingShift())
-	found := map[period][]string{}
-	for _, recipient := range now {
-		when := untilExpiry
-		if _, stays := slices.BinarySearch(later, recipient); stays {
-			when = permanently
-		}
-		found[when] = append(found[when], recipient)
-	}
-	for _, recipient := range later {
-		if _, isNow := slices.BinarySearch(now, recipient); !isNow {
-			found[afterExpiry] = append(found[afterExpiry], recipient)
-		}
-	}
-	return found
-}
-
 // Summary says who would gain and who would lose mail. It is empty if nobody is known to.
 func Summary(effects []api.Effect, expiries Expiries) string {
-	gains := cmp.Or(
-		summarizeAliasDomain(effects, gainers, "would go"),
-		summarize(effects, expiries, gainers, verb{one: "would get", many: "would get"}))
-	losses := cmp.Or(
-		summarizeAliasDomain(effects, losers, "would no longer go"),
-		summarize(effects, expiries, losers, verb{one: "would no longer get", many: "would no longer get"}))
+	gains := summarize(effects, expiries, mailflow.Gain, mailflow.Gain.PlannedVerb())
+	losses := summarize(effects, expiries, mailflow.Loss, mailflow.Loss.PlannedVerb())
 	return strings.TrimSpace(gains + " " + losses)
 }
 
 // PastSummary is Summary for a change that has been made.
 func PastSummary(effects []api.Effect, expiries Expiries) string {
-	gains := cmp.Or(
-		summarizeAliasDomain(effects, gainers, "now goes"),
-		summarize(effects, expiries, gainers, verb{one: "now gets", many: "now get"}))
-	losses := cmp.Or(
-		summarizeAliasDomain(effects, losers, "no longer goes"),
-		summarize(effects, expiries, losers, verb{one: "no longer gets", many: "no longer get"}))
+	gains := summarize(effects, expiries, mailflow.Gain, mailflow.Gain.PastVerb())
+	losses := summarize(effects, expiries, mailflow.Loss, mailflow.Loss.PastVerb())
 	return strings.TrimSpace(gains + " " + losses)
 }
 
-type verb struct {
-	one  string
-	many string
+// summarize returns the sentence about the gains, or about the losses. It is empty if there are none.
+func summarize(effects []api.Effect, expiries Expiries, direction mailflow.Direction, verb mailflow.Verb) string {
+	if sentence := summarizeAliasDomain(effects, direction, verb); sentence != "" {
+		return sentence
+	}
+	return summarizeRecipients(withoutMappings(mailflow.Describe(effects), direction), expiries, direction, verb)
 }
 
 // summarizeAliasDomain returns the sentence about a change that only starts or ends the mapping of one domain to another, or "".
 // Its effects are mere samples.
-func summarizeAliasDomain(effects []api.Effect, of side, goes string) string {
+func summarizeAliasDomain(effects []api.Effect, direction mailflow.Direction, verb mailflow.Verb) string {
 	for _, mapping := range effects {
-		targets := of(mapping.Now)
-		if !strings.HasPrefix(mapping.Address, "@") || len(targets) != 1 || !strings.HasPrefix(targets[0], "@") {
+		targets := direction.Recipients(mapping.Now)
+		if !mailflow.IsWholeDomain(mapping.Address) || len(targets) != 1 || !mailflow.IsWholeDomain(targets[0]) {
 			continue
 		}
 		isElsewhere := func(effect api.Effect) bool { return !strings.HasSuffix(effect.Address, mapping.Address) }
 		if !slices.ContainsFunc(effects, isElsewhere) {
-			return "Mail for " + Addressee(mapping) + " " + goes + " to " + recipients(targets) + "."
+			return "Mail for " + Addressee(mapping) + " " + verb.Goes + " to " + recipients(targets) + "."
 		}
 	}
 	return ""
 }
 
-// summarize returns the sentence about one side, or "".
-func summarize(effects []api.Effect, expiries Expiries, of side, gets verb) string {
+// summarizeRecipients returns a sentence that starts with those who gain, or who lose, mail. It is empty if nobody does.
+func summarizeRecipients(affected []mailflow.Address, expiries Expiries, direction mailflow.Direction, verb mailflow.Verb) string {
 	var addresses []string
 	counts := map[string]int{} // of those addresses, by recipient
 	var periods []string
-	for _, effect := range withoutMappings(effects, of) {
-		found := byPeriod(effect, of)
-		if effect.SameAs != "" || len(found) == 0 {
+	for _, address := range affected {
+		found := address.RecipientsByPeriod(direction)
+		if len(found) == 0 {
 			continue
 		}
-		addresses = append(addresses, Addressee(effect))
+		addresses = append(addresses, mailflow.AddressName(address.Address))
 		for when, recipients := range found {
-			periods = append(periods, when.words(expiries[effect.Address]))
+			periods = append(periods, periodWords(when, expiries[address.Address]))
 			for _, recipient := range recipients {
 				counts[recipient]++
 			}
@@ -148,26 +108,26 @@ func summarize(effects []api.Effect, expiries Expiries, of side, gets verb) stri
 		mail += periods[0]
 	}
 
-	predicate := gets.many
+	predicate := verb.Get
 	if len(people) == 1 {
-		predicate = gets.one
+		predicate = verb.Gets
 	}
-	sentence := nameOrCount(recipientNames(people), "recipients") + " " + predicate + " " + mail
-	if strings.HasPrefix(people[0], "@") {
+	sentence := nameOrCount(mailflow.RecipientNames(people), "recipients") + " " + predicate + " " + mail
+	if mailflow.IsWholeDomain(people[0]) {
 		return Sentence(sentence)
 	}
 	return sentence + "." // It starts with an address, which keeps its case.
 }
 
-// withoutMappings leaves out the effects whose recipient is "the same name in" a domain, unless there are no others. A sentence must not
+// withoutMappings leaves out the addresses whose recipient is "the same name in" a domain, unless there are no others. A sentence must not
 // list that among people.
-func withoutMappings(effects []api.Effect, of side) []api.Effect {
-	isDomain := func(recipient string) bool { return strings.HasPrefix(recipient, "@") }
-	aboutPeople := slices.DeleteFunc(slices.Clone(effects), func(effect api.Effect) bool {
-		return effect.SameAs != "" || len(byPeriod(effect, of)) == 0 || slices.ContainsFunc(of(effect.Now), isDomain)
+func withoutMappings(addresses []mailflow.Address, direction mailflow.Direction) []mailflow.Address {
+	aboutPeople := slices.DeleteFunc(slices.Clone(addresses), func(address mailflow.Address) bool {
+		isMapping := slices.ContainsFunc(direction.Recipients(address.Now), mailflow.IsWholeDomain)
+		return isMapping || len(address.RecipientsByPeriod(direction)) == 0
 	})
 	if len(aboutPeople) == 0 {
-		return effects
+		return addresses
 	}
 	return aboutPeople
 }
@@ -176,5 +136,5 @@ func nameOrCount(names []string, plural string) string {
 	if len(names) > maxNamedInSummary {
 		return Number(len(names)) + " " + plural
 	}
-	return firstOf(names, maxNamedInSummary)
+	return mailflow.JoinNames(names, maxNamedInSummary, Number)
 }

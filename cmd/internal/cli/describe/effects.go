@@ -1,18 +1,16 @@
 package describe
 
-// This file says who would gain and who would lose mail by a change. The agent reports one effect for each address to which mail is sent.
-// A reader wants to know what happens to each person, so a sentence starts with the recipients, at whom the mail finally arrives:
+// This file says who would gain and who would lose mail by a change. Package mailflow describes that for each address to which mail is
+// sent. A reader wants to know what happens to each person, so a sentence starts with the recipients:
 //
 //	erin@example.com would get the mail for abuse@example.com and info@example.com (also in example.net).
 //	alice@example.com would no longer get the mail for info@example.com.
 //
 // The steps are:
 //
-//  1. Set the twins aside. A "twin" is an address whose mail changes just as for the same name in another domain, such as info@example.net
-//     above. A sentence lists only the domains of the twins, because an alias domain would otherwise double each list.
-//  2. Group the recipients who gain the same addresses for the same period, and write one sentence for each group.
-//  3. Do the same for the recipients who lose mail.
-//  4. Add warnings, such as "Nobody would get the mail for info@example.com."
+//  1. Group the recipients who gain the same addresses for the same period, and write one sentence for each group.
+//  2. Do the same for the recipients who lose mail.
+//  3. Add warnings, such as "Nobody would get the mail for info@example.com."
 
 import (
 	"cmp"
@@ -23,8 +21,8 @@ import (
 
 	"postraft/cmd/internal/cli/screen"
 	"postraft/dict/base/plural"
-	"postraft/dict/mailaddr"
 	"postraft/ops/api"
+	"postraft/ops/api/mailflow"
 )
 
 const (
@@ -35,54 +33,33 @@ const (
 	maxSentences = 10
 )
 
-// A period says for how long a recipient gains or loses mail. The zero value means permanently.
+// A period is a mailflow.Period with its date. The zero value means permanently.
 type period struct {
 	words       string // the end of the sentence, such as ", until 11 Jan 08:00"
 	beginsLater bool   // the period begins with an expiry
 }
 
-// A direction is either gaining or losing mail.
-type direction struct {
-	verb       string                   // such as "would get"
-	mailVerb   string                   // for a sentence that starts with the mail, such as "would go to"
-	recipients func(api.Shift) []string // returns the sorted recipients who gain, or who lose, the mail for one address
-}
-
 // A recipientGroup has the recipients who gain, or who lose, the mail for the same addresses for the same period.
 type recipientGroup struct {
 	recipients []string
-	effects    []api.Effect // one for each address
+	addresses  []mailflow.Address
 	period     period
 }
 
-// twinDomains has the domains of the twins of each address. In the example above, it maps "info@example.com" to "example.net".
-type twinDomains map[string][]string
-
 // A narrator words the effects of one preview.
 type narrator struct {
-	twins     twinDomains
 	isPartial bool // not all addresses were traced, so each count is a lower bound
 }
 
 // Effects returns the sentences about the effects of a planned change. It returns none if no mail goes elsewhere. The dates are in the
 // time zone of now.
 func Effects(preview api.Preview, now time.Time) []string {
-	originals, twins := separateTwins(preview.Effects)
-	n := narrator{twins: twins, isPartial: preview.MoreEffects}
-	gaining := direction{
-		verb:       "would get",
-		mailVerb:   "would go to",
-		recipients: func(shift api.Shift) []string { return shift.Gains },
-	}
-	losing := direction{
-		verb:       "would no longer get",
-		mailVerb:   "would no longer go to",
-		recipients: func(shift api.Shift) []string { return shift.Loses },
-	}
+	addresses := mailflow.Describe(preview.Effects)
+	n := narrator{isPartial: preview.MoreEffects}
 	sentences := slices.Concat(
-		n.describeGroups(groupRecipients(originals, gaining, now), gaining),
-		n.describeGroups(groupRecipients(originals, losing, now), losing),
-		n.warningsAbout(originals))
+		n.describeGroups(groupRecipients(addresses, mailflow.Gain, now), mailflow.Gain.PlannedVerb()),
+		n.describeGroups(groupRecipients(addresses, mailflow.Loss, now), mailflow.Loss.PlannedVerb()),
+		n.warningsAbout(addresses))
 	switch {
 	case !n.isPartial:
 		return sentences
@@ -93,29 +70,17 @@ func Effects(preview api.Preview, now time.Time) []string {
 	}
 }
 
-// separateTwins returns the effects that are not about twins, and the domains of the twins.
-func separateTwins(effects []api.Effect) (originals []api.Effect, twins twinDomains) {
-	twins = twinDomains{}
-	for _, effect := range effects {
-		if effect.SameAs == "" {
-			originals = append(originals, effect)
-		} else {
-			twins[effect.SameAs] = append(twins[effect.SameAs], mailaddr.Domain(effect.Address))
-		}
-	}
-	return originals, twins
-}
-
 // groupRecipients returns the groups that gain mail, or the groups that lose mail. The group with the most addresses comes first.
-func groupRecipients(effects []api.Effect, gainOrLoss direction, now time.Time) []recipientGroup {
-	byPeriod := map[period]map[string][]api.Effect{} // The inner keys are the recipients.
-	for _, effect := range effects {
-		for when, recipients := range recipientsByPeriod(effect, gainOrLoss, now) {
+func groupRecipients(addresses []mailflow.Address, direction mailflow.Direction, now time.Time) []recipientGroup {
+	byPeriod := map[period]map[string][]mailflow.Address{} // The inner keys are the recipients.
+	for _, address := range addresses {
+		for span, recipients := range address.RecipientsByPeriod(direction) {
+			when := datedPeriod(span, address.Expires, now)
 			if byPeriod[when] == nil {
-				byPeriod[when] = map[string][]api.Effect{}
+				byPeriod[when] = map[string][]mailflow.Address{}
 			}
 			for _, recipient := range recipients {
-				byPeriod[when][recipient] = append(byPeriod[when][recipient], effect)
+				byPeriod[when][recipient] = append(byPeriod[when][recipient], address)
 			}
 		}
 	}
@@ -124,35 +89,24 @@ func groupRecipients(effects []api.Effect, gainOrLoss direction, now time.Time) 
 	for _, when := range slices.SortedFunc(maps.Keys(byPeriod), comparePeriods) {
 		groups = append(groups, groupByAddresses(byPeriod[when], when)...)
 	}
-	slices.SortStableFunc(groups, func(a, b recipientGroup) int { return cmp.Compare(len(b.effects), len(a.effects)) })
+	slices.SortStableFunc(groups, func(a, b recipientGroup) int { return cmp.Compare(len(b.addresses), len(a.addresses)) })
 	return groups
 }
 
-// recipientsByPeriod says for how long each recipient gains, or loses, the mail for one address. For example, if bob gains the mail now,
-// but no longer once a holiday forward has expired, bob is listed under the period until that expiry.
-func recipientsByPeriod(effect api.Effect, gainOrLoss direction, now time.Time) map[period][]string {
-	atOnce := gainOrLoss.recipients(effect.Now)
-	later := gainOrLoss.recipients(effect.LastingShift())
-	onlyAtOnce := without(atOnce, later)
-	var permanently period
-	untilExpiry, afterExpiry := periodsAround(effect.Expires, now)
-	return map[period][]string{
-		permanently: without(atOnce, onlyAtOnce),
-		untilExpiry: onlyAtOnce,
-		afterExpiry: without(later, atOnce),
+// datedPeriod words a period around an expiry. expires is zero if its time is not known.
+func datedPeriod(span mailflow.Period, expires, now time.Time) period {
+	switch {
+	case span == mailflow.UntilExpiry && expires.IsZero():
+		return period{words: ", until a temporary entry expires"}
+	case span == mailflow.UntilExpiry:
+		return period{words: ", until " + screen.FormatWhen(expires, now)}
+	case span == mailflow.AfterExpiry && expires.IsZero():
+		return period{words: ", once a temporary entry has expired", beginsLater: true}
+	case span == mailflow.AfterExpiry:
+		return period{words: ", from " + screen.FormatWhen(expires, now), beginsLater: true}
+	default:
+		return period{}
 	}
-}
-
-// periodsAround returns the periods before and after an expiry. expires is zero if its time is not known.
-func periodsAround(expires, now time.Time) (until, after period) {
-	until = period{words: ", until a temporary entry expires"}
-	after = period{words: ", once a temporary entry has expired", beginsLater: true}
-	if !expires.IsZero() {
-		when := screen.FormatWhen(expires, now)
-		until.words = ", until " + when
-		after.words = ", from " + when
-	}
-	return until, after
 }
 
 // comparePeriods puts the permanent period first, and those that begin later last.
@@ -167,27 +121,18 @@ func comparePeriods(a, b period) int {
 	}
 }
 
-// without returns the elements of list that are not in excluded, which must be sorted.
-func without(list, excluded []string) []string {
-	return slices.DeleteFunc(slices.Clone(list), func(element string) bool {
-		_, isExcluded := slices.BinarySearch(excluded, element)
-		return isExcluded
-	})
-}
-
-// groupByAddresses puts recipients into one group if their effects are about the same addresses. The groups are sorted by their first
-// recipient.
-func groupByAddresses(effectsByRecipient map[string][]api.Effect, when period) []recipientGroup {
+// groupByAddresses puts recipients into one group if they have the same addresses. The groups are sorted by their first recipient.
+func groupByAddresses(addressesByRecipient map[string][]mailflow.Address, when period) []recipientGroup {
 	var groups []recipientGroup
 	groupIndexes := map[string]int{} // by the joined addresses of the group
-	for _, recipient := range slices.Sorted(maps.Keys(effectsByRecipient)) {
-		effects := effectsByRecipient[recipient]
-		addresses := strings.Join(addressesOf(effects), "\n")
-		i, exists := groupIndexes[addresses]
+	for _, recipient := range slices.Sorted(maps.Keys(addressesByRecipient)) {
+		addresses := addressesByRecipient[recipient]
+		joined := strings.Join(addressNames(addresses), "\n")
+		i, exists := groupIndexes[joined]
 		if !exists {
 			i = len(groups)
-			groupIndexes[addresses] = i
-			groups = append(groups, recipientGroup{effects: effects, period: when})
+			groupIndexes[joined] = i
+			groups = append(groups, recipientGroup{addresses: addresses, period: when})
 		}
 		groups[i].recipients = append(groups[i].recipients, recipient)
 	}
@@ -195,11 +140,11 @@ func groupByAddresses(effectsByRecipient map[string][]api.Effect, when period) [
 }
 
 // describeGroups returns a sentence for each of the first maxSentences groups, and one that counts the recipients of the other groups.
-func (n narrator) describeGroups(groups []recipientGroup, gainOrLoss direction) []string {
+func (n narrator) describeGroups(groups []recipientGroup, verb mailflow.Verb) []string {
 	shown := min(len(groups), maxSentences)
 	var sentences []string
 	for _, group := range groups[:shown] {
-		sentences = append(sentences, n.describeGroup(group, gainOrLoss))
+		sentences = append(sentences, n.describeGroup(group, verb))
 	}
 
 	omitted := map[string]bool{}
@@ -213,52 +158,51 @@ func (n narrator) describeGroups(groups []recipientGroup, gainOrLoss direction) 
 		if n.isPartial {
 			others = "At least " + others
 		}
-		sentences = append(sentences, others+gainOrLoss.verb+" some mail; --json lists them.")
+		sentences = append(sentences, others+verb.Get+" some mail; --json lists them.")
 	}
 	return sentences
 }
 
 // describeGroup returns a sentence such as "erin@example.com would get the mail for info@example.com."
-func (n narrator) describeGroup(group recipientGroup, gainOrLoss direction) string {
-	// The target of an alias domain, such as "@example.com", becomes "the same name in example.com".
-	recipients := n.joinNames(spellOutDomains(group.recipients, "the same name in "))
-	mail := n.nameMail(group.effects)
-	if slices.ContainsFunc(group.recipients, func(recipient string) bool { return strings.HasPrefix(recipient, "@") }) {
-		// "The same name" only makes sense after the address that it refers to.
-		return "The " + strings.TrimPrefix(mail, "the ") + " " + gainOrLoss.mailVerb + " " + recipients + group.period.words + "."
+func (n narrator) describeGroup(group recipientGroup, verb mailflow.Verb) string {
+	recipients := n.joinNames(mailflow.RecipientNames(group.recipients))
+	if slices.ContainsFunc(group.recipients, mailflow.IsWholeDomain) {
+		// The words "the same name in example.com" only make sense after the address that they refer to.
+		return "The mail for " + n.nameAddresses(group.addresses) + " " + verb.Goes + " to " + recipients + group.period.words + "."
 	}
-	isOwnMail := len(group.recipients) == 1 && slices.Equal(group.recipients, addressesOf(group.effects))
+	mail := "the mail for " + n.nameAddresses(group.addresses)
+	isOwnMail := len(group.recipients) == 1 && slices.Equal(group.recipients, addressNames(group.addresses))
 	if isOwnMail {
-		mail = "their own mail" + n.nameTwins(group.effects)
+		mail = "their own mail" + n.nameTwins(group.addresses)
 	}
-	return recipients + " " + gainOrLoss.verb + " " + mail + group.period.words + "."
+	return recipients + " " + verb.Get + " " + mail + group.period.words + "."
 }
 
 // warningsAbout returns the sentences about mail that would reach nobody, about blocked domains, and about effects that are unknown.
-func (n narrator) warningsAbout(effects []api.Effect) []string {
-	var undeliverable, unknown []api.Effect
+func (n narrator) warningsAbout(addresses []mailflow.Address) []string {
+	var undeliverable, unknown []mailflow.Address
 	var blockedDomains []string
-	for _, effect := range effects {
+	for _, address := range addresses {
 		switch {
-		case effect.Caution == api.BlocksDomain:
-			blockedDomains = append(blockedDomains, effect.Address)
-		case effect.Unknown:
-			unknown = append(unknown, effect)
-		case losesLastRecipient(effect.Now):
-			undeliverable = append(undeliverable, effect)
+		case address.Caution == api.BlocksDomain:
+			blockedDomains = append(blockedDomains, address.Address)
+		case address.Unknown:
+			unknown = append(unknown, address)
+		case losesLastRecipient(address.Now):
+			undeliverable = append(undeliverable, address)
 		}
 	}
 
 	var sentences []string
 	if len(undeliverable) > 0 {
-		sentences = append(sentences, "Nobody would get "+n.nameMail(undeliverable)+".")
+		sentences = append(sentences, "Nobody would get the mail for "+n.nameAddresses(undeliverable)+".")
 	}
 	if len(blockedDomains) > 0 {
 		noun := plural.Form(len(blockedDomains), "domain ", "domains ")
 		sentences = append(sentences, "This would block the hosted "+noun+n.joinNames(blockedDomains)+".")
 	}
 	if len(unknown) > 0 {
-		sentences = append(sentences, "It is not known who would get "+n.nameMail(unknown)+", because a table cannot be read.")
+		sentences = append(sentences, "It is not known who would get the mail for "+n.nameAddresses(unknown)+", because a table cannot be read.")
 	}
 	return sentences
 }
@@ -268,16 +212,16 @@ func losesLastRecipient(shift api.Shift) bool {
 	return len(shift.Loses) > 0 && len(shift.Recipients) == 0 && !shift.Internal
 }
 
-// nameMail returns a text such as "the mail for info@example.com (also in example.net)".
-func (n narrator) nameMail(effects []api.Effect) string {
-	return "the mail for " + n.nameAddresses(addressesOf(effects)) + n.nameTwins(effects)
+// nameAddresses returns a text such as "info@example.com (also in example.net)".
+func (n narrator) nameAddresses(addresses []mailflow.Address) string {
+	return n.joinNames(addressNames(addresses)) + n.nameTwins(addresses)
 }
 
 // nameTwins returns a text such as " (also in example.net)", or "" if none of the addresses has a twin.
-func (n narrator) nameTwins(effects []api.Effect) string {
+func (n narrator) nameTwins(addresses []mailflow.Address) string {
 	var domains []string
-	for _, effect := range effects {
-		domains = append(domains, n.twins[effect.Address]...)
+	for _, address := range addresses {
+		domains = append(domains, address.TwinDomains...)
 	}
 	twinCount := len(domains)
 	if twinCount == 0 {
@@ -285,49 +229,27 @@ func (n narrator) nameTwins(effects []api.Effect) string {
 	}
 	slices.Sort(domains)
 	domains = slices.Compact(domains)
-	eachAddressIsInEachDomain := twinCount >= len(effects)*len(domains)
+	eachAddressIsInEachDomain := twinCount >= len(addresses)*len(domains)
 	if eachAddressIsInEachDomain {
 		return " (also in " + n.joinNames(domains) + ")"
 	}
 	return " (some also in " + n.joinNames(domains) + ")"
 }
 
-func addressesOf(effects []api.Effect) []string {
-	var addresses []string
-	for _, effect := range effects {
-		addresses = append(addresses, effect.Address)
-	}
-	return addresses
-}
-
-// nameAddresses lists the addresses to which mail is sent. "@example.com" becomes "any unlisted address in example.com".
-func (n narrator) nameAddresses(addresses []string) string {
-	return n.joinNames(spellOutDomains(addresses, "any unlisted address in "))
-}
-
-// spellOutDomains replaces the @ of each address of the form @DOMAIN with a phrase.
-func spellOutDomains(addresses []string, phrase string) []string {
-	names := slices.Clone(addresses)
-	for i, address := range names {
-		if domain, isDomain := strings.CutPrefix(address, "@"); isDomain {
-			names[i] = phrase + domain
-		}
+func addressNames(addresses []mailflow.Address) []string {
+	var names []string
+	for _, address := range addresses {
+		names = append(names, mailflow.AddressName(address.Address))
 	}
 	return names
 }
 
 // joinNames joins names as in "a, b and c". After maxNamed names, it ends with a count, as in "and 15 more".
 func (n narrator) joinNames(names []string) string {
-	if len(names) > maxNamed {
-		rest := screen.GroupDigits(len(names)-maxNamed) + " more"
+	return mailflow.JoinNames(names, maxNamed, func(count int) string {
 		if n.isPartial {
-			rest = "at least " + rest
+			return "at least " + screen.GroupDigits(count)
 		}
-		names = append(slices.Clone(names[:maxNamed]), rest)
-	}
-	last := len(names) - 1
-	if last < 1 {
-		return strings.Join(names, "")
-	}
-	return strings.Join(names[:last], ", ") + " and " + names[last]
+		return screen.GroupDigits(count)
+	})
 }

@@ -25,6 +25,7 @@ import (
 	"postraft/dict/base/plural"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/api/mailflow"
 )
 
 const (
@@ -109,7 +110,7 @@ func printRoutes(s *screen.Screen, preview api.Preview) {
 		if len(group) > 1 {
 			verdicts = withoutAddress(verdicts)
 		}
-		s.PrintWrapped(screen.OneLine("Mail for " + narrator{}.nameAddresses(addresses) + ":"))
+		s.PrintWrapped(screen.OneLine("Mail for " + nameSome(addresses) + ":"))
 		s.PrintItem("  before  ", verdicts.Before)
 		s.PrintItem("  after   ", verdicts.After)
 	}
@@ -214,4 +215,13 @@ func describeValue(value *string, note string, expires, now time.Time) string {
 		return text
 	}
 	return text + " (" + strings.Join(details, "; ") + ")"
+}
+
+// nameSome lists the first maxNamed addresses, and counts the others.
+func nameSome(addresses []string) string {
+	var names []string
+	for _, address := range addresses {
+		names = append(names, mailflow.AddressName(address))
+	}
+	return mailflow.JoinNames(names, maxNamed, screen.GroupDigits)
 }
