@@ -12,7 +12,6 @@ package check
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"postraft/dict"
 	"postraft/ops/check/internal/findings"
@@ -43,9 +42,9 @@ func AuditFiles(ctx context.Context, site *model.Site, tables model.Tables) find
 	return auditSite(ctx, site, tables, belongsToHost)
 }
 
-// belongsToHost is the pass.Scope of the configuration and the local tables. Only those are named type:path.
+// belongsToHost is the pass.Scope of the configuration and the local tables.
 func belongsToHost(table string) bool {
-	return table == "" || strings.Contains(table, ":")
+	return table == "" || model.IsFileTable(table)
 }
 
 func auditSite(ctx context.Context, site *model.Site, tables model.Tables, scope pass.Scope) findings.Report {

@@ -25,17 +25,21 @@ const maxComparedEntries = 20_000
 // ReviewFully is like Review, but also reports what only an audit of the whole site would newly find after the change.
 func ReviewFully(ctx context.Context, site *model.Site, change Change) findings.Report {
 	found := reviewInstances(ctx, site, change)
-	auditMayDiffer := found.IsUnusual || len(found.Report.Problems.Faults()) > 0
 	switch {
 	case len(change.Dropped) > 0 || found.IsFull():
 		// The audit would only add the consequences of what has been found.
-	case !auditMayDiffer || countEntries(site, change.After) > maxComparedEntries:
+	case !needsAudit(found) || countEntries(site, change.After) > maxComparedEntries:
 		addLocalExposure(ctx, site, change, found)
 	default:
 		addNewlyAudited(ctx, site, change, found)
 	}
 	found.Group()
 	return found.Finish()
+}
+
+// needsAudit reports whether the findings of a review may differ from those of an audit.
+func needsAudit(found *findings.Collector) bool {
+	return found.IsUnusual || len(found.Report.Problems.Faults()) > 0
 }
 
 func countEntries(site *model.Site, tables model.Tables) int {

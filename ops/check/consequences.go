@@ -40,7 +40,6 @@ func BlockedSenders(ctx context.Context, site *model.Site, change Change) map[st
 
 // blockedSenderDomains returns the hosted domains whose users can no longer send mail through one instance.
 func (c *checker) blockedSenderDomains(change Change) []string {
-	isLookedUpBySender := func(use model.Use) bool { return use.Keys == catalog.SenderKeys }
 	var candidates []string
 	for _, table := range c.changedTables(change, isLookedUpBySender) {
 		candidates = append(candidates, c.services.AffectedSenderDomains(table, change.Entries[table])...)
@@ -54,7 +53,6 @@ func (c *checker) blockedSenderDomains(change Change) []string {
 
 // ReroutedAddresses returns sorted examples of existing addresses whose mail takes another route after a change to a transport table.
 func ReroutedAddresses(ctx context.Context, site *model.Site, change Change) []string {
-	isTransportMap := func(use model.Use) bool { return use.Role == catalog.Transport }
 	var addresses []string
 	for instance := range instanceCheckers(ctx, site, change) {
 		var entries []model.Entry
@@ -71,6 +69,7 @@ func ReroutedAddresses(ctx context.Context, site *model.Site, change Change) []s
 func instanceCheckers(ctx context.Context, site *model.Site, change Change) iter.Seq[*checker] {
 	return func(yield func(*checker) bool) {
 		for _, instance := range site.Instances {
+			// A pass, which is the state of one check of one instance, needs a collector for problems. Nothing here reads them.
 			ignoredProblems := findings.NewCollector(site, maxChangeProblems)
 			state := pass.New(ctx, instance, ignoredProblems, change.Before, change.After)
 			if !yield(newChecker(state)) {
@@ -89,6 +88,14 @@ func (c *checker) changedTables(change Change, isWantedUse func(model.Use) bool)
 		}
 	}
 	return tables
+}
+
+func isLookedUpBySender(use model.Use) bool {
+	return use.Keys == catalog.SenderKeys
+}
+
+func isTransportMap(use model.Use) bool {
+	return use.Role == catalog.Transport
 }
 
 // changedDomainEntries returns up to maxReroutedDomains changed entries of a transport table that apply to whole domains: "example.com",

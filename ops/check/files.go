@@ -18,6 +18,7 @@ import (
 	"postraft/ops/route/conf"
 )
 
+// A fileLoader loads local tables, and collects the problems that it meets.
 type fileLoader struct {
 	loaded   map[string]*model.File // by type:path
 	problems api.Problems           // the tables that could not be loaded, and the invalid lines of the others
@@ -52,7 +53,7 @@ func (l *fileLoader) loadSite(site *model.Site) *model.Site {
 			}
 			isHandled[name] = true
 			if failure != nil {
-				l.addProblem(inst, *failure)
+				l.addProblem(inst, failure.problem(use))
 			}
 		}
 		byInstance[inst] = l.loaded
@@ -73,18 +74,24 @@ func checkedLocalUses(inst *model.Instance) []model.Use {
 	return uses
 }
 
-// unreadable returns the problem that the entries of a table are not available for one of its uses.
-func unreadable(use model.Use, reason, hint string) *api.Problem {
-	return &api.Problem{
+// A readFailure says why the entries of a table are not available.
+type readFailure struct {
+	reason string
+	hint   string
+}
+
+// problem returns the problem that reports the failure for one use of the table.
+func (f *readFailure) problem(use model.Use) api.Problem {
+	return api.Problem{
 		Kind:    api.Unchecked,
 		Table:   dict.TrimProxy(use.Table),
-		Message: fmt.Sprintf("the entries of this table in %s were not checked: %s", use.Parameter, reason),
-		Hint:    hint,
+		Message: fmt.Sprintf("the entries of this table in %s were not checked: %s", use.Parameter, f.reason),
+		Hint:    f.hint,
 	}
 }
 
 // loadAny loads a table of any type, if it has entries to check. It returns nil unless those cannot be read.
-func (l *fileLoader) loadAny(inst *model.Instance, use model.Use) *api.Problem {
+func (l *fileLoader) loadAny(inst *model.Instance, use model.Use) *readFailure {
 	name := dict.TrimProxy(use.Table)
 	if model.HasSourceText(name) {
 		return l.loadText(inst, use)
@@ -92,21 +99,23 @@ func (l *fileLoader) loadAny(inst *model.Instance, use model.Use) *api.Problem {
 	// A list of recipients or domains has no values to check. It is only queried while aliases are traced.
 	hasValues := use.Role != catalog.Recipients && use.Role != catalog.Domains
 	if model.IsDatabase(name) && hasValues {
-		hint := `"postraft adopt" shows whether it can become a raft table; otherwise accept this with --ignore unchecked`
-		return unreadable(use, "a database cannot be listed", hint)
+		return &readFailure{
+			reason: "a database cannot be listed",
+			hint:   `"postraft adopt" shows whether it can become a raft table; otherwise accept this with --ignore unchecked`,
+		}
 	}
 	return nil
 }
 
 // loadText loads a table from its source text, and records the syntax errors in that. It returns nil unless the text cannot be read.
-func (l *fileLoader) loadText(inst *model.Instance, use model.Use) *api.Problem {
+func (l *fileLoader) loadText(inst *model.Instance, use model.Use) *readFailure {
 	name := dict.TrimProxy(use.Table)
 	source, err := inst.ReadSource(name)
 	if errors.Is(err, fs.ErrNotExist) && !inst.Tracer.Exists(use.Table) {
 		return nil // The audit of the configuration reports a missing table.
 	}
 	if err != nil {
-		return unreadable(use, err.Error(), "keep its source text beside it, and let the user of the agent read that")
+		return &readFailure{reason: err.Error(), hint: "keep its source text beside it, and let the user of the agent read that"}
 	}
 
 	table, invalidLines, err := model.ParseSource(source, name, inst.Config)

@@ -74,6 +74,7 @@ func (p *watchPosition) countChange(index uint64) {
 	p.partial++
 }
 
+// A watcher holds the state of a watch across connections.
 type watcher struct {
 	client   *Client
 	table    string

@@ -97,6 +97,7 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 	return view
 }
 
+// summarize sets What, Outcome and Keys.
 func (v *changeView) summarize(r *request, records []fsm.TableRecord) {
 	// The page of an entry shows only its own record of a change, which may look like an event by itself.
 	isPart := len(records) == 1 && len(wholeChangeOf(r, records[0])) > 1

@@ -55,9 +55,7 @@ func groupByChange(records []fsm.TableRecord) iter.Seq[[]fsm.TableRecord] {
 		rest := records
 		for len(rest) > 0 {
 			size := 1
-			// Independent writes can share a raft index, because they are replicated in batches.
-			isSingleWrite := rest[0].ByCache() || (rest[0].Way == fsm.WayCommand && rest[0].Together == 0)
-			if !isSingleWrite {
+			if !isSingleWrite(rest[0]) {
 				for size < len(rest) && rest[size].Index == rest[0].Index {
 					size++
 				}
@@ -68,6 +66,12 @@ func groupByChange(records []fsm.TableRecord) iter.Seq[[]fsm.TableRecord] {
 			rest = rest[size:]
 		}
 	}
+}
+
+// isSingleWrite reports whether a record is a change of its own. Independent writes can share a raft index, because
+// they are replicated in batches.
+func isSingleWrite(record fsm.TableRecord) bool {
+	return record.ByCache() || (record.Way == fsm.WayCommand && record.Together == 0)
 }
 
 type changesPage struct {

@@ -35,6 +35,7 @@ func surpriseSubjects(s people.Surprise) []string {
 	return subjects
 }
 
+// problemSubjects returns the subjects of a problem that the review of a change has found.
 func problemSubjects(problem api.Problem) []string {
 	if problem.Kind == api.IneffectiveKey || problem.Kind == api.DomainNotHosted {
 		return []string{keySubject(problem.Key)}

@@ -26,7 +26,7 @@ type newDomainPage struct {
 
 	Addable          []domainClass
 	CanRelay         bool // the class Relay is among Addable
-	ChecksRecipients bool // a relay domain needs entries for its recipients, in a table that the caller may change
+	ChecksRecipients bool // see domains.Site.ChecksRelayRecipients
 }
 
 func (*newDomainPage) template() string { return "domain-new" }
@@ -43,11 +43,9 @@ func addDomain(r *request) (response, error) {
 		},
 	}
 	err := r.desk().WithDomains(r.Context(), func(site domains.Site) error {
-		for _, class := range site.AddableClasses() {
-			page.Addable = append(page.Addable, describeClass(class))
-		}
+		page.Addable = describeClasses(site.AddableClasses())
 		page.CanRelay = slices.Contains(site.AddableClasses(), domains.Relay)
-		page.ChecksRecipients = site.FirstWritable(domains.RelayRecipientMaps) != ""
+		page.ChecksRecipients = site.ChecksRelayRecipients()
 		return nil
 	})
 	if err != nil {

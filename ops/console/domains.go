@@ -65,6 +65,14 @@ func showDomains(r *request) (response, error) {
 	return show(page), nil
 }
 
+func describeClasses(classes []domains.Class) []domainClass {
+	var described []domainClass
+	for _, class := range classes {
+		described = append(described, describeClass(class))
+	}
+	return described
+}
+
 // domainPage shows where one domain has entries, and who looks after it.
 type domainPage struct {
 	Name       string

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/url"
@@ -115,6 +114,14 @@ func seenItem(item dict.Item) string {
 		return ""
 	}
 	return string(fsm.IfItem(item))
+}
+
+// conditionOfSeen is the inverse of seenItem.
+func conditionOfSeen(seen string) fsm.Condition {
+	if seen == "" {
+		return fsm.IfAbsent
+	}
+	return fsm.Condition(seen)
 }
 
 // detailsOf returns the note of a form, and an expiry as it was typed, which may be empty.
@@ -285,8 +292,7 @@ func (f *entryForm) commit(r *request) (response, error) {
 }
 
 func (f *entryForm) send(r *request, opts service.WriteOptions) (service.Result, error) {
-	seen := cmp.Or(fsm.Condition(f.Seen), fsm.IfAbsent)
-	opts.If = tables.IfEntry(r.Table, f.write.Key, seen.Holds)
+	opts.If = tables.IfEntry(r.Table, f.write.Key, conditionOfSeen(f.Seen).Holds)
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
 		return r.Session.Submit(ctx, f.operation(), opts)
 	})

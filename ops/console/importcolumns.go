@@ -38,6 +38,16 @@ type columnField struct {
 	More     []int
 }
 
+// newColumnFields returns the fields with the columns that the reader has inferred.
+func newColumnFields(sample csvtable.Sample) []columnField {
+	return []columnField{
+		{Name: "column_key", Label: "Key", Column: sample.Columns[0], MoreName: "more_keys"},
+		{Name: "column_value", Label: "Value", Column: sample.Columns[1], MoreName: "more_values"},
+		{Name: "column_note", Label: "Note", Column: sample.Columns[2]},
+		{Name: "column_expires", Label: "Expires", Column: sample.Columns[3]},
+	}
+}
+
 // read takes the choice from the form of a file with that many columns.
 func (f *columnField) read(r *request, width int) {
 	f.Column = int(min(r.number(f.Name), uint64(width)))
@@ -86,12 +96,7 @@ func chooseColumns(r *request, text string) *columnChoice {
 	}
 	sample := csvtable.Inspect([]byte(text), choice.options)
 	choice.addSample(sample)
-	choice.Fields = []columnField{
-		{Name: "column_key", Label: "Key", Column: sample.Columns[0], MoreName: "more_keys"},
-		{Name: "column_value", Label: "Value", Column: sample.Columns[1], MoreName: "more_values"},
-		{Name: "column_note", Label: "Note", Column: sample.Columns[2]},
-		{Name: "column_expires", Label: "Expires", Column: sample.Columns[3]},
-	}
+	choice.Fields = newColumnFields(sample)
 	if !isChosen {
 		return choice
 	}

@@ -129,10 +129,7 @@ func (c *console) rescueForm(r *request, route protectedRoute, refusal error) {
 	err := refusal
 	secret := r.PostForm.Get("token")
 	if isAnonymous && secret != "" {
-		err = c.startSession(r, secret)
-		if err == nil {
-			resp, err = c.runHandler(r, route)
-		}
+		resp, err = c.logInAndRetry(r, route, secret)
 	} else if api.HasKind(refusal, api.NoToken) {
 		err = api.Errorf(api.NoToken, "your session has expired, and nothing was saved yet")
 	}
@@ -142,4 +139,12 @@ func (c *console) rescueForm(r *request, route protectedRoute, refusal error) {
 		return
 	}
 	c.respond(r, resp, err)
+}
+
+// logInAndRetry starts a session with the token from a rescued form, and then processes that form.
+func (c *console) logInAndRetry(r *request, route protectedRoute, secret string) (response, error) {
+	if err := c.startSession(r, secret); err != nil {
+		return response{}, err
+	}
+	return c.runHandler(r, route)
 }

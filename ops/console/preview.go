@@ -105,8 +105,7 @@ type proposal interface {
 // the change instead.
 func previewOrCommit(r *request, p proposal) (response, error) {
 	current, err := p.preview(r)
-	asksForPreview := !r.isPost() || r.PostForm.Has("preview") || r.PostForm.Has("correct")
-	if err != nil || asksForPreview {
+	if err != nil || r.asksForPreview() {
 		return show(p), err
 	}
 	if current.IsSingle && len(current.Warnings) == 0 {
@@ -165,12 +164,18 @@ func redirectWithDone(path string, query url.Values, index uint64) response {
 	return redirectTo(path + "?" + query.Encode())
 }
 
+// inputDigest identifies the values of a form's fields.
 func inputDigest(values ...string) string {
 	hash := sha256.New()
 	for _, value := range values {
 		fmt.Fprintf(hash, "%d:%s", len(value), value)
 	}
 	return hex.EncodeToString(hash.Sum(nil))
+}
+
+// asksForPreview reports whether the request only wants to see the change.
+func (r *request) asksForPreview() bool {
+	return !r.isPost() || r.PostForm.Has("preview") || r.PostForm.Has("correct")
 }
 
 // followsPreview reports whether the form comes from a page that has shown the change or its entry.

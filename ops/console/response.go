@@ -83,6 +83,10 @@ func (v view) InOwnZone(t time.Time) string {
 
 // templates returns the parsed pages. Most agents never serve one, so that work is not part of their start.
 var templates = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("").Funcs(templateFuncs()).ParseFS(assets, "assets/*.html"))
+})
+
+func templateFuncs() template.FuncMap {
 	funcs := theme.Funcs()
 	funcs["number"] = wording.Number
 	funcs["count"] = wording.Count
@@ -91,8 +95,8 @@ var templates = sync.OnceValue(func() *template.Template {
 	funcs["unbroken"] = unbroken
 	funcs["segments"] = regexp.MustCompile(`[^:/]*[:/]?`).FindAllString // A line may be broken after each.
 	funcs["ordinal"] = func(index int) int { return index + 1 }
-	return template.Must(template.New("").Funcs(funcs).ParseFS(assets, "assets/*.html"))
-})
+	return funcs
+}
 
 func (c *console) respond(r *request, resp response, err error) {
 	switch {

@@ -122,6 +122,7 @@ type Config struct {
 	IgnoredChangeWarnings func(changed ...string) []api.Warning
 }
 
+// A console holds what all requests share.
 type console struct {
 	gate   *gate.Gate
 	config Config

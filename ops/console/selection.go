@@ -27,6 +27,11 @@ type deletionPage struct {
 func (*deletionPage) template() string { return "deletion" }
 func (*deletionPage) title() string    { return "Delete entries" }
 
+// selectionValue returns the value of the checkbox that selects a key. A browser would alter a key that is not UTF-8.
+func selectionValue(key []byte) string {
+	return base64.RawURLEncoding.EncodeToString(key)
+}
+
 func deleteEntries(r *request) (response, error) {
 	page := &deletionPage{tableContext: newTableContext(r), Selection: url.Values{}}
 	if page.Rules {

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"encoding/base64"
 	"io"
 	"net/url"
 	"slices"
@@ -105,7 +104,7 @@ type entryList struct {
 type entryRow struct {
 	tables.Hit
 	Excerpt  *excerpt
-	Selector string // the value of its checkbox: the key in base64, because a browser would alter a key that is not UTF-8
+	Selector string // see selectionValue
 	Network  string // of a rule in a cidr table that has a page of its own; otherwise empty
 }
 
@@ -113,7 +112,7 @@ func (l *entryList) add(r *request, hit tables.Hit) {
 	row := entryRow{
 		Hit:      hit,
 		Excerpt:  searchExcerpt(hit.Value, l.Search),
-		Selector: base64.RawURLEncoding.EncodeToString(fsm.ToBytes(hit.Key, hit.KeyBase64)),
+		Selector: selectionValue(fsm.ToBytes(hit.Key, hit.KeyBase64)),
 	}
 	if words := strings.Fields(hit.Value); len(words) > 1 && r.Session.TypeOf(hit.Table) == dict.TypeCIDR && isNetwork(words[0]) {
 		row.Network = words[0]
@@ -254,6 +253,7 @@ func showSearch(r *request) (response, error) {
 	return show(page), err
 }
 
+// addPeople fills in the people and lists that match the search text.
 func (p *searchPage) addPeople(directory *people.Directory) {
 	addresses := directory.Search(p.Search, maxPeople+1)
 	// An address can exist without an entry of its own, for example through an alias domain.

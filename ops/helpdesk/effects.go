@@ -99,9 +99,7 @@ func (d *Desk) Outlook(ctx context.Context, result service.Result, intent people
 		granted = directory.Granted
 		// The thorough search is too slow for each saved entry, but worth it when a person's whole mail moves.
 		directory.TriesOnlyListedAliases = len(intent.Diverted) == 0
-		if preview := result.Review.Preview; preview != nil {
-			directory.Senders = people.TracedSenders{IsKnown: preview.AffectsMail, BlockedDomains: blockedDomains(preview.Effects)}
-		}
+		directory.Senders = tracedSenders(result.Review.Preview)
 		outlook = directory.Outlook(ctx, draft, intent)
 		return nil
 	})
@@ -115,6 +113,14 @@ func (d *Desk) Outlook(ctx context.Context, result service.Result, intent people
 	}
 	outlook.IsPartial = affectsMail && (outlook.IsPartial || err != nil)
 	return outlook
+}
+
+// tracedSenders returns what the review of a dry run has found out about the site's own senders.
+func tracedSenders(preview *api.Preview) people.TracedSenders {
+	if preview == nil {
+		return people.TracedSenders{}
+	}
+	return people.TracedSenders{IsKnown: preview.AffectsMail, BlockedDomains: blockedDomains(preview.Effects)}
 }
 
 // PastOutlook returns who has gained and who has lost mail by a committed change, as far as the caller may see it.

@@ -100,6 +100,12 @@ func parseAccessAction(value string) accessAction {
 	}
 }
 
+// isAllNumeric reports whether the value consists only of digits. Postfix treats such a value as OK, for the sake of
+// pop-before-smtp tables that store a timestamp.
+func (a accessAction) isAllNumeric() bool {
+	return strings.Trim(a.value, "0123456789") == ""
+}
+
 // replyCode returns the code of an action of the form "4NN text" or "5NN text", and whether the action has that form.
 func (a accessAction) replyCode() (code int, ok bool) {
 	const codeLength = 3
@@ -152,8 +158,7 @@ func (c *checker) applyAction(sc scope, action accessAction) verdict {
 // applyUnnamedAction applies a value that does not start with the name of an action. It must be a number, an SMTP reply
 // or a list of restrictions.
 func (c *checker) applyUnnamedAction(sc scope, action accessAction) verdict {
-	// Postfix treats a number as OK, for the sake of pop-before-smtp tables that store a timestamp.
-	if strings.Trim(action.value, "0123456789") == "" {
+	if action.isAllNumeric() {
 		return permit
 	}
 	code, ok := action.replyCode()

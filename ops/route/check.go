@@ -44,6 +44,15 @@ type checker struct {
 	wantedLogin bool
 }
 
+func newChecker(svc *services, sess *session) *checker {
+	return &checker{
+		services:  svc,
+		session:   sess,
+		resolved:  make(map[resolution]resolvedAddress),
+		validated: make(map[smtp.Subject]bool),
+	}
+}
+
 // evaluateList evaluates a top-level list. It returns the rejection of the message, or nil.
 func (c *checker) evaluateList(list restriction.List, subj smtp.Subject) *rejection {
 	c.mayHavePermitted = false
@@ -55,7 +64,7 @@ func (c *checker) evaluateList(list restriction.List, subj smtp.Subject) *reject
 
 	// The rejection is not certain if a skipped check could have ended the list before it.
 	if v.rejection != nil && c.mayHavePermitted {
-		c.recorder.inconclusive = true
+		c.recorder.markInconclusive()
 	}
 	return v.rejection
 }
@@ -92,8 +101,8 @@ func (c *checker) evaluateAll(text string, sc scope) verdict {
 		if v != dunno {
 			return v
 		}
-		if c.session.deferIfPermit != nil && c.session.deferIfReject != nil {
-			break // The message is deferred, whatever further restrictions decide.
+		if c.session.defersEitherWay() {
+			break
 		}
 	}
 	return dunno
@@ -173,7 +182,7 @@ func (c *checker) evaluateClass(r rule) verdict {
 		return c.evaluateAll(c.config.value(r.Spelling), r.scope)
 	}
 	if c.service.MayHaveRestriction(r.Name) {
-		c.recorder.inconclusive = true
+		c.recorder.markInconclusive()
 		return c.skip(r, "postraft does not know this restriction")
 	}
 	c.recorder.explainCause(r.faultCause(), r.list.Parameter, "%q is neither an action nor a restriction.", r.Spelling)
@@ -202,8 +211,7 @@ func (c *checker) serverConfigError() verdict {
 
 // lookupFailed returns the verdict for a table lookup that failed. Unlike reject, it is not subject to warn_if_reject.
 func (c *checker) lookupFailed(subj smtp.Subject) verdict {
-	reply := smtp.NewReply(smtp.CodeLocalError, smtp.StatusSystemError, "<"+subj.Name+">: Temporary lookup failure")
-	return verdict{rejection: c.refusal(reply)}
+	return verdict{rejection: c.refusal(subj.LookupFailure())}
 }
 
 // skipUnspecified is like skip, for a restriction on something that the caller left open. A table that is out of order
@@ -255,7 +263,7 @@ func (c *checker) skipExternal(r rule) verdict {
 		c.mayHavePermitted = true
 	}
 	if canReject {
-		c.recorder.mayReject = true
+		c.recorder.markMayReject()
 	}
 	return dunno
 }

@@ -170,6 +170,7 @@ func (c *checker) checkRelayDomains(r rule, recipient resolvedAddress) verdict {
 	return c.reject(r.scope, r.subject.Rejection(code, smtp.StatusNotAuthorized, "Relay access denied"))
 }
 
+// permitAuthDestination permits a recipient that any client may send to.
 func (c *checker) permitAuthDestination(r rule, recipient resolvedAddress) verdict {
 	if !c.isAuthorized(recipient) {
 		return dunno

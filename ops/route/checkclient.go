@@ -1,7 +1,6 @@
 package route
 
 import (
-	"slices"
 	"strings"
 
 	"postraft/dict/mailaddr"
@@ -61,7 +60,7 @@ func (c *checker) permitMynetworks(r rule) verdict {
 	}
 
 	c.recorder.explainDetail("mynetworks", "The address %s is not in mynetworks.", client.addr)
-	if client.name == "" && slices.ContainsFunc(c.lists.index("mynetworks").patterns, canMatchHostname) {
+	if client.name == "" && c.lists.canMatchHostname("mynetworks") {
 		c.skipClientName("mynetworks", r)
 	}
 	return dunno

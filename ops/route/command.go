@@ -131,7 +131,7 @@ func (s *smtpServer) filterCommand(verb, argument string) (string, *rejection) {
 		}
 	}
 	s.recorder.skipParameter(commandFilter, "it replaces "+strings.TrimSpace(verb)+" by another command")
-	s.recorder.inconclusive = true
+	s.recorder.markInconclusive()
 	return argument, nil
 }
 

@@ -71,6 +71,7 @@ func (c *config) hasWord(name, word string) bool {
 	})
 }
 
+// hasReceiveOverride reports whether receive_override_options contains an option such as no_milters.
 func (c *config) hasReceiveOverride(option string) bool {
 	return c.hasWord("receive_override_options", option)
 }
@@ -110,6 +111,13 @@ func (c *config) fold(s string) string {
 type fileReader struct {
 	backend func(path string) ([]byte, error) // see Tracer.ReadFile; may be nil
 	cache   map[string]string
+}
+
+func newFileReader(backend func(path string) ([]byte, error)) *fileReader {
+	return &fileReader{
+		backend: backend,
+		cache:   make(map[string]string),
+	}
 }
 
 func (f *fileReader) read(path string) (string, error) {

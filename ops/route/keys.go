@@ -134,10 +134,8 @@ func splitExtension(cfg *config, localPart string) (user, extension string) {
 		return localPart, ""
 	}
 
-	lower := strings.ToLower(localPart)
-	isMailingListRole := strings.HasPrefix(lower, "owner-") || strings.HasSuffix(lower, "-request")
 	hyphenIsDelimiter := strings.Contains(delimiters, "-")
-	if hyphenIsDelimiter && isMailingListRole && cfg.enabled("owner_request_special") {
+	if hyphenIsDelimiter && isMailingListRole(localPart) && cfg.enabled("owner_request_special") {
 		return localPart, ""
 	}
 	return localPart[:at], localPart[at:]
@@ -153,6 +151,12 @@ func isReservedLocalPart(cfg *config, localPart string) bool {
 // isDoubleBounceSender reports whether a local part is the one from which Postfix sends postmaster notifications.
 func isDoubleBounceSender(cfg *config, localPart string) bool {
 	return cfg.fold(localPart) == cfg.fold(cfg.value("double_bounce_sender"))
+}
+
+// isMailingListRole reports whether a local part has the form owner-listname or listname-request.
+func isMailingListRole(localPart string) bool {
+	lower := strings.ToLower(localPart)
+	return strings.HasPrefix(lower, "owner-") || strings.HasSuffix(lower, "-request")
 }
 
 // addressMaps describes a parameter whose tables are keyed by email address, such as virtual_alias_maps.

@@ -16,6 +16,7 @@ type listID struct {
 	parameter string
 }
 
+// A listIndex is a parsed list, with the positions of its patterns.
 type listIndex struct {
 	patterns []maincf.ListPattern
 	names    map[string]int // the first position of each case-folded name

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -14,6 +15,11 @@ import (
 
 // maxIncludeDepth limits how deeply the files of a list may include other files.
 const maxIncludeDepth = 10
+
+// canMatchHostname reports whether the list in a parameter has a pattern that could match a client by its name.
+func (l *listMatcher) canMatchHostname(parameter string) bool {
+	return slices.ContainsFunc(l.index(parameter).patterns, canMatchHostname)
+}
 
 // canMatchHostname reports whether a pattern could match a client by its name instead of its IP address.
 func canMatchHostname(pattern maincf.ListPattern) bool {

@@ -136,7 +136,7 @@ func (p *postscreen) skipTests(client smtpClient) {
 		}
 	}
 	if affectsAnyClient && client.specified() {
-		p.recorder.mayReject = true
+		p.recorder.markMayReject()
 	}
 }
 

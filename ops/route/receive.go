@@ -44,11 +44,13 @@ type receipt struct {
 	handedOver []Destination
 }
 
+// A rejectedRecipient is a recipient that a service has not accepted.
 type rejectedRecipient struct {
 	address   string
 	rejection *rejection
 }
 
+// rejectAll adds the same rejection for several recipients.
 func (r *receipt) rejectAll(recipients []recipient, why *rejection) {
 	for _, rcpt := range recipients {
 		r.rejections = append(r.rejections, rejectedRecipient{
@@ -116,11 +118,7 @@ func (t *trace) receive(service *conf.Service, from peer, msg message) receipt {
 		return received
 	}
 
-	server := &smtpServer{
-		services: t.daemon(service.Server()),
-		trace:    t,
-		peer:     from,
-	}
+	server := newSMTPServer(t, service.Server(), from)
 	accepted := server.receive(msg, &received)
 	if len(accepted.recipients) == 0 {
 		return received

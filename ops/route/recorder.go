@@ -47,7 +47,7 @@ type certainty struct {
 	skippedChecks []string // the names for Result.Unless, without duplicates
 	abortReason   string   // empty unless the trace has been aborted
 	abortIsHidden bool     // the abort only protects an entry that the caller may not see
-	mayReject     bool     // a skipped check could reject the message, so only a rejection is certain
+	mayReject     bool     // a skipped check could reject the message
 	inconclusive  bool     // a skipped check could change any outcome, even a rejection
 }
 
@@ -131,6 +131,7 @@ func (r *recorder) record(step Step, why finding) {
 	r.steps = append(r.steps, step)
 }
 
+// recordRoutine appends a step unless the recorder is muted.
 func (r *recorder) recordRoutine(step Step, why finding) {
 	if !r.muted {
 		r.record(step, why)
@@ -179,7 +180,7 @@ func (r *recorder) mute() (restore func()) {
 }
 
 // skip records a check that cannot be evaluated. The trace continues as if the check had made no decision. Skipping
-// alone leaves the outcome certain; see mayReject and inconclusive.
+// alone leaves the outcome certain; see markMayReject and markInconclusive.
 func (r *recorder) skip(c condition) {
 	if r.aborted() {
 		return
@@ -213,6 +214,16 @@ func (r *recorder) skipParameter(parameter, reason string) {
 		check:     parameter,
 		reason:    reason,
 	})
+}
+
+// markMayReject notes that a skipped check could reject the message. From then on, only a rejection is certain.
+func (r *recorder) markMayReject() {
+	r.mayReject = true
+}
+
+// markInconclusive notes that a skipped check could change any outcome.
+func (r *recorder) markInconclusive() {
+	r.inconclusive = true
 }
 
 // isCertain reports whether outcome holds regardless of the skipped checks.

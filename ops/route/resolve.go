@@ -67,6 +67,11 @@ var (
 	}
 )
 
+// isRemote reports whether the final destination of the class is another host.
+func (c addressClass) isRemote() bool {
+	return c == relayClass || c == defaultClass
+}
+
 // recipientMaps returns the tables that list the valid recipients of the class.
 func (c addressClass) recipientMaps() addressMaps {
 	return addressMaps{
@@ -203,7 +208,7 @@ func (r *resolver) chooseTransport(dest *destination, address, sender string) er
 }
 
 // applyClassDefault sets the transport that is configured for the class of dest. The next hop is the one given with
-// that transport, or else the relay host for the relay and default classes, or else the recipient domain.
+// that transport, or else the relay host for a remote class, or else the recipient domain.
 func (r *resolver) applyClassDefault(dest *destination, address, sender string) error {
 	dest.parameter = dest.class.transportParameter
 	setting := r.config.value(dest.parameter)
@@ -217,7 +222,7 @@ func (r *resolver) applyClassDefault(dest *destination, address, sender string) 
 	}
 
 	var relayhost string
-	if dest.class == relayClass || dest.class == defaultClass {
+	if dest.class.isRemote() {
 		relayhost, err = r.senderDependentValue("relayhost", sender)
 		if err != nil {
 			return err

@@ -79,7 +79,6 @@ type searcher struct {
 // find tries each key in every table before it moves on to the next key, and returns the first match. Its error either
 // wraps dict.ErrRetry, for a lookup that fails in Postfix too, or is errAborted.
 func (s *searcher) find(req search) (match, error) {
-	showsMisses := req.kind != listSearch && !s.recorder.brief && !s.recorder.muted
 	var misses []Query
 	for _, key := range req.keys {
 		for _, table := range req.tables {
@@ -100,7 +99,7 @@ func (s *searcher) find(req search) (match, error) {
 					home:      answer.Home,
 					hidden:    s.privacy.hides(query),
 				}, nil
-			case !answer.Skipped && showsMisses:
+			case !answer.Skipped && s.recordsMisses(req):
 				misses = append(misses, query)
 			}
 		}
@@ -230,7 +229,7 @@ func (s *searcher) recordFailure(req search, query Query, err error) error {
 			check:     req.conditionName,
 			reason:    fmt.Sprintf("%s cannot be read: %v", query.Table, err),
 		})
-		s.recorder.inconclusive = true
+		s.recorder.markInconclusive()
 		return errUnreadable
 	default:
 		s.recorder.abortAt(step, newFinding(req.parameter, "The lookup of %s in %s cannot be checked: %v.", query.Key, query.Table, err))
@@ -268,6 +267,11 @@ func abbreviate(value string) string {
 		return joinSome(dict.RecipientAddresses(value), "and")
 	}
 	return strings.ToValidUTF8(value[:maxLength], "") + "…"
+}
+
+// recordsMisses reports whether the reader of the trace gets to see the misses of a search.
+func (s *searcher) recordsMisses(req search) bool {
+	return req.kind != listSearch && !s.recorder.brief && !s.recorder.muted
 }
 
 // recordMisses records one step for each table, which lists the visible keys that it does not contain.

@@ -306,14 +306,21 @@ func (s *session) isForPostmaster() bool {
 	return s.sawRcptTo && strings.EqualFold(s.recipient, postmaster)
 }
 
+// requestDeferIfPermit sets deferIfPermit, unless it is already set or warn_if_reject applies.
 func (s *session) requestDeferIfPermit(sc scope, deferral *rejection) {
 	if s.deferIfPermit == nil && !sc.warnOnly {
 		s.deferIfPermit = deferral
 	}
 }
 
+// requestDeferIfReject sets deferIfReject, unless it is already set.
 func (s *session) requestDeferIfReject(deferral *rejection) {
 	s.deferIfReject = cmp.Or(s.deferIfReject, deferral)
+}
+
+// defersEitherWay reports whether the message is deferred regardless of what further restrictions decide.
+func (s *session) defersEitherWay() bool {
+	return s.deferIfPermit != nil && s.deferIfReject != nil
 }
 
 // A scope is the context in which a restriction is evaluated. A restriction class, or a list of restrictions in an
@@ -326,6 +333,7 @@ type scope struct {
 	depth    int              // the number of enclosing lists
 }
 
+// A rule is a restriction in its scope.
 type rule struct {
 	restriction.Restriction
 	scope

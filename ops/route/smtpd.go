@@ -1,6 +1,7 @@
 package route
 
 import (
+	"postraft/ops/route/conf"
 	"postraft/ops/route/internal/smtp"
 	"postraft/ops/route/restriction"
 )
@@ -21,6 +22,14 @@ type smtpServer struct {
 
 // An smtpStage is one step of a session. It returns the rejection of the message, or nil to continue.
 type smtpStage func() *rejection
+
+func newSMTPServer(t *trace, service *conf.Service, from peer) *smtpServer {
+	return &smtpServer{
+		services: t.daemon(service),
+		trace:    t,
+		peer:     from,
+	}
+}
 
 // receive runs the session from the connection to the end of the message. It returns the message with the recipients
 // that the server accepts, and adds the others to the receipt.
@@ -50,12 +59,7 @@ func (s *smtpServer) receiveFor(sender, recipient string) *rejection {
 		hasSender: s.trace.hasSender,
 		peer:      s.peer,
 	}}
-	s.checker = &checker{
-		services:  s.services,
-		session:   s.session,
-		resolved:  make(map[resolution]resolvedAddress),
-		validated: make(map[smtp.Subject]bool),
-	}
+	s.checker = newChecker(s.services, s.session)
 	for _, stage := range s.stages() {
 		refusal := stage()
 		if refusal != nil {

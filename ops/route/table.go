@@ -68,6 +68,14 @@ type tableReader struct {
 	spent    int                         // the part of lookupBudget used so far
 }
 
+func newTableReader(rec *recorder, backend func(Query) (Answer, error)) *tableReader {
+	return &tableReader{
+		recorder: rec,
+		backend:  backend,
+		cache:    make(map[Query]Answer),
+	}
+}
+
 // lookup answers q. It aborts the trace if the budget is exhausted, and returns errAborted after any abort.
 func (t *tableReader) lookup(q Query) (Answer, error) {
 	t.charge(len(q.Key))
@@ -88,6 +96,7 @@ func (t *tableReader) charge(bytes int) {
 	t.spent += lookupOverhead + bytes
 }
 
+// lookupCached returns the cached answer to q, or else reads the table and caches its answer.
 func (t *tableReader) lookupCached(q Query) (Answer, error) {
 	answer, ok := t.cache[q]
 	if ok {

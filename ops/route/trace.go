@@ -105,15 +105,8 @@ func newTrace(tracer Tracer, env envelope) *trace {
 			hidden:   tracer.Hidden,
 			foreign:  tracer.Foreign,
 		},
-		tables: &tableReader{
-			recorder: rec,
-			backend:  tracer.Lookup,
-			cache:    make(map[Query]Answer),
-		},
-		files: &fileReader{
-			backend: tracer.ReadFile,
-			cache:   make(map[string]string),
-		},
+		tables:  newTableReader(rec, tracer.Lookup),
+		files:   newFileReader(tracer.ReadFile),
 		daemons: make(map[*conf.Service]*services),
 	}
 }

@@ -128,6 +128,7 @@ func newHTTPServer(handler http.Handler, logger *slog.Logger) *http.Server {
 	}
 }
 
+// protectRemote adds the protections that every HTTPS request needs.
 func protectRemote(next http.Handler) http.Handler {
 	sameOriginOnly := http.NewCrossOriginProtection().Handler(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -9,6 +9,7 @@ import (
 	"postraft/ops/service/auth"
 )
 
+// verifier returns what identifies the callers of this node.
 func (s *Service) verifier() auth.Verifier {
 	return auth.Verifier{Node: s.node, IsStale: s.isStale, Logouts: s.logouts}
 }

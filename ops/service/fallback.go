@@ -31,15 +31,25 @@ func (s *Session) authorizeFallback(change submission, plan *tables.Plan, table 
 	if isReader || mayBeRestore || isMissing {
 		return nil
 	}
+	if err := s.denyNewFallback(table); err != nil {
+		return err
+	}
+	return s.service.refuseNewAnswers(plan, table)
+}
 
-	// The name or the header of a fallback copy would hide an ordinary table from other tokens, and erase its history.
+// denyNewFallback returns an error if a token would give a table the name or the header of a fallback copy. That would hide an ordinary
+// table from other tokens, and erase its history.
+func (s *Session) denyNewFallback(table *tables.TableChange) error {
 	after := table.After() // It is nil after a drop, and Item then finds nothing.
 	if !s.rights.HasAllRights() && fallback.IsCopy(table.Name, after.Item) {
 		return auth.Denied("the token %s may not make table %s a fallback copy", s.rights.Name(), table.Name)
 	}
+	return nil
+}
 
-	// A copy must give no answer that its server has not given.
-	if s.service.hasFallbackSource(table.Name) && !keepsAnswers(plan, table) {
+// refuseNewAnswers returns an error if a change would make a fallback copy give answers that its server has not given.
+func (s *Service) refuseNewAnswers(plan *tables.Plan, table *tables.TableChange) error {
+	if s.hasFallbackSource(table.Name) && !keepsAnswers(plan, table) {
 		return api.Errorf(api.Refused, "table %s is a fallback copy, which only its reader changes", table.Name).
 			AdviseUnchanged("make the change in the database")
 	}

@@ -19,6 +19,7 @@ import (
 // It may return fsm.ErrConflict to be run again with current tables.
 type guard func(r *inspection) error
 
+// An inspection is what a guard decides on.
 type inspection struct {
 	ctx     context.Context // of the submission
 	session *Session

@@ -18,6 +18,7 @@ import (
 
 const maxPreviewEntries = 20
 
+// newPreview lists the first changes of a dry run.
 func newPreview(changes iter.Seq2[string, fsm.Change]) *api.Preview {
 	preview := &api.Preview{Entries: []api.PreviewEntry{}, Routes: []api.PreviewRoute{}}
 	for table, change := range changes {
@@ -32,13 +33,17 @@ func AddToPreview(preview *api.Preview, table string, change fsm.Change) {
 	case change.IsEmpty() || dict.IsReserved(table):
 		// A reserved table holds postraft's own data, such as the tokens, which a preview must not reveal.
 	case len(preview.Entries) >= maxPreviewEntries:
-		preview.MoreEntries++
-		// The first deletions are kept nevertheless, because a person must see those first.
-		if change.New == nil && len(preview.MoreDeletions) < maxPreviewEntries {
-			preview.MoreDeletions = append(preview.MoreDeletions, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
-		}
+		addUnlisted(preview, table, change)
 	default:
 		preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
+	}
+}
+
+// addUnlisted counts a change for which the list has no room. It keeps the first deletions, because a person must see those first.
+func addUnlisted(preview *api.Preview, table string, change fsm.Change) {
+	preview.MoreEntries++
+	if change.New == nil && len(preview.MoreDeletions) < maxPreviewEntries {
+		preview.MoreDeletions = append(preview.MoreDeletions, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
 	}
 }
 
@@ -58,8 +63,7 @@ func fillInPermanentValues(preview *api.Preview, plan *tables.Plan) {
 func fillInList(entries []api.PreviewEntry, plan *tables.Plan, plannedTables map[string]*fsm.Table) {
 	for i := range entries {
 		entry := &entries[i]
-		endsTemporaryValue := !entry.OldExpires.IsZero() && entry.New == nil
-		if !endsTemporaryValue {
+		if !endsTemporaryValue(*entry) {
 			continue
 		}
 		if i > 0 && haveSameKey(entries[i-1], *entry) {
@@ -73,6 +77,10 @@ func fillInList(entries []api.PreviewEntry, plan *tables.Plan, plannedTables map
 		}
 		setNewValue(entry, table)
 	}
+}
+
+func endsTemporaryValue(entry api.PreviewEntry) bool {
+	return !entry.OldExpires.IsZero() && entry.New == nil
 }
 
 // setNewValue gives an entry the value and the note that a table has for its key.

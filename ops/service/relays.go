@@ -62,11 +62,14 @@ func (s *Session) UsedBy(ctx context.Context) ([]string, error) {
 	if err != nil || isComplete {
 		return users, err
 	}
-	wasUsedRecently := func(table proxy.TableCounts) bool { return time.Since(table.Asked) < dict.Day }
 	for _, service := range s.service.config.Status().Proxymap.Services {
 		if slices.ContainsFunc(service.Tables, wasUsedRecently) {
 			users = append(users, "a client of the service "+service.Name)
 		}
 	}
 	return users, nil
+}
+
+func wasUsedRecently(table proxy.TableCounts) bool {
+	return time.Since(table.Asked) < dict.Day
 }

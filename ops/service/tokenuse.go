@@ -55,6 +55,7 @@ func (s *Service) recordUse(caller auth.Caller, err error) (auth.Caller, error) 
 	return caller, nil
 }
 
+// forgetRevoked removes the uses of the tokens that no longer exist.
 func (s *Service) forgetRevoked(uses lastUses) {
 	tokens, exists := s.node.FSM().State().Table(dict.TokenTable)
 	if !exists {

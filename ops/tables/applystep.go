@@ -69,6 +69,7 @@ func (op *ApplyStep) plan(p *Plan) error {
 	return nil
 }
 
+// planDifference plans a step that is not Whole.
 func (op *ApplyStep) planDifference(p *Plan) error {
 	table := p.Peek(op.Table)
 	if table == nil || table.Type != op.Step.Type || dict.IsPattern(table.Type) && !op.Step.IsEmpty() {

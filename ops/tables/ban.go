@@ -128,16 +128,24 @@ func (op *Unban) plan(p *Plan) error {
 		if !wasHeld || !owns(key) {
 			continue
 		}
-		// The remaining value was taken from a note, which may come from an imported file.
-		if remaining.IsTemporary() {
-			if err := changeset.CheckTemporary(table.Type, key, remaining); err != nil {
-				return fmt.Errorf("key %.200q: the note lists an invalid ban: %w", key, err)
-			}
+		if err := checkRemainingBan(table.Type, key, remaining); err != nil {
+			return err
 		}
 		changes = append(changes, fsm.NewChange(bytes.Clone(key), item, remaining))
 	}
 
 	p.result.Lifted = len(changes)
 	p.addEdit(op.Table, slices.Values(changes))
+	return nil
+}
+
+// checkRemainingBan validates the value that an Unban leaves. It was taken from a note, which may come from an imported file.
+func checkRemainingBan(tableType string, key []byte, remaining dict.Item) error {
+	if !remaining.IsTemporary() {
+		return nil
+	}
+	if err := changeset.CheckTemporary(tableType, key, remaining); err != nil {
+		return fmt.Errorf("key %.200q: the note lists an invalid ban: %w", key, err)
+	}
 	return nil
 }

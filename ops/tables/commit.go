@@ -59,13 +59,7 @@ func (p *Plan) recordCommit(result fsm.Result) {
 	if len(p.Tables) == 0 {
 		return // Only bases were stored, so there is no change that an index could name.
 	}
-	// The result of each kind of operation repeats the index.
-	p.result.Index = result.Index
-	p.result.Replaced.Index = result.Index
-	p.result.Undone.Index = result.Index
-	p.result.Applied.Index = result.Index
-	p.result.Import.Version = result.Index
-
+	p.result.setIndex(result.Index)
 	// An unconditional import may have replaced a newer version than it was planned for.
 	if result.PreviousVersion != 0 {
 		p.result.Import.Was = result.PreviousVersion

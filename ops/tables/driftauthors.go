@@ -25,6 +25,7 @@ type authorQuery struct {
 	currentLine, baseLine string
 }
 
+// differsBetween reports whether two items differ in the value that is meant.
 func (q authorQuery) differsBetween(a, b dict.Item) bool {
 	if q.isTemporary {
 		return !a.WithPermanent(nil).Equal(b.WithPermanent(nil))

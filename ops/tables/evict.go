@@ -39,8 +39,7 @@ func (p *Plan) isProtected(name string) bool {
 func (p *Plan) addSettings(name string, settings dict.Settings) error {
 	current := p.Peek(name)
 	table := p.addReplacement(name, fsm.ActionRestore, current)
-	tightens := isTighter(settings.ExpireAfter, current.Settings.ExpireAfter) || isTighter(settings.MaxEntries, current.Settings.MaxEntries)
-	isProtected := tightens && p.isProtected(name)
+	isProtected := tightensLimits(settings, current.Settings) && p.isProtected(name)
 	if current.Settings.IsCache() && !isProtected {
 		table.changes = evictions(current, surplusOf(current.Len(), settings), nil)
 		return nil
@@ -110,11 +109,16 @@ func cacheTooLargeError(memory cluster.TableMemory) error {
 		"nothing was changed; set a lower --max-entries, or raise --max-table-bytes on every node", dict.ErrFull, memory)
 }
 
+func tightensLimits(settings, previous dict.Settings) bool {
+	return isTighter(settings.ExpireAfter, previous.ExpireAfter) || isTighter(settings.MaxEntries, previous.MaxEntries)
+}
+
 // isTighter reports whether a limit is lower than the previous one. Zero stands for no limit.
 func isTighter[T ~int64](limit, previous T) bool {
 	return limit > 0 && (previous == 0 || limit < previous)
 }
 
+// surplusOf returns by how many a number of entries exceeds max-entries.
 func surplusOf(entries int, settings dict.Settings) int {
 	if settings.MaxEntries == 0 {
 		return 0

@@ -10,7 +10,6 @@ import (
 	"postraft/dict"
 	"postraft/dict/base/wait"
 	"postraft/fsm"
-	"postraft/ops/tables/changeset"
 )
 
 // An operation that meets concurrent writers is planned again, after a pause that doubles from firstPause to longestPause. It fails
@@ -127,6 +126,15 @@ type Result struct {
 
 	Restored      []RestoredTable // LoadSnapshot
 	SkippedTokens bool            // LoadSnapshot: the cluster keeps its tokens, although the snapshot has different ones
+}
+
+// setIndex records the index of the commit, which the result of each kind of operation repeats.
+func (r *Result) setIndex(index uint64) {
+	r.Index = index
+	r.Replaced.Index = index
+	r.Undone.Index = index
+	r.Applied.Index = index
+	r.Import.Version = index
 }
 
 // Execute carries out an operation atomically. If the check refuses the plan, the result describes the refused change.
@@ -272,8 +280,7 @@ func (e execution) decide(plan *Plan) error {
 	result := &plan.result
 	for _, table := range plan.Tables {
 		result.Tables = append(result.Tables, table.Name)
-		// Unlike payload.HasWork, this ignores the renewal of an entry in a cache.
-		isChanged := table.payload.Action != fsm.ActionEdit || changeset.HasAny(table.changes)
+		isChanged := table.changesAnything()
 		result.Changed = result.Changed || isChanged
 		// A content that the table already has may not be that of its file either.
 		if !table.KeepsPermanentValues() || !isChanged && table.hasImportLimits() {

@@ -53,15 +53,19 @@ func (op *ImportTable) Targets() []Target {
 	return tableTargets(op.Table)
 }
 
+func (op *ImportTable) setDefaults() {
+	op.Options.Type = cmp.Or(op.Options.Type, dict.TypeHash)
+	if op.Options.Way == fsm.WayUnknown {
+		op.Options.Way = fsm.WayImport
+	}
+}
+
 func (op *ImportTable) request() Request {
 	return Request{preconditions: op.Options.preconditions(op.Table)}
 }
 
 func (op *ImportTable) validate() error {
-	op.Options.Type = cmp.Or(op.Options.Type, dict.TypeHash)
-	if op.Options.Way == fsm.WayUnknown {
-		op.Options.Way = fsm.WayImport
-	}
+	op.setDefaults()
 	if err := dict.CheckTableName(op.Table); err != nil {
 		return err
 	}
@@ -177,7 +181,7 @@ func (op *ImportTable) plan(p *Plan) error {
 // ensureNewVersion makes the commit give a hash table a new version even if no entry differs, by writing one entry of visible again.
 // visible is the part of the table that the caller may write. If it is empty, the table keeps its version.
 func (t *TableChange) ensureNewVersion(visible *fsm.Table) {
-	if t.payload.HasWork() {
+	if t.needsCommit() {
 		return
 	}
 	t.plan.dependOnPermanent(t.Name)

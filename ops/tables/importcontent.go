@@ -41,8 +41,6 @@ func (op *ImportTable) contentFor(before *fsm.Table, now time.Time, memory *budg
 		return content{}, err
 	}
 	after := editor.Table()
-	// A merge into a missing table, for example, must not replace one that somebody else creates meanwhile.
-	dependsOnCurrentValues := len(op.Options.Keep) > 0 || op.ReadAt != nil || op.Options.Merge && before == nil
 
 	wanted := content{
 		table:           op.Table,
@@ -51,7 +49,7 @@ func (op *ImportTable) contentFor(before *fsm.Table, now time.Time, memory *budg
 		values:          op.valueCount(),
 		action:          fsm.ActionImport,
 		items:           fsm.DiffMetadata(imported, after),
-		mayWriteBlindly: !dependsOnCurrentValues,
+		mayWriteBlindly: !op.dependsOnCurrentValues(before),
 	}
 	if op.Options.Merge && before != nil {
 		wanted.action = fsm.ActionMerge
@@ -144,4 +142,10 @@ func (op *ImportTable) valueCount() int {
 		count += op.step.Temporary.Len()
 	}
 	return count
+}
+
+// dependsOnCurrentValues reports whether the wanted table is right only while the permanent values stay as they are. A merge into a
+// missing table, for example, must not replace one that somebody else creates meanwhile.
+func (op *ImportTable) dependsOnCurrentValues(before *fsm.Table) bool {
+	return len(op.Options.Keep) > 0 || op.ReadAt != nil || op.Options.Merge && before == nil
 }

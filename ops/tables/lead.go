@@ -15,6 +15,8 @@ const (
 	// maintenanceInterval is how often the leader looks for expired entries and abandoned stages.
 	maintenanceInterval = 500 * time.Millisecond
 
+	defaultStageTimeout = time.Minute
+
 	// The leader advances the clock of a table clockStepsPerLifetime times during its
 	// expire-after, and at least every maxClockInterval. A failover loses at most one such step.
 	clockStepsPerLifetime = 64
@@ -34,7 +36,7 @@ type Leader struct {
 func (l Leader) Lead(ctx context.Context, node *cluster.Node) {
 	m := &maintainer{
 		node:         node,
-		stageTimeout: cmp.Or(l.StageTimeout, time.Minute),
+		stageTimeout: cmp.Or(l.StageTimeout, defaultStageTimeout),
 	}
 
 	// A cache with many overdue entries must not delay the temporary entries.
@@ -145,8 +147,7 @@ func (m *maintainer) expire(ctx context.Context) {
 func (m *maintainer) expireTable(ctx context.Context, name string, table *fsm.Table, reading clockReading) {
 	clock := reading.clock
 	elapsed := time.Since(reading.since)
-	interval := min(max(table.Settings.ExpireAfter/clockStepsPerLifetime, maintenanceInterval), maxClockInterval)
-	if table.Settings.ExpireAfter > 0 && table.Len() > 0 && elapsed >= interval {
+	if table.Settings.ExpireAfter > 0 && table.Len() > 0 && elapsed >= clockInterval(table.Settings.ExpireAfter) {
 		if !m.moveClock(ctx, name, clock, clock+elapsed) {
 			return
 		}
@@ -174,4 +175,10 @@ func (m *maintainer) moveClock(ctx context.Context, name string, from, to time.D
 func (m *maintainer) hasOverdue(name string, clock time.Duration) bool {
 	table, exists := m.node.FSM().State().Table(name)
 	return exists && table.Overdue() && table.Clock() == clock
+}
+
+// clockInterval returns the time between two steps of the clock of a table.
+func clockInterval(expireAfter time.Duration) time.Duration {
+	interval := expireAfter / clockStepsPerLifetime
+	return min(max(interval, maintenanceInterval), maxClockInterval)
 }

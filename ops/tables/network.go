@@ -34,9 +34,7 @@ func (op *WriteEntry) planNetwork(p *Plan, table *fsm.Table) error {
 
 	// Reading the text takes long in a large table. Temporary writes, such as bans, are frequent and do without it.
 	before := table.Item(key)
-	isTemporary := !op.Expires.IsZero() || op.OnlyTemporary
-	mayChangePermanent := !isTemporary || op.DropPermanent
-	if mayChangePermanent {
+	if op.mayChangePermanent() {
 		before = changeset.ItemOfNetwork(table, network)
 	}
 	// The rank exceeds the raft index, and also the ranks of a table that was restored from another cluster.
@@ -52,6 +50,12 @@ func (op *WriteEntry) planNetwork(p *Plan, table *fsm.Table) error {
 	}
 	text := pattern.RewriteNetwork(textOf(table), network, after.Permanent.Value)
 	return p.addNetworkWithText(op.Table, change, text)
+}
+
+// mayChangePermanent reports whether the write can concern the permanent value of its key.
+func (op *WriteEntry) mayChangePermanent() bool {
+	isTemporary := !op.Expires.IsZero() || op.OnlyTemporary
+	return !isTemporary || op.DropPermanent
 }
 
 // rewritesText reports whether the write, which turns the item before into after, must also be made in the text.

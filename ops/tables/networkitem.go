@@ -39,6 +39,7 @@ func withoutText(item dict.Item) dict.Item {
 	return item
 }
 
+// matchedItem returns the item that has answered a lookup.
 func matchedItem(table *fsm.Table, key []byte, match pattern.Match) dict.Item {
 	if !match.Found || !table.HasMetadata() {
 		return dict.PlainItem(match.Value)

@@ -153,7 +153,7 @@ func (p *Plan) Preview() iter.Seq2[string, fsm.Change] {
 }
 
 func (p *Plan) needsCommit() bool {
-	return len(p.bases) > 0 || slices.ContainsFunc(p.Tables, func(table *TableChange) bool { return table.payload.HasWork() })
+	return len(p.bases) > 0 || slices.ContainsFunc(p.Tables, (*TableChange).needsCommit)
 }
 
 // tableWithKeys is Peek for a table whose keys can be written one by one: a hash table or a cidr table.

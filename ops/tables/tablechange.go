@@ -131,10 +131,24 @@ func (t *TableChange) KeepsPermanentValues() bool {
 		return after.Digest() == t.payload.Before.Digest()
 	}
 	for change := range t.changes {
-		keepsValue := changeset.SameValue(change.OldItem().Permanent.Value, change.NewItem().Permanent.Value)
-		if !keepsValue || replica.AltersCopiedValue(change) {
+		if changesPermanentValue(change) || replica.AltersCopiedValue(change) {
 			return false
 		}
 	}
 	return true
+}
+
+func changesPermanentValue(change fsm.Change) bool {
+	return !changeset.SameValue(change.OldItem().Permanent.Value, change.NewItem().Permanent.Value)
+}
+
+// changesAnything reports whether the table will differ afterwards.
+func (t *TableChange) changesAnything() bool {
+	return t.payload.Action != fsm.ActionEdit || changeset.HasAny(t.changes)
+}
+
+// needsCommit reports whether the commit has anything to do for the table. Unlike changesAnything, it includes the renewal of an
+// entry in a cache.
+func (t *TableChange) needsCommit() bool {
+	return t.payload.HasWork()
 }

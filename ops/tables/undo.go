@@ -122,9 +122,7 @@ func (op *UndoEntry) findEvent(p *Plan, table *fsm.Table) (Event, error) {
 	if event.EndsTemporary() {
 		return Event{}, undoExpiryError(event.Index)
 	}
-	current := table.Item(event.Key).Current().Value
-	canUndo := changeset.SameValue(event.New, current) && !changeset.SameValue(event.Old, current)
-	if op.Index == 0 && history.Superseded && canUndo {
+	if op.Index == 0 && history.Superseded && canUndo(event, table.Item(event.Key).Current().Value) {
 		return Event{}, &Refusal{
 			Reason: ErrNewestEvicted,
 			Text:   incompleteHistoryError("the newest change of this key may be", history.Begin).Error(),
@@ -137,6 +135,12 @@ func (op *UndoEntry) findEvent(p *Plan, table *fsm.Table) (Event, error) {
 
 func undoExpiryError(index uint64) error {
 	return refusedError(fmt.Sprintf("change %d is the expiry of a temporary entry, which cannot be undone", index), "write the entry again")
+}
+
+// canUndo reports whether an event changed the value of its entry, and the entry still has the new one.
+// now is the current value, or nil if there is no entry.
+func canUndo(e Event, now []byte) bool {
+	return changeset.SameValue(e.New, now) && !changeset.SameValue(e.Old, now)
 }
 
 // findChange returns the change of a key at an index, or the newest one if index is 0. A write of

@@ -18,6 +18,7 @@ type UndoneEntry struct {
 	Effect string `json:"effect"` // "added", "changed" or "deleted"
 }
 
+// sampleOfUndo returns the first entries that a finished plan changes.
 func (p *Plan) sampleOfUndo() []UndoneEntry {
 	var sample []UndoneEntry
 	for _, table := range p.Tables {

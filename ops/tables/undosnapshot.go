@@ -34,8 +34,8 @@ func (p *Plan) selectRestoredParts(parts []tablePart, renamed []KeptTable) (reve
 		switch {
 		case p.holdsTokensOrCache(part):
 			skipped = append(skipped, part.name)
-		case part.kind == droppedTable && hasSameContent(part.before, part.current):
-			// The operator has already brought the table back with "postraft table restore".
+		case part.isDropReverted():
+			// The table needs no undo.
 		case p.wasImportedSince(part):
 			skipped = append(skipped, part.name)
 			if annotations, ok := part.onlyAnnotations(); ok {
@@ -56,6 +56,12 @@ func (p *Plan) holdsTokensOrCache(part tablePart) bool {
 // its report and its undo must agree. So both judge by the version before the restore, and by any later one only if there was none.
 func (p *Plan) restoresPostfixCache(name string, before, later *fsm.Table) bool {
 	return p.isPostfixCache(name, cmp.Or(before, later))
+}
+
+// isDropReverted reports whether a table that the restore has dropped exists again with its previous content. That happens if the operator
+// has already brought it back with "postraft table restore".
+func (part tablePart) isDropReverted() bool {
+	return part.kind == droppedTable && hasSameContent(part.before, part.current)
 }
 
 // hasSameContent reports whether two versions of a table both exist, and have the same type and the same items.

@@ -86,6 +86,10 @@ func (c *checkout) isOnlyOnRelay(path string) bool {
 	return c.secrets[path] || isDeployed || isOfOtherPackage
 }
 
+func isEncrypted(text []byte) bool {
+	return encryptedText.Match(text)
+}
+
 func mayExist(path string) bool {
 	return !fsutil.IsMissing(path)
 }

@@ -118,7 +118,7 @@ func (p *plainFiles) readFile(path string) ([]byte, error) {
 		}
 	}
 	text, err := readWithinLimit(p.locate(path))
-	if p.checkout != nil && encryptedText.Match(text) {
+	if p.checkout != nil && isEncrypted(text) {
 		err = errEncrypted
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -135,6 +135,7 @@ func (p *plainFiles) readRecipients(path string) ([]byte, error) {
 	return mta.ReadRecipients(p.locate(path))
 }
 
+// readSource implements model.Description.ReadSource.
 func (p *plainFiles) readSource(table string) (model.Source, error) {
 	_, path, _ := strings.Cut(bareName(table), ":")
 	text, err := p.readFile(path)
@@ -146,6 +147,7 @@ func bareName(table string) string {
 	return dict.TrimProxy(conf.TrimDebug(dict.TrimProxy(table)))
 }
 
+// exists implements conf.ExistsFunc.
 func (p *plainFiles) exists(table string) bool {
 	table = bareName(table)
 	_, path, _ := strings.Cut(table, ":")
@@ -158,6 +160,7 @@ func (p *plainFiles) hasFile(table string) bool {
 	return mayExist(p.locate(path)) || mayExist(p.locate(path+dict.DatabaseSuffix(typ)))
 }
 
+// lookup implements route.Tracer.Lookup.
 func (p *plainFiles) lookup(ctx context.Context, query route.Query) (route.Answer, error) {
 	table := bareName(query.Table)
 	switch typ, _, _ := strings.Cut(table, ":"); {

@@ -111,7 +111,7 @@ func (s *Site) loadRaftFile(tableFile tablefile.DirFile, path string) error {
 	if err != nil {
 		return err
 	}
-	if encryptedText.Match(text) {
+	if isEncrypted(text) {
 		s.encrypted = append(s.encrypted, tableFile.Table)
 		s.files.noteUnknown(path)
 		return nil
@@ -172,6 +172,7 @@ func (s *Site) IsCheckout() bool {
 	return !s.postfix.IsHost
 }
 
+// raftTable implements model.Tables.
 func (s *Site) raftTable(name string) *fsm.Table {
 	if loaded := s.raftFiles[name]; loaded != nil {
 		return loaded.Table

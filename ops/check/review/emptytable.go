@@ -31,7 +31,7 @@ func (c *Change) emptyTableNotices(ctx context.Context, plan *tables.Plan) []str
 	}
 	var notices []string
 	for _, table := range plan.Tables {
-		if !table.Creates || changeset.HasAny(table.PeekChanges()) {
+		if !createsEmptyTable(table) {
 			continue
 		}
 		if notice := c.emptyTableNotice(ctx, plan, table.Name); notice != "" {
@@ -76,6 +76,11 @@ func (c *Change) recoveryAdvice(name string) string {
 		return fmt.Sprintf("drop it, and give the renamed table its name back with: postraft table rename %s %s", newName, name)
 	}
 	return ""
+}
+
+// createsEmptyTable reports whether a change creates its table, and puts no entry into it.
+func createsEmptyTable(table *tables.TableChange) bool {
+	return table.Creates && !changeset.HasAny(table.PeekChanges())
 }
 
 // parametersLeftEmpty returns the sorted parameters of main.cf that would list no recipient or domain at all, once the plan has created

@@ -72,6 +72,7 @@ func (a *originalAsker) missOf(query route.Query) stale.Miss {
 	}
 }
 
+// isInOriginal implements stale.Miss.IsInOriginal.
 func (a *originalAsker) isInOriginal(raftTable string, key []byte) bool {
 	answer, _ := a.ask(raftTable, string(key))
 	return answer.Found

@@ -30,11 +30,10 @@ func Confirmation(effect api.Effect, expiry time.Time) string {
 			until += ", and then goes to " + fewRecipients(later.Recipients)
 		}
 	}
-	changes := len(now.Gains) + len(now.Loses)
 	switch {
 	case effect.Unknown:
 		return "Where the mail for " + Addressee(effect) + " goes now is not known here."
-	case changes == 0 || len(now.Recipients) > maxConfirmedRecipients && changes <= maxNamedInSummary:
+	case len(now.Gains)+len(now.Loses) == 0 || len(now.Recipients) > maxConfirmedRecipients && hasFewChanges(now):
 		return PastSummary([]api.Effect{effect}, Expiries{effect.Address: expiry})
 	case now.Internal && len(now.Recipients) == 0:
 		return mail + " is now refused if a stranger sends it" + until + "."
@@ -64,6 +63,10 @@ func fewRecipients(addresses []string) string {
 		return Number(len(addresses)) + " recipients"
 	}
 	return recipients(addresses)
+}
+
+func hasFewChanges(shift api.Shift) bool {
+	return len(shift.Gains)+len(shift.Loses) <= maxNamedInSummary
 }
 
 // Outcome says where the mail for an address would go after a planned change.

@@ -23,6 +23,7 @@ const (
 	desk
 )
 
+// A kindWording has the words for one kind of problem.
 type kindWording struct {
 	title    string
 	audience audience

@@ -5,6 +5,7 @@ import "slices"
 // This file says what a table does for mail. That follows from how Postfix uses it: from the parameter in main.cf that names the table,
 // such as virtual_alias_maps, or from the restriction in front of it, such as check_sender_access.
 
+// A tableUse has the words for some parameters or restrictions.
 type tableUse struct {
 	names       []string
 	description string

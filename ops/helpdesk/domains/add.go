@@ -38,6 +38,11 @@ func (s Site) AddableClasses() []Class {
 	return slices.DeleteFunc([]Class{Alias, Mailbox, Relay}, func(class Class) bool { return s.FirstWritable(string(class)) == "" })
 }
 
+// ChecksRelayRecipients reports whether a relay domain needs entries for its recipients in a table that the caller may change.
+func (s Site) ChecksRelayRecipients() bool {
+	return s.FirstWritable(RelayRecipientMaps) != ""
+}
+
 // Add returns the edits that add a domain in each of its spellings. Permanent entries that already exist are kept.
 func (s Site) Add(a Addition) ([]tables.Edit, error) {
 	if a.Postmaster != "" && !role.IsAddress(a.Postmaster) {

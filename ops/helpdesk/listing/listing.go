@@ -178,8 +178,7 @@ func (s Selection) Page(req PageRequest) (Page, error) {
 
 func (s Selection) scan(req PageRequest) (*scan, error) {
 	scanned := &scan{bookmarks: [][]byte{nil}}
-	needsSortKeys := req.Column == ByValue || req.Column == ByLength || req.Column == ByExpiry
-	if needsSortKeys {
+	if req.needsSortKeys() {
 		limit := s.table.Len()
 		if req.After == "" {
 			limit = int(min(max(req.Number, 1), uint64(limit))) * req.Size

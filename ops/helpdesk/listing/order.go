@@ -35,6 +35,10 @@ type sortKey struct {
 
 const sortKeyBytes = 32
 
+func (o Order) needsSortKeys() bool {
+	return o.Column == ByValue || o.Column == ByLength || o.Column == ByExpiry
+}
+
 func (o Order) sortKey(table *fsm.Table, key, value []byte, ordinal int) sortKey {
 	sortKey := sortKey{ordinal: int32(ordinal)}
 	switch o.Column {

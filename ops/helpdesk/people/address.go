@@ -69,6 +69,7 @@ func recipientsOf(list dict.Layer) []string {
 	return dict.BareRecipients(string(list.Value))
 }
 
+// allRecipientsOf returns the permanent and the temporary recipients of an alias.
 func allRecipientsOf(alias dict.Item) []string {
 	return slices.Concat(recipientsOf(alias.Permanent), recipientsOf(alias.Temporary))
 }

@@ -46,6 +46,7 @@ type Departure struct {
 	RevokeTokens []string `json:"revoke_tokens"`
 }
 
+// A departurePlanner carries one Departure through its steps.
 type departurePlanner struct {
 	*planner
 	Departure

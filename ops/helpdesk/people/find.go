@@ -40,10 +40,11 @@ func (d *Directory) findByIdentity(id identity) Person {
 // An entrySelector returns those matches of the text search that are worth tracing. It must not change its argument.
 type entrySelector func(matches []*Entry) []*Entry
 
+// searchInRounds runs rounds of the search until one reveals no new stem.
 func (d *Directory) searchInRounds(id identity, toTrace entrySelector) Person {
 	var person Person
 	stems := d.stemsOf(id.roots)
-	owners := &ownership{Directory: d, identity: id, verdicts: map[string]owner{}, isDirect: map[string]bool{}}
+	owners := d.newOwnership(id)
 	for {
 		person = d.searchRound(owners, stems, toTrace)
 		owners = person.owners

@@ -29,13 +29,7 @@ func isRoleAddress(address string) bool {
 // decideHandOver completes HandOver, and takes those aliases out of the person's addresses.
 func (p *departurePlanner) decideHandOver() error {
 	if p.heir() != "" {
-		roleAliases := p.roleAliases(p.person)
-		for _, key := range roleAliases {
-			if !slices.Contains(p.HandOver, key) {
-				p.remark("Somebody must get the mail for " + key + ", so it passes to " + p.Successor + " permanently.")
-			}
-		}
-		p.HandOver = distinct(p.HandOver, roleAliases)
+		p.handOverRoleAddresses()
 	}
 	if err := p.checkHandOver(); err != nil {
 		return err
@@ -51,6 +45,15 @@ func (e Departure) heir() string {
 		return ""
 	}
 	return e.Successor
+}
+
+func (p *departurePlanner) handOverRoleAddresses() {
+	for _, key := range p.roleAliases(p.person) {
+		if !slices.Contains(p.HandOver, key) {
+			p.remark("Somebody must get the mail for " + key + ", so it passes to " + p.Successor + " permanently.")
+		}
+	}
+	p.HandOver = distinct(p.HandOver, p.roleAliases(p.person))
 }
 
 // roleAliases returns the sorted keys of a person's aliases that pass to any heir, such as postmaster@.

@@ -82,6 +82,10 @@ type ownership struct {
 	isDirect map[string]bool // the traced addresses that are the person's without any alias
 }
 
+func (d *Directory) newOwnership(id identity) *ownership {
+	return &ownership{Directory: d, identity: id, verdicts: map[string]owner{}, isDirect: map[string]bool{}}
+}
+
 func (o *ownership) clone() *ownership {
 	return &ownership{Directory: o.Directory, identity: o.identity, verdicts: maps.Clone(o.verdicts), isDirect: maps.Clone(o.isDirect)}
 }

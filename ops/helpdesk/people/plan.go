@@ -48,6 +48,7 @@ type Plan struct {
 	Revoke []string
 }
 
+// A planner builds one Plan.
 type planner struct {
 	*Directory
 	draft  Draft

@@ -13,6 +13,7 @@ import "slices"
 //	sales@   ann@, carol@       listMember
 //	ann@     carol@ until May   standIn
 
+// A relation says how an entry concerns a person.
 type relation int
 
 const (

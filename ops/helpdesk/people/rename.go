@@ -85,7 +85,7 @@ func (p *planner) settingsToRename(from, to string) []renamedSetting {
 			}
 		}
 	}
-	add(p.entriesFor(p.settingTables(), from), to)
+	add(p.settingsOf(from), to)
 	for _, twin := range p.allAliasDomainForms(to) {
 		// An address with an entry of its own is somebody else's, and no twin.
 		oldTwin := mailaddr.LocalPart(from) + "@" + mailaddr.Domain(twin)
@@ -109,8 +109,13 @@ func (d *Directory) addressTables() []string {
 	return distinct(d.ListTables, d.mailboxTables())
 }
 
-// settingTables returns the tables whose entries say how the mail for or from an address is treated, such as its transport, blind copies,
-// access rules and logins.
+// settingsOf returns the entries that say how the mail for or from an address is treated, such as its transport, blind copies, access
+// rules and logins.
+func (d *Directory) settingsOf(address string) []Entry {
+	return d.entriesFor(d.settingTables(), address)
+}
+
+// settingTables returns the tables that can have such entries.
 func (d *Directory) settingTables() []string {
 	byAddress := []catalog.KeyForm{catalog.AddressKeys, catalog.RecipientKeys, catalog.SenderKeys, catalog.TransportKeys}
 	keyedByAddress := d.tablesWhere(func(use catalog.Use) bool { return slices.Contains(byAddress, catalog.Of(use).Keys) })

@@ -26,9 +26,7 @@ func (d *Directory) Search(text string, limit int) []string {
 			if len(found) >= limit {
 				break
 			}
-			// This cheaply rules out the many keys that have the anchor only in their domain.
-			mayMatch := name.hasDomain || item.Permanent.Note != "" || bytes.Contains(mailaddr.LocalPart(key), []byte(name.anchor))
-			if mayMatch && name.matches(string(key), item.Permanent.Note) {
+			if name.mayMatch(key, item) && name.matches(string(key), item.Permanent.Note) {
 				found[string(key)] = true
 			}
 			if hasLists {
@@ -67,6 +65,11 @@ func parseName(text string) name {
 	}
 	parsed.anchorMatcher = textsearch.New([]byte(parsed.anchor))
 	return parsed
+}
+
+// mayMatch cheaply rules out the many keys that have the anchor only in their domain.
+func (n name) mayMatch(key []byte, item dict.Item) bool {
+	return n.hasDomain || item.Permanent.Note != "" || bytes.Contains(mailaddr.LocalPart(key), []byte(n.anchor))
 }
 
 func (n name) matches(address, note string) bool {

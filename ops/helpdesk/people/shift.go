@@ -153,13 +153,16 @@ func reached(destinations []route.Destination) []string {
 	fatal := []route.Cause{route.CauseUnknownRecipient, route.CauseAliasLoop, route.CauseDiscarded}
 	var addresses []string
 	for _, to := range destinations {
-		// In a table other than that of local(8), Postfix takes /dev/null for a user.
-		isNullDevice := to.File == os.DevNull || mailaddr.LocalPart(to.Address) == os.DevNull
-		if to.Status != route.StatusBounced && !slices.Contains(fatal, to.Cause) && !isNullDevice {
+		if to.Status != route.StatusBounced && !slices.Contains(fatal, to.Cause) && !isNullDevice(to) {
 			addresses = append(addresses, strings.TrimPrefix(string(dict.Fold([]byte(to.Address))), anyUser))
 		}
 	}
 	return distinct(addresses)
+}
+
+// isNullDevice reports whether a copy goes to /dev/null. In a table other than that of local(8), Postfix takes that name for a user.
+func isNullDevice(to route.Destination) bool {
+	return to.File == os.DevNull || mailaddr.LocalPart(to.Address) == os.DevNull
 }
 
 // existing is reached without the addresses that the tables of recipients lack. Postfix hands their copies over, but nobody is there.

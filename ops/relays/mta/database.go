@@ -108,14 +108,19 @@ func isBuiltByNewaliases(config *conf.Config, name string) bool {
 	return slices.Contains(dict.Words(config.Parameters()["alias_database"]), name)
 }
 
-// compilerOf returns the program that builds the table type:path on this host.
-func compilerOf(config *conf.Config, name string) string {
+// isBuiltByPostalias is HasAliasFormat for a table on this host.
+func isBuiltByPostalias(config *conf.Config, name string) bool {
 	if !isAliasDatabase(config, name) {
-		return "postmap"
+		return false
 	}
 	_, path, _ := strings.Cut(name, ":")
 	text, err := os.ReadFile(path)
-	if err != nil || HasAliasFormat(config, name, path, text) {
+	return err != nil || HasAliasFormat(config, name, path, text)
+}
+
+// compilerOf returns the program that builds the table type:path.
+func compilerOf(config *conf.Config, name string) string {
+	if isBuiltByPostalias(config, name) {
 		return "postalias"
 	}
 	return "postmap"

@@ -57,12 +57,7 @@ func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 		exists:                make(map[string]bool),
 		files:                 make(map[string][]byte),
 	}
-	i.postmap = &postmapReader{
-		postfix:   i.commands,
-		recent:    m.recent,
-		versionOf: i.versionOf,
-		tables:    make(map[string]*postmapTable),
-	}
+	i.postmap = newPostmapReader(m, i.versionOf)
 	if front := in.frontEnds[config.Dir()]; front != nil {
 		i.hasConnected = true
 		// The postconf in PATH may belong to another installation of Postfix.

@@ -77,8 +77,7 @@ func (h *Host) Links(instance *Instance) []Link {
 func (h *Host) agentFor(instance *Instance) frontend.Agent {
 	current, _ := h.current()
 	agent := current.settings.Agent
-	sharesFiles := instance.Snapshot.Release.IsInstalled && !instance.isCopy()
-	if !sharesFiles {
+	if !instance.sharesFiles() {
 		return frontend.Agent{Sockets: agent.Sockets}
 	}
 	return agent

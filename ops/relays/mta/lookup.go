@@ -36,9 +36,12 @@ func IsPatternTable(table string) bool {
 // passwdHomeField is the index of the home directory in a line of passwd(5).
 const passwdHomeField = 5
 
+// A RaftLookup answers a query from the named raft table.
+type RaftLookup func(table string, query route.Query, flags dict.Flags) (route.Answer, error)
+
 // RaftTables gives access to the raft tables, which may also be a version of them that is not committed.
 type RaftTables struct {
-	Lookup func(table string, query route.Query, flags dict.Flags) (route.Answer, error)
+	Lookup RaftLookup
 	Exists func(table string) bool
 }
 

@@ -27,6 +27,7 @@ type postmapReader struct {
 	versionOf func(table string) tableVersion
 }
 
+// A postmapTable is what a postmapReader knows about one table.
 type postmapTable struct {
 	version tableVersion             // before the first lookup
 	answers map[string]postmapAnswer // by key
@@ -50,6 +51,15 @@ type postmapAnswer struct {
 	value string
 	found bool
 	err   error
+}
+
+func newPostmapReader(m model, versionOf func(table string) tableVersion) *postmapReader {
+	return &postmapReader{
+		postfix:   postcmd.Commands(m.config.Dir()),
+		recent:    m.recent,
+		versionOf: versionOf,
+		tables:    make(map[string]*postmapTable),
+	}
 }
 
 // hasRead reports whether the reader has been asked for a key of the table.

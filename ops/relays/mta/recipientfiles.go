@@ -29,6 +29,7 @@ func ReadPublicRecipients(path string) ([]byte, error) {
 	return readRecipients(path, readableByOthers)
 }
 
+// readRecipients reads a file of recipients that has the required permission bits.
 func readRecipients(path string, required fs.FileMode) ([]byte, error) {
 	const writableByOthers = 0o002
 

@@ -24,6 +24,11 @@ func (i *Instance) MayBeRunning() bool {
 	return isInOtherContainer || !i.isCopy() && !i.isMasterGone()
 }
 
+// sharesFiles reports whether the paths in the configuration mean the same files to the agent as to a Postfix that runs with it.
+func (i *Instance) sharesFiles() bool {
+	return i.Snapshot.Release.IsInstalled && !i.isCopy()
+}
+
 // isCopy reports whether the configuration only serves for diagnoses, like that of the demo. It then has the queue of the default instance,
 // which two instances cannot share. So a master(8) that runs in that queue says nothing about it.
 func (i *Instance) isCopy() bool {

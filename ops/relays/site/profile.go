@@ -175,3 +175,8 @@ func fingerprint(settings map[string]string) string {
 	}
 	return text.String()
 }
+
+// isWhole reports whether the profile has all instances of the host, as their files are now.
+func (p hostProfile) isWhole() bool {
+	return !p.HasMore && p.Failure == ""
+}

@@ -47,8 +47,7 @@ type Site struct {
 	posted   hostState
 	isPosted bool                   // the board has the profile of posted, without a failure
 	decoded  map[string]decodedHost // by server id
-	view     *View
-	entries  []board.Entry // from which view was built
+	view     cachedView
 }
 
 // New returns a Site. Other nodes learn this one's profile when Run is called.
@@ -137,11 +136,16 @@ func (s *Site) postedView() *View {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	isSame := func(a, b board.Entry) bool { return a.ID == b.ID && a.Serial == b.Serial && a.IsAlive == b.IsAlive }
-	if s.view == nil || !slices.EqualFunc(entries, s.entries, isSame) {
-		s.view = s.newView(s.decodeLocked(entries))
-		s.entries = entries
+	if s.view.View == nil || !slices.EqualFunc(entries, s.view.entries, isSame) {
+		s.view = cachedView{View: s.newView(s.decodeLocked(entries)), entries: entries}
 	}
-	return s.view
+	return s.view.View
+}
+
+// A cachedView is a view with the entries that it was built from.
+type cachedView struct {
+	*View
+	entries []board.Entry
 }
 
 // A decodedHost is a profile with the configurations that have been built from it.
@@ -187,8 +191,7 @@ func (s *Site) FullView(ctx context.Context) *View {
 	hosts := slices.Clone(s.View(ctx).hosts)
 	var asking sync.WaitGroup
 	for i, host := range hosts {
-		isPartial := host.profile != nil && (host.profile.HasMore || host.profile.Failure != "")
-		if !isPartial || !host.IsAlive {
+		if host.profile == nil || host.profile.isWhole() || !host.IsAlive {
 			continue
 		}
 		asking.Go(func() {

@@ -42,11 +42,15 @@ var valueTypes = []struct {
 	want    string
 	isValid func(value string) bool
 }{
-	{"boolean", "yes or no", func(value string) bool { return maincf.IsYes(value) || maincf.IsNo(value) }},
+	{"boolean", "yes or no", isBoolean},
 	{"integer", "a whole number without a unit", func(value string) bool { return isNumber(value, -1<<63) }},
 	{"positive-integer", "a whole number above 0 without a unit", func(value string) bool { return isNumber(value, 1) }},
 	{"time", "a number with the unit s, m, h, d or w", func(value string) bool { return isTime(value, 0) }},
 	{"positive-time", "a number above 0 with the unit s, m, h, d or w", func(value string) bool { return isTime(value, 1) }},
+}
+
+func isBoolean(value string) bool {
+	return maincf.IsYes(value) || maincf.IsNo(value)
 }
 
 func isNumber(value string, minimum int64) bool {

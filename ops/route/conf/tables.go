@@ -247,6 +247,7 @@ type proxyService struct {
 	raftOnly  bool            // the program is postraft's, and has no access to Postfix's own
 }
 
+// findProxy returns the proxymap or proxywrite service.
 func (c *Config) findProxy(nameParameter, defaultName, parameter string) proxyService {
 	p := proxyService{
 		name:      cmp.Or(c.Value(nameParameter), defaultName),

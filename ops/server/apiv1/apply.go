@@ -53,10 +53,7 @@ func (d *uploadedDirectory) Next() (string, io.Reader, error) {
 	part, err := d.parts.NextPart()
 	switch {
 	case err == io.EOF && bytes.Contains(d.tail, d.closing):
-		// Normally just the end of the body follows the last boundary. If the agent replied before that end, it would close the
-		// connection while the client or a proxy is still writing, and they could lose the reply.
-		const maxRestBytes = 4 << 10
-		io.CopyN(io.Discard, d.body, maxRestBytes) // The directory is complete, so an error does not matter.
+		d.skipRest()
 		return "", nil, err
 	case errors.Is(err, io.EOF):
 		// Package multipart also takes the end of the body for the regular one if it comes within the header of a part.
@@ -67,4 +64,11 @@ func (d *uploadedDirectory) Next() (string, io.Reader, error) {
 		return "", nil, api.Errorf(api.Usage, "the part %.200q has no file name, which would name its table", part.FormName())
 	}
 	return part.FileName(), part, nil
+}
+
+// skipRest reads what follows the last boundary, which is normally just the end of the body. If the agent replied before that end, it would
+// close the connection while the client or a proxy is still writing, and they could lose the reply.
+func (d *uploadedDirectory) skipRest() {
+	const maxRestBytes = 4 << 10
+	io.CopyN(io.Discard, d.body, maxRestBytes) // The directory is complete, so an error does not matter.
 }

@@ -22,6 +22,7 @@ const (
 	tsvMediaType  = "text/tab-separated-values"
 )
 
+// queryFormat returns the options of the given names that the query has.
 func queryFormat(r *gate.Request, names ...string) (tablefile.Options, error) {
 	format := tablefile.Options{Notes: r.Flag("notes")}
 	query := r.URL.Query()

@@ -36,15 +36,11 @@ func listChanges(r *gate.Request) error {
 		return err
 	}
 
-	// There can be many changes, so the array is encoded one element at a time. That needs only the memory for the largest.
-	if len(changes) > 0 {
-		largest := slices.MaxFunc(changes, func(a, b fsm.TableRecord) int {
-			return len(a.Old) + len(a.New) - len(b.Old) - len(b.New)
-		})
-		if err := r.Session.Memory().ReserveReply(largest.Key, largest.Old, largest.New); err != nil {
-			return err
-		}
+	if err := reserveLargest(r, changes); err != nil {
+		return err
 	}
+
+	// There can be many changes, so the array is encoded one element at a time.
 	r.Writer.Header().Set("Content-Type", "application/json")
 	encoder := json.NewEncoder(r.Writer)
 	io.WriteString(r.Writer, "[")
@@ -58,6 +54,17 @@ func listChanges(r *gate.Request) error {
 	}
 	io.WriteString(r.Writer, "]\n")
 	return nil
+}
+
+// reserveLargest reserves the memory for encoding the largest of the changes.
+func reserveLargest(r *gate.Request, changes []fsm.TableRecord) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	largest := slices.MaxFunc(changes, func(a, b fsm.TableRecord) int {
+		return len(a.Old) + len(a.New) - len(b.Old) - len(b.New)
+	})
+	return r.Session.Memory().ReserveReply(largest.Key, largest.Old, largest.New)
 }
 
 func parseFilter(r *gate.Request) (tables.Filter, error) {

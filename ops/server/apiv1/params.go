@@ -8,6 +8,7 @@ import (
 	"postraft/ops/service"
 )
 
+// defaultPageSize is the number of entries in a page if the request has no limit.
 const defaultPageSize = 100
 
 // pageSize returns the query parameter "limit", reduced to api.MaxPageSize.

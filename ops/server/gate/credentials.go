@@ -22,6 +22,14 @@ func bearerToken(r *http.Request) string {
 	return strings.TrimSpace(credentials)
 }
 
+// identify returns the caller of a remote request. It takes a second to reject a wrong credential.
+func (g *Gate) identify(r *Request) (auth.Caller, error) {
+	start := time.Now()
+	caller, err := g.verifyCredential(r)
+	delayRejection(start, err)
+	return caller, err
+}
+
 // verifyCredential uses the first credential that a request has: a token, the word of the proxy, or a session.
 //
 // A proxy such as oauth2-proxy also forwards the bearer token of its login service. Beside the word of the proxy, that is ignored.

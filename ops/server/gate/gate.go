@@ -173,9 +173,7 @@ func (g *Gate) authenticate(r *Request) error {
 		return nil
 	}
 
-	start := time.Now()
-	caller, err := g.verifyCredential(r)
-	delayRejection(start, err)
+	caller, err := g.identify(r)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"net/http"
@@ -16,6 +17,10 @@ import (
 const (
 	// payloadCopies is the memory for each byte of a body that is read whole: the buffer, the decoder's copy and the result.
 	payloadCopies = 5
+
+	// The estimated memory of a decoded JSON value, without its texts. It includes the spare capacity of slices.
+	jsonObjectBytes  = 512
+	jsonElementBytes = 96
 
 	// drainTimeout limits how long the rest of a refused upload is read.
 	drainTimeout = 5 * time.Second
@@ -90,6 +95,13 @@ func (r *Request) LimitBody(memory *budget.Reservation, copies int) {
 type limitedBody struct {
 	io.Reader
 	io.Closer
+}
+
+// reserveDecoded reserves the memory for decoding the payload as JSON. Three bytes of text can make a large struct.
+func (r *Request) reserveDecoded() error {
+	objects := bytes.Count(r.Payload, []byte{'{'})
+	elements := bytes.Count(r.Payload, []byte{','})
+	return r.Session.Memory().Reserve(int64(objects*jsonObjectBytes + elements*jsonElementBytes))
 }
 
 // memoryRefusal returns the refusal of the memory budget if that has caused err, whatever the handler made of it. Otherwise it

@@ -24,10 +24,6 @@ const (
 	// maxDiscardedBody is the size up to which an unread body is discarded to keep a connection open.
 	maxDiscardedBody = 64 << 10
 
-	// The estimated memory of a decoded JSON value, without its texts. It includes the spare capacity of slices.
-	jsonObjectBytes  = 512
-	jsonElementBytes = 96
-
 	// unicodeEscapeLen is the length of a JSON escape such as \u00e9.
 	unicodeEscapeLen = len(`\u0000`)
 )
@@ -66,10 +62,7 @@ func DecodeJSON[T any](r *Request) (T, error) {
 			Advise("convert the text, or send the bytes of a value as value_base64")
 	}
 
-	// Three bytes of text can make a large struct.
-	objects := bytes.Count(r.Payload, []byte{'{'})
-	elements := bytes.Count(r.Payload, []byte{','})
-	if err := r.Session.Memory().Reserve(int64(objects*jsonObjectBytes + elements*jsonElementBytes)); err != nil {
+	if err := r.reserveDecoded(); err != nil {
 		return value, err
 	}
 	decoder := json.NewDecoder(bytes.NewReader(r.Payload))
@@ -135,6 +128,7 @@ func describeJSONError(err error) string {
 	return fmt.Sprintf("%s has a JSON %s instead of %s", location, mismatch.Value, describeJSONType(mismatch.Type))
 }
 
+// describeJSONType names the JSON values that decode into a Go type.
 func describeJSONType(typ reflect.Type) string {
 	switch typ.Kind() {
 	case reflect.String:

@@ -33,8 +33,8 @@ type timeLimit struct {
 	context.Context
 	cancel context.CancelCauseFunc
 
-	io.ReadCloser // the original body
-	lastReadErr   error
+	body        io.ReadCloser
+	lastReadErr error
 
 	timeout  time.Duration
 	timer    *time.Timer
@@ -42,7 +42,7 @@ type timeLimit struct {
 }
 
 func newTimeLimit(parent context.Context, body io.ReadCloser, timeout time.Duration) *timeLimit {
-	l := &timeLimit{ReadCloser: body, timeout: timeout}
+	l := &timeLimit{body: body, timeout: timeout}
 	l.Context, l.cancel = context.WithCancelCause(parent)
 	l.deadline.Store(new(time.Now().Add(timeout)))
 	l.timer = time.AfterFunc(timeout, func() {
@@ -59,11 +59,16 @@ func (l *timeLimit) Deadline() (time.Time, bool) {
 // Read implements io.Reader for the body.
 func (l *timeLimit) Read(p []byte) (int, error) {
 	l.timer.Stop()
-	n, err := l.ReadCloser.Read(p)
+	n, err := l.body.Read(p)
 	l.lastReadErr = err
 	l.deadline.Store(new(time.Now().Add(l.timeout)))
 	l.timer.Reset(l.timeout)
 	return n, err
+}
+
+// Close implements io.Closer for the body.
+func (l *timeLimit) Close() error {
+	return l.body.Close()
 }
 
 func (l *timeLimit) stop() {

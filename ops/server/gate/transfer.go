@@ -33,8 +33,8 @@ var errUploadTimeout = api.ReasonUploadTimeout.Errorf("the rest of the request d
 // but a client cannot hold a connection forever by sending a byte now and then.
 type transfer struct {
 	http.ResponseWriter
-	io.ReadCloser // the original body
-	controller    *http.ResponseController
+	body       io.ReadCloser
+	controller *http.ResponseController
 
 	silence   time.Duration
 	allowance time.Duration
@@ -44,7 +44,7 @@ type transfer struct {
 func newTransfer(w http.ResponseWriter, body io.ReadCloser, silence time.Duration) *transfer {
 	return &transfer{
 		ResponseWriter: w,
-		ReadCloser:     body,
+		body:           body,
 		controller:     http.NewResponseController(w),
 		silence:        silence,
 		allowance:      initialAllowance * silence,
@@ -62,7 +62,7 @@ func (t *transfer) Read(p []byte) (int, error) {
 	// The first read may have to write "100 Continue".
 	t.controller.SetWriteDeadline(start.Add(t.silence))
 	t.controller.SetReadDeadline(t.deadline(start))
-	n, err := t.ReadCloser.Read(p)
+	n, err := t.body.Read(p)
 	t.charge(start, n)
 
 	if err == io.EOF {
@@ -75,6 +75,11 @@ func (t *transfer) Read(p []byte) (int, error) {
 		t.allowance = t.silence
 	}
 	return n, err
+}
+
+// Close implements io.Closer for the body.
+func (t *transfer) Close() error {
+	return t.body.Close()
 }
 
 // WriteHeader implements http.ResponseWriter. It sets a deadline because the reply may have no body.

@@ -46,6 +46,7 @@ type RequestCounter struct {
 	refusal budget.Refusal // the most recent one
 }
 
+// tokenRequests identifies the requests of one kind that one token makes.
 type tokenRequests struct {
 	token string
 	kind  RequestKind

@@ -16,6 +16,7 @@ type group struct {
 	warnings []api.Warning
 }
 
+// groupWarnings returns the groups in the order of their first warnings.
 func groupWarnings(status api.Status) []*group {
 	// A missing table has a warning of its own, whose remedy also repairs the mirror.
 	warnings := slices.DeleteFunc(slices.Clone(status.TypedWarnings), func(w api.Warning) bool {
@@ -60,7 +61,7 @@ func moveToFront(warnings []api.Warning, kind api.WarningKind) []api.Warning {
 func originIn(status api.Status, warning api.Warning) api.Origin {
 	origin := originOf(warning)
 	isLeaderless := slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool { return isAboutLeader(w.Kind) })
-	hasDiskFailure := slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool { return w.Kind == api.WarnDisk })
+	hasDiskFailure := slices.ContainsFunc(status.TypedWarnings, isOwnDisk)
 	hasLostLeader := !hasDiskFailure && slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool {
 		return originOf(w).Kind == api.OriginLeader
 	})
@@ -113,12 +114,16 @@ func isLostMigration(warning api.Warning) bool {
 	return warning.Kind == api.WarnAdoptedFile && warning.Table == "" && warning.Impact == api.ImpactDeferred
 }
 
+func isOwnDisk(warning api.Warning) bool {
+	return warning.Kind == api.WarnDisk
+}
+
 // originOf returns the origin that follows from a warning alone.
 func originOf(warning api.Warning) api.Origin {
 	switch {
 	case isAboutLeader(warning.Kind):
 		return api.Origin{Kind: api.OriginLeader}
-	case warning.Kind == api.WarnDisk:
+	case isOwnDisk(warning):
 		return api.Origin{Kind: api.OriginDisk}
 	case warning.Kind == api.WarnUnreachable, warning.Kind == api.WarnQuorumAtRisk:
 		return api.Origin{Kind: api.OriginMembers}

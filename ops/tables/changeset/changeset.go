@@ -32,8 +32,7 @@ type Counts struct {
 func Count(changes iter.Seq[fsm.Change]) Counts {
 	var c Counts
 	countingUncovered := Filter(changes, func(change fsm.Change) bool {
-		endsTemporary := change.Items != nil && change.Items.Old.IsTemporary() && !change.Items.New.IsTemporary()
-		if endsTemporary && change.Items.New.Permanent.Value != nil {
+		if uncoversPermanent(change) {
 			c.Uncovered++
 		}
 		return true
@@ -53,6 +52,11 @@ func Count(changes iter.Seq[fsm.Change]) Counts {
 		c.Bytes += int64(len(change.Key) + len(change.New))
 	}
 	return c
+}
+
+// uncoversPermanent reports whether a change ends the temporary value of a key that has a permanent one afterwards.
+func uncoversPermanent(change fsm.Change) bool {
+	return change.Items != nil && change.Items.Old.IsTemporary() && !change.Items.New.IsTemporary() && change.Items.New.Permanent.Value != nil
 }
 
 // Total returns the number of entries that differ.

@@ -103,7 +103,7 @@ func withHolds(item dict.Item, holds []Hold) dict.Item {
 	if i := slices.IndexFunc(holds, func(h Hold) bool { return !h.hasJail() }); i >= 0 {
 		holds = holds[:i+1]
 	}
-	for len(Format(holds...)) > dict.MaxNoteLen {
+	for !fits(holds) {
 		holds = shorten(holds)
 	}
 	item.Temporary.Value = holds[0].Value

@@ -127,6 +127,10 @@ func Format(holds ...Hold) string {
 	return listPrefix + strings.Join(texts, "; ")
 }
 
+func fits(holds []Hold) bool {
+	return len(Format(holds...)) <= dict.MaxNoteLen
+}
+
 // shorten gives up the least important detail of a list that does not fit. Remarks go first, so that no text can cost a jail its hold.
 // Then the hold that ends first loses its value, its jail and its place. The ban never gets shorter by that.
 func shorten(holds []Hold) []Hold {

@@ -3,7 +3,6 @@ package threeway
 import (
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/tables/hold"
 )
 
 // This file works out what one change in the history of a table has written to one key, so that an undo does not overwrite it.
@@ -11,6 +10,7 @@ import (
 // A command can write a value without changing it. For example, whoever deletes an alias also wants it to have no holiday forward, even
 // if it had none. An undo that brought an older forward back would revive the deleted address.
 
+// A changeKind says what has caused a change.
 type changeKind int
 
 const (
@@ -67,8 +67,7 @@ func (c keyChange) writtenValues() valueSet {
 	case c.after.IsTemporary(), c.isRemovalOfTemporaryValue():
 		return c.changedValues() // Setting or lifting a ban says nothing about the permanent value.
 	default:
-		// A plain put or delete replaces everything that the key has. The manual holder is enough, because its write replaces all bans.
-		return valueSet{permanent: true, temporary: hold.Manual()}
+		return allValues() // A plain put or delete replaces everything that the key has.
 	}
 }
 

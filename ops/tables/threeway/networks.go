@@ -20,10 +20,8 @@ import (
 // MergeNetworks returns a text with the current rule of each network for which useCurrent is true, and the wanted rule of every other
 // network. ok is false if the edits cannot be merged safely.
 func (r *Rules) MergeNetworks(useCurrent func(netip.Prefix) bool) (merged []byte, ok bool) {
-	for line := range r.currentAndRemoved() {
-		if line.isComplex() && r.haveTheyChanged(line.ruleID) {
-			return nil, false
-		}
+	if r.haveTheyChangedComplexRule() {
+		return nil, false
 	}
 	haveWeChangedConditions := r.wanted.changesConditionsOf(r.base)
 	if haveWeChangedConditions && r.haveTheyChangedAny() {
@@ -53,6 +51,23 @@ func (r *rule) isComplex() bool {
 	return !r.isNetwork() && !r.isBlank() && !r.isComment()
 }
 
+// haveTheyChangedComplexRule reports whether the current text adds, changes or removes a complex rule of the base text.
+func (r *Rules) haveTheyChangedComplexRule() bool {
+	for line := range r.currentAndRemoved() {
+		if line.isComplex() && r.haveTheyChanged(line.ruleID) {
+			return true
+		}
+	}
+	return false
+}
+
+// haveWeAddedComplexRule reports whether the wanted text has a complex rule that the base text lacks.
+func (r *Rules) haveWeAddedComplexRule() bool {
+	return slices.ContainsFunc(r.wanted.rules, func(line rule) bool {
+		return line.isComplex() && r.base.find(line.ruleID) == nil
+	})
+}
+
 // orderedRules returns the picked rules in our order. It uses their order instead if only they have moved rules, and keepsWantedOrder
 // agrees.
 func (r *Rules) orderedRules(pickRule func(ruleID) *rule) []*rule {
@@ -69,8 +84,7 @@ func (r *Rules) orderedRules(pickRule func(ruleID) *rule) []*rule {
 // keepsWantedOrder reports whether the merged rules preserve every order that our edit has chosen. For example, if we add "10.0.0.1 OK"
 // before "10.0.0.0/8 REJECT", it must not end up behind the larger network, where it would never match.
 func (r *Rules) keepsWantedOrder(merged []*rule) bool {
-	isOurNewComplexRule := func(line rule) bool { return line.isComplex() && r.base.find(line.ruleID) == nil }
-	if slices.ContainsFunc(r.wanted.rules, isOurNewComplexRule) {
+	if r.haveWeAddedComplexRule() {
 		return false // Nobody can tell which networks a complex rule overlaps.
 	}
 	// KeepsCurrentOrder tests whether the field wanted preserves the order of the field current. The order to preserve here is ours, so our

@@ -78,6 +78,7 @@ func (c *LaterChanges) Undo(key []byte, versions KeyVersions, now time.Time) Out
 	return outcome
 }
 
+// overlapOf classifies a key that a later change has touched.
 func overlapOf(changedByRestore, writtenLater valueSet) Overlap {
 	switch {
 	case writtenLater.overwritesAnyOf(changedByRestore):

@@ -126,6 +126,7 @@ func openAfter(open []string, r *rule) []string {
 	}
 }
 
+// noteKindOf updates prefixLengths and hasOtherRules for a rule of the text.
 func (t *text) noteKindOf(r *rule) {
 	switch {
 	case r.isBlank(), r.isComment():

@@ -18,6 +18,11 @@ type valueSet struct {
 	temporary hold.Holders
 }
 
+// allValues returns the set of every value of a key. The manual holder is enough, because a manual write replaces all bans.
+func allValues() valueSet {
+	return valueSet{permanent: true, temporary: hold.Manual()}
+}
+
 // differingValues returns the values that differ between two items. A temporary value that has expired counts as absent.
 func differingValues(a, b dict.Item, now time.Time) valueSet {
 	return valueSet{permanent: !samePermanent(a, b), temporary: hold.Changed(a, b, now)}

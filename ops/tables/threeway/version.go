@@ -31,6 +31,15 @@ type Version struct {
 	importedRules *packed.Table
 }
 
+func (v Version) isCIDR() bool {
+	return v.table != nil && v.table.Type == dict.TypeCIDR
+}
+
+// hasPutRule reports whether the permanent value of a network comes from a put. Only put rules have a rank, which gives their order.
+func hasPutRule(network dict.Item) bool {
+	return network.Permanent.Rank > 0
+}
+
 // Item returns the values of a key, or the zero item if the key is absent.
 func (v Version) Item(key []byte) dict.Item {
 	if v.table == nil {
@@ -52,8 +61,7 @@ func (v Version) Item(key []byte) dict.Item {
 // withImportedRule returns the item of a network with the imported rule as its permanent value. It returns the item unchanged if the
 // network has a permanent put rule, or if the table is not a cidr table.
 func (v Version) withImportedRule(network []byte, item dict.Item) dict.Item {
-	hasPutRule := item.Permanent.Rank > 0 // Only put rules have a rank, which gives their order.
-	if v.table == nil || v.table.Type != dict.TypeCIDR || hasPutRule {
+	if !v.isCIDR() || hasPutRule(item) {
 		return item
 	}
 	result, _ := v.importedRules.Get(network)

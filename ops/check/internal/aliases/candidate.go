@@ -15,6 +15,7 @@ import (
 	"postraft/ops/postfix/catalog"
 )
 
+// A candidateKind says how the mail of an entry is traced.
 type candidateKind int
 
 const (

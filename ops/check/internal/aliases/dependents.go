@@ -37,10 +37,7 @@ func (c *Checker) aliasTables() []string {
 func (c *Checker) CheckDependents(lostDomains map[string]bool) {
 	c.lostDomains = lostDomains
 	for c.seeds.pending.count > 0 {
-		sought := c.seeds.pending
-		c.seeds.pending = newWanted(c.screen)
-		c.seeds.searchedAll = sought.everything
-
+		sought := c.seeds.takePending(newWanted(c.screen))
 		isComplete := c.enqueueDependents(sought)
 		c.Flush() // This traces the dependents, and adds the seeds for the next round.
 		if !isComplete {

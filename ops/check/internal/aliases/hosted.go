@@ -31,6 +31,7 @@ import (
 // maxSampledMembers is how many members of an alias show whether it only redirects outgoing mail.
 const maxSampledMembers = 10
 
+// domainEntries summarizes the added entries of one domain.
 type domainEntries struct {
 	first         model.Entry // without its value
 	keys          []string    // the first few
@@ -133,13 +134,16 @@ func (c *Checker) redirectedDomains(foreign []string) map[string]bool {
 
 	hosted := c.ListedDomains()
 	for _, domain := range foreign[:min(len(foreign), maxSuggestions)] {
-		const limit = 2 // Distance stops counting here.
-		isWithinOneTypo := func(other string) bool { return spelling.Distance(domain, other, limit) < limit }
-		if slices.ContainsFunc(hosted, isWithinOneTypo) {
+		if slices.ContainsFunc(hosted, func(other string) bool { return isWithinOneTypo(domain, other) }) {
 			isRedirected[domain] = false
 		}
 	}
 	return isRedirected
+}
+
+func isWithinOneTypo(a, b string) bool {
+	const limit = 2 // Distance stops counting here.
+	return spelling.Distance(a, b, limit) < limit
 }
 
 // foreignTo returns those of some domains that an instance certainly does not serve.

@@ -41,10 +41,9 @@ type outcome struct {
 	delivered map[string]bool // the copies that arrive, by address in lower case
 	undecided string          // why some copy could not be traced; empty if all could
 	isPrivate bool            // the mail passes through an entry that the caller may not see
-
-	sawCandidate bool // a lookup has found the candidate's own entry
 }
 
+// addFault adds a fault, unless the outcome has the same one already.
 func (o *outcome) addFault(added fault) {
 	if !slices.ContainsFunc(o.faults, added.isSameAs) {
 		o.faults = append(o.faults, added)

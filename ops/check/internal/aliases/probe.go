@@ -50,18 +50,8 @@ func (c *Checker) probeWith(cand *candidate, tracer route.Tracer) outcome {
 	}
 
 	result := outcome{delivered: map[string]bool{}}
-	lookup := tracer.Lookup
-	tracer.Lookup = func(query route.Query) (route.Answer, error) {
-		answer, err := lookup(query)
-		if err != nil && c.listsRecipients(query.Table) {
-			// The trace continues after this error, because Postfix itself does not look up the members of an alias there.
-			result.undecided = fmt.Sprintf("%s: %v", query.Table, err)
-		}
-		if answer.Found {
-			c.addHit(&result, cand, query)
-		}
-		return answer, err
-	}
+	observer := &lookupObserver{checker: c, cand: cand, next: tracer.Lookup, result: &result}
+	tracer.Lookup = observer.lookup
 	for _, address := range c.addressesOf(cand) {
 		if result.address == "" {
 			result.address = address
@@ -72,22 +62,42 @@ func (c *Checker) probeWith(cand *candidate, tracer route.Tracer) outcome {
 	}
 
 	isAlias := cand.kind == virtualAlias || cand.kind == localAlias
-	if isAlias && !result.sawCandidate {
+	if isAlias && !observer.sawCandidate {
 		// An earlier table or a canonical mapping takes the mail elsewhere, so the faults are not those of this alias.
 		result.faults = nil
 	}
 	return result
 }
 
-// addHit records what a successful lookup shows, and the destinations alone do not.
-func (c *Checker) addHit(result *outcome, cand *candidate, query route.Query) {
-	raftTable := c.RaftTable(query.Table)
-	if raftTable == cand.Table && isSameKey(query.Key, cand.Key) {
-		result.sawCandidate = true
+// A lookupObserver passes on the lookups of a probe, and records what the destinations alone do not show.
+type lookupObserver struct {
+	checker *Checker
+	cand    *candidate
+	next    func(route.Query) (route.Answer, error)
+
+	result       *outcome // receives undecided and isPrivate
+	sawCandidate bool     // a lookup has found the candidate's own entry
+}
+
+func (o *lookupObserver) lookup(query route.Query) (route.Answer, error) {
+	answer, err := o.next(query)
+	if err != nil && o.checker.listsRecipients(query.Table) {
+		// The trace continues after this error, because Postfix itself does not look up the members of an alias there.
+		o.result.undecided = fmt.Sprintf("%s: %v", query.Table, err)
 	}
-	if c.Site.IsRestricted() && (raftTable == "" || !c.Site.CanSee(raftTable, query.Key)) {
-		result.isPrivate = true
+	if !answer.Found {
+		return answer, err
 	}
+
+	raftTable := o.checker.RaftTable(query.Table)
+	if raftTable == o.cand.Table && isSameKey(query.Key, o.cand.Key) {
+		o.sawCandidate = true
+	}
+	site := o.checker.Site
+	if site.IsRestricted() && (raftTable == "" || !site.CanSee(raftTable, query.Key)) {
+		o.result.isPrivate = true
+	}
+	return answer, err
 }
 
 // listsRecipients reports whether a table, as main.cf names it, has the recipients of mailbox or relay domains.

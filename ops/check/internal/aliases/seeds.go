@@ -57,6 +57,14 @@ func (s *seeds) addEverything() {
 	s.pending.count++
 }
 
+// takePending returns what the next round has to find, and collects further seeds in empty.
+func (s *seeds) takePending(empty *wanted) *wanted {
+	taken := s.pending
+	s.pending = empty
+	s.searchedAll = taken.everything
+	return taken
+}
+
 // seedAddress adds a seed of the form user@domain, user or @domain.
 func (c *Checker) seedAddress(key string) {
 	s := c.seeds

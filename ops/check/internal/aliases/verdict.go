@@ -28,10 +28,8 @@ func (c *Checker) judge(cand *candidate) verdict {
 	if !cand.isSuspect && !c.mayHaveFault(cand) {
 		return verdict{}
 	}
-	domain := mailaddr.Domain(cand.Key)
-	isCanonical := cand.kind == virtualAlias && c.Uses[cand.Table].IsOnlyCanonical()
-	if isCanonical && (c.IsHostName(domain) || !c.Hosts(domain)) {
-		return verdict{} // Nobody outside writes to that domain, so the mapping only rewrites senders.
+	if c.rewritesOnlySenders(cand) {
+		return verdict{}
 	}
 	after := c.probe(cand, c.After)
 	if cand.Origin != model.Unchanged {
@@ -48,6 +46,12 @@ func (c *Checker) judge(cand *candidate) verdict {
 	}
 	result.faults = c.newFaults(cand, after)
 	return result
+}
+
+// rewritesOnlySenders reports whether a candidate is a canonical mapping for a domain to which nobody outside writes.
+func (c *Checker) rewritesOnlySenders(cand *candidate) bool {
+	domain := mailaddr.Domain(cand.Key)
+	return cand.kind == virtualAlias && c.Uses[cand.Table].IsOnlyCanonical() && (c.IsHostName(domain) || !c.Hosts(domain))
 }
 
 // newFaults returns those faults of an outcome that the candidate did not have before the change.

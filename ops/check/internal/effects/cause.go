@@ -146,7 +146,7 @@ func (c *Checker) NoteStandingCause(e model.Entry, uses model.Uses) {
 // ReviewCauses reports what the noted causes do to existing addresses. changedTables names all tables that the change writes to.
 func (c *Checker) ReviewCauses(changedTables []string) {
 	groups := c.sampleGroups(c.causes, c.Before, changedTables)
-	c.compare(groups, c.Before, c.isTargeted)
+	c.compare(groups, comparison{baseline: c.Before, isIntended: c.isTargeted})
 }
 
 // mayMatchEverybody reports whether an access rule for clients or senders may match all of them, like /./ or 0.0.0.0/0.

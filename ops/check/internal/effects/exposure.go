@@ -19,7 +19,7 @@ import (
 
 // exposure has what a change brings within the reach of standing causes.
 type exposure struct {
-	addresses []model.Entry      // new addresses, and those that have lost the entry which took precedence over a cause
+	addresses []sample           // new addresses, and those that have lost the entry which took precedence over a cause
 	domains   []string           // newly hosted domains
 	causes    map[string][]cause // the results of standingCausesFor, by domain
 }
@@ -44,7 +44,7 @@ func (c *Checker) NoteExposure(e model.Entry, uses model.Uses) {
 	case e.Origin == model.Added && uses.HasRole(catalog.Recipients):
 		// This is a new mailbox.
 		if len(c.standingCausesFor(domain)) > 0 {
-			c.exposed.addresses = append(c.exposed.addresses, address)
+			c.exposed.addresses = append(c.exposed.addresses, sample{Entry: address})
 		}
 	case isDeleted && uses.ActsOnRecipients():
 		// The entry, such as an alias of the address to itself, may have taken precedence over a cause.
@@ -53,7 +53,7 @@ func (c *Checker) NoteExposure(e model.Entry, uses model.Uses) {
 		}
 	case !isDeleted && uses.HasRole(catalog.Aliases):
 		if slices.ContainsFunc(c.standingCausesFor(domain), c.canHarmAlias) {
-			c.exposed.addresses = append(c.exposed.addresses, address)
+			c.exposed.addresses = append(c.exposed.addresses, sample{Entry: address})
 		}
 	}
 }
@@ -65,7 +65,7 @@ func (c *Checker) canHarmAlias(standing cause) bool {
 
 // ReviewExposure reports what the standing causes do to the addresses and domains that the change exposes.
 func (c *Checker) ReviewExposure() {
-	byDomain := map[string][]model.Entry{}
+	byDomain := map[string][]sample{}
 	for _, address := range c.exposed.addresses {
 		domain := mailaddr.Domain(address.Key)
 		byDomain[domain] = append(byDomain[domain], address)
@@ -86,10 +86,10 @@ func (c *Checker) ReviewExposure() {
 
 // compareExposed reports what the standing causes of a domain do to exactly the given addresses. NoteExposure has recorded
 // only addresses whose domain has such causes.
-func (c *Checker) compareExposed(domain string, addresses []model.Entry) {
+func (c *Checker) compareExposed(domain string, addresses []sample) {
 	causes := c.standingCausesFor(domain)
 	group := &sampleGroup{domain: domain, causes: causes, withoutAlias: addresses, quota: len(addresses), total: len(addresses)}
-	c.compare([]*sampleGroup{group}, c.tablesWithout(causes), c.mayBeDesign)
+	c.compare([]*sampleGroup{group}, comparison{baseline: c.tablesWithout(causes), isIntended: c.mayBeDesign})
 }
 
 // standingCausesFor returns the causes in raft tables that affect a domain. It needs only a few lookups.
@@ -122,7 +122,7 @@ func (c *Checker) standingCausesFor(domain string) []cause {
 func (c *Checker) exposeMailboxOf(address string) {
 	for _, table := range c.FixedTables(catalog.Recipients) {
 		if c.HasKey(table, address) {
-			c.exposed.addresses = append(c.exposed.addresses, model.Entry{Table: table, Key: address})
+			c.exposed.addresses = append(c.exposed.addresses, sample{Entry: model.Entry{Table: table, Key: address}})
 			return
 		}
 	}

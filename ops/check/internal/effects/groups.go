@@ -22,22 +22,26 @@ const (
 	minGroupSamples = 10
 )
 
-// A sampleGroup has the causes that affect one domain, and a sample of the addresses in that domain. The Key of a sample is an existing
-// address, and its Table is the raft table that lists it, if there is one.
+// A sample is an existing address. Key is the address, and Table is the raft table that lists it, if there is one.
+type sample struct {
+	model.Entry
+}
+
+// A sampleGroup has the causes that affect one domain, and a sample of the addresses in that domain.
 type sampleGroup struct {
 	domain string // or allDomains
 	causes []cause
 	quota  int // how many addresses are traced
 
 	// An alias of its own protects an address from a catch-all, so the addresses without one are traced first.
-	withoutAlias []model.Entry
-	withAlias    []model.Entry
+	withoutAlias []sample
+	withAlias    []sample
 
 	total     int   // the number of addresses from which the sample was drawn
 	listError error // why total may lack some mailboxes, or nil
 }
 
-func (g *sampleGroup) samples() []model.Entry {
+func (g *sampleGroup) samples() []sample {
 	all := slices.Concat(g.withoutAlias, g.withAlias)
 	return all[:min(len(all), g.quota)]
 }

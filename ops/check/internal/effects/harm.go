@@ -24,10 +24,18 @@ type harm struct {
 
 // A victim is a sampled address that a cause harms.
 type victim struct {
-	model.Entry // the sample
+	sample
 	harm
 	blamed cause
 	after  delivery // with the causes in place
+}
+
+// A comparison is the setting in which causes are tried.
+type comparison struct {
+	baseline model.Tables // the tables without the causes
+
+	// isIntended reports whether the operator presumably wants the harm, so that it is not reported. See intent.go.
+	isIntended func(victim) bool
 }
 
 type groupResult struct {
@@ -35,9 +43,8 @@ type groupResult struct {
 	undecided string // why some sample could not be traced; empty if all could
 }
 
-// compare traces the samples of some groups, and reports their victims. isIntended reports whether the operator presumably wants the harm,
-// so that it is not reported; see intent.go.
-func (c *Checker) compare(groups []*sampleGroup, baseline model.Tables, isIntended func(victim) bool) {
+// compare traces the samples of some groups, and reports their victims.
+func (c *Checker) compare(groups []*sampleGroup, setting comparison) {
 	if len(groups) == 0 {
 		return
 	}
@@ -45,7 +52,7 @@ func (c *Checker) compare(groups []*sampleGroup, baseline model.Tables, isIntend
 	results := make([]groupResult, len(groups))
 	c.Batch(func() {
 		for i, group := range groups {
-			results[i] = c.compareGroup(group, baseline, isIntended)
+			results[i] = c.compareGroup(group, setting)
 		}
 	})
 	for i, group := range groups {
@@ -54,25 +61,25 @@ func (c *Checker) compare(groups []*sampleGroup, baseline model.Tables, isIntend
 }
 
 // compareGroup traces each sample of a group without the causes and with them.
-func (c *Checker) compareGroup(group *sampleGroup, baseline model.Tables, isIntended func(victim) bool) groupResult {
+func (c *Checker) compareGroup(group *sampleGroup, setting comparison) groupResult {
 	var result groupResult
 	senders := group.senders()
 	for _, address := range group.samples() {
 		if c.Ctx.Err() != nil {
 			break
 		}
-		before := c.traceDelivery(address.Key, baseline, senders)
+		before := c.traceDelivery(address.Key, setting.baseline, senders)
 		after := c.traceDelivery(address.Key, c.After, senders)
 		if why := cmp.Or(before.undecided, after.undecided); why != "" {
 			result.undecided = why
 			continue
 		}
 		found, isHarmed := c.harmBetween(before, after, address.Key)
-		if !isHarmed || c.Accepts(address, found.kind) {
+		if !isHarmed || c.Accepts(address.Entry, found.kind) {
 			continue
 		}
-		v := victim{Entry: address, harm: found, blamed: c.blame(group, address.Key), after: after}
-		if !isIntended(v) {
+		v := victim{sample: address, harm: found, blamed: c.blame(group, address.Key), after: after}
+		if !setting.isIntended(v) {
 			result.victims = append(result.victims, v)
 		}
 	}
@@ -130,7 +137,7 @@ func (c *Checker) reportGroup(group *sampleGroup, result groupResult) {
 		c.Found.Report.MoreAffected = true
 	}
 	for _, address := range traced[:min(len(traced), maxShownSamples)] {
-		c.Found.NoteChanged(address, address.Key)
+		c.Found.NoteChanged(address.Entry, address.Key)
 	}
 }
 

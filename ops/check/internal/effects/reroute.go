@@ -17,15 +17,23 @@ import (
 // ReroutedAddresses returns at most one example address for each domain that the changed entries of transport tables reroute. For a
 // pattern table, pass one entry with an empty key, which means that any domain may be affected.
 func (c *Checker) ReroutedAddresses(transportEntries []model.Entry) []string {
-	var causes []cause
-	for _, entry := range transportEntries {
-		causes = append(causes, c.newCause(entry))
-	}
-	groups := c.sampleGroups(causes, c.Before, nil) // Any address will do, even one that the change edits.
+	groups := c.existingAddressesByDomain(transportEntries)
 
+	// Batch groups slow lookups, and reruns the function until all of them are answered. The last run counts.
 	var addresses []string
 	c.Batch(func() { addresses = c.firstReroutedOfEach(groups) })
 	return addresses
+}
+
+// existingAddressesByDomain returns one group for each hosted domain that the entries apply to. A group contains a limited sample of the
+// domain's mailboxes and aliases. Entries that apply to any domain, such as "*", share one group, whose domain is allDomains.
+func (c *Checker) existingAddressesByDomain(transportEntries []model.Entry) []*sampleGroup {
+	var causes []cause // A cause is an entry together with the domain that it applies to.
+	for _, entry := range transportEntries {
+		causes = append(causes, c.newCause(entry))
+	}
+	// The last argument could exclude the addresses that the change edits. Here, any address will do.
+	return c.sampleGroups(causes, c.Before, nil)
 }
 
 func (c *Checker) firstReroutedOfEach(groups []*sampleGroup) []string {
@@ -45,11 +53,11 @@ func (c *Checker) firstReroutedOfEach(groups []*sampleGroup) []string {
 
 // rerouteCandidates returns the sampled addresses of a group, followed by the postmaster of its domain. The sample may be empty if the
 // recipients are in a database, but nearly every domain has a postmaster.
-func rerouteCandidates(group *sampleGroup) []model.Entry {
+func rerouteCandidates(group *sampleGroup) []sample {
 	if group.domain == allDomains {
 		return group.samples()
 	}
-	postmaster := model.Entry{Key: "postmaster@" + group.domain}
+	postmaster := sample{Entry: model.Entry{Key: "postmaster@" + group.domain}}
 	return append(group.samples(), postmaster)
 }
 
@@ -59,6 +67,7 @@ func (c *Checker) isRerouted(address string) bool {
 	if c.Ctx.Err() != nil {
 		return false
 	}
+	// An operator's tracer simulates Postfix with all entries, including any that are hidden from the user.
 	// TraceTables fails only for a malformed address. Its result is then empty, and so is not Accepted.
 	mail := route.Mail{To: address}
 	before, _ := c.OperatorTracerAt(c.Before).TraceTables(mail)

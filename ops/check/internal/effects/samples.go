@@ -119,7 +119,7 @@ func (s *sampler) offerCatchAll(table string, key []byte) {
 	deletesDomain := s.Uses[first.Table].HasRole(catalog.Domains) && first.Value == ""
 	if deletesDomain && !s.isChangedDirectly(key) {
 		invented := model.Entry{Table: table, Key: model.SampleAddress(string(key))}
-		group.withAlias = append(group.withAlias, invented)
+		group.withAlias = append(group.withAlias, sample{Entry: invented})
 		group.total++
 	}
 }
@@ -172,7 +172,7 @@ func (s *sampler) offer(table string, address []byte) {
 		return
 	}
 	group.total++
-	*list = append(*list, model.Entry{Table: table, Key: string(address)})
+	*list = append(*list, sample{Entry: model.Entry{Table: table, Key: string(address)}})
 	s.isSampled[string(address)] = true
 	if group.domain == allDomains {
 		s.perDomain[string(domain)]++
@@ -180,7 +180,7 @@ func (s *sampler) offer(table string, address []byte) {
 }
 
 // listFor returns the list of a group in which an address belongs, if the group has room for it.
-func (s *sampler) listFor(group *sampleGroup, address, domain []byte) (list *[]model.Entry, hasRoom bool) {
+func (s *sampler) listFor(group *sampleGroup, address, domain []byte) (list *[]sample, hasRoom bool) {
 	if len(group.withoutAlias) == group.quota || s.perDomain[string(domain)] >= maxDomainSamples {
 		return nil, false
 	}

@@ -73,7 +73,7 @@ func (c *Checker) standingRules(name string) []cause {
 // compareStanding reports what some standing causes do to a sample of the addresses in their domains.
 func (c *Checker) compareStanding(causes []cause, baseline model.Tables) {
 	groups := c.sampleGroups(causes, baseline, nil)
-	c.compare(groups, baseline, c.mayBeDesign)
+	c.compare(groups, comparison{baseline: baseline, isIntended: c.mayBeDesign})
 }
 
 // tablesWithout returns the tables as they would be without some causes. A pattern table loses all its rules.

@@ -120,6 +120,11 @@ func (f *Collector) removeIf(condition func(api.Problem) bool) {
 	}
 }
 
+// AddRemark records a finding that is not known to harm mail.
+func (f *Collector) AddRemark(remark api.Problem) {
+	f.Report.Remarks = Merge(f.Report.Remarks, api.Problems{remark})
+}
+
 // CountDomains records the domains of some addresses as hosted.
 func (f *Collector) CountDomains(addresses []string) {
 	for _, address := range addresses {

@@ -13,10 +13,7 @@ import (
 // MergeNewProblems adds the problems that only the later of two audits has, and removes the review's own versions of them. Nothing can be
 // added afterwards.
 func (f *Collector) MergeNewProblems(before, after *Collector) {
-	existing := map[string]bool{}
-	for i := range before.Report.Problems {
-		existing[before.stableKey(i)] = true
-	}
+	existing := before.stableKeys()
 	newKinds := map[api.ProblemKind]bool{}
 	for i, problem := range after.Report.Problems {
 		// Closing a relay for all but a few senders is an improvement, which must not be refused.
@@ -48,4 +45,12 @@ func (f *Collector) stableKey(position int) string {
 	default:
 		return fmt.Sprintln(problem.Kind, problem.Table, problem.Key)
 	}
+}
+
+func (f *Collector) stableKeys() map[string]bool {
+	all := map[string]bool{}
+	for position := range f.Report.Problems {
+		all[f.stableKey(position)] = true
+	}
+	return all
 }

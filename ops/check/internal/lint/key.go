@@ -19,6 +19,7 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/postfix/catalog"
+	"postraft/ops/route/conf"
 )
 
 // A flaw says what is wrong with a key or a value, and what to do. The zero value means that nothing is.
@@ -281,7 +282,7 @@ func (c *Checker) patternKeyFlaw(e model.Entry, u model.Use, feature string) fla
 		return bracketFlaw(e.Key)
 	}
 
-	matchesParents := slices.Contains(dict.Words(u.Service.Value("parent_domain_matches_subdomains")), feature)
+	matchesParents := hasWord(u.Service, "parent_domain_matches_subdomains", feature)
 	switch {
 	case startsWithStar && matchesParents:
 		return wildcardFlaw("write " + findings.Shorten(domain[1:]) + ", which includes its subdomains")
@@ -348,4 +349,9 @@ func bracketFlaw(key string) flaw {
 		return flaw{}
 	}
 	return flaw{why: "Postfix looks up addresses without angle brackets", hint: "write " + findings.Shorten(strings.Trim(key, "<>"))}
+}
+
+// hasWord reports whether a list parameter of a service contains a word.
+func hasWord(service *conf.Service, parameter, word string) bool {
+	return slices.Contains(dict.Words(service.Value(parameter)), word)
 }

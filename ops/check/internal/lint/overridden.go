@@ -7,6 +7,8 @@ package lint
 //
 // On mx1 the first entry looks like a mail loop. But Postfix prefers the entry for a whole address, so no mail takes that route if each
 // valid address has a transport of its own, and all other addresses are rejected. This file recognizes that case.
+//
+// Checker.After and Checker.TracerAfter read the tables as they will be after the change under review, or as they are in an audit.
 
 import (
 	"slices"
@@ -24,12 +26,17 @@ func (c *Checker) isOverridden(e model.Entry, nexthop string) bool {
 		return false
 	}
 	var isOverridden bool
+
+	// Batch may call the function repeatedly, until all its lookups in local tables have been answered.
 	c.Batch(func() {
-		result, err := c.TracerAfter.TraceTables(route.Mail{To: "no-such-recipient@" + e.Key})
-		rejectsUnknownRecipients := err == nil && result.Cause == route.CauseUnknownRecipient
-		isOverridden = rejectsUnknownRecipients && c.routesRecipientsElsewhere(e.Key, nexthop)
+		isOverridden = c.rejectsUnknownRecipients(e.Key) && c.routesRecipientsElsewhere(e.Key, nexthop)
 	})
 	return isOverridden
+}
+
+func (c *Checker) rejectsUnknownRecipients(domain string) bool {
+	result, err := c.TracerAfter.TraceTables(route.Mail{To: "no-such-recipient@" + domain})
+	return err == nil && result.Cause == route.CauseUnknownRecipient
 }
 
 // routesRecipientsElsewhere reports whether a domain has recipients with transports of their own, and none that is sent to the next hop.

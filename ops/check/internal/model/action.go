@@ -30,15 +30,18 @@ func MayPermit(value string) bool {
 // EffectOf returns the part of a result that matters for mail. The text of a refusal does not.
 func EffectOf(result string) string {
 	keyword, _ := syntax.SplitAction(result)
-	isNumber := result != "" && strings.Trim(result, "0123456789") == ""
 	switch keyword = strings.ToUpper(keyword); {
 	case keyword == "REJECT" || len(keyword) == 3 && keyword[0] == '5':
 		return "REJECT"
-	case keyword == "OK" || keyword == "PERMIT" || isNumber:
+	case keyword == "OK" || keyword == "PERMIT" || isNumber(result):
 		return "OK"
 	case keyword == "DISCARD" || keyword == "HOLD" || keyword == "DEFER" || keyword == "WARN" || keyword == "INFO":
 		return keyword
 	default:
 		return strings.ToUpper(result)
 	}
+}
+
+func isNumber(text string) bool {
+	return text != "" && strings.Trim(text, "0123456789") == ""
 }

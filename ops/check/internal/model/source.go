@@ -26,6 +26,11 @@ type Source struct {
 // databaseTypes are the types whose entries exist, but cannot be listed. The remaining ones compute their answers.
 var databaseTypes = []string{"ldap", "memcache", "mongodb", "mysql", "pgsql", "sqlite"}
 
+// IsFileTable reports whether a name is the type:path of a loaded local table. No raft table can have such a name.
+func IsFileTable(table string) bool {
+	return strings.Contains(table, ":")
+}
+
 // HasSourceText reports whether a table, as main.cf names it, is a file or is compiled from one.
 func HasSourceText(table string) bool {
 	typ, name, _ := strings.Cut(dict.TrimProxy(table), ":")

@@ -12,7 +12,6 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 )
 
@@ -26,7 +25,7 @@ func (p *Pass) AddProblem(problem api.Problem) {
 
 // AddRemark records a finding about the instance that is not known to harm mail.
 func (p *Pass) AddRemark(remark api.Problem) {
-	p.Found.Report.Remarks = findings.Merge(p.Found.Report.Remarks, api.Problems{remark.OnNodes(p.Nodes()...)})
+	p.Found.AddRemark(remark.OnNodes(p.Nodes()...))
 }
 
 // ReportCaused completes a problem by the place of its entry, and records it unless that entry accepts it.
@@ -99,6 +98,7 @@ func IsAcceptedBy(remarks string, kind api.ProblemKind) bool {
 	return false
 }
 
+// remarksOn returns the notes and the comment of an entry.
 func (p *Pass) remarksOn(e model.Entry) string {
 	table := p.After(e.Table)
 	if table == nil {

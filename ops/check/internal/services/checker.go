@@ -37,6 +37,7 @@ func (b badAnswers) has(cause string) bool {
 	return slices.ContainsFunc(b, func(answer badAnswer) bool { return answer.cause == cause })
 }
 
+// add adds an answer, unless there is one with the same cause.
 func (b *badAnswers) add(answer badAnswer) {
 	if !b.has(answer.cause) {
 		*b = append(*b, answer)

@@ -101,6 +101,7 @@ func offersLogin(server *conf.Service) bool {
 	return maincf.IsYes(server.Value("smtpd_sasl_auth_enable"))
 }
 
+// askIncoming sends from a stranger to hosted domains.
 func (s *flowSurvey) askIncoming(service *conf.Service, recipients []string) {
 	for _, recipient := range recipients {
 		// A table that cannot be read may well have a real address.

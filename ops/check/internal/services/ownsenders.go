@@ -52,6 +52,7 @@ func (c *Checker) BlockedSenderDomains(candidates []string) []string {
 	pathsBefore := c.submissionPaths(c.Before)
 	pathsAfter := c.submissionPaths(c.After)
 
+	// Batch groups slow lookups, and reruns the function until all of them are answered. The last run counts.
 	var blocked []string
 	c.Batch(func() {
 		blocked = keepIf(candidates, func(domain string) bool {

@@ -26,6 +26,7 @@ func distantClients() [][2]string {
 	}
 }
 
+// A relayVerdict says whether the services of an instance relay for strangers.
 type relayVerdict struct {
 	open        badAnswers
 	openToAll   int  // the number of services that need no disguise
@@ -36,6 +37,7 @@ type relayVerdict struct {
 	delegated badAnswers
 }
 
+// askRelaying tries to relay through each public service.
 func (c *Checker) askRelaying(tables model.Tables, disguises []disguise) relayVerdict {
 	var verdict relayVerdict
 	c.Batch(func() {

@@ -48,6 +48,7 @@ func (c *Checker) AffectedSenderDomains(table string, changes iter.Seq[fsm.Chang
 	}
 	matchedDomains := c.domainsWithChangedResult(table)
 
+	// Batch groups slow lookups, and reruns the function until all of them are answered. The last run counts.
 	var hosted []string
 	c.Batch(func() {
 		hosted = slices.Concat(keepIf(changedKeys, c.isHostedByName), keepIf(matchedDomains, c.Hosts))
@@ -129,9 +130,12 @@ func (c *Checker) domainsInMainCF() []string {
 // domainsInKeys returns the domains in the first maxScannedKeys keys of a table: example.com for the key ann@example.com. It skips the
 // keys that the user may not see.
 func (c *Checker) domainsInKeys(table string) []string {
+	changedTable := c.After(table)
+	allEntries := changedTable.After(nil) // A nil key starts at the first entry.
+
 	domains := map[string]bool{}
 	scanned := 0
-	for key := range c.After(table).After(nil) {
+	for key := range allEntries {
 		if scanned == maxScannedKeys {
 			break
 		}

@@ -56,14 +56,11 @@ func uncleanedCaches(site *model.Site, tables model.Tables, names []string) []st
 			continue
 		}
 		if cache.raftTable == "" {
-			const format = "nothing cleans up the local cache %s, because %s is 0; remove that setting from the relays with this cache"
-			notices = append(notices, fmt.Sprintf(format, cache.table, cache.interval))
+			notices = append(notices, localCacheNotice(cache))
 			continue
 		}
-		// One daemon that scans the table is enough for all relays.
-		scansTable := func(other daemonCache) bool { return other.raftTable == cache.raftTable && other.isScanned }
 		table := tables(cache.raftTable)
-		if table != nil && table.Settings.ExpireAfter == 0 && !slices.ContainsFunc(caches, scansTable) {
+		if table != nil && table.Settings.ExpireAfter == 0 && !isScannedByAny(caches, cache.raftTable) {
 			notices = append(notices, sharedCacheNotice(cache))
 		}
 	}
@@ -71,10 +68,20 @@ func uncleanedCaches(site *model.Site, tables model.Tables, names []string) []st
 	return slices.Compact(notices)
 }
 
+func localCacheNotice(cache daemonCache) string {
+	return fmt.Sprintf("nothing cleans up the local cache %s, because %s is 0; remove that setting from the relays with this cache",
+		cache.table, cache.interval)
+}
+
 func sharedCacheNotice(cache daemonCache) string {
 	return fmt.Sprintf("nothing expires or cleans up the cache %s, because it has no expire-after and %s is 0; "+
 		"run: postraft table set %s --expire-after %s",
 		cache.raftTable, cache.interval, cache.raftTable, dict.FormatDuration(cachesettings.Lifetime))
+}
+
+// isScannedByAny reports whether a daemon cleans up a raft table. One is enough for all relays.
+func isScannedByAny(caches []daemonCache, raftTable string) bool {
+	return slices.ContainsFunc(caches, func(cache daemonCache) bool { return cache.raftTable == raftTable && cache.isScanned })
 }
 
 func daemonCaches(site *model.Site) []daemonCache {

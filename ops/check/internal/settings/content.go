@@ -27,7 +27,7 @@ type tableContent struct {
 // read returns the content of a table as main.cf names it. isRead is false if that content is not known.
 func (c *Checker) read(table string) (content tableContent, isRead bool) {
 	if name := c.RaftTable(table); name != "" {
-		entries := c.After(name)
+		entries := c.After(name) // The table as it will be after the change under review, or as it is in an audit.
 		content = tableContent{entries: entries, name: name, file: cmp.Or(c.Files[name], c.Site.Sources[name])}
 		return content, content.entries != nil
 	}

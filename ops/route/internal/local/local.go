@@ -113,6 +113,7 @@ func Deliver(system System, request Request) []Action {
 	return d.actions
 }
 
+// A delivery is the work for one Request.
 type delivery struct {
 	system  System
 	request Request

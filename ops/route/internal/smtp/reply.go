@@ -207,6 +207,11 @@ func (s Subject) Rejection(code int, status Status, text string) *Reply {
 	return NewReply(code, s.adaptStatus(status), text)
 }
 
+// LookupFailure returns the reply for a table lookup that failed while the subject was being checked.
+func (s Subject) LookupFailure() *Reply {
+	return NewReply(CodeLocalError, StatusSystemError, "<"+s.Name+">: Temporary lookup failure")
+}
+
 // UnknownUserStatus returns the status for a sender or recipient that does not exist.
 func (s Subject) UnknownUserStatus() Status {
 	if s.Class == SenderClass {

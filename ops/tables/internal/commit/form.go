@@ -94,12 +94,10 @@ func (c *Change) isBusy(t *Table) bool {
 
 // prefersFormCommit reports whether the change cannot do without an fsm.Commit, or is likely to fail without one.
 func (c *Change) prefersFormCommit() bool {
-	mixesActions := slices.ContainsFunc(c.Tables, func(table *Table) bool { return table.Action != c.Tables[0].Action })
-	dropsTable := slices.ContainsFunc(c.Tables, func(table *Table) bool { return table.Action == fsm.ActionDrop })
 	switch {
 	case c.Command != nil, c.isBlindWrite(), c.DropsOthers:
 		return false // Each of these has a form of its own; see simpleForm.
-	case mixesActions, dropsTable:
+	case c.mixesActions(), c.dropsTable():
 		return true
 	default:
 		return slices.ContainsFunc(c.Tables, c.hasNarrowConditions) && c.wideConditionsCouldStarve()
@@ -150,6 +148,14 @@ func (c *Change) wideConditionsCouldStarve() bool {
 		}
 	}
 	return false
+}
+
+func (c *Change) dropsTable() bool {
+	return slices.ContainsFunc(c.Tables, func(table *Table) bool { return table.Action == fsm.ActionDrop })
+}
+
+func (c *Change) mixesActions() bool {
+	return slices.ContainsFunc(c.Tables, func(table *Table) bool { return table.Action != c.Tables[0].Action })
 }
 
 // hasNarrowConditions reports whether the change has a condition that only an fsm.Commit can express.

@@ -75,7 +75,7 @@ func (c *Change) parts(t *Table) ([]part, error) {
 	// A release without notes would misread a condition on a whole item. It refuses a stage with items, even if there are none in it.
 	// The edit of a cidr table needs that part too.
 	isCIDREdit := t.Action == fsm.ActionEdit && t.Before.Type == dict.TypeCIDR
-	if entries.items == nil && (isCIDREdit || conditions.Len() > 0 && t.Before.HasMetadata()) {
+	if entries.items == nil && (isCIDREdit || conditions.Len() > 0 && t.comparesItems()) {
 		entries.items = &packed.Table{}
 	}
 	return []part{
@@ -98,6 +98,11 @@ func (c *Change) entriesPart(t *Table, changes packedChanges) part {
 	}
 }
 
+// comparesItems reports whether the conditions on keys must cover notes and expiries too.
+func (t *Table) comparesItems() bool {
+	return t.Before.HasMetadata()
+}
+
 // keyConditions returns the condition of each key that the change has read or writes.
 func (c *Change) keyConditions(t *Table) (*packed.Table, error) {
 	dependency := c.Dependencies.On(t.Name)
@@ -106,8 +111,8 @@ func (c *Change) keyConditions(t *Table) (*packed.Table, error) {
 	}
 	before := t.Before
 	conditionOf := func(key []byte) []byte {
-		if before.HasMetadata() {
-			return []byte(fsm.IfItem(before.Item(key))) // It covers notes and expiries too.
+		if t.comparesItems() {
+			return []byte(fsm.IfItem(before.Item(key)))
 		}
 		return []byte(fsm.IfValue(before.Item(key).Permanent.Value))
 	}
@@ -175,6 +180,7 @@ func (c *Change) packChanges(t *Table) (packedChanges, error) {
 	return changes, nil
 }
 
+// encodedWrites yields Writes in the form in which they are sent.
 func (t *Table) encodedWrites() iter.Seq[fsm.EncodedChange] {
 	if t.WritesAllChanges {
 		if changes, ok := fsm.DiffForSending(t.Before, t.After); ok {

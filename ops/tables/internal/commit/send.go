@@ -63,9 +63,7 @@ func (c *Change) sendStaged(ctx context.Context, chosen form) (fsm.Result, error
 	if err != nil {
 		return fsm.Result{}, err
 	}
-	commit, isWhole := stage.final.(*fsm.StageCommit)
-	isUnconditional := isWhole && commit.IfVersion == 0 && !commit.MustNotExist && len(stage.versions) == 0
-	if isUnconditional {
+	if stage.isUnconditional() {
 		c.releaseEntries() // This stage cannot conflict, so nothing will need the entries again.
 	}
 	purpose := stage.purpose()

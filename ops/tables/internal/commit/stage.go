@@ -62,6 +62,12 @@ func (c *Change) newStage() *stage {
 	return s
 }
 
+// isUnconditional reports whether the stage is one that cannot conflict.
+func (s *stage) isUnconditional() bool {
+	commit, isWhole := s.final.(*fsm.StageCommit)
+	return isWhole && commit.IfVersion == 0 && !commit.MustNotExist && len(s.versions) == 0
+}
+
 // purpose says for what the stage would need newer nodes, if the cluster refused it. The stage must not have been sent yet.
 func (s *stage) purpose() string {
 	commit, isWhole := s.final.(*fsm.StageCommit)
@@ -179,6 +185,7 @@ func (w *chunkWriter) add(ctx context.Context, header fsm.StagePart, blocks iter
 	return nil
 }
 
+// flush sends the chunk, and begins the next one.
 func (w *chunkWriter) flush(ctx context.Context) error {
 	if err := w.log.sendChunk(ctx, w.chunk); err != nil {
 		return err
