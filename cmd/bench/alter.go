@@ -74,6 +74,7 @@ func (b *bench) lookUpMailbox(panel *panelDatabase) error {
 	return b.command("postmap", "-c", b.dir, "-q", "box1@d1.example", panel.table("mailboxes"))
 }
 
+// repeatUntil calls step until it fails, or until ctx ends.
 func repeatUntil(ctx context.Context, step func() error) error {
 	for ctx.Err() == nil {
 		if err := step(); err != nil {

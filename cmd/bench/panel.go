@@ -65,6 +65,7 @@ func panelQueries() map[string]string {
 }
 
 // A panelDatabase is the MariaDB database of a hosting panel, with its domains, mailboxes and aliases.
+// A panelDatabase is a MariaDB server with the panelSchema.
 type panelDatabase struct {
 	server     *kit.Child
 	socket     string

@@ -75,6 +75,7 @@ func (w patternWorkload) server(name, socket, table string) server {
 	return server{name: name, connect: connect}
 }
 
+// A patternClient sends the queries of a workload and checks the replies.
 type patternClient struct {
 	*proxymapConn
 	queries []query

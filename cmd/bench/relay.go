@@ -60,6 +60,7 @@ type relay struct {
 // noMailTables is the tablePrefix of a relay whose moreSettings replace all the mailTables.
 const noMailTables = "static:"
 
+// A relayConfig has what relays differ in.
 type relayConfig struct {
 	tablePrefix  string // of the names of the mailTables
 	proxymap     string // the command of that service in master.cf

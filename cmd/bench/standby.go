@@ -54,12 +54,7 @@ func (c *contender) warmUpAndMeasure(b *bench) error {
 func (b *bench) startStandbyRelay() *standbyRelay {
 	agents := b.startAgents(1)
 	r := &standbyRelay{agent: agents[0]}
-	for name, text := range mailTables() {
-		kit.Must(b, os.WriteFile(b.path(name), []byte(text), 0o644))
-		r.agent.postraft("table", "import", name, b.path(name))
-	}
-	r.agent.fillVirtual(1, 0)
-
+	r.importTables(b)
 	dataDir := r.agent.Path("data")
 	r.relay = b.startRelay(relayConfig{
 		tablePrefix: "proxy:raft:",
@@ -79,6 +74,14 @@ func (b *bench) startStandbyRelay() *standbyRelay {
 	})
 	kit.Must(b, err)
 	return r
+}
+
+func (r *standbyRelay) importTables(b *bench) {
+	for name, text := range mailTables() {
+		kit.Must(b, os.WriteFile(b.path(name), []byte(text), 0o644))
+		r.agent.postraft("table", "import", name, b.path(name))
+	}
+	r.agent.fillVirtual(1, 0)
 }
 
 // checkAgentServes returns an error until the agent answers Postfix. Only the agent says that the relay domain has no catch-all.

@@ -63,6 +63,7 @@ func (b *bench) compareVerdicts(first *contender, others ...*contender) {
 		counts["delivered"], counts["refused"], counts["bounced"])
 }
 
+// A verdict is what a relay has done with one message.
 type verdict struct {
 	refusal    string // the SMTP reply; empty if the message was accepted
 	deliveries string // the recipient and the status of each delivery, including that of a bounce message

@@ -179,6 +179,7 @@ func (c *console) dialAgent(ctx context.Context, _, _ string) (net.Conn, error) 
 	return c.dialAnyWithin(ctx, patientDialTimeout)
 }
 
+// dialAnyWithin tries the nodes in turn, each with the given timeout.
 func (c *console) dialAnyWithin(ctx context.Context, timeout time.Duration) (net.Conn, error) {
 	var failures []error
 	for _, node := range c.nodes {

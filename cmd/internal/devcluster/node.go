@@ -229,6 +229,7 @@ func (n *Node) terminate() {
 	}
 }
 
+// wait waits for the process to exit, and kills it after stopTimeout.
 func (n *Node) wait() {
 	if n.cmd == nil {
 		return

@@ -94,6 +94,11 @@ func withSubcommands(cmd *cobra.Command) []*cobra.Command {
 	return commands
 }
 
+// commandLink returns a Markdown link to the entry of a command.
+func commandLink(cmd *cobra.Command) string {
+	return fmt.Sprintf("[%s](#%s)", cmderr.CommandName(cmd), commandAnchor(cmd))
+}
+
 func commandAnchor(cmd *cobra.Command) string {
 	return strings.ReplaceAll(cmderr.CommandName(cmd), " ", "-")
 }

@@ -36,14 +36,14 @@ func referToModels(cmd *cobra.Command, flags []*pflag.Flag) (own []*pflag.Flag, 
 			}
 		}
 		if len(shared) > 0 {
-			link := fmt.Sprintf("[%s](#%s)", cmderr.CommandName(model), commandAnchor(model))
-			references = append(references, fmt.Sprintf("Flags as for %s: %s.", link, strings.Join(shared, ", ")))
+			references = append(references, fmt.Sprintf("Flags as for %s: %s.", commandLink(model), strings.Join(shared, ", ")))
 		}
 		own = remaining
 	}
 	return own, references
 }
 
+// findModels returns the models in the order of modelNames.
 func findModels(root *cobra.Command) []*cobra.Command {
 	var models []*cobra.Command
 	for _, name := range modelNames {

@@ -30,7 +30,16 @@ type node struct {
 	settings   *agentconfig.Settings
 }
 
-// newNode returns the node that a configuration file describes, after some settings have been overridden.
+// loadNode returns the node that a configuration file describes.
+func loadNode(path string) (node, error) {
+	return newNode(path, nil)
+}
+
+// describeNode returns the node that a file with these settings would describe.
+func describeNode(settings Settings) (node, error) {
+	return newNode(os.DevNull, settings)
+}
+
 func newNode(path string, overrides Settings) (node, error) {
 	loaded := agentconfig.New()
 	for name, value := range overrides {

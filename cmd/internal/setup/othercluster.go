@@ -92,6 +92,7 @@ func (c ownCluster) advise(invitation *Invitation) string {
 	}
 }
 
+// inviter returns the name of the node that has made the invitation.
 func (i *Invitation) inviter() string {
 	return trust.NameOf(i.Members[0].ID)
 }

@@ -115,7 +115,7 @@ func (p *Plan) planConfig(ctx context.Context) error {
 		return p.planFirstConfig(ctx)
 	}
 
-	current, err := newNode(path, nil)
+	current, err := loadNode(path)
 	if err != nil {
 		return err
 	}
@@ -177,22 +177,6 @@ func (p *Plan) planFirstConfig(ctx context.Context) error {
 	return p.planNewConfig(Settings{snapshotDir: preflight.StandardSnapshotDir})
 }
 
-// canSaveSnapshots reports whether the agent of a new node can save automatic snapshots in the standard directory. An agent with another
-// configuration file than that of the service must not: it may be a trial, whose snapshots would displace the backups of the real cluster.
-func (p *Plan) canSaveSnapshots(ctx context.Context) bool {
-	if p.request.Config != ServiceConfig {
-		return false
-	}
-	info, err := os.Stat(preflight.StandardSnapshotDir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return p.hasService // postraft.service creates the directory.
-	}
-	if err != nil || !info.IsDir() {
-		return false
-	}
-	return preflight.CanWrite(ctx, p.node.settings.Fixed(), preflight.StandardSnapshotDir)
-}
-
 // planNewConfig plans a configuration that has the required settings in addition to those of an earlier attempt.
 func (p *Plan) planNewConfig(earlier Settings) error {
 	p.wanted = Settings{}
@@ -206,7 +190,7 @@ func (p *Plan) planNewConfig(earlier Settings) error {
 	}
 
 	var err error
-	p.node, err = newNode(os.DevNull, p.wanted)
+	p.node, err = describeNode(p.wanted)
 	if err != nil {
 		return err
 	}

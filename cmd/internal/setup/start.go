@@ -80,7 +80,7 @@ func (p *Plan) startAgent(ctx context.Context) error {
 			return err
 		}
 	}
-	return systemctl(ctx, "enable", "--now", "postraft")
+	return enableService(ctx)
 }
 
 // followInvitation tells an agent without a cluster where the inviting node is, because its configuration may name another node or none.

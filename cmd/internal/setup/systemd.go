@@ -26,6 +26,11 @@ func lacksUnit(ctx context.Context) bool {
 	return errors.Is(err, exec.ErrNotFound) || strings.TrimSpace(string(output)) == "LoadState=not-found"
 }
 
+// enableService starts the service, now and at each boot.
+func enableService(ctx context.Context) error {
+	return systemctl(ctx, "enable", "--now", "postraft")
+}
+
 // restartService restarts the service if it is running.
 func restartService(ctx context.Context) error {
 	return systemctl(ctx, "try-restart", "postraft.service")

@@ -176,6 +176,7 @@ func (r *report) printTotals() {
 	fmt.Fprintf(r.out, "%d passed, %d failed, %d skipped\n", r.passed, len(r.failed), len(r.skipped))
 }
 
+// failSkipped turns each skipped test into a failed one.
 func (r *report) failSkipped() {
 	for _, test := range slices.SortedFunc(maps.Keys(r.skipped), compareTests) {
 		r.failed = append(r.failed, test)

@@ -270,7 +270,6 @@ func (c *adoptCommand) revertAdvice() string {
 
 // describeResult returns a sentence that says what --apply has achieved, and whether that is a new migration.
 func (c *adoptCommand) describeResult(m *migration, outcome *adopt.Outcome) (result string, canRevert bool) {
-	staysOnServer := func(table *adopt.Table) bool { return table.Raft == "" && source.IsServerType(table.Name.Type) }
 	switch {
 	case !outcome.Changed:
 		return "There was nothing to change.", false
@@ -287,4 +286,8 @@ func (c *adoptCommand) describeResult(m *migration, outcome *adopt.Outcome) (res
 	default:
 		return "Postfix uses the raft tables, and no longer reads the original files.", true
 	}
+}
+
+func staysOnServer(table *adopt.Table) bool {
+	return table.Raft == "" && source.IsServerType(table.Name.Type)
 }

@@ -13,6 +13,12 @@ import (
 	"postraft/ops/api"
 )
 
+// A preview is a planned migration, whose steps are those of --apply.
+type preview struct {
+	*migration
+	byHand *adopt.Steps
+}
+
 // plannedChanges is the part of the JSON preview that says how --apply would change the configuration.
 type plannedChanges struct {
 	FrontEnd   []string `json:"front_end"`   // commands that put postraft's proxymap(8) into master.cf
@@ -52,33 +58,34 @@ func (c *adoptCommand) runPreview(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p := preview{migration: m, byHand: byHand}
 	if c.JSON {
-		return c.PrintJSON(c.previewResult(m, byHand))
+		return c.PrintJSON(c.previewResult(p))
 	}
-	c.printPreview(m, byHand)
+	c.printPreview(p)
 	return nil
 }
 
-// printPreview prints m.steps, which are those of --apply, then the steps by hand, and then the notes of both.
-func (c *adoptCommand) printPreview(m *migration, byHand *adopt.Steps) {
-	c.printOverview(m)
-	c.printOutcomes(m)
-	c.printCostOfLookups(m)
-	c.printChanges(m.progress)
-	if m.isPending() || len(m.Shared()) > 0 {
+// printPreview prints both parts of a preview, and then their notes.
+func (c *adoptCommand) printPreview(p preview) {
+	c.printOverview(p.migration)
+	c.printOutcomes(p.migration)
+	c.printCostOfLookups(p.migration)
+	c.printChanges(p.progress)
+	if p.isPending() || len(p.Shared()) > 0 {
 		c.Printf("Nothing was changed. --apply carries out this plan.")
 	} else {
 		c.Printf("There is nothing to change.")
 	}
 
-	if !byHand.IsEmpty() {
+	if !p.byHand.IsEmpty() {
 		c.PrintBlankLine()
 		c.PrintWrapped("To migrate by hand instead, without mirrors and fallback copies, --yes imports the tables and verifies them. " +
 			"The following steps come after that.")
-		c.printCommands(byHand, "the raft tables")
+		c.printCommands(p.byHand, "the raft tables")
 	}
-	c.WarnOfEach(without(byHand.Warnings, m.steps.Warnings))
-	c.printFinalNotes(c.previewNotes(m, byHand))
+	c.WarnOfEach(p.warningsOnlyByHand())
+	c.printFinalNotes(c.previewNotes(p))
 }
 
 // stepsWithNote returns steps that change nothing, with a note that says why. Their lists are not nil, so that JSON shows them as [].
@@ -98,35 +105,40 @@ func (m *migration) isPending() bool {
 	return !m.steps.IsEmpty() || m.settings.IsUnfinished()
 }
 
-func (c *adoptCommand) previewResult(m *migration, byHand *adopt.Steps) adoptResult {
-	automatic := m.steps
+// warningsOnlyByHand returns the warnings of the migration by hand that --apply does not have too.
+func (p preview) warningsOnlyByHand() []string {
+	return without(p.byHand.Warnings, p.steps.Warnings)
+}
+
+func (c *adoptCommand) previewResult(p preview) adoptResult {
+	automatic := p.steps
 
 	// Scripts run the commands under "steps", so those must be the ones for a migration by hand.
-	steps := *byHand
+	steps := *p.byHand
 
 	// These fields describe the relay, and so cover both ways to migrate it.
-	steps.Notes = c.previewNotes(m, byHand)
-	steps.Warnings = slices.Concat(automatic.Warnings, without(byHand.Warnings, automatic.Warnings))
-	steps.Pending = steps.Pending || m.isPending()
+	steps.Notes = c.previewNotes(p)
+	steps.Warnings = slices.Concat(automatic.Warnings, p.warningsOnlyByHand())
+	steps.Pending = steps.Pending || p.isPending()
 
 	// These describe the result of --apply: the lines for a template, the reasons for its changes, and the edits of files that it imports.
 	steps.Template = automatic.Template
 	steps.Reasons = automatic.Reasons
 	steps.FileEdits = automatic.FileEdits
 
-	result := c.jsonResult(m.progress, m.Tables(), steps.Notes)
+	result := c.jsonResult(p.progress, p.Tables(), steps.Notes)
 	result.Steps = &steps
 	result.Apply = &plannedChanges{FrontEnd: automatic.FrontEnd, Change: automatic.Change, PostraftCF: automatic.PostraftCF}
 	return result
 }
 
 // previewNotes returns the general notes of both ways to migrate, each once.
-func (c *adoptCommand) previewNotes(m *migration, byHand *adopt.Steps) []string {
-	notes := c.generalNotes(m)
+func (c *adoptCommand) previewNotes(p preview) []string {
+	notes := c.generalNotes(p.migration)
 	if os.Geteuid() != 0 {
 		notes = append(notes, "--apply needs root, and then also migrates the tables that this user cannot read")
 	}
-	return append(notes, without(byHand.Notes, notes)...)
+	return append(notes, without(p.byHand.Notes, notes)...)
 }
 
 func without(lines, others []string) []string {

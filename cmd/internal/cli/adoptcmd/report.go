@@ -49,11 +49,7 @@ func (c *adoptCommand) postfixInfo(p *progress) postfixInfo {
 func (c *adoptCommand) printMigration(m *migration) error {
 	switch {
 	case c.lines == linesBack:
-		if len(m.steps.Back) == 0 {
-			return api.Errorf(api.NotFound, "there is nothing to change, and so nothing to revert").
-				Advise("to leave postraft, run: %s", c.suggestAdopt("--leave"))
-		}
-		c.printLines(c.script(m.steps.Back))
+		return c.printBackScript(m)
 	case c.lines == linesChange:
 		c.warnOfLeftOutTables(m)
 		c.WarnOfEach(m.steps.Advice)
@@ -63,7 +59,7 @@ func (c *adoptCommand) printMigration(m *migration) error {
 	default:
 		c.printOverview(m)
 		c.printOutcomes(m)
-		c.printSteps(m.progress, "imports the tables", "the raft tables", c.generalNotes(m))
+		c.printSteps(m.progress, manualSteps{action: "imports the tables", target: "the raft tables", notes: c.generalNotes(m)})
 		c.printRemarks(m.steps)
 	}
 	return nil
@@ -101,6 +97,16 @@ func (c *adoptCommand) printLines(lines []string) {
 	for _, line := range lines {
 		c.Printf("%s", line)
 	}
+}
+
+// printBackScript implements --lines back.
+func (c *adoptCommand) printBackScript(m *migration) error {
+	if len(m.steps.Back) == 0 {
+		return api.Errorf(api.NotFound, "there is nothing to change, and so nothing to revert").
+			Advise("to leave postraft, run: %s", c.suggestAdopt("--leave"))
+	}
+	c.printLines(c.script(m.steps.Back))
+	return nil
 }
 
 // warnOfLeftOutTables warns of the tables that the commands do not migrate, and of those whose raft tables have other entries.
@@ -322,9 +328,15 @@ func (c *adoptCommand) printComparisons(p *progress, tables []*adopt.Table) {
 	}
 }
 
-// printSteps prints what remains for the operator to do. action is what --yes does, such as "imports the tables". target is as for
-// printCommands.
-func (c *adoptCommand) printSteps(p *progress, action, target string, notes []string) {
+// manualSteps has the words with which printSteps presents the commands.
+type manualSteps struct {
+	action string   // what --yes does, such as "imports the tables"
+	target string   // what Postfix is switched to, such as "the raft tables"
+	notes  []string // follow the commands
+}
+
+// printSteps prints what remains for the operator to do.
+func (c *adoptCommand) printSteps(p *progress, manual manualSteps) {
 	steps := p.steps
 	change := c.script(steps.FrontEnd, steps.Change)
 	if len(change) == 0 && len(steps.PostraftCF) == 0 {
@@ -337,10 +349,10 @@ func (c *adoptCommand) printSteps(p *progress, action, target string, notes []st
 	if !p.copied {
 		c.PrintBlankLine()
 		c.Printf("Nothing was changed. --apply carries out the whole migration.")
-		c.PrintWrapped("To migrate by hand instead, --yes " + action + " and verifies them. The following steps come after that.")
+		c.PrintWrapped("To migrate by hand instead, --yes " + manual.action + " and verifies them. The following steps come after that.")
 	}
-	c.printCommands(steps, target)
-	c.printFinalNotes(notes)
+	c.printCommands(steps, manual.target)
+	c.printFinalNotes(manual.notes)
 }
 
 // printCommands prints the commands with which an operator switches Postfix to target, such as "the raft tables".

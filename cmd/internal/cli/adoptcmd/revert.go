@@ -95,15 +95,7 @@ func (c *adoptCommand) applyRevert(ctx context.Context) error {
 // exportAndSwitch writes the files, and changes the configurations if all answers are equal, or if --force was given.
 func (c *adoptCommand) exportAndSwitch(ctx context.Context, r *revert) (*adopt.Outcome, error) {
 	shown := r.Tables()
-
-	// The raft tables may have changed while the operator was asked.
-	export, err := r.PrepareExport(ctx, c.postfix, c.exportClient(r))
-	if err != nil {
-		return nil, err
-	}
-	r.export = export
-	r.copied = true
-	if err := c.exportAndVerify(ctx, r); err != nil {
+	if err := c.exportCurrentEntries(ctx, r); err != nil {
 		return nil, err
 	}
 	tables := r.Tables()
@@ -183,6 +175,17 @@ func (c *adoptCommand) adviseOnUnusedNode(status *api.Status) string {
 	default:
 		return "you can stop the agent of this last node, but first save its tables with: " + c.Suggest("snapshot save FILE").String()
 	}
+}
+
+// exportCurrentEntries reads the raft tables again, which may have changed while the operator was asked, and then calls exportAndVerify.
+func (c *adoptCommand) exportCurrentEntries(ctx context.Context, r *revert) error {
+	export, err := r.PrepareExport(ctx, c.postfix, c.exportClient(r))
+	if err != nil {
+		return err
+	}
+	r.export = export
+	r.copied = true
+	return c.exportAndVerify(ctx, r)
 }
 
 // exportAndVerify writes the files if --yes was given, and compares their answers with those of the raft tables.

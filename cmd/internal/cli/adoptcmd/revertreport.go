@@ -28,7 +28,7 @@ func (c *adoptCommand) printRevert(r *revert) error {
 	default:
 		c.printLeaveOverview(r)
 		c.printLeaveComparisons(r)
-		c.printSteps(r.progress, "writes the files", "these tables", c.leaveNotes(r))
+		c.printSteps(r.progress, manualSteps{action: "writes the files", target: "these tables", notes: c.leaveNotes(r)})
 		c.printRemarks(r.steps)
 	}
 	return nil
@@ -64,11 +64,7 @@ func (c *adoptCommand) printLeaveOverview(r *revert) {
 	} else {
 		c.printHeading(r.progress, "the agent is down")
 	}
-	g := screen.NewGrid("TABLE", "IN", "BECOMES", "ITS FILES")
-	for _, table := range r.Tables() {
-		g.Add(describe.PostfixName(table.Raft), describeParameters(table), table.Name, describeFiles(table))
-	}
-	c.PrintFittedGrid(g)
+	c.PrintFittedGrid(leaveGrid(r))
 	c.printTableNotes(r.Tables())
 }
 
@@ -110,6 +106,14 @@ func (c *adoptCommand) printShortLeaveTables(r *revert) {
 	}
 	c.printTableNotes(tables)
 	c.PrintBlankLine()
+}
+
+func leaveGrid(r *revert) *screen.Grid {
+	g := screen.NewGrid("TABLE", "IN", "BECOMES", "ITS FILES")
+	for _, table := range r.Tables() {
+		g.Add(describe.PostfixName(table.Raft), describeParameters(table), table.Name, describeFiles(table))
+	}
+	return g
 }
 
 func describeFiles(table *adopt.Table) string {

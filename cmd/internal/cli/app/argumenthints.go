@@ -33,10 +33,7 @@ func (a *App) argumentHint(cmd *cobra.Command, args []string, err error) string 
 	isInvalid := kind == api.BadData || kind == api.Usage
 	switch {
 	case isMissing && cmderr.CommandName(cmd) == "remove":
-		if strings.ContainsAny(args[0], "@.:") || slices.Contains(a.knownTables(cmd.Context()), args[0]) {
-			return hint.RemoveIsForNodes // The argument is a key or a table.
-		}
-		return ""
+		return a.removeHint(cmd, args[0])
 	case cmderr.CommandName(cmd) == "join":
 		return hint.ForJoinAddress(args[0])
 	case !isTableArgument(cmd, 0):
@@ -50,6 +47,14 @@ func (a *App) argumentHint(cmd *cobra.Command, args []string, err error) string 
 	default:
 		return ""
 	}
+}
+
+// removeHint returns the hint for a "postraft remove" that was given a key or a table instead of a node.
+func (a *App) removeHint(cmd *cobra.Command, name string) string {
+	if strings.ContainsAny(name, "@.:") || slices.Contains(a.knownTables(cmd.Context()), name) {
+		return hint.RemoveIsForNodes
+	}
+	return ""
 }
 
 func namesDirectory(arg string) bool {

@@ -44,40 +44,46 @@ func (a *App) PrintImport(done Confirmation, reply api.ImportReply) error {
 }
 
 func describePlannedImport(result tables.ImportResult) string {
+	counts := describe.CountsOfImport(result)
 	switch {
 	case !hasChangedTable(result):
 		return fmt.Sprintf("The table %s already has that content.", result.Table)
 	case result.Was == 0:
 		return describe.PlannedCreation(result.Table, result.Added)
 	default:
-		return describe.PlannedChange(result.Table, describe.CountsOfImport(result))
+		return describe.PlannedChange(result.Table, counts)
 	}
 }
 
 // DescribeImport returns the confirmation of an import or a restore, with its undo. action starts the sentence, as in "Imported FILE into
 // TABLE". undoFlags are added if the undo is "undo --index".
 func (a *App) DescribeImport(action string, result tables.ImportResult, undoFlags ...string) Confirmation {
-	done := summarizeImport(action, result)
-	isNewTable := result.Was == 0 // Was is the version before the import.
-	importIndex := result.Version // The version of a table is the raft index of its last change.
-	switch {
-	case !hasChangedTable(result):
-		return done
-	case isNewTable:
-		return done.WithUndo(a.Suggest("table drop", result.Table))
-	case dict.IsReserved(result.Table):
-		// "undo --index" refuses to change the table of tokens, so that is restored as it was just before the import.
-		return done.WithUndo(a.RestoreByVersion(result.Table, importIndex-1))
-	default:
-		return done.WithUndo(a.UndoByIndex(importIndex).With(undoFlags...))
-	}
+	return summarizeImport(action, result).WithUndo(a.undoOfImport(result, undoFlags...))
 }
 
 func summarizeImport(action string, result tables.ImportResult) Confirmation {
 	if !hasChangedTable(result) {
 		return Confirmationf("Nothing was changed, because %s already has that content.", result.Table)
 	}
-	return Confirmationf("%s: %s.", action, describe.CountsOfImport(result))
+	counts := describe.CountsOfImport(result)
+	return Confirmationf("%s: %s.", action, counts)
+}
+
+// undoOfImport returns the command that reverts an import, or zero if there is nothing to revert. flags are for "undo --index".
+func (a *App) undoOfImport(result tables.ImportResult, flags ...string) Suggestion {
+	isNewTable := result.Was == 0 // Was is the version before the import.
+	importIndex := result.Version // The version of a table is the raft index of its last change.
+	switch {
+	case !hasChangedTable(result):
+		return Suggestion{}
+	case isNewTable:
+		return a.Suggest("table drop", result.Table)
+	case dict.IsReserved(result.Table):
+		// "undo --index" refuses to change the table of tokens, so that is restored as it was just before the import.
+		return a.RestoreByVersion(result.Table, importIndex-1)
+	default:
+		return a.UndoByIndex(importIndex).With(flags...)
+	}
 }
 
 // hasChangedTable reports whether an import had any effect. Modified only counts entries, while Differs covers the table as a whole.

@@ -81,7 +81,6 @@ func (s Suggestion) String() string {
 		return ""
 	}
 	words := slices.Concat(s.args, s.flags, s.agentFlags)
-	looksLikeFlag := func(arg string) bool { return strings.HasPrefix(arg, "-") && arg != StdioName }
 	if slices.ContainsFunc(s.args, looksLikeFlag) {
 		words = slices.Concat(s.flags, s.agentFlags, []string{"--"}, s.args)
 	}
@@ -90,6 +89,10 @@ func (s Suggestion) String() string {
 		line += " " + screen.ShellWord(word)
 	}
 	return line
+}
+
+func looksLikeFlag(arg string) bool {
+	return strings.HasPrefix(arg, "-") && arg != StdioName
 }
 
 // GivenAgentFlags returns the words that a command needs in order to reach the present agent from the same shell. It returns "" unless

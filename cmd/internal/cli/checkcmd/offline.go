@@ -29,17 +29,20 @@ func (o *offlineFlags) addTo(flags *pflag.FlagSet) {
 
 func (o *offlineFlags) open(ctx context.Context) (*offline.Site, error) {
 	site, err := offline.Open(ctx, o.dirs)
-	pathErr, isOfFile := errors.AsType[*fs.PathError](err)
-	if !isOfFile {
-		return site, err
-	}
 	usesDefault := o.dirs.Config == "" && os.Getenv("MAIL_CONFIG") == ""
-	if usesDefault && errors.Is(pathErr, fs.ErrNotExist) && filepath.Base(pathErr.Path) == "main.cf" {
-		return nil, api.Errorf(api.Config, "Postfix is not set up on this machine: %s does not exist", pathErr.Path).
+	if missing, isOfFile := errors.AsType[*fs.PathError](err); isOfFile && usesDefault && isMissingMainCF(missing) {
+		return nil, api.Errorf(api.Config, "Postfix is not set up on this machine: %s does not exist", missing.Path).
 			Advise(`name a copy of its configuration with --config-dir, or try the demo, which needs no Postfix: ` +
 				`"postraft dev --demo", or "make run" in the source tree`)
 	}
-	return nil, api.Errorf(api.Config, "%v", err).Advise("check the directories in --config-dir and --tables")
+	if _, isOfFile := errors.AsType[*fs.PathError](err); isOfFile {
+		return nil, api.Errorf(api.Config, "%v", err).Advise("check the directories in --config-dir and --tables")
+	}
+	return site, err
+}
+
+func isMissingMainCF(err *fs.PathError) bool {
+	return errors.Is(err, fs.ErrNotExist) && filepath.Base(err.Path) == "main.cf"
 }
 
 // stateAssumptions prints on standard error what an offline result takes for granted.

@@ -67,9 +67,12 @@ the address has several recipients, "delivered" must hold for all of them, where
 
 func (c *routeCommand) run(ctx context.Context, args []string) error {
 	c.mail.To = args[0]
+	var isExpected expectation
 	if c.expected != "" {
 		// A mistyped value must fail before the trace, which may take long.
-		if err := checkExpectation(c.expected); err != nil {
+		var err error
+		isExpected, err = parseExpectation(c.expected)
+		if err != nil {
 			return err
 		}
 	}
@@ -93,8 +96,8 @@ func (c *routeCommand) run(ctx context.Context, args []string) error {
 		c.printTrace(trace)
 	}
 
-	if c.expected != "" {
-		if hasResult(trace, c.expected) {
+	if isExpected != nil {
+		if isExpected(trace) {
 			return nil
 		}
 		c.Warnf("%s: expected %s, but: %s", screen.OneLine(c.mail.To), screen.OneLine(c.expected), screen.OneLine(trace.Verdict))

@@ -16,45 +16,73 @@ import (
 // expectableResults lists the values of --expect for the help and for errors.
 const expectableResults = "accepted, rejected, deferred, unknown, delivered, bounced, discarded, or an address that gets the message"
 
-// checkExpectation returns an error unless a value of --expect is an address, or one of the words that hasResult knows.
-func checkExpectation(expected string) error {
-	words := []string{"accepted", "rejected", "deferred", "unknown", "delivered", "bounced", "bounces", "discarded"}
-	if strings.Contains(expected, "@") || slices.Contains(words, strings.ToLower(expected)) {
-		return nil
+// An expectation reports whether a trace has the result that --expect asks for.
+type expectation func(trace route.Result) bool
+
+// parseExpectation parses the value of --expect, in upper or lower case.
+func parseExpectation(value string) (expectation, error) {
+	if strings.Contains(value, "@") {
+		return func(trace route.Result) bool { return isDeliveredTo(trace, value) }, nil
 	}
-	return api.Errorf(api.Usage, "--expect is %q, but must be %s", expected, expectableResults)
+	switch strings.ToLower(value) {
+	case "accepted":
+		return isAccepted, nil
+	case "rejected":
+		return isRejected, nil
+	case "deferred":
+		return isDeferred, nil
+	case "unknown":
+		return isUnknown, nil
+	case "delivered":
+		return isDeliveredToAll, nil
+	case "bounced", "bounces":
+		return isBounced, nil
+	case "discarded":
+		return isDiscarded, nil
+	default:
+		return nil, api.Errorf(api.Usage, "--expect is %q, but must be %s", value, expectableResults)
+	}
 }
 
-// hasResult reports whether a trace has the result that a value of --expect names, in upper or lower case.
-func hasResult(trace route.Result, expected string) bool {
-	isAccepted := trace.Result == route.Accepted
-	if strings.Contains(expected, "@") {
-		getsMessage := func(dest route.Destination) bool { return strings.EqualFold(dest.Address, expected) && arrives(dest) }
-		return isAccepted && slices.ContainsFunc(trace.Destinations, getsMessage)
-	}
-	switch strings.ToLower(expected) {
-	case "accepted":
-		return isAccepted
-	case "rejected":
-		return trace.Result == route.Rejected
-	case "deferred":
-		// The client has to try again later, or a copy stays in the queue.
-		return trace.Result == route.Deferred || hasCopyWithStatus(trace, route.StatusDeferred)
-	case "unknown":
-		// Unlike Result, Outcome is also unknown if a check that was not evaluated, such as a policy service, could decide otherwise.
-		return trace.Result == route.Unknown || trace.Outcome == route.Unknown || hasCopyWithStatus(trace, route.StatusUnknown)
-	case "delivered":
-		isLost := func(dest route.Destination) bool { return !arrives(dest) }
-		return isAccepted && len(trace.Destinations) > 0 && !slices.ContainsFunc(trace.Destinations, isLost)
-	case "bounced", "bounces":
-		// A copy for a recipient who does not exist bounces on the next server.
-		return hasCopyWithStatus(trace, route.StatusBounced) || hasCopyWithCause(trace, route.CauseUnlistedRecipient)
-	case "discarded":
-		hasNoCopies := isAccepted && len(trace.Destinations) == 0
-		return hasNoCopies || hasCopyWithCause(trace, route.CauseDiscarded)
-	default:
-		return false
-	}
+func isAccepted(trace route.Result) bool {
+	return trace.Result == route.Accepted
+}
+
+func isRejected(trace route.Result) bool {
+	return trace.Result == route.Rejected
+}
+
+// isDeferred reports whether the client has to try again later, or a copy stays in the queue.
+func isDeferred(trace route.Result) bool {
+	return trace.Result == route.Deferred || hasCopyWithStatus(trace, route.StatusDeferred)
+}
+
+// isUnknown reports whether the trace is inconclusive. Unlike Result, Outcome is also unknown if a check that was not evaluated,
+// such as a policy service, could decide otherwise.
+func isUnknown(trace route.Result) bool {
+	return trace.Result == route.Unknown || trace.Outcome == route.Unknown || hasCopyWithStatus(trace, route.StatusUnknown)
+}
+
+// isBounced reports whether a copy bounces, either here or, because its recipient does not exist, on the next server.
+func isBounced(trace route.Result) bool {
+	return hasCopyWithStatus(trace, route.StatusBounced) || hasCopyWithCause(trace, route.CauseUnlistedRecipient)
+}
+
+// isDiscarded reports whether the whole message or one of its copies is dropped silently.
+func isDiscarded(trace route.Result) bool {
+	hasNoCopies := isAccepted(trace) && len(trace.Destinations) == 0
+	return hasNoCopies || hasCopyWithCause(trace, route.CauseDiscarded)
+}
+
+func isDeliveredToAll(trace route.Result) bool {
+	isLost := func(dest route.Destination) bool { return !arrives(dest) }
+	return isAccepted(trace) && len(trace.Destinations) > 0 && !slices.ContainsFunc(trace.Destinations, isLost)
+}
+
+func isDeliveredTo(trace route.Result, address string) bool {
+	return isAccepted(trace) && slices.ContainsFunc(trace.Destinations, func(dest route.Destination) bool {
+		return strings.EqualFold(dest.Address, address) && arrives(dest)
+	})
 }
 
 // arrives reports whether a copy reaches its recipient. Postfix also counts a discarded copy as delivered, but that has a Cause.

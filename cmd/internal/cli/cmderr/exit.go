@@ -84,11 +84,7 @@ func Describe(cmd *cobra.Command, err error) (message string, code int) {
 	}
 	failure, ok := errors.AsType[*Failure](err)
 	if !ok {
-		prefix := "postraft"
-		if cmd.HasParent() {
-			prefix += ": " + CommandName(cmd)
-		}
-		return fmt.Sprintf("%s: %v; see: %s --help", prefix, err, cmd.CommandPath()), api.ExitUsage
+		return describeUsageError(cmd, err), api.ExitUsage
 	}
 
 	described := *api.ForOperator(failure.Err)
@@ -102,6 +98,14 @@ func Describe(cmd *cobra.Command, err error) (message string, code int) {
 		described.Next += ": " + strings.Join(advised.Commands, "; ")
 	}
 	return "postraft: " + withHint(failure.withSubject(described.Error()), failure.Hint), described.Kind.ExitCode()
+}
+
+func describeUsageError(cmd *cobra.Command, err error) string {
+	prefix := "postraft"
+	if cmd.HasParent() {
+		prefix += ": " + CommandName(cmd)
+	}
+	return fmt.Sprintf("%s: %v; see: %s --help", prefix, err, cmd.CommandPath())
 }
 
 // AsMissingTable gives the exit code of a missing table to the error of a request that names no key. The API calls that "not found", and

@@ -19,13 +19,17 @@ func WriteKeyValue(out *bufio.Writer, key, value []byte) {
 	out.WriteByte('\n')
 }
 
+// valueOrDash formats a value, which is nil if there is no entry.
+func valueOrDash(value []byte) string {
+	if value == nil {
+		return screen.Dash
+	}
+	return screen.FormatField(value)
+}
+
 // ItemOrDash formats the current value of an item with its details.
 func ItemOrDash(item dict.Item) string {
-	text := screen.Dash
-	if item.Current().Value != nil {
-		text = screen.FormatField(item.Current().Value)
-	}
-	text += Details(item.Current().Note, item.Expires)
+	text := valueOrDash(item.Current().Value) + Details(item.Current().Note, item.Expires)
 	if item.IsTemporary() && item.Permanent.Value != nil {
 		text += " (then " + screen.FormatField(item.Permanent.Value) + ")"
 	}

@@ -99,6 +99,7 @@ func addLongFlag(cmd *cobra.Command, long *bool) {
 	cmd.Flags().BoolVar(long, "long", false, "also print the expiry and the note of each entry")
 }
 
+// entryWriter returns the function that writes an entry, with or without --long.
 func entryWriter(long bool) func(*bufio.Writer, fsm.Entry) {
 	if long {
 		return writeLongEntry

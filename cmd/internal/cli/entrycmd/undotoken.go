@@ -14,15 +14,19 @@ import (
 
 // warnOfTokenUndo says what the undo of a change has done to a token.
 func (c *undoCommand) warnOfTokenUndo(reverted tables.Event) {
-	before := decodeToken(reverted.Key, reverted.New)
-	after := decodeToken(reverted.Key, reverted.Old)
-	changes := []api.RestoredToken{{Before: before, After: after}}
-	if before != nil && after != nil && !bytes.Equal(before.Hash, after.Hash) {
-		changes = []api.RestoredToken{{Before: before}, {After: after}} // The undo replaces one secret with another.
-	}
-	for _, change := range changes {
+	for _, change := range tokenChangesOfUndo(reverted) {
 		c.Warnf("the undo %s", describe.TokenChange(change))
 	}
+}
+
+// tokenChangesOfUndo returns two changes if the undo replaces one secret with another, and otherwise one.
+func tokenChangesOfUndo(reverted tables.Event) []api.RestoredToken {
+	before := decodeToken(reverted.Key, reverted.New)
+	after := decodeToken(reverted.Key, reverted.Old)
+	if before != nil && after != nil && !bytes.Equal(before.Hash, after.Hash) {
+		return []api.RestoredToken{{Before: before}, {After: after}}
+	}
+	return []api.RestoredToken{{Before: before, After: after}}
 }
 
 // decodeToken returns nil if stored is nil. A damaged token is only named.

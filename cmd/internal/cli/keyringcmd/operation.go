@@ -154,6 +154,7 @@ func (c *keyringCommand) rotate(ctx context.Context, args []string) error {
 	return nil
 }
 
+// failedMembers returns the names of the members that were unreachable or refused the operation.
 func failedMembers(members []keyring.Member) []string {
 	var names []string
 	for _, member := range members {

@@ -17,6 +17,12 @@ import (
 // minLastColumn is the room that the other columns must leave for the last one, unless that needs less.
 const minLastColumn = 24
 
+// A detail is a line below a row of a grid.
+type detail struct {
+	label string
+	text  string
+}
+
 // PrintFittedGrid is PrintGrid for a grid with headings whose rows may be wider than a terminal.
 func (s *Screen) PrintFittedGrid(g *Grid) {
 	width := s.ResultWidth()
@@ -43,12 +49,12 @@ func (g *Grid) fit(width int) []string {
 	var lines []string
 	for number, row := range g.rows {
 		var start string
-		var moved []int // the columns that become details
+		var moved []detail
 		for column, cell := range row[:last] {
 			if slices.Contains(kept, column) {
 				start += cell + strings.Repeat(" ", widths[column]-Columns(cell)+columnGap)
 			} else if number > 0 && cell != Dash && cell != "" {
-				moved = append(moved, column)
+				moved = append(moved, g.asDetail(column, cell))
 			}
 		}
 
@@ -56,17 +62,20 @@ func (g *Grid) fit(width int) []string {
 		isTooWide := func(part string) bool { return Columns(part) > width }
 		if number > 0 && slices.ContainsFunc(strings.Split(line, "\n"), isTooWide) {
 			line = strings.TrimRight(start, " ")
-			moved = append(moved, last)
+			moved = append(moved, g.asDetail(last, row[last]))
 		}
 		if strings.TrimSpace(line) != "" {
 			lines = append(lines, strings.TrimRight(line, " "))
 		}
-		for _, column := range moved {
-			label := fmt.Sprintf("    %-7s  ", strings.ToLower(g.rows[0][column]))
-			lines = append(lines, wrapMessage(label, row[column], width))
+		for _, d := range moved {
+			lines = append(lines, wrapMessage(fmt.Sprintf("    %-7s  ", d.label), d.text, width))
 		}
 	}
 	return lines
+}
+
+func (g *Grid) asDetail(column int, cell string) detail {
+	return detail{label: strings.ToLower(g.rows[0][column]), text: cell}
 }
 
 // keptColumns returns the columns before the last one that stay in their rows. The widest ones leave until the others fit. The first

@@ -38,11 +38,18 @@ func readSnapshotFile(a *app.App, name string) (*fsm.Snapshot, error) {
 		return nil, err
 	}
 	if errors.Is(err, fsm.ErrBadSnapshot) {
-		invalid := api.ReasonBadSnapshot.Errorf("%s: %v", name, err)
-		invalid.Summary = api.Classify(err).Summary
-		return nil, invalid
+		return nil, invalidSnapshotError(name, err)
 	}
-	return snapshot, err
+	if err != nil {
+		return nil, err
+	}
+	return snapshot, nil
+}
+
+func invalidSnapshotError(name string, cause error) error {
+	invalid := api.ReasonBadSnapshot.Errorf("%s: %v", name, cause)
+	invalid.Summary = api.Classify(cause).Summary
+	return invalid
 }
 
 // openSnapshotFile returns the unpacked content of the file that an argument names. The caller must close it.

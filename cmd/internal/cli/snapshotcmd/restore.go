@@ -213,13 +213,13 @@ func (c *restoreCommand) announce(ctx context.Context, snapshot *io.SectionReade
 		return api.Review{}, err
 	}
 
-	needsConfirmation := len(report.Problems) > 0 || len(sideEffects(report)) > 0 || slices.ContainsFunc(report.Changes, losesData)
-	if needsConfirmation {
+	asks := needsConfirmation(report)
+	if asks {
 		c.showNewCounts(report)
 	}
 	c.warnOfDroppedTables(ctx, report)
 	c.WarnOfProblems(report.Review)
-	if !needsConfirmation {
+	if !asks {
 		return report.Review, nil
 	}
 	if agentWarning != "" {
@@ -241,6 +241,7 @@ func (c *restoreCommand) showNewCounts(report api.RestoreReport) {
 	}
 }
 
+// showNewWarnings prints those warnings of a reply that have not been shown.
 func (c *restoreCommand) showNewWarnings(text string) {
 	for warning := range strings.SplitSeq(text, api.WarningSeparator) {
 		c.warnOnce(warning)
@@ -275,6 +276,11 @@ func (c *restoreCommand) warnOfDroppedTables(ctx context.Context, report api.Res
 			c.Warnf("the restore drops table %s: %s; to keep it, restore only the other tables, with --table", table.Table, warning)
 		}
 	}
+}
+
+// needsConfirmation reports whether a restore does more than add entries that break nothing.
+func needsConfirmation(report api.RestoreReport) bool {
+	return len(report.Problems) > 0 || len(sideEffects(report)) > 0 || slices.ContainsFunc(report.Changes, losesData)
 }
 
 func losesData(table tables.RestoredTable) bool {

@@ -38,9 +38,6 @@ func sideEffects(report api.RestoreReport) []string {
 	for _, token := range report.Tokens {
 		warnings = append(warnings, "the restore "+describe.TokenChange(token))
 	}
-	changesTokens := func(table tables.RestoredTable) bool {
-		return table.Table == dict.TokenTable && table.Added+table.Changed+table.Removed > 0
-	}
 	if len(report.Tokens) == 0 && slices.ContainsFunc(report.Changes, changesTokens) {
 		// The report does not name them.
 		warnings = append(warnings, "the tokens are restored too: newer ones stop working, and revoked ones work again")
@@ -51,6 +48,10 @@ func sideEffects(report api.RestoreReport) []string {
 		}
 	}
 	return warnings
+}
+
+func changesTokens(table tables.RestoredTable) bool {
+	return table.Table == dict.TokenTable && table.Added+table.Changed+table.Removed > 0
 }
 
 // describeNewSettings returns a phrase such as "on-problem from refuse to warn" for each setting that changes in an existing table.

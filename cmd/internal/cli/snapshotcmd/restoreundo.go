@@ -23,6 +23,7 @@ import (
 	"postraft/ops/tables"
 )
 
+// A restoreUndo is the way back from one restore.
 type restoreUndo struct {
 	app   *app.App
 	index uint64 // of the restore
@@ -104,13 +105,18 @@ func (u *restoreUndo) addSettings(table tables.RestoredTable) {
 		// The table returns with its settings.
 	default:
 		loose := loosened(restored, previous)
-		if flags := describe.Flags(describe.SettingsToChange(restored, loose)); len(flags) > 0 {
-			u.first = append(u.first, u.app.Suggest("table set", table.Table).With(flags...))
-		}
+		u.setFirst(table.Table, describe.SettingsToChange(restored, loose))
 		u.setLast(table.Table, describe.SettingsToChange(loose, previous))
 		if previous.MaxRemoval == 0 && restored.MaxRemoval != 0 {
 			u.omit("the max-removal of %s, which cannot be unset", table.Table)
 		}
+	}
+}
+
+// setFirst adds a "table set" before the entries return.
+func (u *restoreUndo) setFirst(table string, settings []describe.Setting) {
+	if flags := describe.Flags(settings); len(flags) > 0 {
+		u.first = append(u.first, u.app.Suggest("table set", table).With(flags...))
 	}
 }
 

@@ -31,7 +31,7 @@ func (c *statusCommand) reportFailure(err error) error {
 	isDown := kind == api.NoAgent || kind == api.Retry
 	switch {
 	case isDown && c.check && c.JSON:
-		return c.printCheck([]api.Incident{c.agentIncident(err)}, findings{})
+		return c.printCheck([]api.Incident{c.downIncident(err)}, findings{})
 	case isDown && c.check:
 		c.printAgentDown(err)
 		return cmderr.ErrUnhealthy
@@ -44,6 +44,16 @@ func (c *statusCommand) reportFailure(err error) error {
 	}
 }
 
+// downIncident describes an agent that does not answer.
+func (c *statusCommand) downIncident(err error) api.Incident {
+	incident := c.agentIncident(err)
+	if failure := api.Classify(err); failure.Reason == api.ReasonNodeLeft {
+		incident.Summary = failure.Text
+		incident.Cause = ""
+	}
+	return incident
+}
+
 // printAgentDown prints the incident. A node that has left is no incident, unless Postfix still depends on it. The exit code is nonzero
 // even then, because scripts take zero to mean that the node answers lookups.
 func (c *statusCommand) printAgentDown(err error) {
@@ -54,7 +64,7 @@ func (c *statusCommand) printAgentDown(err error) {
 		c.PrintSteps("  ", failure.Next)
 		return
 	}
-	c.printVerdict([]api.Incident{c.agentIncident(err)}, findings{})
+	c.printVerdict([]api.Incident{c.downIncident(err)}, findings{})
 }
 
 // withStartAdvice corrects the advice to start the agent of this host, if that is known to fail.

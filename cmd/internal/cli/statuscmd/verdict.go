@@ -38,15 +38,12 @@ func newIncident(summary string, impact api.Impact) api.Incident {
 	return api.Incident{Summary: summary, Impact: impact, Mail: impact.Describe()}
 }
 
+// agentIncident returns the problem of an agent that has not answered.
 func (c *statusCommand) agentIncident(err error) api.Incident {
 	failure := api.ForOperator(withStatusAdvice(err))
 	incident := newIncident("the agent does not answer", api.ImpactUnknown)
 	incident.Cause = failure.Text
 	incident.Action = failure.Next
-	if classified := api.Classify(err); classified.Reason == api.ReasonNodeLeft {
-		incident.Summary = classified.Text
-		incident.Cause = ""
-	}
 
 	outage, isOnStandby := master.ReadOutage(c.RunDir)
 	if !isOnStandby || c.APIURL != "" {

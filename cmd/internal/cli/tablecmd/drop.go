@@ -56,15 +56,23 @@ func (c *dropOrRenameCommand) runDrop(ctx context.Context, args []string) error 
 // the confirmation suffices.
 func (c *dropOrRenameCommand) reportDrop(ctx context.Context, agent *client.Client, name string) error {
 	done := app.Confirmationf("Dropped table %s.", name)
-	// The last version must come from the history, because the raft index in the reply to the drop may already include later changes.
-	history, err := agent.History(ctx, name, nil)
-	if err != nil || len(history.Versions) == 0 {
-		return c.PrintChange(done, nil, "%s: dropped", name) // The table has been dropped, so the command must not fail for lack of a hint.
+	version, isKnown := versionBeforeDrop(ctx, agent, name)
+	if !isKnown {
+		return c.PrintChange(done, nil, "%s: dropped", name)
 	}
-	version := history.Versions[len(history.Versions)-1].Version
 	c.PrintConfirmation(done.WithUndo(c.RestoreByVersion(name, version)))
 	if !c.ConfirmationSuffices() {
 		c.PrintDropped(name, version)
 	}
 	return nil
+}
+
+// versionBeforeDrop returns the last version of a dropped table. That must come from the history, because the raft index in the reply to
+// the drop may already include later changes.
+func versionBeforeDrop(ctx context.Context, agent *client.Client, name string) (version uint64, isKnown bool) {
+	history, err := agent.History(ctx, name, nil)
+	if err != nil || len(history.Versions) == 0 {
+		return 0, false // The table has been dropped, so the command must not fail for lack of a hint.
+	}
+	return history.Versions[len(history.Versions)-1].Version, true
 }

@@ -17,6 +17,7 @@ const (
 	aliasesTypeHelp = "; " + dict.TypeAliases + " parses the text as postalias(1) does"
 )
 
+// addTextFlags adds the flags that control how source text is parsed.
 func addTextFlags(cmd *cobra.Command, opts *dict.SourceOptions) {
 	cmd.Flags().BoolVar(&opts.Lenient, "lenient", false,
 		"behave like postmap: skip invalid lines and keep the first of duplicate keys, with warnings")
@@ -40,6 +41,7 @@ func addFormatFlags(cmd *cobra.Command, format *tablefile.Options) {
 	cmd.Flags().BoolVar(&format.Notes, "notes", false, "text: take the comment directly above an entry as its note")
 }
 
+// addMaxChangeFlag adds the hidden flag --max-change.
 func addMaxChangeFlag(cmd *cobra.Command, percent *float64) {
 	cmd.Flags().Func("max-change", "", func(text string) error {
 		parsed, err := client.ParsePercent(text)

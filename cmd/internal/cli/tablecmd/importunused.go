@@ -13,6 +13,7 @@ import (
 	"postraft/ops/tables"
 )
 
+// warnIfMistyped warns if the table that an import creates was probably meant to be another one.
 func (c *importCommand) warnIfMistyped(ctx context.Context, table string) {
 	agent := c.DetailsClient()
 	purposes, err := agent.Purposes(ctx)

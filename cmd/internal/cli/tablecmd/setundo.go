@@ -33,12 +33,15 @@ func (c *setCommand) confirmChange(ctx context.Context, before fsm.TableInfo, in
 	previous := before.Settings.Settings // TableInfo wraps the dict.Settings in a type of its own.
 	current := previous.With(c.settings.change)
 
-	switch {
-	case !losesEntries(before, current):
+	if !losesEntries(before, current) {
 		if flags := flagsToRestore(current, previous); len(flags) > 0 {
 			done = done.WithUndo(c.Suggest("table set", before.Name).With(flags...))
 		}
 		c.PrintConfirmation(done)
+		return
+	}
+
+	switch {
 	case !c.canUndoByIndex(ctx, index):
 		c.PrintConfirmation(done)
 	case differOnlyInLimits(current, previous):

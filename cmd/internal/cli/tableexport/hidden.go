@@ -43,6 +43,7 @@ type hiddenEntry struct {
 	cause string
 }
 
+// A hiddenEntryFinder collects the hidden entries in the text that is written to it.
 type hiddenEntryFinder struct {
 	found []hiddenEntry
 	line  []byte // the part of the current line that has been written
