@@ -78,6 +78,7 @@ func (m *Migration) Verified() []*Table {
 	return describeTables(m.inShownOrder(m.Plan.Verified()))
 }
 
+// inShownOrder returns some tables of the plan in the order of m.tables.
 func (m *Migration) inShownOrder(some []*plan.Table) []*plan.Table {
 	return slices.DeleteFunc(slices.Clone(m.tables), func(t *plan.Table) bool { return !slices.Contains(some, t) })
 }

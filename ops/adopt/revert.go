@@ -2,7 +2,6 @@ package adopt
 
 import (
 	"context"
-	"slices"
 
 	"postraft/ops/adopt/internal/apply"
 	"postraft/ops/adopt/internal/diff"
@@ -43,7 +42,7 @@ func (r *Revert) Tables() []*Table {
 
 // Verified describes the original tables without a known difference.
 func (r *Revert) Verified() []*Table {
-	return slices.DeleteFunc(r.Tables(), func(t *Table) bool { return !t.Check.Equal() })
+	return describeTables(r.Plan.Verified())
 }
 
 // PrepareExport reads the raft tables, and compares the original tables with them, including those on SQL and LDAP servers.

@@ -36,6 +36,7 @@ type Snapshot struct {
 	lists        fileVersions // see lists.go
 }
 
+// serviceValues has the effect of a service's options.
 type serviceValues struct {
 	options   []string          // each as name=value
 	overrides map[string]string // the parameters that they set or change

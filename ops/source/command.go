@@ -54,9 +54,7 @@ func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) 
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case exitErr != nil:
-		message := strings.TrimSpace(string(stderr.tail))
-		lastLine := message[strings.LastIndexByte(message, '\n')+1:]
-		reason := cmp.Or(s.hideArguments(lastLine), "no message on standard error")
+		reason := cmp.Or(s.hideArguments(lastLine(string(stderr.tail))), "no message on standard error")
 		return nil, fmt.Errorf("%s: %w: %s", s.program(), exitErr, reason)
 	case looksLikeCSV:
 		return nil, fmt.Errorf("%w: output of %s: %w; the command must print postmap source text, with the line %q if it already does",
@@ -65,6 +63,11 @@ func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) 
 		return nil, fmt.Errorf("%w: output of %s: %w", ErrData, s.program(), parseErr)
 	}
 	return &Reading{Content: content}, nil
+}
+
+func lastLine(text string) string {
+	text = strings.TrimSpace(text)
+	return text[strings.LastIndexByte(text, '\n')+1:]
 }
 
 // maxStderr is how much of a command's standard error is kept. Only the last line is reported.

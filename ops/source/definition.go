@@ -46,6 +46,7 @@ func (s Source) Definition(table string) (string, error) {
 // credentialOption matches an argument such as --password or API_TOKEN=x, and captures its name and the equals sign.
 var credentialOption = regexp.MustCompile(`(?i)^([\w-]*(?:pass|password|passwd|secret|token|api[_-]?key))(=|$)`)
 
+// argumentsWithoutCredentials removes what is recognizable as a password from a command line.
 func argumentsWithoutCredentials(words []string) []string {
 	var kept []string
 	for i := 0; i < len(words); i++ {

@@ -67,6 +67,7 @@ func (c *peerComparer) compare(own mta.Setup, excepted []string, peers []*site.M
 	return unshared
 }
 
+// comparedParameters are those that the catalog gives a role, and the restrictions of smtpd(8).
 func comparedParameters() []string {
 	parameters := catalog.Parameters(func(entry catalog.Entry) bool { return entry.Role != catalog.Other })
 	for _, list := range restriction.Lists() {

@@ -84,6 +84,7 @@ func differingKeys(table *packed.Table, others ...*packed.Table) []string {
 	return slices.Compact(keys)
 }
 
+// missingKeys returns the keys that before has, and after lacks.
 func missingKeys(before, after *packed.Table) []string {
 	return Compare(dict.TypeHash, before, after).Deleted
 }

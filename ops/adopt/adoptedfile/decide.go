@@ -57,17 +57,13 @@ type Decision struct {
 // Decide merges a file into its table. It has no side effects.
 func Decide(f Facts) Decision {
 	f.MergeState = startingState(f)
-	isFileMaintained := f.isFileEdited() || f.IsPartlyMerged || f.IsRebuilt // Somebody still expects it to take effect.
 	switch {
-	case !isFileMaintained:
+	case !f.isFileMaintained():
 		return keepTable(f.Table, f.MergeState) // Not even a repair merges an abandoned file, because every upgrade runs a repair.
 	case keysOf(f.TableType, f.File).Len() == 0:
 		return decideEmptyFile(f)
 	case dict.IsPattern(f.TableType): // The entries are ordered rules, as in a cidr or regexp table.
-		if f.isFileReplaced() {
-			return addNewRules(f)
-		}
-		return mergeRules(f)
+		return decideRules(f)
 	default:
 		return decideKeys(f)
 	}
@@ -87,6 +83,11 @@ func startingState(f Facts) MergeState {
 		state.Base = withCommonEntries(state.Base, state.PreviousFile, f.Table)
 	}
 	return state
+}
+
+// isFileMaintained reports whether somebody has shown that they still expect the file to take effect.
+func (f Facts) isFileMaintained() bool {
+	return f.isFileEdited() || f.IsPartlyMerged || f.IsRebuilt
 }
 
 func (f Facts) isFileEdited() bool {
@@ -115,38 +116,4 @@ func keepTable(table *packed.Table, state MergeState) Decision {
 // fullyMerged returns the state of a file that has nothing left to merge.
 func fullyMerged(file *packed.Table) MergeState {
 	return MergeState{Base: file, PreviousFile: file}
-}
-
-// A Conflict is a key, or the pattern of a rule, that the text and the table have changed differently.
-type Conflict struct {
-	Key     string
-	InText  *string // nil if the text lacks the key
-	InTable *string // nil if the table lacks the key
-}
-
-// ConflictValues returns both values for each of the conflicts that Decide has found in the given facts.
-func (d Decision) ConflictValues(f Facts) []Conflict {
-	if len(d.Conflicts) == 0 {
-		return nil
-	}
-	var conflicts []Conflict
-	if dict.IsPattern(f.TableType) {
-		rules := parseRules(f.TableType, startingState(f).Base, f.Table, f.File)
-		for _, rule := range rules.ConflictsOf(rules.Merge()) {
-			conflicts = append(conflicts, Conflict{Key: rule.Pattern, InText: rule.Wanted, InTable: rule.Current})
-		}
-		return conflicts
-	}
-	for _, key := range d.Conflicts {
-		conflicts = append(conflicts, Conflict{Key: key, InText: valueOrNil(f.File, key), InTable: valueOrNil(f.Table, key)})
-	}
-	return conflicts
-}
-
-func valueOrNil(entries *packed.Table, key string) *string {
-	found := valueOf(entries, key)
-	if !found.exists {
-		return nil
-	}
-	return &found.text
 }

@@ -11,6 +11,7 @@ package adoptedfile
 //
 // A file that may have an edit which its table lacks gets a warning, unless the operator has shown that they know.
 
+// A fileState is the result of checking one file.
 type fileState int
 
 const (

@@ -80,6 +80,15 @@ func (o Original) hasPendingEdits() bool {
 	return o.WasRebuilt || o.IsPartlyMerged
 }
 
+func (o *Original) markMissing() {
+	o.WasRemoved = true
+}
+
+// markInaccessible leaves the file to "postraft adopt", which runs as root, and examines every file whose Stat is zero.
+func (o *Original) markInaccessible() {
+	o.Stat = fsutil.Stat{}
+}
+
 // markOnlyTouched records that the file has a new stat, but the same entries.
 func (o *Original) markOnlyTouched(entries *packed.Table, stat fsutil.Stat) {
 	o.Stat = stat
@@ -92,6 +101,18 @@ func (o *Original) markUnchanged() {
 	if o.EmptiedStat != o.Stat {
 		o.EmptiedStat = fsutil.Stat{}
 	}
+}
+
+// markStillEmpty extends the operator's acknowledgement, if there is one, to another empty version. A deployment may write one every day.
+func (o *Original) markStillEmpty(stat fsutil.Stat) {
+	if o.EmptiedStat != (fsutil.Stat{}) {
+		o.EmptiedStat = stat
+	}
+}
+
+// markNotEmpty ends the acknowledgement, so that the operator is warned if the file is emptied again.
+func (o *Original) markNotEmpty() {
+	o.EmptiedStat = fsutil.Stat{}
 }
 
 // markSaved records that the store has got a new state for the next merge. entries and stat are those that the file has now.

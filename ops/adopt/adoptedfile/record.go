@@ -9,29 +9,23 @@ package adoptedfile
 //
 // A check changes no table, so an edit that a merge would give to the table must never be recorded as merged.
 
-import (
-	"postraft/fsm"
-	"postraft/ops/host/fsutil"
-)
+import "postraft/fsm"
 
 // record updates what is known about a file that a check has found in the given state. The states that it omits teach nothing new.
 func (t *Tracker) record(f *TrackedFile, state fileState) error {
 	switch state {
 	case stateMissing:
-		f.WasRemoved = true
+		f.markMissing()
 		f.cache = fileCache{}
 	case stateInaccessible:
-		f.Stat = fsutil.Stat{} // "postraft adopt" runs as root, and examines every file whose Stat is zero.
+		f.markInaccessible()
 		f.cache = fileCache{}
 	case stateUnchanged:
 		f.cache = fileCache{} // The entries can take much memory.
 	case stateKnownEmpty:
-		// The operator's acknowledgement extends to another empty version, because a deployment may write one every day.
-		if f.EmptiedStat != (fsutil.Stat{}) {
-			f.EmptiedStat = f.cache.stat
-		}
+		f.markStillEmpty(f.cache.stat)
 	case stateDiffers, stateInSync:
-		f.EmptiedStat = fsutil.Stat{} // The operator is warned if the file is emptied again.
+		f.markNotEmpty()
 		return t.recordComparison(f, state)
 	}
 	return nil
@@ -57,6 +51,7 @@ func (t *Tracker) recordComparison(f *TrackedFile, state fileState) error {
 	return nil
 }
 
+// nextMergeState returns what the next merge of a file starts from.
 func nextMergeState(state fileState, cache fileCache) MergeState {
 	if state == stateDiffers {
 		return cache.repair.StateWithoutMerge

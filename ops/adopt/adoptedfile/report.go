@@ -1,6 +1,7 @@
 package adoptedfile
 
 // This file words the warning of "postraft status" about an adopted file.
+// It first works out what has happened to the file, and then describes that event.
 
 import (
 	"errors"
@@ -24,24 +25,54 @@ type Report struct {
 	Edit    api.FileEdit // for a summary of several files
 }
 
+// A fileEvent is what has happened to an adopted file.
+type fileEvent int
+
+const (
+	rewrittenUnreadable    fileEvent = iota // it may have changed, and the agent cannot read it
+	emptied                                 // it has lost all its entries
+	replaced                                // it was deleted and created again, or lacks so many entries that it seems to be another file
+	edited                                  // it has any other change
+	editedWithDormantEdits                  // it has such a change, and dormant edits too
+	onlyDormantEdits                        // it has not been edited since its last merge
+)
+
+// eventOf returns what has happened to a file that needs a warning.
+func eventOf(cache fileCache) fileEvent {
+	if !cache.isReadable() {
+		return rewrittenUnreadable
+	}
+	isEdited := cache.facts.isFileEdited()
+	hasSkippedKeys := len(cache.repair.Skipped) > 0
+	switch {
+	case cache.repair.IsEmptied:
+		return emptied
+	case cache.facts.IsRecreated, isEdited && hasSkippedKeys:
+		return replaced
+	case len(cache.repair.DormantEdits) == 0 && !hasSkippedKeys:
+		return edited
+	case isEdited:
+		return editedWithDormantEdits
+	default:
+		return onlyDormantEdits
+	}
+}
+
 // Report returns the warning about a file with IsEdited. command is the repair to advise, such as "postraft adopt --apply --repair".
 func (f *TrackedFile) Report(command string) Report {
-	if !f.cache.isReadable() {
+	switch eventOf(f.cache) {
+	case rewrittenUnreadable:
 		return f.reportUnreadable(command)
-	}
-	isEdited := f.cache.facts.isFileEdited()
-	hasSkippedKeys := len(f.cache.repair.Skipped) > 0
-	switch {
-	case f.cache.repair.IsEmptied:
+	case emptied:
 		return f.reportEmptied(command)
-	case f.cache.facts.IsRecreated, isEdited && hasSkippedKeys:
+	case replaced:
 		return f.reportDifference("it was replaced after the migration", command)
-	case len(f.cache.repair.DormantEdits) == 0 && !hasSkippedKeys:
-		return f.reportDifference("it was edited after the migration", command)
-	case isEdited:
+	case editedWithDormantEdits:
 		return f.reportDifference("it was edited, and "+DormantEditCause, command)
-	default:
+	case onlyDormantEdits:
 		return f.reportDifference("it "+DormantEditCause, command)
+	default:
+		return f.reportDifference("it was edited after the migration", command)
 	}
 }
 

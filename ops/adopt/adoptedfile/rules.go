@@ -20,8 +20,15 @@ import (
 	"postraft/ops/tables/threeway"
 )
 
-// mergeRules gives the table all additions, changes and deletions of the file that are neither in conflict nor dormant. It reports each
-// rule by its pattern, such as 10.1.0.0/16.
+// decideRules merges a file into a table of ordered rules. It reports each rule by its pattern, such as 10.1.0.0/16.
+func decideRules(f Facts) Decision {
+	if f.isFileReplaced() {
+		return addNewRules(f)
+	}
+	return mergeRules(f)
+}
+
+// mergeRules gives the table all additions, changes and deletions of the file that are neither in conflict nor dormant.
 func mergeRules(f Facts) Decision {
 	complete := mergeVersion(f, f.File)
 	hasDormantEdits := f.PreviousFile.Len() > 0 && f.PreviousFile.Digest() != f.Base.Digest()
@@ -97,6 +104,7 @@ func tableOfLines(text []byte) *packed.Table {
 	return editor.Table()
 }
 
+// textOfLines is the reverse of tableOfLines.
 func textOfLines(lines *packed.Table) []byte {
 	return pattern.Text(lines.All())
 }

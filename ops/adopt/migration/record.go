@@ -127,7 +127,13 @@ type AgentPaths struct {
 
 // ActiveReplacements returns the replacements that have not been undone.
 func (r *Record) ActiveReplacements() []Replacement {
-	return slices.DeleteFunc(slices.Clone(r.Replacements), func(x Replacement) bool { return x.IsUndone })
+	var active []Replacement
+	for _, x := range r.Replacements {
+		if !x.IsUndone {
+			active = append(active, x)
+		}
+	}
+	return active
 }
 
 // UsesTable reports whether the instance should be using the entries of a raft table: in a parameter, under an alias, or in the file that

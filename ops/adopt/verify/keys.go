@@ -79,6 +79,7 @@ func testKeys(source *load.Source, all []*load.Source) (keys []string, absent in
 	return list.keys, absent
 }
 
+// addFirst adds up to limit keys of a source.
 func (l *keyList) addFirst(source *load.Source, limit int) {
 	for key := range source.Keys() {
 		if limit == 0 {

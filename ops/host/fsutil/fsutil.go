@@ -40,21 +40,6 @@ func Unchanged(before, after fs.FileInfo) bool {
 	return os.SameFile(before, after) && before.Size() == after.Size() && before.ModTime().Equal(after.ModTime())
 }
 
-// A Stat reveals a change of a file without reading it. Its JSON names are stored.
-type Stat struct {
-	Size     int64 `json:"size"`
-	Modified int64 `json:"modified"` // in nanoseconds since 1970
-}
-
-// StatOf returns the stat that a file has now.
-func StatOf(path string) (Stat, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return Stat{}, err
-	}
-	return Stat{Size: info.Size(), Modified: info.ModTime().UnixNano()}, nil
-}
-
 // IsMissing reports whether a file certainly does not exist. It is false for one that this process may not see.
 func IsMissing(path string) bool {
 	_, err := os.Stat(path)

@@ -81,6 +81,7 @@ func checkNoListener(path string) error {
 	return ErrListening
 }
 
+// removeStaleSocket removes path if it is a socket on which nobody listens.
 func removeStaleSocket(path string) error {
 	if err := checkNoListener(path); err != nil {
 		return err

@@ -92,6 +92,7 @@ func WasKilled(runDir string) bool {
 	return state == abandoned && !record.Time.After(began)
 }
 
+// A markerState says what a marker shows about its agent.
 type markerState int
 
 const (

@@ -131,6 +131,7 @@ func (w *Warnings) Report(failure Failure, err error) {
 	}
 }
 
+// log logs a new or changed warning.
 func (w *Warnings) log(warning api.Warning, err error) {
 	text := strings.ReplaceAll(Describe(err), "\n", "; ")
 	if warning.Origin.Kind == api.OriginDatabase {

@@ -112,6 +112,7 @@ func (m *Master) SetOverride(service, name, value string) {
 	}
 }
 
+// formatOverride returns the argument of -o.
 func formatOverride(name, value string) string {
 	if !strings.ContainsAny(value, dict.Blanks) {
 		return name + "=" + value

@@ -25,6 +25,23 @@ const (
 	worthAdvice = 500 * time.Microsecond
 )
 
+// A ruleCost is the time that Postfix needs to try one rule on one line.
+type ruleCost struct {
+	least time.Duration // for a pattern that is anchored at the start
+	most  time.Duration // for one that can match anywhere
+}
+
+func ruleCostOf(tableType string) ruleCost {
+	switch tableType {
+	case "pcre":
+		return ruleCost{least: 40 * time.Nanosecond, most: 250 * time.Nanosecond}
+	case "regexp":
+		return ruleCost{least: 100 * time.Nanosecond, most: 500 * time.Nanosecond}
+	default:
+		return ruleCost{}
+	}
+}
+
 // Lookups returns how often Postfix looks up the tables of a parameter for one message, or 0 if it does so only a few times.
 func Lookups(parameter string) int {
 	switch parameter {
@@ -48,18 +65,10 @@ func (e Estimate) proxied() time.Duration {
 	return time.Duration(e.Lookups) * roundTrip
 }
 
-// local returns the time that Postfix needs to try each rule on each line. It is least for patterns that are anchored at the start, and
-// most for those that can match anywhere.
 func (e Estimate) local() (least, most time.Duration) {
 	tries := time.Duration(e.Lookups * e.Rules)
-	switch e.Type {
-	case "pcre":
-		return tries * 40 * time.Nanosecond, tries * 250 * time.Nanosecond
-	case "regexp":
-		return tries * 100 * time.Nanosecond, tries * 500 * time.Nanosecond
-	default:
-		return 0, 0
-	}
+	rule := ruleCostOf(e.Type)
+	return tries * rule.least, tries * rule.most
 }
 
 // PrefersMirror reports whether a local table should become a mirror. In doubt it should, because a mirror is never slower

@@ -84,6 +84,7 @@ func GuessFrom(entries iter.Seq2[[]byte, []byte]) catalog.Entry {
 	return catalog.Entry{}
 }
 
+// guessFromValue returns the use that one value suggests.
 func guessFromValue(value string) string {
 	keyword, _ := dict.NextWord(value)
 	switch {

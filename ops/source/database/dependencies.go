@@ -80,16 +80,12 @@ func (m *Manager) instancesInUse(ctx context.Context) []*mta.Instance {
 
 // dependenciesOf returns the dependencies of an instance as far as its configuration shows them, and what their rehearsal needs.
 func (m *Manager) dependenciesOf(instance *mta.Instance, fallbacks []api.FallbackState) ([]api.Dependency, rehearsal.Subject) {
-	originals := map[string]string{} // by raft table
-	for table := range m.keeper.Originals() {
-		originals[table] = instance.OriginalOf(table)
-	}
 	dependencies, databases := dependency.Of(dependency.Instance{
 		Setup:        instance.Setup,
 		HasStandby:   frontend.HasStandby(instance.Snapshot.Master, m.config.DataDir),
 		Fallbacks:    fallbacks,
 		Sources:      m.sourcesByTable(),
-		Originals:    originals,
+		Originals:    m.originalsOf(instance),
 		Unapproved:   instance.UnapprovedOriginals(),
 		List:         m.listerOf(instance),
 		MaxStaleness: m.maxStalenessOf,
@@ -128,6 +124,15 @@ func (m *Manager) isReachableFrom(instance *mta.Instance) bool {
 // maxStalenessOf returns the stricter of the limits of the node and of a table, or zero if neither has one.
 func (m *Manager) maxStalenessOf(table string) time.Duration {
 	return dict.StricterLimit(m.config.MaxStaleness, m.node.SettingsOf(table).MaxStaleness)
+}
+
+// originalsOf returns the originals that an instance uses, by raft table.
+func (m *Manager) originalsOf(instance *mta.Instance) map[string]string {
+	originals := map[string]string{}
+	for table := range m.keeper.Originals() {
+		originals[table] = instance.OriginalOf(table)
+	}
+	return originals
 }
 
 // repairNotes returns a note if an instance uses raft tables whose originals it does not approve.

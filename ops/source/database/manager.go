@@ -33,7 +33,6 @@ import (
 	"postraft/proxy"
 	"postraft/proxy/copylag"
 	"postraft/proxy/master"
-	"postraft/proxy/postcmd"
 )
 
 // Config has what a Manager needs before the node is open.
@@ -194,34 +193,4 @@ func (m *Manager) ReceiveFiles(files []master.TableFile) {
 // FailedEdits returns the edits of those files that have not taken effect.
 func (m *Manager) FailedEdits() []dbsettings.Failure {
 	return m.watcher.Failures()
-}
-
-// sourcesByTable returns the sources of this node, with their settings in effect.
-func (m *Manager) sourcesByTable() map[string]source.Source {
-	sources := map[string]source.Source{}
-	for _, table := range m.settings.Load().sourceTables(m.store) {
-		sources[table.Table] = table.Source
-	}
-	return sources
-}
-
-// UnusableSources says why the settings of SQL and LDAP sources are unusable, by raft table. It does not contact a server.
-func (m *Manager) UnusableSources() map[string]string {
-	causes := map[string]string{}
-	for table, from := range m.sourcesByTable() {
-		if !from.IsServer() && !from.IsFallback() {
-			continue
-		}
-		if err := from.Check(); err != nil {
-			causes[table] = err.Error()
-		}
-	}
-	return causes
-}
-
-// testSources tries edited sources on their servers, and returns an error or nil for each.
-func (m *Manager) testSources(ctx context.Context, candidates []source.Source) []error {
-	postfix := postcmd.Commands(m.settings.Load().PostfixConfig)
-	tester := dbsettings.Tester{Find: sourcesync.PostmapFinder(postfix), Budget: m.config.Budget}
-	return tester.Test(ctx, candidates)
 }

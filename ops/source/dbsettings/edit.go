@@ -44,6 +44,12 @@ const (
 	finished                          // it is in effect, or it cannot be merged
 )
 
+// hasOutcome reports whether the edit is in effect, or has failed in its merge or in a test.
+func (e *edit) hasOutcome() bool {
+	hasFailedTest := e.state == awaitingTest && e.err != nil
+	return e.state == finished || hasFailedTest
+}
+
 // isSupersededBy reports whether a later look at the same original has found something new.
 func (e *edit) isSupersededBy(latest *edit) bool {
 	if !bytes.Equal(e.settings.Text, latest.settings.Text) {

@@ -39,7 +39,7 @@ type fileLogin struct {
 	modified time.Time // of the version that has this login
 	login    postfixLogin
 
-	testedPasswords []string  // those of the last edit that is finished or has failed a test, or nil if there was none yet
+	testedPasswords []string  // those of the last edit with an outcome, or nil if there was none yet
 	refusedInTest   time.Time // when the server last refused this login in the Watcher's test of an edit; zero if it has not
 }
 
@@ -58,8 +58,7 @@ func (w *Watcher) publishLogins(sources map[string]source.Source) {
 		if latest := w.edits[duplicate.Path]; latest != nil {
 			file.modified = latest.original.Modified
 			file.login = latest.postfixLogin
-			hasFailedTest := latest.state == awaitingTest && latest.err != nil
-			if latest.state == finished || hasFailedTest {
+			if latest.hasOutcome() {
 				file.testedPasswords = file.login.passwords
 			}
 		}

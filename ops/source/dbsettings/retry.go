@@ -13,14 +13,12 @@ package dbsettings
 // Any other failure, such as a server that is down, is retried soon and then less often.
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"time"
 
 	"postraft/ops/source"
 	"postraft/ops/source/internal/loginpause"
-	"postraft/proxy"
 )
 
 // The pause after a failure starts at the first value, and doubles up to the second.
@@ -56,6 +54,7 @@ type refusal struct {
 	wasFailing bool // the settings in effect were failing in the previous check
 }
 
+// dueEdits returns the edits to test now.
 func (w *Watcher) dueEdits() []*edit {
 	var waiting []*edit
 	for _, e := range w.edits {
@@ -119,37 +118,4 @@ func (w *Watcher) scheduleRetries(edits []*edit, wasFailing map[string]bool) {
 		delete(w.refusals, e.login)
 	}
 	maps.Copy(w.refusals, refusals)
-}
-
-// maxAnswerAge is how long an answer of the server counts as a sign that Postfix's login works.
-const maxAnswerAge = time.Minute
-
-// noteWorkingLogin ends the pause for the login in the latest edit of an original, if Postfix has just got an answer in its table. The
-// pause is that of the edit's test while it has not passed, and otherwise that of the node which reads the table for the cluster.
-func (w *Watcher) noteWorkingLogin(ctx context.Context, latest *edit) {
-	use := w.config.UseOf(latest.duplicate.Original.String())
-	if time.Since(use.LastAnswer) > maxAnswerAge {
-		return
-	}
-	if latest.state == awaitingTest {
-		w.retestIfRecovered(latest, use)
-		return
-	}
-	if w.config.IsFailing(latest.table) {
-		w.config.NoteWorkingLogin(ctx, latest.table, latest.postfixLogin.id, use.LastAnswer)
-	}
-}
-
-// retestIfRecovered makes the test of an edit with a refused login due now, if Postfix's lookups have failed since the agent noticed that
-// edit, and work again. An answer alone says nothing about the new login, because Postfix keeps the previous one until it is reloaded.
-func (w *Watcher) retestIfRecovered(e *edit, use proxy.CopyUse) {
-	lastFailure := use.LastUsed // A lookup uses the fallback copy only when the server fails.
-	hasRecovered := lastFailure.After(e.noticed) && use.LastAnswer.After(lastFailure)
-	refused := w.refusals[e.login]
-	if refused == nil || !hasRecovered {
-		return
-	}
-	if refused.loginPause.ClaimRetry(use.LastAnswer) {
-		refused.due = time.Now()
-	}
 }

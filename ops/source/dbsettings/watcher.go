@@ -138,10 +138,11 @@ func (w *Watcher) checkOriginal(table string, duplicate source.Duplicate) {
 	switch {
 	case latest == nil:
 		delete(w.edits, duplicate.Path)
-	case previous == nil || previous.isSupersededBy(latest):
-		if previous != nil {
-			latest.login = previous.login // merge compares the new login with this one.
-		}
+	case previous == nil:
+		latest.postfixLogin = parsePostfixLogin(latest.duplicate.Original, latest.original.Text)
+		w.edits[duplicate.Path] = latest
+	case previous.isSupersededBy(latest):
+		latest.login = previous.login // merge compares the new login with this one.
 		latest.postfixLogin = parsePostfixLogin(latest.duplicate.Original, latest.original.Text)
 		w.edits[duplicate.Path] = latest
 	case previous.state == settling:
@@ -244,6 +245,7 @@ func (w *Watcher) testAndApply(ctx context.Context, edits []*edit) {
 	}
 }
 
+// apply puts the merged settings of an edit into effect.
 func (w *Watcher) apply(e *edit) {
 	w.config.Store.replace(e.duplicate, e.settings, e.merged)
 	e.state = finished

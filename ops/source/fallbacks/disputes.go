@@ -3,7 +3,6 @@ package fallbacks
 import (
 	"maps"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"postraft/dict"
@@ -58,11 +57,14 @@ func (d *dispute) covers(v verdict) bool {
 
 // disputes holds the disputes about one copy. It is safe for concurrent use.
 type disputes struct {
-	withheld atomic.Int64 // the number of answers that were withheld in the copy since the server last worked
-
 	mu         sync.Mutex // guards the fields below
 	byKey      map[string]*dispute
 	answeredAt time.Time // when the server has last answered any key
+	withheld   int       // the number of answers that were withheld in the copy since the server last worked
+}
+
+func newDisputes() *disputes {
+	return &disputes{byKey: map[string]*dispute{}}
 }
 
 // agree records that the server has given the answer of the copy.
@@ -81,17 +83,20 @@ func (d *disputes) contradict(key []byte, disputed verdict) {
 	defer d.mu.Unlock()
 	d.answeredAt = time.Now()
 	known := d.byKey[string(key)]
-	// The keys that a copy merely lacks must not crowd out its wrong answers.
-	hasRoom := len(d.byKey) < maxDisputes/2 || disputed.isKnown && len(d.byKey) < maxDisputes
 	switch {
 	case known != nil && known.verdict == disputed:
 		known.seenAt = d.answeredAt
 		// Postfix may use another encoding than the reader, so only a difference in ASCII shows that they have different data.
 		isASCII := dict.IsASCII(key) && dict.IsASCII([]byte(disputed.answer.Value))
 		known.isConfirmed = known.isSettled && disputed.isKnown && isASCII
-	case known != nil || len(key) <= maxKeyLen && hasRoom:
+	case known != nil || len(key) <= maxKeyLen && d.hasRoomLocked(disputed):
 		d.byKey[string(key)] = &dispute{verdict: disputed, seenAt: d.answeredAt}
 	}
+}
+
+// hasRoomLocked keeps the keys that a copy merely lacks from crowding out its wrong answers.
+func (d *disputes) hasRoomLocked(disputed verdict) bool {
+	return len(d.byKey) < maxDisputes/2 || disputed.isKnown && len(d.byKey) < maxDisputes
 }
 
 // has reports whether a verdict is disputed. While there is no room for more disputes, any missing key may have been found.
@@ -130,11 +135,23 @@ func (d *disputes) toWithhold() []string {
 	defer d.mu.Unlock()
 	var keys []string
 	for key, known := range d.byKey {
-		if known.verdict.isKnown && !known.isSettled && int(d.withheld.Load())+len(keys) < maxDisputes {
+		if known.verdict.isKnown && !known.isSettled && d.withheld+len(keys) < maxDisputes {
 			keys = append(keys, key)
 		}
 	}
 	return keys
+}
+
+func (d *disputes) addWithheld(count int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.withheld += count
+}
+
+func (d *disputes) resetWithheld() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.withheld = 0
 }
 
 // unreported returns the keys that the reader lacks. isWaiting says that some dispute is not settled yet.

@@ -64,6 +64,10 @@ type snapshot struct {
 	originals fallback.Originals
 }
 
+func (s *snapshot) hasSameTables(other *snapshot) bool {
+	return maps.Equal(s.copies, other.copies) && maps.Equal(s.originals, other.originals)
+}
+
 // New returns a Keeper, which has no copies until Attach and Refresh have been called. deleted is the last result of
 // UpdateDeletedDomains in the agent's previous run, and may be nil.
 func New(deleted fallback.DeletedDomains) *Keeper {
@@ -120,7 +124,7 @@ func (k *Keeper) Refresh() {
 		described.Definition = cmp.Or(k.rejectedDefinition(table), described.Definition)
 		next.disputes[table] = previous.disputes[table]
 		if next.disputes[table] == nil {
-			next.disputes[table] = &disputes{byKey: map[string]*dispute{}}
+			next.disputes[table] = newDisputes()
 		}
 		described.IsDistrusted = next.disputes[table].isAnyConfirmed()
 		// A daemon that reads the server itself would bounce the mail that smtpd(8) has accepted from the copy.
@@ -128,11 +132,10 @@ func (k *Keeper) Refresh() {
 		next.copies[name] = described
 	}
 	k.addOriginals(next, previous.originals)
-	hasNewOriginals := previous.originals == nil || !maps.Equal(next.originals, previous.originals)
-	if hasNewOriginals || !maps.Equal(next.copies, previous.copies) {
+	if previous.originals == nil || !next.hasSameTables(previous) {
 		k.current.Store(next)
 	}
-	if hasNewOriginals {
+	if previous.originals == nil || !maps.Equal(next.originals, previous.originals) {
 		k.parts.Relay.SaveOriginals(next.originals)
 	}
 }
@@ -221,7 +224,7 @@ func (k *Keeper) review(ctx context.Context, c fallback.Copy) {
 // withhold stores the open disputes in the copy, if its server fails. The answers of a distrusted copy may be right for other relays.
 func (k *Keeper) withhold(ctx context.Context, c fallback.Copy, d *disputes) {
 	if !k.isServerFailing(c.Server) {
-		d.withheld.Store(0)
+		d.resetWithheld()
 		return
 	}
 	keys := d.toWithhold()
@@ -230,7 +233,7 @@ func (k *Keeper) withhold(ctx context.Context, c fallback.Copy, d *disputes) {
 	}
 	// After an error, the disputes remain, and the next review tries again.
 	if err := k.parts.Readers.WithholdAnswers(ctx, c.Table, keys); err == nil {
-		d.withheld.Add(int64(len(keys)))
+		d.addWithheld(len(keys))
 	}
 }
 

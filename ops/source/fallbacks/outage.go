@@ -1,7 +1,6 @@
 package fallbacks
 
 import (
-	"sync"
 	"time"
 
 	"postraft/dict/fallback"
@@ -13,6 +12,7 @@ import (
 // recentUse is how long a lookup that has needed a copy counts as proof that its server fails.
 const recentUse = time.Minute
 
+// watchServer records the present state of the server of a copy.
 func (k *Keeper) watchServer(c fallback.Copy) {
 	if k.parts.Readers.IsReaderFailing(c.Table) {
 		k.readerFailures.record(c.Table)
@@ -56,24 +56,4 @@ func (k *Keeper) outageOf(c fallback.Copy) (start time.Time, isOngoing bool) {
 		// FailingSince is from an earlier outage, so only a newer lookup shows that the server fails again.
 		return recovered, use.LastUsed.After(recovered)
 	}
-}
-
-// eventTimes remembers when an event has last happened for each name. The zero value is ready to use, and it is safe for concurrent use.
-type eventTimes struct {
-	byName sync.Map // of time.Time
-}
-
-func (e *eventTimes) record(name string) {
-	e.byName.Store(name, time.Now())
-}
-
-func (e *eventTimes) forget(name string) {
-	e.byName.Delete(name)
-}
-
-// last returns the zero time if there has been no event.
-func (e *eventTimes) last(name string) time.Time {
-	stored, _ := e.byName.Load(name)
-	at, _ := stored.(time.Time)
-	return at
 }

@@ -3,7 +3,6 @@ package fallbacks
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"postraft/dict"
@@ -80,37 +79,4 @@ func (k *Keeper) Predict(lookup proxy.SimulatedLookup) proxy.Prediction {
 	return k.parts.Proxy.Predict(lookup, func(rule *stale.Rule, stored fallback.Tables) stale.Targets {
 		return k.targets.get(targetInputs{rule: rule, state: stored, snapshot: k.current.Load()})
 	})
-}
-
-// targetInputs is everything that the stale.Targets of an outage depend on. Each field points to an immutable value.
-type targetInputs struct {
-	rule     *stale.Rule
-	state    fallback.Tables
-	snapshot *snapshot
-}
-
-// A targetCache keeps the latest stale.Targets. Finding them means reading whole tables, and a rehearsal needs them for many messages in a
-// row. The zero value is empty, and it is safe for concurrent use.
-type targetCache struct {
-	mu      sync.Mutex // guards the fields below
-	inputs  targetInputs
-	targets stale.Targets
-}
-
-func (c *targetCache) get(inputs targetInputs) stale.Targets {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if inputs != c.inputs {
-		c.inputs = inputs
-		c.targets = inputs.rule.Targets(inputs.snapshot.copies.Resolving(inputs.state))
-	}
-	return c.targets
-}
-
-// clear empties the cache, which would otherwise keep an old version of all tables in memory.
-func (c *targetCache) clear() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.inputs = targetInputs{}
-	c.targets = stale.Targets{}
 }

@@ -11,6 +11,7 @@ import (
 	"postraft/ops/source"
 )
 
+// rememberForNextSync stores what the next sync of a table must know of this one.
 func (b *batch) rememberForNextSync(t *tableSync) {
 	if t.isFallback() {
 		b.concludeFallback(t) // This must run after a failure or a dry run too, so that the next batch repeats the dropped update.
@@ -69,31 +70,4 @@ func (b *batch) deniedLogin(t *tableSync) string {
 		return ""
 	}
 	return loginHint(c.digestKey(), b.database.login)
-}
-
-// A phase says how far the sync of a table has come.
-type phase int
-
-const (
-	atSource   phase = iota // the source is being read, or its entries are being checked
-	beforeRead              // the node has not asked the source
-	committing              // the source has delivered its entries
-)
-
-// A nodeError is the failure of a sync that is not the fault of its source, but of the node that reads it, for example if that has a full
-// disk. The remedies differ, and one failure must not hide the other.
-type nodeError struct {
-	err   error
-	phase phase
-}
-
-func (e *nodeError) Error() string { return e.err.Error() }
-func (e *nodeError) Unwrap() error { return e.err }
-
-// attributedError returns the error of a sync, as a *nodeError if the source has not caused it.
-func (t *tableSync) attributedError() error {
-	if t.err == nil || t.phase == atSource {
-		return t.err
-	}
-	return &nodeError{err: t.err, phase: t.phase}
 }

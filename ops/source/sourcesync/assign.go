@@ -97,6 +97,7 @@ func (s sharedSource) successor(a assignment) (id string, ok bool) {
 	}
 }
 
+// handOver returns the assignment with another reader.
 func (a assignment) handOver(reader string) assignment {
 	hasSynchronized := a.Digest != ""
 	if reader == a.Original {

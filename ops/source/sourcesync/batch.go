@@ -25,6 +25,7 @@ import (
 // maxSyncAttempts is how often a batch is made if other syncs of its tables keep finishing during the read.
 const maxSyncAttempts = 3
 
+// A batch is one sync of some tables.
 type batch struct {
 	syncer   *Syncer
 	service  *service.Service
@@ -151,10 +152,7 @@ func (b *batch) runOnce(ctx context.Context) {
 
 	b.read(ctx)
 	if b.effort == source.WhatIsDue && b.mayOverlookEmptyDatabase(ctx) {
-		for _, t := range b.tables { // This undoes step 1.
-			t.src.copyProgress.discardUpdate(t.reported)
-			t.syncState = syncState{}
-		}
+		b.discardRead()
 		b.effort = source.AllTables
 		b.read(ctx)
 	}
@@ -163,6 +161,14 @@ func (b *batch) runOnce(ctx context.Context) {
 	b.commit(ctx, slices.Concat(b.tables, withdrawn))
 	for _, t := range b.tables {
 		b.rememberForNextSync(t)
+	}
+}
+
+// discardRead undoes step 1.
+func (b *batch) discardRead() {
+	for _, t := range b.tables {
+		t.src.copyProgress.discardUpdate(t.reported)
+		t.syncState = syncState{}
 	}
 }
 
@@ -222,6 +228,7 @@ func (b *batch) loadState(ctx context.Context) (err error) {
 	return err
 }
 
+// origin returns where a table has been read.
 func (b *batch) origin(t *tableSync) origin {
 	return origin{Reader: b.service.Node().ID(), Host: t.outcome.Host}
 }

@@ -36,8 +36,7 @@ func (b *batch) commit(ctx context.Context, all []*tableSync) {
 		}
 	}
 	for _, t := range slices.Concat(single, joint) {
-		result, err := b.syncer.submit(ctx, b.service, b.request(t), t.entries)
-		b.finishImport(t, result, err)
+		b.commitAlone(ctx, t)
 	}
 }
 
@@ -70,6 +69,7 @@ func (b *batch) request(t *tableSync) service.ImportRequest {
 	return request
 }
 
+// isSync reports whether a change has come from a source.
 func isSync(event tables.Event) bool {
 	return event.Way == fsm.WayServer
 }
@@ -120,6 +120,11 @@ func (b *batch) finishJointImport(joint []*tableSync, result service.Result, err
 		b.syncer.proposals.withdraw(t.name())
 		b.finishImport(t, result, err)
 	}
+}
+
+func (b *batch) commitAlone(ctx context.Context, t *tableSync) {
+	result, err := b.syncer.submit(ctx, b.service, b.request(t), t.entries)
+	b.finishImport(t, result, err)
 }
 
 // finishImport records the outcome of an import. A fallback copy that stays behind has only had keys withdrawn, and keeps the error that it

@@ -5,7 +5,6 @@ package sourcesync
 
 import (
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"postraft/fsm/packed"
@@ -17,16 +16,12 @@ const maxReported = 2000
 // A copyProgress is what the reader of a fallback copy keeps between two batches. The zero value is ready to use, and it is safe for
 // concurrent use.
 type copyProgress struct {
-	// hasNews says that a relay has reported keys since the last batch began. That makes the next batch urgent, because those keys may show
-	// that the copy infers wrong answers, on all nodes.
-	hasNews atomic.Bool
+	mu       sync.Mutex // guards the fields below
+	reported []string   // the keys for which a relay has got another answer from the server than from the copy
+	hasNews  bool       // a relay has reported keys since the last batch began
 
-	// replacement has the entries for a new query, until they are complete enough to be committed.
-	replacement atomic.Pointer[packed.Table]
-
-	mu       sync.Mutex    // guards the fields below
-	reported []string      // the keys for which a relay has got another answer from the server than from the copy
-	digest   packed.Digest // of the entries after the last update; zero forces a full comparison
+	digest      packed.Digest // of the entries after the last update; zero forces a full comparison
+	replacement *packed.Table // the entries for a new query, until they are complete enough to be committed
 
 	// These are for the status.
 	batches      uint64 // that have succeeded
@@ -42,12 +37,25 @@ func (c *copyProgress) queueKeys(keys []string) (batches uint64) {
 	return c.batches
 }
 
+// noteNews makes the next batch urgent. The reported keys may show that the copy infers wrong answers, on all nodes.
+func (c *copyProgress) noteNews() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hasNews = true
+}
+
+func (c *copyProgress) isUrgent() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.hasNews
+}
+
 func (c *copyProgress) takeReported() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	keys := c.reported
 	c.reported = nil
-	c.hasNews.Store(false)
+	c.hasNews = false
 	return keys
 }
 
@@ -87,4 +95,16 @@ func (c *copyProgress) fillProgress(p *progress) {
 	defer c.mu.Unlock()
 	p.OldestAnswer = c.oldestAnswer
 	p.TotalBusy = c.totalBusy
+}
+
+func (c *copyProgress) currentReplacement() *packed.Table {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.replacement
+}
+
+func (c *copyProgress) setReplacement(entries *packed.Table) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.replacement = entries
 }

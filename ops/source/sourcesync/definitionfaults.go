@@ -83,6 +83,7 @@ func (s sharedSource) definitionFaults(replaced string) []fault {
 	}
 }
 
+// haveOneDefinition reports whether all nodes that know their definitions have the same.
 func (s sharedSource) haveOneDefinition() bool {
 	digests := map[string]bool{}
 	for _, d := range s.definers {

@@ -35,6 +35,7 @@ type deletionCase struct {
 	isDatabaseWiped bool // no table of the database has entries, although one had recipients or domains
 }
 
+// A deletionVerdict says what a sync may delete.
 type deletionVerdict int
 
 const (
@@ -71,9 +72,7 @@ func (b *batch) deletionCaseOf(ctx context.Context, t *tableSync) deletionCase {
 	}
 	if size := b.sizeOf(t); size.hasLostAll() {
 		facts.hasLostAll = true
-		// A join can lose many keys with a single row, such as that of the only alias domain.
-		mayHaveLostManyRows := size.before >= catalog.MinEmptiedEntries && size.rowsLeft < catalog.MinEmptiedEntries
-		facts.wasLarge = mayHaveLostManyRows && b.service.ValidatesRecipients(ctx, t.nameInPostfix())
+		facts.wasLarge = size.wasLarge() && b.service.ValidatesRecipients(ctx, t.nameInPostfix())
 		facts.isDatabaseWiped = b.isDatabaseEmpty() && b.hasLostRecipients(ctx)
 	}
 	return facts
@@ -88,6 +87,7 @@ func (b *batch) isForced(t *tableSync) bool {
 	return slices.ContainsFunc(b.tables, func(other *tableSync) bool { return other.options.Force })
 }
 
+// nameInPostfix returns the name by which main.cf knows a table.
 func (t *tableSync) nameInPostfix() dict.Name {
 	if t.isFallback() {
 		return t.src.table.Source.FallbackFor()
@@ -105,6 +105,11 @@ type tableSize struct {
 
 func (s tableSize) hasLostAll() bool {
 	return s.before > 0 && s.isEmpty
+}
+
+// wasLarge reports whether many rows may be gone. A join can lose many keys with a single row, such as that of the only alias domain.
+func (s tableSize) wasLarge() bool {
+	return s.before >= catalog.MinEmptiedEntries && s.rowsLeft < catalog.MinEmptiedEntries
 }
 
 func (b *batch) sizeOf(t *tableSync) tableSize {

@@ -87,6 +87,14 @@ func keyedDigest(key, text string) string {
 	return hex.EncodeToString(mac.Sum(nil)[:digestBytes])
 }
 
+// definitionID returns the value of api.SourceState.Definition.
+func definitionID(key, digest string) string {
+	if key == "" || digest == "" {
+		return ""
+	}
+	return key + "." + digest
+}
+
 // Differs reports whether a source is defined differently from the one that a cluster has for its table. That is unknown, and the result
 // false, if the cluster has not told its definition.
 func (t Table) Differs(existing api.SourceState) (bool, error) {

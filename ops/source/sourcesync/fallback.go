@@ -11,7 +11,7 @@ package sourcesync
 //     in the reader's memory (copyProgress). That table is the replacement, and it is committed once it is finished.
 //
 // Invariant: a copy that keeps its answers gives none for a key that has since changed in the database. This file lists such keys in
-// tableSync.changedKeys, and withdrawChangedKeys makes the copy answer RETRY for them.
+// tableSync.changedKeys, and withdraw.go makes the copy answer RETRY for them.
 //
 // A batch calls prepareFallback before its commit, and concludeFallback after it.
 
@@ -20,10 +20,9 @@ import (
 	"slices"
 	"time"
 
-	"postraft/dict/fallback"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/tables"
+	"postraft/ops/source"
 )
 
 // A keepReason says why a copy keeps its answers although its sync has succeeded.
@@ -35,14 +34,19 @@ const (
 	keptForReplacement            // case 3
 )
 
+// keysChangedInDatabase returns the keys whose answers the database has added or changed. update is nil if the copy is up to date.
+func keysChangedInDatabase(update *source.FallbackUpdate) []string {
+	if update == nil || !update.ContinuesFinishedCopy {
+		return nil // While a copy is being filled, an added key is new only to the copy.
+	}
+	return slices.Concat(update.Added, update.Changed)
+}
+
 // prepareFallback sets either the entries to commit, or the reason to keep the present answers, or neither if nothing has changed. It
 // returns an error in case 1.
 func (b *batch) prepareFallback(t *tableSync) error {
-	update := t.outcome.Update // It is nil if the copy is up to date.
-	// While a copy is being filled, an added key is new only to the copy.
-	if update != nil && update.ContinuesFinishedCopy {
-		t.changedKeys = slices.Concat(update.Added, update.Changed)
-	}
+	update := t.outcome.Update
+	t.changedKeys = keysChangedInDatabase(update)
 	if err := b.checkLostAnswers(t); err != nil {
 		return err
 	}
@@ -72,7 +76,7 @@ func (b *batch) prepareFallback(t *tableSync) error {
 	t.src.copyProgress.recordUpdate(updated)
 	if table != nil && isUnfinishedReplacement(t) {
 		t.keepReason = keptForReplacement
-		t.src.copyProgress.replacement.Store(updated)
+		t.src.copyProgress.setReplacement(updated)
 		return nil
 	}
 	hasChanged := table == nil || updated.Digest() != table.Permanent().Digest()
@@ -102,14 +106,14 @@ func isUnfinishedReplacement(t *tableSync) bool {
 	if update.HasSecretValues {
 		return false // The values have turned out to be passwords. The committed copy may contain them, so it is replaced at once.
 	}
-	isReplacement := update.ReplacesFinishedCopy || t.src.copyProgress.replacement.Load() != nil
+	isReplacement := update.ReplacesFinishedCopy || t.src.copyProgress.currentReplacement() != nil
 	return isReplacement && !update.IsFinished
 }
 
 // entriesBeforeUpdate returns the entries that the update of a copy builds on: its replacement if it has one, or else the committed table.
 // It returns nil if there is neither.
 func (b *batch) entriesBeforeUpdate(t *tableSync) *packed.Table {
-	if replacement := t.src.copyProgress.replacement.Load(); replacement != nil {
+	if replacement := t.src.copyProgress.currentReplacement(); replacement != nil {
 		return replacement
 	}
 	if table, exists := b.state.Table(t.name()); exists {
@@ -147,55 +151,8 @@ func (b *batch) concludeFallback(t *tableSync) {
 		return
 	}
 	if t.keepReason == notKept {
-		t.src.copyProgress.replacement.Store(nil) // Any replacement has been committed.
+		t.src.copyProgress.setReplacement(nil) // Any replacement has been committed.
 	}
 	shareOfTime := b.readResult.Busy / time.Duration(len(b.tables))
 	t.src.copyProgress.recordBatch(t.outcome.OldestAnswer, shareOfTime)
-}
-
-// withdrawChangedKeys sets the entries of the fallback copies that stay behind. It returns syncs for those among them that the batch has
-// skipped.
-//
-// A fallback copy that fails or is held stays at an earlier moment than the other tables of its database. Postfix might then accept a new
-// mailbox by one table, and miss its alias in that copy. So each key that changes anywhere in the database is withdrawn from such a copy,
-// which answers RETRY for it until it has caught up.
-func (b *batch) withdrawChangedKeys() (skipped []*tableSync) {
-	withdrawn := map[string]string{}
-	for _, t := range b.tables {
-		if t.options.DryRun {
-			return nil
-		}
-		for _, key := range t.changedKeys {
-			withdrawn[key] = fallback.NoAnswer
-		}
-	}
-	if len(withdrawn) == 0 {
-		return nil
-	}
-
-	for _, t := range b.tables {
-		if t.err != nil || t.keepReason != notKept {
-			b.withdraw(t, withdrawn)
-		}
-	}
-	if b.database != nil && b.database.lane == slowLane {
-		return nil // The other copies have been synchronized while this table was being read, so they are not behind.
-	}
-	for _, src := range b.skipped {
-		t := newTableSync(src, tables.ImportOptions{})
-		b.withdraw(t, withdrawn)
-		skipped = append(skipped, t)
-	}
-	return skipped
-}
-
-// withdraw sets the entries of a table to its present ones with some edits, if it is a fallback copy and that changes anything.
-func (b *batch) withdraw(t *tableSync, edits map[string]string) {
-	table, exists := b.state.Table(t.name())
-	if !exists || !t.isFallback() {
-		return
-	}
-	if wanted := withEdits(table.Permanent(), edits); wanted.Digest() != table.Permanent().Digest() {
-		t.entries = wanted.All()
-	}
 }

@@ -238,8 +238,7 @@ func statusOfWatchers(watchers []watcher) importStatus {
 	hasWorkingWatcher := len(found.receipts) > 0
 	for _, w := range watchers {
 		current := w.cause()
-		hasFileInUse := w.IsAlive && w.State != filestate.Missing && w.State != filestate.Outdated
-		if current == (cause{}) || hasWorkingWatcher && !hasFileInUse {
+		if current == (cause{}) || hasWorkingWatcher && !w.hasFileInUse() {
 			continue
 		}
 		if found.cause == (cause{}) || current.warningDelay < found.cause.warningDelay {
@@ -247,6 +246,10 @@ func statusOfWatchers(watchers []watcher) importStatus {
 		}
 	}
 	return found
+}
+
+func (w watcher) hasFileInUse() bool {
+	return w.IsAlive && w.State != filestate.Missing && w.State != filestate.Outdated
 }
 
 func (w watcher) cause() cause {

@@ -39,12 +39,21 @@ type syncRequest struct {
 	NewVersion bool   `json:"new_version,omitempty"`
 }
 
+func newSyncRequest(table string, opts tables.ImportOptions) syncRequest {
+	return syncRequest{Table: table, DryRun: opts.DryRun, Force: opts.Force, Merge: opts.Merge, NewVersion: opts.NewVersion}
+}
+
+func (r syncRequest) options() tables.ImportOptions {
+	return tables.ImportOptions{DryRun: r.DryRun, Force: r.Force, Merge: r.Merge, NewVersion: r.NewVersion}
+}
+
 // A syncStatus describes a forwarded sync. It is still running unless it has a Result or an Error.
 type syncStatus struct {
 	ID string `json:"id"`
 	api.SyncLine
 }
 
+// forward lets the reader synchronize a table.
 func (c *Coordinator) forward(ctx context.Context, reader cluster.Server, request syncRequest, rows *atomic.Int64) (service.Result, error) {
 	answered, err := c.ask(ctx, reader.ID, question{Start: &request})
 	if errors.Is(err, peer.ErrNotDone) || errors.Is(err, cluster.ErrRefused) {
@@ -83,9 +92,8 @@ func (c *Coordinator) forward(ctx context.Context, reader cluster.Server, reques
 
 // startForwarded begins a sync for another node, and returns its id.
 func (c *Coordinator) startForwarded(request syncRequest) string {
-	opts := tables.ImportOptions{DryRun: request.DryRun, Force: request.Force, Merge: request.Merge, NewVersion: request.NewVersion}
 	return c.forwarded.start(func(ctx context.Context, rows *atomic.Int64) api.SyncLine {
-		result, err := c.syncer.syncOnRequest(ctx, c.service, request.Table, opts, rows)
+		result, err := c.syncer.syncOnRequest(ctx, c.service, request.Table, request.options(), rows)
 		if err != nil {
 			return api.SyncLine{Error: api.ForOperator(err)}
 		}

@@ -1,11 +1,8 @@
 package sourcesync
 
 import (
-	"context"
 	"slices"
 	"time"
-
-	"postraft/ops/api"
 )
 
 // A changed or deleted entry is served until the next sync, so an adaptive source is read as often as its server can afford.
@@ -71,9 +68,7 @@ func (b *batch) intervalFor(t *tableSync, start, failingSince time.Time) time.Du
 	var interval time.Duration
 	switch {
 	case t.err != nil:
-		// Meanwhile the table is stale, and Postfix defers unknown recipients, so even a long source_interval waits only DefaultInterval.
-		pause := max(time.Since(failingSince)/retryFraction, minAdaptiveInterval)
-		interval = took + min(pause, DefaultInterval, t.src.table.Every)
+		interval = took + min(retryPause(time.Since(failingSince)), t.src.table.Every)
 	case b.database == nil:
 		return t.src.usualInterval()
 	case slices.ContainsFunc(b.tables, func(other *tableSync) bool { return other.isTooSlow }):
@@ -88,23 +83,16 @@ func (b *batch) intervalFor(t *tableSync, start, failingSince time.Time) time.Du
 	return max(interval, b.readResult.MinInterval).Round(intervalPrecision)
 }
 
+// retryPause returns the pause after a failed sync, given how long the failure has lasted. Meanwhile the table is stale, and Postfix defers
+// unknown recipients, so even a long source_interval waits only DefaultInterval.
+func retryPause(failingFor time.Duration) time.Duration {
+	return min(max(failingFor/retryFraction, minAdaptiveInterval), DefaultInterval)
+}
+
 // usualInterval returns the interval after a sync that has succeeded.
 func (o *trackedSource) usualInterval() time.Duration {
 	if !o.table.IsAdaptive {
 		return o.table.Every
 	}
 	return min(IntervalFor(o.readCost()), o.table.Every)
-}
-
-// minSyncTimeout limits one sync, so that a server which hangs is given up. A table with a longer interval gets that interval instead.
-const minSyncTimeout = 2 * time.Minute
-
-func (t Table) syncTimeout() time.Duration {
-	return max(minSyncTimeout, t.Every)
-}
-
-func (t Table) withSyncTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	timeout := t.syncTimeout()
-	tooSlow := api.Errorf(api.Retry, "timed out after %v", timeout).Advise("increase source_interval to allow more time")
-	return context.WithTimeoutCause(ctx, timeout, tooSlow)
 }

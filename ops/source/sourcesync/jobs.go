@@ -45,7 +45,7 @@ func (c *Coordinator) rolesBySource() map[*trackedSource]role {
 		shared := known.sources[table]
 		isWanted := shared.assignment.Trouble != noTrouble || shared.assignment.Original == c.node.ID()
 		switch {
-		case src.report().isPending():
+		case src.isPending():
 		case shared.assignment.Reader == c.node.ID():
 			roles[src] = reading
 		case isWanted && slices.ContainsFunc(shared.standbys(), c.isSelf) && !c.isRefusedElsewhere(shared, src):

@@ -26,8 +26,7 @@ func (s *Syncer) Sync(ctx context.Context, svc *service.Service, name string, op
 	}
 
 	if shared.assignment.Trouble != readerDown {
-		request := syncRequest{Table: name, DryRun: opts.DryRun, Force: opts.Force, Merge: opts.Merge, NewVersion: opts.NewVersion}
-		result, err := c.forward(ctx, reader.Server, request, rows)
+		result, err := c.forward(ctx, reader.Server, newSyncRequest(name, opts), rows)
 		if !errors.Is(err, errNotForwarded) {
 			return result, err
 		}
@@ -44,10 +43,7 @@ func (s *Syncer) syncOnRequest(ctx context.Context, svc *service.Service, name s
 	rows *atomic.Int64) (service.Result, error) {
 	src := s.trackedSources()[name]
 	if src == nil {
-		if _, isDefined := s.SourceOf(name); !isDefined {
-			return service.Result{}, noSourceError(name)
-		}
-		return service.Result{}, api.Errorf(api.Retry, "the source of table %s has no reader yet", name).Advise("see: postraft status")
+		return service.Result{}, s.notDefinedError(name)
 	}
 	began := src.begin(svc.Node().FSM().State().Index)
 	requested := s.syncHere(ctx, svc, src, opts, rows)
@@ -145,6 +141,13 @@ func (s *Syncer) syncRemoteTable(ctx context.Context, svc *service.Service, src 
 		}
 	}
 	return requested
+}
+
+func (s *Syncer) notDefinedError(table string) error {
+	if _, isDefined := s.SourceOf(table); !isDefined {
+		return noSourceError(table)
+	}
+	return api.Errorf(api.Retry, "the source of table %s has no reader yet", table).Advise("see: postraft status")
 }
 
 func noSourceError(table string) error {

@@ -38,6 +38,7 @@ type orderStreak struct {
 	readings int
 }
 
+// An orderCheck has what orderTracker.settle needs to know about one sync.
 type orderCheck struct {
 	table    *packed.Table
 	reading  dict.Content
@@ -79,6 +80,7 @@ func (t *orderTracker) settle(ctx context.Context, check orderCheck) (iter.Seq2[
 	return withTableValues(check.reading, check.table, kept), nil
 }
 
+// countStreaksLocked updates the unstable keys after the first reading of a sync.
 func (t *orderTracker) countStreaksLocked(table *packed.Table, reordered map[string]string) {
 	if t.unstable == nil {
 		t.unstable = map[string]*orderStreak{}

@@ -22,6 +22,11 @@ type database struct {
 	failures map[string]api.Warning
 }
 
+// isDown reports whether the database itself fails. A single failure may be in the query of its table.
+func (d *database) isDown() bool {
+	return len(d.failures) >= 2
+}
+
 // SummarizeOutages renders status.Warnings again from status.TypedWarnings, with one line for each database that is down. mailEffect
 // returns what stale tables mean for mail, as a suffix such as "; unknown recipients are deferred", or "".
 func (c *Coordinator) SummarizeOutages(status *api.Status, mailEffect func(tables []string) string) {
@@ -29,8 +34,8 @@ func (c *Coordinator) SummarizeOutages(status *api.Status, mailEffect func(table
 	unexplained := fallbacksInUse(status.Fallbacks)
 	var summaries []string
 	for _, db := range c.site.Load().databases(warnings) {
-		if len(db.failures) < 2 {
-			continue // A single failure may be in the query of its table, and not in the database itself.
+		if !db.isDown() {
+			continue
 		}
 		summaries = append(summaries, db.summary(status, mailEffect))
 		warnings = slices.DeleteFunc(warnings, db.explains)
@@ -65,14 +70,17 @@ func (s *site) databases(warnings []api.Warning) []*database {
 		}
 		db.allTables = append(db.allTables, table)
 
-		// Package task identifies a warning by the same two fields.
-		failed := syncFault(table, reader.Source, nil)
-		i := slices.IndexFunc(warnings, func(w api.Warning) bool { return w.Setting == failed.Setting && w.Text == failed.Effect })
+		i := slices.IndexFunc(warnings, syncFault(table, reader.Source, nil).isReportedBy)
 		if reader.cannotRead() && i >= 0 {
 			db.failures[table] = warnings[i]
 		}
 	}
 	return slices.SortedFunc(maps.Values(byName), func(a, b *database) int { return strings.Compare(a.name, b.name) })
+}
+
+// isReportedBy reports whether a warning is the one for this fault. Package task identifies a warning by the same two fields.
+func (f fault) isReportedBy(warning api.Warning) bool {
+	return warning.Setting == f.Setting && warning.Text == f.Effect
 }
 
 func (d *database) hasTable(table string) bool {

@@ -16,8 +16,8 @@ import (
 
 func (b *batch) read(ctx context.Context) {
 	for _, t := range b.tables {
-		t.src.isBeingRead.Store(true)
-		defer t.src.isBeingRead.Store(false)
+		t.src.beginRead()
+		defer t.src.endRead()
 	}
 	if b.database == nil {
 		b.readCommand(ctx)
@@ -45,10 +45,8 @@ func (b *batch) readDatabase(ctx context.Context) {
 		PostfixVersion: func() string { return b.syncer.postfixVersion.get(ctx) },
 		Effort:         b.effort,
 		Interval:       first.table.shortestInterval(),
+		StatementLimit: b.database.lane.statementLimit(),
 		UnreadSources:  b.unreadSources(),
-	}
-	if b.database.lane == quickLane {
-		request.StatementLimit = quickLimit
 	}
 	// The answer may take seconds while Postfix's configuration is being read, so all tables share it.
 	foldsUTF8 := sync.OnceValue(func() bool { return b.service.AllRelaysFoldUTF8(ctx) })
@@ -124,6 +122,7 @@ func (b *batch) newReservation(t *tableSync) *budget.Reservation {
 	return node.Memory
 }
 
+// readError returns why a table could not be read, or nil.
 func readError(table source.RoundTable, outcome source.Outcome) error {
 	if refusal := table.Source.Memory.Err(); refusal != nil {
 		return api.Classify(refusal)

@@ -115,6 +115,7 @@ func (c *replicator) newFollowHandler(report stepReporter) stepHandler {
 	}
 }
 
+// syncOnce brings the table up to date with a single step.
 func (c *replicator) syncOnce(ctx context.Context, opts tables.ImportOptions) (service.Result, error) {
 	var first service.Result
 	err := c.connect(ctx, opts, func(result service.Result, _ time.Duration) bool {
@@ -169,6 +170,7 @@ func (c *replicator) connect(ctx context.Context, opts tables.ImportOptions, han
 	return api.Errorf(kind, "%s", strings.Join(failures, "; "))
 }
 
+// A stepStream applies the steps of one connection.
 type stepStream struct {
 	replicator *replicator
 	remote     *source.Remote

@@ -52,6 +52,7 @@ func (c *Coordinator) WithholdAnswers(ctx context.Context, table string, keys []
 	return err
 }
 
+// takeReport answers a question with a fallbackReport.
 func (c *Coordinator) takeReport(report fallbackReport) answer {
 	src := c.syncer.trackedSources()[report.Table]
 	if src == nil {
@@ -59,7 +60,7 @@ func (c *Coordinator) takeReport(report fallbackReport) answer {
 	}
 	syncs := src.copyProgress.queueKeys(report.Keys)
 	if len(report.Keys) > 0 {
-		src.copyProgress.hasNews.Store(true)
+		src.copyProgress.noteNews()
 	}
 	return answer{Syncs: syncs}
 }

@@ -48,6 +48,7 @@ type lastSync struct {
 	hasOwnSchedule bool
 }
 
+// A batchCause says why a batch begins.
 type batchCause int
 
 const (
@@ -122,6 +123,7 @@ func (s *scheduler) beginBatch(ctx context.Context) *batch {
 	return b
 }
 
+// chooseTables returns those of the scheduler's tables that the next batch has.
 func (s *scheduler) chooseTables(own []*trackedSource) []*trackedSource {
 	due := slices.DeleteFunc(slices.Clone(own), func(src *trackedSource) bool { return !s.isDue(src) })
 	if len(due) == 0 {
@@ -144,6 +146,7 @@ func (s *scheduler) isDue(src *trackedSource) bool {
 	return !time.Now().Before(last.nextDue) || s.isUrgent(src, last)
 }
 
+// shareSchedule reports whether two tables are always synchronized together.
 func (s *scheduler) shareSchedule(a, b *trackedSource) bool {
 	return a.table.hasIntervalOf(b.table) && !s.lastSyncs[a].hasOwnSchedule && !s.lastSyncs[b].hasOwnSchedule
 }
@@ -211,14 +214,13 @@ func (s *scheduler) isAnyUrgent() bool {
 
 // isUrgent reports whether a table should be synchronized before it is due.
 func (s *scheduler) isUrgent(src *trackedSource, last lastSync) bool {
-	hasNewDefinition := src.report().Digest != last.start.digest
-	if src.needsSync() || hasNewDefinition {
+	if src.needsSync() || src.hasNewDefinition(last.start) {
 		return true // What the last sync has found out no longer applies.
 	}
 	if s.isRequested(src.table.Table, last.start) {
 		return true
 	}
-	if last.err == nil && src.copyProgress.hasNews.Load() {
+	if last.err == nil && src.copyProgress.isUrgent() {
 		return true // A relay has seen the server contradict the copy.
 	}
 	mayRetry := last.err != nil && time.Since(last.ended) >= minAdaptiveInterval

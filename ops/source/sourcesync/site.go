@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"postraft/cluster"
@@ -145,6 +146,14 @@ func (s sharedSource) definer(id string) (found definer, ok bool) {
 		}
 	}
 	return definer{}, false
+}
+
+func (s sharedSource) definerNames() string {
+	var names []string
+	for _, d := range s.definers {
+		names = append(names, d.Name)
+	}
+	return strings.Join(names, ", ")
 }
 
 // standbys returns the nodes that may take over from the reader.

@@ -32,6 +32,11 @@ type staleState struct {
 	delayStart time.Time
 }
 
+// newStaleState returns the state of a table that is stale from now on, and causes no warning yet.
+func newStaleState(table string, now time.Time) staleState {
+	return staleState{published: api.StaleTable{Table: table, Since: now.UTC(), Transient: true}, delayStart: now}
+}
+
 func (s staleState) hasCause() bool {
 	return s.cause != cause{}
 }
@@ -67,7 +72,7 @@ func (s staleStates) advance(seen observation) staleStates {
 		// A current table gets a state too, which is dropped again below if all is well.
 		state, wasStale := s[table]
 		if !wasStale {
-			state = staleState{published: api.StaleTable{Table: table, Since: seen.now.UTC(), Transient: true}, delayStart: seen.now}
+			state = newStaleState(table, seen.now)
 		}
 		hasLostImporter := found.cause.isUnreachable && !state.cause.isUnreachable
 		if seen.interrupted[table] || hasLostImporter {

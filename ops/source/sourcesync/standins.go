@@ -20,6 +20,7 @@ func (s *Syncer) HasOriginalAnywhere(table string) bool {
 	return s.hasOriginal(table) || slices.ContainsFunc(s.definersOf(table), func(d definer) bool { return d.HasOriginal })
 }
 
+// definersOf returns the nodes that define the source of a table.
 func (s *Syncer) definersOf(table string) []definer {
 	c := s.coordinator.Load()
 	if c == nil {

@@ -84,9 +84,7 @@ func (c *Coordinator) states(readers *readerStates) []api.SourceState {
 	for table, shared := range known.sources {
 		state := shared.describe()
 		reader, _ := shared.reader()
-		if digest := cmp.Or(shared.assignment.Digest, reader.Digest); key != "" && digest != "" {
-			state.Definition = key + "." + digest // Table.Differs takes this apart.
-		}
+		state.Definition = definitionID(key, cmp.Or(shared.assignment.Digest, reader.Digest))
 		state.AccountAdvice = reader.AccountAdvice
 		if err := shared.failure(); err != nil {
 			state.Error = err.Error()
@@ -100,7 +98,10 @@ func (c *Coordinator) states(readers *readerStates) []api.SourceState {
 		readers.addProgress(&state)
 		byTable[table] = state
 	}
+	return sortedStates(byTable)
+}
 
+func sortedStates(byTable map[string]api.SourceState) []api.SourceState {
 	states := []api.SourceState{}
 	for _, table := range slices.Sorted(maps.Keys(byTable)) {
 		states = append(states, byTable[table])
@@ -124,5 +125,6 @@ func (s *Syncer) AskStates(ctx context.Context) []api.SourceState {
 		return []api.SourceState{}
 	}
 	c.update()
-	return c.states(c.askReaders(ctx))
+	readers := c.askReaders(ctx)
+	return c.states(readers)
 }

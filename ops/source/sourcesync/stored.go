@@ -24,7 +24,23 @@ func StoredSources(dataDir string) (map[string]string, error) {
 		return nil, fmt.Errorf("%s does not list them", path)
 	}
 
-	// The cluster remembers a source even if no node defines it any more; see vanished.go.
+	// The later loops take precedence, as they do in a running agent.
+	sources := registeredSources(records)
+	for _, posted := range records {
+		for table, file := range posted.Files {
+			sources[table] = api.WatchedFilePrefix + file.Path
+		}
+	}
+	for _, posted := range records {
+		for table, report := range posted.Sources {
+			sources[table] = report.Source
+		}
+	}
+	return sources, nil
+}
+
+// registeredSources returns the sources that the cluster remembers, even if no node defines them any more; see vanished.go.
+func registeredSources(records []record) map[string]string {
 	newest := map[string]registration{}
 	for _, posted := range records {
 		keepNewest(newest, posted.Registrations, compareRegistrations)
@@ -37,17 +53,5 @@ func StoredSources(dataDir string) (map[string]string, error) {
 			sources[table] = api.WatchedFilePrefix + registered.File
 		}
 	}
-
-	// The later loops take precedence, as they do in a running agent.
-	for _, posted := range records {
-		for table, file := range posted.Files {
-			sources[table] = api.WatchedFilePrefix + file.Path
-		}
-	}
-	for _, posted := range records {
-		for table, report := range posted.Sources {
-			sources[table] = report.Source
-		}
-	}
-	return sources, nil
+	return sources
 }

@@ -120,11 +120,7 @@ type originCheck struct {
 func (b *batch) checkOrigin(t *tableSync, table *fsm.Table) originCheck {
 	from := b.origin(t)
 	definition := t.src.report().Digest // It is empty in the first moment after a start.
-	var posted provenance
-	if c := b.syncer.coordinator.Load(); c != nil {
-		posted = c.site.Load().provenances[t.name()]
-	}
-	before := b.syncer.lineages.newest(t.name(), posted)
+	before := b.syncer.lineageOf(t.name())
 	check := originCheck{
 		mayLag:    table != nil && !b.isForced(t) && before.covers(definition) && !before.isSettledAt(from),
 		before:    before,
@@ -132,6 +128,14 @@ func (b *batch) checkOrigin(t *tableSync, table *fsm.Table) originCheck {
 	}
 	check.before.trial = t.src.lastTrial()
 	return check
+}
+
+func (s *Syncer) lineageOf(table string) lineage {
+	var posted provenance
+	if c := s.coordinator.Load(); c != nil {
+		posted = c.site.Load().provenances[table]
+	}
+	return s.lineages.newest(table, posted)
 }
 
 // recordLoss remembers a sync of a source that has removed suspiciously much.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"postraft/dict"
@@ -20,7 +19,6 @@ type trackedSource struct {
 	postfixConfigDir string
 	order            orderTracker
 	copyProgress     copyProgress // only for a fallback copy
-	isBeingRead      atomic.Bool  // a batch is waiting for the source; another cluster is followed without batches
 
 	mu          sync.Mutex // guards the fields below
 	state       sourceReport
@@ -35,6 +33,7 @@ type trackedSource struct {
 	trial       trialRead       // the last dry run as a standby
 
 	hasManualFailure bool // a manual sync has failed since the last scheduled one began
+	isBeingRead      bool // a batch is waiting for the source; another cluster is followed without batches
 }
 
 // A progress is the part of a source's state that changes with every sync. It is therefore not on the board.
@@ -58,11 +57,24 @@ func (o *trackedSource) report() sourceReport {
 	report.Receipt = o.receipts.posted
 	if report.Failure == nil && o.isOverdueLocked() {
 		report.IsOverdue = true
-		report.IsNodeFault = !o.table.Source.IsRemote() && !o.isBeingRead.Load() // For example, the sync waits for the node's full disk.
+		report.IsNodeFault = !o.table.Source.IsRemote() && !o.isBeingRead // For example, the sync waits for the node's full disk.
 		report.Failure = api.Errorf(api.Retry, "a sync is overdue").
 			Advise("look for a query or command that hangs, and check that the cluster has a leader")
 	}
 	return report
+}
+
+// beginRead records that a sync waits for the source, until endRead is called.
+func (o *trackedSource) beginRead() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.isBeingRead = true
+}
+
+func (o *trackedSource) endRead() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.isBeingRead = false
 }
 
 func (o *trackedSource) isOverdueLocked() bool {
@@ -139,6 +151,20 @@ func (o *trackedSource) recordFailureKind(deniedLogin string, isUnstorable bool)
 	defer o.mu.Unlock()
 	o.state.DeniedLogin = deniedLogin
 	o.state.IsUnstorable = isUnstorable
+}
+
+// isPending reports whether the node has yet to look at the definition.
+func (o *trackedSource) isPending() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.state.isPending()
+}
+
+// hasNewDefinition reports whether the definition has changed since a sync began.
+func (o *trackedSource) hasNewDefinition(last syncStart) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.state.Digest != last.digest
 }
 
 func (o *trackedSource) setEmptied(isEmptied bool) {
@@ -301,7 +327,7 @@ func (o *trackedSource) forgetSyncs() {
 	o.state.IsEmptied = false
 	o.state.DeniedLogin = ""
 	o.dueBy = time.Time{}
-	o.copyProgress.replacement.Store(nil)
+	o.copyProgress.setReplacement(nil)
 	if o.trial.hasExpired() {
 		o.trial.entries = nil // This frees an old version of the table.
 	}

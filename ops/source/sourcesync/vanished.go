@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"postraft/ops/api"
 	"postraft/ops/source/filestate"
@@ -232,11 +231,7 @@ func (s *Syncer) Forget(table string) error {
 	defer c.mu.Unlock()
 	known := c.records.read()
 	if shared, isDefined := known.sources[table]; isDefined {
-		var names []string
-		for _, d := range shared.definers {
-			names = append(names, d.Name)
-		}
-		return api.Errorf(api.Refused, "the source of table %s is still defined on %s", table, strings.Join(names, ", ")).
+		return api.Errorf(api.Refused, "the source of table %s is still defined on %s", table, shared.definerNames()).
 			Advise("remove its source line there and reload the agent first; if that node is gone permanently, remove it from the cluster")
 	}
 	if _, hasVanished := c.vanishedSources(known)[table]; !hasVanished {

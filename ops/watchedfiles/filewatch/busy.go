@@ -131,6 +131,7 @@ func (b *busyState) isConfirmed() bool {
 	return b.confirmations >= confirmationsOfEdit
 }
 
+// measureLoss compares a sample with the table.
 func (w *Watcher) measureLoss(ctx context.Context, sample *version) (loss, error) {
 	trial, err := w.dryRun(ctx, sample)
 	if err != nil {

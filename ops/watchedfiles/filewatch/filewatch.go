@@ -172,6 +172,7 @@ func (w *Watcher) handleReplacement(ctx context.Context, info fs.FileInfo) {
 	}
 }
 
+// pollAndReport calls poll between BeforePoll and AfterPoll.
 func (w *Watcher) pollAndReport(ctx context.Context) {
 	w.beginPoll(ctx)
 	w.poll(ctx)

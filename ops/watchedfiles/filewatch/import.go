@@ -75,10 +75,7 @@ func (w *Watcher) importIfChanged(ctx context.Context, v *version) error {
 		return nil // The table has later changes, which are kept.
 	}
 	if err != nil {
-		// After these failures, the import may still reach the table. One that was refused for its problems waits to be committed
-		// together with the import of another table.
-		failure := api.Classify(err)
-		if failure.Kind == api.UnknownOutcome || failure.Reason == api.ReasonProblems {
+		if mayStillCommit(err) {
 			w.rememberDigest(unknownDigest)
 		}
 		return w.explainImportError(err)
@@ -92,6 +89,13 @@ func (w *Watcher) dryRun(ctx context.Context, v *version) (tables.ImportResult, 
 	opts := v.options
 	opts.DryRun = true
 	return w.To.Import(ctx, w.Table, opts, v.file.All())
+}
+
+// mayStillCommit reports whether an import that has failed can reach the table nevertheless. One that was refused for its problems
+// waits to be committed together with the import of another table.
+func mayStillCommit(err error) bool {
+	failure := api.Classify(err)
+	return failure.Kind == api.UnknownOutcome || failure.Reason == api.ReasonProblems
 }
 
 // hasTableChanged reports whether the table's entries or settings differ from those at the last import.

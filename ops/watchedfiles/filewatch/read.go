@@ -110,6 +110,7 @@ func (w *Watcher) readVersion(ctx context.Context, expected activity) (*version,
 	}
 
 	entriesDigest := packed.DigestOf(parsed.All())
+	digest := digestOf(parsed, entriesDigest)
 	options := tables.ImportOptions{
 		Type:        typ,
 		NoUTF8:      textOptions.NoUTF8,
@@ -120,7 +121,7 @@ func (w *Watcher) readVersion(ctx context.Context, expected activity) (*version,
 	}
 	return &version{
 		file:        parsed,
-		digest:      digestOf(parsed, entriesDigest),
+		digest:      digest,
 		size:        file.info.Size(),
 		readAt:      w.current.Index,
 		options:     options,

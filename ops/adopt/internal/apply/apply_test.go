@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"postraft/dict/tablefile"
-	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/diff"
@@ -118,10 +117,4 @@ func TestStagesWhileRunning(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("the stages are:\n%s", strings.Join(got, "\n"))
 	}
-}
-
-// ownerOf returns the user ID of a file.
-func ownerOf(path string) (uid uint32, exists bool) {
-	permissions := adoptedfile.PermissionsOf(path)
-	return uint32(permissions.UID), permissions.IsKnown()
 }

@@ -8,6 +8,8 @@ package apply
 //     whose entries may have changed since the last sync.
 //   - The raft table is stale: it may lack recent changes. The relay then defers an unknown recipient with a temporary failure.
 //   - The SQL or LDAP server of another table has had an outage. The relay then defers an unknown recipient in every table.
+//
+// chooseComparison decides how much can be compared, and verifyName makes the comparison.
 
 import (
 	"context"
@@ -21,8 +23,24 @@ import (
 	"postraft/ops/api"
 )
 
-// verifyName fails unless Postfix gets the answers of a table's raft table under the given name. It makes the strictest comparison that
-// a healthy relay passes.
+// A comparison says how much of Postfix's answers must equal those of a raft table.
+type comparison int
+
+const (
+	// compareAllKeys requires equal answers for both existing and missing keys.
+	compareAllKeys comparison = iota
+
+	// compareExistingKeys requires equal answers for the keys that exist in the raft table. Postfix is not queried for missing keys.
+	compareExistingKeys
+
+	// probeAndCompareExistingKeys also requires that a lookup of probeKey does not fail. This tests even an empty table.
+	probeAndCompareExistingKeys
+
+	// lookUpExistingKeys requires only that the lookups of existing keys do not fail. Postfix's answers are ignored.
+	lookUpExistingKeys
+)
+
+// verifyName fails unless Postfix gets the answers of a table's raft table under the given name.
 func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, name string, sample *load.Source) error {
 	raftTable := t.AnsweredBy()
 	askRaft := func(keys []string) ([]load.Answer, error) {
@@ -30,27 +48,42 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 	}
 	askPostfix := verify.AskPostfix(ctx, r.postfix, name)
 
-	originalsOnServers := p.Originals(p.Shared()) // by raft table, including those of earlier migrations
-	_, hasOriginalOnServer := originalsOnServers[raftTable]
-	isStale, hasFallbackCopies := r.causesOfDeferral(ctx, raftTable)
-	relayUsesServers := len(originalsOnServers) > 0 || hasFallbackCopies
-
-	actual := askPostfix
-	switch {
-	case hasOriginalOnServer && strings.HasPrefix(name, observe.RaftPrefix):
-		// The answers may come from the original.
-		actual = askPostfixForErrorsOnly(askRaft, askPostfix)
-	case hasOriginalOnServer || isStale:
-		// A missing key may be found in the original, or be deferred.
+	var actual verify.Lookup
+	switch r.chooseComparison(ctx, p, raftTable, name) {
+	case compareAllKeys:
+		actual = askPostfix
+	case compareExistingKeys:
 		actual = askPostfixForExistingKeys(askRaft, askPostfix)
-	case relayUsesServers:
-		// A missing key may be deferred because of an outage. probeKey is not, and so tests even an empty table.
+	case probeAndCompareExistingKeys:
 		if _, err := askPostfix([]string{probeKey}); err != nil {
 			return err
 		}
 		actual = askPostfixForExistingKeys(askRaft, askPostfix)
+	case lookUpExistingKeys:
+		actual = askPostfixForErrorsOnly(askRaft, askPostfix)
 	}
 	return compareAnswers(name, sample, actual, askRaft)
+}
+
+// chooseComparison returns the strictest comparison that a healthy relay passes when Postfix looks up a raft table under the given name.
+func (r *Relay) chooseComparison(ctx context.Context, p *plan.Plan, raftTable, name string) comparison {
+	tablesToMigrate := p.Shared()
+	originalsOnServers := p.Originals(tablesToMigrate) // by raft table, including those of earlier migrations
+	_, hasOriginalOnServer := originalsOnServers[raftTable]
+	namesRaftTable := strings.HasPrefix(name, observe.RaftPrefix)
+	isStale, hasFallbackCopies := r.causesOfDeferral(ctx, raftTable)
+	relayUsesServers := len(originalsOnServers) > 0 || hasFallbackCopies
+
+	switch {
+	case hasOriginalOnServer && namesRaftTable:
+		return lookUpExistingKeys // The answers may come from the original.
+	case hasOriginalOnServer || isStale:
+		return compareExistingKeys // A missing key may be found in the original, or be deferred.
+	case relayUsesServers:
+		return probeAndCompareExistingKeys // A missing key may be deferred because of an outage.
+	default:
+		return compareAllKeys
+	}
 }
 
 // causesOfDeferral queries the agent for two reasons why a missing key may be deferred. The raft table may be stale, for example because an

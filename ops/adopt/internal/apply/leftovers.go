@@ -1,18 +1,30 @@
 package apply
 
+// After a migration has been reverted, the operator is likely to remove postraft's package and user. Postfix may still use files that
+// depend on them, such as a mirror that was set up by hand. This file finds what would then break, and tells the operator the remedy:
+//
+//	what is left over                               remedy
+//	a table file that belongs to postraft's user    chown root
+//	a table file in a directory of the package      move it
+//	an alias file in the format of postmap(1)       convert it with postalias(1)
+//	a cache whose cleanup is turned off             postconf -X
+//
+// Nothing is changed here, because a running agent would write its mirrors again.
+
 import (
 	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/dict/tablefile"
-	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
@@ -21,10 +33,6 @@ import (
 	"postraft/ops/postfix/stamp"
 	"postraft/proxy/postcmd"
 )
-
-// After a migration has been reverted, the operator is likely to remove postraft's package and user. Postfix may still use files that
-// depend on those, such as a mirror that was set up by hand. This file says how to make them independent. It is advice instead of a
-// step, because a running agent would write its mirrors again.
 
 // Leftovers returns notes about the files that Postfix needs after a revert, and that still depend on postraft or on the
 // expiry of its tables.
@@ -36,7 +44,7 @@ func Leftovers(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix
 			"no longer exists; once the agent has stopped, run: chown root "+observe.QuoteAll(owned))
 	}
 	for _, table := range tables {
-		if strings.HasPrefix(table.Map, "/var/lib/postraft/") || strings.HasPrefix(table.Map, "/etc/postraft/") {
+		if isDeletedByPurge(table.Map) {
 			notes = append(notes, fmt.Sprintf("purging the package deletes the files of %s: move them first", table))
 		}
 		if hasWrongAliasFormat(ctx, revert, postfix, table) {
@@ -57,6 +65,11 @@ func cleanupNotes(settings *observe.Settings, configDir string) []string {
 		}
 	}
 	return notes
+}
+
+// isDeletedByPurge reports whether a file is in one of the directories of postraft's package.
+func isDeletedByPurge(path string) bool {
+	return strings.HasPrefix(path, "/var/lib/postraft/") || strings.HasPrefix(path, "/etc/postraft/")
 }
 
 // convertAliasesCommand returns the shell command that rewrites the text of an alias database in the format of aliases(5).
@@ -102,10 +115,9 @@ func remainingTables(revert *plan.Revert, mirrors []api.MirrorState) []dict.Name
 // filesOfAgent returns the files of some tables that the agent's user owns. Their directories are not among them: the agent must be
 // able to write there, for other instances and after another migration.
 func filesOfAgent(ctx context.Context, postfix postcmd.Postfix, config diff.StepsConfig, tables []dict.Name) []string {
-	// The agent creates its socket itself, so that shows its user.
 	const rootUID = 0
-	socket := adoptedfile.PermissionsOf(filepath.Join(cmp.Or(config.RunDir, api.DefaultRunDir), "admin.sock"))
-	if !socket.IsKnown() || socket.UID == rootUID {
+	agentUID, isKnown := userOfAgent(config.RunDir)
+	if !isKnown || agentUID == rootUID {
 		return nil
 	}
 	var owned []string
@@ -115,13 +127,27 @@ func filesOfAgent(ctx context.Context, postfix postcmd.Postfix, config diff.Step
 			databaseType = table.Type
 		}
 		for _, path := range []string{table.Map, table.Map + dict.DatabaseSuffix(databaseType)} {
-			file := adoptedfile.PermissionsOf(path)
-			if file.IsKnown() && file.UID == socket.UID && !slices.Contains(owned, path) {
+			uid, exists := ownerOf(path)
+			if exists && uid == agentUID && !slices.Contains(owned, path) {
 				owned = append(owned, path)
 			}
 		}
 	}
 	return owned
+}
+
+// userOfAgent returns the user ID of the agent, which is the owner of the socket that it has created.
+func userOfAgent(runDir string) (uid uint32, isKnown bool) {
+	return ownerOf(filepath.Join(cmp.Or(runDir, api.DefaultRunDir), "admin.sock"))
+}
+
+// ownerOf returns the user ID of a file.
+func ownerOf(path string) (uid uint32, exists bool) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0, false
+	}
+	return info.Sys().(*syscall.Stat_t).Uid, true
 }
 
 // hasWrongAliasFormat reports whether a table is an alias database whose text a mirror has written for postmap(1). The site's own tables

@@ -52,7 +52,6 @@ const rehearsalTimeout = time.Minute
 // the result says that a rehearsal is pending.
 func (r *Relay) awaitDependencies(ctx context.Context) []api.Dependency {
 	isOfOtherInstance := func(d api.Dependency) bool { return d.Instance != r.Host.Settings.Dir() }
-	isRehearsalPending := func(d api.Dependency) bool { return d.Rehearsal != nil && d.Rehearsal.Pending }
 	var dependencies []api.Dependency
 
 	// The error of Retry is ignored, because the last result is reported even after a timeout.
@@ -68,4 +67,8 @@ func (r *Relay) awaitDependencies(ctx context.Context) []api.Dependency {
 		return nil
 	})
 	return dependencies
+}
+
+func isRehearsalPending(d api.Dependency) bool {
+	return d.Rehearsal != nil && d.Rehearsal.Pending
 }

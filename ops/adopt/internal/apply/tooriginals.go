@@ -69,7 +69,7 @@ func (r *Relay) verifyOriginalLookups(ctx context.Context, p *plan.Revert) error
 		if !t.IsProxied() {
 			continue
 		}
-		if !t.Check.Equal() {
+		if t.HasFailedComparison() {
 			continue // The revert has come this far only because the operator has accepted the failure with --force.
 		}
 		isOnServer := len(t.ProbeKeys) > 0 // Package exporter chooses test keys only for SQL and LDAP tables.
@@ -78,14 +78,20 @@ func (r *Relay) verifyOriginalLookups(ctx context.Context, p *plan.Revert) error
 				return err
 			}
 		}
-		hasProxiedLookups := slices.ContainsFunc(t.Uses, func(use *plan.Use) bool { return use.Proxied && !use.IsCache })
-		if hasProxiedLookups && !t.SkipsEntries { // A revert exports no entries to a cache, or to a table on a server.
+		if isProxiedFile(t) {
 			if err := rollout.Retry(ctx, settleTimeout, func() error { return r.verifyProxiedFile(ctx, t) }); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// isProxiedFile reports whether Postfix reads the exported entries of a table through proxymap(8). A revert exports no entries to a cache,
+// or to a table on a server.
+func isProxiedFile(t *plan.Table) bool {
+	hasProxiedLookups := slices.ContainsFunc(t.Uses, func(use *plan.Use) bool { return use.Proxied && !use.IsCache })
+	return hasProxiedLookups && !t.SkipsEntries
 }
 
 // verifyProxiedServer fails unless proxymap(8) can look up keys in a table on an SQL or LDAP server.

@@ -23,8 +23,12 @@ import (
 // transitionToRaftTables describes a migration. The front end is added first, so that the raft tables can be tested through it
 // while Postfix still uses its own tables.
 func (r *Relay) transitionToRaftTables(p *plan.Plan, c *diff.Change) transition {
-	// These SQL and LDAP tables keep their names, but gain the prefix "proxy:".
-	newlyProxied := slices.DeleteFunc(slices.Clone(p.Tables), func(t *plan.Table) bool { return !p.GainsPrefix(t) })
+	var newlyProxied []*plan.Table // SQL and LDAP tables that keep their names, but gain the prefix "proxy:"
+	for _, t := range p.Tables {
+		if p.GainsPrefix(t) {
+			newlyProxied = append(newlyProxied, t)
+		}
+	}
 	return transition{
 		change:        c,
 		prepareEdits:  slices.Concat(c.Connect, c.Trial, deliveryAgentOverrides(p.Settings, c)),

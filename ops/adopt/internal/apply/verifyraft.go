@@ -85,7 +85,7 @@ func verifyChrootedServices(ctx context.Context, settings *observe.Settings) err
 // verifyRaftLookups fails unless Postfix gets the answers of each raft table under every name that the migration gives it.
 func (r *Relay) verifyRaftLookups(ctx context.Context, p *plan.Plan) error {
 	for _, t := range p.Tables {
-		if !t.Check.Equal() {
+		if t.HasFailedComparison() {
 			continue // The migration does not switch this table.
 		}
 		for _, name := range liveNames(p, t) {

@@ -28,6 +28,7 @@ import (
 //
 // The mirrors come first, because the other two steps look them up in the record. Only Baseline.Record is changed here.
 
+// completeRecord adds to the record what it lacks.
 func (b *Baseline) completeRecord() {
 	// A stored record may lack the agent's paths, and may not say whether the host is migrated.
 	b.Record.Agent = b.Observed.Agent.AgentPaths

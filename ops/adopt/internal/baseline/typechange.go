@@ -24,6 +24,7 @@ import (
 	"postraft/ops/postfix/dbfile"
 )
 
+// A typeChange is the replacement of one type of database by another.
 type typeChange struct {
 	from string
 	to   string
@@ -52,13 +53,7 @@ func (b *Baseline) changeTypeOfMirror(oldName string, change typeChange, tables 
 
 	// 1. The overlooked uses must change too, because the agent writes only one type for a path.
 	if overlooked := tables.Named(oldName); overlooked != nil {
-		renames := Renames{}
-		for _, u := range overlooked.Uses {
-			if !u.IsInExpression() {
-				renames.Add(u.Parameter, u.Word, newName)
-			}
-		}
-		b.rename(renames)
+		b.renameUses(overlooked.Uses, newName)
 	}
 
 	// 2. Record the new name of the mirror.
@@ -83,6 +78,17 @@ func findTypeChange(mirrorName string, tables usage.Tables) (change typeChange, 
 		}
 	}
 	return typeChange{}, false
+}
+
+// renameUses writes another table name into the baseline at each of the given places.
+func (b *Baseline) renameUses(uses []*usage.Use, name string) {
+	renames := Renames{}
+	for _, u := range uses {
+		if !u.IsInExpression() {
+			renames.Add(u.Parameter, u.Word, name)
+		}
+	}
+	b.rename(renames)
 }
 
 // changeTypeInAssignments updates the values that the migration has assigned, such as "-o alias_maps=hash:PATH" in master.cf. The value from

@@ -78,10 +78,13 @@ func (b *Baseline) renamesToOriginal(raftTable string) Renames {
 		original := b.OriginalAsWritten(parameter.String(), raftTable)
 		for _, word := range b.Settings.TableWords(parameter) { // Each word is the text of one table in the value.
 			table := b.expandIfPossible(word.Text)
-			isMirror := hasMirror && table == mirror
-			if table == dict.RaftType+":"+raftTable || isMirror {
+			isReloadStamp := hasMirror && stamp.IsFor(table, mirror)
+			switch {
+			case table == dict.RaftType+":"+raftTable:
 				edits.Add(parameter, word, original)
-			} else if hasMirror && stamp.IsFor(table, mirror) {
+			case hasMirror && table == mirror:
+				edits.Add(parameter, word, original)
+			case isReloadStamp:
 				edits.RemoveReloadStamp(parameter, word)
 			}
 		}

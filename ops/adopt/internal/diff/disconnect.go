@@ -30,8 +30,7 @@ func (c *Change) removeFrontEnd(observed *observe.Settings, wasMigrated bool) {
 		passthrough, hasPassthrough := passthroughOf(observed, name)
 		isBroken := frontend.IsBroken(frontEndInstance(observed), needOf(observed, name))
 		hasLostFrontEnd := isBroken && hasPassthrough
-		service, _ := observed.Service(unixService(name))
-		hasFrontEnd := service.IsFrontEnd() || service.Option("--passthrough") != "" // The program's name may be mistyped.
+		hasFrontEnd := runsFrontEnd(observed, name)
 		if !wasMigrated && !hasFrontEnd && !hasLostFrontEnd {
 			continue
 		}
@@ -45,6 +44,12 @@ func (c *Change) removeFrontEnd(observed *observe.Settings, wasMigrated bool) {
 	}
 	c.Disconnect = slices.Concat(serviceEdits, passthroughEdits)
 	c.addBrokenServices(observed)
+}
+
+// runsFrontEnd reports whether a service is meant to run the front end. Its option shows that even if the program's name is mistyped.
+func runsFrontEnd(observed *observe.Settings, name string) bool {
+	service, _ := observed.Service(unixService(name))
+	return service.IsFrontEnd() || service.Option("--passthrough") != ""
 }
 
 // revertService returns the edits that restore a service, or that remove it if the migration has added it. The service for lookups always

@@ -143,18 +143,23 @@ func (d *draft) confirm(ctx context.Context, before postconfView) error {
 		if e.IsGone && !isShown {
 			continue
 		}
-		if d.normalize(target, value) != d.normalize(target, e.Value) {
+		if !d.isSame(target, value, e.Value) {
 			return fmt.Errorf("%s is not as intended", target)
 		}
 	}
 	for _, target := range slices.Concat(slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(after))) {
 		_, isEdited := d.edits[target]
 		_, isServiceEdited := d.edits[observe.NewParameter(target, "").Service]
-		if !isEdited && !isServiceEdited && d.normalize(target, before[target]) != d.normalize(target, after[target]) {
+		if !isEdited && !isServiceEdited && !d.isSame(target, before[target], after[target]) {
 			return fmt.Errorf("%s would change too", target)
 		}
 	}
 	return nil
+}
+
+// isSame reports whether two values of a target differ at most in their layout.
+func (d *draft) isSame(target, a, b string) bool {
+	return d.normalize(target, a) == d.normalize(target, b)
 }
 
 // normalize returns the part of a value that confirm compares, in a form that does not depend on its layout.

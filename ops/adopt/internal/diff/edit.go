@@ -51,6 +51,7 @@ func writeMainCFLine(param, value string) Edit {
 	}
 }
 
+// removeOverride returns the edit that removes an option -o from its service.
 func removeOverride(parameter *observe.Parameter) Edit {
 	return Edit{
 		postconf: []string{"-PX", parameter.String()},

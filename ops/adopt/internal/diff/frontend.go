@@ -51,6 +51,7 @@ func defaultService(s *observe.Settings, name string) observe.Service {
 	return observe.Service{Name: unixService(name), Fields: []string{name, "unix", "-", "-", "n", "-", processLimit, "proxymap"}}
 }
 
+// appending returns a function that appends arguments to the command of a service.
 func appending(arguments ...string) func([]string) []string {
 	return func(command []string) []string { return slices.Concat(command, arguments) }
 }

@@ -16,8 +16,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
-	"strings"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -95,10 +93,7 @@ func newSingleExport(p *plan.Plan, original Original, wanted *contents) (*Export
 		Name:        original.Name,
 		RaftTable:   original.RaftTable,
 		IsAliasFile: original.IsAliasFile,
-	}
-	i := slices.IndexFunc(p.Tables, func(t *plan.Table) bool { return t.Name == original.Name })
-	if i >= 0 {
-		target.Uses = p.Tables[i].Uses // They say whether a new file must be private.
+		Uses:        usesInPlan(p, original.Name), // They say whether a new file must be private.
 	}
 	export := &Export{
 		revert:           &plan.Revert{Baseline: p.Baseline},
@@ -109,6 +104,17 @@ func newSingleExport(p *plan.Plan, original Original, wanted *contents) (*Export
 	return export, target
 }
 
+// usesInPlan returns the places in which the configuration of Postfix mentions a table.
+func usesInPlan(p *plan.Plan, name dict.Name) []*plan.Use {
+	for _, t := range p.Tables {
+		if t.Name == name {
+			return t.Uses
+		}
+	}
+	return nil
+}
+
+// checkHandedBack returns an error unless a table that was just written has the wanted entries.
 func checkHandedBack(name dict.Name, written *load.Source, wanted *contents) error {
 	differences, err := wanted.differences(written)
 	if err != nil {
@@ -119,49 +125,4 @@ func checkHandedBack(name dict.Name, written *load.Source, wanted *contents) err
 			Advise("change that entry, which the file format cannot represent, and repeat the command")
 	}
 	return nil
-}
-
-// withComments returns tableText with the comments that only fileText has.
-//
-// The file of a cidr, regexp or pcre table is rewritten from the lines of its raft table, which may lack some comments of the file. To keep
-// such a comment, it is attached to the next line of the file that the raft table still has:
-//
-//	file            raft table      result
-//	# spammers      /new/ OK        /new/ OK
-//	/old/ REJECT    /bad/ REJECT    # spammers
-//	/bad/ REJECT                    /bad/ REJECT
-//
-// A comment that no such line follows goes to the end.
-func withComments(tableText, fileText string) string {
-	commentsAbove, commentsAtEnd := findMissingComments(tableText, fileText)
-	var merged strings.Builder
-	for line := range strings.Lines(tableText) {
-		trimmed := strings.TrimSpace(line)
-		merged.WriteString(commentsAbove[trimmed])
-		merged.WriteString(line)
-		delete(commentsAbove, trimmed) // A line such as "endif" may be repeated.
-	}
-	merged.WriteString(commentsAtEnd)
-	return merged.String()
-}
-
-// findMissingComments returns the comment lines that only fileText has. The keys of above are the trimmed lines to which they are attached.
-func findMissingComments(tableText, fileText string) (above map[string]string, atEnd string) {
-	isInTable := map[string]bool{}
-	for line := range strings.Lines(tableText) {
-		isInTable[strings.TrimSpace(line)] = true
-	}
-
-	above = map[string]string{}
-	var pending string
-	for line := range strings.Lines(fileText) {
-		trimmed := strings.TrimSpace(line)
-		if trimmed != "" && isInTable[trimmed] {
-			above[trimmed] += pending
-			pending = ""
-		} else if strings.HasPrefix(trimmed, "#") {
-			pending += strings.TrimSuffix(line, "\n") + "\n"
-		}
-	}
-	return above, pending
 }

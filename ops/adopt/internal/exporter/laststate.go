@@ -21,6 +21,7 @@ import (
 //  2. without quorum, that of this node,
 //  3. without an agent that can answer, the standby copy in its data directory.
 
+// A lastState is the newest available state of the raft tables.
 type lastState struct {
 	*fsm.State
 	warning string // says how old it may be; empty if it is current

@@ -30,6 +30,7 @@ type filePair struct {
 	database adoptedfile.Permissions
 }
 
+// permissionFacts is the input of choosePermissions.
 type permissionFacts struct {
 	present filePair // of the files as they are now
 	noted   filePair // as the agent has recorded them, so they survive the deletion of a file
@@ -56,7 +57,7 @@ func choosePermissions(facts permissionFacts) filePair {
 	if facts.textMayBeNew() {
 		chosen.text = preferPrivate(chosen.text, database)
 	}
-	if facts.present.text.IsKnown() && !facts.present.database.IsKnown() {
+	if facts.lacksOnlyDatabase() {
 		chosen.database = preferPrivate(chosen.database, text)
 	}
 
@@ -76,6 +77,11 @@ func (facts permissionFacts) textMayBeNew() bool {
 	return (hasDatabase && isMissingOrStub) || wasMigratedWithoutText
 }
 
+func (facts permissionFacts) lacksOnlyDatabase() bool {
+	return facts.present.text.IsKnown() && !facts.present.database.IsKnown()
+}
+
+// preferPrivate returns other if own is public and other is private. Otherwise it returns own.
 func preferPrivate(own, other adoptedfile.Permissions) adoptedfile.Permissions {
 	if own.IsPublic() && other.IsPrivate() {
 		return other

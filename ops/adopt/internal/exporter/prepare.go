@@ -35,6 +35,7 @@ import (
 //   - An alias file that local(8) never stopped reading is not overwritten. The entries of the raft table go to a new file beside it,
 //     such as /etc/aliases.raft, so that both local(8) and the users of the raft table keep their answers.
 
+// chooseContents decides what the file of an original table gets.
 func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 	raftTable, exists := e.cluster.Table(t.RaftTable)
 	if !exists {
@@ -47,8 +48,7 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 
 	entries := raftTable.Permanent()
 	isWatched := e.revert.IsWatchedHere(t.RaftTable)
-	isBackInUse := slices.ContainsFunc(e.revert.Drifts, func(drift baseline.Drift) bool { return drift.Table.Name == t.Name })
-	if isBackInUse || isWatched {
+	if e.isBackInUse(t) || isWatched {
 		entries = e.mergeFileEdits(ctx, t, raftTable)
 	}
 
@@ -72,6 +72,11 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 // savedMergeState returns the versions of an original file that the agent has saved. Those that it lacks are nil.
 func (e *Export) savedMergeState(original adoptedfile.Original) adoptedfile.MergeState {
 	return adoptedfile.Store(e.revert.Observed.AgentDataDir()).MergeState(original)
+}
+
+// isBackInUse reports whether main.cf or master.cf already names an original table again, in place of its raft table.
+func (e *Export) isBackInUse(t *plan.Table) bool {
+	return slices.ContainsFunc(e.revert.Drifts, func(drift baseline.Drift) bool { return drift.Table.Name == t.Name })
 }
 
 // trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.
@@ -137,6 +142,7 @@ func tableOfSource(source *load.Source) *packed.Table {
 	return editor.Table()
 }
 
+// isTextNewer reports whether the text of a table was written after its database.
 func isTextNewer(table dict.Name) bool {
 	text, textErr := os.Stat(table.Map)
 	database, databaseErr := os.Stat(dbfile.FindFile(table.String()))
@@ -193,8 +199,12 @@ func (e *Export) isBareDatabase(t *plan.Table) bool {
 func (e *Export) mayBeBare(t *plan.Table) bool {
 	original := e.trackedOriginal(t)
 	hadText := original.Path != "" && original.Database == ""
-	_, err := os.Lstat(t.Name.Map)
-	return !hadText && errors.Is(err, fs.ErrNotExist)
+	return !hadText && lacksText(t.Name)
+}
+
+func lacksText(table dict.Name) bool {
+	_, err := os.Lstat(table.Map)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // compareEntries reads an original table, and sets its State. Its Source and Counts are set if it has a text that can be edited, or is a

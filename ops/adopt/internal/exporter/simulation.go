@@ -71,6 +71,7 @@ func newSimulation(revert *plan.Revert, state *fsm.State, postfix postcmd.Postfi
 	}
 }
 
+// configOf returns the settings in the form that package route takes.
 func configOf(settings *observe.Settings, masterCF []byte) *conf.Config {
 	parameters := map[string]string{}
 	for _, parameter := range settings.Parameters {

@@ -10,7 +10,7 @@ package exporter
 // The choice has three steps:
 //
 //  1. findCandidates selects the entries that can make an address valid at all.
-//  2. isNeeded simulates a message to the address of each candidate, first without the candidates and then with them.
+//  2. predictEffect simulates a message to the address of each candidate, first without the candidates and then with them.
 //  3. If that is inconclusive, for example while an SQL server is down, seemsNeeded judges by the entry alone.
 
 import (
@@ -26,6 +26,16 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/client"
 	"postraft/proxy/postcmd"
+)
+
+// An effect is what the temporary entries do for the mail to one address.
+type effect int
+
+const (
+	unknownEffect effect = iota // the fate of the mail without them cannot be predicted
+	arrivesAnyway               // the mail arrives without them
+	rescuesMail                 // the mail is lost without them, and may arrive with them
+	lostAnyway                  // the mail is lost even with them
 )
 
 // findNeededEntries returns the temporary entries of a raft table that its file must get.
@@ -107,20 +117,33 @@ func isNeeded(ctx context.Context, simulator *simulation, entry temporaryEntry, 
 	}
 
 	address := simulator.addressFor(entry.key)
-
-	// Some relays reject all mail from outside, so a client in mynetworks is tried too.
-	for _, smtpClient := range []string{outsideClient, localClient} {
-		switch simulator.fateOf(ctx, address, smtpClient, nil) {
-		case arrives:
-			return false
-		case unknownFate:
-			return entry.seemsNeeded(address)
-		}
-		if simulator.fateOf(ctx, address, smtpClient, candidateValues) != lost {
-			return true
-		}
+	predicted := predictEffect(ctx, simulator, address, outsideClient, candidateValues)
+	if predicted == lostAnyway {
+		// Some relays reject all mail from outside, so a client in mynetworks is tried too.
+		predicted = predictEffect(ctx, simulator, address, localClient, candidateValues)
 	}
-	return entry.seemsNeeded(address) // The mail is lost even with the temporary values.
+	switch predicted {
+	case rescuesMail:
+		return true
+	case arrivesAnyway:
+		return false
+	default:
+		return entry.seemsNeeded(address)
+	}
+}
+
+// predictEffect returns what some temporary values do for a message from an SMTP client to an address.
+func predictEffect(ctx context.Context, simulator *simulation, address, client string, values overlay) effect {
+	switch simulator.fateOf(ctx, address, client, nil) {
+	case arrives:
+		return arrivesAnyway
+	case unknownFate:
+		return unknownEffect
+	}
+	if simulator.fateOf(ctx, address, client, values) == lost {
+		return lostAnyway
+	}
+	return rescuesMail
 }
 
 // seemsNeeded guesses whether an entry is all that makes an address valid. It is not if the key also has a permanent value, or if the

@@ -30,11 +30,20 @@ import (
 	"postraft/ops/source/sourcesync"
 )
 
+// A cfCopyState compares a .cf copy with its original.
+type cfCopyState int
+
+const (
+	cfCopyCurrent  cfCopyState = iota // the original has not been rewritten since the .cf copy was made
+	cfCopyOutdated                    // the original has been rewritten, or one of the files is unusable
+	cfCopyMissing                     // the .cf copy does not exist
+)
+
+// A cfCopyUpdate is the pending update of one .cf copy.
 type cfCopyUpdate struct {
-	raftTable  string           // the raft table that the agent fills with these settings
-	cfCopy     source.Duplicate // the paths of the .cf copy and of its original
-	isOutdated bool             // the original has been rewritten since the .cf copy was made, or one of the files is unusable
-	isMissing  bool             // the .cf copy does not exist
+	raftTable string           // the raft table that the agent fills with these settings
+	cfCopy    source.Duplicate // the paths of the .cf copy and of its original
+	state     cfCopyState
 
 	updated         source.Source // its Text is the new content of the .cf copy
 	changedSettings []string      // such as "password"; empty if the original was rewritten with the same values
@@ -46,16 +55,28 @@ func newCFCopyUpdate(raftTable string, current source.Source) cfCopyUpdate {
 	cfCopy, _ := current.Duplicate() // Each source that a migration has set up has a .cf copy.
 	isMissing := fsutil.IsMissing(cfCopy.Path)
 	updated, changedSettings, err := cfCopy.Update()
-	isOutdated := err != nil || updated.Text != "" // Update returns no text if there is nothing to write.
+
+	state := cfCopyOutdated
+	switch {
+	case err == nil && updated.Text == "": // Update returns no text if there is nothing to write.
+		state = cfCopyCurrent
+	case isMissing:
+		state = cfCopyMissing
+	}
 	return cfCopyUpdate{
 		raftTable:       raftTable,
 		cfCopy:          cfCopy,
-		isOutdated:      isOutdated,
-		isMissing:       isMissing && isOutdated,
+		state:           state,
 		updated:         updated,
 		changedSettings: changedSettings,
 		err:             err,
 	}
+}
+
+// needsTest reports whether an update takes settings from the original. The test is needed even if no setting differs from the .cf copy,
+// because the running agent may have applied an edit that was undone since.
+func (u cfCopyUpdate) needsTest() bool {
+	return u.err == nil && u.state != cfCopyCurrent
 }
 
 // findSourceUpdates adds an update for each source whose .cf copy is missing or outdated.
@@ -63,10 +84,10 @@ func (o *OriginalEdits) findSourceUpdates(p *plan.Plan) {
 	for _, file := range p.ActiveCFCopies() {
 		u := newCFCopyUpdate(file.RaftTable, file.Source())
 		switch {
-		case u.isMissing && u.err != nil:
+		case u.state == cfCopyMissing && u.err != nil:
 			// The agent normally still has the settings, so this must not make every later run fail.
 			o.warnf("%s is missing, and cannot be restored: %v", u.cfCopy.Path, u.err)
-		case u.isOutdated:
+		case u.state != cfCopyCurrent:
 			o.addUpdate(u, "the source of "+u.raftTable)
 		}
 	}
@@ -98,7 +119,7 @@ func (u cfCopyUpdate) summary() string {
 	switch {
 	case u.err != nil:
 		return fmt.Sprintf("not possible: %v", u.err)
-	case u.isMissing:
+	case u.state == cfCopyMissing:
 		return fmt.Sprintf("all settings, because %s is missing", u.cfCopy.Path)
 	case len(u.changedSettings) == 0:
 		return "it was rewritten, but needs no new setting"
@@ -137,9 +158,7 @@ func (o *OriginalEdits) testUpdates(ctx context.Context) {
 	var candidates []source.Source
 	for i := range o.cfCopyUpdates {
 		u := &o.cfCopyUpdates[i]
-		// The test is needed even if no setting differs from the .cf copy, because the running agent may have applied an edit that was
-		// undone since.
-		if u.err == nil && u.isOutdated {
+		if u.needsTest() {
 			tested = append(tested, u)
 			candidates = append(candidates, u.updated)
 		}

@@ -12,7 +12,6 @@ package importer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -55,11 +54,9 @@ func retryIfChanged(try func() error) error {
 
 // mergeOnce takes the three steps once. Its error has the kind api.Changed if another attempt may succeed.
 func (o *OriginalEdits) mergeOnce(ctx context.Context, planned []fileEdit, progress Progress) error {
-	edits := slices.Clone(planned)
-	for i := range edits {
-		if err := edits[i].refresh(ctx, o.agent); err != nil {
-			return err
-		}
+	edits, err := withCurrentTables(ctx, o.agent, planned)
+	if err != nil {
+		return err
 	}
 	if err := o.importAndReport(ctx, edits, progress); err != nil {
 		return err
@@ -67,9 +64,25 @@ func (o *OriginalEdits) mergeOnce(ctx context.Context, planned []fileEdit, progr
 	return o.recordAsMerged(ctx, edits, progress)
 }
 
+// withCurrentTables returns copies of some edits that are based on the current versions of their raft tables.
+func withCurrentTables(ctx context.Context, agent *client.Client, planned []fileEdit) ([]fileEdit, error) {
+	edits := slices.Clone(planned)
+	for i := range edits {
+		if err := edits[i].refresh(ctx, agent); err != nil {
+			return nil, err
+		}
+	}
+	return edits, nil
+}
+
 // importAndReport imports the edits that change their tables, and reports a Merge for each.
 func (o *OriginalEdits) importAndReport(ctx context.Context, edits []fileEdit, progress Progress) error {
-	changing := slices.DeleteFunc(slices.Clone(edits), func(e fileEdit) bool { return !e.changesTable() })
+	var changing []fileEdit
+	for _, e := range edits {
+		if e.changesTable() {
+			changing = append(changing, e)
+		}
+	}
 	if len(changing) == 0 {
 		return nil
 	}
@@ -78,12 +91,9 @@ func (o *OriginalEdits) importAndReport(ctx context.Context, edits []fileEdit, p
 	if err != nil {
 		return err
 	}
-	if progress.OnMerge == nil {
-		return nil
-	}
 	for _, e := range changing {
 		changes := e.changes()
-		progress.OnMerge(Merge{
+		progress.merge(Merge{
 			Path:     e.original.Path,
 			Table:    e.original.Table,
 			Index:    index,
@@ -97,13 +107,7 @@ func (o *OriginalEdits) importAndReport(ctx context.Context, edits []fileEdit, p
 // importEdits imports the merged entries of one or more edits, and returns the index of that change in the Raft log.
 func importEdits(ctx context.Context, agent *client.Client, edits []fileEdit) (uint64, error) {
 	if len(edits) == 1 {
-		e := edits[0] // Only a single edit may be an overwrite.
-		options := tables.ImportOptions{Type: e.facts.TableType, IfDigest: e.tableDigest, Force: e.replacesTable}
-		result, err := agent.Import(ctx, e.original.Table, options, e.decide().Entries.All())
-		if err != nil {
-			return 0, err
-		}
-		return result.Version, nil // The version of a table is the index of its last change.
+		return importEdit(ctx, agent, edits[0])
 	}
 	var imports []client.TableImport
 	for _, e := range edits {
@@ -115,6 +119,16 @@ func importEdits(ctx context.Context, agent *client.Client, edits []fileEdit) (u
 		})
 	}
 	return agent.ImportTogether(ctx, imports)
+}
+
+// importEdit is importEdits for a single edit, which may also be an overwrite.
+func importEdit(ctx context.Context, agent *client.Client, e fileEdit) (uint64, error) {
+	options := tables.ImportOptions{Type: e.facts.TableType, IfDigest: e.tableDigest, Force: e.replacesTable}
+	result, err := agent.Import(ctx, e.original.Table, options, e.decide().Entries.All())
+	if err != nil {
+		return 0, err
+	}
+	return result.Version, nil // The version of a table is the index of its last change.
 }
 
 // withWarningsTo returns a copy of a client that passes the agent's reviews and warnings to progress.OnReview.
@@ -134,12 +148,7 @@ func withWarningsTo(agent *client.Client, progress Progress) *client.Client {
 func (o *OriginalEdits) recordAsMerged(ctx context.Context, edits []fileEdit, progress Progress) error {
 	var errs []error
 	for _, e := range edits {
-		keys := e.unseenConflicts()
-		if len(keys) > 0 {
-			warning := fmt.Sprintf("%s has just come into conflict with the raft table %s, so these keys are NOT carried over: %s; "+
-				"to see their values, repeat the command", e.original.Path, e.original.Table, o.listKeys(keys))
-			progress.review(api.Review{Notices: []string{warning}})
-		}
+		progress.warn(o.unseenConflictWarnings(e))
 		err := o.saveAndSend(ctx, fileRecord{file: e.original, saved: e.stateAfterMerge()})
 		errs = append(errs, err)
 	}

@@ -41,12 +41,7 @@ func (o *OriginalEdits) commitFileEdits(ctx context.Context, progress Progress) 
 	if len(failures) == 0 {
 		return nil
 	}
-	for _, failure := range failures {
-		refusal, isAPIError := errors.AsType[*api.Error](failure.cause)
-		if isAPIError && refusal.Review != nil {
-			progress.review(*refusal.Review) // It has the problems for which the agent has refused the edit.
-		}
-	}
+	reportRefusals(failures, progress)
 	return failures[0].explain()
 }
 
@@ -59,7 +54,9 @@ func (o *OriginalEdits) commitIndependent(ctx context.Context, edits []fileEdit,
 			postponed = append(postponed, e)
 			continue
 		}
-		failures = append(failures, o.commitOneByOne(ctx, []fileEdit{e}, progress)...)
+		if err := o.commitAsOneChange(ctx, []fileEdit{e}, progress); err != nil {
+			failures = append(failures, failedEdit{edit: e, cause: err})
+		}
 	}
 	return postponed, failures
 }
@@ -109,6 +106,16 @@ func (o *OriginalEdits) causesProblems(ctx context.Context, e fileEdit) bool {
 	agent.OnReview = func(review api.Review) { problems = review.Problems }
 	_, err := agent.Import(ctx, e.original.Table, tables.ImportOptions{Type: e.facts.TableType, DryRun: true}, e.decide().Entries.All())
 	return err == nil && len(problems.Faults()) > 0
+}
+
+// reportRefusals shows the problems for which the agent has refused some edits.
+func reportRefusals(failures []failedEdit, progress Progress) {
+	for _, failure := range failures {
+		refusal, isAPIError := errors.AsType[*api.Error](failure.cause)
+		if isAPIError && refusal.Review != nil {
+			progress.review(*refusal.Review)
+		}
+	}
 }
 
 func (f failedEdit) explain() error {

@@ -49,16 +49,9 @@ func (o *OriginalEdits) warnOfConflicts(ctx context.Context, p *plan.Plan, e fil
 	if !o.isVerbose && len(conflicts) > maxDetailedConflicts {
 		conflicts = conflicts[:maxDetailedConflicts]
 	}
-	isSecret := mayHavePasswords(ctx, o.agent, p, file.Table)
-	describeValue := func(value *string) string {
-		switch {
-		case value == nil:
-			return "absent"
-		case isSecret:
-			return "(hidden)"
-		default:
-			return strconv.Quote(*value)
-		}
+	describeValue := quoteValue
+	if mayHavePasswords(ctx, o.agent, p, file.Table) {
+		describeValue = hideValue
 	}
 	otherKeys := slices.Clone(decision.Conflicts)
 	for _, conflict := range conflicts {
@@ -99,6 +92,22 @@ func conflictAdvice(e fileEdit, decision adoptedfile.Decision) string {
 		advice += "; if the raft table is right, correct the text, or repeat the command with --repair"
 	}
 	return advice
+}
+
+// quoteValue formats one side of a conflict. A nil value means that this side lacks the key.
+func quoteValue(value *string) string {
+	if value == nil {
+		return "absent"
+	}
+	return strconv.Quote(*value)
+}
+
+// hideValue is quoteValue for a password.
+func hideValue(value *string) string {
+	if value == nil {
+		return "absent"
+	}
+	return "(hidden)"
 }
 
 // mayHavePasswords reports whether some relay looks up passwords in a raft table. It is also true if nobody knows what the table is for.

@@ -11,14 +11,19 @@ package importer
 // commit finds any other, it warns, and leaves all conflicts of that file open, as a run without --repair does.
 
 import (
-	"slices"
+	"fmt"
 
 	"postraft/ops/adopt/adoptedfile"
 )
 
 // DiscardsValues reports whether Commit ends some conflict by discarding the value of a file.
 func (o *OriginalEdits) DiscardsValues() bool {
-	return slices.ContainsFunc(o.fileEdits, func(e fileEdit) bool { return e.facts.IsRepair && len(e.shownConflicts) > 0 })
+	for _, e := range o.fileEdits {
+		if e.facts.IsRepair && len(e.shownConflicts) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // LimitDiscardsTo lets Commit discard only the values that the confirmed plan has shown. adopt plans again after the confirmation, and
@@ -39,7 +44,23 @@ func (e fileEdit) unseenConflicts() []string {
 	for _, key := range e.shownConflicts {
 		wasShown[key] = true
 	}
-	return slices.DeleteFunc(e.decide().Conflicts, func(key string) bool { return wasShown[key] })
+	var unseen []string
+	for _, key := range e.decide().Conflicts {
+		if !wasShown[key] {
+			unseen = append(unseen, key)
+		}
+	}
+	return unseen
+}
+
+// unseenConflictWarnings returns the warning about the unseen conflicts of an edit, if it has any.
+func (o *OriginalEdits) unseenConflictWarnings(e fileEdit) []string {
+	keys := e.unseenConflicts()
+	if len(keys) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s has just come into conflict with the raft table %s, so these keys are NOT carried over: %s; "+
+		"to see their values, repeat the command", e.original.Path, e.original.Table, o.listKeys(keys))}
 }
 
 // stateAfterMerge returns the state to save for the file of an edit. It says which lines count as merged, including the discarded ones.

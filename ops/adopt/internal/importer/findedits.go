@@ -18,7 +18,6 @@ package importer
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -106,7 +105,7 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 	edit.facts.Table = table.Permanent()
 	edit.facts.TableType = table.Type
 	// With --watch, the operator asks to publish the text. No mail can be lost by a dormant edit that only adds entries.
-	isPublished := slices.Contains(p.NewlyWatchedTables, original.Table)
+	isPublished := p.IsNewlyWatched(original.Table)
 	edit.facts.IsRepair = p.Options.Repair || (isPublished && dormantEditsOnlyAdd(edit.facts))
 	o.planMerge(ctx, p, edit)
 	return nil

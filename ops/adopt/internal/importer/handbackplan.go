@@ -41,6 +41,15 @@ type restoredFile struct {
 	kept    []load.KeptEntry     // its temporary entries without which Postfix would reject mail
 }
 
+// A handBackAction is the result of comparing a restored file with its raft table.
+type handBackAction int
+
+const (
+	leaveFile handBackAction = iota
+	writeFile
+	refuseRun
+)
+
 // A fileComparison says how a restored file differs from its raft table, once the edits of this run have been merged into that table.
 type fileComparison struct {
 	sourceEntries     *packed.Table
@@ -50,11 +59,21 @@ type fileComparison struct {
 	unmergedLines     []string // their keys, or the rules of a pattern table
 }
 
-// needsNoWrite reports whether the file can be left alone. Its unmerged lines then take effect at the next run of postmap(1), as they
-// would have before the migration.
-func (c fileComparison) needsNoWrite() bool {
+// action returns what to do with the file.
+func (c fileComparison) action() handBackAction {
 	isSourceCurrent := c.sourceEntries.Digest() == c.tableEntries.Digest()
-	return c.isDatabaseCurrent && !c.hasKeptEntries && (isSourceCurrent || len(c.unmergedLines) > 0)
+	hasUnmergedLines := len(c.unmergedLines) > 0
+	mayLeave := c.isDatabaseCurrent && !c.hasKeptEntries
+	switch {
+	case mayLeave && isSourceCurrent:
+		return leaveFile
+	case mayLeave && hasUnmergedLines:
+		return leaveFile // The lines take effect at the next run of postmap(1), as they would have before the migration.
+	case hasUnmergedLines:
+		return refuseRun
+	default:
+		return writeFile
+	}
 }
 
 // FindHandBacks divides watched files into those that get a hand-back, and the others. It writes nothing, but adds to the Descriptions and
@@ -90,14 +109,14 @@ func (o *OriginalEdits) FindHandBacks(ctx context.Context, p *plan.Plan, files [
 			return nil, nil, err
 		}
 		o.warnOfTemporaryEntries(file, comparison.tableEntries)
-		switch {
-		case comparison.needsNoWrite():
+		switch comparison.action() {
+		case leaveFile:
 			others = append(others, watched)
-		case len(comparison.unmergedLines) > 0:
-			return nil, nil, unmergedLinesError(file, comparison.unmergedLines)
-		default:
+		case writeFile:
 			o.Descriptions = append(o.Descriptions, o.describeHandBack(file, comparison)...)
 			handBacks = append(handBacks, o.newHandBack(file.name, file.source.AdoptedFile, comparison.sourceEntries, findKept))
+		case refuseRun:
+			return nil, nil, unmergedLinesError(file, comparison.unmergedLines)
 		}
 	}
 	return handBacks, others, nil
@@ -106,7 +125,7 @@ func (o *OriginalEdits) FindHandBacks(ctx context.Context, p *plan.Plan, files [
 // findRestoredFile reports whether this run switches Postfix from an existing raft table to a watched file, and if so describes that file.
 func (o *OriginalEdits) findRestoredFile(ctx context.Context, p *plan.Plan, watched api.AdoptedFile) (restoredFile, bool, error) {
 	name, err := dict.ParseName(p.Record.WatchedFiles[watched.Table])
-	if err != nil || !slices.Contains(p.NewlyWatchedTables, watched.Table) {
+	if err != nil || !p.IsNewlyWatched(watched.Table) {
 		return restoredFile{}, false, nil
 	}
 	table, err := fetchTable(ctx, o.agent, watched.Table)
@@ -190,8 +209,13 @@ func findUnmergedLines(facts adoptedfile.Facts) []string {
 	for _, line := range linesOnlyIn(facts.TableType, facts.File, imported) {
 		isEdited[line] = true
 	}
-	notInTable := linesOnlyIn(facts.TableType, facts.File, facts.Table)
-	return slices.DeleteFunc(notInTable, func(line string) bool { return !isEdited[line] })
+	var unmerged []string
+	for _, line := range linesOnlyIn(facts.TableType, facts.File, facts.Table) {
+		if isEdited[line] {
+			unmerged = append(unmerged, line)
+		}
+	}
+	return unmerged
 }
 
 // linesOnlyIn returns the keys or rules in entries that other lacks, or has with a different value.

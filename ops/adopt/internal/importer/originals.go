@@ -35,7 +35,7 @@ type OriginalEdits struct {
 
 	cfCopyUpdates []cfCopyUpdate // for SQL and LDAP tables
 	fileEdits     []fileEdit     // for table files
-	lostTables    []lostTable    // for watched files; see republish.go
+	lostTables    []lostTable    // for watched files; see losttables.go
 
 	pendingRecords []fileRecord // for the files that need no merge
 }
@@ -47,6 +47,21 @@ type Progress struct {
 	OnReview func(review api.Review) // is called before that, with the warnings that a put would get; may be nil
 }
 
+// merge calls OnMerge, if there is one.
+func (p Progress) merge(merge Merge) {
+	if p.OnMerge != nil {
+		p.OnMerge(merge)
+	}
+}
+
+// warn passes warnings to OnReview, if there is one.
+func (p Progress) warn(warnings []string) {
+	if len(warnings) > 0 {
+		p.review(api.Review{Notices: warnings})
+	}
+}
+
+// review calls OnReview, if there is one.
 func (p Progress) review(review api.Review) {
 	if p.OnReview != nil {
 		p.OnReview(review)

@@ -23,14 +23,13 @@ import (
 	"postraft/ops/adopt/verify"
 	"postraft/ops/api"
 	"postraft/ops/postfix/dbfile"
-	"postraft/ops/tables"
 )
 
 // AddWatchedFiles adds an edit for each file that is put back or resumed, and that differs from its raft table. It returns an error if one
 // of them may not overwrite its raft table. Nothing changes in the cluster until Commit.
 func (o *OriginalEdits) AddWatchedFiles(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) error {
 	for _, file := range files {
-		if !slices.Contains(p.NewlyWatchedTables, file.Table) && !isResumed(p, file.Table) {
+		if !p.IsNewlyWatched(file.Table) && !isResumed(p, file.Table) {
 			continue
 		}
 		if err := o.addWatchedFile(ctx, p, file); err != nil {
@@ -84,7 +83,7 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 		replacesTable: true,
 		isDeployed:    table.Base() != nil,
 	}
-	if slices.Contains(p.NewlyWatchedTables, file.Table) {
+	if p.IsNewlyWatched(file.Table) {
 		return o.addRestoredFile(p, edit)
 	}
 	if isUnchangedSinceMigration(p, file.Table, inTable) {
@@ -185,24 +184,4 @@ func lagsBehindText(file api.AdoptedFile, inDatabase *packed.Table) bool {
 	}
 	inText, err := adoptedfile.ReadEntries(api.AdoptedFile{Path: database.Map, Type: file.Type, NoUTF8: file.NoUTF8})
 	return err == nil && inText.Digest() != inDatabase.Digest()
-}
-
-// A lostTable is the raft table of a watched file in a cluster that was rebuilt without a backup. The agent does not create it by itself,
-// because it cannot know that no backup will be restored. So that waits until the operator repeats "adopt --watch".
-type lostTable struct {
-	file    api.AdoptedFile
-	entries *packed.Table // of the file
-}
-
-// createLostTables creates the lost tables from their files. It fails if somebody has restored one of them meanwhile.
-func (o *OriginalEdits) createLostTables(ctx context.Context) error {
-	for _, lost := range o.lostTables {
-		tableType, _ := dict.SourceOptions{}.ForType(lost.file.Type)
-		var versionOfMissingTable uint64
-		options := tables.ImportOptions{Type: tableType, NoUTF8: lost.file.NoUTF8, Force: true, IfVersion: &versionOfMissingTable}
-		if _, err := o.agent.Import(ctx, lost.file.Table, options, lost.entries.All()); err != nil {
-			return fmt.Errorf("create the raft table %s: %w", lost.file.Table, err)
-		}
-	}
-	return nil
 }

@@ -22,7 +22,7 @@ func (p *Plan) tryServers(ctx context.Context) {
 	if os.Geteuid() != 0 {
 		return
 	}
-	trials := &serverTrials{settings: p.Settings, outcomes: map[daemonLogin]error{}}
+	trials := newServerTrials(p.Settings)
 	for _, t := range p.Tables {
 		if t.Fallback == nil {
 			continue

@@ -36,7 +36,10 @@ func (p *Plan) isUnsettled(t *Table) bool {
 	if p.HasUnsettledSource(t) {
 		return true
 	}
-	return t.Conflict != nil && !t.Conflict.Kept && !p.Options.Replace
+	if t.Conflict == nil {
+		return false
+	}
+	return !t.Conflict.Kept && !p.Options.Replace
 }
 
 // HasUnsettledSource reports whether the raft table has another source, which the operator has not accepted.

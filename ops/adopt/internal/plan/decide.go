@@ -121,7 +121,7 @@ func (p *Plan) excludeMigrated(t *Table) bool {
 	if raftTable := p.Record.WatchedFor(name); raftTable != "" {
 		t.exclude("a watched file, published as the raft table "+raftTable, "")
 		t.WatchedFor = raftTable
-		if slices.Contains(p.NewlyWatchedTables, raftTable) {
+		if p.IsNewlyWatched(raftTable) {
 			t.AddAdvice("Postfix will read this file again, in place of the raft table " + raftTable)
 		}
 		return true

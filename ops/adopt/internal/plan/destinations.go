@@ -30,8 +30,7 @@ func checkDestinations(base *baseline.Baseline) error {
 		if !isRaft {
 			raftTable = base.Record.Mirrors[name]
 		}
-		hasDestination := base.OriginalAsWritten(baseline.AnyParameter, raftTable) != ""
-		if raftTable == "" || hasDestination || base.IsLastTable(raftTable) {
+		if raftTable == "" || hasDestination(base, raftTable) || base.IsLastTable(raftTable) {
 			continue
 		}
 		isBlocked = isBlocked || isRaft
@@ -45,6 +44,11 @@ func checkDestinations(base *baseline.Baseline) error {
 	return api.Errorf(api.Config, "%s does not record the originals of these tables: %s", base.Observed.RecordPath(), tables).
 		Advise("nothing was changed; check these destinations, and add them to the command: %s",
 			strings.Join(slices.Sorted(maps.Values(options)), " "))
+}
+
+// hasDestination reports whether the record or --name says to which table a raft table is exported.
+func hasDestination(base *baseline.Baseline, raftTable string) bool {
+	return base.OriginalAsWritten(baseline.AnyParameter, raftTable) != ""
 }
 
 // proposeDestination returns the local table that should replace a raft table whose original is unknown.
@@ -66,6 +70,7 @@ func proposeType(base *baseline.Baseline, raftTable string) string {
 	return base.Settings.DatabaseType()
 }
 
+// proposePath returns the file from which a raft table most likely came.
 func proposePath(base *baseline.Baseline, raftTable string) string {
 	for _, original := range base.TrackedOriginals() {
 		isTextFile := original.Database == ""

@@ -150,11 +150,19 @@ func (p *Plan) newFallback(t *Table) (Fallback, error) {
 	if err != nil {
 		return Fallback{}, err
 	}
-	if bind, _ := cfedit.ParseMain([]byte(from.Text)).Value("bind"); strings.EqualFold(bind, "sasl") {
-		return Fallback{}, errors.New("the agent cannot use bind = sasl; use bind = simple, with bind_dn and bind_pw")
+	if err := checkBind(from); err != nil {
+		return Fallback{}, err
 	}
 	name, err := p.fallbackName(t, from)
 	return Fallback{RaftTable: name, Source: from}, err
+}
+
+// checkBind returns an error if an LDAP table logs in with SASL, which the agent cannot do.
+func checkBind(from source.Source) error {
+	if bind, _ := cfedit.ParseMain([]byte(from.Text)).Value("bind"); strings.EqualFold(bind, "sasl") {
+		return errors.New("the agent cannot use bind = sasl; use bind = simple, with bind_dn and bind_pw")
+	}
+	return nil
 }
 
 // fallbackName returns the name of the raft table for a copy: that from --name, else that of an earlier run, else a generated one.
@@ -240,7 +248,7 @@ func unusedFallbacks(base *baseline.Baseline, tables []*Table) []Fallback {
 		recorded, isValid := recordedFallback(base.Record, table)
 		t := findTable(tables, table)
 		isKept := t != nil && t.Fallback != nil && t.Fallback.RaftTable == recorded.RaftTable
-		if isValid && !isKept && otherInstanceNeeding(base, recorded.isNeededBy) == "" {
+		if isValid && !isKept && otherInstanceNeeding(base, recorded) == "" {
 			obsolete = append(obsolete, recorded)
 		}
 	}

@@ -64,10 +64,14 @@ func (p *Plan) keepUsefulLastTables(wanted *Wanted, proposals []lastTable) []las
 	}
 	outage := p.deriveStaleRule(&trial)
 
-	return slices.DeleteFunc(proposals, func(proposal lastTable) bool {
+	var useful []lastTable
+	for _, proposal := range proposals {
 		_, defersRecipients := outage.Rule.Deciders[dict.RaftType+":"+proposal.raftTable]
-		return !defersRecipients
-	})
+		if defersRecipients {
+			useful = append(useful, proposal)
+		}
+	}
+	return useful
 }
 
 // endsWithWatchedFile reports whether the final word of a parameter is a watched file, or a unionmap or pipemap that contains one. It

@@ -32,17 +32,28 @@ func (p *Plan) appendLastTable(last lastTable) {
 	previous := parameter.Raw
 	p.Settings.Set(parameter, withLastTable(previous, last.raftTable)) // The other tables keep their offsets, because they precede it.
 
-	name := dict.Name{Type: dict.RaftType, Map: last.raftTable}
-	t := newTable(name, p.Scan().Named(name.String()).Uses...)
-	p.decide(t)
-	p.upgradeRaftTable(t, dict.TypeHash) // This gives it a mirror if it needs one and can get one.
-	requiresMirror := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.RequiresMirror })
-	if requiresMirror && t.Mirror == "" { // A daemon such as virtual(8) would defer valid mail.
+	t := p.planLastTable(last.raftTable)
+	if lacksRequiredMirror(t) {
 		p.Settings.Set(parameter, previous)
 		return
 	}
 	p.Tables = p.sortedAsScanned(append(p.Tables, t))
 	p.appendedTables = append(p.appendedTables, t)
+}
+
+// planLastTable returns the Table for a last table that p.Settings mentions, with a mirror if it needs one and can get one.
+func (p *Plan) planLastTable(raftTable string) *Table {
+	name := dict.Name{Type: dict.RaftType, Map: raftTable}
+	uses := p.Scan().Named(name.String()).Uses
+	t := newTable(name, uses...)
+	p.decide(t)
+	p.upgradeRaftTable(t, dict.TypeHash)
+	return t
+}
+
+// lacksRequiredMirror reports whether a daemon such as virtual(8) would fail to open a raft table, and would defer valid mail.
+func lacksRequiredMirror(t *Table) bool {
+	return t.Mirror == "" && slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.RequiresMirror })
 }
 
 // sortedAsScanned returns tables in the order in which the next run of adopt will find them. The text of the options -o in master.cf

@@ -27,7 +27,7 @@ import (
 func proposeCache(settings *observe.Settings, use *Use, raftTable string) dict.Name {
 	// ReadThrough has the parameter that names the cache, and those that refer to that one by $name.
 	for _, parameter := range use.ReadThrough {
-		if parameter.Service != "" || catalog.Named(parameter.Name).Values != catalog.SharedCache {
+		if !isCacheParameterInMainCF(parameter) {
 			continue
 		}
 		if cache, hasDefault := defaultTable(settings, parameter.Name); hasDefault {
@@ -40,6 +40,11 @@ func proposeCache(settings *observe.Settings, use *Use, raftTable string) dict.N
 		cache.Type = verifyCache.Type
 	}
 	return cache
+}
+
+// isCacheParameterInMainCF is true for a parameter such as address_verify_map, unless it is an option -o of a service in master.cf.
+func isCacheParameterInMainCF(parameter *observe.Parameter) bool {
+	return parameter.Service == "" && catalog.Named(parameter.Name).Values == catalog.SharedCache
 }
 
 // defaultTable returns the table that Postfix uses for a parameter that main.cf does not set.

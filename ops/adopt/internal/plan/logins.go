@@ -59,6 +59,10 @@ type daemonLogin struct {
 	isChrooted bool
 }
 
+func newServerTrials(settings *observe.Settings) *serverTrials {
+	return &serverTrials{settings: settings, outcomes: map[daemonLogin]error{}}
+}
+
 // try returns an error if a lookup in a table fails for the daemon of a service. The table must have a Fallback.
 func (s *serverTrials) try(ctx context.Context, service observe.Service, t *Table) error {
 	if err := s.tryLogin(ctx, service, t); err != nil {

@@ -23,9 +23,8 @@ import (
 
 // chooseMirror decides which uses of a loaded table get a mirror, and says why in its notes.
 func (p *Plan) chooseMirror(t *Table) {
-	var obstacle string // why the content must not go into a mirror
-	if t.IsAliasTable() && !t.chosenByName && localtarget.AnyNeedsRights(t.Source.All) {
-		obstacle = fmt.Sprintf("it %s; --only %s accepts that", localtarget.Consequence, t.Name)
+	obstacle := p.mirrorObstacle(t)
+	if obstacle != "" {
 		t.dropRequiredMirror(obstacle)
 	}
 	if t.RaftTable == "" {
@@ -69,6 +68,14 @@ func (p *Plan) chooseByCost(t *Table, u *Use, obstacle string) {
 	default:
 		u.MirrorBecause = estimate.String()
 	}
+}
+
+// mirrorObstacle returns why the content of a table must not go into a mirror, or "".
+func (p *Plan) mirrorObstacle(t *Table) string {
+	if t.IsAliasTable() && !t.chosenByName && localtarget.AnyNeedsRights(t.Source.All) {
+		return fmt.Sprintf("it %s; --only %s accepts that", localtarget.Consequence, t.Name)
+	}
+	return ""
 }
 
 // dropRequiredMirror keeps the original table in the parameters that require a mirror. If no other use is left, it excludes the table.

@@ -30,6 +30,7 @@ func (t *Table) mirrorSetting() observe.AgentSetting {
 	return observe.AgentSetting{Name: "mirror", Value: text}
 }
 
+// needsAliasFormat reports whether the mirror of a table is written in the format of aliases(5).
 func (t *Table) needsAliasFormat() bool {
 	if t.Source != nil {
 		return t.Source.Aliases
@@ -66,7 +67,7 @@ func (p *Plan) ObsoleteMirrors() []api.MirrorState {
 	for _, target := range slices.Sorted(maps.Keys(p.Record.Mirrors)) {
 		raftTable := p.Record.Mirrors[target]
 		isInUse := slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.MigratedTo == raftTable })
-		if p.Record.WatchedFiles[raftTable] != "" && !isInUse && otherInstanceWithMirror(&p.Baseline, target) == "" {
+		if p.Record.WatchedFiles[raftTable] != "" && !isInUse && otherInstanceNeeding(&p.Baseline, sharedMirror(target)) == "" {
 			mirrors = append(mirrors, api.MirrorState{Table: raftTable, Target: target})
 		}
 	}

@@ -8,9 +8,6 @@ import (
 
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/adopt/migration"
-	"postraft/ops/api"
-	"postraft/ops/source"
 )
 
 // A revert switches Postfix back to its original tables. The agent then no longer needs the settings that the migration has given it. There
@@ -23,53 +20,11 @@ import (
 //
 // The .cf copy in the first line contains the server's password, so a revert deletes it too.
 //
-// Nothing is obsolete while another Postfix instance of the host needs it; see otherinstances.go.
-//
 // This file removes nothing. It adds the settings to Wanted, which describes the configuration that the revert should reach, along with
-// messages for the operator. The messages depend on who does the work:
+// messages for the operator. obsoletefiles.go decides which files are obsolete. The messages depend on who does the work:
 //
 //	with --apply      package apply removes the settings and their files, and the message announces the removal
 //	without --apply   the message tells the operator to remove them "afterwards"
-
-// ObsoleteCFCopies returns the .cf copies of this Postfix instance, except those that another instance uses too.
-func (r *Revert) ObsoleteCFCopies() []CFCopy {
-	files := findCFCopies(&r.Baseline, r.Record.Replacements, r.aliases, nil)
-	return slices.DeleteFunc(files, func(file CFCopy) bool { return otherInstanceNeeding(&r.Baseline, file.isNeededBy) != "" })
-}
-
-// MustKeepCFCopy reports whether a .cf copy may have the only valid password. A revert tests Postfix's own .cf file with some
-// lookups. If they fail, the revert continues only with --force, and must not delete the agent's copy.
-func (r *Revert) MustKeepCFCopy(file CFCopy) bool {
-	for _, t := range r.Tables {
-		if t.Name.Map+source.CopySuffix == file.Name.Map {
-			return !t.Check.Equal()
-		}
-	}
-	// The table is not in the plan, because an interrupted run has already switched Postfix to it. The result of that run's test is unknown.
-	// If the operator repeats the command with --force, the test has probably failed, so the copy is kept.
-	return r.Options.Force
-}
-
-// ObsoleteFallbacks returns the fallback copies that the migration has set up, and that no other instance of this host needs.
-func (r *Revert) ObsoleteFallbacks() []Fallback {
-	return unusedFallbacks(&r.Baseline, r.Tables)
-}
-
-// ObsoleteMirrors returns the mirrors that the migration has added, and that no instance of this host uses after the revert.
-func (r *Revert) ObsoleteMirrors() []api.MirrorState {
-	return slices.DeleteFunc(r.ReleasedMirrors(), func(m api.MirrorState) bool {
-		return otherInstanceWithMirror(&r.Baseline, m.Target) != ""
-	})
-}
-
-// ReleasedMirrors returns the mirrors that the migration has added, and that this instance does not use after the revert.
-func (r *Revert) ReleasedMirrors() []api.MirrorState {
-	released := slices.DeleteFunc(slices.Clone(r.Mirrors), func(m api.MirrorState) bool {
-		isFromMigration := r.Record.HasMirror(m.Target, m.Table) // The operator may have set up other mirrors by hand.
-		return !isFromMigration || r.stillInUse[m.Target]
-	})
-	return append(released, r.MirrorsOfOldType...)
-}
 
 // addObsoleteSources lists the settings of the obsolete sources, and tells the operator what becomes of each .cf copy.
 func (r *Revert) addObsoleteSources(wanted *Wanted) {
@@ -102,7 +57,7 @@ func (r *Revert) addObsoleteFallbacks(wanted *Wanted) {
 
 func (r *Revert) addObsoleteMirrors(wanted *Wanted) {
 	for _, m := range r.ReleasedMirrors() {
-		if dir := otherInstanceWithMirror(&r.Baseline, m.Target); dir != "" {
+		if dir := otherInstanceNeeding(&r.Baseline, sharedMirror(m.Target)); dir != "" {
 			wanted.Notes = append(wanted.Notes, fmt.Sprintf("the mirror %s is kept, because the Postfix in %s uses it", m.Target, dir))
 			continue
 		}
@@ -127,8 +82,7 @@ func (r *Revert) addObsoleteWatches(wanted *Wanted) {
 	}
 	for _, raftTable := range slices.Sorted(maps.Keys(files)) {
 		setting, exists := r.WatchSettingOf(raftTable)
-		hasWatch := func(record *migration.Record) bool { return record.WatchedFiles[raftTable] != "" }
-		if !exists || otherInstanceNeeding(&r.Baseline, hasWatch) != "" {
+		if !exists || otherInstanceNeeding(&r.Baseline, sharedWatch(raftTable)) != "" {
 			continue
 		}
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, setting)

@@ -76,6 +76,7 @@ func (r *Revert) checkExpressions(isSpelledOut map[string]bool) error {
 	return nil
 }
 
+// revert plans the revert for one occurrence, according to its kind.
 func (r *Revert) revert(o occurrence, aliases []api.Alias) error {
 	raftTable, isRaft := strings.CutPrefix(o.table, dict.RaftType+":")
 	if observe.OnlyListsTables(o.parameter.Name) { // as in proxy_read_maps
@@ -84,8 +85,7 @@ func (r *Revert) revert(o occurrence, aliases []api.Alias) error {
 			return nil
 		}
 		if _, isRecorded := r.RecordedEntry(o.parameter, o.word); isRaft || isRecorded || r.isUnusedLagQuery(o.table) {
-			blankBefore := max(o.word.From-1, 0) // The migration has put it there.
-			r.renames.Remove(o.parameter, blankBefore, o.word.To)
+			r.removeApproval(o)
 		}
 		return nil
 	}
@@ -125,6 +125,12 @@ func (r *Revert) isUnusedLagQuery(table string) bool {
 	return strings.HasPrefix(table, proxy.LagQueryPrefix) && !slices.ContainsFunc(r.Settings.Parameters, func(parameter *observe.Parameter) bool {
 		return !observe.OnlyListsTables(parameter.Name) && maincf.Names(parameter.Raw)[table]
 	})
+}
+
+// removeApproval removes a table from its list, together with the blank that the migration has put before it.
+func (r *Revert) removeApproval(o occurrence) {
+	blankBefore := max(o.word.From-1, 0)
+	r.renames.Remove(o.parameter, blankBefore, o.word.To)
 }
 
 func (r *Revert) removeLastTable(o occurrence, raftTable string) {

@@ -14,18 +14,24 @@ import (
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/migration"
+	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
 )
 
-// otherInstanceNeeding returns the configuration directory of another migrated instance whose record needs something, or "" if there is
-// none. An instance whose record is missing or unreadable counts as not migrated.
-func otherInstanceNeeding(base *baseline.Baseline, isNeededBy func(*migration.Record) bool) string {
+// A shareable is something of the agent that several instances can use, such as a mirror.
+type shareable interface {
+	isNeededBy(record *migration.Record) bool
+}
+
+// otherInstanceNeeding returns the configuration directory of another migrated instance that needs shared, or "" if there is none. An
+// instance whose record is missing or unreadable counts as not migrated.
+func otherInstanceNeeding(base *baseline.Baseline, shared shareable) string {
 	for _, dir := range otherInstanceDirs(base) {
 		record, err := migration.ReadRecord(dir)
 		if err != nil || record.State == migration.Reverted || hasOtherAgent(base.Record, record) {
 			continue
 		}
-		if isNeededBy(record) {
+		if shared.isNeededBy(record) {
 			return dir
 		}
 	}
@@ -50,18 +56,32 @@ func hasOtherAgent(own, other *migration.Record) bool {
 	return ownDir != "" && otherDir != "" && ownDir != otherDir && !fsutil.IsSameFile(ownDir, otherDir)
 }
 
-// otherInstanceWithMirror is otherInstanceNeeding for the type:path of a mirror. It compares only the paths, because hash:PATH and
-// lmdb:PATH have the same text file.
-func otherInstanceWithMirror(base *baseline.Baseline, mirror string) string {
-	_, path, _ := strings.Cut(mirror, ":")
-	return otherInstanceNeeding(base, func(record *migration.Record) bool {
-		for target := range record.Mirrors {
-			if _, otherPath, _ := strings.Cut(target, ":"); otherPath == path {
-				return true
-			}
+// A sharedMirror is the type:path of a mirror.
+type sharedMirror string
+
+// isNeededBy compares only the paths, because hash:PATH and lmdb:PATH have the same text file.
+func (m sharedMirror) isNeededBy(record *migration.Record) bool {
+	_, path, _ := strings.Cut(string(m), ":")
+	for target := range record.Mirrors {
+		if _, otherPath, _ := strings.Cut(target, ":"); otherPath == path {
+			return true
 		}
-		return false
-	})
+	}
+	return false
+}
+
+// A sharedAlias is an agent setting that redirects lookups, for example from hash:/etc/postfix/virtual to the raft table "virtual".
+type sharedAlias api.Alias
+
+func (a sharedAlias) isNeededBy(record *migration.Record) bool {
+	return record.Aliases[a.Name] == a.Table
+}
+
+// A sharedWatch is the name of a raft table that the agent imports from a watched file.
+type sharedWatch string
+
+func (w sharedWatch) isNeededBy(record *migration.Record) bool {
+	return record.WatchedFiles[string(w)] != ""
 }
 
 // isNeededBy reports whether a record uses the same fallback copy.

@@ -39,6 +39,7 @@ type override struct {
 // inMainCF stands in for the name of a service where a parameter of main.cf is meant.
 const inMainCF = ""
 
+// An overrider derives the overrides that the mirrors need.
 type overrider struct {
 	plan     *Plan
 	renamed  map[*observe.Parameter]string // the unexpanded values of the parameters whose tables were replaced
@@ -131,10 +132,9 @@ func (o *overrider) withMirrors(value string) string {
 			continue
 		}
 		name := o.mirrored[i].Mirror
-		stampName := o.plan.ReloadStampOf(o.mirrored[i])
-		if stampName != "" && isListMember(value, word.Text) {
+		if isListMember(value, word.Text) {
 			// In a plain list, there is room for the stamp that makes Postfix notice a change of the mirror.
-			name = stampName + "," + name
+			name = o.plan.stampedMirror(o.mirrored[i])
 		}
 		replacements = append(replacements, maincf.Replacement{From: word.From, To: word.To, Text: name})
 	}
@@ -167,55 +167,6 @@ func (o *overrider) appendFilter(service observe.Service, filter, proxied string
 	case !strings.Contains(observe.WithCommas(present), observe.WithCommas(filter)):
 		o.set(parameter, present+", "+filter)
 	}
-}
-
-// keepAliasDatabase gives alias_database the original tables in place of raft tables and mirrors. One whose original is unknown is
-// left out. replacements are those of this migration, which the record does not have yet.
-//
-// newaliases(1) rebuilds the databases that alias_database names, and fails at a raft table. Debian spells the file out there, but
-// many sites refer to the parameter that the migration changes:
-//
-//	alias_maps = hash:/etc/aliases
-//	alias_database = $alias_maps
-//
-// Packages and list managers run newaliases, and fail with it. So such a reference is replaced by the original tables. Like every
-// override, that is recorded, and undone in a revert.
-func (o *overrider) keepAliasDatabase(replacements []migration.Replacement) {
-	record := o.plan.Record.Clone()
-	for _, replacement := range replacements {
-		record.AddReplacement(replacement)
-	}
-	parameter := o.plan.Settings.Parameter("alias_database")
-
-	var tables []string
-	isChanged := false
-	for _, table := range dict.Words(o.expand("", o.rawValue(parameter))) {
-		raftTable := o.raftTableBehind(table)
-		if raftTable == "" {
-			tables = append(tables, strings.ReplaceAll(table, "$", "$$"))
-			continue
-		}
-		isChanged = true
-		if original := record.OriginalInAnyParameter("alias_maps", raftTable); original != "" {
-			tables = append(tables, dict.TrimProxy(original))
-		}
-	}
-	if isChanged {
-		o.set(parameter, strings.Join(tables, ", "))
-	}
-}
-
-// raftTableBehind returns the name of the raft table that a table is or mirrors, or "".
-func (o *overrider) raftTableBehind(table string) string {
-	if name, isRaft := strings.CutPrefix(table, observe.RaftPrefix); isRaft {
-		return name
-	}
-	for _, t := range o.mirrored {
-		if t.Mirror == table {
-			return t.AnsweredBy()
-		}
-	}
-	return ""
 }
 
 // parameterOf returns a parameter as a service sees it: from its option in master.cf, or else from main.cf.

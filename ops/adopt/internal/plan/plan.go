@@ -50,7 +50,7 @@ func (p *Plan) Shared() []*Table {
 
 // Verified returns the shared tables without a known difference.
 func (p *Plan) Verified() []*Table {
-	return slices.DeleteFunc(p.Shared(), func(t *Table) bool { return !t.Check.Equal() || p.isUnsettled(t) })
+	return slices.DeleteFunc(p.Shared(), func(t *Table) bool { return t.HasFailedComparison() || p.isUnsettled(t) })
 }
 
 // SourcesOf returns the content of those tables that have been read.

@@ -26,6 +26,7 @@ import (
 //
 // An approval stays, in main.cf and in the record, until the migration is reverted. Running processes may still need it.
 
+// addProxyPrefixes adds the prefixes and their approvals, and records both.
 func (b *builder) addProxyPrefixes() {
 	// The new record starts as a clone of the old one, of which only the approvals carry over.
 	record := b.wanted.Record

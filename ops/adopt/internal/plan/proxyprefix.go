@@ -34,8 +34,7 @@ func (p *Plan) usesOfFallback(t *Table) (uses []*Use, obstacles []string) {
 		if !p.needsFallback(t, u) {
 			continue
 		}
-		isProxiedByExpression := u.IsInExpression() && strings.Contains(u.Parameter.Expanded, "proxy:"+t.Name.String())
-		if u.Proxied || isProxiedByExpression {
+		if hasProxyPrefix(t, u) {
 			uses = append(uses, u)
 		} else if why := p.prefixObstacle(t, u); why != "" {
 			obstacles = append(obstacles, fmt.Sprintf("no fallback copy in %s: %s", u.Parameter, why))
@@ -69,8 +68,14 @@ func usesProxymap(param string) bool {
 	})
 }
 
+// failsWithProxy reports whether a program cannot open a table that has "proxy:".
 func failsWithProxy(program catalog.Reader) bool {
 	return program.Proxy == catalog.RunsAsCaller || program.Proxy == catalog.OpensTooEarly
+}
+
+// hasProxyPrefix reports whether a use has "proxy:" already, either as it is written or once its parameter is expanded.
+func hasProxyPrefix(t *Table, u *Use) bool {
+	return u.Proxied || (u.IsInExpression() && strings.Contains(u.Parameter.Expanded, "proxy:"+t.Name.String()))
 }
 
 // prefixObstacle returns the first reason why a use cannot get "proxy:", with the remedy. It returns "" if there is none.
@@ -95,7 +100,7 @@ func (p *Plan) prefixObstacle(t *Table, u *Use) string {
 func (p *Plan) fileObstacle(table dict.Name) string {
 	owner := p.mailOwner()
 	for _, path := range append(load.DomainFiles(table), table.Map) {
-		if lacksPermission(owner, path, othersMayRead) {
+		if isUnreadableFor(path, owner) {
 			return fmt.Sprintf("proxymap(8) must open %s as the user %s; let that user's group read it, and repeat this command", path, owner)
 		}
 	}
@@ -117,6 +122,11 @@ func programFailingWithProxy(u *Use) (program string, fails bool) {
 		}
 	}
 	return "", false
+}
+
+// isUnreadableFor reports whether the mode of a file keeps an account from reading it.
+func isUnreadableFor(path, name string) bool {
+	return lacksPermission(name, path, othersMayRead)
 }
 
 // lacksPermission reports whether an existing file denies an account a permission, which is given as the bit for other users.

@@ -18,12 +18,12 @@ func TestLacksPermission(t *testing.T) {
 		t.Skip("needs the account daemon as another user")
 	}
 	path := filepath.Join(t.TempDir(), "q.cf")
-	if lacksPermission(account.Username, path, othersMayRead) {
+	if isUnreadableFor(path, account.Username) {
 		t.Error("the mode of a missing file is an obstacle")
 	}
 	for mode, want := range map[os.FileMode]bool{0o600: true, 0o640: true, 0o604: false} {
 		adopttest.Must(t, errors.Join(os.WriteFile(path, nil, mode), os.Chmod(path, mode)))
-		if got := lacksPermission(account.Username, path, othersMayRead); got != want {
+		if got := isUnreadableFor(path, account.Username); got != want {
 			t.Errorf("%v: got %v", mode, got)
 		}
 	}

@@ -58,9 +58,7 @@ func (b *builder) replace(t *Table, u *Use) {
 		b.addVerification(t, name)
 	}
 	if b.plan.usesAlias(t, u) {
-		alias := api.Alias{Name: t.Name.String(), Table: t.RaftTable}
-		b.wanted.Record.Aliases[alias.Name] = alias.Table
-		b.wanted.addSetting(AliasSetting(alias))
+		b.addAlias(t)
 		return
 	}
 
@@ -70,6 +68,13 @@ func (b *builder) replace(t *Table, u *Use) {
 	}
 	b.rename(u, text)
 	b.wanted.Replacements = append(b.wanted.Replacements, u.ReplacedBy(t.RaftTable))
+}
+
+// addAlias makes the agent answer for the present name of a table from its raft table.
+func (b *builder) addAlias(t *Table) {
+	alias := api.Alias{Name: t.Name.String(), Table: t.RaftTable}
+	b.wanted.Record.Aliases[alias.Name] = alias.Table
+	b.wanted.addSetting(AliasSetting(alias))
 }
 
 // addVerification adds the argument with which "adopt --verify" compares a table with its new name. The argument has both names around

@@ -54,7 +54,11 @@ func ForRevert(host *observe.Host, options Options) (*Revert, error) {
 	if err := checkDestinations(baseline.ForInspection(host, withMirrors)); err != nil {
 		return nil, err
 	}
-	base := baseline.ForRevert(host, withMirrors)
+	return newRevert(baseline.ForRevert(host, withMirrors), options, host.Agent.Status.Aliases)
+}
+
+// newRevert finds the originals of the tables in a baseline. aliases are those that the agent has reported.
+func newRevert(base *baseline.Baseline, options Options, aliases []api.Alias) (*Revert, error) {
 	r := &Revert{
 		Baseline:      *base,
 		Options:       options,
@@ -63,10 +67,15 @@ func ForRevert(host *observe.Host, options Options) (*Revert, error) {
 		proxiedCaches: proxiedCaches(base.Scan(), options.Names),
 	}
 	// The agent may be down, or may have lost its settings, so the record adds to what it has reported.
-	if err := r.revertAll(slices.Concat(host.Agent.Status.Aliases, base.RecordedAliases())); err != nil {
+	if err := r.revertAll(slices.Concat(aliases, base.RecordedAliases())); err != nil {
 		return nil, err
 	}
 	return r, nil
+}
+
+// Verified returns the original tables without a known difference.
+func (r *Revert) Verified() []*Table {
+	return slices.DeleteFunc(slices.Clone(r.Tables), func(t *Table) bool { return t.HasFailedComparison() })
 }
 
 // HasPasswords reports whether an original table gets passwords. Unlike the uses of that table, those of its raft table include the
@@ -95,8 +104,7 @@ func (r *Revert) Wanted() *Wanted {
 	r.addObsoleteSources(wanted)
 	r.addObsoleteFallbacks(wanted)
 	for _, alias := range r.aliases {
-		hasAlias := func(record *migration.Record) bool { return record.Aliases[alias.Name] == alias.Table }
-		if otherInstanceNeeding(&r.Baseline, hasAlias) == "" {
+		if otherInstanceNeeding(&r.Baseline, sharedAlias(alias)) == "" {
 			wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, AliasSetting(alias))
 		}
 	}
@@ -112,7 +120,7 @@ func (r *Revert) exportWarnings() []string {
 		warnings = append(warnings, r.StaleWarning)
 	}
 	for _, t := range r.Tables {
-		if !t.Check.Equal() && r.Options.Force {
+		if t.HasFailedComparison() && r.Options.Force {
 			warnings = append(warnings,
 				fmt.Sprintf("Postfix is switched to %s although it has failed verification: %s", t.Name, t.Check.Failure()))
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/usage"
 	"postraft/ops/api"
 )
@@ -13,17 +14,22 @@ import (
 // An operator can limit a migration with --only and --except. Each of their words names a table, its raft table, or a parameter that
 // uses it. An unknown word is an error, so that a typing mistake cannot share a table that was meant to stay local.
 
+// isNamedBy reports whether a word is the name of a table or of its raft table.
 func (t *Table) isNamedBy(word string) bool {
 	raftTable := cmp.Or(t.RaftTable, t.WatchedFor)
 	return dict.TrimProxy(word) == t.Name.String() || raftTable != "" && word == raftTable
 }
 
+// matches reports whether a word selects a table. referrers is the result of Settings.Referrers.
+func (t *Table) matches(word string, referrers map[string][]*observe.Parameter) bool {
+	found := usage.Found{Name: t.Name, Uses: t.Uses}
+	return t.isNamedBy(word) || found.Matches(word, referrers)
+}
+
+// matching returns the tables that a word selects.
 func (p *Plan) matching(word string) []*Table {
 	referrers := p.Settings.Referrers()
-	return slices.DeleteFunc(slices.Clone(p.Tables), func(t *Table) bool {
-		found := usage.Found{Name: t.Name, Uses: t.Uses}
-		return !t.isNamedBy(word) && !found.Matches(word, referrers)
-	})
+	return slices.DeleteFunc(slices.Clone(p.Tables), func(t *Table) bool { return !t.matches(word, referrers) })
 }
 
 // applySelection excludes the tables that the operator does not want to share. The record remembers --except until --only selects
@@ -104,6 +110,7 @@ func (p *Plan) isInCluster(t *Table) bool {
 	return t.AnsweredBy() != "" || t.WatchedFor != "" || t.Fallback != nil || p.HasRecordedFallback(t) || p.hasTableAlias(t)
 }
 
+// recordException records the tables that one word of Options.Except selects.
 func (p *Plan) recordException(word string) error {
 	tables := p.matching(word)
 	if len(tables) == 0 && !p.HasMigrated(word) {

@@ -108,6 +108,7 @@ func (p *Plan) chooseSources(ctx context.Context, postfix postcmd.Postfix) error
 	return nil
 }
 
+// chooseSource decides about one table, given the result of its comparison.
 func (p *Plan) chooseSource(t *Table, check *verify.Check) {
 	switch {
 	case check.Equal() || t.insistsOnSource(): // rules 1 and 2

@@ -40,7 +40,7 @@ func (file CFCopy) setting() observe.AgentSetting {
 
 // Source returns the source that reads the file.
 func (file CFCopy) Source() source.Source {
-	from, _ := source.Parse(file.Name.String()) // findCFCopy has checked the name.
+	from, _ := source.Parse(file.Name.String()) // cfCopyFinder has checked the name.
 	return from
 }
 
@@ -73,15 +73,21 @@ func (file CFCopy) mayBeCopyOf(original string) bool {
 
 // ActiveCFCopies returns the .cf copies of the tables that the instance should use now.
 func (p *Plan) ActiveCFCopies() []CFCopy {
-	return findCFCopies(&p.Baseline, p.Record.ActiveReplacements(), p.RecordedAliases(), p.recoveredSources)
+	finder := cfCopyFinder{base: &p.Baseline, recoveredSources: p.recoveredSources}
+	return finder.findAll(p.Record.ActiveReplacements(), p.RecordedAliases())
 }
 
-// findCFCopies returns the .cf copies for the original tables of some replacements and aliases, each once. recovered has the raft
-// tables whose .cf copies this run will write; see templatesources.go.
-func findCFCopies(base *baseline.Baseline, replacements []migration.Replacement, aliases []api.Alias, recovered []string) []CFCopy {
+// A cfCopyFinder finds the .cf copies of original tables.
+type cfCopyFinder struct {
+	base             *baseline.Baseline
+	recoveredSources []string // the raft tables whose .cf copies this run will write; see templatesources.go
+}
+
+// findAll returns the .cf copies for the original tables of some replacements and aliases, each once.
+func (f cfCopyFinder) findAll(replacements []migration.Replacement, aliases []api.Alias) []CFCopy {
 	var files []CFCopy
 	add := func(original, raftTable string) {
-		file, isFound := findCFCopy(base, original, raftTable, recovered)
+		file, isFound := f.find(original, raftTable)
 		if isFound && !slices.Contains(files, file) {
 			files = append(files, file)
 		}
@@ -90,23 +96,23 @@ func findCFCopies(base *baseline.Baseline, replacements []migration.Replacement,
 		add(alias.Name, alias.Table)
 	}
 	for _, replacement := range replacements {
-		add(base.ExpandOriginal(replacement), replacement.RaftTable)
+		add(f.base.ExpandOriginal(replacement), replacement.RaftTable)
 	}
 	return files
 }
 
-// findCFCopy returns the .cf copy of an original table, which is given as type:path. A file that is lost counts as long as the
+// find returns the .cf copy of an original table, which is given as type:path. A file that is lost counts as long as the
 // agent's settings name it.
-func findCFCopy(base *baseline.Baseline, original, raftTable string, recovered []string) (file CFCopy, isFound bool) {
+func (f cfCopyFinder) find(original, raftTable string) (file CFCopy, isFound bool) {
 	name, err := dict.ParseName(original + source.CopySuffix)
 	if err != nil || !load.IsServerTable(name) {
 		return CFCopy{}, false
 	}
 	file = CFCopy{RaftTable: raftTable, Name: name}
-	if _, err := os.Stat(name.Map); err == nil || slices.Contains(recovered, raftTable) {
+	if _, err := os.Stat(name.Map); err == nil || slices.Contains(f.recoveredSources, raftTable) {
 		return file, true
 	}
-	return file, base.IsInSettingsFile(file.setting()) || base.Observed.FileHas(base.Observed.Agent.ConfigFile, file.setting())
+	return file, f.base.IsInSettingsFile(file.setting()) || f.base.Observed.FileHas(f.base.Observed.Agent.ConfigFile, file.setting())
 }
 
 // addSources asks for the sources that synchronize raft tables from their servers, and says how soon they do.
@@ -139,39 +145,4 @@ func (t *Table) NeedsSource() bool {
 func hasCFCopy(t *Table) bool {
 	_, err := os.Stat(t.Name.Map + source.CopySuffix)
 	return load.IsServerTable(t.Name) && err == nil
-}
-
-// whyUnsyncable returns why --apply cannot give the agent the source for an SQL or LDAP table. It is empty for all other tables.
-//
-// --apply cannot add a source if the agent has no configuration file, or if its command line overrides the file. Such a table is
-// called unsyncable here. The operator can still migrate it by hand, so a preview keeps it in the plan, while --apply excludes it.
-func (p *Plan) whyUnsyncable(t *Table) string {
-	why := p.Observed.Agent.WhyReadOnly("source")
-	if why == "" || !load.IsServerTable(t.Name) {
-		return ""
-	}
-	return "the agent needs a source for it, but " + why
-}
-
-// noteUnsyncable tells the operator which tables can be migrated only by hand.
-func (p *Plan) noteUnsyncable() {
-	for _, t := range p.Shared() {
-		if why := p.whyUnsyncable(t); why != "" {
-			t.AddAdvice("--apply leaves it as it is, so it can be migrated only by hand: " + why)
-		}
-	}
-}
-
-// ExcludeUnsyncable excludes the tables that can be migrated only by hand.
-func (p *Plan) ExcludeUnsyncable() {
-	for _, t := range p.Shared() {
-		if why := p.whyUnsyncable(t); why != "" {
-			t.exclude(why, helpPassthrough)
-		}
-	}
-}
-
-// Applicable returns the Verified tables that --apply can migrate.
-func (p *Plan) Applicable() []*Table {
-	return slices.DeleteFunc(p.Verified(), func(t *Table) bool { return p.whyUnsyncable(t) != "" })
 }

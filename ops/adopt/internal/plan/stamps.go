@@ -44,6 +44,14 @@ func (p *Plan) ReloadStampOf(t *Table) string {
 	return dict.Name{Type: databaseType, Map: stamp.Path(mirror.Map)}.String()
 }
 
+// stampedMirror returns the mirror of a table as a list names it: after its stamp, if it has one.
+func (p *Plan) stampedMirror(t *Table) string {
+	if name := p.ReloadStampOf(t); name != "" {
+		return name + "," + t.Mirror
+	}
+	return t.Mirror
+}
+
 // mirrorIn returns the text that replaces one use of a table: its mirror, preceded by the stamp if that belongs there.
 func (p *Plan) mirrorIn(t *Table, u *Use) string {
 	stampName := p.ReloadStampOf(t)
@@ -51,8 +59,7 @@ func (p *Plan) mirrorIn(t *Table, u *Use) string {
 	if stampName == "" || isStampMoved || !p.hasRoomForStamp(t, u) {
 		return t.Mirror
 	}
-	isSearchedForEachLine := strings.HasSuffix(u.Parameter.Name, "body_checks") || strings.HasSuffix(u.Parameter.Name, "header_checks")
-	if isSearchedForEachLine {
+	if isContentCheck(u.Parameter.Name) {
 		stampName = stamp.Shielded(stampName)
 	}
 	return stampName + "," + t.Mirror
@@ -75,6 +82,11 @@ func (p *Plan) hasRoomForStamp(t *Table, u *Use) bool {
 		}
 	}
 	return true
+}
+
+// isContentCheck reports whether Postfix searches the tables of a parameter for each header or line of a message.
+func isContentCheck(param string) bool {
+	return strings.HasSuffix(param, "body_checks") || strings.HasSuffix(param, "header_checks")
 }
 
 // canMoveBodyStamps reports whether the stamps for body_checks in main.cf can be moved to nested_header_checks. Each process that

@@ -130,6 +130,12 @@ func (t *Table) IsKept() bool {
 	return t.Conflict != nil && t.Conflict.Kept
 }
 
+// HasFailedComparison reports whether a comparison of the table's answers with those of its raft table has found a difference, or could not
+// be completed.
+func (t *Table) HasFailedComparison() bool {
+	return !t.Check.Equal()
+}
+
 // AddNote adds a note for the operator, unless the table has it.
 func (t *Table) AddNote(note string) {
 	if !slices.Contains(t.Notes, note) {

@@ -30,13 +30,18 @@ func (p *Plan) planUpgrades() {
 		if !exists {
 			continue
 		}
-		isMirrorOfMigration := t.Mirror != "" || p.Record.HasMirror(t.Name.String(), t.MigratedTo) // of this one, or of an earlier one
 		if t.Name.Type == dict.RaftType {
 			p.upgradeRaftTable(t, info.Type)
-		} else if isMirrorOfMigration {
+		} else if p.isManagedMirror(t) {
 			p.upgradeMirror(t)
 		}
 	}
+}
+
+// isManagedMirror reports whether a mirror belongs to a migration: this plan sets it up, or an earlier one has recorded it.
+func (p *Plan) isManagedMirror(t *Table) bool {
+	isPlanned := t.Mirror != ""
+	return isPlanned || p.Record.HasMirror(t.Name.String(), t.MigratedTo)
 }
 
 // upgradeMirror switches each use of a mirror to proxy:raft:NAME if that is better (case 1), or else adds a missing stamp (case 3).

@@ -141,6 +141,7 @@ func (p *Plan) hasNamesakeInRecord(t *Table) bool {
 	return recorded != nil && recorded != t
 }
 
+// addWatch publishes one table.
 func (p *Plan) addWatch(wanted *Wanted, t *Table, file api.AdoptedFile) {
 	wanted.Record.WatchedFiles[file.Table] = t.Name.String()
 	wanted.Proxied.Add("proxy_read_maps", observe.RaftPrefix+file.Table) // With postmap -q, the operator can see what the other relays get.
@@ -242,4 +243,9 @@ func (b *builder) retireSettingsOfRestored() {
 			b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, AliasSetting(api.Alias{Name: name, Table: raftTable}))
 		}
 	}
+}
+
+// IsNewlyWatched reports whether this run makes the agent watch the file of a raft table.
+func (p *Plan) IsNewlyWatched(raftTable string) bool {
+	return slices.Contains(p.NewlyWatchedTables, raftTable)
 }

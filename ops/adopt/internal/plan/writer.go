@@ -25,6 +25,7 @@ import (
 	"postraft/ops/api"
 )
 
+// A writer is who or what writes a table file.
 type writer int
 
 const (

@@ -43,6 +43,15 @@ func BackupSuffix() string {
 	return time.Now().UTC().Format(".20060102T150405Z")
 }
 
+// readIfPresent returns the content of a file, or nil if the file does not exist.
+func readIfPresent(path string) ([]byte, error) {
+	content, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return content, err
+}
+
 // Original returns the content that a file had at NewDisk.
 func (d *Disk) Original(path string) []byte {
 	return d.original[path]
@@ -83,8 +92,8 @@ func (d *Disk) CheckUnchanged() error {
 }
 
 func (d *Disk) checkFile(path string) error {
-	current, err := os.ReadFile(path) // It is nil for a missing file.
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	current, err := readIfPresent(path)
+	if err != nil {
 		return err
 	}
 	if !changeset.SameValue(current, d.known[path]) {

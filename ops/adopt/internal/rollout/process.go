@@ -32,6 +32,7 @@ func awaitExit(ctx context.Context, pids []int, limit time.Duration) error {
 	})
 }
 
+// childrenOf returns the children of a process whose command line matches.
 func childrenOf(ctx context.Context, parent string, command *regexp.Regexp) ([]int, error) {
 	if runtime.GOOS == "linux" {
 		return childrenInProc(parent, command), nil // A minimal installation has no pgrep(1).

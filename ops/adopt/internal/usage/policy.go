@@ -77,6 +77,7 @@ func catalogPolicy(param string) policy {
 	return policy{}
 }
 
+// whyNoProxy says why a program needs a file.
 func whyNoProxy(reader catalog.Reader) string {
 	switch reader.Proxy {
 	case catalog.RunsAsCaller:

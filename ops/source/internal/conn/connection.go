@@ -78,6 +78,10 @@ func (c *Connection) NoteFailure() {
 	c.maxAge = maxFailedConnectionAge
 }
 
+func (c *Connection) isExpired() bool {
+	return time.Since(c.opened) > c.maxAge
+}
+
 // hasMoved reports whether a new connection might reach another server. A database moves by a change of its DNS name, and the previous
 // server often keeps running with outdated data. While the names do not resolve, a new connection would reach no server at all.
 func (c *Connection) hasMoved(ctx context.Context) bool {

@@ -49,6 +49,7 @@ type Pool struct {
 	hosts      []*hostState // in the order of preference
 }
 
+// A hostState is what a Pool remembers of one host.
 type hostState struct {
 	name   string
 	idle   *Connection // or nil
@@ -62,6 +63,7 @@ type loginAtHost struct {
 	host  string
 }
 
+// A refusal is the error of a refused login, and its time.
 type refusal struct {
 	err error
 	at  time.Time
@@ -147,7 +149,7 @@ func (p *Pool) beginReading(table Table) []string {
 
 	var up, down []string
 	for _, host := range p.hosts {
-		if host.idle != nil && time.Since(host.idle.opened) > host.idle.maxAge {
+		if host.idle != nil && host.idle.isExpired() {
 			closeIdle(host)
 		}
 		if host.isDown {

@@ -116,10 +116,13 @@ func (t Table) NoticeDeviations(notes *tablecf.Notes) {
 	known := slices.Concat(common, traits.Address, traits.Format, traits.Lookup, traits.Dump, traits.Options, traits.Files)
 	for _, name := range t.File.Names() {
 		// A line without a proper name may be a part of a password, and must not be quoted.
-		isProperName := name != "" && strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz_") == ""
-		if !slices.Contains(known, name) && isProperName && t.File.Get(name) != "" {
+		if !slices.Contains(known, name) && isSettingName(name) && t.File.Get(name) != "" {
 			notes.Notice("postraft does not know the setting %s", name)
 		}
 	}
 	t.Driver.NoticeDeviations(t.File, notes)
+}
+
+func isSettingName(name string) bool {
+	return name != "" && strings.Trim(strings.ToLower(name), "abcdefghijklmnopqrstuvwxyz_") == ""
 }

@@ -89,6 +89,7 @@ func localsByDomain(addresses []copytable.Address) map[string][]string {
 	return bySpelling
 }
 
+// An aliasLister collects the addresses in alias domains.
 type aliasLister struct {
 	rule      *copytable.Rule
 	localsOf  map[string][]string // the result of localsByDomain

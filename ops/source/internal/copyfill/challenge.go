@@ -58,9 +58,7 @@ func (u *update) continueChallenge() (Challenge, error) {
 	// The query finds nothing outside the setting "domain". So its first domain goes first, which completes the local parts in the rows.
 	domains := u.job.Query.Domains
 	setting := SampleTable{Rows: [][]string{domains[:min(len(domains), 1)]}}
-	keys := challengeKeys(append([]SampleTable{setting}, u.job.Sample...))
-	// The copy infers nothing for a key that is its own probe, because it stores an answer for exactly that key.
-	keys = slices.DeleteFunc(keys, func(key string) bool { return u.rule.ProbeFor(key, u.words).Key == key })
+	keys := u.inferredKeys(challengeKeys(append([]SampleTable{setting}, u.job.Sample...)))
 	progress.left = min(progress.left, len(keys))
 	for progress.left > 0 && hasBudget() {
 		key := keys[progress.next%len(keys)]
@@ -96,6 +94,7 @@ func (u *update) dueChallenge() Challenge {
 	}
 }
 
+// hadWitnesses reports whether the stored copy had witnesses before this update.
 func (u *update) hadWitnesses() bool {
 	return u.entries.previous.Witnesses != ""
 }
@@ -103,4 +102,10 @@ func (u *update) hadWitnesses() bool {
 // lacksReport reports whether the stored copy has no Report.Sample, although the sample has addresses or domains for one.
 func (u *update) lacksReport() bool {
 	return copytable.NewFromStrings(u.entries.getStored).Report().Sample == "" && namesForRehearsal(u.job.Sample) != ""
+}
+
+// inferredKeys returns those of some keys that the copy would answer from a template. Any other key is its own probe,
+// which means that the copy stores an answer for exactly that key.
+func (u *update) inferredKeys(keys []string) []string {
+	return slices.DeleteFunc(keys, func(key string) bool { return u.rule.ProbeFor(key, u.words).Key == key })
 }

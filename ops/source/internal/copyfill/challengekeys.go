@@ -41,11 +41,11 @@ var (
 
 // challengeKeys returns distinct keys for a sample: those for the first row of each table, then those for the second, and so on.
 func challengeKeys(sample []SampleTable) []string {
-	site := firstAddress(sample) // It supplies the part of an address that a row lacks.
+	maker := keyMaker{site: firstAddress(sample)}
 	isMade := map[string]bool{}
 	var keys []string
 	for row := range rowsInTurn(sample) {
-		for _, key := range keysOfRow(valuesOfRow(row), site) {
+		for _, key := range maker.keysOfRow(valuesOfRow(row)) {
 			if mayBeInAddress(key) && !isMade[key] {
 				isMade[key] = true
 				keys = append(keys, key)
@@ -56,6 +56,11 @@ func challengeKeys(sample []SampleTable) []string {
 		}
 	}
 	return keys
+}
+
+// A keyMaker turns the values of a row into keys.
+type keyMaker struct {
+	site copytable.Key // supplies the part of an address that a row lacks
 }
 
 func rowsInTurn(tables []SampleTable) iter.Seq[[]string] {
@@ -98,17 +103,17 @@ func mayBeInAddress(text string) bool {
 }
 
 // keysOfRow returns each value as it is and as a part of an address. Other spellings and pairs of values follow.
-func keysOfRow(values []string, site copytable.Key) []string {
-	domain := site.Domain
+func (m keyMaker) keysOfRow(values []string) []string {
+	domain := m.site.Domain
 	if i := slices.IndexFunc(values, domainName.MatchString); i >= 0 {
 		domain = values[i]
 	}
 
 	var keys, variants []string
 	for i, value := range values {
-		keys = append(keys, addressesWith(value, domain, site)...)
+		keys = append(keys, m.addressesWith(value, domain)...)
 		for _, spelling := range otherSpellings(value) {
-			variants = append(variants, addressesWith(spelling, domain, site)...)
+			variants = append(variants, m.addressesWith(spelling, domain)...)
 		}
 		if i > 0 && isWord(values[i-1]) && isWord(value) {
 			variants = append(variants, values[i-1]+value+"@"+domain, values[i-1]+"."+value+"@"+domain)
@@ -122,15 +127,15 @@ func isWord(value string) bool {
 }
 
 // addressesWith returns a value, and the keys that it may be a part of, or that may be a part of it.
-func addressesWith(value, domain string, site copytable.Key) []string {
+func (m keyMaker) addressesWith(value, domain string) []string {
 	parts := copytable.Split(value, "")
 	switch {
 	case parts.At != "" && parts.User != "":
-		return []string{value, parts.User, parts.Domain, site.User + "@" + parts.Domain}
+		return []string{value, parts.User, parts.Domain, m.site.User + "@" + parts.Domain}
 	case parts.At != "":
-		return []string{value, parts.Domain, site.User + value}
+		return []string{value, parts.Domain, m.site.User + value}
 	case domainName.MatchString(value):
-		return []string{value, site.User + "@" + value, value + "@" + site.Domain} // It may be a name such as ann.lee.
+		return []string{value, m.site.User + "@" + value, value + "@" + m.site.Domain} // It may be a name such as ann.lee.
 	default:
 		return []string{value, value + "@" + domain}
 	}

@@ -91,6 +91,7 @@ func (e *entries) set(key, value string) {
 	}
 }
 
+// storedProbes yields the key of each stored answer.
 func (e *entries) storedProbes(yield func(string) bool) {
 	if e.stored == nil {
 		return

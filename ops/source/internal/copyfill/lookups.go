@@ -68,8 +68,7 @@ func (u *update) askReported() error {
 func (u *update) askPending() (unasked []copytable.Probe, err error) {
 	start := rand.Uint64()
 	sortByRank(u.pending, func(probe copytable.Probe) uint64 {
-		// A general template depends only on the rows on which all probes depend.
-		if copytable.HasMarker(probe.Key) && probe.Stamp == u.rule.CommonRows {
+		if u.isGeneralTemplate(probe) {
 			return 0
 		}
 		return probe.Position() - start

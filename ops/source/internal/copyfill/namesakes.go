@@ -69,6 +69,7 @@ func (c *chooser) hasNamesakesIn(domain string) bool {
 	return c.rule.ProbeFor(template, c.words).Key == template
 }
 
+// reachesCatchAll reports whether a domain or one of its aliases has a catch-all.
 func (n *Names) reachesCatchAll(domain string) bool {
 	return n.hasCatchAll[domain] || slices.ContainsFunc(n.aliasesOf[domain], func(alias string) bool { return n.hasCatchAll[alias] })
 }

@@ -62,6 +62,7 @@ func (u *update) isRefilling(unasked []copytable.Probe) bool {
 	return u.hasEncodingChanged() || u.haveTypesChanged() || u.entries.previous.Rule.IsRefilling
 }
 
+// addProbeFor lists the probe that has the answer for a key.
 func (u *update) addProbeFor(key string, memory *budget.Reservation) {
 	if key == "" || len(key) > copytable.MaxKeyLen {
 		return
@@ -117,4 +118,9 @@ func (u *update) isListed(probe copytable.Probe) bool {
 // isUselessTemplate reports whether a probe is a template that no lookup would use, because the rule has a doubt.
 func (u *update) isUselessTemplate(probe string) bool {
 	return u.hasDoubt() && copytable.HasMarker(probe)
+}
+
+// isGeneralTemplate reports whether a probe is a template that depends only on the rows on which all probes depend.
+func (u *update) isGeneralTemplate(probe copytable.Probe) bool {
+	return copytable.HasMarker(probe.Key) && probe.Stamp == u.rule.CommonRows
 }

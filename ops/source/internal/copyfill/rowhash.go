@@ -30,6 +30,11 @@ func newRowHasher(use queryshape.Use, rows *Rows, joined []joinIndex) rowHasher 
 	return rowHasher{rows: rows, roles: roles, joined: joined}
 }
 
+// isName reports whether a cell may hold a part of a key.
+func (h rowHasher) isName(cell Cell) bool {
+	return h.roles[cell.Column]&queryshape.Name != 0
+}
+
 func (h rowHasher) hash(row []Cell) uint64 {
 	var sum uint64
 	for _, cell := range row {
@@ -53,6 +58,10 @@ func (h rowHasher) hash(row []Cell) uint64 {
 type joinIndex struct {
 	parentColumn string
 	sums         map[uint64]uint64 // by joinKeys
+}
+
+func newJoinIndex(parentColumn string) joinIndex {
+	return joinIndex{parentColumn: parentColumn, sums: map[uint64]uint64{}}
 }
 
 // add adds the hash of a row, given the values of its joined column.

@@ -27,13 +27,14 @@ import (
 // noProof marks a probe that has yet to be asked.
 const noProof = 0
 
+// An update holds the state of one call of Update.
 type update struct {
 	job     Job
 	entries *entries        // the stored copy, with the edits so far
 	rule    *copytable.Rule // maps a key to its probe; steps 2 and 5 may add a doubt to it
 	privacy *privacyFilter  // nil unless the stored copy has an unfiltered sample
 
-	// words describes the rows of the job. laterRows is nil unless a lookup has seen other rows; see ask.go.
+	// words describes the rows of the job. laterRows is nil unless a lookup has seen other rows; see laterrows.go.
 	words     copytable.Set
 	laterRows *rowIndex
 

@@ -145,13 +145,13 @@ func (c *wordCollector) addTable(use queryshape.Use, rows *Rows, joined []joinIn
 	joins := make([]joinIndex, len(use.Paths))
 	for i, path := range use.Paths {
 		if path.IsJoin() {
-			joins[i] = joinIndex{parentColumn: path.ParentColumn, sums: map[uint64]uint64{}}
+			joins[i] = newJoinIndex(path.ParentColumn)
 		}
 	}
 
 	for row := range rows.all {
 		for _, cell := range row {
-			if hasher.roles[cell.Column]&queryshape.Name != 0 { // The cell may hold a part of a key.
+			if hasher.isName(cell) {
 				c.addWords(cell.Value, noDigest)
 			}
 		}

@@ -193,14 +193,17 @@ func (i Instance) checkQuorum(use catalog.Use, obstacles obstacleSet) {
 }
 
 func (i Instance) checkAgent(service *conf.Service, use catalog.Use, obstacles obstacleSet) {
-	isProxied := dict.TrimProxy(use.Table) != use.Table && !service.OpensDirectly(use.Parameter)
 	switch {
-	case !isProxied:
+	case !isProxied(service, use):
 	case i.Config.UsesOwnSockets():
 		obstacles.add(api.Obstacle{Table: use.Table, Reason: "the agent provides the proxymap service"})
 	case i.RaftTable(use.Table) != "" && !i.HasStandby:
 		obstacles.add(api.Obstacle{Table: use.Table, Reason: "the front end has no --standby, or the wrong --data-dir"})
 	}
+}
+
+func isProxied(service *conf.Service, use catalog.Use) bool {
+	return dict.TrimProxy(use.Table) != use.Table && !service.OpensDirectly(use.Parameter)
 }
 
 // databaseOf returns the server behind a table, if it has one.

@@ -54,6 +54,7 @@ func (l entryLayout) hasKeyAttribute(entry *goldap.Entry) bool {
 	})
 }
 
+// cellsOf yields the values of an entry, each with its column.
 func (l entryLayout) cellsOf(entry *goldap.Entry) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		yieldAll := func(columns []int, values [][]byte) bool {

@@ -92,8 +92,7 @@ func (d *dumper) readEntries(ctx context.Context) error {
 		if len(d.attributes.special) == 0 {
 			return d.add(found)
 		}
-		// If the entry turns out to be the member of a group, no search for it is needed.
-		d.groups.resolved[entry.DN] = []*entryResult{found.result}
+		d.groups.remember(found.result)
 		postponed = append(postponed, found)
 		return nil
 	})

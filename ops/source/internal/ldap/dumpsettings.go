@@ -71,9 +71,7 @@ func (Driver) DeriveDump(file *tablecf.File) (lines string, err error) {
 	}
 	conditions := parsed.leaves(hasKey, lacksKey) // These are the parts with the key, of which a parsed filter has at least one.
 	condition := conditions[0].key
-	// There is no setting for a text after the key, and the value of key_prefix loses the spaces at its ends.
-	fitsKeyPrefix := condition.suffix == "" && strings.TrimSpace(condition.prefix) == condition.prefix
-	if len(conditions) > 1 || !fitsKeyPrefix {
+	if len(conditions) > 1 || !fitsKeyPrefix(condition) {
 		return implicitDumpComment, nil
 	}
 
@@ -83,4 +81,10 @@ func (Driver) DeriveDump(file *tablecf.File) (lines string, err error) {
 		lines += "\nkey_prefix = " + condition.prefix
 	}
 	return lines, nil
+}
+
+// fitsKeyPrefix reports whether the setting key_prefix can express the text around the key in a condition. There is no setting for a text
+// after the key, and the value of a setting loses the spaces at its ends.
+func fitsKeyPrefix(condition keyCondition) bool {
+	return condition.suffix == "" && strings.TrimSpace(condition.prefix) == condition.prefix
 }

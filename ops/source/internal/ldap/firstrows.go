@@ -42,10 +42,13 @@ func namedAttributes(file *tablecf.File) []string {
 // NamedTables implements conn.TableReader.
 func (c *client) NamedTables(context.Context) ([]conn.NamedTable, error) {
 	base, _ := constantBase(c.file)
-	// These are useless for a sample. A server takes "*" and "+" for all attributes.
-	useless := []string{"*", "+", "objectclass", "jpegphoto", "thumbnailphoto", "photo"}
-	attributes := slices.DeleteFunc(namedAttributes(c.file), func(name string) bool { return slices.Contains(useless, name) })
+	attributes := slices.DeleteFunc(namedAttributes(c.file), hasNoAddresses)
 	return []conn.NamedTable{{Name: base, Columns: attributes}}, nil
+}
+
+// hasNoAddresses reports whether an attribute is useless for a sample. A server takes "*" and "+" for all attributes.
+func hasNoAddresses(attribute string) bool {
+	return slices.Contains([]string{"*", "+", "objectclass", "jpegphoto", "thumbnailphoto", "photo"}, attribute)
 }
 
 // FirstRows implements conn.TableReader. A row has the first values of each attribute.

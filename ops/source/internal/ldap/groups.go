@@ -40,6 +40,11 @@ func newGroupExpander(client *client, attributes resultAttributes) *groupExpande
 	}
 }
 
+// remember stores the result of an entry, so that no search for it is needed if it turns out to be the member of a group.
+func (g *groupExpander) remember(result *entryResult) {
+	g.resolved[result.dn] = []*entryResult{result}
+}
+
 // values returns the values of a result, with all references expanded.
 //
 // Postfix expands depth first and keeps duplicates, and so does this method. In a cycle, Postfix reaches recursion_limit and
@@ -102,6 +107,7 @@ func takeReferences(results []*entryResult) []string {
 	return slices.Compact(references)
 }
 
+// resolveUnknown adds to g.resolved those of some references that it lacks.
 func (g *groupExpander) resolveUnknown(references []string) error {
 	var unknown []string
 	for _, reference := range references {

@@ -27,11 +27,14 @@ type keyFinder struct {
 	usesQueryFilter bool           // the filter is Postfix's query_filter, and not made of dump_filter and key_attribute
 
 	dnsByOptionalFilter map[*filter]map[string]bool // the entries that meet each filter; see readOptionalFilters
+	seen                keyCensus
+}
 
-	// keysOf collects these for checkComplete.
-	seenEntries        int
-	seenEntriesWithKey int
-	seenAttributes     map[string]bool // those for which some entry has had a value
+// A keyCensus counts what keysOf has seen, for checkComplete.
+type keyCensus struct {
+	entries        int
+	entriesWithKey int
+	attributes     map[string]bool // those for which some entry has had a value
 }
 
 // newKeyFinder prepares the search that the client's file describes, either with dump_filter and key_attribute or with query_filter. It
@@ -42,7 +45,7 @@ func newKeyFinder(client *client) (*keyFinder, error) {
 		client:              client,
 		usesQueryFilter:     file.Get("dump_filter") == "",
 		dnsByOptionalFilter: map[*filter]map[string]bool{},
-		seenAttributes:      map[string]bool{},
+		seen:                keyCensus{attributes: map[string]bool{}},
 	}
 	k.allEntries.base = strings.ReplaceAll(file.Get("search_base"), "%%", "%")
 	k.allEntries.scope = scopeOf(file)
@@ -98,7 +101,7 @@ func (k *keyFinder) readOptionalFilters() error {
 	return nil
 }
 
-// keysOf returns the distinct, folded keys of an entry that the search allEntries has found. It also counts the entry, and
+// keysOf returns the distinct, folded keys of an entry that the search allEntries has found. It also counts the entry in k.seen, and
 // passes each key to noteSpelling before it is folded.
 func (k *keyFinder) keysOf(entry *goldap.Entry, noteSpelling func(key []byte)) ([]string, error) {
 	conditionsMet := map[string][]keyCondition{} // by key
@@ -110,7 +113,7 @@ func (k *keyFinder) keysOf(entry *goldap.Entry, noteSpelling func(key []byte)) (
 		}
 		if len(values) > 0 {
 			hasValues = true
-			k.seenAttributes[condition.attribute] = true
+			k.seen.attributes[condition.attribute] = true
 		}
 		for _, value := range values {
 			if spelling, ok := condition.keyIn(value); ok {
@@ -136,9 +139,9 @@ func (k *keyFinder) keysOf(entry *goldap.Entry, noteSpelling func(key []byte)) (
 		}
 	}
 
-	k.seenEntries++
+	k.seen.entries++
 	if len(keys) > 0 {
-		k.seenEntriesWithKey++
+		k.seen.entriesWithKey++
 	}
 	return keys, nil
 }
@@ -147,7 +150,7 @@ func (k *keyFinder) keysOf(entry *goldap.Entry, noteSpelling func(key []byte)) (
 // bounce mail that Postfix accepts.
 func (k *keyFinder) checkComplete() error {
 	for _, attribute := range k.attributes {
-		if k.seenAttributes[attribute] {
+		if k.seen.attributes[attribute] {
 			continue
 		}
 		query := k.allEntries.and(prefixFilter(attribute, ""))
@@ -162,9 +165,9 @@ func (k *keyFinder) checkComplete() error {
 		}
 	}
 
-	if !k.usesQueryFilter && k.seenEntries > 0 && k.seenEntriesWithKey == 0 {
+	if !k.usesQueryFilter && k.seen.entries > 0 && k.seen.entriesWithKey == 0 {
 		return fmt.Errorf("%w: dump_filter finds %d entries, but none of them has a key in %s: correct key_attribute or key_prefix",
-			dberr.ErrConfig, k.seenEntries, strings.Join(k.attributes, " or "))
+			dberr.ErrConfig, k.seen.entries, strings.Join(k.attributes, " or "))
 	}
 	return nil
 }

@@ -132,6 +132,7 @@ func normalDN(text string) string {
 	return strings.ToLower(strings.Join(components, ","))
 }
 
+// parentOf returns a normal DN without its first component.
 func parentOf(dn string) string {
 	_, parent, _ := strings.Cut(dn, ",")
 	return parent

@@ -22,7 +22,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	goldap "github.com/go-ldap/ldap/v3"
 
@@ -62,7 +61,7 @@ func (c *client) Plan(ctx context.Context, shape queryshape.Shape) (queryshape.P
 		return queryshape.Plan{}, err
 	}
 	if len(attributes.special) > 0 {
-		directory.MembersTable = fmt.Sprint(membersPrefix, all.base, attributes.all())
+		directory.MembersTable = memberListName(all.base, attributes)
 	}
 	return shape.PlanLDAP(directory), nil
 }
@@ -76,6 +75,15 @@ func (c *client) hidesAny(all search, attributes []string) (bool, error) {
 		}
 	}
 	return false, nil
+}
+
+// memberListName returns the name of the table that lists the entries which can be members of a group.
+func memberListName(base string, attributes resultAttributes) string {
+	return fmt.Sprint(membersPrefix, base, attributes.all())
+}
+
+func isMemberList(table conn.ServerTable) bool {
+	return strings.HasPrefix(table.Name, membersPrefix)
 }
 
 // HasPatterns implements conn.TableReader. The patterns of a filter are in its own text, and never in the entries.
@@ -126,7 +134,7 @@ func (c *client) ReadRows(ctx context.Context, table conn.ServerTable, add rowFu
 	query.attributes = append(query.attributes, "objectClass") // An empty list would ask for all attributes.
 
 	layout := newEntryLayout(table.Columns)
-	if strings.HasPrefix(table.Name, membersPrefix) {
+	if isMemberList(table) {
 		return "", c.readMembers(query, layout, add)
 	}
 	return c.readKeyedEntries(query, layout, keyAttributes(table.Shape), add)
@@ -182,48 +190,4 @@ func (c *client) typesOf(all search, attribute string) (types []string, isHidden
 	}
 	c.session.returnedTypes[cacheKey] = types
 	return types, len(result.Entries) > 0 && len(types) == 0, nil
-}
-
-// maxSchemaAge is how long a session keeps the schema. That of Active Directory has several hundred kilobytes.
-const maxSchemaAge = time.Hour
-
-// readSchema returns the schema, or the zero value if the server does not show it. The schema says how each attribute is compared, which a
-// fallback copy must know. The root entry of the server names the entry that has it (RFC 4512, section 4.4).
-func (c *client) readSchema() (queryshape.Schema, error) {
-	if time.Since(c.session.schemaReadAt) < maxSchemaAge {
-		return c.session.schema, nil
-	}
-	names, err := c.valuesOf(entrySearch("", "subschemaSubentry"))
-	if err != nil {
-		return queryshape.Schema{}, err
-	}
-
-	// A server may hide its root entry, and still show the schema under OpenLDAP's name for it.
-	query := entrySearch(append(names, "cn=Subschema")[0], "attributeTypes")
-	query.filter = "(objectClass=subschema)"
-	descriptions, err := c.valuesOf(query)
-	if err != nil || len(descriptions) == 0 {
-		return queryshape.Schema{}, err
-	}
-	c.session.schema = queryshape.ParseSchema(descriptions)
-	c.session.schemaReadAt = time.Now()
-	return c.session.schema, nil
-}
-
-// valuesOf returns the values that a search finds, or none if the server denies it.
-func (c *client) valuesOf(query search) ([]string, error) {
-	result, err := c.find(query)
-	if isDenied(err) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	var values []string
-	for _, entry := range result.Entries {
-		for _, attribute := range entry.Attributes {
-			values = append(values, attribute.Values...)
-		}
-	}
-	return values, nil
 }

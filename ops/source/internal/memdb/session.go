@@ -157,6 +157,7 @@ func (s *session) Rows(ctx context.Context, query string, take sqltable.RowFunc)
 	return nil
 }
 
+// intercept records a query, and runs the server's Interceptor.
 func (s *session) intercept(ctx context.Context, query string) error {
 	s.server.mu.Lock()
 	s.server.usage.Queries = append(s.server.usage.Queries, query)

@@ -45,6 +45,7 @@ func (Driver) Open(ctx context.Context, file *tablecf.File, host string, notes *
 	return s, nil
 }
 
+// logInToHost logs in to the server that a word of "hosts" names.
 func logInToHost(ctx context.Context, file *tablecf.File, host string, notes *tablecf.Notes) (*client, error) {
 	options, err := readOptions(file)
 	if err != nil {

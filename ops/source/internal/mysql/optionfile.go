@@ -82,14 +82,19 @@ func (r optionReader) read(path string, depth int) error {
 		case isInGroup:
 			// A comment needs no special case. It becomes an option that nobody asks for.
 			name, value, _ := strings.Cut(line, "=")
-			name = strings.ReplaceAll(strings.TrimSpace(name), "_", "-")
-			name = strings.TrimPrefix(name, "loose-") // It only tells a program to ignore an option that it does not know.
-			r.found[name] = optionValue(value)
+			r.found[optionName(name)] = optionValue(value)
 		}
 	}
 	return nil
 }
 
+// optionName returns the usual spelling of a name. The prefix "loose-" only tells a program to ignore an option that it does not know.
+func optionName(text string) string {
+	name := strings.ReplaceAll(strings.TrimSpace(text), "_", "-")
+	return strings.TrimPrefix(name, "loose-")
+}
+
+// optionValue removes quotes, escapes and a comment.
 func optionValue(text string) string {
 	text = strings.TrimSpace(text)
 	isQuoted := text != "" && (text[0] == '"' || text[0] == '\'') && strings.Contains(text[1:], text[:1])

@@ -3,11 +3,8 @@ package pgsql
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -16,7 +13,6 @@ import (
 	"postraft/ops/source/internal/conn"
 	"postraft/ops/source/internal/dberr"
 	"postraft/ops/source/internal/tablecf"
-	"postraft/ops/source/internal/tlsclient"
 )
 
 // Open implements conn.Driver.
@@ -131,34 +127,4 @@ func withKeyword(text, keyword, value string) string {
 
 func isURI(text string) bool {
 	return strings.HasPrefix(text, "postgresql://") || strings.HasPrefix(text, "postgres://")
-}
-
-// verifyLikeLibpq makes sslmode=verify-full accept the names that libpq accepts, for all hosts of a configuration.
-func verifyLikeLibpq(config *pgx.ConnConfig) {
-	for _, tlsConfig := range tlsConfigsOf(config) {
-		replaceNameCheck(tlsConfig)
-	}
-}
-
-// tlsConfigsOf returns the settings of each attempt to connect that uses TLS.
-func tlsConfigsOf(config *pgx.ConnConfig) []*tls.Config {
-	all := []*tls.Config{config.TLSConfig}
-	for _, fallback := range config.Fallbacks {
-		all = append(all, fallback.TLSConfig)
-	}
-	return slices.DeleteFunc(all, func(tlsConfig *tls.Config) bool { return tlsConfig == nil })
-}
-
-// replaceNameCheck changes a configuration that leaves the verification to Go. pgx does that only for verify-full.
-func replaceNameCheck(config *tls.Config) {
-	if config.InsecureSkipVerify {
-		return
-	}
-	config.InsecureSkipVerify = true
-	config.VerifyConnection = func(state tls.ConnectionState) error {
-		if err := tlsclient.VerifyChain(state, config.RootCAs, x509.ExtKeyUsageServerAuth); err != nil {
-			return err
-		}
-		return tlsclient.VerifyPgSQLName(state.PeerCertificates[0], config.ServerName)
-	}
 }

@@ -96,11 +96,7 @@ func (s *session) Dump(ctx context.Context, work conn.Work, query string, take s
 	if queryshape.MayChangeSession(query, queryshape.PostgreSQL{}) {
 		s.mayHaveState = true // End then closes the connection, instead of keeping it for the next transaction.
 	}
-	hasEncodingSetting := work.File.Get("encoding") != ""
-	encoding := s.encodingForAllRows(defaultEncoding)
-	if hasEncodingSetting {
-		encoding = s.encodingForAllRows(s.loginEncoding)
-	}
+	encoding := s.dumpEncoding(work)
 	var err error
 	if s.transaction.Access == conn.Unrestricted {
 		err = s.runUnrestricted(ctx, encoding, query, readEntries)
@@ -109,7 +105,7 @@ func (s *session) Dump(ctx context.Context, work conn.Work, query string, take s
 	}
 
 	switch {
-	case stateOf(err) == untranslatableCharacter && hasEncodingSetting:
+	case stateOf(err) == untranslatableCharacter && hasEncodingSetting(work):
 		// Postfix fails only for the key of the offending row, whereas the whole dump has failed here. So the caller repeats it in UTF8.
 		work.Notes.NoticeIgnored("it cannot represent a character in one of the rows, so all rows are read as UTF8", "encoding")
 		return &conn.RepeatError{File: work.File.With("encoding", ""), Cause: err}
@@ -117,6 +113,18 @@ func (s *session) Dump(ctx context.Context, work conn.Work, query string, take s
 		return sqltable.ErrOneColumn
 	}
 	return err
+}
+
+// dumpEncoding returns the client encoding for a dump.
+func (s *session) dumpEncoding(work conn.Work) string {
+	if hasEncodingSetting(work) {
+		return s.encodingForAllRows(s.loginEncoding)
+	}
+	return s.encodingForAllRows(defaultEncoding)
+}
+
+func hasEncodingSetting(work conn.Work) bool {
+	return work.File.Get("encoding") != ""
 }
 
 // encodingForAllRows returns the wanted encoding, unless the server converts nothing. Such a server only validates, and one bad row would

@@ -19,6 +19,7 @@ const (
 	hiddenDoubt = "the server does not show the columns of its query"
 )
 
+// An analysis holds what is known about one SQL query.
 type analysis struct {
 	Matching
 	tree    *sqltree.Tree
@@ -60,6 +61,7 @@ func analyze(parsed parsedSQL, catalog []CatalogTable) *analysis {
 	return a
 }
 
+// forbidKey records a doubt if a value contains the key.
 func (a *analysis) forbidKey(v value, doubt string) {
 	if v.hasKey() {
 		a.doubt(doubt)

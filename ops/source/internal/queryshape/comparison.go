@@ -41,8 +41,7 @@ func (c comparison) withKeyOnRight() comparison {
 
 // isImpossible reports whether the comparison asks for an empty key, which Postfix never looks up. COALESCE(address, ”) has such a form.
 func (c comparison) isImpossible() bool {
-	isEmptyOrNull := c.left.text == "" && c.left.doubt == ""
-	return isEmptyOrNull && c.right.hasKey() && !c.right.isSplit() && c.right.doubt == ""
+	return c.left.isEmpty() && c.right.hasKey() && !c.right.isSplit() && c.right.doubt == ""
 }
 
 // compareWithKey records a comparison of any form with one that contains the key.

@@ -101,6 +101,7 @@ type textEdit struct {
 	text string
 }
 
+// insertResult returns the edit that makes a column the first result.
 func insertResult(tree *sqltree.Tree, only *sqltree.Select, column *sqltree.Expr) textEdit {
 	first := only.Results[0].Span
 	for tree.TokenBefore(first).Is("(") {

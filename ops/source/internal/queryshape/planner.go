@@ -22,6 +22,7 @@ import (
 	"postraft/ops/source/internal/queryshape/sqltree"
 )
 
+// A planner holds the state of PlanSQL.
 type planner struct {
 	*analysis
 	hasSecretValues bool

@@ -162,6 +162,11 @@ func (f form) isSplit() bool {
 	return f.splitAt != ""
 }
 
+// isEmpty reports whether the form is the empty string or NULL.
+func (f form) isEmpty() bool {
+	return f.text == "" && f.doubt == ""
+}
+
 // isPredictable reports whether the form shares its words with each text that it equals, and shows the rows that it comes from. That is
 // true of CONCAT(login, '@', base). It is false of CONCAT('list-', login), whose column is glued into a longer word, and of a number,
 // because MySQL finds 5 for the key "5q".

@@ -126,6 +126,7 @@ func (a *attempt) query(ctx context.Context, run func(context.Context) error) er
 	return err
 }
 
+// finish makes the outcome of a table final.
 func (a *attempt) finish(t *task) {
 	t.isFinished = true
 	if !t.hasFailed() {
@@ -136,6 +137,6 @@ func (a *attempt) finish(t *task) {
 	t.outcome = Outcome{Err: t.Notes.Redact(t.outcome.Err)}
 	a.connection.NoteFailure()
 	if t.isCopy() {
-		delete(a.history.copies, t.Name) // Its plan may be outdated, so the next round makes a new one.
+		a.history.forgetCopy(t) // Its plan may be outdated, so the next round makes a new one.
 	}
 }

@@ -53,6 +53,7 @@ type caseResult struct {
 	correctValues string // Postfix's answer if case matters; empty if it finds no row
 }
 
+// needsCheck reports whether the server must be asked about the entry.
 func (r caseResult) needsCheck() bool {
 	if r.checkedAt.IsZero() {
 		return true
@@ -62,6 +63,23 @@ func (r caseResult) needsCheck() bool {
 
 // caseResults caches the results for one table, by a hash of the query and the entry.
 type caseResults map[uint64]caseResult
+
+// A caseBudget counts the checks in one reading of a table.
+type caseBudget struct {
+	total    int
+	harmless int
+}
+
+func (b *caseBudget) hasRemaining() bool {
+	return b.total < maxCaseChecks && b.harmless < maxHarmlessCaseChecks
+}
+
+func (b *caseBudget) spend(result caseResult) {
+	b.total++
+	if !result.caseMatters {
+		b.harmless++
+	}
+}
 
 // correctCapitals removes the values that Postfix would never find from a table that has just been read.
 func (a *attempt) correctCapitals(ctx context.Context, t *task) error {
@@ -75,19 +93,16 @@ func (a *attempt) correctCapitals(ctx context.Context, t *task) error {
 
 	cached := a.history.caseResults[t.Name]
 	current := caseResults{}
-	var checks, harmlessChecks int
+	var budget caseBudget
 	for entry := range t.sink.capitalizedEntries {
 		id := xxh3.HashString(strings.Join(append([]string{lookup.Text, entry.spelling, entry.values}, entry.unfoldedKeys...), "\x00"))
 		result := cached[id]
-		if result.needsCheck() && checks < maxCaseChecks && harmlessChecks < maxHarmlessCaseChecks {
+		if result.needsCheck() && budget.hasRemaining() {
 			result, err = a.checkCase(ctx, t, lookup, entry)
 			if err != nil {
 				return err
 			}
-			checks++
-			if !result.caseMatters {
-				harmlessChecks++
-			}
+			budget.spend(result)
 		}
 		if result.caseMatters {
 			t.sink.replacements[entry.key] = []byte(result.correctValues)

@@ -76,14 +76,19 @@ func (a *attempt) updateCopy(ctx context.Context, t *task, siteNames func() *cop
 		return err
 	}
 
-	past.isCurrent = true
-	past.usesSiteNames = result.UsesSiteNames
-	past.pending = result.Pending
-	past.challenge = result.Challenge
-	past.renewal.record(job, result)
-	past.inputChecksum = a.inputChecksum(t) // This reads usesSiteNames.
+	past.recordUpdate(job, result)
+	past.inputChecksum = a.inputChecksum(t) // This reads usesSiteNames, which recordUpdate has set.
 	t.outcome.Update = &result
 	return nil
+}
+
+// recordUpdate remembers an update of the copy for the next round.
+func (h *copyHistory) recordUpdate(job copyfill.Job, result copyfill.Result) {
+	h.isCurrent = true
+	h.usesSiteNames = result.UsesSiteNames
+	h.pending = result.Pending
+	h.challenge = result.Challenge
+	h.renewal.record(job, result)
 }
 
 // collectSiteNames returns the users and domains of the whole database. A query such as that for alias domains can find addresses that

@@ -63,7 +63,7 @@ func newCopyServer(ctx context.Context, a *attempt, t *task, budget *lookupBudge
 // that at least half of a round makes progress.
 func (s *copyServer) HasBudget() bool {
 	if !s.preparingSince.IsZero() {
-		s.budget.extraTime += time.Since(s.preparingSince)
+		s.budget.extend(time.Since(s.preparingSince))
 		s.preparingSince = time.Time{}
 	}
 	return s.budget.hasRemaining()

@@ -97,7 +97,7 @@ func (a *attempt) tryAlone(ctx context.Context, run func(context.Context) error)
 
 // isSecretColumn reports whether the name of a column suggests a secret, or whether a copy with secret values may return that column.
 func (a *attempt) isSecretColumn(name string) bool {
-	return queryshape.IsSecret(name) || sensitiveName.MatchString(name) || slices.ContainsFunc(a.copies, func(t *task) bool {
+	return mayBeSecret(name) || slices.ContainsFunc(a.copies, func(t *task) bool {
 		returned := t.Query.Returned
 		return t.Query.HasSecretValues && (slices.Contains(returned, strings.ToLower(name)) || slices.Contains(returned, "*"))
 	})
@@ -110,3 +110,7 @@ func isSecretSetting(row []string) bool {
 
 // sensitiveName matches further names under which panels keep secrets. No query for mail needs those, so it can afford to be broad.
 var sensitiveName = regexp.MustCompile(`(?i)hash|salt|otp|tfa|priv|session|cookie|oauth|cert|(access|ssl|dkim|krb\w*|principal)_?key`)
+
+func mayBeSecret(name string) bool {
+	return queryshape.IsSecret(name) || sensitiveName.MatchString(name)
+}

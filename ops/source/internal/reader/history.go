@@ -25,6 +25,7 @@ type contentHistory struct {
 	readTime time.Duration
 }
 
+// A copyHistory describes the earlier rounds of a fallback copy.
 type copyHistory struct {
 	// These identify the query. Another one starts a new history.
 	definition      string
@@ -79,4 +80,8 @@ func (h *history) copyOf(t *task) *copyHistory {
 		h.copies[t.Name] = known
 	}
 	return known
+}
+
+func (h *history) forgetCopy(t *task) {
+	delete(h.copies, t.Name)
 }

@@ -32,7 +32,7 @@ type cost struct {
 type lookupBudget struct {
 	limit     cost
 	spent     cost
-	extraTime time.Duration // granted beyond the limit; see copyServer.HasBudget
+	extraTime time.Duration // see extend
 }
 
 func (r *round) budgetForLookups() lookupBudget {
@@ -54,6 +54,11 @@ func (b *lookupBudget) dividedBy(shares int) lookupBudget {
 		time:       max(timeLeft/time.Duration(shares), time.Nanosecond),
 		statements: max(statementsLeft/shares, 1),
 	}}
+}
+
+// extend grants time beyond the limit. A copy that has taken long to find its keys thus does not repeat that for only a few lookups.
+func (b *lookupBudget) extend(extra time.Duration) {
+	b.extraTime += extra
 }
 
 func (b *lookupBudget) spend(spent cost) {

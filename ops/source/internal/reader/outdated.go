@@ -59,9 +59,7 @@ func (a *attempt) examineCopies(ctx context.Context) error {
 	if err := a.readTables(ctx, a.unreadTables()); err != nil {
 		return err
 	}
-	readTime := a.busy - busyBefore
-	pause := min(idleCostFactor*readTime, max(usualLargePause, minCostFactor*readTime))
-	recheckAt := time.Now().Add(pause)
+	recheckAt := time.Now().Add(largeTablePause(a.busy - busyBefore))
 
 	for _, t := range workingTasks(a.copies) {
 		known := a.history.copyOf(t)
@@ -76,6 +74,10 @@ func (a *attempt) examineCopies(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func largeTablePause(readTime time.Duration) time.Duration {
+	return min(idleCostFactor*readTime, max(usualLargePause, minCostFactor*readTime))
 }
 
 // mayBeOutdated decides step 2. It reports whether a copy needs the large tables to be read.

@@ -29,7 +29,6 @@ package reader
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -156,33 +155,5 @@ func (r *Reader) Read(ctx context.Context, request Request) Result {
 		return current.result(context.Cause(ctx), current.tasks)
 	}
 	r.history.Store(seen)
-	unfinished := slices.DeleteFunc(slices.Clone(current.tasks), func(t *task) bool { return t.isFinished })
-	return current.result(err, unfinished)
-}
-
-// TryLookup runs Postfix's query for a table once, to find out whether its settings work. The error has no password.
-// It needs no round, and serves the test of a new password before that takes effect, for example.
-func TryLookup(ctx context.Context, pool *conn.Pool, table Table) error {
-	return withReader(ctx, pool, table, func(ctx context.Context, reader conn.TableReader) error {
-		return tryLookup(ctx, reader, table)
-	})
-}
-
-// withReader calls use within a read-only transaction, on one host after the other until it succeeds. The error has no password.
-func withReader(ctx context.Context, pool *conn.Pool, table Table, use func(context.Context, conn.TableReader) error) error {
-	t := &task{Table: table}
-	options := conn.Transaction{Access: conn.ReadOnly, StatementLimit: timeLeft(ctx)}
-	login := table.Table // the driver and the file of settings
-	err := pool.Use(ctx, login, func(ctx context.Context, connection *conn.Connection) error {
-		transaction := newTransaction(connection, options, table.Driver.Traits())
-		defer transaction.close(ctx)
-		if err := transaction.restart(ctx); err != nil {
-			return err
-		}
-		return use(ctx, connection.Table(t.work(connection)))
-	})
-	if err != nil {
-		return table.Notes.Redact(err)
-	}
-	return nil
+	return current.result(err, current.unfinishedTasks())
 }

@@ -15,7 +15,6 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/source/internal/conn"
-	"postraft/ops/source/internal/copyfill"
 )
 
 // transactionStatements is the number of statements that begin and end a transaction.
@@ -24,6 +23,7 @@ const transactionStatements = 2
 // errAllFailed makes a round try the next host, although the connection works.
 var errAllFailed = errors.New("no table can be read")
 
+// A round holds the state of one call of Reader.Read.
 type round struct {
 	request Request
 	history *history
@@ -125,6 +125,10 @@ func (r *round) discard(group []*task) {
 	}
 }
 
+func (r *round) unfinishedTasks() []*task {
+	return slices.DeleteFunc(slices.Clone(r.tasks), func(t *task) bool { return t.isFinished })
+}
+
 // result returns the result of the round. err is the failure of the database, if any, and becomes the outcome of the affected tasks.
 func (r *round) result(err error, affected []*task) Result {
 	for _, t := range affected {
@@ -146,56 +150,4 @@ func (r *round) result(err error, affected []*task) Result {
 		result.Advice = r.accountLimits.Advice(demand)
 	}
 	return result
-}
-
-// A task is the work of a round on one source or fallback copy.
-type task struct {
-	Table
-	taskState
-}
-
-// A taskState has what one attempt has found out about a table. An attempt on another host starts with the zero value.
-type taskState struct {
-	outcome    Outcome
-	isFinished bool // the outcome is final
-
-	sink *sourceSink // what has been read of a source
-
-	// These are for a fallback copy.
-	query      copyfill.Query // Table.Query with its plan
-	hasAllRows bool           // the round has read all tables of that plan, including the large ones
-	isOutdated bool           // the copy needs an update
-	rowsDoubt  string         // why the server may find a key that occurs in no row; usually empty
-}
-
-func (t *task) isCopy() bool {
-	return t.Query != nil
-}
-
-func (t *task) hasFailed() bool {
-	return t.outcome.Err != nil
-}
-
-// canShareSnapshot reports whether the table can be read in one transaction with others. A source whose query may have effects cannot,
-// because a procedure or a variable might change what the following queries see.
-func (t *task) canShareSnapshot() bool {
-	if t.isCopy() {
-		return true
-	}
-	described, err := t.Driver.Dump(t.File)
-	return err == nil && described.IsRepeatable
-}
-
-// work returns what a driver needs to run the queries of the table on a connection.
-func (t *task) work(connection *conn.Connection) conn.Work {
-	return conn.Work{
-		File:     t.File,
-		Notes:    t.Notes,
-		Memory:   t.Memory,
-		Received: &connection.Received,
-	}
-}
-
-func workingTasks(tasks []*task) []*task {
-	return slices.DeleteFunc(slices.Clone(tasks), (*task).hasFailed)
 }

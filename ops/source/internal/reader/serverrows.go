@@ -14,6 +14,7 @@ import (
 	"postraft/ops/source/internal/copyfill"
 )
 
+// A serverRows has the rows of one table on the server.
 type serverRows struct {
 	table     conn.ServerTable
 	snapshot  *copyfill.Rows // as of the round's snapshot
@@ -24,6 +25,7 @@ type serverRows struct {
 	serial int            // of that transaction
 }
 
+// A tableDemand says what the copies need of one table.
 type tableDemand struct {
 	columns map[string]bool
 	copies  []*task

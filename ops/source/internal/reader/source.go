@@ -221,6 +221,7 @@ func (s *sourceSink) finalEntries(ctx context.Context, find tablecf.Finder) (*di
 	})
 }
 
+// domainsOf returns the distinct domains of the keys that are addresses.
 func domainsOf(entries dict.Content) []string {
 	domains := map[string]bool{}
 	for key := range entries.All() {

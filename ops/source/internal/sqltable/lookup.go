@@ -39,6 +39,7 @@ func (r *Reader) Values(ctx context.Context, shape queryshape.Shape, key string)
 // harmlessKey matches a key that needs no quoting, wherever the query puts it.
 var harmlessKey = regexp.MustCompile(`^[\w.@+-]*$`)
 
+// canQuote reports whether a key can be put into a query safely.
 func canQuote(shape queryshape.Shape, key string) bool {
 	if strings.Contains(key, `\`) {
 		return false // Its meaning depends on the server's settings.

@@ -6,8 +6,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"sync/atomic"
-	"time"
 
 	"postraft/ops/source/internal/conn"
 	"postraft/ops/source/internal/copyfill"
@@ -73,57 +71,4 @@ func (r *Reader) canMatch(ctx context.Context, pattern queryshape.Pattern, table
 		return true, nil // The pattern has kept the query from some row for which its other conditions fail.
 	}
 	return len(values) > 0, err
-}
-
-// drainTime is how long the rest of a result is skipped after an error.
-const drainTime = time.Second
-
-func (r *Reader) dump(ctx context.Context, query string, take RowFunc) error {
-	receiver := &rowReceiver{take: take, received: r.Work.Received}
-	err := r.Querier.Dump(ctx, r.Work, query, receiver.receive)
-	return receiver.finish(err)
-}
-
-// rows passes the rows of any other query to take.
-func (r *Reader) rows(ctx context.Context, query string, take RowFunc) error {
-	receiver := &rowReceiver{take: take, received: r.Work.Received}
-	err := r.Querier.Rows(ctx, query, receiver.receive)
-	return receiver.finish(err)
-}
-
-// A rowReceiver passes the rows of one result to take, until that fails.
-//
-// A server sends the rows of a result without being asked for each. If take fails, for example at its memory limit, the rest must either be
-// skipped, or the connection be closed. The other tables of the database share that connection, so the receiver skips for a moment, and
-// gives up only on a long result.
-type rowReceiver struct {
-	take     RowFunc
-	received *atomic.Int64 // counts the rows and the end of the result, which show that the server does not hang
-
-	takeErr  error
-	failedAt time.Time
-}
-
-// receive is the RowFunc for the Querier, which closes its session if this returns an error.
-func (r *rowReceiver) receive(row [][]byte) error {
-	r.received.Add(1)
-	if r.takeErr != nil {
-		if time.Since(r.failedAt) > drainTime {
-			return r.takeErr
-		}
-		return nil
-	}
-	if err := r.take(row); err != nil {
-		r.takeErr = err
-		r.failedAt = time.Now()
-	}
-	return nil
-}
-
-func (r *rowReceiver) finish(queryErr error) error {
-	r.received.Add(1)
-	if r.takeErr != nil {
-		return r.takeErr
-	}
-	return queryErr
 }

@@ -79,13 +79,17 @@ func (d *Domains) addList(list string, origin listOrigin) error {
 		case pattern.IsTable():
 			d.tables = append(d.tables, domainItem{allows: !itemOrigin.isNegated, table: pattern.Text})
 		default:
-			name := string(dict.Fold([]byte(pattern.Text)))
-			if _, isKnown := d.names[name]; !isKnown {
-				d.names[name] = domainItem{allows: !itemOrigin.isNegated, tablesBefore: len(d.tables)}
-			}
+			d.addName(pattern.Text, itemOrigin)
 		}
 	}
 	return nil
+}
+
+func (d *Domains) addName(name string, origin listOrigin) {
+	name = string(dict.Fold([]byte(name)))
+	if _, isKnown := d.names[name]; !isKnown {
+		d.names[name] = domainItem{allows: !origin.isNegated, tablesBefore: len(d.tables)}
+	}
 }
 
 // addFile adds the items of a file. The reader sends their names to the server, so another user must not be able to choose a private file.

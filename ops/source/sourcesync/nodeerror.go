@@ -1,0 +1,29 @@
+package sourcesync
+
+// A sync can fail because of its source, or because of the node that reads it, for example if that has a full disk. The remedies differ, and
+// one failure must not hide the other. This file tells them apart.
+
+// A phase says how far the sync of a table has come.
+type phase int
+
+const (
+	atSource   phase = iota // the source is being read, or its entries are being checked
+	beforeRead              // the node has not asked the source
+	committing              // the source has delivered its entries
+)
+
+// A nodeError is the failure of a sync that is not the fault of its source.
+type nodeError struct {
+	err   error
+	phase phase
+}
+
+func (e *nodeError) Error() string { return e.err.Error() }
+
+// attributedError returns the error of a sync, as a *nodeError if the source has not caused it.
+func (t *tableSync) attributedError() error {
+	if t.err == nil || t.phase == atSource {
+		return t.err
+	}
+	return &nodeError{err: t.err, phase: t.phase}
+}
