@@ -1,21 +1,25 @@
 package stale
 
-// A relay can miss a new domain as it can miss a new recipient. But a temporary error for each unknown domain would stop all mail,
-// because Postfix also looks up the domain of every sender. So the restrictions of smtpd(8) begin with a separate lookup, the defer lookup:
+// When a domain is added on another node, this relay may not know it yet, and would reject its mail with "Relay access denied". The lookups
+// in the lists of domains cannot fail temporarily instead, because Postfix also looks up the domain of every sender there. So the
+// restrictions of smtpd(8) begin with one more lookup, called the defer lookup:
 //
-//	smtpd_relay_restrictions = check_recipient_access proxy:raft:postraft.defer, permit_mynetworks, reject_unauth_destination
+// 	smtpd_relay_restrictions = check_recipient_access proxy:raft:postraft.defer, permit_mynetworks, reject_unauth_destination
 //
 // Its answer is either "not found" or the action DEFER_IF_REJECT. After that action, Postfix turns a later rejection of the recipient
 // into a temporary error, and still accepts what it would have accepted. The lookup can therefore not open the relay.
 //
-//	the recipient's domain                                    answer
-//	has been in one of the lists for a long time              not found
-//	is new, so smtpd(8) may still remember it as foreign      DEFER_IF_REJECT
-//	is in no list, and one of the lists may be outdated       DEFER_IF_REJECT
-//	is in no list, and all lists are current                  not found
+// This file chooses the answer. The first row that applies decides:
+//
+// 	the recipient's domain                                                  answer
+// 	has been listed for a long time                                         not found
+// 	was listed recently, so smtpd(8) may have cached that it is unknown     DEFER_IF_REJECT
+// 	may be missing from an outdated table, and no database denies that      DEFER_IF_REJECT
+// 	is certainly in no list                                                 not found
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"postraft/dict"
@@ -29,11 +33,12 @@ const DeferAction = "DEFER_IF_REJECT This server may not know the domain yet, pl
 // Postfix's defaults takes up to max_use times max_idle, or nearly three hours.
 const NewDomainTime = 3 * time.Hour
 
-// Domains describes the domains for which a Postfix instance accepts mail. With the zero value, the defer lookup finds nothing.
+// Domains describes the domains for which a Postfix instance accepts mail. The zero value describes an instance without any.
 type Domains struct {
 	Lists []DomainList `json:"lists,omitempty"` // one for each address class, such as relay_domains
 
-	// RaftPatterns has a pattern for each raft table in those lists, including the fallback copies of SQL and LDAP tables.
+	// RaftPatterns are the items of those lists that refer to a replicated table, and can therefore be outdated. The JSON is stored, so
+	// its name must not change.
 	RaftPatterns []DomainPattern `json:"served,omitempty"`
 }
 
@@ -46,9 +51,11 @@ type DomainHistory interface {
 	IsNew(raftTable string, domain []byte) bool
 }
 
-// DomainServers are the SQL and LDAP servers that answer for some lists of domains. A raft table answers only while its server fails.
+// DomainServers are the SQL and LDAP servers that have some lists of domains. A raft table with a copy of such a list answers only while
+// the server is down.
 type DomainServers interface {
-	// HasRecentFallbackMiss reports whether a raft table has answered "not found" in place of its server within NewDomainTime.
+	// HasRecentFallbackMiss reports whether the copy has answered "not found" in place of its server within NewDomainTime. smtpd(8) may
+	// have cached that answer, even if the server is up again.
 	HasRecentFallbackMiss(raftTable string) bool
 
 	// ConfirmsAbsence looks up a domain on the server of a raft table, and reports whether the answer is "not found". It returns false if
@@ -56,27 +63,29 @@ type DomainServers interface {
 	ConfirmsAbsence(raftTable string, domain []byte) bool
 }
 
-// MayHaveMissedDomain reports whether the defer lookup must answer DeferAction for a recipient. Without a description of the
-// domains, it returns true for every recipient.
+// MayHaveMissedDomain reports whether the defer lookup must answer DeferAction for a recipient.
 func (r *Rule) MayHaveMissedDomain(recipient []byte, tables Tables, history DomainHistory, servers DomainServers) bool {
 	if r == nil || r.Domains == nil {
-		return true
+		return true // The lists of this Postfix instance are unknown, so no rejection is safe.
 	}
 	domain := dict.AppendFoldAs(nil, mailaddr.KeyDomain(recipient), r.NoUTF8) // Postfix compares domains in lower case.
-	if r.Domains.contains(domain, withoutNewDomains{tables: tables, history: history}) {
+
+	isLongListed := r.Domains.contains(domain, withoutNewDomains{tables: tables, history: history})
+	if isLongListed {
 		return false
 	}
-	isNew := r.Domains.contains(domain, tables)
-	if isNew {
+	isNewlyListed := r.Domains.contains(domain, tables)
+	if isNewlyListed {
 		return true
 	}
-	for _, pattern := range r.Domains.RaftPatterns {
-		mayBeOutdated := history.IsStale(pattern.RaftTable) || servers.HasRecentFallbackMiss(pattern.RaftTable)
-		if mayBeOutdated && !pattern.isAbsentOnServer(domain, servers) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Domains.RaftPatterns, func(pattern DomainPattern) bool {
+		return mayBeOutdated(pattern.RaftTable, history, servers) && !pattern.isAbsentOnServer(domain, servers)
+	})
+}
+
+// mayBeOutdated reports whether a "not found" that smtpd(8) has got from a raft table may be wrong.
+func mayBeOutdated(raftTable string, history DomainHistory, servers DomainServers) bool {
+	return history.IsStale(raftTable) || servers.HasRecentFallbackMiss(raftTable)
 }
 
 func (d *Domains) contains(domain []byte, tables Tables) bool {
@@ -88,25 +97,17 @@ func (d *Domains) contains(domain []byte, tables Tables) bool {
 	return false
 }
 
-// isAbsentOnServer reports whether the server of a raft table confirms that the pattern does not match a domain. If the pattern matches
+// isAbsentOnServer reports whether the database server confirms that the pattern does not match a domain. If the pattern matches
 // subdomains, the server must also lack each parent domain: a.example.org, then example.org, then org.
 func (p DomainPattern) isAbsentOnServer(domain []byte, servers DomainServers) bool {
-	if !servers.ConfirmsAbsence(p.RaftTable, domain) {
-		return false
-	}
-	if !p.Subdomains {
-		return true
-	}
-	for {
+	for servers.ConfirmsAbsence(p.RaftTable, domain) {
 		_, parent, hasParent := bytes.Cut(domain, []byte("."))
-		if !hasParent {
+		if !p.Subdomains || !hasParent {
 			return true
-		}
-		if !servers.ConfirmsAbsence(p.RaftTable, parent) {
-			return false
 		}
 		domain = parent
 	}
+	return false
 }
 
 // withoutNewDomains presents the raft tables as they were before they gained their new domains.

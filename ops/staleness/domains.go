@@ -41,9 +41,5 @@ func (h domainHistory) IsStale(raftTable string) bool {
 }
 
 func (h domainHistory) IsNew(raftTable string, domain []byte) bool {
-	tracker := h.guard.newDomains.Load()
-	if tracker == nil { // The agent is still starting; see newdomains.go.
-		return h.guard.config.PreviousRun.mayBeNew(h.guard.currentState(), raftTable, domain)
-	}
-	return tracker.IsNew(raftTable, domain)
+	return h.guard.isNewDomain(raftTable, domain)
 }

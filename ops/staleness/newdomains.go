@@ -1,11 +1,11 @@
 package staleness
 
 // A domain counts as new for some hours after it was added to a table such as relay_domains, and a restart of the agent must not change
-// that. A newdomains.Tracker finds the new domains by comparing versions of the tables. This file runs it, in three phases:
+// that. A newdomains.Tracker finds the new domains by comparing successive versions of the tables. This file starts it and feeds it.
 //
-//  1. While the node replays its log, there is no tracker. The new domains are those that the previous run has saved.
-//  2. The tracker is created with the tables as they were when the agent stopped, so it also finds the domains added while it was down.
-//  3. Each call of UpdateNewDomains gives the tracker the current tables.
+// After a restart, the node replays its Raft log, so its tables pass through old versions again. A tracker would mistake the domains that
+// reappear for new ones. It is therefore created only after the replay, and begins with the tables as they were when the agent stopped.
+// So it also finds the domains that other nodes have added since.
 
 import (
 	"postraft/dict/stale"
@@ -19,63 +19,73 @@ type PreviousRun struct {
 	Index      uint64 // of the last log entry that the agent had applied
 }
 
-// mayBeNew stands in for the tracker in phase 1. If a table has changed since the previous run, any domain in it may be new.
+// mayBeNew answers for the tracker until that exists. If a table has changed since the previous run, any domain in it may be new.
 func (p PreviousRun) mayBeNew(state *fsm.State, raftTable string, domain []byte) bool {
 	table, exists := state.Table(raftTable)
+	// The version of a table is the index of the log entry that has last changed it.
 	hasChanged := exists && p.Index > 0 && table.Version > p.Index
 	return hasChanged || p.NewDomains.Has(raftTable, domain)
 }
 
-// UpdateNewDomains records the domains that have been added up to state, and returns all new domains. One goroutine must call it regularly.
-func (g *Guard) UpdateNewDomains(state *fsm.State) stale.NewDomains {
+// isNewDomain reports whether a table has recently gained a domain. It does not block.
+func (g *Guard) isNewDomain(raftTable string, domain []byte) bool {
 	tracker := g.newDomains.Load()
 	if tracker == nil {
-		previous := g.config.PreviousRun
-		if !g.canStartTracker(state, previous) {
+		return g.config.PreviousRun.mayBeNew(g.currentState(), raftTable, domain)
+	}
+	return tracker.IsNew(raftTable, domain)
+}
+
+// UpdateNewDomains records the domains that have been added up to state, and returns all new domains. One goroutine must call it regularly.
+func (g *Guard) UpdateNewDomains(state *fsm.State) stale.NewDomains {
+	plans := g.plans.Load()
+	previous := g.config.PreviousRun
+
+	tracker := g.newDomains.Load()
+	if tracker == nil {
+		knowsDomainTables := len(plans.byDir) > 0 // They are known once a main.cf has been read.
+		if !knowsDomainTables || !g.hasReplayed(state, previous.Index) {
 			return previous.NewDomains
 		}
-		tracker = g.resumeTracker(state, previous)
+		atStop := plans.domainTables(func(name string) *fsm.Table {
+			// If the history no longer reaches back that far, the table is nil. The tracker then begins with its current version.
+			table, _ := g.config.Node.FSM().History().At(state, name, previous.Index)
+			return table
+		})
+		tracker = newdomains.NewTracker(previous.NewDomains, atStop)
 		g.newDomains.Store(tracker)
 	}
-	return tracker.Update(g.domainTableVersions(state.Table))
+
+	current := plans.domainTables(func(name string) *fsm.Table {
+		table, _ := state.Table(name)
+		return table
+	})
+	return tracker.Update(current)
 }
 
-// canStartTracker reports whether phase 1 is over. A tracker that started during the replay would take old domains for new ones.
-func (g *Guard) canStartTracker(state *fsm.State, previous PreviousRun) bool {
-	if len(g.plans.Load().byDir) == 0 {
-		return false // No Postfix configuration has been read, so it is not known which tables list domains.
-	}
-	if state.Index >= previous.Index {
+// hasReplayed reports whether the node has applied its log up to lastIndex, or has nothing more to apply. The latter matters if the
+// cluster has been created again, because the new log may never reach the old index.
+func (g *Guard) hasReplayed(state *fsm.State, lastIndex uint64) bool {
+	if state.Index >= lastIndex {
 		return true
 	}
-	// If the cluster has been created again, its log may never reach the old index. Contact with a leader shows that the node is current.
-	_, hasNoLeader := g.config.Node.Outage()
-	return !hasNoLeader
+	_, mayLagLeader := g.config.Node.Outage()
+	return !mayLagLeader
 }
 
-// resumeTracker returns a tracker that starts from the tables of the previous run, as far as the history still has them.
-func (g *Guard) resumeTracker(state *fsm.State, previous PreviousRun) *newdomains.Tracker {
-	history := g.config.Node.FSM().History()
-	findPrevious := func(raftTable string) (*fsm.Table, bool) {
-		return history.At(state, raftTable, previous.Index)
-	}
-	return newdomains.NewTracker(previous.NewDomains, g.domainTableVersions(findPrevious))
-}
-
-// domainTableVersions returns, by name, each raft table in which some Postfix instance looks up domains. find supplies the content.
-func (g *Guard) domainTableVersions(find func(raftTable string) (*fsm.Table, bool)) map[string]newdomains.Version {
-	plans := g.plans.Load()
+// domainTables returns, by name, each raft table in which some Postfix instance looks up domains. content returns the version to use, or
+// nil if there is none.
+func (p *plans) domainTables(content func(name string) *fsm.Table) map[string]newdomains.Version {
 	versions := map[string]newdomains.Version{}
-	for _, plan := range plans.byDir {
-		for _, pattern := range plan.Rule.Domains.RaftPatterns {
-			var version newdomains.Version
-			if table, exists := find(pattern.RaftTable); exists {
-				version.Table = table
+	for _, instance := range p.byDir {
+		for _, pattern := range instance.Rule.Domains.RaftPatterns {
+			name := pattern.RaftTable
+			version := newdomains.Version{Table: content(name)}
+			// A copy of an SQL or LDAP table is stored in an encoded form, and the tracker needs its description to read it.
+			if description, isCopy := p.fallbacks.StoredIn(name); isCopy {
+				version.Copy = &description
 			}
-			if fallbackCopy, isCopy := plans.fallbacks.StoredIn(pattern.RaftTable); isCopy {
-				version.Copy = &fallbackCopy
-			}
-			versions[pattern.RaftTable] = version
+			versions[name] = version
 		}
 	}
 	return versions

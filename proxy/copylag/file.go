@@ -1,13 +1,15 @@
 package copylag
 
-// The evidence must survive a restart of the agent, and pass between the agent and the front ends that answer while it is down. So all of
-// these processes share one file in the agent's data directory. It has one line: a JSON object with the Record of each table.
+// A Tracker's records say which copies of database tables are out of date. They must survive a restart, and pass between the agent and the
+// processes that answer Postfix while the agent is down. So all of these processes share one file, which has a single line of JSON:
 //
-// A front end gives up its privileges after it has opened the file, and could not replace it. So every process overwrites the file in
-// place, and the end of a longer version may remain after the line break.
+// 	{"aliases":{"generation":3,"changed_key":true},"mailboxes":{"generation":1}}
 //
-// There is no lock, because a process that hangs would hold it. Instead, each process regularly merges the file into its own records, and
-// writes the result. If two processes write at the same moment, the next round restores what the loser has written.
+// Some processes drop their privileges after opening the file, and so cannot rename a new one into place. Every process therefore
+// overwrites the file from its start. Readers ignore what follows the first line break, which may be the end of an older, longer line.
+//
+// There is no lock, because a process that hangs would hold it. Instead, each process calls Save regularly, which reads the file, merges it
+// with the process's own records, and writes the result. If two processes write at once, the next Save restores what was overwritten.
 
 import (
 	"bytes"
@@ -24,7 +26,8 @@ const FileName = "copylag.json"
 // maxFileSize, in bytes, is enough for thousands of tables.
 const maxFileSize = 1 << 20
 
-// Load replaces the records with those in a file. It must be called before the first lookup.
+// Load replaces the records with those in a file. It must be called before the first lookup. A file that is empty or damaged, for example
+// by a crash during a write, has no records.
 func (t *Tracker) Load(file *os.File) error {
 	line, err := readLine(file)
 	if err != nil {
@@ -36,15 +39,17 @@ func (t *Tracker) Load(file *os.File) error {
 	return nil
 }
 
-// Save takes over the evidence that other processes have added to a file, and adds its own. It writes only if that changes the file.
+// Save merges the Tracker's records with those in a file, in both directions. It writes only if that changes the file.
 func (t *Tracker) Save(file *os.File) error {
 	oldLine, err := readLine(file)
 	if err != nil {
 		return err
 	}
-	stored := decode(oldLine)
-	merged := t.merge(stored)
-	newLine, err := json.Marshal(merged)
+	oldRecords := decode(oldLine)
+
+	ownRecords := t.addEvidence(oldRecords)
+	newRecords := preferLaterGeneration(ownRecords, oldRecords)
+	newLine, err := json.Marshal(newRecords)
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", file.Name(), err)
 	}
@@ -55,33 +60,45 @@ func (t *Tracker) Save(file *os.File) error {
 		return err
 	}
 
-	// Most writes only advance a time, which a power failure may undo. But it must not lose a cause, or cut a longer line short.
-	hasSameCauses := maps.EqualFunc(stored, merged, func(a, b Record) bool { return a.Cause() == b.Cause() })
-	if hasSameCauses && len(newLine) <= len(oldLine) {
-		return nil
+	// Most writes only advance a timestamp, and losing one in a power failure does no harm. Two kinds must reach the disk.
+	changesVerdict := !maps.EqualFunc(oldRecords, newRecords, hasSameCause) // Otherwise an outdated copy could answer after a reboot.
+	growsFile := len(newLine) > len(oldLine)                                // With the old file size, the new line would be truncated.
+	if changesVerdict || growsFile {
+		return file.Sync()
 	}
-	return file.Sync()
+	return nil
 }
 
-// merge adds the stored evidence to the Tracker's records, and returns the records that the file should have.
-func (t *Tracker) merge(stored map[string]Record) map[string]Record {
+// addEvidence merges the records of other processes into the Tracker's, and returns a copy of the result.
+func (t *Tracker) addEvidence(others map[string]Record) map[string]Record {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for table, other := range stored {
+	for table, other := range others {
 		t.records[table] = t.records[table].mergedWith(other)
 	}
-
-	// A stored record of a later generation means that the agent has applied a sync. This process is then a front end that still answers
-	// from the old copy. So it keeps its evidence, but does not pass it on.
-	merged := maps.Clone(t.records)
-	for table, other := range stored {
-		if other.Generation > merged[table].Generation {
-			merged[table] = other
-		}
-	}
-	return merged
+	return maps.Clone(t.records)
 }
 
+// preferLaterGeneration returns the records to write: the own record of each table, unless the stored one has a later generation.
+//
+// The agent begins a new generation when it has synchronized a copy. Another process may still have the previous version of the copy in
+// memory. What that process finds out is true only of its own version, and must not overwrite the agent's record.
+func preferLaterGeneration(own, stored map[string]Record) map[string]Record {
+	result := maps.Clone(own)
+	for table, record := range stored {
+		if record.Generation > own[table].Generation {
+			result[table] = record
+		}
+	}
+	return result
+}
+
+// hasSameCause reports whether two records agree on whether, and why, a copy is out of date.
+func hasSameCause(a, b Record) bool {
+	return a.Cause() == b.Cause()
+}
+
+// readLine returns the first line of a file, without the line break.
 func readLine(file *os.File) ([]byte, error) {
 	content, err := io.ReadAll(io.NewSectionReader(file, 0, maxFileSize))
 	if err != nil {
@@ -91,7 +108,7 @@ func readLine(file *os.File) ([]byte, error) {
 	return line, nil
 }
 
-// decode returns the records in a line. A new or damaged file has none, and the next Save repairs it.
+// decode returns the records in a line, or an empty map if the line is not valid.
 func decode(line []byte) map[string]Record {
 	var records map[string]Record
 	if err := json.Unmarshal(line, &records); err != nil || records == nil {

@@ -1,38 +1,31 @@
 package newdomains
 
-// This file records when domains were added to one table. It has two ways to do so:
+// This file records which domains have recently been added to one table. It compares each version of the table with the previous one:
 //
-//   - Normally it records each added domain by name, with the time.
-//   - After a bulk import, or a change of a regexp table, that is not possible. It then keeps the version from before the change as a
-//     checkpoint. Any domain that a recent checkpoint lacks is new.
+//	09:00   the first import                no domain is new
+//	10:00   a.example is added              it is recorded by name, and is new until 13:00
+//	11:00   100,000 domains are imported    these are too many to record, so the version of 10:00 is kept as a checkpoint;
+//	                                        each domain that the checkpoint lacks is new until 14:00
+//
+// A change of a regexp table also makes a checkpoint, because its domains cannot be listed.
 //
 // Invariant: a tableHistory never changes, because lookups read it without a lock. Its methods return modified copies.
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"postraft/dict/stale"
 )
 
-// These limits bound the memory for one table.
-const (
-	maxDomains     = 50_000 // that are recorded by name
-	maxCheckpoints = 16
-)
+// maxDomains limits the domains that are recorded by name, and with them the memory for one table.
+const maxDomains = 50_000
 
 // A tableHistory has the recent changes of one table.
 type tableHistory struct {
 	latest      Version              // its Table is nil until the table has had entries
 	addedAt     map[string]time.Time // when each new domain was first seen; the key stale.AnyDomain stands for all domains
-	checkpoints []checkpoint         // oldest first
-}
-
-// A checkpoint is the version before a change whose domains could not be recorded by name.
-type checkpoint struct {
-	version    Version
-	replacedAt time.Time
+	checkpoints checkpoints
 }
 
 // isNew reports whether a domain, which is in the table now, was added recently.
@@ -41,50 +34,39 @@ func (h tableHistory) isNew(domain []byte) bool {
 		return true
 	}
 	if h.latest.Table != nil && h.latest.lacks(domain) {
-		return true // The domain has been added since the last update of this history.
+		return true // The domain has been added since the last call of withVersion.
 	}
-	for _, c := range h.checkpoints {
-		if stale.IsRecent(c.replacedAt) && c.version.lacks(domain) {
-			return true
-		}
-	}
-	return false
+	return h.checkpoints.recentlyLacked(domain)
 }
 
-// withVersion returns the history after the table has changed to a version.
-func (h tableHistory) withVersion(version Version, now time.Time) tableHistory {
-	if version.Table == nil {
-		return h // A missing table defers all lookups. When it returns, it is compared with its last version.
+// withVersion returns the history after the table has changed to the version next.
+func (h tableHistory) withVersion(next Version, now time.Time) tableHistory {
+	if next.Table == nil {
+		return h // The table has been dropped. If it is created again, it is compared with its last version.
 	}
-	before := h.latest
-	if before.Table == nil && version.Table.Len() == 0 {
-		return h // The first import is still to come, and must make no domain new.
+	if h.latest.Table == nil {
+		return h.withFirstVersion(next)
 	}
-	h.latest = version
-	if before.Table == nil || version.Table.ContentDigest() == before.Table.ContentDigest() {
+
+	previous := h.latest
+	h.latest = next
+	if next.Table.ContentDigest() == previous.Table.ContentDigest() {
 		return h
 	}
-	domains, isComplete := addedDomains(before, version, maxDomains-len(h.addedAt))
-	if !isComplete {
-		return h.withCheckpoint(checkpoint{version: before, replacedAt: now})
+	domains, isComplete := addedDomains(previous, next, maxDomains-len(h.addedAt))
+	if isComplete {
+		h.addedAt = withDomains(h.addedAt, domains, now)
+	} else {
+		h.checkpoints = h.checkpoints.with(previous, now)
 	}
-	return h.withDomains(domains, now)
-}
-
-// withCheckpoint appends a checkpoint. At the limit it replaces the newest one, because the older ones lack more domains.
-func (h tableHistory) withCheckpoint(c checkpoint) tableHistory {
-	kept := h.checkpoints[:min(len(h.checkpoints), maxCheckpoints-1)]
-	h.checkpoints = append(slices.Clone(kept), c)
 	return h
 }
 
-func (h tableHistory) withDomains(domains []string, at time.Time) tableHistory {
-	addedAt := map[string]time.Time{}
-	maps.Copy(addedAt, h.addedAt)
-	for _, domain := range domains {
-		addedAt[domain] = at
+// withFirstVersion begins the history. It ignores an empty table, so that the import which fills a new table makes no domain new.
+func (h tableHistory) withFirstVersion(first Version) tableHistory {
+	if first.Table.Len() > 0 {
+		h.latest = first
 	}
-	h.addedAt = addedAt
 	return h
 }
 
@@ -92,15 +74,26 @@ func (h tableHistory) withDomains(domains []string, at time.Time) tableHistory {
 func (h tableHistory) withoutExpired() tableHistory {
 	h.addedAt = maps.Clone(h.addedAt)
 	maps.DeleteFunc(h.addedAt, func(_ string, at time.Time) bool { return !stale.IsRecent(at) })
-	h.checkpoints = slices.DeleteFunc(slices.Clone(h.checkpoints), func(c checkpoint) bool { return !stale.IsRecent(c.replacedAt) })
+	h.checkpoints = h.checkpoints.withoutExpired()
 	return h
 }
 
-// domainsToSave returns the new domains for the next run. Checkpoints are not saved, so with one of them all domains count as new.
+// domainsToSave returns the new domains in the form that survives a restart. A checkpoint is too large for that, so it is saved as
+// stale.AnyDomain. All domains are then new until the checkpoint would have expired.
 func (h tableHistory) domainsToSave() map[string]time.Time {
 	if len(h.checkpoints) == 0 {
 		return h.addedAt
 	}
 	newest := h.checkpoints[len(h.checkpoints)-1]
-	return h.withDomains([]string{stale.AnyDomain}, newest.replacedAt).addedAt
+	return withDomains(h.addedAt, []string{stale.AnyDomain}, newest.changedAt)
+}
+
+// withDomains returns a copy of addedAt in which the domains were added at the given time.
+func withDomains(addedAt map[string]time.Time, domains []string, at time.Time) map[string]time.Time {
+	result := map[string]time.Time{}
+	maps.Copy(result, addedAt)
+	for _, domain := range domains {
+		result[domain] = at
+	}
+	return result
 }

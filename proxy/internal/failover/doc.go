@@ -27,7 +27,7 @@
 //	query.go      one request: it gathers the facts and performs the actions
 //	server.go     asking the server, with hang.go and trial.go, which notice a hang and a recovery
 //	health.go     what all lookups on one server share; misslog.go and lookupstats.go record what became of them
-//	knownkey.go   the lookups with which hang.go, trial.go and lag.go test a server
+//	knownkey.go   the lookups with which hang.go, trial.go and lagprobe.go test a server
 //	standin.go    asking the stand-in, with compare.go and contradictions.go, which find and remember its outdated answers
 //	lag.go        reporting the server's answers while the syncs fail, which shows that the stand-in is behind
 //	miss.go       afterwards, deferring the last miss in Postfix's search for a recipient, in whichever table it occurs
