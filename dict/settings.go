@@ -54,26 +54,6 @@ type Settings struct {
 	OnProblem ProblemPolicy `json:"on_problem,omitzero" api:"on_problem,omitzero"`
 }
 
-// A ProblemPolicy says what happens to a change of a table that would break mail. The zero value means WarnOfProblems.
-type ProblemPolicy string
-
-// The policies.
-const (
-	WarnOfProblems ProblemPolicy = "warn"   // make the change, and report its problems
-	RefuseProblems ProblemPolicy = "refuse" // make the change only if it is forced
-	IgnoreProblems ProblemPolicy = "ignore" // make the change without looking for problems
-)
-
-// Check returns an ErrBadSource unless p is one of the policies, or empty.
-func (p ProblemPolicy) Check() error {
-	switch p {
-	case "", WarnOfProblems, RefuseProblems, IgnoreProblems:
-		return nil
-	default:
-		return invalidf("on-problem %q: want warn, refuse or ignore", string(p))
-	}
-}
-
 // A SettingsChange changes those settings that are not nil. A pointer to zero removes the setting. Each field
 // stands for the field of Settings that has its name.
 type SettingsChange struct {

@@ -48,6 +48,7 @@ type Clock interface {
 	Now() time.Time
 }
 
+// refusesCSV reports whether text that looks like CSV is an error.
 func (o SourceOptions) refusesCSV() bool {
 	return !o.IsText && !o.Verbatim && !o.Aliases
 }

@@ -50,26 +50,6 @@ type Content interface {
 	IsBlank() bool
 }
 
-// Flags are the DICT_FLAG_* bits of Postfix's src/util/dict.h. Proxymap requests and replies carry them. Bits that have
-// no name here are passed on unchanged.
-type Flags uint32
-
-const (
-	DupWarn     Flags = 1 << 0  // update: keep the old entry and warn
-	Try0Null    Flags = 1 << 2  // database files: keys without a trailing NUL
-	Try1Null    Flags = 1 << 3  // database files: keys with a trailing NUL
-	Fixed       Flags = 1 << 4  // the table's keys are fixed strings
-	Pattern     Flags = 1 << 5  // the table's keys are patterns
-	DupReplace  Flags = 1 << 7  // update: replace the old entry
-	SyncUpdate  Flags = 1 << 8  // make each update durable
-	NoRegSub    Flags = 1 << 11 // leave out rules with $number in the result
-	FoldFix     Flags = 1 << 14 // fold keys of Fixed tables
-	MultiWriter Flags = 1 << 18 // safe with several writers
-	UTF8Request Flags = 1 << 19 // keys and values must be UTF-8 if smtputf8_enable=yes
-	UTF8Active  Flags = 1 << 20 // the owner of the table checks and folds UTF-8
-	Surrogate   Flags = 1 << 22 // the table cannot be opened
-)
-
 // A Reader reads one table. Its methods may be called from any goroutine and never wait for the network. The caller
 // must not modify the slices that they return.
 type Reader interface {
@@ -116,17 +96,4 @@ type Writer interface {
 	// DeleteIf removes an entry only if its value is seen. found is true if the key existed, also if it had another
 	// value.
 	DeleteIf(ctx context.Context, key, seen []byte) (found bool, err error)
-}
-
-// A Query is one lookup in a raft table.
-type Query struct {
-	Key   []byte // already folded
-	Flags Flags  // only NoRegSub has an effect, and only on pattern tables
-
-	// Budget limits the steps of pattern matching. math.MaxInt means no limit.
-	Budget int
-
-	// Clock decides whether a ban is overdue, in which case the lookup ignores the ban. It is read only if the key has a temporary value.
-	// With nil, the lookup sees all temporary values.
-	Clock Clock
 }

@@ -73,6 +73,7 @@ func isNetwork(word string) bool {
 	return err == nil
 }
 
+// contentIn returns the content of a column in the sample.
 func (s sheet) contentIn(column int) content {
 	greatest := noContent
 	for _, row := range s.data {

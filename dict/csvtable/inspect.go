@@ -60,6 +60,7 @@ func (l *layout) dropsData(text []byte) bool {
 	}
 }
 
+// guessSheet divides the start of a file whose layout cannot be inferred.
 func guessSheet(start []byte, opts Options) sheet {
 	separator := opts.Separator
 	if separator == 0 {

@@ -41,8 +41,6 @@ func (l *layout) invalidKeys(column int) []invalidKey {
 func (l *layout) keyColumnError(column int, first invalidKey) error {
 	cause := fmt.Sprintf("%s of the CSV file does not seem to have the keys: %v", l.describeColumn(column), first.reason)
 	readAsText := remedy("format", "text", "if the file is postmap source text")
-	// In source text, the first cell has both a key and a value, as in "ann@example.com OK".
-	resemblesSourceText := func(row sampleRow) bool { return hasSpace(row.cell(0)) && isDataCell(row.cell(0)) }
 	switch {
 	case mostRows(l.data, resemblesSourceText):
 		return formatError(first.line, cause, readAsText, separatorRemedy())
@@ -55,4 +53,9 @@ func (l *layout) keyColumnError(column int, first invalidKey) error {
 	default:
 		return formatError(first.line, cause, l.guesses()...)
 	}
+}
+
+// resemblesSourceText reports whether the first cell has both a key and a value, as in "ann@example.com OK".
+func resemblesSourceText(row sampleRow) bool {
+	return hasSpace(row.cell(0)) && isDataCell(row.cell(0))
 }

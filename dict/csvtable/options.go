@@ -81,11 +81,7 @@ func (o *Options) Set(name, value string) error {
 		o.Encoding = value
 		return nil
 	case "duplicates":
-		if Duplicates(value) != JoinDuplicates {
-			return fmt.Errorf("want %s", JoinDuplicates)
-		}
-		o.Duplicates = JoinDuplicates
-		return nil
+		return o.setDuplicates(value)
 	case "dates":
 		if _, ok := dateOrders[DateOrder(value)]; !ok {
 			return fmt.Errorf("want %s or %s", DayFirst, MonthFirst)
@@ -113,6 +109,14 @@ func (o *Options) setColumns(list string) error {
 		return errors.New("want KEY[,VALUE[,NOTE[,EXPIRES]]], each the name or number of a column; KEY and VALUE may join several with +")
 	}
 	o.Columns = columns
+	return nil
+}
+
+func (o *Options) setDuplicates(value string) error {
+	if Duplicates(value) != JoinDuplicates {
+		return fmt.Errorf("want %s", JoinDuplicates)
+	}
+	o.Duplicates = JoinDuplicates
 	return nil
 }
 

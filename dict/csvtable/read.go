@@ -127,17 +127,20 @@ func reportRow(found *dict.Diagnostics, line int, err error) {
 }
 
 func (l *layout) skipReason(rec record) string {
-	isName := func(cell []byte, name string) bool { return string(cell) == name }
 	switch {
 	case rec.skip != "":
 		return rec.skip
-	case l.header.line > 0 && rec.line >= l.header.line && slices.EqualFunc(rec.cells, l.header.cells, isName):
+	case l.header.line > 0 && rec.line >= l.header.line && l.equalsHeader(rec):
 		return skipHeader // It is repeated in files that were concatenated.
 	case rec.line <= l.titleEnds:
 		return skipTitle
 	default:
 		return ""
 	}
+}
+
+func (l *layout) equalsHeader(rec record) bool {
+	return slices.EqualFunc(rec.cells, l.header.cells, func(cell []byte, name string) bool { return string(cell) == name })
 }
 
 func (r *rowReader) readRow(rec record) error {

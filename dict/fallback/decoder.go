@@ -1,7 +1,7 @@
 package fallback
 
-// A fallback copy stores the answers of an SQL or LDAP table in a compressed form, with a rule in JSON that says how to read them. This file
-// lets successive lookups share the parsed rule and their buffers. It caches no answer.
+// A fallback copy stores the answers of an SQL or LDAP table in a compressed form, with a rule in JSON that says how to read them. This
+// file lets successive lookups share the parsed rule and their buffers. It caches no answer.
 
 import (
 	"postraft/dict/fallback/copytable"
@@ -32,19 +32,28 @@ type decoder struct {
 	readErr error
 }
 
+func newDecoder() *decoder {
+	d := &decoder{}
+	d.content = copytable.New(d.get)
+	return d
+}
+
 // open returns a decoder for the copy in one version of the raft tables. It never blocks. The caller must release the decoder.
 func (c Copy) open(tables stale.Tables) *decoder {
-	var d *decoder
-	select {
-	case d = <-c.idleCh:
-	default: // The cache is empty, or there is none.
-		d = &decoder{}
-		d.content = copytable.New(d.get)
-	}
+	d := c.idleOrNewDecoder()
 	d.tables = tables
 	d.raftTable = c.Table
 	d.readErr = nil
 	return d
+}
+
+func (c Copy) idleOrNewDecoder() *decoder {
+	select {
+	case d := <-c.idleCh:
+		return d
+	default: // The cache is empty, or there is none.
+		return newDecoder()
+	}
 }
 
 // release keeps a decoder for another lookup, if the copy has a cache with room for it.

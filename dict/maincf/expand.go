@@ -288,6 +288,7 @@ func cutEnclosed(text string, opening, closing byte) (inner, rest string, err er
 	return "", "", fmt.Errorf(`an expression lacks its closing "%c"`, closing)
 }
 
+// trimBlanks removes white space from the start of text.
 func trimBlanks(text string) string {
 	return strings.TrimLeft(text, dict.Blanks)
 }

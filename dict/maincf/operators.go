@@ -59,6 +59,7 @@ func isDigits(text string) bool {
 	return text != "" && strings.Trim(text, "0123456789") == ""
 }
 
+// compareLevels orders two compatibility levels.
 func compareLevels(left, right string) (int, error) {
 	a, err := parseLevel(left)
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -113,27 +112,4 @@ func (p *Parameters) locate(name string, err error) error {
 // quote returns a value that expands to the given text.
 func quote(text string) string {
 	return strings.ReplaceAll(text, "$", "$$")
-}
-
-var (
-	// simpleReference matches $name, ${name} and $(name), and $$, which stands for $.
-	simpleReference = regexp.MustCompile(`\$(\w+|\{\w+\}|\(\w+\)|\$)`)
-
-	// anyReference matches the same, and the beginning of other expressions such as ${name?text}.
-	anyReference = regexp.MustCompile(`\$(?:\$|(?:[{(]\s*)?(\w+))`)
-)
-
-// References returns the names of all parameters that a value refers to, also those inside ${name?text}.
-func References(text string) (names []string) {
-	for _, m := range anyReference.FindAllStringSubmatch(text, -1) {
-		if m[1] != "" {
-			names = append(names, m[1])
-		}
-	}
-	return names
-}
-
-// OnlyReference returns the name of the parameter if the word is one simple reference and nothing else.
-func OnlyReference(word string) (name string, ok bool) {
-	return strings.Trim(word, "${}()"), word != "" && simpleReference.FindString(word) == word
 }

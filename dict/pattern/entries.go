@@ -120,8 +120,7 @@ func Load(r io.Reader, typ string, opts dict.SourceOptions) (content dict.Conten
 	if !opts.Verbatim {
 		r = dict.Clean(r)
 	}
-	// The meter stops the reading as soon as the compiled rules would be too large.
-	text, err := io.ReadAll(io.TeeReader(r, &footprintMeter{typ: typ, input: opts.Memory.NewInput()}))
+	text, err := readText(opts.Memory, r, typ)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -25,6 +25,7 @@ type exprRule struct {
 	result template
 }
 
+// An exprTable is a compiled regexp or pcre table.
 type exprTable struct {
 	entries      []entry
 	rules        []exprRule // by entry
@@ -38,6 +39,19 @@ type lookup struct {
 	matcher   regex.Matcher
 	selection selection
 	groups    []int
+}
+
+func newExprTable(entries []entry, rules []exprRule, index *index) *exprTable {
+	t := &exprTable{
+		entries: entries,
+		rules:   rules,
+		index:   index,
+		lookups: &sync.Pool{},
+	}
+	for i := range rules {
+		t.highestGroup = max(t.highestGroup, rules[i].result.highestGroup)
+	}
+	return t
 }
 
 func (t *exprTable) bytes() int64 {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"postraft/dict"
 	"postraft/dict/pattern/internal/regex"
@@ -216,14 +215,5 @@ func (p *exprParser) compile(d delimited) (expression, error) {
 
 func (p *exprParser) build(entries []entry) table {
 	rules := slices.Clone(p.rules)
-	t := &exprTable{
-		entries: entries,
-		rules:   rules,
-		index:   newIndex(entries, rules, &p.conditions),
-		lookups: &sync.Pool{},
-	}
-	for i := range rules {
-		t.highestGroup = max(t.highestGroup, rules[i].result.highestGroup)
-	}
-	return t
+	return newExprTable(entries, rules, newIndex(entries, rules, &p.conditions))
 }

@@ -2,6 +2,7 @@ package pattern
 
 import (
 	"bytes"
+	"io"
 	"iter"
 
 	"postraft/dict"
@@ -39,6 +40,11 @@ func Footprint(typ string, lines int, textBytes int64) int64 {
 func CompileWithin(memory *budget.Reservation, typ string, entries iter.Seq2[[]byte, []byte]) (*Rules, error) {
 	rules, _, err := compile(memory, typ, Text(entries), true)
 	return rules, err
+}
+
+// readText reads the whole text of a table, and stops as soon as its compiled rules would be too large.
+func readText(memory *budget.Reservation, r io.Reader, typ string) ([]byte, error) {
+	return io.ReadAll(io.TeeReader(r, &footprintMeter{typ: typ, input: memory.NewInput()}))
 }
 
 // A footprintMeter is an io.Writer that reports the Footprint of a text to an Input.

@@ -3,8 +3,6 @@ package private
 
 import (
 	"bytes"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"io"
 	"io/fs"
@@ -94,36 +92,4 @@ func read(path string) ([]byte, fs.FileInfo, error) {
 		err = fmt.Errorf("%s is longer than %d bytes", path, maxSize)
 	}
 	return text, info, err
-}
-
-// ReadKeyPair reads a certificate and its key, both in PEM. It fails if others can access the key.
-func ReadKeyPair(certFile, keyFile string) (pair tls.Certificate, err error) {
-	cert, err := os.ReadFile(certFile)
-	if err != nil {
-		return pair, fmt.Errorf("read certificate: %w", err)
-	}
-	key, _, err := ReadFile(keyFile)
-	if err != nil {
-		return pair, fmt.Errorf("read private key: %w", err)
-	}
-	if pair, err = tls.X509KeyPair(cert, key); err != nil {
-		return pair, fmt.Errorf("certificate %s with key %s: %w", certFile, keyFile, err)
-	}
-	return pair, nil
-}
-
-// ReadCA reads the certificates of a CA, in PEM. It fails if others can change the file.
-func ReadCA(path string) (*x509.CertPool, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("read CA: %w", err)
-	}
-	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o002 != 0 {
-		return nil, fmt.Errorf("the CA file %s is world-writable; run: chmod o-w %s", path, path)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("CA file %s contains no PEM certificate", path)
-	}
-	return pool, nil
 }

@@ -166,8 +166,7 @@ func (r *Rule) PassesGate(domain string, words Index) bool {
 	if domain == "" || domain == AnyDomain {
 		return false
 	}
-	_, isInGate := r.findSalted(domain, words, gateSalt)
-	return isInGate
+	return r.isInGate(domain, words)
 }
 
 // isRegular reports whether a server must treat the key like any other with the same template. A collation may ignore case, white space or

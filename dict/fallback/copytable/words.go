@@ -197,6 +197,11 @@ func (r *Rule) findWords(text string, words Index) (digest uint64, allPresent bo
 	return r.findSalted(text, words, 0)
 }
 
+func (r *Rule) isInGate(domain string, words Index) bool {
+	_, allPresent := r.findSalted(domain, words, gateSalt)
+	return allPresent
+}
+
 func (r *Rule) findSalted(text string, words Index, salt uint64) (digest uint64, allPresent bool) {
 	allPresent = true
 	for word := range r.Words(text) {
