@@ -1,6 +1,7 @@
 package agent
 
-// This file passes the events of a running agent on to its features, all of which exist by then.
+// This file passes the events of a running agent on to its features, all of which exist by then. A front end is the process that master(8)
+// starts in place of proxymap(8), and that passes its sockets to the agent.
 
 import (
 	"cmp"
@@ -88,6 +89,7 @@ func (f *features) prepareFrontEnd(ctx context.Context, frontEnd *master.FrontEn
 	}
 }
 
+// canEndStandby reports whether the agent may take over from a front end that has been answering in its place.
 func (f *features) canEndStandby() bool {
 	return f.standby.CanEnd()
 }

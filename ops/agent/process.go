@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"maps"
 	"net"
 	"os"
 	"os/signal"
@@ -78,7 +77,8 @@ func runProcess(ctx context.Context, settings *config.Settings, options Options)
 	defer signal.Stop(hangupCh)
 
 	if p.fixed.Reset {
-		if err := datadir.Reset(p.fixed.Node, options.Terminal, options.Stderr, p.log); err != nil {
+		terminal := datadir.Terminal{Input: options.Terminal, Output: options.Stderr}
+		if err := datadir.Reset(p.fixed.Node, terminal, p.log); err != nil {
 			return err
 		}
 	}
@@ -118,31 +118,6 @@ func (p *process) runWithRestarts(ctx context.Context, hangupCh <-chan os.Signal
 		p.log.Warn("restarting the node", "reason", err)
 		pastEvents = a.totalEvents()
 	}
-}
-
-// eventCounts says how often each event of the node has happened, by name.
-//
-// A node counts from zero, and some events make it restart. The agent therefore carries the counts
-// over to the next run, or no scrape would ever see those events.
-type eventCounts map[string]uint64
-
-// plus returns the sum of two sets of counts. It changes neither.
-func (c eventCounts) plus(other eventCounts) eventCounts {
-	sum := eventCounts{}
-	maps.Copy(sum, c)
-	for name, count := range other {
-		sum[name] += count
-	}
-	return sum
-}
-
-// totalEvents returns the counts of this run and of all earlier ones. It also works after the node
-// has been closed.
-func (a *agent) totalEvents() eventCounts {
-	if a.node.Node == nil {
-		return a.pastEvents
-	}
-	return a.pastEvents.plus(a.node.Status().Events)
 }
 
 // reloadable returns the reloadable settings that are in effect. Any goroutine may call it, but none may modify the result.

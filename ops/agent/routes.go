@@ -57,15 +57,10 @@ func newServiceWithRoutes(serviceConfig service.Config, parts requestParts) (ser
 	r := newRequestFeatures(serviceConfig, parts)
 	serviceConfig.Advisers = r.advisers(serviceConfig.Logger)
 	serverConfig := server.Config{
-		Service: service.New(serviceConfig),
-		Logger:  serviceConfig.Logger,
-		Endpoints: []apiv1.Endpoints{
-			r.reviewer.Endpoints(r.drift.Warnings),
-			helpdesk.Endpoints(r.relays),
-			bans.Endpoints(r.banQueue, r.reloads.Warnings),
-			r.drift.Endpoints(),
-		},
-		Pages: func(g *gate.Gate) http.Handler { return r.consolePages(g, serviceConfig) },
+		Service:   service.New(serviceConfig),
+		Logger:    serviceConfig.Logger,
+		Endpoints: r.endpoints(),
+		Pages:     func(g *gate.Gate) http.Handler { return r.consolePages(g, serviceConfig) },
 	}
 	return serverConfig, r.reviewer.RelayHandler()
 }
@@ -109,6 +104,16 @@ func (r requestFeatures) advisers(logger *slog.Logger) []service.NewAdviser {
 		advisers = append(advisers, r.caches.NewAdviser)
 	}
 	return advisers
+}
+
+// endpoints returns the routes that the features add to the API.
+func (r requestFeatures) endpoints() []apiv1.Endpoints {
+	return []apiv1.Endpoints{
+		r.reviewer.Endpoints(r.drift.Warnings),
+		helpdesk.Endpoints(r.relays),
+		bans.Endpoints(r.banQueue, r.reloads.Warnings),
+		r.drift.Endpoints(),
+	}
 }
 
 // consolePages returns the web console. The gate identifies its users.

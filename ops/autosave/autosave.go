@@ -89,7 +89,7 @@ func (s *Saver) State() api.SnapshotState {
 func (s *Saver) Run(ctx context.Context) {
 	// A process that was killed while saving may have left its temporary file.
 	os.Remove(s.tempPath())
-	s.verifier = &verifier{maxAge: s.Every, logger: s.Logger, results: map[string]verification{}}
+	s.verifier = newVerifier(s.Every, s.Logger)
 
 	failure := task.Failure{Setting: "snapshot_dir", Effect: "cannot save snapshots in " + s.Dir}
 	sharingFailure := task.Failure{Setting: "snapshot_group", Effect: "group " + s.Group + " cannot read the snapshots in " + s.Dir}

@@ -33,6 +33,14 @@ type verification struct {
 	isDamaged bool
 }
 
+func newVerifier(maxAge time.Duration, logger *slog.Logger) *verifier {
+	return &verifier{
+		maxAge:  maxAge,
+		logger:  logger,
+		results: map[string]verification{},
+	}
+}
+
 // isDamaged reports whether a file is known to be unusable for a restore. Other failures to read it are not damage. For example,
 // a node that shares the directory may have saved the file as another user.
 func (v *verifier) isDamaged(path string) bool {

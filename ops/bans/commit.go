@@ -2,20 +2,10 @@ package bans
 
 import (
 	"context"
-	"time"
 
 	"postraft/ops/api"
 	"postraft/ops/service"
-	"postraft/ops/tables"
-	"postraft/ops/tables/hold"
 )
-
-// A Queue cannot always know whether a ban was committed: the agent may crash before it has recorded that, or lose the leader's reply.
-// It then repeats the ban. That is harmless, unless an operator has freed the client meanwhile. So a ban that may be a repetition is first
-// looked up in the history of its key.
-
-// endTolerance is how much the end of one ban can differ between two attempts, which convert it to the cluster's time and round it.
-const endTolerance = 2 * time.Second
 
 // Commit commits a change from the queue, in a session with all rights. An earlier attempt may have committed a ban without learning so.
 // If somebody has lifted that ban since, Commit does nothing, so that the key is not banned again.
@@ -56,43 +46,4 @@ func submit(ctx context.Context, session *service.Session, change Change, opts s
 		return api.BanReply{}, err
 	}
 	return api.BanReply{Changed: result.Changed, Lifted: result.Lifted, Review: result.Review}, nil
-}
-
-// WasLifted reports whether the history of a ban's key shows that this very ban was in effect, and that somebody has ended it. now is the
-// time on which the voters agree.
-func (c Change) WasLifted(history []tables.Event, now time.Time) bool {
-	jail := hold.Normalize(c.Jail)
-	start := c.Terms.agreedStart(now)
-	end := start.Add(c.Terms.Duration)
-	for _, event := range history {
-		if event.Time.Before(start) {
-			continue
-		}
-		previous, wasHeld := hold.Find(event.OldItem(), jail)
-		_, isHeld := hold.Find(event.NewItem(), jail)
-		if wasHeld && !isHeld && previous.Until.Sub(end).Abs() <= endTolerance {
-			return true
-		}
-	}
-	return false
-}
-
-// markRepetitions sets MayBeRepeated in the bans of a backlog that an earlier run of the agent has left.
-//
-// It leaves out a ban that follows an unban of its key. When fail2ban restarts, it lifts its bans and makes them again with the same end,
-// and the history could not tell that unban from an operator's.
-func markRepetitions(changes []Change) {
-	type target struct {
-		table string
-		key   string // empty for all keys
-	}
-	lifted := map[target]bool{}
-	for i, change := range changes {
-		own := target{table: change.Table, key: string(change.Key)}
-		if change.Terms == nil {
-			lifted[own] = true
-			continue
-		}
-		changes[i].MayBeRepeated = !lifted[own] && !lifted[target{table: change.Table}]
-	}
 }

@@ -1,20 +1,12 @@
 package bans
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"sync"
 	"time"
 
-	"postraft/dict/base/private"
 	"postraft/dict/base/wait"
 	"postraft/ops/api"
-	"postraft/ops/host/fsutil"
 	"postraft/ops/host/task"
 )
 
@@ -191,7 +183,7 @@ func (q *Queue) finishFirst(done outcome) {
 	if q.hasBacklog && len(q.requests) == 0 {
 		q.hasBacklog = false
 		q.report(effectWaiting, nil)
-		q.report(effectUnsaved, fsutil.Remove(string(q.file)))
+		q.report(effectUnsaved, q.file.remove())
 	} else if q.hasBacklog && q.file.markOldestDone() != nil {
 		q.keepBacklogLocked() // This rewrites the file, or reports why that fails.
 	}
@@ -226,51 +218,4 @@ func (q *Queue) keepBacklogLocked() {
 
 func (q *Queue) report(effect string, err error) {
 	q.warnings.Report(task.Failure{Effect: effect}, err)
-}
-
-// A backlogFile is the path of the file that keeps the changes of a Queue across a crash.
-//
-// It has a JSON array of the changes, oldest first, followed by one doneMark for each change that has been finished since. Rewriting the
-// array after each of 10,000 changes would write gigabytes. The mark is white space, so the file remains valid JSON.
-type backlogFile string
-
-const doneMark = "\t"
-
-// read returns the changes that are not marked as done. A missing file has none.
-func (f backlogFile) read() ([]Change, error) {
-	text, err := os.ReadFile(string(f))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	var changes []Change
-	if err := json.Unmarshal(text, &changes); err != nil {
-		return nil, fmt.Errorf("read %s: %w", f, err)
-	}
-	done := len(text) - len(bytes.TrimRight(text, doneMark))
-	return changes[min(done, len(changes)):], nil
-}
-
-// write replaces the file atomically.
-func (f backlogFile) write(changes []Change) error {
-	text, err := json.Marshal(changes)
-	if err != nil {
-		return err
-	}
-	return private.WriteFile(string(f), text)
-}
-
-// markOldestDone records durably that the oldest remaining change must not be made again.
-func (f backlogFile) markOldestDone() error {
-	file, err := os.OpenFile(string(f), os.O_WRONLY|os.O_APPEND, 0)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if _, err := file.WriteString(doneMark); err != nil {
-		return err
-	}
-	return file.Sync()
 }

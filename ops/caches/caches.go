@@ -46,12 +46,12 @@ func New(node *cluster.Node, useOf UseFunc, memory int64) *Caches {
 	if memory > 0 {
 		maxBytes = min(maxBytes, memory/memoryShare)
 	}
-	committed := &replica{node: node, generations: map[string]generation{}}
+	committed := newReplica(node)
 	buffer := proxy.NewCacheBuffer(committed, int(maxBytes))
 	return &Caches{
 		replica:   committed,
 		buffer:    buffer,
-		forwarder: &forwarder{node: node, buffer: buffer, missing: map[string]bool{}},
+		forwarder: newForwarder(node, buffer),
 		peers:     &peers{node: node},
 		useOf:     useOf,
 	}

@@ -58,6 +58,10 @@ func (f *failure) advice() string {
 	return "check the connection to the leader and the disks of the voters: postraft status --all"
 }
 
+func newForwarder(node *cluster.Node, buffer *proxy.CacheBuffer) *forwarder {
+	return &forwarder{node: node, buffer: buffer, missing: map[string]bool{}}
+}
+
 // run works until ctx has ended, and the buffer has drained or stopTimeout has passed.
 func (f *forwarder) run(ctx context.Context) {
 	sending, stopSending := context.WithCancel(context.WithoutCancel(ctx))
@@ -161,6 +165,7 @@ func (f *forwarder) send(ctx context.Context, kind fsm.OpKind, batch []proxy.Cac
 	return nil
 }
 
+// findMissingTables notes which of the tables that daemons have used do not exist.
 func (f *forwarder) findMissingTables() {
 	for _, name := range f.buffer.TakeNeeded() {
 		if _, exists := f.node.FSM().State().Table(name); !exists {

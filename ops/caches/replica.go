@@ -33,6 +33,10 @@ type generation struct {
 	checkedTo  uint64 // log index up to which the history has been searched for those
 }
 
+func newReplica(node *cluster.Node) *replica {
+	return &replica{node: node, generations: map[string]generation{}}
+}
+
 func (r *replica) Get(name, key string) (value []byte, found bool, replacedAt uint64) {
 	state := r.node.FSM().State()
 	if table := r.usableTable(state, name); table != nil {

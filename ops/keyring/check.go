@@ -13,13 +13,12 @@ import (
 // "same", "differs", "unusable", or "?" for a member that did not answer. If they differ, advice says
 // how to reconcile them.
 func CompareFile(member Member) (state, advice string) {
-	hasSameKeys := slices.Equal(slices.Sorted(slices.Values(member.InFile)), slices.Sorted(slices.Values(member.Accepts)))
 	switch {
 	case member.Silent != "":
 		return "?", ""
 	case len(member.InFile) == 0:
 		return "unusable", ""
-	case member.InFile[0] == member.Uses && hasSameKeys:
+	case member.InFile[0] == member.Uses && sameKeys(member.InFile, member.Accepts):
 		return "same", ""
 	case member.OldFile && slices.Equal(member.restartsWith(), member.Accepts):
 		return "differs", fmt.Sprintf("the agent cannot write %s and keeps the change in its data directory; to update the file, %s",
@@ -34,6 +33,10 @@ func CompareFile(member Member) (state, advice string) {
 		lines[i] = describeLine(member, i)
 	}
 	return "differs", fmt.Sprintf("keyring reload would load the keys in %s: %s", member.File, strings.Join(lines, ", "))
+}
+
+func sameKeys(a, b []string) bool {
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
 // pendingEdits lists the edits that would make a member's secret file match its loaded keys.

@@ -18,6 +18,11 @@ type omissions struct {
 	tooLong    int // the database cannot store their keys
 }
 
+// canStore reports whether a type of database can store a key.
+func canStore(databaseType string, key []byte) bool {
+	return databaseType != "lmdb" || len(key) <= maxLMDBKey
+}
+
 // err describes the omissions without naming a key. It returns nil if there are none.
 func (o omissions) err() error {
 	var causes []string

@@ -1,15 +1,15 @@
 package mirror
 
+// This file runs the mirrors of a host. A mirror is a local Postfix table, such as lmdb:/var/lib/postraft-mirrors/virtual, that the agent
+// rewrites whenever its raft table changes.
+
 import (
 	"context"
 	"log/slog"
-	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"postraft/cluster/board"
-	"postraft/dict"
 	"postraft/dict/base/wait"
 	"postraft/dict/stale"
 	"postraft/fsm"
@@ -19,50 +19,6 @@ import (
 	"postraft/ops/relays/mta"
 	"postraft/ops/tables"
 )
-
-// A Definition asks for a mirror: a local Postfix table that is kept in sync with a raft table.
-type Definition struct {
-	Table   string    // the raft table
-	Target  dict.Name // such as lmdb:/var/lib/postraft-mirrors/virtual
-	Aliases bool      // see Mirror.Aliases
-}
-
-// Settings are the settings of a Set that a reload can change.
-type Settings struct {
-	Mirrors       []Definition
-	PostfixConfig string // Postfix's configuration directory; empty means the default
-}
-
-// Tables returns the raft table of each mirror, by the name that main.cf has for the mirror.
-func (s Settings) Tables() map[string]string {
-	tables := map[string]string{}
-	for _, m := range s.Mirrors {
-		tables[m.Target.Type+":"+m.Target.Map] = m.Table
-	}
-	return tables
-}
-
-// Writes reports whether a mirror writes a file that "postraft adopt" has imported.
-func (s Settings) Writes(file api.AdoptedFile) bool {
-	return slices.ContainsFunc(s.Mirrors, func(m Definition) bool {
-		return m.Target.Map == filepath.Clean(file.Path) || m.Target.String() == file.Database
-	})
-}
-
-// A job has all the settings of one mirror. The mirror restarts when they change.
-type job struct {
-	Definition
-	postfixConfig string
-}
-
-// jobs returns the mirrors by their paths.
-func (s Settings) jobs() map[string]job {
-	jobs := map[string]job{}
-	for _, m := range s.Mirrors {
-		jobs[m.Target.Map] = job{Definition: m, postfixConfig: s.PostfixConfig}
-	}
-	return jobs
-}
 
 // SetConfig has what a Set needs before the node is open.
 type SetConfig struct {
@@ -84,7 +40,8 @@ type Staleness interface {
 
 // A Set runs all mirrors of a host. A reload adds, replaces and removes them, and leaves the others undisturbed.
 //
-// The node calls Await as soon as it is open, so the Set is created first. All other methods require Attach, and are safe for concurrent use.
+// The node calls Await as soon as it is open, so the Set is created first. All other methods require Attach, and are safe for concurrent
+// use.
 type Set struct {
 	config    SetConfig
 	reloads   *Reloads
@@ -131,10 +88,7 @@ func (s *Set) Run(ctx context.Context) {
 	var helpers sync.WaitGroup
 	defer helpers.Wait()
 	helpers.Go(func() { s.reloads.Run(ctx) })
-	helpers.Go(func() {
-		// The result also depends on main.cf.
-		s.config.Postfix.Watch(ctx, func() { ManualReloads{Board: s.board}.Publish(s.manualReloads(ctx)) })
-	})
+	helpers.Go(func() { s.publishManualReloads(ctx) })
 
 	var mirrors task.Jobs[job]
 	defer mirrors.Stop()
@@ -190,7 +144,8 @@ func (s *Set) Await(ctx context.Context, applied *fsm.State, index uint64) (behi
 	return behind
 }
 
-// States returns the state of each mirror, including those that have yet to start. An exact copy of a stale table does not count as current.
+// States returns the state of each mirror, including those that have yet to start. An exact copy of a stale table does not count as
+// current.
 func (s *Set) States() []api.MirrorState {
 	states := []api.MirrorState{}
 	for _, definition := range s.settings.Load().Mirrors {
@@ -211,6 +166,13 @@ func (s *Set) States() []api.MirrorState {
 // Warnings returns a warning if the operator should reload Postfix, because a mirror has changed.
 func (s *Set) Warnings() []api.Warning {
 	return s.reloads.Advice()
+}
+
+// publishManualReloads keeps the other nodes informed of manualReloads, which also depends on main.cf, until ctx ends.
+func (s *Set) publishManualReloads(ctx context.Context) {
+	s.config.Postfix.Watch(ctx, func() {
+		ManualReloads{Board: s.board}.Publish(s.manualReloads(ctx))
+	})
 }
 
 // manualReloads returns the tables with a mirror that takes effect only when an operator reloads Postfix.

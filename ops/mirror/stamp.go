@@ -50,6 +50,11 @@ func (m *Mirror) hasStampSince(since time.Time) bool {
 	return len(suffixes) > 0
 }
 
+// hasLostStamp reports whether somebody has removed the stamp, which makes lookups fail where main.cf names it.
+func (m *Mirror) hasLostStamp() bool {
+	return m.hadStamp && len(m.stampSuffixes()) == 0
+}
+
 func (m *Mirror) renewStamp(ctx context.Context) error {
 	path := stamp.Path(m.Target.Map)
 	var err error

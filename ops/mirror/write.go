@@ -276,6 +276,7 @@ func ModelPath(path string) string {
 	return filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".permissions")
 }
 
+// firstExisting returns the first of the paths that exists, or "" if none does.
 func firstExisting(paths ...string) string {
 	for _, path := range paths {
 		if _, err := os.Stat(path); err == nil {
@@ -327,7 +328,7 @@ func (m *Mirror) writeText(ctx context.Context, table fsm.TableInfo, target dict
 		if format.Aliases && dict.IsAliasMarker(key) {
 			return nil // postalias adds its own markers
 		}
-		if target.Type == "lmdb" && len(key) > maxLMDBKey {
+		if !canStore(target.Type, key) {
 			omitted.tooLong++
 			return nil
 		}

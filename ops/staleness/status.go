@@ -181,10 +181,7 @@ func (g *Guard) hostForecast() hostForecast {
 		return combined
 	}
 	for _, dir := range slices.Sorted(maps.Keys(current.byDir)) {
-		setup := current.setups[dir]
-		plan := current.byDir[dir]
-		state := g.config.Node.FSM().State()
-		ofInstance := g.forecasts.get(setup, plan, state, func() forecast.Forecast { return forecast.Make(setup, plan, state.BeforeTail()) })
+		ofInstance := g.forecastOf(current, dir)
 		combined.deferring = append(combined.deferring, ofInstance.Deferring...)
 		combined.gaps = append(combined.gaps, ofInstance.Gaps...)
 	}
@@ -199,6 +196,16 @@ func (g *Guard) hostForecast() hostForecast {
 		combined.gaps = append(combined.gaps, gap)
 	}
 	return combined
+}
+
+// forecastOf returns the forecast for an instance that has a plan.
+func (g *Guard) forecastOf(current *plans, dir string) forecast.Forecast {
+	setup := current.setups[dir]
+	plan := current.byDir[dir]
+	state := g.currentState()
+	return g.forecasts.get(setup, plan, state, func() forecast.Forecast {
+		return forecast.Make(setup, plan, state.BeforeTail())
+	})
 }
 
 // impactOf returns what it means for this relay's mail that some tables are stale.

@@ -7,10 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/cluster/store"
 	"postraft/ops/api"
-	"postraft/ops/keyring"
-	"postraft/ops/server"
 	"postraft/ops/server/apicert"
 )
 
@@ -49,35 +46,6 @@ type Fixed struct {
 	Syslog    bool
 }
 
-// NewKeyring returns the keyring of the agent, without a logger.
-func (f *Fixed) NewKeyring() *keyring.Ring {
-	return &keyring.Ring{
-		File:      f.SecretFile,
-		StateFile: store.Dir(f.Node.DataDir).Path(store.KeyringFile),
-	}
-}
-
-// HasAPICertificate reports whether the operator provides the certificate of the HTTPS API.
-func (f *Fixed) HasAPICertificate() bool {
-	return f.APICertificate != apicert.Certificate{}
-}
-
-// ProxyLogin returns how a reverse proxy may log people in, or nil if the settings do not mention that.
-func (f *Fixed) ProxyLogin() *server.ProxyLogin {
-	if f.APIUserHeader == "" && f.APIProxySecretFile == "" {
-		return nil
-	}
-	return &server.ProxyLogin{Header: f.APIUserHeader, SecretFile: f.APIProxySecretFile}
-}
-
-// LoadProxyLogin reads the secret of the proxy.
-func LoadProxyLogin(login *server.ProxyLogin) error {
-	if login.Header == "" || login.SecretFile == "" {
-		return Errorf("api_user_header and api_proxy_secret_file only work together").Advise("set both, or neither")
-	}
-	return login.Load()
-}
-
 func (s *Settings) addFixedFlags() {
 	s.addProcessFlags()
 	s.addNetworkFlags()
@@ -85,10 +53,7 @@ func (s *Settings) addFixedFlags() {
 	s.addTableFlags()
 	s.addPostfixFlags()
 	s.addHTTPFlags()
-
-	// A stored postraft.cf may have this obsolete setting, and an unknown one would stop the agent.
-	s.Flags.Var(single(new(string), "wal|bolt", "", text(oneOf("wal", "bolt"))), "log-store", "")
-	s.Flags.MarkHidden("log-store")
+	s.addObsoleteFlags()
 }
 
 func (s *Settings) addProcessFlags() {
@@ -220,4 +185,10 @@ func (s *Settings) addHTTPFlags() {
 		"header in which a reverse proxy names the person who has logged in (default: off)")
 	s.Flags.Var(single(&s.fixed.APIProxySecretFile, "FILE", "", text()), "api-proxy-secret-file",
 		"secret that the proxy must send for --api-user-header to count")
+}
+
+// addObsoleteFlags adds the hidden settings that a stored postraft.cf may have. An unknown setting would stop the agent.
+func (s *Settings) addObsoleteFlags() {
+	s.Flags.Var(single(new(string), "wal|bolt", "", text(oneOf("wal", "bolt"))), "log-store", "")
+	s.Flags.MarkHidden("log-store")
 }

@@ -95,6 +95,7 @@ func addBool(flags *pflag.FlagSet, target *bool, name, usage string) {
 	flag.NoOptDefVal = "yes"
 }
 
+// text returns a parser that accepts any text that passes the checks.
 func text(checks ...func(string) error) parser[string] {
 	return func(text string) (string, error) {
 		for _, check := range checks {
@@ -106,6 +107,7 @@ func text(checks ...func(string) error) parser[string] {
 	}
 }
 
+// number returns a parser for integers of at least minimum.
 func number(minimum int) parser[int] {
 	return func(text string) (int, error) {
 		n, err := strconv.Atoi(text)
@@ -116,6 +118,7 @@ func number(minimum int) parser[int] {
 	}
 }
 
+// duration returns a parser for durations of at least minimum.
 func duration(minimum time.Duration) parser[time.Duration] {
 	return func(text string) (time.Duration, error) {
 		d, err := time.ParseDuration(text)

@@ -18,17 +18,22 @@ import (
 	"postraft/ops/api"
 )
 
+// A Terminal is where the operator confirms a reset.
+type Terminal struct {
+	Input  io.Reader // nil if there is no terminal
+	Output io.Writer
+}
+
 // Reset marks the data directory to be discarded. If that costs the quorum, it asks on a terminal, and otherwise only warns.
-// terminal is nil if there is none, and prompt receives the question.
-func Reset(node cluster.Config, terminal io.Reader, prompt io.Writer, log *slog.Logger) error {
+func Reset(node cluster.Config, terminal Terminal, log *slog.Logger) error {
 	voters, err := lastKnownVoters(node)
 	if err != nil {
 		return err
 	}
 	if risk := describeResetRisk(node.Name, voters); risk != "" {
-		if terminal == nil {
+		if terminal.Input == nil {
 			log.Warn("this reset may leave the cluster without a quorum", "advice", risk)
-		} else if err := confirmReset(risk, terminal, prompt); err != nil {
+		} else if err := confirmReset(risk, terminal); err != nil {
 			return err
 		}
 	}
@@ -76,9 +81,9 @@ func describeResetRisk(name string, voters []string) string {
 	}
 }
 
-func confirmReset(risk string, terminal io.Reader, prompt io.Writer) error {
-	fmt.Fprintf(prompt, "%s\nReset this node now? Type yes: ", risk)
-	answer, _ := bufio.NewReader(terminal).ReadString('\n') // The end of the input is no consent.
+func confirmReset(risk string, terminal Terminal) error {
+	fmt.Fprintf(terminal.Output, "%s\nReset this node now? Type yes: ", risk)
+	answer, _ := bufio.NewReader(terminal.Input).ReadString('\n') // The end of the input is no consent.
 	if strings.TrimSpace(answer) != "yes" {
 		return api.Errorf(api.Refused, "not confirmed; nothing was changed")
 	}

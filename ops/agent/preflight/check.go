@@ -67,12 +67,8 @@ func Check(ctx context.Context, settings *config.Settings, loadErr error) *Repor
 	c.checkVoters()
 	c.checkTableFiles(ctx)
 	c.checkAPICertificate()
-	if login := c.fixed.ProxyLogin(); login != nil && c.fixed.API != "" {
-		c.add(config.LoadProxyLogin(login))
-	}
-	if c.fixed.Syslog {
-		c.add(logging.CheckSyslog())
-	}
+	c.checkProxyLogin()
+	c.checkSyslog()
 	return &c.Report
 }
 
@@ -179,6 +175,7 @@ func (c *checker) checkVoters() {
 	}
 }
 
+// checkTableFiles checks the files of mirrors, watched files and sources.
 func (c *checker) checkTableFiles(ctx context.Context) {
 	for _, m := range c.reloadable.Mirrors {
 		c.checkWritable("mirror", filepath.Dir(m.Target.Map))
@@ -204,4 +201,16 @@ func (c *checker) checkAPICertificate() {
 	}
 	_, err := c.fixed.APICertificate.Load()
 	c.add(err)
+}
+
+func (c *checker) checkProxyLogin() {
+	if login := c.fixed.ProxyLogin(); login != nil && c.fixed.API != "" {
+		c.add(config.LoadProxyLogin(login))
+	}
+}
+
+func (c *checker) checkSyslog() {
+	if c.fixed.Syslog {
+		c.add(logging.CheckSyslog())
+	}
 }

@@ -1,19 +1,14 @@
 package preflight
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"os"
-	"os/user"
 	"path/filepath"
-	"strconv"
-	"syscall"
 
 	"postraft/cluster/store"
 	"postraft/ops/agent/config"
 	"postraft/ops/api"
-	"postraft/ops/host/acl"
 	"postraft/ops/host/fsutil"
 )
 
@@ -73,39 +68,4 @@ func (c *checker) checkWritable(setting, dir string) {
 	if !c.unit.allowsWriting(dir) {
 		c.fail("%s: %v", setting, fsutil.ReadOnlyError(dir))
 	}
-}
-
-// packageUser is the account that the packages create for the agent.
-const packageUser = "postraft"
-
-// CanWrite reports whether the agent with these settings will be able to create files in an existing directory. Unlike Check, it does not
-// switch to the agent's user, so that the caller can still write the configuration.
-func CanWrite(ctx context.Context, fixed *config.Fixed, dir string) bool {
-	unit := readSystemdUnit(ctx, fixed)
-	if !unit.allowsWriting(dir) || fsutil.CheckWritable(dir) != nil {
-		return false
-	}
-	if os.Geteuid() != 0 {
-		return true // The caller will start the agent as itself.
-	}
-	account, err := agentAccount(unit, fixed.Node.DataDir)
-	if err != nil {
-		return false
-	}
-	return account.Uid == "0" || acl.MayCreateFiles(dir, account)
-}
-
-// agentAccount returns the user as whom the agent runs if root starts it.
-func agentAccount(unit systemdUnit, dataDir string) (*user.User, error) {
-	if unit.user != "" {
-		return user.Lookup(unit.user)
-	}
-	if info, err := os.Stat(dataDir); err == nil {
-		uid := info.Sys().(*syscall.Stat_t).Uid
-		return user.LookupId(strconv.Itoa(int(uid)))
-	}
-	if account, err := user.Lookup(packageUser); err == nil {
-		return account, nil
-	}
-	return user.Current()
 }

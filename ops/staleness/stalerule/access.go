@@ -6,7 +6,6 @@ import (
 	"postraft/dict"
 	"postraft/dict/stale"
 	"postraft/ops/postfix/catalog"
-	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )
 
@@ -31,13 +30,11 @@ func (p *planner) addAccessLists() {
 			continue
 		}
 		checks := p.accessChecksOf(raftTable)
-		// Under warn_if_reject, or inside a compound table such as unionmap, a miss does not mean that the recipient is invalid.
-		isUnsafe := func(check accessCheck) bool { return check.WarnOnly || check.Argument != use.Table }
+		isUnsafe := func(check accessCheck) bool { return !check.toleratesRetry(use.Table) }
 		if len(checks) == 0 || slices.ContainsFunc(checks, isUnsafe) {
 			continue
 		}
-		letsOthersPass := func(check accessCheck) bool { return !check.precedesReject }
-		rejectsOthers := !slices.ContainsFunc(checks, letsOthersPass)
+		rejectsOthers := allPrecedeReject(checks)
 		name := dict.TrimProxy(use.Table)
 
 		// Postfix gives a pattern table only the whole address, so its first miss is final, as that of a Decider is.
@@ -70,6 +67,12 @@ type accessCheck struct {
 	precedesReject bool // the next restriction is an unconditional "reject"
 }
 
+// toleratesRetry reports whether a check is enforced, and has the table itself as its argument. Under warn_if_reject, or inside a
+// compound table such as unionmap, a miss does not mean that the recipient is invalid.
+func (c accessCheck) toleratesRetry(table string) bool {
+	return !c.WarnOnly && c.Argument == table
+}
+
 // accessChecksOf returns the checks that search a raft table, in all smtpd(8) services.
 func (p *planner) accessChecksOf(raftTable string) []accessCheck {
 	var checks []accessCheck
@@ -85,6 +88,10 @@ func (p *planner) accessChecksOf(raftTable string) []accessCheck {
 	return checks
 }
 
+func allPrecedeReject(checks []accessCheck) bool {
+	return !slices.ContainsFunc(checks, func(check accessCheck) bool { return !check.precedesReject })
+}
+
 func startsWithReject(list []restriction.Restriction) bool {
 	return len(list) > 0 && list[0].Name == "reject" && !list[0].WarnOnly
 }
@@ -94,7 +101,13 @@ func hasNoAddressKeys(use catalog.Use) bool {
 	return keys == catalog.DomainKeys || keys == catalog.HostKeys
 }
 
+// servicesDifferInDelimiter reports whether some service in master.cf has another recipient_delimiter than main.cf.
 func (p *planner) servicesDifferInDelimiter() bool {
 	inMainCF := p.Config.Value("recipient_delimiter")
-	return slices.ContainsFunc(p.Config.Services(), func(service *conf.Service) bool { return service.Value("recipient_delimiter") != inMainCF })
+	for _, service := range p.Config.Services() {
+		if service.Value("recipient_delimiter") != inMainCF {
+			return true
+		}
+	}
+	return false
 }
