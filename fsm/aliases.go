@@ -69,9 +69,6 @@ type (
 	// An ItemEditor makes the next version of a table by changing single items.
 	ItemEditor = table.ItemEditor
 
-	// A SortedEditor is an ItemEditor for any number of keys in ascending order.
-	SortedEditor = table.SortedEditor
-
 	// A Base is the content of the file that was last applied to a table.
 	Base = table.Base
 

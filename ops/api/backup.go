@@ -30,10 +30,3 @@ func BackupContentOf(tables []fsm.TableInfo) BackupContent {
 	}
 	return content
 }
-
-// IsCache reports whether the settings of a table show that Postfix, not a person, maintains its entries.
-//
-// Deprecated: Use dict.Settings.MayBePostfixCache.
-func IsCache(table fsm.TableInfo) bool {
-	return table.Settings.MayBePostfixCache()
-}

@@ -3,8 +3,6 @@ package api
 // After a migration, people may still edit a file such as /etc/postfix/virtual. This file describes an edit that has not reached the raft
 // table, so that the status can say what to do about it.
 
-import "strings"
-
 // A FileEdit describes an edit of an original file, such as /etc/postfix/virtual, that its raft table lacks. It has what is needed to give
 // one remedy for several files, and no keys or values. Nodes exchange it, so its JSON names must not change.
 type FileEdit struct {
@@ -15,14 +13,4 @@ type FileEdit struct {
 	// The remedy consists of these steps, in this order.
 	FirstStep    string `json:"first_step,omitempty"` // may be empty
 	NeedsCommand bool   `json:"needs_command,omitempty"`
-
-	// Deprecated: NeedsDeployment is never set, because "postraft apply" keeps a merged edit.
-	NeedsDeployment bool `json:"needs_deployment,omitempty"`
-}
-
-// DeploymentAdvice returns the advice to copy the edits of some files into the directory that "postraft apply" deploys.
-//
-// Deprecated: The agent merges such edits, and "postraft apply" keeps them.
-func DeploymentAdvice(paths ...string) string {
-	return "copy the edited lines of " + strings.Join(paths, " and ") + " into the directory that postraft apply deploys, and deploy it"
 }

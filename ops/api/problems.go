@@ -206,11 +206,6 @@ type Coverage struct {
 	NoOpenRelay bool `json:"no_open_relay"`
 }
 
-// IsEmpty reports whether the review has nothing to say.
-func (r Review) IsEmpty() bool {
-	return len(r.Problems) == 0 && r.Unchecked == 0 && len(r.Notices) == 0 && r.Preview == nil
-}
-
 // A Preview shows a sample of what a change would do.
 type Preview struct {
 	Entries     []PreviewEntry `json:"entries"`

@@ -35,11 +35,6 @@ const StepInterval = 200 * time.Millisecond
 // add its own and read past the end of the entry stream.
 const stepBufferSize = 64 << 10
 
-// WriteStep writes the first step of a stream, or any step without temporary values.
-func WriteStep(w io.Writer, step tables.Step) error {
-	return WriteStepAfter(w, step, nil)
-}
-
 // WriteStepAfter writes a step to a stream. previous is Step.Temporary of the step that was written before it.
 func WriteStepAfter(w io.Writer, step tables.Step, previous *packed.Table) error {
 	if err := json.NewEncoder(w).Encode(stepHeader{Step: step, HasTemporary: step.Temporary != nil}); err != nil {
@@ -69,7 +64,7 @@ func WriteStepAfter(w io.Writer, step tables.Step, previous *packed.Table) error
 	})
 }
 
-// A StepReader reads the steps that WriteStep has written.
+// A StepReader reads the steps that WriteStepAfter has written.
 type StepReader struct {
 	// Budget limits the memory for one step. Nil means no limit.
 	Budget *budget.Budget

@@ -18,9 +18,6 @@ type ChangeLimit struct {
 	// Percent is the share of a table's entries that one import may change or remove. Zero means
 	// no limit.
 	Percent float64
-
-	// Force forces every import. A forced import is not limited.
-	Force bool
 }
 
 // ParsePercent parses a value for ChangeLimit.Percent, such as "20%". The empty string yields 0.
@@ -40,9 +37,6 @@ func ParsePercent(text string) (float64, error) {
 // [Client.Import], it does not fold the keys.
 func (l ChangeLimit) Import(ctx context.Context, table string, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
-	if l.Force {
-		opts.Force = true
-	}
 	if opts.Force || l.Percent == 0 {
 		return l.Importer.Import(ctx, table, opts, entries)
 	}

@@ -157,6 +157,11 @@ func TestProblems_OnlyNewOnes(t *testing.T) {
 	}
 }
 
+// isEmptyReview reports whether a review has nothing to say.
+func isEmptyReview(review api.Review) bool {
+	return len(review.Problems) == 0 && review.Unchecked == 0 && len(review.Notices) == 0 && review.Preview == nil
+}
+
 // TestProblems_Policy ensures that each way to change a table obeys its policy, unless it is forced.
 func TestProblems_Policy(t *testing.T) {
 	t.Parallel()
@@ -165,7 +170,7 @@ func TestProblems_Policy(t *testing.T) {
 	key := []byte("sales@example.com")
 	s.setPolicy("aliases", dict.IgnoreProblems)
 	broken := s.must(s.write("aliases sales@example.com gone@example.com", false))
-	if !broken.Review.IsEmpty() {
+	if !isEmptyReview(broken.Review) {
 		t.Errorf("a table that ignores problems reports %+v", broken.Review)
 	}
 	repaired := s.must(s.write("aliases sales@example.com ann@example.com", false))
@@ -220,7 +225,7 @@ func TestProblems_Policy(t *testing.T) {
 		{Table: "aliases", Key: key, Value: []byte("new@example.com")},
 		{Table: "recipients", Key: []byte("new@example.com"), Value: []byte("OK")},
 	}, service.WriteOptions{}))
-	if !batch.Review.IsEmpty() {
+	if !isEmptyReview(batch.Review) {
 		t.Errorf("an alias together with its recipient gives %+v", batch.Review)
 	}
 }
@@ -279,7 +284,7 @@ func TestProblems_Tokens(t *testing.T) {
 		}
 	}
 
-	if got := ownDomain.audit(); !got.IsEmpty() {
+	if got := ownDomain.audit(); !isEmptyReview(got) {
 		t.Errorf("the audit of a domain gives %+v", got)
 	}
 	s.setPolicy("recipients", dict.RefuseProblems)

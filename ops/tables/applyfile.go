@@ -47,7 +47,6 @@ func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {
 		Removed:   counts.Removed,
 		Unchanged: p.result.Import.Unchanged,
 		Skipped:   op.isWatched(file.Table) && !isModified,
-		version:   changeset.VersionOf(current),
 	})
 
 	if err := op.reportSurvivingChanges(p, change, merge); err != nil {

@@ -64,8 +64,6 @@ type AppliedTable struct {
 
 	// Skipped is true if a watched file owns the table, and the file in the directory has no edit.
 	Skipped bool `json:"skipped,omitempty"`
-
-	version uint64 // before the change
 }
 
 // Add adds a file to the operation. It keeps only the annotations, so the caller can release the rest before it reads the next file.
@@ -165,19 +163,4 @@ func (p *Plan) dependOnBaseInputs(name string) {
 
 func (op *ApplyDirectory) isWatched(table string) bool {
 	return op.IsWatched != nil && op.IsWatched(table)
-}
-
-// Marks returns the marks for the next ApplyDirectory. The operation must not have been a dry run.
-//
-// Deprecated: An apply stores its base with each table, and needs no marks.
-func (a Applied) Marks() map[string]Mark {
-	marks := map[string]Mark{}
-	for _, table := range a.Tables {
-		mark := Mark{Index: table.version}
-		if table.Modified {
-			mark.Index = a.Index
-		}
-		marks[table.Table] = mark
-	}
-	return marks
 }

@@ -56,7 +56,7 @@ func watchTable(r *gate.Request) error {
 	return nil
 }
 
-// streamSteps streams the steps with which another cluster copies a table; see api.WriteStep. The stream ends
+// streamSteps streams the steps with which another cluster copies a table; see api.WriteStepAfter. The stream ends
 // without an explanation when this node is stale or the token is no longer valid. The client learns the reason
 // from its next request.
 func streamSteps(r *gate.Request) error {

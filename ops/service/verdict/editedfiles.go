@@ -11,8 +11,10 @@ import (
 	"postraft/ops/api"
 )
 
+// isEditedFile reports whether a warning is about an edited file, and has steps that can be combined with those for other files. A node of
+// another version may send a step that this version does not know. Its warning then stays apart, and keeps its own advice.
 func isEditedFile(warning api.Warning) bool {
-	return warning.Edit.Path != ""
+	return warning.Edit.FirstStep != "" || warning.Edit.NeedsCommand
 }
 
 // shareRemedy reports whether two warnings are about edited files that one run of "postraft adopt" on one relay would examine together.

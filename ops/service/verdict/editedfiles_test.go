@@ -1,6 +1,8 @@
 package verdict_test
 
 import (
+	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,5 +47,22 @@ func TestIncidents_EditedFiles(t *testing.T) {
 	}
 	if got.Mail != "the effect of /virtual" || strings.Count(got.Cause, "(1 added)") != 3 {
 		t.Errorf("the incident is %+v", got)
+	}
+}
+
+// TestIncidents_EditedFileWithUnknownStep ensures that a node of another version still gets its advice shown, if its remedy has a step
+// that this version does not know.
+func TestIncidents_EditedFileWithUnknownStep(t *testing.T) {
+	deployed := api.Warning{Kind: api.WarnAdoptedFile, Nodes: []string{"mx1"}, Table: "deployed", Advice: "deploy the edited lines"}
+	if err := json.Unmarshal([]byte(`{"path":"/deployed","command":"REPAIR","needs_deployment":true}`), &deployed.Edit); err != nil {
+		t.Fatal(err)
+	}
+	var status api.Status
+	status.Ready = true
+	status.SetWarnings([]api.Warning{editedFile("mx1", "/virtual", api.ImpactOutdated), deployed})
+
+	incidents := verdict.Incidents(status)
+	if !slices.ContainsFunc(incidents, func(incident api.Incident) bool { return incident.Action == deployed.Advice }) {
+		t.Errorf("no incident has the advice of the other node: %+v", incidents)
 	}
 }

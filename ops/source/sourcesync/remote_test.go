@@ -25,7 +25,7 @@ func TestSteps_ForcedEntries(t *testing.T) {
 			return err
 		}
 		var wire bytes.Buffer
-		api.WriteStep(&wire, step)
+		api.WriteStepAfter(&wire, step, nil)
 		if step, err = api.NewStepReader(&wire).Next(); err != nil {
 			return err
 		}
