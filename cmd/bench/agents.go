@@ -70,7 +70,7 @@ func (a *agent) postraft(args ...string) {
 
 // adopt migrates a relay to this agent.
 func (a *agent) adopt(r *relay) {
-	a.postraft("adopt", "--apply", "--yes", "--config-dir", r.Config())
+	a.postraft(r.ApplyArgs("--yes")...)
 }
 
 // importAll imports a source into the table virtual, and returns when all agents of the cluster show it.

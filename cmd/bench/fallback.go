@@ -19,7 +19,7 @@ func fallbackCopies(b *bench) {
 	stock := b.startPanelRelay("stock", b.startPanel("up", b.mailboxes), nil)
 	doomed := b.startPanel("down", b.mailboxes)
 	down := b.startPanelRelay("down", doomed, b.startAgents(1)[0])
-	doomed.server.End(syscall.SIGTERM)
+	doomed.server.Stop(syscall.SIGTERM)
 
 	b.measureInTurn([]*contender{stock, down})
 	b.row("stock proxy:mysql:", "copies, server down", "ratio")

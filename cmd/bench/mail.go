@@ -130,14 +130,14 @@ func (b *bench) measureInTurn(contenders []*contender) {
 // send returns when the relay has accepted some messages.
 func (c *contender) send(b *bench, messages int) error {
 	if c.traffic != nil {
-		return c.traffic.send(c.relay.address, messages)
+		return c.traffic.send(c.relay.SMTP, messages)
 	}
 	args := []string{"-s", fmt.Sprint(mailSessions), "-m", fmt.Sprint(messages), "-d", "-N",
 		"-f", "sender@example.org", "-t", mailRecipient}
 	if c.messageFile != "" {
 		args = append(args, "-F", c.messageFile)
 	}
-	return b.command("smtp-source", append(args, c.relay.address)...)
+	return b.command("smtp-source", append(args, c.relay.SMTP)...)
 }
 
 // measure sends one round of messages. The warm-up round starts Postfix's daemons, and is not recorded.

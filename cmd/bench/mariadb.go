@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
+	"postraft/ops/opstest/servertest"
 )
 
 // mysqlTableFile is Postfix's configuration of one table. Its arguments are the server's socket and the table's name.
@@ -17,7 +19,7 @@ query = SELECT value FROM %s WHERE name = '%%s'
 `
 
 func hasMariaDB() bool {
-	_, err := exec.LookPath("mariadbd")
+	_, err := os.Stat(sqlkit.MariaDBProgram())
 	return err == nil && hasTableType("mysql")
 }
 
@@ -27,16 +29,16 @@ func hasTableType(name string) bool {
 }
 
 // startDatabaseServer starts an empty MariaDB server, and waits until it answers on its socket.
-func (b *bench) startDatabaseServer(name, socket string) *kit.Child {
+func (b *bench) startDatabaseServer(name, socket string) *servertest.Server {
 	dataDir := b.path(name)
 	kit.Must(b, os.Mkdir(dataDir, 0o700))
-	server := b.start("mariadbd", "--no-defaults", "--datadir", dataDir, "--socket", socket, "--user", "root",
-		"--skip-networking", "--skip-grant-tables")
-	err := b.waitFor("MariaDB", func() error {
+	server := sqlkit.NewMariaDB(b, servertest.Config{Dir: dataDir})
+	server.Args = append(server.Args, "--socket", socket, "--user", "root", "--skip-networking", "--skip-grant-tables")
+	server.Ping = func() error {
 		_, err := querySQL(socket, "SELECT 1")
 		return err
-	})
-	kit.Must(b, err)
+	}
+	server.Start()
 	return server
 }
 

@@ -11,6 +11,7 @@ import (
 	_ "github.com/go-sql-driver/mysql"
 
 	"postraft/cmd/internal/kit"
+	"postraft/ops/opstest/servertest"
 )
 
 const (
@@ -67,7 +68,7 @@ func panelQueries() map[string]string {
 // A panelDatabase is the MariaDB database of a hosting panel, with its domains, mailboxes and aliases.
 // A panelDatabase is a MariaDB server with the panelSchema.
 type panelDatabase struct {
-	server     *kit.Child
+	server     *servertest.Server
 	socket     string
 	filePrefix string            // of Postfix's files
 	queries    map[string]string // by the name of their file

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/base/testkit"
 )
 
 // relayMainCF configures a relay that checks and rewrites each message, and then discards it. Its argument is the prefix of the table
@@ -52,9 +51,8 @@ postlog unix-dgram n - n - 1 postlogd
 
 // A relay is a private Postfix instance that receives mail. Its queue and its log are in memory.
 type relay struct {
-	*kit.Postfix
-	address   string // for SMTP
-	delivered int    // messages so far
+	*kit.Relay
+	delivered int // messages so far
 }
 
 // noMailTables is the tablePrefix of a relay whose moreSettings replace all the mailTables.
@@ -68,13 +66,13 @@ type relayConfig struct {
 }
 
 func (b *bench) startRelay(config relayConfig) *relay {
-	r := &relay{Postfix: b.newPostfix(), address: testkit.FreePort(b)}
+	r := &relay{Relay: kit.NewRelay(b.newPostfix())}
 	processLimit := "-"
 	if strings.HasPrefix(config.proxymap, "postraft") {
 		processLimit = "1"
 	}
 	r.Write("main.cf", r.BaseSettings()+overridden(fmt.Sprintf(relayMainCF, config.tablePrefix), config.moreSettings))
-	r.Write("master.cf", fmt.Sprintf(relayMasterCF, r.address, processLimit, config.proxymap))
+	r.Write("master.cf", fmt.Sprintf(relayMasterCF, r.SMTP, processLimit, config.proxymap))
 	kit.Must(b, r.TryStart())
 	return r
 }

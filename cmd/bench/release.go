@@ -126,7 +126,7 @@ func (b *bench) printSiteUsage(subject string, sites []*healthySite, count float
 func (b *bench) usageOfSites(sites []*healthySite) []siteUsage {
 	var all []siteUsage
 	for _, s := range sites {
-		usage := siteUsage{queries: s.panel.countQueries(b), databaseCPU: cpuTime(s.panel.server.Cmd.Process.Pid)}
+		usage := siteUsage{queries: s.panel.countQueries(b), databaseCPU: cpuTime(s.panel.server.PID())}
 		for _, a := range s.agents {
 			usage.agentCPU += cpuTime(a.Cmd.Process.Pid)
 			usage.bytesToDisk += a.readCounter("io", "\nwrite_bytes:")

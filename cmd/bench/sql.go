@@ -37,7 +37,7 @@ func (b *bench) compareSQLSite(customize func(*panelDatabase)) {
 	agents := b.startAgents(1)
 	plain := b.startPanelRelay("plain", &movable, nil)
 	ours := b.startPanelRelay("ours", &movable, agents[0])
-	databaseCPU := func() time.Duration { return cpuTime(panel.server.Cmd.Process.Pid) }
+	databaseCPU := func() time.Duration { return cpuTime(panel.server.PID()) }
 	plain.tableCPU = databaseCPU
 	ours.tableCPU = func() time.Duration { return databaseCPU() + cpuTime(agents[0].Cmd.Process.Pid) }
 
@@ -79,7 +79,7 @@ func (b *bench) compareWithPlain(name string, plain, ours *contender) {
 func (b *bench) moveServer(symlink, socket string, contenders ...*contender) {
 	kit.Must(b, errors.Join(os.Remove(symlink), os.Symlink(socket, symlink)))
 	for _, c := range contenders {
-		kit.Must(b, b.command("postfix", "-c", c.relay.Config(), "reload"))
+		c.relay.Reload()
 	}
 }
 

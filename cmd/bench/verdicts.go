@@ -3,13 +3,11 @@ package main
 // This file compares what relays do with the same messages: the reply that the SMTP client gets, and the deliveries and bounces that follow.
 
 import (
-	"errors"
 	"fmt"
-	"net/smtp"
-	"net/textproto"
-	"regexp"
 	"slices"
 	"strings"
+
+	"postraft/cmd/internal/kit"
 )
 
 // verdictRows adds the special cases of sampleMessages to the panelSchema.
@@ -80,17 +78,21 @@ func (v verdict) outcome() string {
 	}
 }
 
-var deliveryPattern = regexp.MustCompile(`: (to=<[^>]*>),.* (status=\w+)`)
-
 // verdictOn sends a message to a relay whose queue is empty, and waits until it is empty again.
 func (r *relay) verdictOn(b *bench, message sampleMessage) (verdict, error) {
 	before := len(r.Log())
-	err := smtp.SendMail(r.address, nil, message.sender, []string{message.recipient}, []byte("Subject: "+message.subject+"\r\n\r\n"))
-	if refusal, isRefused := errors.AsType[*textproto.Error](err); isRefused {
-		return verdict{refusal: refusal.Error()}, nil
-	}
+	session, err := kit.DialSMTP(r.SMTP)
 	if err != nil {
 		return verdict{}, err
+	}
+	defer session.Close()
+	reply, err := session.Transaction("EHLO localhost", "MAIL FROM:<"+message.sender+">", "RCPT TO:<"+message.recipient+">",
+		"DATA", "Subject: "+message.subject+"\r\n\r\n.")
+	if err != nil {
+		return verdict{}, err
+	}
+	if kit.IsRefusal(reply) {
+		return verdict{refusal: reply}, nil
 	}
 
 	var log string
@@ -107,8 +109,8 @@ func (r *relay) verdictOn(b *bench, message sampleMessage) (verdict, error) {
 	}
 
 	var deliveries []string
-	for _, match := range deliveryPattern.FindAllStringSubmatch(log, -1) {
-		deliveries = append(deliveries, match[1]+" "+match[2])
+	for _, delivery := range kit.Deliveries(log) {
+		deliveries = append(deliveries, "to=<"+delivery.Recipient+"> status="+delivery.Status)
 	}
 	slices.Sort(deliveries)
 	return verdict{deliveries: strings.Join(deliveries, ", ")}, nil

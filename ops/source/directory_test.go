@@ -32,7 +32,7 @@ func (d *directory) add(name string, lines ...string) {
 }
 
 func (d *directory) start(t *testing.T) *strings.Replacer {
-	return startSlapd(t, d.ldif.String(), "never", nil)
+	return serveLDIF(t, d.ldif.String(), "never", nil)
 }
 
 // members returns the attribute lines of a group.

@@ -17,6 +17,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/base/testkit"
+	"postraft/ops/opstest/servertest"
 	"postraft/ops/source/internal/conn"
 )
 
@@ -78,38 +79,26 @@ func slapdEntries() (ldif string, many []string) {
 	return b.String(), many
 }
 
-// startSlapd starts a server, and returns what fills in its addresses and files. verify is its TLSVerifyClient.
-func startSlapd(t *testing.T, ldif, verify string, edit func(*x509.Certificate)) *strings.Replacer {
+// serveLDIF starts a server with slapdConfig, and returns what fills in its addresses and files.
+// verify is its TLSVerifyClient.
+func serveLDIF(t *testing.T, ldif, verify string, edit func(*x509.Certificate)) *strings.Replacer {
 	t.Helper()
 	types, _ := exec.Command("/usr/sbin/postconf", "-m").Output()
-	if _, err := os.Stat("/usr/sbin/slapd"); err != nil || !strings.Contains(string(types), "ldap") {
-		t.Skip("there is no slapd, or no Postfix with ldap")
+	if !strings.Contains(string(types), "ldap") {
+		t.Skip("there is no Postfix with ldap")
 	}
-	dir, address, secure := t.TempDir(), testkit.FreePort(t), testkit.FreePort(t)
-	_, port, _ := net.SplitHostPort(address)
+	dir := t.TempDir()
+	ldapi := "ldapi://" + url.PathEscape(dir+"/s")
+	ldaps := "ldaps://" + testkit.FreePort(t)
+	slapd := servertest.NewSlapd(t, servertest.Config{Dir: dir}, ldapi, ldaps)
+
 	own, other := testkit.NewCA(t).Issue("server", edit), testkit.NewCA(t).Issue("other", edit)
-	fill := strings.NewReplacer("<dir>", dir, "<address>", address, "<port>", port, "<ldaps>", "ldaps://"+secure,
-		"<ldapi>", "ldapi://"+url.PathEscape(dir+"/s"), "<verify>", verify,
+	fill := strings.NewReplacer("<dir>", dir, "<address>", slapd.Address, "<port>", slapd.Port(), "<ldaps>", ldaps,
+		"<ldapi>", ldapi, "<verify>", verify,
 		"<ca>", own.CA, "<cadir>", filepath.Dir(own.CA), "<cert>", own.Cert, "<key>", own.Key, "<otherca>", other.CA)
-	for name, text := range map[string]string{"slapd.conf": slapdConfig, "ldif": ldif, "main.cf": "compatibility_level = 3.6\n"} {
-		writeSettled(t, filepath.Join(dir, name), fill.Replace(text))
-	}
-	if out, err := exec.Command("/usr/sbin/slapadd", "-q", "-f", dir+"/slapd.conf", "-l", dir+"/ldif").CombinedOutput(); err != nil {
-		t.Fatalf("slapadd: %v: %s", err, out)
-	}
-	cmd := exec.Command("/usr/sbin/slapd", "-d", "0", "-f", dir+"/slapd.conf", "-h",
-		fill.Replace("<ldapi> <ldaps> ldap://<address>"))
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	testkit.Eventually(t, "slapd listens", func() error {
-		conn, err := net.Dial("tcp", address)
-		if err != nil {
-			return err
-		}
-		return conn.Close()
-	})
+	writeSettled(t, filepath.Join(dir, "main.cf"), "compatibility_level = 3.6\n")
+	slapd.Load(fill.Replace(slapdConfig), fill.Replace(ldif))
+	slapd.Start()
 	return fill
 }
 
@@ -176,7 +165,7 @@ func TestLDAP_Parameters(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	ldif, _ := slapdEntries()
-	fill := startSlapd(t, ldif, "never", func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)} })
+	fill := serveLDIF(t, ldif, "never", func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)} })
 	const (
 		both     = "\nresult_attribute = maildrop, SN"
 		verified = "server_host = <ldaps>\ntls_require_cert = yes\n"
@@ -240,7 +229,7 @@ func TestLDAP_Certificates(t *testing.T) {
 	ldif, _ := slapdEntries()
 	const settings = "start_tls = yes\ntls_require_cert = yes\ntls_ca_cert_file = <ca>\ntls_cert = <cert>\ntls_key = <key>"
 	for name, c := range map[string]ldapCase{"127.0.0.1": {settings, "", false}, "other": {settings, "x509", true}} {
-		c.compare(t, startSlapd(t, ldif, "demand", func(c *x509.Certificate) {
+		c.compare(t, serveLDIF(t, ldif, "demand", func(c *x509.Certificate) {
 			c.Subject.CommonName, c.DNSNames, c.IPAddresses = name, nil, nil
 		}), "a@x")
 	}
@@ -251,7 +240,7 @@ func TestLDAP_ServerLimit(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	ldif, keys := slapdEntries()
-	fill := startSlapd(t, ldif, "never", nil)
+	fill := serveLDIF(t, ldif, "never", nil)
 	const many = "search_base = cn=many,o=x\ndump_filter = (maildrop=*)\nquery_filter = (ou=%s)\nkey_attribute = "
 	for _, user := range []string{"reader", "small", "paged"} {
 		if n := (ldapCase{settings: many + "ou\nbind_dn = cn=" + user + ",o=x"}).compare(t, fill, keys...); n != 1700 {
@@ -276,7 +265,7 @@ func TestLDAP_ServerLimit(t *testing.T) {
 func TestLDAP_Timeout(t *testing.T) {
 	t.Parallel()
 	ldif, _ := slapdEntries()
-	fill := startSlapd(t, ldif, "never", nil)
+	fill := serveLDIF(t, ldif, "never", nil)
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts
 	if err != nil {
 		t.Fatal(err)

@@ -69,7 +69,7 @@ func (s *site) runMergeRound(histories []*mergedHistory) {
 			editing = append(editing, h)
 		}
 	}
-	victim := s.relays[s.random.IntN(len(s.relays))].agent
+	victim := s.relays[s.random.IntN(len(s.relays))].Agent
 	fault := s.random.IntN(4)
 	if fault == 0 {
 		victim.Kill() // It finds the edits when it starts again.
@@ -88,7 +88,7 @@ func (s *site) runMergeRound(histories []*mergedHistory) {
 
 	for _, r := range s.relays {
 		r.fileWarnings() // This makes the agent notice the edits now.
-		r.agent.AwaitStatus("the end of the merges", func(status api.Status) error {
+		r.Agent.AwaitStatus("the end of the merges", func(status api.Status) error {
 			if len(status.StaleTables) > 0 {
 				return fmt.Errorf("these tables are stale: %v", status.StaleTables)
 			}

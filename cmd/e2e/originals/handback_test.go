@@ -16,7 +16,6 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
 )
 
@@ -57,7 +56,7 @@ func (s *site) handBack(r *relay) {
 
 	watched := slices.Clone(r.tables)
 	for {
-		output, code := kit.Command(r.t, "", r.agent.Program, r.adoptArgs(watchFlags(watched))...)
+		output, code := r.TryAdopt(watchFlags(watched)...)
 		if code == 0 {
 			break
 		}
@@ -106,7 +105,7 @@ func (r *relay) refusedTable(output string) *relayTable {
 			return rt
 		}
 	}
-	r.t.Fatalf("adopt --watch has failed on %s:\n%s", r.agent.Name, output)
+	r.t.Fatalf("adopt --watch has failed on %s:\n%s", r.Agent.Name, output)
 	return nil
 }
 

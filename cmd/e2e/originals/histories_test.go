@@ -99,7 +99,7 @@ func newSite(t *testing.T, seed uint64, config scenario) *site {
 	for _, agent := range kit.NewCluster(t, kit.ClusterConfig{Size: config.relayCount, Program: kit.Program(t, "postraft")}) {
 		r := newRelay(t, agent)
 		if config.mergedTables == 0 {
-			kit.Must(t, os.Chmod(r.postfix.Path("tables"), 0o775))
+			kit.Must(t, os.Chmod(r.Path("tables"), 0o775))
 		}
 		s.relays = append(s.relays, r)
 	}
@@ -115,7 +115,7 @@ func newSite(t *testing.T, seed uint64, config scenario) *site {
 	}
 	for _, r := range s.relays {
 		r.configure()
-		r.agent.Start()
+		r.Agent.Start()
 	}
 	return s
 }
@@ -139,12 +139,12 @@ func (s *site) addHistory(k kind, script map[phase][]string) {
 		rt.files = &files{
 			kind:        k,
 			t:           s.t,
-			path:        r.postfix.Path("tables/" + h.table),
-			toolsConfig: r.postfix.Path("tables"),
+			path:        r.Path("tables/" + h.table),
+			toolsConfig: r.Path("tables"),
 			clock:       time.Now().Add(-time.Hour),
 		}
 		if k.isHidden {
-			rt.path = r.postfix.Path("tables/hidden/" + h.table)
+			rt.path = r.Path("tables/hidden/" + h.table)
 		}
 		if len(content) == 0 {
 			for range 1 + random.IntN(5) {
@@ -179,8 +179,8 @@ func (s *site) run() {
 		r := s.relays[s.random.IntN(len(s.relays))]
 		s.takeSteps(r)
 		if s.hasKills && s.random.IntN(4) == 0 {
-			r.agent.Kill()
-			r.agent.Start()
+			r.Agent.Kill()
+			r.Agent.Start()
 			s.awaitAgents()
 		}
 		if round%3 == 1 {
@@ -208,7 +208,7 @@ func (s *site) run() {
 
 func (s *site) awaitAgents() {
 	for _, r := range s.relays {
-		r.agent.AwaitReady(len(s.relays))
+		r.Agent.AwaitReady(len(s.relays))
 	}
 }
 
@@ -251,9 +251,9 @@ func (s *site) observeStatus(r *relay) {
 func (s *site) adopt(r *relay, flags ...string) (output string, wasKilled bool) {
 	wasKilled = s.hasKills && s.random.IntN(3) == 0
 	if wasKilled {
-		r.killAdopt(1+s.random.IntN(4), flags...)
+		r.KillAdopt(1+s.random.IntN(4), flags...) // A run with fewer stages ends by itself.
 	}
-	return r.adopt(flags...), wasKilled
+	return r.adoptAsAdvised(flags...), wasKilled
 }
 
 // merge runs adopt as a playbook does.
@@ -276,7 +276,7 @@ func (s *site) merge(r *relay, flags ...string) {
 // repair runs the command that the status advises.
 func (s *site) repair(r *relay) {
 	warningsBefore := r.fileWarnings()
-	output := r.adopt("--repair")
+	output := r.adoptAsAdvised("--repair")
 	warningsAfter := r.fileWarnings()
 	for _, rt := range r.tables {
 		after := r.raftTable(rt.history)
@@ -296,7 +296,7 @@ func (s *site) repair(r *relay) {
 // finishRun brings the model up to date after a run of adopt. Call it after the checks, which need the state from before the run.
 func (rt *relayTable) finishRun(command string) {
 	before := rt.inRaft
-	rt.recordWrites(writer(rt.relay.agent.Name))
+	rt.recordWrites(writer(rt.relay.Agent.Name))
 	rt.markReceived(before)
 	rt.markMerged()
 	rt.logStep(command)

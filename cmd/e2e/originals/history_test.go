@@ -138,7 +138,7 @@ func (rt *relayTable) takeNamedStep(name string) {
 }
 
 func (rt *relayTable) logStep(event string) {
-	rt.log = append(rt.log, fmt.Sprintf("%s: %s; %v, raft table %v", rt.relay.agent.Name, event, rt.files, rt.inRaft))
+	rt.log = append(rt.log, fmt.Sprintf("%s: %s; %v, raft table %v", rt.relay.Agent.Name, event, rt.files, rt.inRaft))
 }
 
 // markMigrated records the files from which the relay has just been migrated.
@@ -213,5 +213,5 @@ func (rt *relayTable) newKeys() []string {
 // failf fails the test with the whole history.
 func (rt *relayTable) failf(format string, args ...any) {
 	rt.t.Helper()
-	rt.t.Errorf("table %s on %s: %s\n\t%s", rt.table, rt.relay.agent.Name, fmt.Sprintf(format, args...), strings.Join(rt.log, "\n\t"))
+	rt.t.Errorf("table %s on %s: %s\n\t%s", rt.table, rt.relay.Agent.Name, fmt.Sprintf(format, args...), strings.Join(rt.log, "\n\t"))
 }

@@ -38,7 +38,7 @@ func (rt *relayTable) markRepeatedEdits() {
 	for _, key := range differingKeys(rt.lastMerged, rt.source()) {
 		edit := entry{key: key, value: rt.source()[key]}
 		by, wasWritten := rt.lastWriter[edit]
-		isFromElsewhere := wasWritten && by != writer(rt.relay.agent.Name)
+		isFromElsewhere := wasWritten && by != writer(rt.relay.Agent.Name)
 		if isFromElsewhere && rt.inRaft[key] != edit.value && rt.effective()[key] == edit.value {
 			rt.repeatedEdits[edit] = by
 		}

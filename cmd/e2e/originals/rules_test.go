@@ -115,9 +115,9 @@ func (rt *relayTable) linesAboutSource(output string) string {
 
 // checkSecondRun checks rule 7. flags are those of the first run.
 func (r *relay) checkSecondRun(flags ...string) {
-	output := r.adopt(append(flags, "--json")...)
+	output := r.adoptAsAdvised(append(flags, "--json")...)
 	if !regexp.MustCompile(`"changed": ?false`).MatchString(output) || strings.Contains(output, `"file_edits"`) {
-		r.t.Errorf("a second run on %s reports a change:\n%s", r.agent.Name, output)
+		r.t.Errorf("a second run on %s reports a change:\n%s", r.Agent.Name, output)
 	}
 	for _, rt := range r.tables {
 		if after := r.raftTable(rt.history); !maps.Equal(rt.inRaft, after) {
@@ -286,10 +286,10 @@ func (rt *relayTable) checkLineKept(key string) {
 // checkMirrorsKept checks the second half of rule 4: each mirror of the Postfix instance in configDir still exists, and is still updated. A
 // mirror is a local file that the agent keeps equal to a raft table.
 func (r *relay) checkMirrorsKept(configDir string) {
-	status, err := r.agent.Status()
+	status, err := r.Agent.Status()
 	kit.Must(r.t, err)
-	configuration := r.read(filepath.Join(configDir, "main.cf")) + r.read(filepath.Join(configDir, "master.cf"))
-	mirrorPattern := regexp.MustCompile(`\w+:(` + regexp.QuoteMeta(r.agent.Path("data-mirrors")) + `/[\w@]+)(?m:[ ,]|$)`)
+	configuration := kit.ReadText(r.t, filepath.Join(configDir, "main.cf")) + kit.ReadText(r.t, filepath.Join(configDir, "master.cf"))
+	mirrorPattern := regexp.MustCompile(`\w+:(` + regexp.QuoteMeta(r.Agent.Path("data-mirrors")) + `/[\w@]+)(?m:[ ,]|$)`)
 	mirrors := mirrorPattern.FindAllStringSubmatch(configuration, -1)
 	if len(mirrors) == 0 {
 		r.t.Fatalf("the copied instance has no mirror:\n%s", configuration)

@@ -277,7 +277,7 @@ func (p *postfix) shell(lines ...string) {
 	if out, status := kit.Command(p.t, script, "/bin/sh"); status != 0 {
 		p.t.Fatalf("exit status %d of\n%s\n%s", status, script, out)
 	}
-	awaitExit(p.t, outdated...)
+	kit.AwaitExit(p.t, outdated...)
 }
 
 // aged makes a file one of an hour ago: Postfix's programs wait for one that is being written to.

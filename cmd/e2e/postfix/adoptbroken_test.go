@@ -1,7 +1,6 @@
 package postfix
 
 import (
-	"fmt"
 	"net"
 	"os"
 	"strings"
@@ -16,8 +15,8 @@ import (
 // restartWithClient loads the configuration, and makes Postfix start an smtpd(8), which hangs if the service proxymap is broken.
 func (r *relay) restartWithClient() {
 	r.t.Helper()
-	r.restartPostfix()
-	conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", r.smtp))
+	r.loadEdits()
+	conn, err := net.Dial("tcp", r.SMTP)
 	kit.Must(r.t, err)
 	conn.Close()
 }
@@ -25,9 +24,9 @@ func (r *relay) restartWithClient() {
 // wantWayBack reverts the migration of a newMigratedRelay. Postfix must then work without the agent, and know the latest alias.
 func (r *relay) wantWayBack(wantOutput ...string) {
 	r.t.Helper()
-	r.agent.Must("", "put", "virtual", "new@alias.test", existingRecipient)
+	r.Agent.Must("", "put", "virtual", "new@alias.test", existingRecipient)
 	r.apply("", "--leave --yes", 0, wantOutput...)
-	r.agent.Kill()
+	r.Agent.Kill()
 	for _, trace := range []string{"raft:", "--passthrough", "postraft_"} {
 		if files := r.files(); strings.Contains(files, trace) {
 			r.t.Fatalf("%q is left in:\n%s", trace, files)
@@ -83,7 +82,7 @@ func TestAdoptLeave_WithoutPassthrough(t *testing.T) {
 	r.edit("main.cf", `\z`, "local_recipient_maps =\n")
 	r.edit("master.cf", ` --passthrough \S+`, "")
 	r.edit("master.cf", `^proxy\w+-local .*`, "")
-	r.restartPostfix()
+	r.loadEdits()
 
 	finish := r.session()
 	stop := r.flow("info@alias.test")
@@ -127,7 +126,7 @@ func TestAdoptApply_PostconfOption(t *testing.T) {
 	r := newMigratedRelay(t)
 	r.setOption("proxymap/unix/syslog_name=maps")
 	r.setOption("proxymap/unix/ipc_timeout=99s")
-	r.restartPostfix()
+	r.loadEdits()
 	r.wantRcpt("a@sender.test", existingRecipient, "250")
 	r.awaitCommand("status --check", 0)
 	r.apply("", "--yes", 0, "nothing to change")

@@ -14,7 +14,7 @@ import (
 func (r *relay) awaitRcpt(recipient, code string) {
 	r.t.Helper()
 	testkit.Within(r.t, testkit.LongPatience, code+" for "+recipient, func() error {
-		reply, err := r.rcpt("a@sender.test", recipient)
+		reply, err := r.Rcpt("a@sender.test", recipient)
 		if err != nil || !strings.HasPrefix(reply, code) {
 			return fmt.Errorf("the reply is %q, %v", reply, err)
 		}
@@ -29,15 +29,15 @@ func TestAdopt_MergesEdits(t *testing.T) {
 	t.Parallel()
 	r := newAliasRelay(t)
 	r.start()
-	r.mustAdopt(adoptRun{flags: "--yes", wantOutput: "later edits of " + r.path("virtual") + " will reach all relays"})
-	r.agent.Must("", "put", "virtual", "team@alias.test", "box@relay.test")
+	r.mustAdopt(adoptRun{flags: "--yes", wantOutput: "later edits of " + r.File("virtual") + " will reach all relays"})
+	r.Agent.Must("", "put", "virtual", "team@alias.test", "box@relay.test")
 
-	r.write(r.path("virtual"), infoAlias+workshopAlias)
+	r.write(r.File("virtual"), infoAlias+workshopAlias)
 	r.awaitStatus("no effect until somebody runs postmap")
 	r.wantRcpt("a@sender.test", "workshop@alias.test", "550")
 
 	r.postmapVirtual()
-	if reply, err := r.rcpt("a@sender.test", "workshop@alias.test"); err != nil || strings.HasPrefix(reply, "5") {
+	if reply, err := r.Rcpt("a@sender.test", "workshop@alias.test"); err != nil || strings.HasPrefix(reply, "5") {
 		t.Errorf("right after postmap, the reply is %q, %v", reply, err)
 	}
 	r.awaitRcpt("workshop@alias.test", "250")
@@ -45,14 +45,14 @@ func TestAdopt_MergesEdits(t *testing.T) {
 	r.awaitRcpt("nobody@alias.test", "550")
 	r.wantNoRepair()
 
-	screen := clitest.NewCLI(t, r.agent.Path("run")).RunOnTerminal("", "history", "virtual", "--limit", "1").Out
+	screen := clitest.NewCLI(t, r.Agent.Path("run")).RunOnTerminal("", "history", "virtual", "--limit", "1").Out
 	wantAll(t, screen, "on n1", "added workshop@alias.test")
-	wantAll(t, r.agent.Must("", "history", "virtual", "--limit", "1"), "n1 (edit of "+r.path("virtual")+")")
-	r.agent.Must("", "undo", "virtual", "workshop@alias.test")
+	wantAll(t, r.Agent.Must("", "history", "virtual", "--limit", "1"), "n1 (edit of "+r.File("virtual")+")")
+	r.Agent.Must("", "undo", "virtual", "workshop@alias.test")
 	r.awaitRcpt("workshop@alias.test", "550")
 
 	// A mistake is merged, and logged.
-	r.write(r.path("virtual"), infoAlias+workshopAlias+"sales@alias.test typo@alias.test\n")
+	r.write(r.File("virtual"), infoAlias+workshopAlias+"sales@alias.test typo@alias.test\n")
 	r.postmapVirtual()
 	r.awaitCommand("check", 1, "typo@alias.test")
 	r.wantRcpt("a@sender.test", "workshop@alias.test", "550")
@@ -74,15 +74,15 @@ func TestAdopt_EditsCopiedWithRsync(t *testing.T) {
 		infoAlias + payroll + "ann@relay.test\n",
 		infoAlias + workshopAlias + payroll + "former@relay.test\n",
 	} {
-		editor.write(editor.path("virtual"), text)
+		editor.write(editor.File("virtual"), text)
 		editor.postmapVirtual()
 		for _, r := range []*relay{plain, relays[1]} {
-			r.shell("rsync -a " + editor.path("virtual") + " " + editor.path("virtual.lmdb") + " " + r.Config())
+			r.shell("rsync -a " + editor.File("virtual") + " " + editor.File("virtual.lmdb") + " " + r.Config())
 		}
-		plain.reload()
+		plain.replaceFrontEnds()
 
 		for _, recipient := range []string{"info@alias.test", "workshop@alias.test", "payroll@alias.test", "nobody@alias.test"} {
-			reply, err := plain.rcpt("a@sender.test", recipient)
+			reply, err := plain.Rcpt("a@sender.test", recipient)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -109,7 +109,7 @@ func newMigratedAliasRelays(t *testing.T) []*relay {
 		relays = append(relays, newRelayBeside(t, agent, settings, map[string]string{"lmdb:virtual": infoAlias}))
 	}
 	for _, r := range relays {
-		r.agent.AwaitReady(len(relays))
+		r.Agent.AwaitReady(len(relays))
 		r.start()
 		r.mustAdopt(adoptRun{flags: "--yes"})
 	}
@@ -136,8 +136,8 @@ func TestAdopt_MailRightAfterPostalias(t *testing.T) {
 	r.start()
 	r.mustAdopt(adoptRun{flags: "--yes --only alias_maps"})
 
-	r.write(r.path("aliases"), r.read(r.path("aliases"))+"reports: box@relay.test\n")
-	r.shell("postalias -c "+r.Config()+" lmdb:"+r.path("aliases"), "echo Subject: report | sendmail -C "+r.Config()+" reports@local.test")
+	r.write(r.File("aliases"), r.Read("aliases")+"reports: box@relay.test\n")
+	r.shell("postalias -c "+r.Config()+" lmdb:"+r.File("aliases"), "echo Subject: report | sendmail -C "+r.Config()+" reports@local.test")
 	testkit.Eventually(t, "the delivery of the report", func() error {
 		r.Control("flush") // A slow merge defers the message.
 		if !strings.Contains(r.Log(), "to=<box@relay.test>, orig_to=<reports@local.test>") {

@@ -10,8 +10,7 @@ import (
 
 // adoptOnTerminal runs "postraft adopt --apply" with an answer for its question, and returns the screen without its line breaks.
 func (r *relay) adoptOnTerminal(answer string, flags ...string) string {
-	args := append([]string{"adopt", "--apply", "--config-dir", r.Config()}, flags...)
-	screen := clitest.NewCLI(r.t, r.agent.Path("run")).RunOnTerminal(answer, args...).Out
+	screen := clitest.NewCLI(r.t, r.Agent.Path("run")).RunOnTerminal(answer, r.ApplyArgs(flags...)...).Out
 	return strings.Join(strings.Fields(screen), " ")
 }
 
@@ -31,8 +30,8 @@ func TestAdopt_SaysEachThingOnce(t *testing.T) {
 	r.start()
 
 	// The cluster already has a different table. Only the refusal explains the choices.
-	r.agent.Must("", "table", "create", "virtual")
-	r.agent.Must("", "put", "virtual", "info@alias.test", "other@relay.test")
+	r.Agent.Must("", "table", "create", "virtual")
+	r.Agent.Must("", "put", "virtual", "info@alias.test", "other@relay.test")
 	wantCount(t, r.adoptOnTerminal("yes"), "--keep", 1)
 	wantCount(t, r.adoptOnTerminal("yes", "--verbose"), "--keep", 1)
 
@@ -47,8 +46,8 @@ func TestAdopt_SaysEachThingOnce(t *testing.T) {
 	wantCount(t, r.adoptOnTerminal("yes"), "Update the configuration of this relay now?", 1)
 
 	// The file and the table have changed the same key.
-	r.agent.Must("", "put", "virtual", "info@alias.test", "table@relay.test")
-	r.write(r.path("virtual"), "info@alias.test file@relay.test\n")
+	r.Agent.Must("", "put", "virtual", "info@alias.test", "table@relay.test")
+	r.write(r.File("virtual"), "info@alias.test file@relay.test\n")
 	r.postmapVirtual()
 	r.awaitStatus("in conflict")
 	plan, _, isAsked := strings.Cut(r.adoptOnTerminal("yes", "--repair"), "Merge these edits")

@@ -39,7 +39,7 @@ func (r *relay) mustAdopt(run adoptRun) {
 
 // postmapVirtual rebuilds the database of the table "virtual" from its text.
 func (r *relay) postmapVirtual() {
-	r.shell("postmap -c " + r.Config() + " lmdb:" + r.path("virtual"))
+	r.shell("postmap -c " + r.Config() + " lmdb:" + r.File("virtual"))
 }
 
 // TestAdopt_ForgottenPostmap ensures that the operator is told of an alias that only the text contains, and that a repair imports the alias
@@ -48,11 +48,11 @@ func TestAdopt_ForgottenPostmap(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := newAliasRelay(t)
-	r.write(r.path("virtual"), infoAlias+workshopAlias)
+	r.write(r.File("virtual"), infoAlias+workshopAlias)
 	r.start()
 
 	// The migration reports the alias on a terminal.
-	screen := clitest.NewCLI(t, r.agent.Path("run")).RunOnTerminal("yes", "adopt", "--apply", "--config-dir", r.Config()).Out
+	screen := clitest.NewCLI(t, r.Agent.Path("run")).RunOnTerminal("yes", "adopt", "--apply", "--config-dir", r.Config()).Out
 	wantAll(t, strings.Join(strings.Fields(screen), " "), `only in the text: "workshop@alias.test"`, "Postfix uses the raft tables")
 
 	// Before postmap, the status recommends no repair, and Postfix rejects the alias.
@@ -72,7 +72,7 @@ func TestAdopt_TextOlderThanDatabase(t *testing.T) {
 	t.Parallel()
 	r := newAliasRelay(t)
 	addToDatabase := func(line string) {
-		r.shell("echo " + strings.TrimSpace(line) + " | postmap -c " + r.Config() + " -i lmdb:" + r.path("virtual"))
+		r.shell("echo " + strings.TrimSpace(line) + " | postmap -c " + r.Config() + " -i lmdb:" + r.File("virtual"))
 	}
 	addToDatabase(workshopAlias)
 
@@ -84,7 +84,7 @@ func TestAdopt_TextOlderThanDatabase(t *testing.T) {
 	// A deployment renames an identical copy of the text into place.
 	r.shell("cd " + r.Config() + " && cp virtual virtual.new && mv virtual.new virtual")
 	r.mustAdopt(adoptRun{flags: "--yes", wantOutput: "nothing to change"})
-	r.agent.Must("", "get", "virtual", "workshop@alias.test")
+	r.Agent.Must("", "get", "virtual", "workshop@alias.test")
 }
 
 // TestAdopt_ManyTextsDiffer ensures that a terminal shows the differing keys of every table, however many tables there are.
@@ -100,10 +100,10 @@ func TestAdopt_ManyTextsDiffer(t *testing.T) {
 	}
 	r := newRelay(t, map[string]string{"virtual_alias_maps": strings.Join(tables, " ")}, files)
 	for _, name := range names {
-		r.write(r.path(name), infoAlias+name+"@alias.test box@relay.test\n")
+		r.write(r.File(name), infoAlias+name+"@alias.test box@relay.test\n")
 	}
 
-	screen := clitest.NewCLI(t, r.agent.Path("run")).RunOnTerminal("", "adopt", "--config-dir", r.Config()).Out
+	screen := clitest.NewCLI(t, r.Agent.Path("run")).RunOnTerminal("", "adopt", "--config-dir", r.Config()).Out
 	for _, name := range names {
 		wantAll(t, strings.Join(strings.Fields(screen), " "), `only in the text: "`+name+`@alias.test"`)
 	}
@@ -115,13 +115,13 @@ func TestAdoptLeave_ForgottenPostmap(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := newAliasRelay(t)
-	r.write(r.path("virtual"), infoAlias+workshopAlias)
+	r.write(r.File("virtual"), infoAlias+workshopAlias)
 	r.mustAdopt(adoptRun{flags: "--yes"})
-	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
+	r.Agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
 
 	r.mustAdopt(adoptRun{flags: "--leave --yes", wantOutput: `only after postmap or postalias: "workshop@alias.test"`})
 
-	wantAll(t, r.read(r.path("virtual")), infoAlias+workshopAlias, "new@alias.test")
-	listDatabase := "postmap -c " + r.Config() + " -s lmdb:" + r.path("virtual")
+	wantAll(t, r.Read("virtual"), infoAlias+workshopAlias, "new@alias.test")
+	listDatabase := "postmap -c " + r.Config() + " -s lmdb:" + r.File("virtual")
 	r.shell(listDatabase + " | grep new@alias.test && ! " + listDatabase + " | grep workshop@alias.test")
 }

@@ -23,22 +23,22 @@ func TestAdopt_PreviewEqualsApply(t *testing.T) {
 		"regexp:body":  "/^lottery/ REJECT\n",
 	})
 	before := r.files()
-	originalMainCF := r.read(r.path("main.cf"))
+	originalMainCF := r.Read("main.cf")
 	previewAndApply := func(flags ...string) {
 		t.Helper()
 		args := append([]string{"adopt", "--config-dir", r.Config()}, flags...)
-		wantAll(t, r.agent.Must("", append(args, "--json")...), `"pending": true`)
-		preview, _, _ := strings.Cut(r.agent.Must("", args...), "Nothing was changed.")
-		applied := r.agent.Must("", append(args, "--apply", "--yes")...)
+		wantAll(t, r.Agent.Must("", append(args, "--json")...), `"pending": true`)
+		preview, _, _ := strings.Cut(r.Agent.Must("", args...), "Nothing was changed.")
+		applied := r.Agent.Must("", append(args, "--apply", "--yes")...)
 		if !strings.Contains(preview, "proxy:raft:aliases") || !strings.HasPrefix(applied, preview) {
 			t.Errorf("the preview is\n%s\nbut --apply says\n%s", preview, applied)
 		}
-		wantAll(t, r.agent.Must("", append(args, "--json")...), `"pending": false`)
+		wantAll(t, r.Agent.Must("", append(args, "--json")...), `"pending": false`)
 	}
 
 	previewAndApply()
 	r.shell("newaliases -C " + r.Config())
-	r.write(r.path("main.cf"), originalMainCF)
+	r.write(r.File("main.cf"), originalMainCF)
 	previewAndApply("--repair")
 
 	r.apply("", "--leave --yes", 0)

@@ -18,17 +18,17 @@ func TestAdoptRecord_Purged(t *testing.T) {
 	deploy := r.saveTemplates()
 	r.apply("", "--yes --prefix mx_", 0)
 	migrated := r.files()
-	r.agent.Must("", "put", "mx_boxes", "bob@box.test", "bob/")
+	r.Agent.Must("", "put", "mx_boxes", "bob@box.test", "bob/")
 
-	r.remove(r.path("postraft-lag.regexp"))
+	r.remove(r.File("postraft-lag.regexp"))
 	r.followWarning("postraft-lag.regexp was deleted")
 
-	r.remove(r.path("postraft.adopted"))
+	r.remove(r.File("postraft.adopted"))
 	deploy("main.cf", "master.cf")
 	r.followWarning("postraft.adopted was deleted")
 	r.wantFiles(migrated)
 
-	r.remove(r.path("postraft.adopted"))
+	r.remove(r.File("postraft.adopted"))
 	deploy("main.cf", "master.cf")
 	r.apply("", "--yes --leave", 0)
 	r.wantFiles(before)
@@ -44,24 +44,24 @@ func TestAdoptRecord_FromTemplates(t *testing.T) {
 	t.Parallel()
 	r := newMailboxRelay(t)
 	r.configure()
-	originalMaster := r.read(r.path("master.cf"))
+	originalMaster := r.Read("master.cf")
 	r.apply("", "--yes", 0)
-	templates := r.read(r.path("main.cf")) + r.read(r.path("master.cf"))
+	templates := r.Read("main.cf") + r.Read("master.cf")
 
-	r.agent.End(syscall.SIGTERM)
-	r.shell("rm " + r.adoptFile() + " " + r.Config() + "/postraft* " + r.agent.Dir + "/data/adopted*")
-	r.agent.Start()
-	r.agent.AwaitReady(1)
-	r.agent.Must("", "put", "boxes", "bob@box.test", "bob/")
+	r.Agent.End(syscall.SIGTERM)
+	r.shell("rm " + r.adoptFile() + " " + r.Config() + "/postraft* " + r.Agent.Dir + "/data/adopted*")
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
+	r.Agent.Must("", "put", "boxes", "bob@box.test", "bob/")
 	r.apply("", "--yes", 0)
 	wantAll(t, r.files(), templates)
 	wantAll(t, r.read(r.mirrorDir()+"/boxes@etc"), "bob@box.test")
 
 	addList := strings.NewReplacer("= proxy:raft:aliases", "= inline:{list=list@relay.test}, proxy:raft:aliases")
-	r.write(r.path("main.cf"), addList.Replace(r.read(r.path("main.cf"))))
+	r.write(r.File("main.cf"), addList.Replace(r.Read("main.cf")))
 	r.followWarning("local/unix/alias_maps in master.cf lacks")
 
-	refusal, _ := r.agent.Command("", "adopt", "--leave", "--apply", "--yes", "--config-dir", r.Config())
+	refusal, _ := r.TryAdopt("--leave")
 	_, destinations, _ := strings.Cut(refusal, "--name ")
 	for destination := range strings.SplitSeq(destinations, "--name ") {
 		if !strings.Contains(destination, ":"+r.Config()+"/") {
@@ -69,7 +69,7 @@ func TestAdoptRecord_FromTemplates(t *testing.T) {
 		}
 	}
 	r.apply("", "--leave --yes --name "+destinations, 0)
-	if got := r.read(r.path("master.cf")); got != originalMaster {
+	if got := r.Read("master.cf"); got != originalMaster {
 		t.Errorf("master.cf after the way back:\n%s", got)
 	}
 	for _, leftover := range []string{"postraft-lag", "fast_flush_domains", r.mirrorDir()} {

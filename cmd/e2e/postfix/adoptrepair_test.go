@@ -27,31 +27,31 @@ func (r *relay) followAdvice(text string) {
 	r.t.Helper()
 	var command []string
 	testkit.Within(r.t, testkit.LongPatience, "the warning", func() error {
-		out, _ := r.agent.Command("", "status")
+		out, _ := r.Agent.Command("", "status")
 		command = quotedCommand.FindStringSubmatch(out)
 		if command == nil || !strings.Contains(out, text) {
 			return fmt.Errorf("status says: %s", out)
 		}
 		return nil
 	})
-	problems, _ := r.agent.Command("", "check")
+	problems, _ := r.Agent.Command("", "check")
 	wantAll(r.t, problems, "on n1, ", text, command[0])
-	r.t.Log(r.agent.Must("yes\n", strings.Fields(command[1])...))
+	r.t.Log(r.Agent.Must("yes\n", strings.Fields(command[1])...))
 }
 
 func (r *relay) wantNoRepair() {
 	r.t.Helper()
-	if out, _ := r.agent.Command("", "status"); quotedCommand.MatchString(out) {
+	if out, _ := r.Agent.Command("", "status"); quotedCommand.MatchString(out) {
 		r.t.Fatalf("status says: %s", out)
 	}
 }
 
 // saveTemplates returns a function that puts the present version of main.cf or master.cf back, as configuration management does.
 func (r *relay) saveTemplates() (deploy func(names ...string)) {
-	templates := map[string]string{"main.cf": r.read(r.path("main.cf")), "master.cf": r.read(r.path("master.cf"))}
+	templates := map[string]string{"main.cf": r.Read("main.cf"), "master.cf": r.Read("master.cf")}
 	return func(names ...string) {
 		for _, name := range names {
-			r.write(r.path(name), templates[name])
+			r.write(r.File(name), templates[name])
 		}
 	}
 }
@@ -86,9 +86,9 @@ func newManagedRelay(t *testing.T) *relay {
 		"list:peers":   "192.0.2.1\n",
 	})
 	explicitDefault, _ := kit.Command(t, "", kit.PostfixCommand("postconf"), "-d", "proxy_read_maps")
-	r.write(r.path("main.cf"), "# This file is managed by Puppet.\n"+r.read(r.path("main.cf"))+explicitDefault+
+	r.write(r.File("main.cf"), "# This file is managed by Puppet.\n"+r.Read("main.cf")+explicitDefault+
 		"smtpd_data_restrictions =\n  # spammers\n  check_client_access cidr:$config_directory/clients,\n  permit")
-	r.write(r.path("master.cf"), strings.TrimSpace(r.read(r.path("master.cf"))))
+	r.write(r.File("master.cf"), strings.TrimSpace(r.Read("master.cf")))
 	return r
 }
 
@@ -103,29 +103,29 @@ func TestAdoptRepair(t *testing.T) {
 	r.apply("", "--yes --prefix mx_ --except relocated_maps", 0, "managed by Puppet", "peers in debug_peer_list",
 		"\n  # spammers\n  check_client_access proxy:raft:mx_clients,\n  permit\n")
 	migrated := r.files()
-	r.agent.Must("", "put", "mx_virtual", "new@alias.test", "box@relay.test")
-	r.agent.Must("", "delete", "mx_virtual", "gone@alias.test")
-	r.agent.Must("", "put", "mx_clients", "198.51.100.7", "REJECT", "--expires", "1h")
-	r.agent.Must("", "put", "mx_clients", "198.51.100.8", "REJECT")
+	r.Agent.Must("", "put", "mx_virtual", "new@alias.test", "box@relay.test")
+	r.Agent.Must("", "delete", "mx_virtual", "gone@alias.test")
+	r.Agent.Must("", "put", "mx_clients", "198.51.100.7", "REJECT", "--expires", "1h")
+	r.Agent.Must("", "put", "mx_clients", "198.51.100.8", "REJECT")
 
 	deploy("main.cf", "master.cf")
-	r.remove(r.path("aliases"))
-	r.write(r.path("virtual"), r.read(r.path("virtual"))+"habit@alias.test box@relay.test\n")
-	r.write(r.path("clients"), r.read(r.path("clients"))+"203.0.113.0/24 REJECT\n")
-	wantAll(t, r.agent.Must("", "adopt", "--lines", "template", "--config-dir", r.Config()),
+	r.remove(r.File("aliases"))
+	r.write(r.File("virtual"), r.Read("virtual")+"habit@alias.test box@relay.test\n")
+	r.write(r.File("clients"), r.Read("clients")+"203.0.113.0/24 REJECT\n")
+	wantAll(t, r.Agent.Must("", "adopt", "--lines", "template", "--config-dir", r.Config()),
 		"\nvirtual_alias_maps = proxy:raft:mx_virtual\n", "\nproxymap-local ")
 	r.followAdvice("lost the front end")
 	r.wantFiles(migrated)
-	if out, code := r.agent.Command("", "get", "mx_virtual", "habit@alias.test"); code != 1 {
+	if out, code := r.Agent.Command("", "get", "mx_virtual", "habit@alias.test"); code != 1 {
 		t.Errorf("a command with --yes has changed the table: %s", out)
 	}
 	r.followWarning("was edited")
 	r.apply("", "", 0, "kept local by --except", "nothing to change")
 
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.End(syscall.SIGTERM)
 	r.apply("", "--leave --yes", 0, "its last copy", "1 temporary entry ends")
 	r.wantFiles(before)
-	if got, want := r.read(r.path("clients")), "198.51.100.8\tREJECT\n192.0.2.0/24 REJECT\n203.0.113.0/24 REJECT\n"; got != want {
+	if got, want := r.Read("clients"), "198.51.100.8\tREJECT\n192.0.2.0/24 REJECT\n203.0.113.0/24 REJECT\n"; got != want {
 		t.Errorf("the rules are %q, want %q", got, want)
 	}
 	r.Start()
@@ -147,7 +147,7 @@ func TestAdoptRepair_EachFile(t *testing.T) {
 	deploy := r.saveTemplates()
 	r.apply("", "--yes --only virtual --only aliases", 0)
 	migrated := r.files()
-	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
+	r.Agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
 
 	for file, warning := range map[string]string{"main.cf": "virtual again", "master.cf": "lost the front end"} {
 		deploy(file)
@@ -156,22 +156,22 @@ func TestAdoptRepair_EachFile(t *testing.T) {
 		r.wantFiles(migrated)
 		r.wantRcpt("a@sender.test", "new@alias.test", "250")
 	}
-	r.write(r.path("master.cf"), regexp.MustCompile(` --standby.*`).ReplaceAllString(r.read(r.path("master.cf")), ""))
+	r.write(r.File("master.cf"), regexp.MustCompile(` --standby.*`).ReplaceAllString(r.Read("master.cf"), ""))
 	r.followWarning("lost the option --standby")
 	r.wantFiles(migrated)
 	r.remove(r.adoptFile())
-	r.agent.Signal(syscall.SIGHUP)
+	r.Agent.Signal(syscall.SIGHUP)
 	r.followWarning("frozen")
 	r.wantFiles(migrated)
 
-	original := r.read(r.path("virtual"))
-	r.write(r.path("virtual"), "# no longer in use\n")
+	original := r.Read("virtual")
+	r.write(r.File("virtual"), "# no longer in use\n")
 	r.apply("", "--yes --repair", 0, "has no entries")
 	r.wantRcpt("a@sender.test", "info@alias.test", "250")
 
 	deploy("main.cf")
-	r.write(r.path("virtual"), original+"habit@alias.test box@relay.test\n")
-	r.shell("postmap -c " + r.Config() + " lmdb:" + r.path("virtual"))
+	r.write(r.File("virtual"), original+"habit@alias.test box@relay.test\n")
+	r.shell("postmap -c " + r.Config() + " lmdb:" + r.File("virtual"))
 	r.apply("", "--leave --yes", 0)
 	r.wantFiles(before)
 	r.wantNoRepair()
@@ -186,9 +186,9 @@ func TestAdoptTemplate_WithoutRecord(t *testing.T) {
 	t.Parallel()
 	r := newManagedRelay(t)
 	r.apply("", "--yes --only virtual --only aliases", 0)
-	record := r.path("postraft.adopted")
+	record := r.File("postraft.adopted")
 	r.write(record, regexp.MustCompile(`.*aliases.*\n`).ReplaceAllString(r.read(record), ""))
-	wantAll(t, r.agent.Must("", "adopt", "--lines", "template", "--config-dir", r.Config()),
+	wantAll(t, r.Agent.Must("", "adopt", "--lines", "template", "--config-dir", r.Config()),
 		"\nalias_maps = proxy:raft:aliases\n", "-o alias_maps=")
 }
 
@@ -198,9 +198,9 @@ func TestAdoptApply_CopiedConfiguration(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t, nil, map[string]string{"lmdb:virtual": "info@alias.test box@relay.test\n"})
 	other := t.TempDir()
-	r.write(r.path("main.cf"), r.read(r.path("main.cf"))+"config_directory = "+other+"\nvirtual_alias_maps = lmdb:"+r.path("virtual")+"\n")
+	r.write(r.File("main.cf"), r.Read("main.cf")+"config_directory = "+other+"\nvirtual_alias_maps = lmdb:"+r.File("virtual")+"\n")
 	r.apply("", "--yes", 0)
-	wantAll(t, r.files()+r.read(r.path("postraft.adopted")), "proxy:raft:virtual", "=virtual\n")
+	wantAll(t, r.files()+r.Read("postraft.adopted"), "proxy:raft:virtual", "=virtual\n")
 	if written, _ := os.ReadDir(other); len(written) > 0 {
 		t.Errorf("the other instance has got %v", written)
 	}
@@ -212,14 +212,14 @@ func TestAdoptRepair_Cluster(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := newManagedRelay(t)
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.End(syscall.SIGTERM)
 	nodes := newCluster(t)
-	r.agent = nodes[0]
+	r.Agent = nodes[0]
 	deploy := r.saveTemplates()
 	r.Start()
 	r.shell(fmt.Sprintf("%s adopt --run-dir %s --config-dir %s --yes --only virtual --lines change | sh -e",
-		kit.Program(t, "postraft"), r.agent.Path("run"), r.Config()))
-	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
+		kit.Program(t, "postraft"), r.Agent.Path("run"), r.Config()))
+	r.Agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
 
 	deploy("main.cf")
@@ -247,9 +247,8 @@ func TestAdopt_UnmigratedMember(t *testing.T) {
 	for _, node := range nodes {
 		r := newRelay(t, map[string]string{"virtual_alias_maps": "lmdb:$config_directory/virtual"},
 			map[string]string{"lmdb:virtual": "info@alias.test box@relay.test\n"})
-		r.agent.End(syscall.SIGTERM)
-		r.agent = node
-		node.Args = append(node.Args, "--postfix-config", r.Config())
+		r.Agent.End(syscall.SIGTERM)
+		r.Attach(node)
 		node.Start()
 		relays = append(relays, r)
 	}
@@ -285,18 +284,18 @@ func TestAdoptRepair_CommandInAliases(t *testing.T) {
 	t.Parallel()
 	r := newManagedRelay(t)
 	r.apply("", "--yes --only alias_maps", 0)
-	r.write(r.path("aliases"), r.read(r.path("aliases"))+"choir: \"|/usr/bin/list-post choir\"\n")
+	r.write(r.File("aliases"), r.Read("aliases")+"choir: \"|/usr/bin/list-post choir\"\n")
 
 	r.apply("", "--yes --repair", 65, "NOT carried over", "as the agent's user", "--only aliases")
-	if out, code := r.agent.Command("", "get", "aliases", "choir"); code != 1 {
+	if out, code := r.Agent.Command("", "get", "aliases", "choir"); code != 1 {
 		t.Errorf("the table has got the command: %s", out)
 	}
-	status, _ := r.agent.Command("", "status")
+	status, _ := r.Agent.Command("", "status")
 	wantAll(t, status, "as the agent's user")
 
 	r.apply("", "--yes --repair --only aliases", 0, "as the agent's user")
-	wantAll(t, r.agent.Must("", "get", "aliases", "choir"), "list-post")
-	wantAll(t, r.agent.Must("", "put", "aliases", "team", ":include:/home/ann/members"), "as the agent's user", "bounces")
+	wantAll(t, r.Agent.Must("", "get", "aliases", "choir"), "list-post")
+	wantAll(t, r.Agent.Must("", "put", "aliases", "team", ":include:/home/ann/members"), "as the agent's user", "bounces")
 }
 
 // TestAdoptRepair_AppendedOriginal ensures that the advised repair takes a file out of main.cf that an installer has appended again, and
@@ -306,9 +305,9 @@ func TestAdoptRepair_AppendedOriginal(t *testing.T) {
 	t.Parallel()
 	r := newManagedRelay(t)
 	r.apply("", "--yes --only virtual_alias_maps", 0)
-	r.agent.Must("", "delete", "virtual", "gone@alias.test")
-	r.write(r.path("main.cf"), strings.Replace(r.read(r.path("main.cf")), "proxy:raft:virtual", "proxy:raft:virtual lmdb:"+r.path("virtual"), 1))
-	r.write(r.path("virtual"), r.read(r.path("virtual"))+"new@alias.test box@relay.test\n")
+	r.Agent.Must("", "delete", "virtual", "gone@alias.test")
+	r.write(r.File("main.cf"), strings.Replace(r.Read("main.cf"), "proxy:raft:virtual", "proxy:raft:virtual lmdb:"+r.File("virtual"), 1))
+	r.write(r.File("virtual"), r.Read("virtual")+"new@alias.test box@relay.test\n")
 
 	r.followWarning("again, beside table virtual")
 	r.Start()
@@ -323,7 +322,7 @@ func TestAdoptRepair_WarningsOfMerge(t *testing.T) {
 	r := newManagedRelay(t)
 	r.apply("", "--yes --only virtual_alias_maps", 0)
 	for i, flags := range []string{"--yes --repair", "--yes --json"} {
-		r.write(r.path("virtual"), r.read(r.path("virtual"))+fmt.Sprintf("sales%d@alias.test typo%[1]d@alias.test\n", i))
+		r.write(r.File("virtual"), r.Read("virtual")+fmt.Sprintf("sales%d@alias.test typo%[1]d@alias.test\n", i))
 		r.apply("", flags, 0, fmt.Sprintf("typo%d@alias.test", i), "does not exist")
 	}
 }

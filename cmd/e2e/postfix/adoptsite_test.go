@@ -82,7 +82,7 @@ func TestAdopt_Site(t *testing.T) {
 		for _, from := range []string{"a@in.test", "a@out.test", "a@spam.test", "M\xfcll@out.test", "Ä@out.test", "ä@out.test"} {
 			for _, to := range []string{"postmaster@local.test", `"help desk"@local.test`, "list@local.test", "none@local.test",
 				"INFO@alias.test", "in@alias.test", "none@alias.test", "box@relay.test", "all@relay.test", "none@relay.test"} {
-				reply, err := p.rcpt(from, to)
+				reply, err := p.Rcpt(from, to)
 				if err != nil || reply[0] == '4' {
 					t.Fatalf("%s: %s to %s: %s, %v", when, from, to, reply, err)
 				}
@@ -90,7 +90,7 @@ func TestAdopt_Site(t *testing.T) {
 			}
 		}
 		for alias, to := range map[string]string{"postmaster": "admin@relay.test", "list": "box@relay.test"} {
-			if _, err := p.send(alias+"@local.test", when+alias); err != nil {
+			if _, err := p.Send(alias+"@local.test", when+alias); err != nil {
 				t.Fatal(err)
 			}
 			testkit.Eventually(t, "mail for "+alias, func() error {

@@ -34,7 +34,7 @@ func newListRelays(t *testing.T, count int, lists ...string) []*relay {
 		relays = append(relays, r)
 	}
 	for _, r := range relays {
-		r.agent.AwaitReady(count)
+		r.Agent.AwaitReady(count)
 	}
 	return relays
 }
@@ -67,7 +67,7 @@ func (r *relay) checkLists(open, closed []string) error {
 		if slices.Contains(open, list) {
 			want = "250"
 		}
-		if reply, err := r.rcpt("a@sender.test", list); err != nil || !strings.HasPrefix(reply, want) {
+		if reply, err := r.Rcpt("a@sender.test", list); err != nil || !strings.HasPrefix(reply, want) {
 			return fmt.Errorf("%s gets %q, %v; want %s", list, reply, err, want)
 		}
 	}
@@ -121,13 +121,13 @@ func TestAdoptWatch_ListManager(t *testing.T) {
 		t.Logf("the second relay has followed within %v", time.Since(written))
 		testkit.Eventually(t, "the first relay", func() error { return first.checkLists(step.open, step.closed) })
 		for _, r := range relays {
-			r.agent.Must("", "status", "--check")
+			r.Agent.Must("", "status", "--check")
 			r.wantNoRepair()
 		}
 	}
 	first.awaitPublished("a@two.test")
-	first.agent.Must("", "check", "--strict")
-	forced := second.agent.Must("", "put", "addresses", "x@one.test", "discard:", "--expires", "1h", "--force")
+	first.Agent.Must("", "check", "--strict")
+	forced := second.Agent.Must("", "put", "addresses", "x@one.test", "discard:", "--expires", "1h", "--force")
 	wantAll(t, forced, "n1 will not see this change")
 	first.apply("", "--yes", 0, "There was nothing to change")
 	if info, err := os.Stat(first.Path("lists/addresses")); err != nil || info.Mode().Perm() != 0o660 {
@@ -136,7 +136,7 @@ func TestAdoptWatch_ListManager(t *testing.T) {
 
 	second.apply("", "--leave --yes", 0, "the raft table addresses is filled from a watched file on n1")
 	first.apply("", "--leave --yes", 0)
-	if sources := first.agent.Must("", "source", "list"); strings.Contains(sources, "watch_file") {
+	if sources := first.Agent.Must("", "source", "list"); strings.Contains(sources, "watch_file") {
 		t.Errorf("no relay uses the tables any more, but the cluster misses their files:\n%s", sources)
 	}
 	if after := first.files() + second.files(); after != before {
@@ -155,12 +155,12 @@ func TestAdoptWatch_RefusedWrites(t *testing.T) {
 	second.settings["proxy_write_maps"] = "proxy:raft:addresses"
 	second.configure()
 	second.apply("", "--yes", 0)
-	kit.AwaitCaughtUp(t, first.agent, second.agent)
+	kit.AwaitCaughtUp(t, first.Agent, second.Agent)
 
 	const newEntry = "new@one.test discard:\n"
 	merge := []string{"table", "import", "addresses", "-", "--merge"}
 	for _, args := range [][]string{merge, {"put", "addresses", "new@one.test", "discard:", "--expires", "1h"}} {
-		out, status := second.agent.Command(newEntry, args...)
+		out, status := second.Agent.Command(newEntry, args...)
 		if status != cli.ExitUsage {
 			t.Errorf("%q exits %d: %s", args, status, out)
 		}
@@ -169,11 +169,11 @@ func TestAdoptWatch_RefusedWrites(t *testing.T) {
 	if out, status := second.postmap("-d", "a@one.test", "raft:addresses"); status == 0 || !strings.Contains(out, "delete error") {
 		t.Errorf("postmap -d exits %d: %s", status, out)
 	}
-	second.agent.Must("", "get", "addresses", "a@one.test")
+	second.Agent.Must("", "get", "addresses", "a@one.test")
 
 	first.asListManager("rm addresses.db")
 	testkit.Eventually(t, "an import to be allowed", func() error {
-		if out, status := second.agent.Command(newEntry, merge...); status != 0 {
+		if out, status := second.Agent.Command(newEntry, merge...); status != 0 {
 			return fmt.Errorf("it exits %d: %s", status, out)
 		}
 		return nil
@@ -189,20 +189,20 @@ func TestAdoptWatch_PublisherGoesBack(t *testing.T) {
 	first, second := relays[0], relays[1]
 	first.apply("", "--yes --watch addresses --watch domains", 0)
 	second.apply("", "--yes", 0)
-	kit.AwaitCaughtUp(t, first.agent, second.agent)
+	kit.AwaitCaughtUp(t, first.Agent, second.Agent)
 
 	first.apply("", "--leave --yes", 0, "still used by n2", "postraft source forget addresses")
 	first.writeLists("a@one.test", "b@one.test")
 	testkit.Eventually(t, "the second relay to defer", func() error {
-		if reply, err := second.rcpt("a@sender.test", "b@one.test"); err != nil || !strings.HasPrefix(reply, "4") {
+		if reply, err := second.Rcpt("a@sender.test", "b@one.test"); err != nil || !strings.HasPrefix(reply, "4") {
 			return fmt.Errorf("the new list gets %q, %v", reply, err)
 		}
 		return nil
 	})
 	second.wantRcpt("a@sender.test", "a@one.test", "250")
 
-	second.agent.Must("", "source", "forget", "addresses")
-	second.agent.Must("", "source", "forget", "domains")
+	second.Agent.Must("", "source", "forget", "addresses")
+	second.Agent.Must("", "source", "forget", "domains")
 	testkit.Eventually(t, "the second relay to reject", func() error { return second.checkLists([]string{"a@one.test"}, []string{"b@one.test"}) })
 }
 
@@ -217,7 +217,7 @@ func TestAdoptWatch_PutsFilesBack(t *testing.T) {
 	r.apply("", "--yes --force", 0)
 	r.write(r.adoptFile(), r.read(r.adoptFile())+fmt.Sprintf("watch_file = addresses=%s domains=hash:%s\n",
 		r.Path("lists/addresses"), r.Path("lists/domains")))
-	kit.Must(t, r.agent.Admin(testkit.LongPatience).Reload(t.Context()))
+	kit.Must(t, r.Agent.Admin(testkit.LongPatience).Reload(t.Context()))
 	r.asListManager("cp -p addresses new; echo b@one.test discard: >>new; mv new addresses")
 	r.awaitPublished("b@one.test")
 
@@ -239,7 +239,7 @@ func TestAdoptWatch_PutsFilesBack(t *testing.T) {
 	r.awaitPublished("c@one.test")
 
 	r.remove(r.adoptFile())
-	kit.Must(t, r.agent.Admin(testkit.LongPatience).Reload(t.Context()))
+	kit.Must(t, r.Agent.Admin(testkit.LongPatience).Reload(t.Context()))
 	r.writeLists("a@one.test", "d@one.test")
 	r.followWarning("the agent does not watch")
 	r.awaitPublished("d@one.test")
@@ -259,7 +259,7 @@ func TestAdoptWatch_FileOwnsTable(t *testing.T) {
 		r.apply("", "--yes --force", 0)
 	}
 	r := relays[0]
-	r.agent.Must("", "put", "addresses", "put@one.test", "discard:")
+	r.Agent.Must("", "put", "addresses", "put@one.test", "discard:")
 	r.writeLists("a@one.test", "b@one.test")
 	r.apply("", "--yes --watch addresses", 65, "put@one.test", "--replace")
 	r.apply("", "--yes --watch addresses --replace", 0, `deleted: "put@one.test"`)
@@ -267,17 +267,17 @@ func TestAdoptWatch_FileOwnsTable(t *testing.T) {
 	r.writeLists("a@one.test", "c@one.test")
 	r.awaitPublished("c@one.test")
 
-	r.agent.Must("", "put", "addresses", "x@one.test", "discard:", "--expires", "1h", "--force")
-	r.agent.Must("", "delete", "addresses", "c@one.test", "--force")
+	r.Agent.Must("", "put", "addresses", "x@one.test", "discard:", "--expires", "1h", "--force")
+	r.Agent.Must("", "delete", "addresses", "c@one.test", "--force")
 	r.awaitPublished("c@one.test")
 	r.awaitPublished("x@one.test")
 
 	r.writeLists("a@one.test", "b@one.test", "c@one.test", "d@one.test", "e@one.test", "f@one.test")
 	r.awaitPublished("f@one.test")
-	r.agent.Must("", "table", "set", "addresses", "--on-problem", "refuse")
+	r.Agent.Must("", "table", "set", "addresses", "--on-problem", "refuse")
 	r.asListManager("echo a@one.test missing: >addresses; postmap -c " + r.Config() + " hash:addresses")
 	testkit.Eventually(t, "the refusal", func() error {
-		if out := r.agent.Must("", "status"); !strings.Contains(out, "cannot import") {
+		if out := r.Agent.Must("", "status"); !strings.Contains(out, "cannot import") {
 			return fmt.Errorf("the status is %s", out)
 		}
 		return nil
@@ -291,33 +291,33 @@ func TestAdoptWatch_LastInRecipientMaps(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := newListRelays(t, 1, "a@one.test")[0]
-	r.write(r.path("people"), "ann@one.test OK\n")
-	r.settings["relay_recipient_maps"] = "texthash:" + r.path("people") + " " + r.settings["relay_recipient_maps"]
+	r.write(r.File("people"), "ann@one.test OK\n")
+	r.settings["relay_recipient_maps"] = "texthash:" + r.File("people") + " " + r.settings["relay_recipient_maps"]
 	r.configure()
 	before := r.files()
 	r.apply("", "--yes --watch addresses --watch domains", 0, "lists/addresses, proxy:raft:last_relay_recipient")
 	r.apply("", "--yes", 0, "There was nothing to change")
 
-	r.agent.Must("", "table", "drop", "last_relay_recipient", "--force", "--yes")
+	r.Agent.Must("", "table", "drop", "last_relay_recipient", "--force", "--yes")
 	testkit.Eventually(t, "the agent to create the table again", func() error {
-		if out := r.agent.Must("", "table", "list"); !strings.Contains(out, "last_relay_recipient") {
+		if out := r.Agent.Must("", "table", "list"); !strings.Contains(out, "last_relay_recipient") {
 			return fmt.Errorf("the tables are %s", out)
 		}
 		return nil
 	})
 
-	kit.AwaitCaughtUp(t, r.agent)
-	r.agent.End(syscall.SIGTERM)
+	kit.AwaitCaughtUp(t, r.Agent)
+	r.Agent.End(syscall.SIGTERM)
 	r.wantRcpt("a@sender.test", "a@one.test", "250")
 	r.wantRcpt("a@sender.test", "new@one.test", "451")
-	verdict, _ := r.agent.Command("", "status", "--check")
+	verdict, _ := r.Agent.Command("", "status", "--check")
 	wantAll(t, verdict, "unknown recipients are deferred")
-	r.agent.Start()
-	r.agent.AwaitReady(1)
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
 
 	// The agent may read only the databases, and not their texts.
-	kit.AwaitCaughtUp(t, r.agent)
-	if problems := r.agent.Must("", "check"); strings.Contains(problems, "permission denied") {
+	kit.AwaitCaughtUp(t, r.Agent)
+	if problems := r.Agent.Must("", "check"); strings.Contains(problems, "permission denied") {
 		t.Errorf("check complains about a watched table:\n%s", problems)
 	}
 

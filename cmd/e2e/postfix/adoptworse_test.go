@@ -70,12 +70,12 @@ func (r *relay) migrateAndReturn() {
 	r.apply("", "--yes --watch "+r.listTable(), 0, "adopt --apply --config-dir "+second.Config())
 	r.wantDeliveries(r.postfix, "after the migration", known)
 	r.generateLists("one", "two")
-	r.Control("reload") // Otherwise trivial-rewrite(8) takes up to ten seconds to notice the new route, as without postraft.
+	r.Reload() // Otherwise trivial-rewrite(8) takes up to ten seconds to notice the new route, as without postraft.
 	known["two@relay.test"] = "two@relay.test as " + pipeUser
 
 	r.followWarning("still reads files that were migrated")
-	r.agent.Must("", "put", "virtual", "new@alias.test", "new@away.test")
-	r.agent.Must("", "put", "--wait-all", "aliases", "desk", localUser)
+	r.Agent.Must("", "put", "virtual", "new@alias.test", "new@away.test")
+	r.Agent.Must("", "put", "--wait-all", "aliases", "desk", localUser)
 	known["desk@local.test"] = known["help@local.test"]
 	knownToSecond["new@alias.test"] = "new@away.test by SMTP"
 	r.wantDeliveries(r.postfix, "after the changes", known)
@@ -88,7 +88,7 @@ func (r *relay) migrateAndReturn() {
 	if after := r.files() + second.files(); after != before {
 		r.t.Errorf("after the way back, the configurations are\n%s\nwant\n%s", after, before)
 	}
-	r.shell(fmt.Sprintf("%s -c %s %s:%s", r.layout.aliasBuilder, r.Config(), r.layout.database, r.path("aliases")))
+	r.shell(fmt.Sprintf("%s -c %s %s:%s", r.layout.aliasBuilder, r.Config(), r.layout.database, r.File("aliases")))
 	r.wantDeliveries(r.postfix, "after the way back", known)
 	r.wantDeliveries(second.postfix, "after the way back", knownToSecond)
 }
@@ -96,7 +96,8 @@ func (r *relay) migrateAndReturn() {
 // addSecondInstance returns an instance that reads the site's virtual aliases, and relays all mail.
 func (r *relay) addSecondInstance() *relay {
 	second := *r
-	second.postfix = newPostfix(r.t, r.agent.Path("run"), r.sink.port)
+	second.postfix = newPostfix(r.t, r.Agent.Path("run"), r.sink.port)
+	second.Agent = r.Agent // The agent finds this instance through multi_instance_directories.
 	second.master.Stock = true
 	second.collectLog()
 	for name, value := range second.settings {
@@ -105,7 +106,7 @@ func (r *relay) addSecondInstance() *relay {
 		}
 	}
 	second.settings["in_flow_delay"] = "0"
-	second.settings["virtual_alias_maps"] = r.layout.database + ":" + r.path("virtual")
+	second.settings["virtual_alias_maps"] = r.layout.database + ":" + r.File("virtual")
 	second.configure()
 	r.settings["multi_instance_directories"] = second.Config()
 	r.configure()

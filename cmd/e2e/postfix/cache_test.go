@@ -118,7 +118,7 @@ func TestSharedCaches(t *testing.T) {
 	defer working.Wait()
 	working.Go(func() { // verify
 		testkit.Eventually(t, "verified recipient", func() error {
-			reply, err := a.rcpt("a@sender.test", "probed@relay.test")
+			reply, err := a.Rcpt("a@sender.test", "probed@relay.test")
 			if err == nil && !strings.HasPrefix(reply, "250") {
 				err = fmt.Errorf("reply %q", reply)
 			}

@@ -37,7 +37,7 @@ func newGateway(t *testing.T, agent *kit.Agent, mailboxPort int) screened {
 func (p *postfix) awaitVerdict(recipient, want string) {
 	p.t.Helper()
 	testkit.Eventually(p.t, want+" for "+recipient, func() error {
-		reply, err := p.rcpt("a@sender.test", recipient)
+		reply, err := p.Rcpt("a@sender.test", recipient)
 		if !strings.Contains(reply, want) {
 			return fmt.Errorf("got %q, %v", reply, err)
 		}
@@ -113,7 +113,7 @@ func TestSharedCaches_FailedProbe(t *testing.T) {
 			t.Errorf("the failed probe is shared: %s", out)
 		}
 		out, _ := agent.Command("", strings.Fields(command)...) // The deletion exits 1, because no relay has rejected the address.
-		if reply, err := p.rcpt("a@sender.test", "box@relay.test"); !strings.Contains(reply, "in progress") {
+		if reply, err := p.Rcpt("a@sender.test", "box@relay.test"); !strings.Contains(reply, "in progress") {
 			t.Errorf("%s has printed %q, and the address then gets %q, %v; want a new probe", command, out, reply, err)
 		}
 	}

@@ -30,7 +30,7 @@ func newMigratedRelay(t *testing.T) *relay {
 		"lmdb:virtual":    "info@alias.test " + existingRecipient + "\n",
 	})
 	r.apply("", "--yes", 0)
-	aged(t, r.path("main.cf"))
+	aged(t, r.File("main.cf"))
 	r.Start()
 	return r
 }
@@ -44,16 +44,16 @@ func newHandmadeRelay(t *testing.T) *relay {
 func newHandmadeRelayWith(t *testing.T, agentArgs ...string) *relay {
 	kit.NeedPostfix(t)
 	r := newRelayBeside(t, newAgent(t, agentArgs...), map[string]string{"relay_recipient_maps": "proxy:raft:recipients"}, nil)
-	r.agent.AwaitReady(1)
-	r.agent.Must(existingRecipient+" OK\n", "table", "import", "recipients", "-")
+	r.Agent.AwaitReady(1)
+	r.Agent.Must(existingRecipient+" OK\n", "table", "import", "recipients", "-")
 
 	services := regexp.MustCompile(`(?m)^proxy\S+ +unix .*\n( .*\n)*`)
-	lines := strings.Join(services.FindAllString(r.agent.Must("", "help", "postfix"), -1), "")
+	lines := strings.Join(services.FindAllString(r.Agent.Must("", "help", "postfix"), -1), "")
 	ofFrontEnd, _ := kit.Command(t, "", r.Path("sbin/postraft_proxymap"), "--help")
 	wantAll(t, ofFrontEnd, lines, "proxy:raft:", "--data-dir DIR")
 
-	lines = strings.NewReplacer("\n   ", "", "--standby", "--run-dir "+r.agent.Path("run")).Replace(lines)
-	r.Write("master.cf", services.ReplaceAllString(r.read(r.path("master.cf")), "")+lines)
+	lines = strings.NewReplacer("\n   ", "", "--standby", "--run-dir "+r.Agent.Path("run")).Replace(lines)
+	r.Write("master.cf", services.ReplaceAllString(r.Read("master.cf"), "")+lines)
 	r.Start()
 	return r
 }
@@ -61,7 +61,7 @@ func newHandmadeRelayWith(t *testing.T, agentArgs ...string) *relay {
 // edit replaces the matches of a pattern in a file of the configuration, and returns the function that restores the file.
 func (r *relay) edit(name, pattern, replacement string) (restore func()) {
 	r.t.Helper()
-	before := r.read(r.path(name))
+	before := r.Read(name)
 	after := regexp.MustCompile("(?m)"+pattern).ReplaceAllString(before, replacement)
 	if after == before {
 		r.t.Fatalf("no %q in\n%s", pattern, before)
@@ -70,11 +70,11 @@ func (r *relay) edit(name, pattern, replacement string) (restore func()) {
 	return func() { r.Write(name, before) }
 }
 
-// restartPostfix loads the configuration. Unlike a reload, it leaves no daemon that still hangs.
-func (r *relay) restartPostfix() {
+// loadEdits restarts Postfix with its edited configuration, which must have no unused parameter.
+func (r *relay) loadEdits() {
 	r.t.Helper()
-	r.Kill()
-	r.Start()
+	r.CheckSettings()
+	r.Restart()
 }
 
 // awaitCommand waits until a command exits with a code, and prints all the texts.
@@ -82,7 +82,7 @@ func (r *relay) awaitCommand(command string, wantCode int, texts ...string) (out
 	r.t.Helper()
 	testkit.Eventually(r.t, fmt.Sprintf("%s exits %d", command, wantCode), func() error {
 		var code int
-		output, code = r.agent.Command("", strings.Fields(command)...)
+		output, code = r.Agent.Command("", strings.Fields(command)...)
 		if code != wantCode {
 			return fmt.Errorf("it exits %d:\n%s", code, output)
 		}
@@ -135,15 +135,15 @@ func TestConnection_BrokenLinks(t *testing.T) {
 				link := links[name]
 				t.Log(name)
 				restore := r.edit(link.file, link.pattern, link.replacement)
-				r.restartPostfix()
+				r.loadEdits()
 				r.wantReported(link)
 				restore()
 			}
 
 			// The status reports a lookup in the mistyped table until main.cf has a later modification time. This test backdates its
 			// files so that Postfix does not wait for them to settle, and must therefore create that table instead.
-			r.agent.Must("", "table", "create", "typo")
-			r.restartPostfix()
+			r.Agent.Must("", "table", "create", "typo")
+			r.loadEdits()
 			r.wantRcpt("a@sender.test", existingRecipient, "250")
 			r.awaitCommand("status --check", 0)
 		})
@@ -165,7 +165,7 @@ func TestConnection_BrokenLinks(t *testing.T) {
 
 func (r *relay) wantReported(link brokenLink) {
 	r.t.Helper()
-	conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", r.smtp))
+	conn, err := net.Dial("tcp", r.SMTP)
 	kit.Must(r.t, err)
 	defer conn.Close()
 	if !link.getsHang {
@@ -174,7 +174,7 @@ func (r *relay) wantReported(link brokenLink) {
 
 	r.awaitCommand("status --check", 1, link.cause, "mail is at risk")
 	r.awaitCommand("check", 1, link.cause)
-	traced, _ := r.agent.Command("", "route", "--json", existingRecipient)
+	traced, _ := r.Agent.Command("", "route", "--json", existingRecipient)
 	if !regexp.MustCompile(`"result": ?"deferred"`).MatchString(traced) {
 		r.t.Errorf("route says:\n%s", traced)
 	}
@@ -212,7 +212,7 @@ func TestConnection_WrongRunDir(t *testing.T) {
 	r.shell(regexp.MustCompile(`postconf [^;]*`).FindString(verdict))
 	r.awaitCommand("status --check", 1, "master.cf is correct, so run: postfix")
 
-	r.restartPostfix()
+	r.loadEdits()
 	r.wantRcpt("a@sender.test", existingRecipient, "250")
 	r.awaitCommand("status --check", 0)
 }
@@ -222,12 +222,12 @@ func TestConnection_ForgottenReload(t *testing.T) {
 	t.Parallel()
 	r := newHandmadeRelay(t)
 	restore := r.edit("master.cf", `^proxymap .*`, "proxymap unix - - n - - proxymap")
-	r.restartPostfix()
+	r.loadEdits()
 	restore()
 	r.wantRcpt("a@sender.test", existingRecipient, "451")
 	r.awaitCommand("status --check", 1, "has not been reloaded")
 
-	r.Control("reload")
+	r.Reload()
 	r.awaitCommand("status --check", 0)
 }
 
@@ -237,11 +237,11 @@ func TestConnection_LostSocket(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := newHandmadeRelay(t)
-	kit.Must(t, os.Remove(r.agent.Socket("handoff.sock")))
+	kit.Must(t, os.Remove(r.Agent.Socket("handoff.sock")))
 	r.wantRcpt("a@sender.test", existingRecipient, "451")
 	r.awaitCommand("status --check", 1, "is running, but cannot connect to the agent")
 
-	out, code := r.agent.Command("", "adopt", "--apply", "--yes", "--config-dir", r.Config())
+	out, code := r.TryAdopt()
 	if code == 0 || !strings.Contains(out, "cannot connect to the agent") {
 		t.Errorf("adopt exits %d:\n%s", code, out)
 	}
@@ -255,7 +255,7 @@ func TestConnection_AdoptCorrects(t *testing.T) {
 	r.edit("master.cf", `--run-dir \S+`, "$0/typo")
 	r.edit("master.cf", `^proxywrite-local .*`, "")
 	r.edit("master.cf", `postraft_proxymap`, "$0 -o { syslog_name = kept }")
-	r.restartPostfix()
+	r.loadEdits()
 	r.wantRcpt("a@sender.test", existingRecipient, "451")
 
 	r.apply("", "--yes", 0, "Postfix is connected to the agent")
@@ -269,13 +269,13 @@ func TestConnection_AdoptCorrects(t *testing.T) {
 func TestStatus_Killed(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t, nil, nil)
-	r.agent.Kill()
+	r.Agent.Kill()
 	r.awaitCommand("status --check --timeout 100ms", 1, "killed", "journalctl -u postraft")
-	r.agent.Start()
+	r.Agent.Start()
 	r.awaitCommand("status", 0, "killed", "journalctl -u postraft")
 	r.awaitCommand("status --check", 0)
 
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.End(syscall.SIGTERM)
 	if out := r.awaitCommand("status --check --timeout 100ms", 1); strings.Contains(out, "killed") {
 		t.Errorf("after a stop, the status is:\n%s", out)
 	}

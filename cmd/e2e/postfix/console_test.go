@@ -169,7 +169,7 @@ func (d desk) takeOut() {
 
 func (d desk) block() {
 	d.press("Block a sender").keys("Sender", "@spam.test").keys("Message", "No thanks").press("Block this").wants("Saved.")
-	if reply, err := d.postfix.rcpt("x@spam.test", "info@alias.test"); !strings.Contains(reply, "rejected: No thanks") {
+	if reply, err := d.postfix.Rcpt("x@spam.test", "info@alias.test"); !strings.Contains(reply, "rejected: No thanks") {
 		d.t.Errorf("a blocked sender gets %q, %v", reply, err)
 	}
 	d.press("Delete the entry").wants("no longer has a rule")

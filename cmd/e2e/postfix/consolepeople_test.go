@@ -101,7 +101,7 @@ func (d desk) answerWithNewAddress() {
 	d.open("/departure?address="+address).keys("Reject it", kb.ArrowDown+kb.ArrowDown).keys("Successor", "anna@new.test")
 	d.press("Preview changes").press("Remove " + address).wants("Saved.")
 	d.open("/changes").wants(address+" has left", "The new address is anna@new.test").lacks("Deleted: " + address)
-	if reply, err := d.postfix.rcpt("a@b.test", address); !strings.Contains(reply, "moved to anna@new.test") {
+	if reply, err := d.postfix.Rcpt("a@b.test", address); !strings.Contains(reply, "moved to anna@new.test") {
 		d.t.Errorf("%s gets %q, %v", address, reply, err)
 	}
 }

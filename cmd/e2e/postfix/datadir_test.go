@@ -19,18 +19,18 @@ func TestAdoptRepair_MovedDataDir(t *testing.T) {
 	r.Start()
 	r.apply("", "--yes --only virtual --only aliases", 0)
 
-	oldDir := r.agent.Path("data")
-	newDir := r.agent.Path("moved data")
-	r.agent.End(syscall.SIGTERM)
+	oldDir := r.Agent.Path("data")
+	newDir := r.Agent.Path("moved data")
+	r.Agent.End(syscall.SIGTERM)
 	kit.Must(t, os.Rename(oldDir, newDir))
-	r.agent.Args[slices.Index(r.agent.Args, oldDir)] = newDir
-	r.agent.Start()
-	r.agent.AwaitReady(1)
+	r.Agent.Args[slices.Index(r.Agent.Args, oldDir)] = newDir
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
 
 	r.followWarning("lacks --data-dir " + newDir)
 	r.apply("", "--yes --repair", 0, "nothing to change")
 
-	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
+	r.Agent.End(syscall.SIGTERM)
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
 }

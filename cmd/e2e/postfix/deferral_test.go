@@ -45,7 +45,7 @@ func TestFrontEnd_Deferrals(t *testing.T) {
 	f.agent.start()
 	wantDeferrals("a report without another lookup", 1)
 
-	f.Control("reload")
+	f.Reload()
 	wantDeferrals("no report after a reload", 0)
 	lookUp("raft:virtual", kit.StatusNoKey)
 	wantDeferrals("no report from the next front end", 0)

@@ -31,18 +31,18 @@ var everydayEffects = map[string]func(*relay){
 	},
 	"Cover a holiday": func(r *relay) {
 		r.wantCopies("bob@example.com", "ann@example.com", "bob@example.com")
-		wantAll(r.t, r.agent.Must("", "list", "virtual", "--temporary"), "bob@example.com")
+		wantAll(r.t, r.Agent.Must("", "list", "virtual", "--temporary"), "bob@example.com")
 	},
 	"Remove a departing user": func(r *relay) {
 		r.wantCopies("info@example.com", "alice@example.com", "carol@example.com")
 
 		// The page leaves the deletion of the remaining entry to the reader. The forward must outlast it.
-		wantAll(r.t, r.agent.Must("", "find", "bob@example.com"), "recipients")
-		r.agent.Must("", "delete", "recipients", "bob@example.com")
+		wantAll(r.t, r.Agent.Must("", "find", "bob@example.com"), "recipients")
+		r.Agent.Must("", "delete", "recipients", "bob@example.com")
 		r.wantCopies("bob@example.com", "ann@example.com")
 
 		// This ends the forward as its expiry would.
-		r.agent.Must("", "delete", "virtual", "bob@example.com", "--temporary")
+		r.Agent.Must("", "delete", "virtual", "bob@example.com", "--temporary")
 		r.wantRcpt("a@sender.test", "bob@example.com", "550")
 	},
 	"Add a domain": func(r *relay) {
@@ -60,7 +60,7 @@ var everydayEffects = map[string]func(*relay){
 		r.wantRcpt("anybody@mail.spam.example", "alice@example.com", "554")
 	},
 	"Discard the mail for an address": func(r *relay) {
-		r.agent.Must("", "put", "virtual", "both@example.com", "noreply@example.com, carol@example.com")
+		r.Agent.Must("", "put", "virtual", "both@example.com", "noreply@example.com, carol@example.com")
 		r.wantCopies("both@example.com", "carol@example.com")
 		r.wantRcpt("a@sender.test", "noreply@example.com", "250")
 		r.AwaitLog("/discard[", "to=<nobody@discard.invalid>", "status=sent")
@@ -82,8 +82,8 @@ func TestManual_EverydayTasks(t *testing.T) {
 		if checkEffect == nil {
 			t.Fatalf("add the effect of %q to everydayEffects", task.heading)
 		}
-		r.shell("export POSTRAFT_RUN_DIR="+r.agent.Path("run"), task.script)
-		r.agent.Must("", "check")
+		r.shell("export POSTRAFT_RUN_DIR="+r.Agent.Path("run"), task.script)
+		r.Agent.Must("", "check")
 		checkEffect(r)
 	}
 	r.quiet("status=deferred", "status=bounced")
@@ -94,16 +94,16 @@ func TestManual_EverydayTasks(t *testing.T) {
 func TestManual_DepartureWithSecondAddress(t *testing.T) {
 	t.Parallel()
 	r := startEverydayRelay(t)
-	r.agent.Must("", "put", "virtual", "bob.smith@example.com", "bob@example.com")
-	r.agent.Must("", "put", "virtual", "sales@example.com", "bob@example.com")
-	r.agent.Must("", "put", "virtual", "team@example.com", "alice@example.com, bob@example.com")
-	r.agent.Must("", "put", "virtual", "board@example.com", "alice@example.com, bob.smith@example.com")
-	r.agent.Must("", "put", "logins", "bob@example.com", "bob@example.com")
-	environment := "export POSTRAFT_RUN_DIR=" + r.agent.Path("run")
+	r.Agent.Must("", "put", "virtual", "bob.smith@example.com", "bob@example.com")
+	r.Agent.Must("", "put", "virtual", "sales@example.com", "bob@example.com")
+	r.Agent.Must("", "put", "virtual", "team@example.com", "alice@example.com, bob@example.com")
+	r.Agent.Must("", "put", "virtual", "board@example.com", "alice@example.com, bob.smith@example.com")
+	r.Agent.Must("", "put", "logins", "bob@example.com", "bob@example.com")
+	environment := "export POSTRAFT_RUN_DIR=" + r.Agent.Path("run")
 
 	tasks := readEverydayTasks(t)
 	recipe := tasks[slices.IndexFunc(tasks, func(task manualTask) bool { return task.heading == "Remove a departing user" })].script
-	refusal := r.path("refusal")
+	refusal := r.File("refusal")
 	r.shell(environment, "! { "+recipe+" } 2>"+refusal)
 	advice, commands, _ := strings.Cut(r.read(refusal), "in place of SUCCESSOR: ")
 	wantAll(t, advice, "also gets the mail for board@example.com unless you take bob.smith@example.com out of it")
@@ -112,13 +112,13 @@ func TestManual_DepartureWithSecondAddress(t *testing.T) {
 	r.shell(environment, "! { "+commands+" }")
 	r.wantCopies("bob.smith@example.com", "ann@example.com")
 
-	r.agent.Must("", "put", "virtual", "sales@example.com", "--member", "carol@example.com")
+	r.Agent.Must("", "put", "virtual", "sales@example.com", "--member", "carol@example.com")
 	r.shell(environment, "{ "+strings.ReplaceAll(commands, "SUCCESSOR", "ann@example.com")+" } || exit")
-	r.agent.Must("", "delete", "virtual", "bob@example.com", "--temporary")
+	r.Agent.Must("", "delete", "virtual", "bob@example.com", "--temporary")
 	r.wantCopies("bob.smith@example.com", "ann@example.com")
 	r.wantCopies("sales@example.com", "ann@example.com", "carol@example.com")
 	r.wantCopies("team@example.com", "alice@example.com")
-	if logins := r.agent.Must("", "list", "logins"); strings.Contains(logins, "bob@") || strings.Contains(logins, "ann@") {
+	if logins := r.Agent.Must("", "list", "logins"); strings.Contains(logins, "bob@") || strings.Contains(logins, "ann@") {
 		t.Errorf("the logins are:\n%s", logins)
 	}
 	r.quiet("status=deferred", "status=bounced")
@@ -173,7 +173,7 @@ func startEverydayRelay(t *testing.T) *relay {
 func (r *relay) wantCopies(address string, mailboxes ...string) {
 	r.t.Helper()
 	marker := fmt.Sprintf("copy %d for %s", len(r.sink.Messages()), address)
-	reply, err := r.send(address, marker)
+	reply, err := r.Send(address, marker)
 	if err != nil || !strings.HasPrefix(reply, "250") {
 		r.t.Fatalf("mail to %s: %q, %v", address, reply, err)
 	}

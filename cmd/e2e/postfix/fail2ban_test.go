@@ -189,7 +189,7 @@ func TestFail2ban(t *testing.T) {
 	postfixReplies := func(want string) {
 		t.Helper()
 		testkit.Within(t, testkit.LongPatience, "Postfix replies "+want, func() error {
-			if reply, err := p.rcpt("a@b.test", "info@alias.test"); !strings.Contains(reply, want) {
+			if reply, err := p.Rcpt("a@b.test", "info@alias.test"); !strings.Contains(reply, want) {
 				return fmt.Errorf("it replies %q, %v", reply, err)
 			}
 			return nil

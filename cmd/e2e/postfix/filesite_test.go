@@ -94,23 +94,23 @@ func newFileSite(t *testing.T, layout fileLayout) *relay {
 
 // runAgentAsNobody takes the rights of Postfix's own user from the agent.
 func (r *relay) runAgentAsNobody() {
-	r.agent.End(syscall.SIGTERM)
-	r.agent.RunAs("nobody")
-	r.shell("chown -R nobody: " + r.agent.Dir)
-	r.agent.Start()
-	r.agent.AwaitReady(1)
+	r.Agent.End(syscall.SIGTERM)
+	r.Agent.RunAs("nobody")
+	r.shell("chown -R nobody: " + r.Agent.Dir)
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
 }
 
 func (r *relay) writeTable(builder, name, text string) {
-	r.write(r.path(name), text)
-	r.shell(fmt.Sprintf("%s -c %s %s:%s", builder, r.Config(), r.layout.database, r.path(name)))
+	r.write(r.File(name), text)
+	r.shell(fmt.Sprintf("%s -c %s %s:%s", builder, r.Config(), r.layout.database, r.File(name)))
 }
 
 // writeRoutes writes the site's own transport table, and returns its name.
 func (r *relay) writeRoutes() string {
 	text := map[string]string{"": "unused.test error:gone\n", "regexp": "/@other\\.test$/ virtual:\n", "texthash": "other.test virtual:\n"}
-	r.write(r.path("routes"), text[r.layout.routeTable])
-	return cmp.Or(r.layout.routeTable, "texthash") + ":" + r.path("routes")
+	r.write(r.File("routes"), text[r.layout.routeTable])
+	return cmp.Or(r.layout.routeTable, "texthash") + ":" + r.File("routes")
 }
 
 func (r *relay) listTable() string {
@@ -168,7 +168,7 @@ func (r *relay) wantDeliveries(through *postfix, when string, want map[string]st
 	markers := map[string]string{}
 	for recipient := range want {
 		markers[recipient] = rand.Text()
-		if reply, err := through.send(recipient, markers[recipient]); err != nil || !strings.HasPrefix(reply, "250") {
+		if reply, err := through.Send(recipient, markers[recipient]); err != nil || !strings.HasPrefix(reply, "250") {
 			r.t.Fatalf("%s: the message for %s: %q, %v", when, recipient, reply, err)
 		}
 	}
@@ -210,7 +210,7 @@ func (r *relay) deliveriesOf(marker string) string {
 func (r *relay) awaitStatus(text string) {
 	r.t.Helper()
 	testkit.Within(r.t, testkit.LongPatience, "the status", func() error {
-		if out, _ := r.agent.Command("", "status"); !strings.Contains(out, text) {
+		if out, _ := r.Agent.Command("", "status"); !strings.Contains(out, text) {
 			return fmt.Errorf("no %q in: %s", text, out)
 		}
 		return nil

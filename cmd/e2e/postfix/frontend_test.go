@@ -141,7 +141,7 @@ func TestFrontEnd_AgentAway(t *testing.T) {
 	f.sink.Busy.Store(true)
 	for _, marker := range []string{"mail-one", "mail-two"} { // the queue manager remembers the last address
 		n++
-		if reply, err := f.send(fmt.Sprintf("u%d@relay.test", n), marker); err != nil || !strings.HasPrefix(reply, "250") {
+		if reply, err := f.Send(fmt.Sprintf("u%d@relay.test", n), marker); err != nil || !strings.HasPrefix(reply, "250") {
 			t.Fatalf("message not taken: %q, %v", reply, err)
 		}
 	}
@@ -153,7 +153,7 @@ func TestFrontEnd_AgentAway(t *testing.T) {
 	f.AwaitLog("status=deferred", "address resolver failure")
 	f.agent.start()
 	testkit.Eventually(t, "recovery", f.found)
-	if reply, err := f.send("alias@alias.test", "mail-three"); err != nil || !strings.HasPrefix(reply, "250") {
+	if reply, err := f.Send("alias@alias.test", "mail-three"); err != nil || !strings.HasPrefix(reply, "250") {
 		t.Errorf("message not taken: %q, %v", reply, err)
 	}
 	for _, marker := range []string{"mail-one", "mail-two", "mail-three"} {
@@ -203,7 +203,7 @@ func TestFrontEnd_Restarts(t *testing.T) {
 	work.Go(func() {
 		for i := 0; !stop.Load(); i++ {
 			// smtpd itself goes away at a stop: only its answers count.
-			reply, err := f.rcpt("a@sender.test", fmt.Sprintf("u%d@relay.test", i%100))
+			reply, err := f.Rcpt("a@sender.test", fmt.Sprintf("u%d@relay.test", i%100))
 			if err != nil {
 				time.Sleep(50 * time.Millisecond)
 				continue
@@ -234,9 +234,9 @@ func TestFrontEnd_Restarts(t *testing.T) {
 	progress("the start")
 	for range 3 {
 		before := f.frontEnds()
-		f.Control("reload")
+		f.Reload()
 		progress("postfix reload")
-		awaitExit(t, before...)
+		kit.AwaitExit(t, before...)
 	}
 	for range 2 {
 		f.Control("stop")
@@ -296,7 +296,7 @@ func TestFrontEnd_ReloadedWhileStarting(t *testing.T) {
 		_, err := os.Stat(asked)
 		return err
 	})
-	f.Control("reload")
+	f.Reload()
 	testkit.Eventually(t, "a lookup after the reload", f.found)
 	f.quiet("fatal:", "throttling")
 }
@@ -319,8 +319,8 @@ func TestFrontEnd_Removed(t *testing.T) {
 		t.Fatal(err)
 	}
 	pid := f.frontEnd()
-	f.Control("reload")
-	awaitExit(t, pid)
+	f.Reload()
+	kit.AwaitExit(t, pid)
 	c := f.Proxymap("proxymap2")
 	defer c.Close()
 	if status, _, err := c.Lookup("raft:virtual", "alias@alias.test"); status != kit.StatusOK || err != nil {

@@ -43,17 +43,17 @@ func TestAdopt_NumericHostname(t *testing.T) {
 
 	// After the migration, Postfix and the commands of postraft see a new alias.
 	r.mustAdopt(adoptRun{flags: "--yes"})
-	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
+	r.Agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
 	r.wantRcpt("a@sender.test", "unknown@alias.test", "550")
-	wantAll(t, r.agent.Must("", "route", "new@alias.test"), "box@relay.test")
-	if status := r.agent.Must("", "status", "--verbose"); strings.Contains(status, "postconf") {
+	wantAll(t, r.Agent.Must("", "route", "new@alias.test"), "box@relay.test")
+	if status := r.Agent.Must("", "status", "--verbose"); strings.Contains(status, "postconf") {
 		t.Errorf("the status is:\n%s", status)
 	}
 
 	// After the revert, the new alias works without the agent, and the configuration is as it was.
 	r.mustAdopt(adoptRun{flags: "--yes --leave"})
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.End(syscall.SIGTERM)
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
 	if got := r.files(); got != original {
 		t.Errorf("the configuration is\n%s\nbut it was\n%s", got, original)

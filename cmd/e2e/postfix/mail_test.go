@@ -75,7 +75,7 @@ func TestMail(t *testing.T) {
 		"by-alias":    {"alias@alias.test", "box@relay.test"},
 		"by-catchall": {"anybody@alias.test", "catchall@relay.test"},
 	} {
-		if reply, err := p.send(rcpt[0], marker); err != nil || !strings.HasPrefix(reply, "250") {
+		if reply, err := p.Send(rcpt[0], marker); err != nil || !strings.HasPrefix(reply, "250") {
 			t.Fatalf("message to %s: %q, %v", rcpt[0], reply, err)
 		}
 		testkit.Eventually(t, "delivery to "+rcpt[0], func() error {
@@ -110,7 +110,7 @@ func TestMail(t *testing.T) {
 	// The probe of an address ends up in verify's cache, which verify scans to clean it.
 	nodes[0].Must("", "put", "recipients", "probed@relay.test", "x")
 	testkit.Eventually(t, "verified recipient", func() error {
-		reply, err := p.rcpt("a@sender.test", "probed@relay.test")
+		reply, err := p.Rcpt("a@sender.test", "probed@relay.test")
 		if err == nil && !strings.HasPrefix(reply, "250") {
 			err = fmt.Errorf("reply %q", reply)
 		}

@@ -47,7 +47,7 @@ func TestMirror_NeedsReload(t *testing.T) {
 
 	other.Must("192.0.2.0/24 permit\n", "table", "import", "clients", "-", "--type", "cidr")
 	asksForReload()
-	p.Control("reload")
+	p.Reload()
 	testkit.Eventually(t, "the end of the warning", func() error {
 		if status := relay.Must("", "status"); strings.Contains(status, "postfix reload") {
 			return fmt.Errorf("the status is: %s", status)
@@ -83,15 +83,15 @@ func TestMirror_ReloadScript(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := newRelay(t, nil, nil)
-	request := filepath.Join(r.agent.Path("run"), "reload-postfix")
-	mirror := "cidr:" + filepath.Join(r.agent.Dir, "clients")
+	request := filepath.Join(r.Agent.Path("run"), "reload-postfix")
+	mirror := "cidr:" + filepath.Join(r.Agent.Dir, "clients")
 	r.settings["postscreen_access_list"] = mirror
 	r.start()
-	r.agent.End(syscall.SIGTERM)
-	r.agent.Args = append(r.agent.Args, "--reload-file", request, "--mirror", "clients="+mirror)
-	r.agent.Start()
-	r.agent.AwaitReady(1)
-	r.agent.Must("192.0.2.1 reject\n", "table", "import", "clients", "-", "--type", "cidr", "--wait-all", "--timeout", "1m")
+	r.Agent.End(syscall.SIGTERM)
+	r.Agent.Args = append(r.Agent.Args, "--reload-file", request, "--mirror", "clients="+mirror)
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
+	r.Agent.Must("192.0.2.1 reject\n", "table", "import", "clients", "-", "--type", "cidr", "--wait-all", "--timeout", "1m")
 	if got := r.read(request); got != r.Config()+"\n" {
 		t.Fatalf("the request is %q", got)
 	}

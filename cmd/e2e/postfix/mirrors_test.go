@@ -55,25 +55,18 @@ func newMailboxRelay(t *testing.T) *relay {
 }
 
 func (r *relay) mirrorDir() string {
-	return filepath.Join(r.agent.Dir, "data-mirrors")
+	return filepath.Join(r.Agent.Dir, "data-mirrors")
 }
 
 // wantDelivery waits until a line of the mail log has the given status for a recipient.
 func (r *relay) wantDelivery(recipient, status string) {
 	r.t.Helper()
-	testkit.Eventually(r.t, status+" for "+recipient, func() error {
-		for line := range strings.Lines(r.Log()) {
-			if strings.Contains(line, "to=<"+recipient+">") && strings.Contains(line, "status="+status) {
-				return nil
-			}
-		}
-		return fmt.Errorf("the log has no such line")
-	})
+	r.AwaitLog("to=<"+recipient+">", "status="+status)
 }
 
 func (r *relay) mustSend(recipient string) {
 	r.t.Helper()
-	if reply, err := r.send(recipient, "hello"); !strings.HasPrefix(reply, "250") {
+	if reply, err := r.Send(recipient, "hello"); !strings.HasPrefix(reply, "250") {
 		r.t.Fatalf("a message for %s: %q, %v", recipient, reply, err)
 	}
 }
@@ -92,18 +85,18 @@ func TestMirrors_Migration(t *testing.T) {
 // checkUnknownMailbox sends mail to aliases whose mailboxes do not exist. It bounces while the table is current, and waits on standby
 // and while the table is stale.
 func (r *relay) checkUnknownMailbox() {
-	r.agent.Must("", "put", "aliases", "typo", "ann.x@box.test")
-	r.agent.Must("", "put", "aliases", "unsynced", "newer@box.test")
-	r.agent.Must("", "put", "aliases", "early", "new@box.test", "--wait-all")
+	r.Agent.Must("", "put", "aliases", "typo", "ann.x@box.test")
+	r.Agent.Must("", "put", "aliases", "unsynced", "newer@box.test")
+	r.Agent.Must("", "put", "aliases", "early", "new@box.test", "--wait-all")
 	r.mustSend("typo@local.test")
 	r.wantDelivery("ann.x@box.test", "bounced (unknown user")
 
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.End(syscall.SIGTERM)
 	r.mustSend("early@local.test")
 	r.wantDelivery("new@box.test", "deferred (unknown user")
 
-	r.agent.Args = append(r.agent.Args, "--watch-file", "boxes="+r.path("missing"))
-	r.agent.Start()
+	r.Agent.Args = append(r.Agent.Args, "--watch-file", "boxes="+r.File("missing"))
+	r.Agent.Start()
 	r.AwaitLog("the agent is back")
 	r.mustSend("unsynced@local.test")
 	r.wantDelivery("newer@box.test", "deferred (unknown user")
@@ -123,10 +116,10 @@ func (r *relay) checkMirrorGuarantees() {
 // checkLagDefers adds recipients while the agent cannot write its mirrors.
 func (r *relay) checkLagDefers() {
 	r.shell("chmod 555 " + r.mirrorDir())
-	r.agent.Must("", "put", "domains", "new.test", "OK")
-	r.agent.Must("", "put", "aliases", "sales", "sales@relay.test")
-	r.agent.Must("", "put", "aliases", "dev-team", "dev@relay.test")
-	out, status := r.agent.Command("", "put", "boxes", "bob@box.test", "bob/", "--force", "--wait-all", "--timeout", "2s")
+	r.Agent.Must("", "put", "domains", "new.test", "OK")
+	r.Agent.Must("", "put", "aliases", "sales", "sales@relay.test")
+	r.Agent.Must("", "put", "aliases", "dev-team", "dev@relay.test")
+	out, status := r.Agent.Command("", "put", "boxes", "bob@box.test", "bob/", "--force", "--wait-all", "--timeout", "2s")
 	if status != 75 || !strings.Contains(out, "mirror not written") {
 		r.t.Errorf("--wait-all exits %d: %s", status, out)
 	}
@@ -162,14 +155,14 @@ func (r *relay) checkStandaloneSMTP() {
 // checkNoReloadNeeded changes pattern tables that running processes have read. Nothing reloads this Postfix.
 func (r *relay) checkNoReloadNeeded() {
 	r.wantRcpt("a@sender.test", "a@far.test", "554")
-	out := r.agent.Must("", "put", "networks", "127.0.0.1", "OK", "--wait-all")
+	out := r.Agent.Must("", "put", "networks", "127.0.0.1", "OK", "--wait-all")
 	r.wantRcpt("a@sender.test", "a@far.test", "250")
 
-	out += r.agent.Must("/^prize/ REJECT\n", "table", "import", "body", "-", "--force", "--wait-all")
-	if reply, _ := r.send("ann@box.test", "prize"); !strings.HasPrefix(reply, "550") {
+	out += r.Agent.Must("/^prize/ REJECT\n", "table", "import", "body", "-", "--force", "--wait-all")
+	if reply, _ := r.Send("ann@box.test", "prize"); !strings.HasPrefix(reply, "550") {
 		r.t.Errorf("the new body check: %q", reply)
 	}
-	if out += r.agent.Must("", "status"); strings.Contains(out, "reload") {
+	if out += r.Agent.Must("", "status"); strings.Contains(out, "reload") {
 		r.t.Errorf("a reload is asked for:\n%s", out)
 	}
 }
@@ -182,7 +175,7 @@ func TestMirrors_Upgrade(t *testing.T) {
 	r := newMailboxRelay(t)
 	r.settings["header_checks"] = "static:DUNNO" // The stamp for body_checks then stands in nested_header_checks.
 	r.configure()
-	original := r.read(r.path("main.cf"))
+	original := r.Read("main.cf")
 	r.migrateAsVersion120()
 	r.wantCheck("virtual_mailbox_maps has the mirror", "local_recipient_maps has the mirror", "relay_domains has the mirror",
 		"sendmail -bs fails", "body_checks needs a reload", "adopt --apply --repair")
@@ -196,23 +189,23 @@ func TestMirrors_Upgrade(t *testing.T) {
 	if again := r.files(); again != upgraded {
 		t.Errorf("a second run has changed\n%s\ninto\n%s", upgraded, again)
 	}
-	if out, _ := r.agent.Command("", "check"); strings.Contains(out, "adopt") || strings.Contains(out, ".stamp") {
+	if out, _ := r.Agent.Command("", "check"); strings.Contains(out, "adopt") || strings.Contains(out, ".stamp") {
 		t.Errorf("check after the upgrade:\n%s", out)
 	}
 	r.checkMirrorGuarantees()
-	r.agent.Must("", "put", "aliases", "dangling", "gone@box.test", "--wait-all")
-	route, _ := r.agent.Command("", "route", "dangling@local.test")
+	r.Agent.Must("", "put", "aliases", "dangling", "gone@box.test", "--wait-all")
+	route, _ := r.Agent.Command("", "route", "dangling@local.test")
 	wantAll(t, route, "then bounces")
 
 	addList := strings.NewReplacer("alias_maps = ", "alias_maps = inline:{list=list@relay.test}, ")
-	r.write(r.path("main.cf"), addList.Replace(r.read(r.path("main.cf"))))
+	r.write(r.File("main.cf"), addList.Replace(r.Read("main.cf")))
 	r.wantCheck("local/unix/alias_maps in master.cf lacks")
 	r.apply("", "--yes --repair", 0)
 	r.mustSend("list@local.test")
 	r.wantDelivery("list@relay.test", "sent")
 
 	r.apply("", "--yes --leave", 0)
-	if got := r.read(r.path("main.cf")); got != addList.Replace(original) {
+	if got := r.Read("main.cf"); got != addList.Replace(original) {
 		t.Errorf("main.cf after the way back:\n%s", got)
 	}
 	left, _ := filepath.Glob(r.mirrorDir() + "/*")
@@ -223,10 +216,10 @@ func TestMirrors_Upgrade(t *testing.T) {
 
 // migrateAsVersion120 starts the relay with the configuration and the record that version 1.2.0 wrote.
 func (r *relay) migrateAsVersion120() {
-	r.shell("mkdir "+r.mirrorDir(), "chown --reference "+r.agent.Path("run")+"/admin.sock "+r.mirrorDir())
+	r.shell("mkdir "+r.mirrorDir(), "chown --reference "+r.Agent.Path("run")+"/admin.sock "+r.mirrorDir())
 	record := "mynetworks cidr:$config_directory/networks=networks\n"
 	r.settings["mynetworks"] = "proxy:raft:networks"
-	r.agent.Must("", "table", "import", "networks", r.path("networks"), "--type", "cidr")
+	r.Agent.Must("", "table", "import", "networks", r.File("networks"), "--type", "cidr")
 
 	settings := agentSettings + "mirror =\n"
 	for _, m := range []struct{ param, table, raftType, prefix string }{
@@ -235,19 +228,19 @@ func (r *relay) migrateAsVersion120() {
 		{param: "relay_domains", table: "domains", raftType: "hash"},
 		{param: "body_checks", table: "body", raftType: "regexp"},
 	} {
-		r.agent.Must("", "table", "import", m.table, r.path(m.table), "--type", m.raftType)
+		r.Agent.Must("", "table", "import", m.table, r.File(m.table), "--type", m.raftType)
 		original := r.settings[m.param]
 		mirror := strings.Replace(original, "$config_directory", r.mirrorDir(), 1) + "@etc"
 		r.settings[m.param] = mirror
 		record += fmt.Sprintf("mirror %s=%s\n%s %s=%[2]s\n", mirror, m.table, m.param, original)
 		settings += fmt.Sprintf("    %s%s=%s\n", m.prefix, m.table, mirror)
 	}
-	r.write(r.path("postraft.adopted"), record)
+	r.write(r.File("postraft.adopted"), record)
 	r.write(r.agentFile, settings)
-	r.agent.End(syscall.SIGTERM)
-	r.agent.Start()
-	r.agent.AwaitReady(1)
-	r.agent.Must("", "put", "domains", "old.test", "OK", "--wait-all", "--timeout", "1m")
+	r.Agent.End(syscall.SIGTERM)
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
+	r.Agent.Must("", "put", "domains", "old.test", "OK", "--wait-all", "--timeout", "1m")
 	r.master.Stock = false
 	r.start()
 }
@@ -256,7 +249,7 @@ func (r *relay) migrateAsVersion120() {
 func (r *relay) wantCheck(texts ...string) {
 	r.t.Helper()
 	testkit.Eventually(r.t, "the findings of check", func() error {
-		out, _ := r.agent.Command("", "check")
+		out, _ := r.Agent.Command("", "check")
 		for _, text := range texts {
 			if !strings.Contains(out, text) {
 				return fmt.Errorf("no %q in:\n%s", text, out)

@@ -3,7 +3,6 @@ package postfix
 import (
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"syscall"
@@ -71,12 +70,7 @@ func TestOwnSocket_AgentRestart(t *testing.T) {
 
 // wantRecipientAccepted runs one SMTP session. It never ends the test, so any goroutine may call it.
 func wantRecipientAccepted(t *testing.T, address string) {
-	conn, err := net.Dial("tcp", address)
-	if err != nil {
-		t.Error(err)
-		return
-	}
-	replies, err := kit.Dialog(conn, "HELO client.test", "MAIL FROM:<>", "RCPT TO:<ann@relay.test>")
+	replies, err := kit.Dialog(address, "HELO client.test", "MAIL FROM:<>", "RCPT TO:<ann@relay.test>")
 	if err != nil || !strings.HasPrefix(replies[2], "250") {
 		t.Errorf("got %q, %v", replies, err)
 	}

@@ -1,7 +1,6 @@
 package postfix
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,22 +11,13 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
+	"postraft/ops/opstest/servertest"
 )
 
-// A sqlServer is a PostgreSQL of the test's own, which listens on a socket in its directory and runs as an
-// unprivileged user.
-type sqlServer struct {
-	t       *testing.T
-	bin     string
-	dir     string
-	account kit.Account
-	cmd     *exec.Cmd
-	log     bytes.Buffer
-}
-
-// needSQL leaves the test out where there is no SQL server, or no Postfix that can ask one.
-func needSQL(t *testing.T) (bin string) {
+// needSQL skips the test unless Postfix can query SQL tables.
+func needSQL(t *testing.T) {
 	t.Helper()
 	kit.NeedPostfix(t)
 	var missing []string
@@ -40,82 +30,18 @@ func needSQL(t *testing.T) (bin string) {
 	if _, err := exec.LookPath("sqlite3"); err != nil {
 		missing = append(missing, "sqlite3")
 	}
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
-	if len(found) == 0 {
-		missing = append(missing, "PostgreSQL")
-	}
 	if len(missing) > 0 {
 		t.Skip("needs " + strings.Join(missing, " and "))
 	}
-	return filepath.Dir(found[len(found)-1])
 }
 
-func newSQLServer(t *testing.T, bin string) *sqlServer {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "pg")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	s := &sqlServer{t: t, bin: bin, dir: dir, account: kit.LookupAccount(t, "nobody")}
-	s.account.Own(t, dir)
-	if err := os.Chmod(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	cmd := s.as("initdb", "-D", s.data(), "-N", "-A", "trust", "--locale=C", "-E", "UTF8", "-U", "mail")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v\n%s", err, out)
-	}
-	t.Cleanup(func() {
-		if s.cmd != nil {
-			s.stop()
-		}
-	})
-	s.start()
-	return s
-}
-
-func (s *sqlServer) data() string { return filepath.Join(s.dir, "data") }
-
-// as is one of its programs, run as its user.
-func (s *sqlServer) as(name string, args ...string) *exec.Cmd {
-	cmd := exec.Command(filepath.Join(s.bin, name), args...)
-	cmd.Dir = s.dir
-	cmd.SysProcAttr = s.account.ProcessAttributes()
-	return cmd
-}
-
-func (s *sqlServer) start() {
-	s.t.Helper()
-	s.cmd = s.as("postgres", "-D", s.data(), "-k", s.dir, "-c", "listen_addresses=", "-c", "fsync=off", "-c",
-		"shared_buffers=1MB", "-c", "max_connections=10", "-c", "dynamic_shared_memory_type=mmap")
-	s.cmd.Stdout, s.cmd.Stderr = &s.log, &s.log
-	if err := s.cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	testkit.Eventually(s.t, "the SQL server", func() error {
-		out, err := s.as("psql", "-h", s.dir, "-U", "mail", "-c", "SELECT 1", "postgres").CombinedOutput()
-		if err != nil {
-			return fmt.Errorf("%w: %s", err, out)
-		}
-		return nil
-	})
-}
-
-// stop ends it at once, whoever is connected.
-func (s *sqlServer) stop() {
-	s.t.Helper()
-	s.cmd.Process.Signal(syscall.SIGINT)
-	s.cmd.Wait()
-	s.cmd = nil
-}
-
-func (s *sqlServer) run(statements string) {
-	s.t.Helper()
-	if out, err := s.as("psql", "-h", s.dir, "-U", "mail", "-v", "ON_ERROR_STOP=1", "-c", statements,
-		"postgres").CombinedOutput(); err != nil {
-		s.t.Fatalf("psql: %v: %s", err, out)
-	}
+// pgsqlTableFile returns Postfix's file for the table t, whose columns are k and v. It names the socket of the server.
+func pgsqlTableFile(server *sqlkit.Database) string {
+	return "hosts = unix:" + server.Dir + ":" + server.Port() + "\n" +
+		"user = mail\n" +
+		"password = " + servertest.Password + "\n" +
+		"dbname = postgres\n" +
+		"query = SELECT v FROM t WHERE k = '%s'\n"
 }
 
 // TestPassthrough ensures that all tables but raft's are answered by the stock proxymap(8), behind the front end and behind
@@ -123,7 +49,8 @@ func (s *sqlServer) run(statements string) {
 // again later"; and that a table whose file is another one is asked again.
 func TestPassthrough(t *testing.T) {
 	t.Parallel()
-	bin := needSQL(t)
+	needSQL(t)
+	server := sqlkit.StartPostgreSQL(t)
 	n := newAgent(t)
 	p := newPostfix(t, n.Path("run"), 25)
 	write := func(name, text string) string {
@@ -133,10 +60,8 @@ func TestPassthrough(t *testing.T) {
 		}
 		return path
 	}
-	server := newSQLServer(t, bin)
-	server.run("CREATE TABLE t (k text PRIMARY KEY, v text); INSERT INTO t VALUES ('a', 'from pgsql'), ('two', 'b')")
-	pgsql := "pgsql:" + write("pgsql.cf", "hosts = unix:"+server.dir+
-		"\nuser = mail\ndbname = postgres\nquery = SELECT v FROM t WHERE k = '%s'\n")
+	server.Exec("CREATE TABLE t (k text PRIMARY KEY, v text); INSERT INTO t VALUES ('a', 'from pgsql'), ('two', 'b')")
+	pgsql := "pgsql:" + write("pgsql.cf", pgsqlTableFile(server))
 	database := filepath.Join(p.Dir, "sqlite.db")
 	if out, status := kit.Command(t, "", "sqlite3", database,
 		"CREATE TABLE t (k, v); INSERT INTO t VALUES ('a', 'from sqlite')"); status != 0 {
@@ -198,11 +123,11 @@ func TestPassthrough(t *testing.T) {
 	together("pipemap:{proxy:raft:virtual,proxy:"+pgsql+"}", "k", "b\n", 0)
 	together("pipemap:{proxy:raft:virtual,proxy:"+pgsql+"}", "stray", "", 1)
 
-	server.stop()
+	server.Stop(syscall.SIGINT) // This is a fast shutdown, which ends all sessions.
 	answers(pgsql, "a", kit.StatusRetry, "")
 	answers(sqlite, "a", kit.StatusOK, "from sqlite")
-	server.start()
-	p.Control("reload") // Postfix itself leaves a server that has failed alone for a minute
+	server.Start()
+	p.Reload() // Postfix itself leaves a server that has failed alone for a minute
 	answers(pgsql, "a", kit.StatusOK, "from pgsql")
 	p.quiet("panic:", "throttling")
 

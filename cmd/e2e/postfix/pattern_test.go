@@ -68,7 +68,7 @@ func TestMail_PatternTables(t *testing.T) {
 	for _, header := range []string{"Subject", "Content-Description"} { // for a raft table, and for the stock service
 		for lines, want := range map[int]string{500: "250", 1500: "451"} {
 			text := header + ":" + strings.Repeat(" "+strings.Repeat("x", 990)+"\r\n", lines) + "\r\n."
-			replies, err := p.dialog("MAIL FROM:<a@sender.test>", "RCPT TO:<box@relay.test>", "DATA", text)
+			replies, err := kit.Dialog(p.SMTP, "MAIL FROM:<a@sender.test>", "RCPT TO:<box@relay.test>", "DATA", text)
 			if err != nil || !strings.HasPrefix(replies[len(replies)-1], want) {
 				t.Errorf("%s of %d lines: %q, %.200v, want %s", header, lines, replies, err, want)
 			}

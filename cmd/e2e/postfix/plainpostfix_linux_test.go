@@ -34,34 +34,34 @@ func TestBackup_ReturnToPlainPostfix(t *testing.T) {
 	r.write(lists, "box@relay.test x\nlist@relay.test x\n")
 	postmapLists := "postmap -c " + r.Config() + " lmdb:" + lists
 	r.shell("postalias -c "+r.Config()+" lmdb:"+aliases, postmapLists)
-	original := r.read(r.path("main.cf")) + r.read(r.path("master.cf"))
+	original := r.Read("main.cf") + r.Read("master.cf")
 
 	// Migrate, make changes that only the backup will have, and lose everything outside the configuration directory of Postfix.
 	r.apply("", "--yes --watch lists", 0)
-	wantAll(t, r.read(r.path("main.cf")), "-mirrors/headers")
-	r.agent.Must("", "put", "aliases", "new", "box@relay.test")
-	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
-	r.agent.Must("/^Subject: (spam|lottery)/ REJECT\n", "table", "import", "--force", "headers", "-")
-	r.agent.Must("", "snapshot", "save", backup)
-	r.agent.Kill()
-	removeMatches(t, r.agent.Path("*"), r.agentFile, r.adoptFile(), aliases+"*", lists+"*")
+	wantAll(t, r.Read("main.cf"), "-mirrors/headers")
+	r.Agent.Must("", "put", "aliases", "new", "box@relay.test")
+	r.Agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
+	r.Agent.Must("/^Subject: (spam|lottery)/ REJECT\n", "table", "import", "--force", "headers", "-")
+	r.Agent.Must("", "snapshot", "save", backup)
+	r.Agent.Kill()
+	removeMatches(t, r.Agent.Path("*"), r.agentFile, r.adoptFile(), aliases+"*", lists+"*")
 
 	// Take the steps of the manual.
-	r.write(lists, r.agent.Must("", "snapshot", "export", backup, "lists"))
+	r.write(lists, r.Agent.Must("", "snapshot", "export", backup, "lists"))
 	r.shell(postmapLists)
 	r.initAgent()
-	r.agent.Must("", "snapshot", "restore", backup)
+	r.Agent.Must("", "snapshot", "restore", backup)
 	r.apply("", "--yes --leave", 0)
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.End(syscall.SIGTERM)
 
 	// Postfix must work as before, with those changes, and without an agent.
-	if got := r.read(r.path("main.cf")) + r.read(r.path("master.cf")); got != original {
+	if got := r.Read("main.cf") + r.Read("master.cf"); got != original {
 		t.Errorf("the configuration is\n%s\nbut it was\n%s", got, original)
 	}
 	r.Start()
 	for i, recipient := range []string{"ops@local.test", "new@local.test", "info@alias.test", "new@alias.test", "list@relay.test"} {
 		subject := fmt.Sprint("message", i)
-		if reply, err := r.send(recipient, subject); err != nil || !strings.HasPrefix(reply, "250") {
+		if reply, err := r.Send(recipient, subject); err != nil || !strings.HasPrefix(reply, "250") {
 			t.Fatalf("mail to %s: %q, %v", recipient, reply, err)
 		}
 		testkit.Eventually(t, "mail to "+recipient, func() error {
@@ -70,20 +70,20 @@ func TestBackup_ReturnToPlainPostfix(t *testing.T) {
 		})
 	}
 	r.wantRcpt("a@sender.test", "unknown@relay.test", "550")
-	if reply, err := r.send("box@relay.test", "lottery"); !strings.HasPrefix(reply, "550") {
+	if reply, err := r.Send("box@relay.test", "lottery"); !strings.HasPrefix(reply, "550") {
 		t.Errorf("a message that the newest header check rejects: %q, %v", reply, err)
 	}
 }
 
 // initAgent sets up a new cluster of one node, and starts its agent as the service would.
 func (r *relay) initAgent() {
-	config := r.agent.Path("etc/postraft.cf")
-	r.agent.Must("", "init", "--no-start", "--config", config, "--name", "new", "--data-dir", r.agent.Path("data"),
+	config := r.Agent.Path("etc/postraft.cf")
+	r.Agent.Must("", "init", "--no-start", "--config", config, "--name", "new", "--data-dir", r.Agent.Path("data"),
 		"--bind", testkit.FreePort(r.t), "--gossip", testkit.FreePort(r.t), "--http", "")
-	r.shell("chown -R postfix " + r.agent.Dir) // The agent runs as that user, because this host has no account for the service.
-	r.agent.Args = []string{"agent", "--config", config, "--postfix-config", r.Config()}
-	r.agent.Start()
-	r.agent.AwaitReady(1)
+	r.shell("chown -R postfix " + r.Agent.Dir) // The agent runs as that user, because this host has no account for the service.
+	r.Agent.Args = []string{"agent", "--config", config, "--postfix-config", r.Config()}
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
 }
 
 func removeMatches(t *testing.T, patterns ...string) {

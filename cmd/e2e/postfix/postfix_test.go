@@ -10,14 +10,12 @@ import (
 	"text/template"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/base/testkit"
 )
 
-// A postfix is an instance whose configuration a test changes setting by setting.
+// A postfix is a kit.Relay whose configuration a test changes setting by setting.
 type postfix struct {
-	*kit.Postfix
+	*kit.Relay
 	t        *testing.T
-	smtp     int // the port of smtpd(8)
 	settings map[string]string
 	master   masterCF
 }
@@ -28,7 +26,7 @@ func TestMain(m *testing.M) {
 
 // masterCF is what tests change in master.cf.
 type masterCF struct {
-	SMTP     int
+	SMTP     string // the host and port of smtpd(8)
 	Chroot   string // the chroot column of our services
 	Options  string // words behind our command
 	Limit    string
@@ -41,7 +39,7 @@ type masterCF struct {
 }
 
 var masterTemplate = template.Must(template.New("master.cf").Parse(`
-127.0.0.1:{{.SMTP}} inet n - n - - smtpd{{.SMTPOpts}}
+{{.SMTP}} inet n - n - - smtpd{{.SMTPOpts}}
 pickup unix n - n 60 1 pickup
 cleanup unix n - n - 0 cleanup
 qmgr unix n - n 300 1 qmgr
@@ -80,7 +78,7 @@ proxywrite-local unix - - n - 1 proxymap -n proxywrite
 // talk to; sink is the port to which all mail is delivered.
 func newPostfix(t *testing.T, runDir string, sink int) *postfix {
 	t.Helper()
-	p := &postfix{Postfix: kit.NewPostfix(t), t: t, smtp: testkit.FreePorts(t, 1)}
+	p := &postfix{Relay: kit.NewRelay(kit.NewPostfix(t)), t: t}
 	relay := fmt.Sprintf("smtp:[127.0.0.1]:%d", sink)
 	p.settings = map[string]string{
 		"inet_interfaces":                     "127.0.0.1",
@@ -115,7 +113,7 @@ func newPostfix(t *testing.T, runDir string, sink int) *postfix {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " = ")
 		p.settings[name] = value
 	}
-	p.master = masterCF{SMTP: p.smtp, Chroot: "n", Limit: "1", Wrapper: "postraft_proxymap", Options: " --run-dir " + runDir}
+	p.master = masterCF{SMTP: p.SMTP, Chroot: "n", Limit: "1", Wrapper: "postraft_proxymap", Options: " --run-dir " + runDir}
 	return p
 }
 

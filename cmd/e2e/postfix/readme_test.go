@@ -54,7 +54,7 @@ func TestReadme_Uses(t *testing.T) {
 
 	t.Log("Let Postfix write")
 	mx1.Command("postconf", "-e", "proxy_write_maps = proxy:raft:virtual")
-	mx1.Control("reload")
+	mx1.Reload()
 	if out, status := mx1.Command("postmap", "-d", "info@alias.test", "proxy:raft:virtual"); status != 0 {
 		t.Fatalf("postmap -d: exit status %d: %s", status, out)
 	}

@@ -24,34 +24,34 @@ func TestWithoutBerkeleyDB(t *testing.T) {
 		map[string]string{"relay_recipient_maps": "hash:$config_directory/panel"},
 		map[string]string{"hash:panel": "first@relay.test OK\n"})
 	r.apply("", "--yes --watch panel", 0)
-	indexed := "hash:" + r.agent.Path("indexed")
-	stamp := "hash:" + r.agent.Path("text.stamp")
-	r.write(r.agentFile, fmt.Sprintf("mirror = panel=%s panel=texthash:%s\n", indexed, r.agent.Path("text")))
-	r.agent.Signal(syscall.SIGHUP)
+	indexed := "hash:" + r.Agent.Path("indexed")
+	stamp := "hash:" + r.Agent.Path("text.stamp")
+	r.write(r.agentFile, fmt.Sprintf("mirror = panel=%s panel=texthash:%s\n", indexed, r.Agent.Path("text")))
+	r.Agent.Signal(syscall.SIGHUP)
 	r.awaitLookup(indexed, "first@relay.test", "OK")
 
-	table := "hash:" + r.path("panel")
+	table := "hash:" + r.File("panel")
 	version, _ := r.Command("postconf", "-dh", "mail_version")
 	if postcmd.AtLeast(version, 3, 11) {
 		r.edit("main.cf", `\z`, "non_bdb_migration_level = enable-redirect\nnon_bdb_migration_log_redirect = no\n"+
 			"default_database_type = lmdb\ndefault_cache_db_type = lmdb\n")
 	} else {
 		r.edit("main.cf", "hash:", "lmdb:")
-		table = "lmdb:" + r.path("panel")
+		table = "lmdb:" + r.File("panel")
 	}
 	r.awaitLookup(indexed, "first@relay.test", "OK")
 	r.awaitLookup(stamp, "any key", "") // The stamp is empty, but Postfix must be able to open it.
 
 	addRecipient := func(address string) {
 		t.Helper()
-		r.write(r.path("panel"), r.read(r.path("panel"))+address+" OK\n")
+		r.write(r.File("panel"), r.Read("panel")+address+" OK\n")
 		r.shell("postmap -c " + r.Config() + " " + table)
-		r.awaitLookup("lmdb:"+r.path("panel"), address, "OK")
+		r.awaitLookup("lmdb:"+r.File("panel"), address, "OK")
 		r.awaitLookup(indexed, address, "OK") // The mirror gets it from the raft table.
 	}
 	addRecipient("second@relay.test")
-	r.agent.End(syscall.SIGTERM)
-	r.agent.Start()
+	r.Agent.End(syscall.SIGTERM)
+	r.Agent.Start()
 	addRecipient("third@relay.test")
 }
 

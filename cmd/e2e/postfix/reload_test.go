@@ -2,7 +2,6 @@ package postfix
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -26,19 +25,6 @@ func suspend(t *testing.T, pid int) (resume func()) {
 	resume = sync.OnceFunc(func() { syscall.Kill(pid, syscall.SIGCONT) })
 	t.Cleanup(resume)
 	return resume
-}
-
-// awaitExit waits until the processes have ended.
-func awaitExit(t *testing.T, pids ...int) {
-	t.Helper()
-	testkit.Eventually(t, "the end of the previous processes", func() error {
-		for _, pid := range pids {
-			if _, err := os.Stat(fmt.Sprintf("/proc/%d", pid)); err == nil {
-				return fmt.Errorf("process %d is still there", pid)
-			}
-		}
-		return nil
-	})
 }
 
 func (p *postfix) masterPID() int {
@@ -68,7 +54,7 @@ func TestAdoptApply_LateReload(t *testing.T) {
 	resume := suspend(t, r.masterPID())
 	defer resume()
 	migration.Go(func() {
-		if out, status := r.agent.Command("", "adopt", "--apply", "--yes", "--config-dir", r.Config()); status != 0 {
+		if out, status := r.TryAdopt(); status != 0 {
 			t.Errorf("exit status %d:\n%s", status, out)
 		}
 	})
@@ -96,7 +82,7 @@ func TestFrontEnd_Replaced(t *testing.T) {
 	aged(t, filepath.Join(f.Config(), "main.cf"))
 	f.started(f.frontEnd())
 	resume := suspend(t, f.frontEnd())
-	f.Control("reload")
+	f.Reload()
 	testkit.Eventually(t, "the removal of the stock service", func() error {
 		conn, err := net.Dial("unix", filepath.Join(f.Dir, "q/private/proxymap-local"))
 		if err != nil {

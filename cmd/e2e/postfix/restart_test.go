@@ -102,7 +102,7 @@ func TestRestart_UnderTraffic(t *testing.T) {
 		}
 		goesOn("kill -9 of the front ends")
 	}
-	p.Control("reload")
+	p.Reload()
 	goesOn("postfix reload")
 	stop.Store(true)
 	work.Wait()

@@ -179,7 +179,7 @@ func confirmRefusal(t *testing.T, mx *postfix, nodes []*kit.Agent, put []string,
 		t.Errorf("check after %q: exit status %d: %s", put, status, out)
 	}
 
-	mx.send(key, "probe") // The log shows the failure, whether or not the message is accepted.
+	mx.Send(key, "probe") // The log shows the failure, whether or not the message is accepted.
 	mx.AwaitLog(failure)
 	n.Must("", "delete", table, key)
 }

@@ -15,13 +15,13 @@ func TestCheck_PrivateSNITable(t *testing.T) {
 
 	// The agent sees that the certificate is newer until its directory is closed.
 	for _, test := range []struct{ mode, kind string }{{mode: "755", kind: "stale-database"}, {mode: "700", kind: "unchecked"}} {
-		r.shell("chmod " + test.mode + " " + r.path("live"))
-		out, _ := r.agent.Command("", "check")
+		r.shell("chmod " + test.mode + " " + r.File("live"))
+		out, _ := r.Agent.Command("", "check")
 		if !strings.Contains(out, `run "postraft check --offline" as root [`+test.kind+"]") {
 			t.Errorf("with the mode %s, check says:\n%s", test.mode, out)
 		}
 	}
-	if out, code := r.agent.Command("", "check", "--offline", "--config-dir", r.Config()); code != 1 || !strings.Contains(out, "postmap -F") {
+	if out, code := r.Agent.Command("", "check", "--offline", "--config-dir", r.Config()); code != 1 || !strings.Contains(out, "postmap -F") {
 		t.Errorf("check --offline exits %d with:\n%s", code, out)
 	}
 }

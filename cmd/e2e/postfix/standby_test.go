@@ -19,26 +19,28 @@ func newStandbyRelay(t *testing.T, chroot string) *relay {
 	t.Helper()
 	kit.NeedPostfix(t)
 	t.Parallel()
-	r := &relay{agent: newAgent(t, "--alias", "hash:/old=recipients"), sink: newSink(t)}
-	r.agent.RunAs("nobody")
+	agent := newAgent(t, "--alias", "hash:/old=recipients")
+	agent.RunAs("nobody")
 
-	r.postfix = newPostfix(t, r.agent.Path("run"), r.sink.port)
-	r.master.Options += " --standby --data-dir " + r.agent.Path("data")
+	r := &relay{sink: newSink(t)}
+	r.postfix = newPostfix(t, agent.Path("run"), r.sink.port)
+	r.Agent = agent // It is not attached, so it learns of the instance from the front end.
+	r.master.Options += " --standby --data-dir " + r.Agent.Path("data")
 	r.master.Chroot = chroot
 	r.settings["proxy_read_maps"] = "$virtual_alias_maps $relay_recipient_maps $smtpd_sender_restrictions $relocated_maps " +
 		"$local_recipient_maps proxy:hash:/old proxy:raft:extra"
-	r.agent.Start()
-	r.agent.AwaitReady(1)
-	r.agent.Must("alias@alias.test box@relay.test\n", "table", "import", "virtual", "-")
-	r.agent.Must("box@relay.test x\n", "table", "import", "recipients", "-")
-	r.agent.Must("/^spam@/ REJECT\n/^[^@]*$/ REJECT a partial key\n", "table", "import", "senders", "-", "--type", "regexp")
-	r.agent.Must("", "table", "create", "relocated", "--expire-after", "1d")
-	r.agent.Must("k v\n", "table", "import", "extra", "-")
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
+	r.Agent.Must("alias@alias.test box@relay.test\n", "table", "import", "virtual", "-")
+	r.Agent.Must("box@relay.test x\n", "table", "import", "recipients", "-")
+	r.Agent.Must("/^spam@/ REJECT\n/^[^@]*$/ REJECT a partial key\n", "table", "import", "senders", "-", "--type", "regexp")
+	r.Agent.Must("", "table", "create", "relocated", "--expire-after", "1d")
+	r.Agent.Must("k v\n", "table", "import", "extra", "-")
 	r.start()
 	r.wantRcpt("a@sender.test", "new@relay.test", "550")
 
 	testkit.Within(t, testkit.LongPatience, "a standby copy for this Postfix", func() error {
-		saved, err := standby.Load(r.agent.Path("data"))
+		saved, err := standby.Load(r.Agent.Path("data"))
 		if err == nil && saved.Rules[r.Config()] == nil {
 			return fmt.Errorf("the copy has the rules %v", saved.Rules)
 		}
@@ -50,7 +52,7 @@ func newStandbyRelay(t *testing.T, chroot string) *relay {
 // wantStaleMail checks that known mail is delivered, and that unknown recipients are deferred. marker identifies the message.
 func (r *relay) wantStaleMail(marker string) {
 	r.t.Helper()
-	if reply, err := r.send("alias@alias.test", marker); err != nil || !strings.HasPrefix(reply, "250") {
+	if reply, err := r.Send("alias@alias.test", marker); err != nil || !strings.HasPrefix(reply, "250") {
 		r.t.Fatalf("%s: the message got %q, %v", marker, reply, err)
 	}
 	testkit.Within(r.t, testkit.Patience, "delivery of "+marker, func() error {
@@ -68,10 +70,10 @@ func (r *relay) wantStaleMail(marker string) {
 func (r *relay) awaitAgent() {
 	r.t.Helper()
 	testkit.Within(r.t, testkit.Patience, "the end of the standby", func() error {
-		if reply, err := r.rcpt("a@sender.test", "new@relay.test"); !strings.HasPrefix(reply, "550") {
+		if reply, err := r.Rcpt("a@sender.test", "new@relay.test"); !strings.HasPrefix(reply, "550") {
 			return fmt.Errorf("an unknown recipient gets %q, %v", reply, err)
 		}
-		if out := r.agent.Must("", "status"); strings.Contains(out, "standby") {
+		if out := r.Agent.Must("", "status"); strings.Contains(out, "standby") {
 			return fmt.Errorf("status:\n%s", out)
 		}
 		return nil
@@ -100,31 +102,31 @@ func (r *relay) wantLookup(table, key, want string) {
 // waiting five seconds for a restart.
 func (r *relay) wantStatus(text string) {
 	r.t.Helper()
-	if out, code := r.agent.Command("", "status", "--timeout", "100ms"); code == 0 || !strings.Contains(out, text) {
+	if out, code := r.Agent.Command("", "status", "--timeout", "100ms"); code == 0 || !strings.Contains(out, text) {
 		r.t.Errorf("status exits %d, and should say %q:\n%s", code, text, out)
 	}
 }
 
-// reload reloads Postfix, and waits until its previous front ends have exited.
-func (r *relay) reload() {
+// replaceFrontEnds reloads Postfix, and waits until its previous front ends have exited.
+func (r *relay) replaceFrontEnds() {
 	r.t.Helper()
 	previous := r.postfix.Daemons("postraft_proxymap")
-	r.Control("reload")
-	awaitExit(r.t, previous...)
+	r.Reload()
+	kit.AwaitExit(r.t, previous...)
 }
 
 // TestStandby_OverdueBan ensures that a ban ends while the agent is down, and that a forward which has ended before it still gets mail.
 func TestStandby_OverdueBan(t *testing.T) {
 	testkit.Long(t)
 	r := newStandbyRelay(t, "n")
-	r.agent.Must("", "table", "drop", "senders", "--yes", "--force")
-	r.agent.Must("", "table", "create", "senders")
-	r.reload()
-	r.agent.Must("", "put", "virtual", "left@alias.test", "box@relay.test", "--expires", "20s")
-	r.agent.Must("", "ban", "senders", "spam@sender.test", "REJECT", "--for", "20s", "--jail", "spam", "--host", "mx1")
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.Must("", "table", "drop", "senders", "--yes", "--force")
+	r.Agent.Must("", "table", "create", "senders")
+	r.replaceFrontEnds()
+	r.Agent.Must("", "put", "virtual", "left@alias.test", "box@relay.test", "--expires", "20s")
+	r.Agent.Must("", "ban", "senders", "spam@sender.test", "REJECT", "--for", "20s", "--jail", "spam", "--host", "mx1")
+	r.Agent.End(syscall.SIGTERM)
 	testkit.Within(t, testkit.LongPatience, "the end of the ban", func() error {
-		if reply, err := r.rcpt("spam@sender.test", "box@relay.test"); !strings.HasPrefix(reply, "250") {
+		if reply, err := r.Rcpt("spam@sender.test", "box@relay.test"); !strings.HasPrefix(reply, "250") {
 			return fmt.Errorf("the banned sender gets %q, %v", reply, err)
 		}
 		return nil
@@ -136,8 +138,8 @@ func TestStandby_OverdueBan(t *testing.T) {
 // TestStandby_Stopped ensures that mail flows after a clean stop, with the last change, and also after a reload of Postfix.
 func TestStandby_Stopped(t *testing.T) {
 	r := newStandbyRelay(t, "y")
-	r.agent.Must("", "put", "recipients", "last@relay.test", "x")
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.Must("", "put", "recipients", "last@relay.test", "x")
+	r.Agent.End(syscall.SIGTERM)
 	r.AwaitLog("warning: this relay is on standby since")
 	r.wantStatus("on standby since")
 	r.wantStaleMail("mail-stopped")
@@ -149,13 +151,13 @@ func TestStandby_Stopped(t *testing.T) {
 		t.Errorf("update on standby: status %s, %v", status, err)
 	}
 
-	before, _ := master.ReadOutage(r.agent.Path("run"))
-	r.reload()
+	before, _ := master.ReadOutage(r.Agent.Path("run"))
+	r.replaceFrontEnds()
 	r.wantStaleMail("mail-reloaded")
-	if after, _ := master.ReadOutage(r.agent.Path("run")); !after.Since.Equal(before.Since) {
+	if after, _ := master.ReadOutage(r.Agent.Path("run")); !after.Since.Equal(before.Since) {
 		t.Errorf("the reload has moved the start of the standby from %v to %v", before.Since, after.Since)
 	}
-	r.agent.Start()
+	r.Agent.Start()
 	r.awaitAgent()
 	r.quiet("status=bounced", "status=deferred", "panic:", "fatal:", "throttling")
 }
@@ -166,33 +168,33 @@ func TestStandby_Repair(t *testing.T) {
 	r := newStandbyRelay(t, "n")
 	var others []*kit.Agent
 	for _, name := range []string{"n2", "n3"} {
-		other := kit.NewAgent(t, kit.AgentConfig{Program: r.agent.Program, Name: name, Dir: kit.MemoryDir(t)})
-		secret, err := os.ReadFile(r.agent.Secret)
+		other := kit.NewAgent(t, kit.AgentConfig{Program: r.Agent.Program, Name: name, Dir: kit.MemoryDir(t)})
+		secret, err := os.ReadFile(r.Agent.Secret)
 		kit.Must(t, err)
 		kit.Must(t, os.WriteFile(other.Secret, secret, 0o600))
-		other.Args = append(other.Args, "--join", r.agent.Gossip, "--heartbeat-timeout", "1s")
+		other.Args = append(other.Args, "--join", r.Agent.Gossip, "--heartbeat-timeout", "1s")
 		other.Start()
 		others = append(others, other)
 	}
 	for _, other := range others {
 		other.AwaitReady(3)
 	}
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.End(syscall.SIGTERM)
 	r.AwaitLog("warning: this relay is on standby since")
 	others[0].Must("", "put", "--timeout", "1m", "extra", "k", "a leader exists")
-	kit.Must(t, os.Truncate(r.agent.Path("data/stable.db"), 0))
+	kit.Must(t, os.Truncate(r.Agent.Path("data/stable.db"), 0))
 
-	r.agent.Start()
+	r.Agent.Start()
 	testkit.Eventually(t, "the repair ends", func() error {
 		r.wantRcpt("a@sender.test", "box@relay.test", "250")
-		status, err := r.agent.Status()
+		status, err := r.Agent.Status()
 		if err == nil && !status.Ready {
 			return fmt.Errorf("the node is not ready: %s", status.NotReady)
 		}
 		return err
 	})
 	r.awaitAgent()
-	kit.Must(t, r.agent.Said("the damaged data was set aside"))
+	kit.Must(t, r.Agent.Said("the damaged data was set aside"))
 }
 
 // TestStandby_Hung ensures that the daemons that are connected to a paused agent continue, and that the agent is not harmed.
@@ -200,13 +202,13 @@ func TestStandby_Hung(t *testing.T) {
 	testkit.Long(t)
 	r := newStandbyRelay(t, "y")
 	r.wantRcpt("a@sender.test", "box@relay.test", "250")
-	kit.Suspend(t, r.agent.Cmd.Process.Pid)
+	kit.Suspend(t, r.Agent.Cmd.Process.Pid)
 	r.wantStaleMail("mail-paused")
-	r.agent.Signal(syscall.SIGCONT)
+	r.Agent.Signal(syscall.SIGCONT)
 	r.awaitAgent()
 
-	kit.Suspend(t, r.agent.Cmd.Process.Pid)
-	r.reload()
+	kit.Suspend(t, r.Agent.Cmd.Process.Pid)
+	r.replaceFrontEnds()
 	r.wantStaleMail("mail-paused-and-reloaded")
 	r.quiet("status=bounced", "panic:", "fatal:", "throttling")
 }
@@ -216,8 +218,8 @@ func TestStandby_Reboot(t *testing.T) {
 	testkit.Long(t)
 	r := newStandbyRelay(t, "n")
 	r.Control("stop")
-	r.agent.End(syscall.SIGKILL)
-	for _, dir := range []string{r.agent.Path("run"), r.agent.Path("data/wal")} {
+	r.Agent.End(syscall.SIGKILL)
+	for _, dir := range []string{r.Agent.Path("run"), r.Agent.Path("data/wal")} {
 		if err := os.RemoveAll(dir); err != nil {
 			t.Fatal(err)
 		}
@@ -228,15 +230,15 @@ func TestStandby_Reboot(t *testing.T) {
 	r.wantStatus("on standby since")
 
 	// The node has no cluster to get its tables from, so it never becomes ready.
-	r.agent.Args = append(r.agent.Args, "--reset")
-	r.agent.Start()
+	r.Agent.Args = append(r.Agent.Args, "--reset")
+	r.Agent.Start()
 	testkit.Within(t, testkit.Patience, "the agent's warning", func() error {
-		if out, _ := r.agent.Command("", "status"); !strings.Contains(out, "WARNING: this relay is on standby since") {
+		if out, _ := r.Agent.Command("", "status"); !strings.Contains(out, "WARNING: this relay is on standby since") {
 			return fmt.Errorf("status:\n%s", out)
 		}
 		return nil
 	})
-	r.reload()
+	r.replaceFrontEnds()
 	r.wantStaleMail("mail-not-ready")
 }
 
@@ -244,17 +246,17 @@ func TestStandby_Reboot(t *testing.T) {
 func TestStandby_SlowStart(t *testing.T) {
 	testkit.Long(t)
 	r := newStandbyRelay(t, "n")
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.End(syscall.SIGTERM)
 	r.AwaitLog("warning: this relay is on standby since")
 	dir := kit.ShortDir(t)
 	script := fmt.Sprintf("#!/bin/sh\nwhile [ -e %s/hold ]; do sleep 0.1; done\nexec %s \"$@\"\n", dir, kit.PostfixCommand("postconf"))
 	kit.Must(t, os.WriteFile(dir+"/postconf", []byte(script), 0o755))
 	kit.Must(t, os.WriteFile(dir+"/hold", nil, 0o644))
-	r.agent.Env = append(r.agent.Env, "PATH="+dir+":"+os.Getenv("PATH"))
-	r.agent.Start()
-	r.agent.AwaitReady(1)
+	r.Agent.Env = append(r.Agent.Env, "PATH="+dir+":"+os.Getenv("PATH"))
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
 
-	if out, _ := r.agent.Command("", "status"); !strings.Contains(out, "this relay is on standby since") {
+	if out, _ := r.Agent.Command("", "status"); !strings.Contains(out, "this relay is on standby since") {
 		t.Errorf("the agent has taken over:\n%s", out)
 	}
 	r.wantStaleMail("mail-slow-start")
@@ -275,8 +277,8 @@ func TestStandby_Unusable(t *testing.T) {
 		r.wantLookup("unix:passwd.byname", "root", kit.StatusOK)
 		r.wantLookup("unix:passwd.byname", "no-such-user", kit.StatusNoKey)
 	}
-	r.agent.Must("", "table", "set", "recipients", "--max-staleness", "1s")
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.Must("", "table", "set", "recipients", "--max-staleness", "1s")
+	r.Agent.End(syscall.SIGTERM)
 	wantRetry()
 	r.wantLookup("raft:extra", "k", kit.StatusOK)
 	r.wantStatus("max_staleness defers lookups")
@@ -284,23 +286,23 @@ func TestStandby_Unusable(t *testing.T) {
 	options := r.master.Options
 	r.master.Options = strings.Replace(options, " --standby", "", 1)
 	r.configure()
-	r.reload()
+	r.replaceFrontEnds()
 	wantRetry()
 	r.wantLookup("raft:extra", "k", kit.StatusRetry)
 
 	r.master.Options = options
 	r.configure()
-	if err := os.Truncate(standby.Path(r.agent.Path("data")), 100); err != nil {
+	if err := os.Truncate(standby.Path(r.Agent.Path("data")), 100); err != nil {
 		t.Fatal(err)
 	}
-	r.reload()
+	r.replaceFrontEnds()
 	wantRetry()
 	r.wantStatus("the standby copy is unusable")
 
-	if err := os.Remove(standby.Path(r.agent.Path("data"))); err != nil {
+	if err := os.Remove(standby.Path(r.Agent.Path("data"))); err != nil {
 		t.Fatal(err)
 	}
-	r.reload()
+	r.replaceFrontEnds()
 	wantRetry()
 	r.AwaitLog("on standby since", "there is no standby copy")
 }
@@ -326,7 +328,7 @@ func TestFrontEnd_ApprovalWithdrawn(t *testing.T) {
 				testkit.Within(t, testkit.Patience, "the approval", func() error { return r.checkLookup("raft:extra", "k", kit.StatusOK) })
 			}
 			withdrawAndRestore()
-			r.agent.End(syscall.SIGTERM)
+			r.Agent.End(syscall.SIGTERM)
 			withdrawAndRestore()
 			r.quiet("reload --", "throttling")
 		})

@@ -104,7 +104,7 @@ func (s *undoSite) keepVerifying() {
 				return
 			case <-ticker.C:
 			}
-			if _, err := s.postfix.rcpt("a@sender.test", fmt.Sprintf("user%d@relay.test", i)); err != nil {
+			if _, err := s.postfix.Rcpt("a@sender.test", fmt.Sprintf("user%d@relay.test", i)); err != nil {
 				s.t.Errorf("SMTP session: %v", err)
 				return
 			}
@@ -115,7 +115,7 @@ func (s *undoSite) keepVerifying() {
 // awaitVerified returns once verify(8) has stored an address in the raft table.
 func (s *undoSite) awaitVerified(address string) {
 	testkit.Eventually(s.t, "the cache has "+address, func() error {
-		reply, err := s.postfix.rcpt("a@sender.test", address)
+		reply, err := s.postfix.Rcpt("a@sender.test", address)
 		if err != nil {
 			return err
 		}

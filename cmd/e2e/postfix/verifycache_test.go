@@ -74,7 +74,7 @@ func TestVerifyCache_Adopted(t *testing.T) {
 	first.apply("", "--caches --yes", 0)
 	wantAll(t, first.files(), "address_verify_map = proxy:raft:verify_cache")
 	testkit.Eventually(t, "the advice to share the cache", func() error {
-		if out, _ := second.agent.Command("", "adopt", "--config-dir", second.Config()); !strings.Contains(out, "other relays share") {
+		if out, _ := second.Agent.Command("", "adopt", "--config-dir", second.Config()); !strings.Contains(out, "other relays share") {
 			return fmt.Errorf("adopt prints: %s", out)
 		}
 		return nil
@@ -91,7 +91,7 @@ func TestVerifyCache_Adopted(t *testing.T) {
 	first.awaitVerdict("Bob@relay.test", "250 2.1.5")
 
 	// A busy machine may exceed the default deadline of a cache.
-	second.agent.Must("", "table", "set", "verify_cache", "--write-deadline", "5s")
+	second.Agent.Must("", "table", "set", "verify_cache", "--write-deadline", "5s")
 	first.cacheRejection("eve@relay.test")
 	if out, code := second.Command("postmap", "-d", "eve@relay.test", "proxy:raft:verify_cache"); code != 0 {
 		t.Errorf("postmap -d: exit code %d: %s", code, out)
@@ -99,7 +99,7 @@ func TestVerifyCache_Adopted(t *testing.T) {
 	first.awaitVerdict("eve@relay.test", "250 2.1.5")
 
 	witness.End(syscall.SIGTERM)
-	out, code := first.agent.Command("", "delete", "verify_cache", "nobody@relay.test")
+	out, code := first.Agent.Command("", "delete", "verify_cache", "nobody@relay.test")
 	if code != 1 || !strings.Contains(out, witness.Name+" did not answer") {
 		t.Errorf("the deletion of an unknown address: exit code %d: %s", code, out)
 	}

@@ -6,12 +6,10 @@ package routing
 import (
 	"net"
 	"net/netip"
-	"net/textproto"
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
@@ -119,22 +117,15 @@ func (l *lab) mayRelay(client netip.Addr, port string) bool {
 	conn, err := l.network.dial(client, net.JoinHostPort(server, port))
 	kit.Must(l.t, err)
 	defer conn.Close()
-	kit.Must(l.t, conn.SetDeadline(time.Now().Add(testkit.Patience)))
 
-	text := textproto.NewConn(conn)
-	const awaitGreeting = ""
-	for _, command := range []string{awaitGreeting, "HELO client.test", "MAIL FROM:<>", "RCPT TO:<ann@far.test>"} {
-		if command != awaitGreeting {
-			kit.Must(l.t, text.PrintfLine("%s", command))
-		}
-		code, reply, err := text.ReadResponse(0)
-		kit.Must(l.t, err)
-		if code >= 500 {
-			return false
-		}
-		if code >= 400 {
-			l.t.Fatalf("%s on port %s gets %d %s", client, port, code, reply)
-		}
+	smtp := kit.NewSession(conn)
+	reply, err := smtp.ReadReply()
+	if err == nil && !kit.IsRefusal(reply) {
+		reply, err = smtp.Transaction("HELO client.test", "MAIL FROM:<>", "RCPT TO:<ann@far.test>")
 	}
-	return true
+	kit.Must(l.t, err)
+	if strings.HasPrefix(reply, "4") {
+		l.t.Fatalf("%s on port %s gets %s", client, port, reply)
+	}
+	return !kit.IsRefusal(reply)
 }

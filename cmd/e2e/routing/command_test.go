@@ -44,7 +44,7 @@ func TestRoute_Command(t *testing.T) {
 	const stopped = "Postfix is not running"
 	expect := func(status int, first string, has, lacks string, args ...string) string {
 		t.Helper()
-		out, got := l.agent.Command("", append([]string{"route"}, args...)...)
+		out, got := l.Agent.Command("", append([]string{"route"}, args...)...)
 		if got != status || !strings.HasPrefix(out, first) || !strings.Contains(out, has) || strings.Contains(out, lacks) {
 			t.Errorf("route %q: exit code %d, want %d, with %q and without %q:\n%s", args, got, status, has, lacks, out)
 		}

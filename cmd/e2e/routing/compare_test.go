@@ -242,7 +242,7 @@ func arguments(m route.Mail, more ...string) []string {
 
 // explain returns a question with the full answer of route.
 func (l *lab) explain(q question) string {
-	out, _ := l.agent.Command("", arguments(q.Mail, "-v")...)
+	out, _ := l.Agent.Command("", arguments(q.Mail, "-v")...)
 	return fmt.Sprintf("%+v\n%s", q, out)
 }
 

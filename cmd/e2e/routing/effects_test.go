@@ -214,7 +214,7 @@ func (e *experiment) compareOffline() {
 		file := strings.TrimSuffix(name+"."+typeOfTable(name), ".hash")
 		kit.Must(t, os.WriteFile(filepath.Join(dir, file), []byte(e.site.text(name)), 0o644))
 	}
-	offline := exec.Command(e.lab.agent.Program, "check", "--offline", "--json", "--config-dir", e.lab.Path("etc"), "--tables", dir)
+	offline := exec.Command(e.lab.Agent.Program, "check", "--offline", "--json", "--config-dir", e.lab.Path("etc"), "--tables", dir)
 	out, _ := offline.Output() // Problems make it exit 1, and any other failure leaves no JSON.
 	var fromFiles api.Review
 	kit.Must(t, json.Unmarshal(out, &fromFiles))

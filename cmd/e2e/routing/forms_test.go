@@ -71,7 +71,7 @@ func (s *staffTrial) removeRecipient() {
 	person := s.listMember()
 	done := s.submitAndCompare("/replace", "old="+person.mailbox+"@corp.test")
 	for _, list := range s.lists {
-		members := s.lab.agent.Must("", "get", "virtual", list+"@corp.test")
+		members := s.lab.Agent.Must("", "get", "virtual", list+"@corp.test")
 		for member := range strings.SplitSeq(strings.ToLower(strings.TrimSpace(members)), ", ") {
 			if person.has(member + "@") {
 				s.lab.t.Errorf("after the removal of %s, %s still has %s", person.mailbox, list, member)

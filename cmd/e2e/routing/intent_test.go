@@ -122,11 +122,11 @@ func TestForms_IntendedOrAsked(t *testing.T) {
 func (o *officeTrial) setUp() {
 	o.lab.reset()
 	for _, table := range []string{"virtual", "recipients", "transport", "inhouse"} {
-		o.lab.agent.Command("", "table", "drop", table, "--force") // An import would keep the temporary values of the previous site.
+		o.lab.Agent.Command("", "table", "drop", table, "--force") // An import would keep the temporary values of the previous site.
 		o.lab.raftTable(table, dict.TypeHash, "# A table may be empty.\n"+o.texts[table])
 	}
 	for name, value := range o.temporary {
-		o.lab.agent.Must("", "put", "virtual", name+"@corp.test", value, "--expires", "7d")
+		o.lab.Agent.Must("", "put", "virtual", name+"@corp.test", value, "--expires", "7d")
 	}
 	o.lab.configure(officeMainCF, "25 inet n - n - - smtpd\n")
 	o.lab.startPostfix()
@@ -150,7 +150,7 @@ func (o *officeTrial) sendMissing(observed observation) {
 	o.awaitQueue()
 
 	// Postfix also hands over a copy for ghost@old.test, but no mailbox takes it.
-	mailboxes := strings.Fields(o.lab.agent.Must("", "list", "recipients"))
+	mailboxes := strings.Fields(o.lab.Agent.Must("", "list", "recipients"))
 	fates := o.fatesOfRound()
 	for i, m := range sent {
 		var recipients []string

@@ -66,13 +66,12 @@ proxymap unix - - n - 1 postraft_proxymap -n proxymap --run-dir {run} --passthro
 proxymap-local unix - - n - - proxymap -n proxymap
 `
 
-// A lab is a relay with its surroundings. The agent runs as nobody, so that it has no more access than in production.
+// A lab is a kit.Relay with its surroundings. The agent runs as nobody, so that it has no more access than in production.
 type lab struct {
-	*kit.Postfix
+	*kit.Relay
 	t       testing.TB
 	network *network
 	sink    *kit.Sink
-	agent   *kit.Agent
 	client  *client.Client
 	expand  *strings.Replacer // of the placeholders in the configuration
 }
@@ -83,11 +82,10 @@ func newLab(t testing.TB, agentFlags ...string) *lab {
 	agent := kit.NewCluster(t, kit.ClusterConfig{Size: 1, Program: kit.Program(t, "postraft")})[0]
 	certificate := testkit.NewCA(t).Issue("mx", nil)
 	l := &lab{
-		Postfix: postfix,
+		Relay:   &kit.Relay{Postfix: postfix, Agent: agent}, // Its ports are in the network of the lab.
 		t:       t,
 		network: newNetwork(t, postfix.Dir),
 		sink:    &kit.Sink{},
-		agent:   agent,
 		client:  agent.Admin(time.Minute),
 		expand: strings.NewReplacer(
 			"{dir}", postfix.Dir,
@@ -113,19 +111,20 @@ func (l *lab) write(name, text string) string {
 
 // startAgent starts a cluster of one node.
 func (l *lab) startAgent(flags []string) {
-	l.agent.Thread = l.network.Thread
-	l.agent.RunAs("nobody")
-	l.agent.Args = append(l.agent.Args, "--name", "mx", "--postfix-config", l.Config())
+	l.Agent.Thread = l.network.Thread
+	l.Agent.RunAs("nobody")
+	l.Agent.Args = append(l.Agent.Args, "--name", "mx")
+	l.Attach(l.Agent)
 	for _, flag := range flags {
-		l.agent.Args = append(l.agent.Args, l.expand.Replace(flag))
+		l.Agent.Args = append(l.Agent.Args, l.expand.Replace(flag))
 	}
-	l.agent.Start()
-	l.agent.AwaitReady(1)
+	l.Agent.Start()
+	l.Agent.AwaitReady(1)
 }
 
 // raftTable creates or replaces a raft table, and returns its name for main.cf.
 func (l *lab) raftTable(name, typ, text string) string {
-	out, status := l.agent.Command(text, "table", "import", name, "-", "--type", typ, "--force")
+	out, status := l.Agent.Command(text, "table", "import", name, "-", "--type", typ, "--force")
 	if status != 0 {
 		l.t.Fatalf("import %s: %s", name, out)
 	}

@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"bufio"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"postraft/cmd/internal/kit"
+	"postraft/dict/base/testkit"
 )
 
 // The ports of the mocks.
@@ -30,35 +32,34 @@ func (n *network) serveFilter(port, returnPort int) {
 		stop := context.AfterFunc(n.t.Context(), func() { conn.Close() })
 		defer stop()
 
-		relay := textproto.NewConn(conn)
-		readReply(relay)
-		relay.PrintfLine("EHLO filter.lab.test")
-		readReply(relay)
+		relay := kit.NewSession(conn)
+		relay.Timeout = testkit.LongPatience
+		relay.ReadReply() // An error here shows again at the first command.
+		relay.Command("EHLO filter.lab.test")
 		kit.ServeMail(c, func(command string, _ []string, text []byte) string {
 			if command != "." {
-				relay.PrintfLine("%s", command)
-				return readReply(relay)
+				return replyOrLoss(relay.Command(command))
 			}
-			relay.PrintfLine("DATA")
-			reply := readReply(relay)
-			if reply[0] != '3' {
-				return reply
-			}
-			body := relay.DotWriter()
-			body.Write(text)
-			body.Close()
-			return readReply(relay)
+			return replyOrLoss(relay.Transaction("DATA", encodeMessage(text)))
 		})
 	})
 }
 
-// readReply returns the next SMTP reply as one line. The end of the connection counts as a temporary error.
-func readReply(c *textproto.Conn) string {
-	code, text, err := c.ReadResponse(0)
+// encodeMessage returns the text of a message as one command for a kit.Session.
+func encodeMessage(text []byte) string {
+	var encoded strings.Builder
+	body := textproto.NewWriter(bufio.NewWriter(&encoded)).DotWriter()
+	body.Write(text) // A strings.Builder returns no errors.
+	body.Close()
+	return strings.TrimSuffix(encoded.String(), "\r\n")
+}
+
+// replyOrLoss makes the end of an SMTP connection count as a temporary error.
+func replyOrLoss(reply string, err error) string {
 	if err != nil {
 		return "421 connection lost"
 	}
-	return fmt.Sprint(code, " ", strings.ReplaceAll(text, "\n", " "))
+	return reply
 }
 
 // servePolicy is a policy service that defers greylistedClient, and has no opinion about other clients.

@@ -106,7 +106,7 @@ func (s *staffTrial) restartPostfix() {
 
 // observe sends a message to every address.
 func (s *staffTrial) observe() {
-	mailboxes := strings.Fields(s.lab.agent.Must("", "list", "recipients") + s.texts["mailboxes"])
+	mailboxes := strings.Fields(s.lab.Agent.Must("", "list", "recipients") + s.texts["mailboxes"])
 	isUnlisted := func(recipient string) bool {
 		return strings.HasSuffix(recipient, "@corp.test") && !slices.Contains(mailboxes, strings.ReplaceAll(recipient, "+x", ""))
 	}
@@ -173,7 +173,7 @@ func (s *staffTrial) depart() {
 		return
 	}
 	for _, name := range person.names {
-		s.lab.agent.Command("", "delete", "virtual", name+"@corp.test", "--temporary") // An alias in the file has no such entry.
+		s.lab.Agent.Command("", "delete", "virtual", name+"@corp.test", "--temporary") // An alias in the file has no such entry.
 	}
 	s.observe()
 	s.compare(dryRun.Preview, func(effect api.Effect) api.Shift { return *cmp.Or(effect.AfterExpiry, &effect.Now) })
@@ -248,7 +248,7 @@ func missingFrom(list, addresses []string) []string {
 func (s *staffTrial) post(event, body string) api.PersonReply {
 	t := s.lab.t
 	dial := func(context.Context, string, string) (net.Conn, error) {
-		return net.Dial("unix", s.lab.agent.Socket(api.AdminSocket))
+		return net.Dial("unix", s.lab.Agent.Socket(api.AdminSocket))
 	}
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dial}}
 	response, err := client.Post("http://agent/v1/people/"+event, "application/json", strings.NewReader(body))

@@ -1,18 +1,14 @@
 package routing
 
 import (
-	"crypto/tls"
 	"encoding/base64"
-	"errors"
-	"net"
-	"net/textproto"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/ops/route"
 )
 
@@ -29,11 +25,10 @@ type question struct {
 	useTLS bool   // with STARTTLS, or from the start on port 465
 }
 
-// A session is an SMTP client.
+// A session is a kit.Session with a lab's Postfix.
 type session struct {
-	lab  *lab
-	conn net.Conn
-	text *textproto.Conn
+	*kit.Session
+	lab *lab
 
 	// mayHang is true if a daemon is expected to fail at startup, which leaves the client waiting.
 	mayHang bool
@@ -58,16 +53,16 @@ func (l *lab) send(q question, id string, mayHang bool) string {
 	if err != nil {
 		return connectionRefused
 	}
-	defer conn.Close()
 
 	s := &session{
+		Session: kit.NewSession(conn),
 		lab:     l,
-		conn:    conn,
-		text:    textproto.NewConn(conn),
 		mayHang: mayHang,
 	}
+	defer conn.Close()
+	s.Timeout = time.Minute
 	if q.port == "465" {
-		s.startTLS()
+		s.UseTLS()
 	}
 	return s.run(q, id)
 }
@@ -87,14 +82,14 @@ func (s *session) run(q question, id string) string {
 	var accepted string
 	for _, command := range commands {
 		if command != "" {
-			s.text.PrintfLine("%s", command)
+			s.Send(command) // After an error, there is no reply either.
 		}
 		reply := s.readReply()
 		switch {
-		case reply[0] >= '4':
+		case kit.IsRefusal(reply):
 			return reply
 		case command == "STARTTLS":
-			s.startTLS()
+			s.UseTLS()
 		case strings.HasPrefix(command, "RCPT"):
 			accepted = reply
 		}
@@ -102,34 +97,25 @@ func (s *session) run(q question, id string) string {
 	return accepted
 }
 
-func (s *session) startTLS() {
-	s.conn = tls.Client(s.conn, &tls.Config{InsecureSkipVerify: true}) // The certificate is not what is being tested.
-	s.text = textproto.NewConn(s.conn)
-}
-
 // readReply waits for a reply. If the session may hang, it gives up soon after the log says that a daemon has failed.
 func (s *session) readReply() string {
 	const pollInterval = 100 * time.Millisecond
-	deadline := time.Now().Add(time.Minute)
+	deadline := time.Now().Add(s.Timeout)
 	for s.mayHang && time.Now().Before(deadline) {
 		hasFailed := daemonFailureLine.MatchString(s.lab.Log())
-		s.conn.SetReadDeadline(time.Now().Add(pollInterval))
-		_, err := s.text.R.Peek(1)
-		if !errors.Is(err, os.ErrDeadlineExceeded) {
+		if !s.IsSilentFor(pollInterval) {
 			break
 		}
 		if hasFailed {
 			return noReply
 		}
 	}
-	s.conn.SetDeadline(deadline)
-	return readReply(s.text)
+	return replyOrLoss(s.ReadReply())
 }
 
 var (
 	daemonFailureLine = regexp.MustCompile(` fatal: | connect #1 to subsystem `)
 	messageIDLine     = regexp.MustCompile(`(?m): (\w+): message-id=<(.*)>$`)
-	deliveryLine      = regexp.MustCompile(`(?m) lab-([^/ ]*)/(\w+)\[\d+\]: (\w+): to=<(.*?)>, .* status=(\w+) \((.*)\)$`)
 	sinkReply         = regexp.MustCompile(`^250 taken (\d+)$`)
 )
 
@@ -167,13 +153,15 @@ func (l *lab) fatesIn(log string) map[string]*fate {
 
 	messages := l.sink.Messages()
 	linesByReply := make(map[string]int)
-	for _, m := range deliveryLine.FindAllStringSubmatch(log, -1) {
-		transport, daemon, queueID, address, status, detail := m[1], m[2], m[3], m[4], m[5], m[6]
-		f := byQueueID[queueID]
-		if f == nil {
+	for _, delivery := range kit.Deliveries(log) {
+		transport, isService := strings.CutPrefix(delivery.SyslogName, "lab-")
+		f := byQueueID[delivery.QueueID]
+		if f == nil || !isService || strings.Contains(transport, "/") {
 			continue
 		}
-		if queueID == firstQueueID[f] {
+		address := delivery.Recipient
+		detail := delivery.Detail
+		if delivery.QueueID == firstQueueID[f] {
 			f.recipients = append(f.recipients, unquote(address))
 		}
 		if strings.HasPrefix(detail, "forwarded as ") || strings.Contains(detail, "Ok: queued as ") {
@@ -187,10 +175,10 @@ func (l *lab) fatesIn(log string) map[string]*fate {
 			address = messages[transaction].Recipients[linesByReply[detail]]
 			linesByReply[detail]++
 		}
-		if daemon == "discard" && transport != "discard" {
+		if delivery.Daemon == "discard" && transport != "discard" {
 			transport += ":" + detail // discard(8) logs its next hop as the reason.
 		}
-		f.copies = append(f.copies, describeCopy(address, transport, statusInLog[status]))
+		f.copies = append(f.copies, describeCopy(address, transport, statusInLog[delivery.Status]))
 	}
 	return fates
 }

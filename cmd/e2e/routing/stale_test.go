@@ -40,7 +40,7 @@ func (l *lab) breakSource() api.Status {
 // background, and promises to defer only once it has that rule.
 func (l *lab) breakSourceAndDefer() api.Status {
 	l.breakSource()
-	return l.agent.AwaitStatus("it has the rule of this site", func(status api.Status) error {
+	return l.Agent.AwaitStatus("it has the rule of this site", func(status api.Status) error {
 		if !strings.Contains(strings.Join(status.Warnings, "\n"), "unknown recipients are deferred") {
 			return fmt.Errorf("the warnings are %q", status.Warnings)
 		}
@@ -55,13 +55,13 @@ func (l *lab) setSource(script string, staleTables int) api.Status {
 
 	// A table that does not exist yet is not stale either, so the status counts only after the first sync.
 	testkit.Eventually(l.t, "the first sync", func() error {
-		out, code := l.agent.Command("", "get", "synced", "new@far.test")
+		out, code := l.Agent.Command("", "get", "synced", "new@far.test")
 		if code != 0 {
 			return errors.New(out)
 		}
 		return nil
 	})
-	return l.agent.AwaitStatus("the state of the source", func(status api.Status) error {
+	return l.Agent.AwaitStatus("the state of the source", func(status api.Status) error {
 		isTransient := func(table api.StaleTable) bool { return table.Transient }
 		if len(status.StaleTables) != staleTables || slices.ContainsFunc(status.StaleTables, isTransient) {
 			return fmt.Errorf("the stale tables are %v", status.StaleTables)

@@ -184,7 +184,7 @@ func TestRoute_FreshConfiguration(t *testing.T) {
 	now := time.Now()
 	kit.Must(t, os.Chtimes(l.Path("etc/main.cf"), now, now))
 
-	out, status := l.agent.Command("", "route", "ann@corp.test")
+	out, status := l.Agent.Command("", "route", "ann@corp.test")
 	if status != 0 {
 		t.Errorf("route: exit code %d:\n%s", status, out)
 	}
@@ -231,7 +231,7 @@ func (tc versionCase) compare(l *lab, applies bool) {
 
 // checkProblems checks the audit of the site, and the review of a harmful change.
 func (tc versionCase) checkProblems(l *lab) {
-	out, status := l.agent.Command("", "check")
+	out, status := l.Agent.Command("", "check")
 	if (status == 0) != (tc.problem == "") || !strings.Contains(out, tc.problem) {
 		l.t.Errorf("check: exit code %d, want a report with %q:\n%s", status, tc.problem, out)
 	}
@@ -239,12 +239,12 @@ func (tc versionCase) checkProblems(l *lab) {
 		return
 	}
 
-	out, status = l.agent.Command("", "table", "set", tc.refused, "--on-problem", "refuse")
+	out, status = l.Agent.Command("", "table", "set", tc.refused, "--on-problem", "refuse")
 	if status != 0 {
 		l.t.Fatalf("table set: %s", out)
 	}
 	const dataError = 65
-	out, status = l.agent.Command("", "put", tc.refused, "new@corp.test", "nobody@corp.test")
+	out, status = l.Agent.Command("", "put", tc.refused, "new@corp.test", "nobody@corp.test")
 	if status != dataError {
 		l.t.Errorf("put of an alias for an unknown recipient: exit code %d:\n%s", status, out)
 	}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	_ "github.com/go-sql-driver/mysql"
+
+	"postraft/cmd/internal/kit/sqlkit"
 )
 
 // A database is the host whose MariaDB lists the mailboxes of the relay domain. It also has the bridge that connects the relays.
@@ -20,6 +22,7 @@ const databaseAddress = "192.0.2.254"
 func startDatabase(t *testing.T, programs string) *database {
 	db := &database{host: bootHost(t, "db", programs), password: "first"}
 	db.run("ip link add lan up address 02:00:00:00:00:fe type bridge; ip address add %s/24 dev lan", databaseAddress)
+	db.write("/run/bootstrap.sql", sqlkit.MariaDBBootstrapScript(t))
 	db.runFile("database")
 
 	var err error

@@ -14,9 +14,6 @@ import (
 )
 
 var (
-	// deliveryLine captures the queue ID, the final recipient and the status of a delivery attempt.
-	deliveryLine = regexp.MustCompile(`: (\w+): to=<([^>]*)>.* status=(\w+)`)
-
 	// messageIDLine captures the queue ID and the Message-ID of a message that cleanup(8) has received.
 	messageIDLine = regexp.MustCompile(`: (\w+): message-id=<([^>]*)>`)
 
@@ -58,19 +55,18 @@ func (l *mailLog) add(line string) {
 	if queued := messageIDLine.FindStringSubmatch(line); queued != nil {
 		l.queuedAs[queued[2]] = queued[1]
 	}
-	delivery := deliveryLine.FindStringSubmatch(line)
-	if delivery == nil {
+	delivery, isDelivery := kit.ParseDelivery(line)
+	if !isDelivery {
 		return
 	}
-	queueID, to, status := delivery[1], delivery[2], delivery[3]
 	forward := forwardedAs.FindStringSubmatch(line)
 	switch {
-	case status == "bounced":
+	case delivery.Status == "bounced":
 		l.t.Errorf("%s bounced a message: %s", l.relay, line)
 	case forward != nil:
-		l.forwarded[queueID] = forward[1]
-	case status == "sent":
-		l.delivered[queueID] = to
+		l.forwarded[delivery.QueueID] = forward[1]
+	case delivery.Status == "sent":
+		l.delivered[delivery.QueueID] = delivery.Recipient
 	}
 }
 

@@ -5,10 +5,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/textproto"
-	"strings"
+	"strconv"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
 )
 
@@ -81,40 +81,36 @@ func (r *relay) sendSMTP(to recipient, client, port string) (string, error) {
 		return "", err
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(testkit.LongPatience))
-	session := textproto.NewConn(conn)
-	if _, _, err := session.ReadResponse(220); err != nil {
-		return "", err
+	session := kit.NewSession(conn)
+	session.Timeout = testkit.LongPatience
+	reply, err := session.ReadReply()
+	if err == nil && !kit.IsRefusal(reply) {
+		reply, err = session.Transaction("HELO client.example", "MAIL FROM:<sender@outside.example>", "RCPT TO:<"+to.address+">",
+			"DATA", "Subject: test\r\n\r\ntest\r\n.")
 	}
-
-	var reply string
-	for _, step := range []struct {
-		command string
-		want    int
-	}{
-		{command: "HELO client.example", want: 250},
-		{command: "MAIL FROM:<sender@outside.example>", want: 250},
-		{command: "RCPT TO:<" + to.address + ">", want: 250},
-		{command: "DATA", want: 354},
-		{command: "Subject: test\r\n\r\ntest\r\n.", want: 250},
-	} {
-		if err := session.PrintfLine("%s", step.command); err != nil {
-			return "", err
-		}
-		_, reply, err = session.ReadResponse(step.want)
-		if err != nil {
-			return "", fmt.Errorf("send to %s on %s: %w", to.address, r.name, err)
-		}
+	if err == nil && kit.IsRefusal(reply) {
+		err = refusalError(reply)
 	}
-	_, queueID, _ := strings.Cut(reply, "queued as ")
+	if err != nil {
+		return "", fmt.Errorf("send to %s on %s: %w", to.address, r.name, err)
+	}
+	queueID := kit.QueueID(reply)
 	r.log.expect(queueID, to)
 	return queueID, nil
 }
 
+// A refusalError is a reply with a 4xx or 5xx code.
+type refusalError string
+
+func (e refusalError) Error() string {
+	return string(e)
+}
+
 // replyCode returns the SMTP code of a refusal, or 0 for any other outcome.
 func replyCode(err error) int {
-	if refusal, ok := errors.AsType[*textproto.Error](err); ok {
-		return refusal.Code
+	if refusal, ok := errors.AsType[refusalError](err); ok {
+		code, _ := strconv.Atoi(string(refusal[:3])) // Each reply begins with three digits.
+		return code
 	}
 	return 0
 }

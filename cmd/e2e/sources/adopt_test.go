@@ -11,6 +11,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 	"postraft/proxy/postcmd"
 )
@@ -219,14 +220,14 @@ func TestAdopt_Server(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	site := newSite(t)
-	pg := startPostgreSQL(t)
-	pg.exec("CREATE TABLE alias (address text, goto text, active bool)",
+	pg := sqlkit.StartPostgreSQL(t)
+	pg.Exec("CREATE TABLE alias (address text, goto text, active bool)",
 		"INSERT INTO alias SELECT 'user' || n || '@example.com', 'box' || n || '@example.org', true FROM generate_series(1, 1000) n",
 		"INSERT INTO alias VALUES ('two@example.com', 'b@x', true), ('two@example.com', 'a@x', true), ('off@example.com', 'x', false)")
 	file := func(name, query string) string {
 		t.Helper()
 		path := filepath.Join(site, name)
-		if err := os.WriteFile(path, []byte("hosts = "+pg.address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = postgres\n"+
+		if err := os.WriteFile(path, []byte("hosts = "+pg.Address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = postgres\n"+
 			query+"\n"), 0o640); err != nil {
 			t.Fatal(err)
 		}
@@ -291,8 +292,8 @@ func TestAdopt_ServerBlanks(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	site := newSite(t)
-	pg := startPostgreSQL(t)
-	pg.exec("CREATE TABLE alias (address char(40), goto text)",
+	pg := sqlkit.StartPostgreSQL(t)
+	pg.Exec("CREATE TABLE alias (address char(40), goto text)",
 		"INSERT INTO alias VALUES ('a@example.com', 'x'), ('b@example.com', E'y\\r\\n\\nz\\n')")
 	write := func(name, text string) {
 		t.Helper()
@@ -300,7 +301,7 @@ func TestAdopt_ServerBlanks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	file := "hosts = " + pg.address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = postgres\n" +
+	file := "hosts = " + pg.Address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = postgres\n" +
 		"query = SELECT goto FROM alias WHERE address = '%s'\n"
 	write("alias.cf", file)
 	write("filled.cf", file)

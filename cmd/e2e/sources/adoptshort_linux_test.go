@@ -24,30 +24,30 @@ func TestAdopt_OnTerminal(t *testing.T) {
 		mainCF:    "smtpd_relay_restrictions = reject_unauth_destination\nrelocated_maps = " + strings.Join(files, " "),
 	})
 	for i := range files {
-		site.postfix.Write(fmt.Sprint("list", i), fmt.Sprintf("gone%d@example.com elsewhere\n", i))
+		site.Write(fmt.Sprint("list", i), fmt.Sprintf("gone%d@example.com elsewhere\n", i))
 	}
 	site.start()
-	terminal := clitest.NewCLI(t, site.agent.Path("run"))
+	terminal := clitest.NewCLI(t, site.Agent.Path("run"))
 
-	preview := terminal.RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config()).Out
+	preview := terminal.RunOnTerminal("", "adopt", "--config-dir", site.Config()).Out
 	clitest.Has(t, preview, "9 to migrate, 3 in a database, 2 unchanged", "3 tables stay on the mysql database",
 		"texthash:list8", "main.cf (+", "add --apply")
-	verbose := terminal.RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config(), "--verbose").Out
-	clitest.Has(t, verbose, "a per-host cache", "+++ "+site.postfix.Path("etc/master.cf"), "\n+virtual_alias_maps = proxy:raft:aliases")
-	applied := terminal.RunOnTerminal("yes", "adopt", "--config-dir", site.postfix.Config(), "--apply").Out
+	verbose := terminal.RunOnTerminal("", "adopt", "--config-dir", site.Config(), "--verbose").Out
+	clitest.Has(t, verbose, "a per-host cache", "+++ "+site.Path("etc/master.cf"), "\n+virtual_alias_maps = proxy:raft:aliases")
+	applied := terminal.RunOnTerminal("yes", "adopt", "--config-dir", site.Config(), "--apply").Out
 	clitest.Has(t, applied, "a lookup is put before the restrictions", "Tested: ", "known mail flows", "sample messages were accepted", "postraft status")
 	if count := strings.Count(applied, "ignores accents"); count != 1 {
 		t.Errorf("the collation is mentioned %d times, want once", count)
 	}
 
-	declined := terminal.RunOnTerminal("no", "adopt", "--config-dir", site.postfix.Config(), "--leave", "--apply").Out
+	declined := terminal.RunOnTerminal("no", "adopt", "--config-dir", site.Config(), "--leave", "--apply").Out
 	clitest.Has(t, applied, "Migrate this relay now?")
 	clitest.Has(t, declined, "Migrate this relay back to its original tables now?")
 
-	leavePreview := terminal.RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config(), "--leave").Out
+	leavePreview := terminal.RunOnTerminal("", "adopt", "--config-dir", site.Config(), "--leave").Out
 	clitest.Has(t, leavePreview, "to migrate back.", "texthash:list8", "main.cf (+", "add --apply")
-	clitest.Has(t, terminal.RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config(), "--leave", "--verbose").Out, "postconf ")
-	left := terminal.RunOnWindow(100, "", "adopt", "--config-dir", site.postfix.Config(), "--leave", "--apply", "--yes").Out
+	clitest.Has(t, terminal.RunOnTerminal("", "adopt", "--config-dir", site.Config(), "--leave", "--verbose").Out, "postconf ")
+	left := terminal.RunOnWindow(100, "", "adopt", "--config-dir", site.Config(), "--leave", "--apply", "--yes").Out
 	clitest.Has(t, left, "Postfix uses its original tables again.", "this last node")
 
 	for _, out := range []string{preview, applied, leavePreview, left} {
@@ -87,12 +87,12 @@ func TestAdopt_LowLimitOnTerminal(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	site := newSiteWithCopies(t, "")
-	site.server.kill()
-	site.server.args = append(site.server.args, "--max-user-connections=18")
-	site.server.start()
+	site.server.Kill()
+	site.server.Args = append(site.server.Args, "--max-user-connections=18")
+	site.server.Start()
 	site.start()
-	terminal := clitest.NewCLI(t, site.agent.Path("run"))
-	applied := terminal.RunOnTerminal("yes", "adopt", "--config-dir", site.postfix.Config(), "--apply").Out
+	terminal := clitest.NewCLI(t, site.Agent.Path("run"))
+	applied := terminal.RunOnTerminal("yes", "adopt", "--config-dir", site.Config(), "--apply").Out
 	clitest.Has(t, applied, "Note: a database account has too low a limit", "max_user_connections is 18")
 }
 
@@ -102,13 +102,13 @@ func TestAdopt_WrongPassword(t *testing.T) {
 	t.Parallel()
 	site := newSiteWithCopies(t, "password = wrong")
 	site.start()
-	db, err := sql.Open("mysql", "mail:"+clitest.ServerPassword+"@tcp("+site.server.address+")/mail")
+	db, err := sql.Open("mysql", "mail:"+clitest.ServerPassword+"@tcp("+site.server.Address+")/mail")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
 	before := abortedConnects(t, db)
-	clitest.NewCLI(t, site.agent.Path("run")).RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config())
+	clitest.NewCLI(t, site.Agent.Path("run")).RunOnTerminal("", "adopt", "--config-dir", site.Config())
 
 	// A preview has two plans, each of which tries to read the tables. One of them also tries Postfix's client.
 	if got := abortedConnects(t, db) - before; got < 1 || got > 3 {

@@ -15,6 +15,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 )
 
@@ -69,13 +70,13 @@ func newDatabaseSite(t *testing.T, layout siteLayout) *mailRelay {
 	r.layout = layout
 	r.otherSMTP = testkit.FreePort(t)
 	if layout.kind == "ldap" {
-		r.server = startOpenLDAP(t, readerLDIF+siteLDIF)
+		r.server = startExampleDirectory(t, readerLDIF+siteLDIF)
 		r.writeTable("domains", "query_filter = (ou=%s)\nresult_attribute = ou")
 		r.writeTable("boxes", "query_filter = (uid=%u)\nresult_attribute = mail")
 		r.writeTable("aliases", "query_filter = (description=%s)\nresult_attribute = mail")
 	} else {
-		r.useSQL(map[string]func(*testing.T) *sqlServer{"mysql": startMariaDB, "pgsql": startPostgreSQL}[layout.kind](t))
-		r.sql.exec("CREATE TABLE zone (name varchar(99))", "INSERT INTO zone VALUES ('example.com')",
+		r.useSQL(map[string]func(testing.TB) *sqlkit.Database{"mysql": sqlkit.StartMariaDB, "pgsql": sqlkit.StartPostgreSQL}[layout.kind](t))
+		r.sql.Exec("CREATE TABLE zone (name varchar(99))", "INSERT INTO zone VALUES ('example.com')",
 			"CREATE TABLE box (name varchar(99), zone varchar(99))", "INSERT INTO box VALUES ('ann', 'example.com'), ('bob', 'example.com')",
 			"CREATE TABLE alias (address varchar(99), target varchar(99))", "INSERT INTO alias VALUES ('info@example.com', 'ann@example.com')")
 		r.writeTable("domains", "query = SELECT name FROM zone WHERE name = '%s'")
@@ -93,7 +94,7 @@ func (r *mailRelay) socketDir() string {
 	if r.layout.transport == overJailSocket {
 		return "/postraft-test-socket"
 	}
-	return r.postfix.Path("socket")
+	return r.Path("socket")
 }
 
 // socketName is the name that PostgreSQL's clients expect. The others take any.
@@ -105,21 +106,21 @@ func (r *mailRelay) writeTable(name, query string) {
 	hosts := map[string]string{"mysql": "unix:" + socket, "pgsql": "unix:" + r.socketDir(), "ldap": "ldapi://" + url.QueryEscape(socket)}
 	host := hosts[r.layout.kind]
 	if r.layout.transport == overTCP {
-		host = r.server.address
+		host = r.server.Address
 	}
 	login := map[string]string{
 		"mysql": "hosts = %s\nuser = mail\npassword = %s\ndbname = mail\n",
 		"pgsql": "hosts = %s\nuser = mail\npassword = %s\ndbname = postgres\n",
 		"ldap":  "server_host = %s\nbind_dn = cn=reader,dc=example,dc=com\nbind_pw = %s\nversion = 3\nsearch_base = dc=example,dc=com\n",
 	}
-	r.postfix.Write(name+".cf", fmt.Sprintf(login[r.layout.kind], host, clitest.ServerPassword)+query+"\n"+r.layout.settings+"\n")
+	r.Write(name+".cf", fmt.Sprintf(login[r.layout.kind], host, clitest.ServerPassword)+query+"\n"+r.layout.settings+"\n")
 }
 
 // forwardSocket passes the connections of the socket on to the server. Only Postfix's user and the agent's matter, so all may use it.
 func (r *mailRelay) forwardSocket() {
 	dir := r.socketDir()
 	if r.layout.transport == overJailSocket {
-		dir = r.postfix.Path("q" + dir)
+		dir = r.Path("q" + dir)
 	}
 	kit.Must(r.t, os.Mkdir(dir, 0o755))
 	listener, err := net.Listen("unix", filepath.Join(dir, socketName))
@@ -129,7 +130,7 @@ func (r *mailRelay) forwardSocket() {
 	var forwarding sync.WaitGroup
 	r.t.Cleanup(func() {
 		listener.Close()
-		r.server.kill() // This ends the connections.
+		r.server.Kill() // This ends the connections.
 		forwarding.Wait()
 	})
 	forwarding.Go(func() {
@@ -138,7 +139,7 @@ func (r *mailRelay) forwardSocket() {
 			if err != nil {
 				return
 			}
-			server, err := net.Dial("tcp", r.server.address)
+			server, err := net.Dial("tcp", r.server.Address)
 			if err != nil {
 				client.Close()
 				continue
@@ -155,11 +156,11 @@ func copyAndClose(to, from net.Conn) {
 }
 
 func (r *mailRelay) writeMainCF() {
-	tables := r.layout.kind + ":" + r.postfix.Config()
+	tables := r.layout.kind + ":" + r.Config()
 	if r.layout.isProxied {
 		tables = "proxy:" + tables
 	}
-	r.postfix.Write("main.cf", r.postfix.BaseSettings()+strings.ReplaceAll(`compatibility_level = 3.6
+	r.Write("main.cf", r.BaseSettings()+strings.ReplaceAll(`compatibility_level = 3.6
 myhostname = mx.test
 mydestination =
 mynetworks = 192.0.2.1
@@ -183,7 +184,7 @@ func (r *mailRelay) writeMasterCF() {
 		chroot = "y"
 	}
 	text := masterCFWith(
-		r.smtp+" inet n - CHROOT - - smtpd",
+		r.SMTP+" inet n - CHROOT - - smtpd",
 		r.otherSMTP+" inet n - CHROOT - - smtpd "+r.layout.options,
 		"cleanup unix n - CHROOT - 0 cleanup",
 		"rewrite unix - - CHROOT - - trivial-rewrite",
@@ -194,19 +195,19 @@ func (r *mailRelay) writeMasterCF() {
 		"scache unix - - n - 1 scache",
 		"otherproxy unix - - n - - proxymap -n proxymap",
 	)
-	r.postfix.Write("master.cf", strings.ReplaceAll(text, "CHROOT", chroot))
+	r.Write("master.cf", strings.ReplaceAll(text, "CHROOT", chroot))
 }
 
 // start starts Postfix, and an agent that is not root with further flags.
 func (r *mailRelay) start(flags ...string) {
-	kit.Must(r.t, r.postfix.TryStart()) // Start would object to the settings that this version of Postfix ignores.
+	kit.Must(r.t, r.TryStart()) // Start would object to the settings that this version of Postfix ignores.
 	r.startAgentAs("nobody", flags...)
 }
 
 // adoptWithMirrors gives the agent, which is not root, a directory for mirrors. It returns what adopt has printed.
 func (r *mailRelay) adoptWithMirrors() string {
 	r.t.Helper()
-	return r.adopt("--mirror-dir", r.postfix.Path("mirrors"))
+	return r.Adopt("--mirror-dir", r.Path("mirrors"))
 }
 
 // fateOf sends a message. It returns the code of the refusal, or else the recipients with which the message has reached the sink.
@@ -214,9 +215,7 @@ func (r *mailRelay) fateOf(port, to string) string {
 	r.t.Helper()
 	marker := rand.Text()
 	for _, commands := range [][]string{nil, {"DATA", "Subject: " + marker + "\r\n\r\n."}} {
-		conn, err := net.Dial("tcp", port)
-		kit.Must(r.t, err)
-		replies, err := kit.Dialog(conn, append([]string{"HELO far.test", "MAIL FROM:<stranger@far.test>", "RCPT TO:<" + to + ">"}, commands...)...)
+		replies, err := kit.Dialog(port, append([]string{"HELO far.test", "MAIL FROM:<stranger@far.test>", "RCPT TO:<" + to + ">"}, commands...)...)
 		kit.Must(r.t, err)
 		if last := replies[len(replies)-1]; !strings.HasPrefix(last, "250") {
 			return last[:3]
@@ -234,7 +233,7 @@ func (r *mailRelay) fateOf(port, to string) string {
 func (r *mailRelay) fates(recipients ...string) []string {
 	r.t.Helper()
 	var fates []string
-	for _, port := range []string{r.smtp, r.otherSMTP} {
+	for _, port := range []string{r.SMTP, r.otherSMTP} {
 		for _, to := range recipients {
 			fates = append(fates, to+": "+r.fateOf(port, to))
 		}

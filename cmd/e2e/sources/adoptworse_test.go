@@ -87,7 +87,7 @@ func (r *mailRelay) adoptAndCompare() string {
 		return nil
 	})
 
-	r.server.kill()
+	r.server.Kill()
 	for i, fate := range r.fates(known...) {
 		mayBeDeferred := !promise.MatchString(out)
 		isDeferred := strings.Contains(fate, ": 4")
@@ -142,7 +142,7 @@ func TestAdopt_Obstacles(t *testing.T) {
 		"an unreadable table of domains": {
 			layout: siteLayout{kind: "ldap", transport: overTCP},
 			prepare: func(r *mailRelay) {
-				path := r.postfix.Write("hosted", "example.com OK\n")
+				path := r.Write("hosted", "example.com OK\n")
 				kit.Must(r.t, os.Chmod(path, 0o600))
 				r.writeTable("aliases", "query_filter = (description=%s)\nresult_attribute = mail\ndomain = texthash:"+path)
 			},
@@ -151,14 +151,14 @@ func TestAdopt_Obstacles(t *testing.T) {
 		"a socket that only Postfix may use": {
 			layout: siteLayout{kind: "mysql", transport: overSocket, settings: "charset = latin1"},
 			prepare: func(r *mailRelay) {
-				r.postfix.Mkdir("socket", "postfix", 0o700)
+				r.Mkdir("socket", "postfix", 0o700)
 			},
 			want: "boxes.cf: it gets no fallback copy, because the agent cannot read its server",
 		},
 		"a query that writes": {
 			layout: siteLayout{kind: "mysql", transport: overTCP},
 			prepare: func(r *mailRelay) {
-				r.sql.exec("CREATE TABLE used (times INT)",
+				r.sql.Exec("CREATE TABLE used (times INT)",
 					"CREATE FUNCTION note_use(t TEXT) RETURNS TEXT BEGIN UPDATE used SET times = times + 1; RETURN t; END")
 				r.writeTable("boxes", "query = SELECT note_use(name) FROM box WHERE name = '%u' AND zone = '%d'")
 			},
@@ -167,7 +167,7 @@ func TestAdopt_Obstacles(t *testing.T) {
 		"a random result": {
 			layout: siteLayout{kind: "mysql", transport: overTCP, mainCF: "recipient_canonical_maps = $tables/random.cf"},
 			prepare: func(r *mailRelay) {
-				r.sql.exec("INSERT INTO box VALUES ('team', 'example.com')", "CREATE TABLE duty (address varchar(99), target varchar(99))",
+				r.sql.Exec("INSERT INTO box VALUES ('team', 'example.com')", "CREATE TABLE duty (address varchar(99), target varchar(99))",
 					"INSERT INTO duty SELECT 'team@example.com', CONCAT('n', seq, '@example.net') FROM "+mariaDBSequence(100))
 				r.writeTable("random", "query = SELECT target FROM duty WHERE address = '%s' ORDER BY RAND() LIMIT 1")
 			},
@@ -203,13 +203,13 @@ func TestAdopt_ServerDown(t *testing.T) {
 	} {
 		site := newDatabaseSite(t, layout)
 		site.start()
-		site.server.kill()
+		site.server.Kill()
 		if out := site.adoptWithMirrors(); !strings.Contains(out, want) || promise.MatchString(out) {
 			t.Errorf("want %q and no promise; adopt has said:\n%s", want, out)
 		}
-		site.server.start()
+		site.server.Start()
 		testkit.Eventually(t, "mail flows", func() error {
-			if fate := site.fateOf(site.smtp, "info@example.com"); fate != "ann@example.com" {
+			if fate := site.fateOf(site.SMTP, "info@example.com"); fate != "ann@example.com" {
 				return errors.New(fate)
 			}
 			return nil
@@ -222,22 +222,22 @@ func TestAdopt_StatusFollows(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	site := newDatabaseSite(t, siteLayout{kind: "mysql", transport: overTCP, isProxied: true})
-	site.sql.exec("INSERT INTO alias SELECT CONCAT('a', seq, '@example.com'), 'bob@example.com' FROM " + mariaDBSequence(9))
-	site.server.kill()
-	site.server.args = append(site.server.args, "--init-connect=SET sql_select_limit = 10")
-	site.server.start()
+	site.sql.Exec("INSERT INTO alias SELECT CONCAT('a', seq, '@example.com'), 'bob@example.com' FROM " + mariaDBSequence(9))
+	site.server.Kill()
+	site.server.Args = append(site.server.Args, "--init-connect=SET sql_select_limit = 10")
+	site.server.Start()
 	site.start()
 	site.adoptWithMirrors()
 
 	// The server's limit on rows must not truncate the source.
-	site.sql.exec("INSERT INTO alias VALUES ('last@example.com', 'bob@example.com')")
-	site.agent.Must("", "source", "sync", "aliases")
-	clitest.Has(t, site.agent.Must("", "get", "aliases", "last@example.com"), "bob@example.com")
+	site.sql.Exec("INSERT INTO alias VALUES ('last@example.com', 'bob@example.com')")
+	site.Agent.Must("", "source", "sync", "aliases")
+	clitest.Has(t, site.Agent.Must("", "get", "aliases", "last@example.com"), "bob@example.com")
 
 	// A stored source may come from a file with settings that postraft does not honour.
-	path := filepath.Join(site.postfix.Config(), "aliases.cf.postraft")
+	path := filepath.Join(site.Config(), "aliases.cf.postraft")
 	kit.Must(t, os.WriteFile(path, append(clitest.ReadFile(t, path), "charset = latin1\n"...), 0o640))
-	site.agent.AwaitStatus("it names the source", func(status api.Status) error {
+	site.Agent.AwaitStatus("it names the source", func(status api.Status) error {
 		if text := strings.Join(status.Warnings, "\n"); !strings.Contains(text, "charset is latin1") {
 			return errors.New(text)
 		}
@@ -250,7 +250,7 @@ func TestAdopt_CopyTooLarge(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	site := newDatabaseSite(t, siteLayout{kind: "mysql", transport: overTCP})
-	site.sql.exec("CREATE INDEX by_name ON box (name)",
+	site.sql.Exec("CREATE INDEX by_name ON box (name)",
 		"INSERT INTO box SELECT CONCAT('user', seq), 'example.com' FROM "+mariaDBSequence(300000))
 	site.start("--max-memory", "48M")
 
@@ -260,9 +260,9 @@ func TestAdopt_CopyTooLarge(t *testing.T) {
 	if promise.MatchString(out) {
 		t.Errorf("want no promise; adopt has said:\n%s", out)
 	}
-	mainCF := string(clitest.ReadFile(t, filepath.Join(site.postfix.Config(), "main.cf")))
+	mainCF := string(clitest.ReadFile(t, filepath.Join(site.Config(), "main.cf")))
 	clitest.Has(t, mainCF, "relay_recipient_maps = mysql:", "virtual_alias_maps = proxy:raft:aliases")
-	if fate := site.fateOf(site.smtp, "user7@example.com"); fate != "user7@example.com" {
+	if fate := site.fateOf(site.SMTP, "user7@example.com"); fate != "user7@example.com" {
 		t.Errorf("the mail for a mailbox gets %s", fate)
 	}
 }

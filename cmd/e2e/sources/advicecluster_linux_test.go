@@ -14,6 +14,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 )
 
@@ -70,8 +71,8 @@ func (n *adviceNode) useSmallDisk() (fill func() string) {
 
 // adviseOnFullDisk fills the disk of the node that reads a database. No node may blame the network or the database.
 func adviseOnFullDisk(s *adviceSite) {
-	server := startMariaDB(s.t)
-	server.exec("CREATE TABLE box (address VARCHAR(99))", "INSERT INTO box VALUES ('ann@example.com')")
+	server := sqlkit.StartMariaDB(s.t)
+	server.Exec("CREATE TABLE box (address VARCHAR(99))", "INSERT INTO box VALUES ('ann@example.com')")
 	nodes := s.newNodes(3)
 	n1, n3 := nodes[0], nodes[2]
 	kit.WriteSettled(s.t, n3.Path("box.cf"), loginOf(server, "mail")+
@@ -83,7 +84,7 @@ func adviseOnFullDisk(s *adviceSite) {
 	n1.awaitStatus("boxes")
 
 	filler := fill()
-	server.exec("INSERT INTO box VALUES ('bob@example.com')")
+	server.Exec("INSERT INTO box VALUES ('bob@example.com')")
 	n1.awaitStatus("table boxes is not synchronized")
 	n1.wantProblem("no space left").says("free some space on n3")
 	n3.awaitStatus("all tables may be stale")

@@ -47,14 +47,14 @@ func adviseOnDroppedTable(s *adviceSite) {
 // adviseOnMistypedTable corrects main.cf, after which Postfix never asks for the missing table again.
 func adviseOnMistypedTable(s *adviceSite) {
 	n := s.startRelay()
-	n.postconf("-e", "relocated_maps = proxy:raft:kpet")
-	n.postfix.Control("reload")
+	n.relay.MustRun("postconf", "-e", "relocated_maps = proxy:raft:kpet")
+	n.relay.Reload()
 	n.lookUp("raft:kpet")
 	n.wantProblem("table kpet").says("correct its name in main.cf")
 
 	// The time of a request is known only to the second, so the edit is repeated until it is certainly later.
 	testkit.Eventually(s.t, "the end of the warning", func() error {
-		n.postconf("-e", "relocated_maps = proxy:raft:kept")
+		n.relay.MustRun("postconf", "-e", "relocated_maps = proxy:raft:kept")
 		status, err := n.Status()
 		if err == nil && strings.Contains(strings.Join(status.Warnings, "\n"), "kpet") {
 			return errors.New("the status still has the table")
@@ -70,47 +70,48 @@ func adviseOnDeniedTable(s *adviceSite) {
 	n.awaitStatus("counts as a lookup by hand")
 	n.Must("", "status", "--check")
 
-	n.postconf("-e", "smtpd_etrn_restrictions = check_etrn_access proxy:raft:kept", "proxy_read_maps = $virtual_alias_maps $local_recipient_maps")
-	n.postfix.Control("reload")
+	n.relay.MustRun("postconf", "-e", "smtpd_etrn_restrictions = check_etrn_access proxy:raft:kept",
+		"proxy_read_maps = $virtual_alias_maps $local_recipient_maps")
+	n.relay.Reload()
 	n.lookUp("raft:kept")
 	problem := n.wantProblem("list proxy:raft:kept in main.cf:proxy_read_maps")
 	problem.says("in main.cf")
-	n.postconf("-e", "proxy_read_maps = $virtual_alias_maps $local_recipient_maps proxy:raft:kept")
+	n.relay.MustRun("postconf", "-e", "proxy_read_maps = $virtual_alias_maps $local_recipient_maps proxy:raft:kept")
 	problem.runOn(n)
 }
 
 func adviseOnFrontEnd(s *adviceSite) {
 	n := s.startRelay()
-	masterCF := string(clitest.ReadFile(s.t, n.postfixFile("master.cf")))
-	kit.CopyProgram(s.t, kit.Program(s.t, "postraft-proxymap"), n.postfix.Path("sbin/postraft-proxymap"))
-	n.postfix.Write("master.cf", strings.ReplaceAll(masterCF, "postraft_proxymap", "postraft-proxymap"))
-	n.postfix.Control("reload")
+	masterCF := string(clitest.ReadFile(s.t, n.relay.File("master.cf")))
+	kit.CopyProgram(s.t, kit.Program(s.t, "postraft-proxymap"), n.relay.Path("sbin/postraft-proxymap"))
+	n.relay.Write("master.cf", strings.ReplaceAll(masterCF, "postraft_proxymap", "postraft-proxymap"))
+	n.relay.Reload()
 	n.lookUp("raft:virtual")
 
 	problem := n.wantProblem("replace it with postraft_proxymap")
 	problem.says("edit master.cf")
-	n.postfix.Write("master.cf", masterCF)
+	n.relay.Write("master.cf", masterCF)
 	problem.runOn(n)
 }
 
 func adviseOnRevertedMasterCF(s *adviceSite) {
 	n := s.startRelay()
-	n.postconf("-Me", "proxymap/unix=proxymap unix - - n - - proxymap")
-	n.postfix.Control("reload")
+	n.relay.MustRun("postconf", "-Me", "proxymap/unix=proxymap unix - - n - - proxymap")
+	n.relay.Reload()
 	n.wantProblem("is not connected", "postraft adopt --apply --repair", "unix - - n - 1 postraft_proxymap").runOn(n)
 }
 
 func adviseOnRevertedMainCF(s *adviceSite) {
 	n := s.newNodes(1)[0]
 	n.addPostfix()
-	original := string(clitest.ReadFile(s.t, n.postfixFile("main.cf")))
+	original := string(clitest.ReadFile(s.t, n.relay.File("main.cf")))
 	s.start()
-	n.adopt()
+	n.relay.Adopt()
 	n.Must("", "put", "virtual", "new@example.com", "bob@far.test")
 	s.settle()
 
-	n.postfix.Write("main.cf", original)
-	n.postfix.Control("reload")
+	n.relay.Write("main.cf", original)
+	n.relay.Reload()
 	problem := n.wantProblem("mail for new recipients is rejected")
 	const noEffect = "the change has no effect on n1, where Postfix does not read table virtual"
 	clitest.Has(s.t, n.Must("", "put", "virtual", "newer@example.com", "bob@far.test"), noEffect)
@@ -122,8 +123,8 @@ func adviseOnEditedOriginal(s *adviceSite) {
 	n := s.startRelay()
 	n.Must("", "put", "virtual", "new@example.com", "bob@far.test")
 	s.settle()
-	n.postfix.Write("virtual", "info@example.com ann@far.test\nsales@example.com ann@far.test\n")
-	kit.Must(s.t, os.Chmod(n.postfixFile("virtual"), 0o664)) // The agent merges no file that a group can write.
+	n.relay.Write("virtual", "info@example.com ann@far.test\nsales@example.com ann@far.test\n")
+	kit.Must(s.t, os.Chmod(n.relay.File("virtual"), 0o664)) // The agent merges no file that a group can write.
 	n.wantProblem("1 added", "known mail flows").runOn(n)
 	n.Must("", "get", "virtual", "sales@example.com")
 }
@@ -135,7 +136,7 @@ func adviseOnUnfinishedMigration(s *adviceSite) {
 		n.addPostfix()
 	}
 	s.start()
-	nodes[0].adopt()
+	nodes[0].relay.Adopt()
 	problem := nodes[0].wantProblem("on n2, the Postfix in")
 	clitest.Has(s.t, nodes[0].awaitScreen("; known mail flows\n"), "1 problem; ")
 	problem.runOn(nodes[1])
@@ -145,8 +146,8 @@ func adviseOnSecondInstance(s *adviceSite) {
 	n := s.startRelay()
 	second := &adviceNode{Agent: n.Agent, site: s}
 	second.startPostfix()
-	second.postconf("-e", "virtual_alias_maps = texthash:"+n.postfixFile("virtual"))
-	n.postconf("-e", "alternate_config_directories = "+second.postfix.Config())
+	second.relay.MustRun("postconf", "-e", "virtual_alias_maps = texthash:"+n.relay.File("virtual"))
+	n.relay.MustRun("postconf", "-e", "alternate_config_directories = "+second.relay.Config())
 	n.wantProblem("still reads files", "known mail flows").runOn(n)
 }
 
@@ -154,14 +155,15 @@ func adviseOnSecondInstance(s *adviceSite) {
 func adviseOnVirtual(s *adviceSite) {
 	n := s.newNodes(1)[0]
 	n.addPostfix()
-	n.postconf("-M", "virtual/unix = virtual unix - n n - - virtual")
-	n.postconf("-e", "virtual_mailbox_domains = box.test", "virtual_transport = lmtp:unix:imap", "virtual_mailbox_base = "+n.postfix.Path("d"),
+	n.relay.MustRun("postconf", "-M", "virtual/unix = virtual unix - n n - - virtual")
+	n.relay.MustRun("postconf", "-e", "virtual_mailbox_domains = box.test", "virtual_transport = lmtp:unix:imap",
+		"virtual_mailbox_base = "+n.relay.Path("d"),
 		"virtual_uid_maps = static:5000", "virtual_gid_maps = static:5000",
-		"virtual_mailbox_maps = texthash:"+n.postfix.Write("boxes", "ann@box.test ann/\n"),
-		"transport_maps = texthash:"+n.postfix.Write("routes", "far.test relay:[192.0.2.25]\n"))
-	n.postconf("-M", "lmtp/unix = lmtp unix - - n - - lmtp", "relay/unix = relay unix - - n - - smtp")
+		"virtual_mailbox_maps = texthash:"+n.relay.Write("boxes", "ann@box.test ann/\n"),
+		"transport_maps = texthash:"+n.relay.Write("routes", "far.test relay:[192.0.2.25]\n"))
+	n.relay.MustRun("postconf", "-M", "lmtp/unix = lmtp unix - - n - - lmtp", "relay/unix = relay unix - - n - - smtp")
 	s.start()
-	n.adopt()
+	n.relay.Adopt()
 	s.settle()
 
 	n.Must("", "put", "routes", "box.test", "virtual:")
@@ -178,11 +180,11 @@ func adviseOnVirtual(s *adviceSite) {
 
 func adviseOnMirror(s *adviceSite) {
 	n := s.startRelay()
-	mirror := "texthash:" + n.postfix.Path("d/kept")
+	mirror := "texthash:" + n.relay.Path("d/kept")
 	n.reconfigure("mirror = kept=" + mirror)
 	n.awaitStatus(mirror)
-	n.postconf("-e", "smtp_generic_maps = "+mirror)
-	n.postfix.Control("reload")
+	n.relay.MustRun("postconf", "-e", "smtp_generic_maps = "+mirror)
+	n.relay.Reload()
 	n.Must("", "put", "kept", "c", "3")
 	n.wantProblem("need a reload").runOn(n)
 }
@@ -194,9 +196,9 @@ func adviseOnStaleRejects(s *adviceSite) {
 	kit.WriteSettled(s.t, file, "ann@example.net OK\n")
 	n.reconfigure("watch_file = recipients=" + file)
 	n.awaitStatus("recipients ")
-	local := n.postfix.Write("more", "bob@example.net OK\n")
-	n.postconf("-e", "relay_domains = example.net", "relay_recipient_maps = proxy:raft:recipients, texthash:"+local)
-	n.postfix.Control("reload")
+	local := n.relay.Write("more", "bob@example.net OK\n")
+	n.relay.MustRun("postconf", "-e", "relay_domains = example.net", "relay_recipient_maps = proxy:raft:recipients, texthash:"+local)
+	n.relay.Reload()
 	s.settle()
 
 	kit.Must(s.t, os.Rename(file, file+".moved"))
@@ -206,17 +208,17 @@ func adviseOnStaleRejects(s *adviceSite) {
 
 func adviseOnDatabase(s *adviceSite) {
 	r := startSQLRelay(s.t)
-	n := &adviceNode{Agent: r.agent, site: s, postfix: r.postfix}
+	n := &adviceNode{Agent: r.Agent, site: s, relay: r.Relay}
 	s.nodes = append(s.nodes, n)
 	n.awaitScreen("(it has no fallback copy)")
-	r.adopt()
+	r.Adopt()
 	s.settle()
 
-	r.server.kill()
+	r.server.Kill()
 	kit.Must(s.t, r.send("ann@example.com", "250"))
 	problem := n.wantProblem("5 tables")
 	problem.says("repair the database")
-	r.server.start()
+	r.server.Start()
 	problem.runOn(n)
 	n.followAftermath("their server may be back")
 	testkit.Within(s.t, testkit.LongPatience, "Postfix uses the server again", func() error {

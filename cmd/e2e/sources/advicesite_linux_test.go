@@ -32,8 +32,8 @@ type adviceSite struct {
 // An adviceNode is an agent with its own postraft.cf.
 type adviceNode struct {
 	*kit.Agent
-	site    *adviceSite
-	postfix *kit.Postfix // may be nil
+	site  *adviceSite
+	relay *kit.Relay // may be nil
 }
 
 // newNodes returns the nodes of the site, which have no Postfix and do not run yet.
@@ -261,7 +261,7 @@ func (a advice) runOn(n *adviceNode) {
 		// The test's instance of Postfix takes the place of the host's default one.
 		shell := exec.Command("sh", "-c", line)
 		path := filepath.Dir(kit.PostfixCommand("postfix")) + ":" + os.Getenv("PATH")
-		shell.Env = append(os.Environ(), "MAIL_CONFIG="+n.postfix.Config(), "PATH="+path)
+		shell.Env = append(os.Environ(), "MAIL_CONFIG="+n.relay.Config(), "PATH="+path)
 		if out, err := shell.CombinedOutput(); err != nil {
 			a.t.Fatalf("%s: %v\n%s", line, err, out)
 		}
@@ -271,14 +271,14 @@ func (a advice) runOn(n *adviceNode) {
 // addPostfix gives a Postfix to a node that does not run yet.
 func (n *adviceNode) addPostfix() {
 	n.startPostfix()
-	n.Args = append(n.Args, "--postfix-config", n.postfix.Config())
+	n.relay.Attach(n.Agent)
 }
 
 // startPostfix starts an instance whose aliases are in the file "virtual".
 func (n *adviceNode) startPostfix() {
-	n.postfix = kit.NewPostfix(n.site.t)
-	n.postfix.Write("virtual", "info@example.com ann@far.test\n")
-	n.postfix.Write("main.cf", n.postfix.BaseSettings()+`myhostname = mx.test
+	n.relay = kit.NewRelay(kit.NewPostfix(n.site.t))
+	n.relay.Write("virtual", "info@example.com ann@far.test\n")
+	n.relay.Write("main.cf", n.relay.BaseSettings()+`myhostname = mx.test
 mydestination =
 mynetworks = 192.0.2.1
 alias_maps =
@@ -288,9 +288,9 @@ relay_transport = discard
 virtual_alias_domains = example.com
 virtual_alias_maps = texthash:$config_directory/virtual
 `)
-	n.postfix.Write("master.cf", masterCFWith(testkit.FreePort(n.site.t)+" inet n - n - - smtpd", "discard unix - - n - - discard",
+	n.relay.Write("master.cf", masterCFWith(n.relay.SMTP+" inet n - n - - smtpd", "discard unix - - n - - discard",
 		"error unix - - n - - error", "retry unix - - n - - error", "anvil unix - - n - 1 anvil"))
-	n.postfix.Start()
+	n.relay.Start()
 }
 
 // startRelay starts a site with one migrated relay.
@@ -298,29 +298,14 @@ func (s *adviceSite) startRelay() *adviceNode {
 	n := s.newNodes(1)[0]
 	n.addPostfix()
 	s.start()
-	n.adopt()
+	n.relay.Adopt()
 	s.settle()
 	return n
 }
 
-func (n *adviceNode) adopt() {
-	n.Must("", "adopt", "--apply", "--yes", "--config-dir", n.postfix.Config())
-}
-
-func (n *adviceNode) postfixFile(name string) string {
-	return filepath.Join(n.postfix.Config(), name)
-}
-
-func (n *adviceNode) postconf(args ...string) {
-	n.site.t.Helper()
-	if out, code := n.postfix.Command("postconf", args...); code != 0 {
-		n.site.t.Fatalf("postconf %s: %s", args, out)
-	}
-}
-
 // lookUp makes a lookup as a daemon of Postfix would. Its result does not matter.
 func (n *adviceNode) lookUp(table string) {
-	client := n.postfix.Proxymap("proxymap")
+	client := n.relay.Proxymap("proxymap")
 	defer client.Close()
 	_, _, err := client.Lookup(table, "info@example.com")
 	kit.Must(n.site.t, err)

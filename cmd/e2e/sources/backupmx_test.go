@@ -11,6 +11,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 )
@@ -19,10 +20,10 @@ import (
 // leads, and continue to answer Postfix while the primary is down. Neither the password nor the query leaves the primary.
 func TestSource_BackupMX(t *testing.T) {
 	t.Parallel()
-	server := startMariaDB(t)
-	server.exec("CREATE TABLE mailbox (address VARCHAR(99))",
+	server := sqlkit.StartMariaDB(t)
+	server.Exec("CREATE TABLE mailbox (address VARCHAR(99))",
 		"INSERT INTO mailbox SELECT CONCAT('user', seq, '@example.com') FROM "+mariaDBSequence(10000))
-	file := server.write("mysql.cf", "hosts = "+server.address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = mail\n"+
+	file := server.WriteFile("mysql.cf", "hosts = "+server.Address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = mail\n"+
 		"dump_query = SELECT address, 'OK' FROM mailbox\n")
 
 	relays := clitest.NewRelays(t, 3, "secret")
@@ -51,7 +52,7 @@ func TestSource_BackupMX(t *testing.T) {
 		t.Helper()
 		created++
 		address := fmt.Sprintf("new%d@example.com", created)
-		server.exec("INSERT INTO mailbox VALUES ('" + address + "')")
+		server.Exec("INSERT INTO mailbox VALUES ('" + address + "')")
 		accepts(address)
 	}
 	accepts("user10000@example.com")

@@ -34,11 +34,11 @@ func startLagSite(t *testing.T, kind string, voters int) *lagSite {
 	}, 50)
 	s.relay = startHostingRelay(t, "relay_domains = proxy:"+s.table("domains")+"\nrelay_recipient_maps = proxy:"+s.table("boxes")+"\n")
 	s.agents = startAgentsFor(t, voters, []*mailRelay{s.relay})
-	s.relay.adopt()
+	s.relay.Adopt()
 	s.copies = map[string]int{"mysql": 1, "pgsql": 2}[kind]
-	awaitCurrentCopies(t, s.relay.agent, s.copies)
+	awaitCurrentCopies(t, s.relay.Agent, s.copies)
 	s.known = s.data.addressOf(s.data.users[0])
-	s.relay.wantOutcome(delivered, s.known)
+	s.relay.wantOutcome(kit.Delivered, s.known)
 	return s
 }
 
@@ -52,7 +52,7 @@ func (s *lagSite) addUser() string {
 // awaitBehind waits until the forecast of the status has an obstacle for exactly the given tables, which must be sorted.
 func (s *lagSite) awaitBehind(names ...string) {
 	s.t.Helper()
-	s.relay.agent.AwaitStatus(fmt.Sprint("these copies are behind: ", names), func(status api.Status) error {
+	s.relay.Agent.AwaitStatus(fmt.Sprint("these copies are behind: ", names), func(status api.Status) error {
 		var behind []string
 		for _, dependency := range status.Dependencies {
 			for _, obstacle := range dependency.Obstacles {
@@ -73,7 +73,7 @@ func (s *lagSite) awaitBehind(names ...string) {
 // awaitNoneBehind waits until the copies of some relays would answer in an outage. After a failure, that can take until the next sync.
 func awaitNoneBehind(relays []*mailRelay) {
 	for _, relay := range relays {
-		relay.agent.AwaitStatus("no copy is behind", func(status api.Status) error {
+		relay.Agent.AwaitStatus("no copy is behind", func(status api.Status) error {
 			if warnings := strings.Join(status.Warnings, "\n"); strings.Contains(warnings, "is behind its server") {
 				return errors.New(warnings)
 			}
@@ -86,7 +86,7 @@ func awaitNoneBehind(relays []*mailRelay) {
 func (s *lagSite) awaitStatusText(text string) {
 	s.t.Helper()
 	testkit.Eventually(s.t, "the status says: "+text, func() error {
-		output, _ := s.relay.agent.Command("", "status")
+		output, _ := s.relay.Agent.Command("", "status")
 		if !strings.Contains(strings.Join(strings.Fields(output), " "), text) {
 			return errors.New(output)
 		}
@@ -97,14 +97,14 @@ func (s *lagSite) awaitStatusText(text string) {
 // wantRecovery waits for a sync with a server that works, and ensures that the copies answer in the next outage.
 func (s *lagSite) wantRecovery(addresses ...string) {
 	s.t.Helper()
-	s.relay.restartPostfix() // Otherwise Postfix avoids a failed host for a minute.
-	s.relay.wantOutcome(delivered, addresses...)
-	syncOnAllReaders(s.t, s.relay.agent)
-	awaitCurrentCopies(s.t, s.relay.agent, s.copies)
+	s.relay.Restart() // Otherwise Postfix avoids a failed host for a minute.
+	s.relay.wantOutcome(kit.Delivered, addresses...)
+	syncOnAllReaders(s.t, s.relay.Agent)
+	awaitCurrentCopies(s.t, s.relay.Agent, s.copies)
 	s.awaitBehind()
 	s.server.stop()
-	s.relay.restartPostfix()
-	s.relay.wantOutcome(delivered, addresses...)
+	s.relay.Restart()
+	s.relay.wantOutcome(kit.Delivered, addresses...)
 }
 
 // TestBehind_Contradicted ensures that a contradicted copy answers neither the agent, nor the standby, nor the next agent.
@@ -115,41 +115,41 @@ func TestBehind_Contradicted(t *testing.T) {
 	s.agents[1].End(syscall.SIGTERM)
 	s.awaitStatusText("no contact with a leader")
 	added := s.addUser()
-	s.relay.wantOutcome(delivered, added)
+	s.relay.wantOutcome(kit.Delivered, added)
 	s.awaitBehind("boxes")
 	s.awaitStatusText("it will not answer in an outage")
 	lastSync := s.lastSyncInStatus()
 
 	s.server.stop()
-	s.relay.wantOutcome(deferred, s.known)
+	s.relay.wantOutcome(kit.Deferred, s.known)
 	s.awaitStatusText("it does not answer, and mail is deferred")
-	output, _ := s.relay.agent.Command("", "status", "--check")
+	output, _ := s.relay.Agent.Command("", "status", "--check")
 	if strings.Contains(output, "known mail flows") || !strings.Contains(output, "is behind its server") {
 		t.Errorf("the status promises too much:\n%s", output)
 	}
 
-	s.relay.agent.End(syscall.SIGKILL)
+	s.relay.Agent.End(syscall.SIGKILL)
 	s.awaitStatusText("these copies are behind")
-	s.relay.wantOutcome(deferred, s.known)
+	s.relay.wantOutcome(kit.Deferred, s.known)
 
-	s.relay.agent.Start()
+	s.relay.Agent.Start()
 	s.awaitStatusText("is behind its server")
 	s.relay.awaitFrontEnd()
-	s.relay.wantOutcome(deferred, s.known)
+	s.relay.wantOutcome(kit.Deferred, s.known)
 	if afterRestart := s.lastSyncInStatus(); !afterRestart.Equal(lastSync) {
 		t.Errorf("the last sync was at %v, and after a restart at %v", lastSync, afterRestart)
 	}
 
-	s.server.start()
+	s.server.Start()
 	s.agents[1].Start()
-	s.relay.agent.AwaitReady(2)
+	s.relay.Agent.AwaitReady(2)
 	s.wantRecovery(s.known, added)
 }
 
 // lastSyncInStatus returns the time in the warning about a copy that is behind.
 func (s *lagSite) lastSyncInStatus() time.Time {
 	s.t.Helper()
-	status, err := s.relay.agent.Status()
+	status, err := s.relay.Agent.Status()
 	kit.Must(s.t, err)
 	warnings := strings.Join(status.Warnings, "\n")
 	_, rest, _ := strings.Cut(warnings, "last synchronized at ")
@@ -166,26 +166,26 @@ func TestBehind_Standby(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	s := startLagSite(t, "mysql", 1)
-	s.relay.agent.End(syscall.SIGTERM)
+	s.relay.Agent.End(syscall.SIGTERM)
 	s.awaitStatusText("standby")
-	s.relay.wantOutcome(delivered, s.known)
+	s.relay.wantOutcome(kit.Delivered, s.known)
 	for range 4 {
 		time.Sleep(31 * time.Second) // This time is the subject of the test.
-		s.relay.postfix.Control("reload")
-		s.relay.wantOutcome(delivered, s.known)
+		s.relay.Reload()
+		s.relay.wantOutcome(kit.Delivered, s.known)
 	}
 	s.awaitStatusText("these copies are behind")
 
 	s.server.stop()
-	s.relay.restartPostfix()
-	s.relay.wantOutcome(deferred, s.known)
-	s.relay.agent.Start()
-	s.relay.agent.AwaitReady(1)
+	s.relay.Restart()
+	s.relay.wantOutcome(kit.Deferred, s.known)
+	s.relay.Agent.Start()
+	s.relay.Agent.AwaitReady(1)
 	s.relay.awaitFrontEnd()
 	s.awaitBehind("boxes", "domains")
-	s.relay.wantOutcome(deferred, s.known)
+	s.relay.wantOutcome(kit.Deferred, s.known)
 
-	s.server.start()
+	s.server.Start()
 	s.wantRecovery(s.known)
 }
 
@@ -196,29 +196,29 @@ func TestBehind_LostPrivilege(t *testing.T) {
 	for _, kind := range []string{"mysql", "pgsql"} {
 		t.Run(kind, func(t *testing.T) {
 			s := startLagSite(t, kind, 1)
-			admin := s.server.(interface{ exec(...string) })
+			admin := s.server.(interface{ Exec(...string) })
 			account := s.account.name
-			admin.exec("ALTER TABLE person RENAME TO moved")
+			admin.Exec("ALTER TABLE person RENAME TO moved")
 			s.awaitStatusText("not synchronized")
-			s.relay.wantOutcome(delivered, s.known)
-			admin.exec("ALTER TABLE moved RENAME TO person")
+			s.relay.wantOutcome(kit.Delivered, s.known)
+			admin.Exec("ALTER TABLE moved RENAME TO person")
 
 			// The account's privilege on the whole database is replaced by privileges on single tables.
-			admin.exec("GRANT SELECT ON zone TO "+account, "GRANT SELECT ON person TO "+account)
+			admin.Exec("GRANT SELECT ON zone TO "+account, "GRANT SELECT ON person TO "+account)
 			if kind == "mysql" {
-				admin.exec("REVOKE SELECT ON mail.* FROM "+account, "KILL USER "+account) // A session would keep it.
+				admin.Exec("REVOKE SELECT ON mail.* FROM "+account, "KILL USER "+account) // A session would keep it.
 			} else {
-				admin.exec("REVOKE pg_read_all_data FROM " + account)
+				admin.Exec("REVOKE pg_read_all_data FROM " + account)
 			}
 			for name, sqlTable := range map[string]string{"boxes": "person", "domains": "zone"} {
-				admin.exec("REVOKE SELECT ON " + sqlTable + " FROM " + account)
+				admin.Exec("REVOKE SELECT ON " + sqlTable + " FROM " + account)
 				s.awaitBehind(name)
-				s.relay.restartPostfix()
-				s.relay.wantOutcome(deferred, s.known)
+				s.relay.Restart()
+				s.relay.wantOutcome(kit.Deferred, s.known)
 				s.awaitStatusText("grant the privilege again")
 
-				admin.exec("GRANT SELECT ON " + sqlTable + " TO " + account)
-				syncOnAllReaders(t, s.relay.agent)
+				admin.Exec("GRANT SELECT ON " + sqlTable + " TO " + account)
+				syncOnAllReaders(t, s.relay.Agent)
 				s.awaitBehind()
 			}
 			s.wantRecovery(s.known)

@@ -12,8 +12,10 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
+	"postraft/ops/opstest/servertest"
 	"postraft/ops/source"
 )
 
@@ -42,29 +44,29 @@ func oddCertificates(address string) map[string]oddCertificate {
 }
 
 // install writes ca.pem, cert.pem and key.pem into the directory of a server.
-func (c oddCertificate) install(s *server) {
-	s.t.Helper()
+func (c oddCertificate) install(s *servertest.Server) {
+	s.T.Helper()
 	serial := cmp.Or(c.serial, "1")
-	openssl := func(args string) { s.run(nil, append([]string{"openssl"}, strings.Fields(args)...)...) }
+	openssl := func(args string) { s.RunTool(nil, "openssl", strings.Fields(args)...) }
 	const newKey = " -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 	openssl("req -x509 -subj /CN=CA -keyout ca.key -out ca.pem -set_serial " + serial + newKey)
 	openssl("req -subj /CN=" + c.commonName + " -keyout key.pem -out request.pem" + newKey)
 	sign := "x509 -req -in request.pem -CA ca.pem -CAkey ca.key -out cert.pem -set_serial " + serial
 	if c.extensions != "" {
-		sign += " -extfile " + s.write("extensions", c.extensions+"\n")
+		sign += " -extfile " + s.WriteFile("extensions", c.extensions+"\n")
 	}
 	openssl(sign)
 }
 
 // compareCertificates restarts a server with each odd certificate. A source must then be able to use the settings exactly if Postfix can.
-func compareCertificates(t *testing.T, s *server, kind, address string, settings ...string) {
+func compareCertificates(t *testing.T, s *servertest.Server, kind, address string, settings ...string) {
 	postfix := kit.NewPostfix(t)
 	kit.WriteSettled(t, filepath.Join(postfix.Config(), "main.cf"), postfix.BaseSettings())
 	accepted := 0
 	for name, certificate := range oddCertificates(address) {
-		s.kill()
+		s.Kill()
 		certificate.install(s)
-		s.start()
+		s.Start()
 		for _, text := range settings {
 			path := filepath.Join(t.TempDir(), "table.cf")
 			kit.WriteSettled(t, path, text+"\n")
@@ -95,35 +97,35 @@ func TestSource_OddCertificates(t *testing.T) {
 	const queries = "query = SELECT '%s'\ndump_query = SELECT 'k', 'v'\n"
 
 	t.Run("MariaDB", func(t *testing.T) {
-		s := startMariaDB(t)
-		s.args = append(s.args, "--ssl-cert="+s.dir+"/cert.pem", "--ssl-key="+s.dir+"/key.pem")
+		s := sqlkit.StartMariaDB(t)
+		s.Args = append(s.Args, "--ssl-cert="+s.Dir+"/cert.pem", "--ssl-key="+s.Dir+"/key.pem")
 
 		// The client library of MariaDB 11 ignores tls_verify_cert when it decides whether to verify the server's name: it does so for every
 		// address but 127.0.0.1. These two combinations mean the same with all libraries.
 		const address = "127.0.0.2"
-		s.args = append(s.args, "--bind-address=127.0.0.1,"+address)
-		common := loginOf(s, "mail") + queries + "tls_CAfile = " + s.dir + "/ca.pem\n"
+		s.Args = append(s.Args, "--bind-address=127.0.0.1,"+address)
+		common := loginOf(s, "mail") + queries + "tls_CAfile = " + s.Dir + "/ca.pem\n"
 		withName := strings.Replace(common, "127.0.0.1", address, 1) + "tls_verify_cert = yes"
 		withoutName := common + "tls_verify_cert = no"
-		compareCertificates(t, s.server, "mysql", address, withName, withoutName)
+		compareCertificates(t, s.Server, "mysql", address, withName, withoutName)
 	})
 
 	t.Run("PostgreSQL", func(t *testing.T) {
-		s := startPostgreSQL(t)
-		s.args = append(s.args, "-c", "ssl=on", "-c", "ssl_cert_file="+s.dir+"/cert.pem", "-c", "ssl_key_file="+s.dir+"/key.pem")
-		address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", clitest.ServerPassword), Host: s.address, Path: "postgres"}
+		s := sqlkit.StartPostgreSQL(t)
+		s.Args = append(s.Args, "-c", "ssl=on", "-c", "ssl_cert_file="+s.Dir+"/cert.pem", "-c", "ssl_key_file="+s.Dir+"/key.pem")
+		address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", clitest.ServerPassword), Host: s.Address, Path: "postgres"}
 		common := queries + "dbname = postgres\nhosts = " + address.String() + "?sslmode="
-		signer := "&sslrootcert=" + s.dir + "/ca.pem"
-		compareCertificates(t, s.server, "pgsql", "127.0.0.1", common+"require", common+"verify-ca"+signer, common+"verify-full"+signer)
+		signer := "&sslrootcert=" + s.Dir + "/ca.pem"
+		compareCertificates(t, s.Server, "pgsql", "127.0.0.1", common+"require", common+"verify-ca"+signer, common+"verify-full"+signer)
 	})
 
 	t.Run("OpenLDAP", func(t *testing.T) {
-		s := startOpenLDAP(t, readerLDIF)
-		config, err := os.ReadFile(s.dir + "/slapd.conf")
+		s := startExampleDirectory(t, readerLDIF)
+		config, err := os.ReadFile(s.Dir + "/slapd.conf")
 		kit.Must(t, err)
-		s.write("slapd.conf", "TLSCertificateFile "+s.dir+"/cert.pem\nTLSCertificateKeyFile "+s.dir+"/key.pem\n"+string(config))
-		common := "server_host = " + s.address + "\nversion = 3\nstart_tls = yes\nsearch_base = dc=example,dc=com\n" +
+		s.WriteFile("slapd.conf", "TLSCertificateFile "+s.Dir+"/cert.pem\nTLSCertificateKeyFile "+s.Dir+"/key.pem\n"+string(config))
+		common := "server_host = " + s.Address + "\nversion = 3\nstart_tls = yes\nsearch_base = dc=example,dc=com\n" +
 			"bind_dn = cn=reader,dc=example,dc=com\nbind_pw = " + clitest.ServerPassword + "\nquery_filter = (cn=%s)\nresult_attribute = sn\n"
-		compareCertificates(t, s, "ldap", "127.0.0.1", common, common+"tls_require_cert = yes\ntls_ca_cert_file = "+s.dir+"/ca.pem")
+		compareCertificates(t, s, "ldap", "127.0.0.1", common, common+"tls_require_cert = yes\ntls_ca_cert_file = "+s.Dir+"/ca.pem")
 	})
 }

@@ -24,7 +24,7 @@ func TestPostgreSQL_FileErrorIsOutage(t *testing.T) {
 	// Every new session opens these, even if the server has cached the content of its catalogs.
 	for _, pattern := range []string{"global/pg_filenode.map", "base", "base/*/PG_VERSION"} {
 		t.Run(pattern, func(t *testing.T) {
-			makeInaccessible(t, filepath.Join(server.dir, "data", pattern))
+			makeInaccessible(t, filepath.Join(server.Dir, "data", pattern))
 			err := aliases.Test(t.Context())
 			wantInsufficientPrivilege(t, err)
 			if errors.Is(err, source.ErrLoginRefused) {
@@ -33,7 +33,7 @@ func TestPostgreSQL_FileErrorIsOutage(t *testing.T) {
 		})
 	}
 
-	server.exec("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
+	server.Exec("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
 	err := aliases.Test(t.Context())
 	wantInsufficientPrivilege(t, err)
 	if !errors.Is(err, source.ErrLoginRefused) {

@@ -88,7 +88,7 @@ type judgedSite struct {
 	judgeFiles tableFiles
 
 	// expected has the recipients of the test's messages, with what the judge has done while the database last worked.
-	expected map[string]fate
+	expected map[string]kit.Fate
 
 	// unsynced has the recipients that the reader may not have seen yet. The relays may defer their mail in an outage.
 	unsynced []string
@@ -111,7 +111,7 @@ func startJudgedSite(t *testing.T, kind string, random *rand.Rand) *judgedSite {
 	settings := judgedSettings(s.tableFiles)
 	s.startCluster(2, []*mailRelay{startHostingRelay(t, settings), startHostingRelay(t, settings)})
 	for _, relay := range s.relays {
-		relay.adopt()
+		relay.Adopt()
 	}
 
 	// On a healthy site, the relays also reject what the judge rejects.
@@ -133,17 +133,17 @@ func (s *judgedSite) chooseRecipients(more ...string) {
 	recipients[0] = strings.Replace(recipients[0], "@", "+news@", 1)
 	recipients = append(recipients, "nobody@"+pickOne(s.data.random, s.data.domainNames()))
 
-	s.expected = map[string]fate{}
+	s.expected = map[string]kit.Fate{}
 	s.unsynced = nil
 	s.addRecipients(append(recipients, more...)...)
 }
 
 // addRecipients records what the judge does with further recipients while the database works.
 func (s *judgedSite) addRecipients(recipients ...string) {
-	fates, err := s.judge.deliver(recipients...)
+	fates, err := s.judge.Deliver(recipients...)
 	kit.Must(s.t, err)
 	for recipient, judged := range fates {
-		if judged.outcome == deferred {
+		if judged.Outcome == kit.Deferred {
 			s.t.Fatalf("the judge defers mail for %s although the database works", recipient)
 		}
 		s.expected[recipient] = judged
@@ -163,7 +163,7 @@ func (s *judgedSite) growSite() {
 	s.data.domains = append(s.data.domains, domain)
 	added := append(s.addTwinMailbox(), s.data.addAlias(), s.data.addUserTo(domain, "ann.lee"))
 	s.server.store(s.data.hosting)
-	syncOnAllReaders(s.t, pickOne(s.data.random, s.relays).agent)
+	syncOnAllReaders(s.t, pickOne(s.data.random, s.relays).Agent)
 	s.chooseRecipients(added...)
 }
 
@@ -179,12 +179,12 @@ func (s *judgedSite) recipients() []string {
 }
 
 // sendThroughRelays sends to all recipients through both relays at the same time, and returns the fates for each relay.
-func (s *judgedSite) sendThroughRelays() []map[string]fate {
-	fates := make([]map[string]fate, len(s.relays))
+func (s *judgedSite) sendThroughRelays() []map[string]kit.Fate {
+	fates := make([]map[string]kit.Fate, len(s.relays))
 	errs := make([]error, len(s.relays))
 	var senders sync.WaitGroup
 	for i, relay := range s.relays {
-		senders.Go(func() { fates[i], errs[i] = relay.deliver(s.recipients()...) })
+		senders.Go(func() { fates[i], errs[i] = relay.Deliver(s.recipients()...) })
 	}
 	senders.Wait()
 	kit.Must(s.t, errors.Join(errs...))
@@ -192,25 +192,25 @@ func (s *judgedSite) sendThroughRelays() []map[string]fate {
 }
 
 // askJudge returns what the judge does with the messages now.
-func (s *judgedSite) askJudge() map[string]fate {
-	fates, err := s.judge.deliver(s.recipients()...)
+func (s *judgedSite) askJudge() map[string]kit.Fate {
+	fates, err := s.judge.Deliver(s.recipients()...)
 	kit.Must(s.t, err)
 	return fates
 }
 
 // judgeRelays ends the test if a relay rejects or misroutes a message that the judge has not rejected. It returns an error if known mail
 // was deferred.
-func (s *judgedSite) judgeRelays(judged map[string]fate) error {
+func (s *judgedSite) judgeRelays(judged map[string]kit.Fate) error {
 	s.t.Helper()
 	var deferrals []error
 	for i, fates := range s.sendThroughRelays() {
 		for recipient, got := range fates {
 			want := s.expected[recipient]
 			switch {
-			case judged[recipient].outcome == rejected:
-			case got.outcome == rejected, got.outcome == delivered && got != want:
+			case judged[recipient].Outcome == kit.Rejected:
+			case got.Outcome == kit.Rejected, got.Outcome == kit.Delivered && got != want:
 				s.t.Fatalf("relay %d has %+v for %s; the judge has %+v, and had %+v", i+1, got, recipient, judged[recipient], want)
-			case got != want && want.outcome == delivered && !slices.Contains(s.unsynced, recipient):
+			case got != want && want.Outcome == kit.Delivered && !slices.Contains(s.unsynced, recipient):
 				deferrals = append(deferrals, fmt.Errorf("relay %d defers mail for %s", i+1, recipient))
 			}
 		}
@@ -218,16 +218,16 @@ func (s *judgedSite) judgeRelays(judged map[string]fate) error {
 	return errors.Join(deferrals...)
 }
 
-func (s *judgedSite) wantKnownMailToFlow(judged map[string]fate) {
+func (s *judgedSite) wantKnownMailToFlow(judged map[string]kit.Fate) {
 	s.t.Helper()
 	testkit.Eventually(s.t, "known mail flows", func() error { return s.judgeRelays(judged) })
 }
 
 // reloadRelays makes all Postfix instances read their files, and try the server again.
 func (s *judgedSite) reloadRelays() {
-	s.judge.restartPostfix()
+	s.judge.Restart()
 	for _, relay := range s.relays {
-		relay.postfix.Control("reload")
+		relay.Reload()
 	}
 }
 
@@ -242,10 +242,10 @@ func (s *judgedSite) wantRecovery() {
 	alias := s.data.addAlias()
 	s.server.store(s.data.hosting)
 	for _, relay := range s.relays {
-		awaitEntry(s.t, relay.agent, "aliases", alias)
+		awaitEntry(s.t, relay.Agent, "aliases", alias)
 	}
 	domain := s.data.domains[0].name
-	if askPostmap(s.t, s.judge.postfix.Config(), s.table("domains"), []string{domain})[domain] == "" {
+	if askPostmap(s.t, s.judge.Config(), s.table("domains"), []string{domain})[domain] == "" {
 		s.t.Fatalf("the account of the relays does not find %s", domain)
 	}
 	testkit.Eventually(s.t, "only the reader stays connected to the database", func() error {
@@ -275,7 +275,7 @@ func (s *judgedSite) stopDatabase() {
 	s.addUnsyncedMailbox()
 	s.server.stop()
 	s.wantKnownMailToFlow(s.askJudge())
-	s.server.start()
+	s.server.Start()
 }
 
 // emptyDatabase lets the database come back without rows. It is then stopped again, and restored.
@@ -283,7 +283,7 @@ func (s *judgedSite) emptyDatabase() {
 	s.server.stop()
 	s.server.startWithData(hosting{})
 	s.reloadRelays()
-	if out, code := s.relays[0].agent.Command("", "source", "sync", "aliases"); code == 0 {
+	if out, code := s.relays[0].Agent.Command("", "source", "sync", "aliases"); code == 0 {
 		s.t.Fatalf("the sync of an empty database was not refused:\n%s", out)
 	}
 	// Postfix has seen the database deny these recipients, so from now on the relays may defer them.
@@ -304,12 +304,12 @@ func (s *judgedSite) lockDatabase() {
 // moveDatabase changes Postfix's files before the server has started at its new address.
 func (s *judgedSite) moveDatabase() {
 	s.server.stop()
-	s.server.move()
+	s.server.ChangePort()
 	s.judgeFiles.writeFiles(s.t, s.server, judgedQueries(s.kind))
 	s.writeFiles(s.t, s.server, judgedQueries(s.kind))
 	s.reloadRelays()
 	s.wantKnownMailToFlow(s.askJudge())
-	s.server.start()
+	s.server.Start()
 }
 
 // changePassword changes Postfix's files only after the server has refused the reader. The restart ends the reader's session.
@@ -318,9 +318,9 @@ func (s *judgedSite) changePassword() {
 	s.server.setPassword(s.account)
 	s.server.stop()
 	s.traceOnRelays()
-	s.server.start()
+	s.server.Start()
 	s.traceOnRelays() // Until the reader retries, it does not know that the password has changed.
-	if out, code := s.relays[0].agent.Command("", "source", "sync", "aliases"); code == 0 {
+	if out, code := s.relays[0].Agent.Command("", "source", "sync", "aliases"); code == 0 {
 		s.t.Fatalf("a sync with the previous password has succeeded:\n%s", out)
 	}
 	s.writeFiles(s.t, s.server, judgedQueries(s.kind))
@@ -330,6 +330,6 @@ func (s *judgedSite) changePassword() {
 // the account if it logged in for each of them. wantRecovery would then fail.
 func (s *judgedSite) traceOnRelays() {
 	for _, relay := range s.relays {
-		relay.agent.Command("", "route", "nobody@"+s.data.domains[0].name) // The result does not matter.
+		relay.Agent.Command("", "route", "nobody@"+s.data.domains[0].name) // The result does not matter.
 	}
 }

@@ -22,7 +22,7 @@ type aliasServer interface {
 	setAliases(aliases ...hostedForward)
 	changePassword()
 	stop()
-	start()
+	Start()
 }
 
 // A realAliasServer implements aliasServer with MariaDB, PostgreSQL or slapd.
@@ -73,7 +73,7 @@ func (s memoryAliasServer) setAliases(aliases ...hostedForward) {
 
 func (s memoryAliasServer) changePassword() { s.database.Server("db").SetPassword("second") }
 func (s memoryAliasServer) stop()           { s.database.Server("db").Stop() }
-func (s memoryAliasServer) start()          { s.database.Server("db").Start() }
+func (s memoryAliasServer) Start()          { s.database.Server("db").Start() }
 
 // An aliasReader reads the aliases of a server as a source and as a copy.
 type aliasReader struct {
@@ -163,7 +163,7 @@ func testDriver(t *testing.T, server aliasServer) {
 	if result := r.round(""); result.Err == nil || errors.Is(result.Err, source.ErrLoginRefused) || result.Outcomes[0].Reading != nil {
 		t.Errorf("a round without the server has the result %+v", result)
 	}
-	server.start()
+	server.Start()
 	r.wantAnswers("", map[string]string{added.address: added.target})
 
 	server.changePassword()
@@ -193,12 +193,12 @@ func TestFallback_Outage(t *testing.T) {
 			const tables = "relay_domains = %[1]s/domains\nrelay_recipient_maps = %[1]s/boxes\nvirtual_alias_maps = %[1]s/aliases\n"
 			relay := startHostingRelay(t, fmt.Sprintf(tables, "proxy:"+kind+":"+dir))
 			startAgentsFor(t, 1, []*mailRelay{relay})
-			relay.adopt()
-			relay.wantOutcome(rejected, stranger)
+			relay.Adopt()
+			relay.wantOutcome(kit.Rejected, stranger)
 
 			server.stop()
-			relay.wantOutcome(delivered, mailbox, alias)
-			relay.wantOutcome(deferred, stranger)
+			relay.wantOutcome(kit.Delivered, mailbox, alias)
+			relay.wantOutcome(kit.Deferred, stranger)
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 	"postraft/proxy/postcmd"
 )
@@ -46,21 +47,21 @@ func TestSource_SQLComparison(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		kind, database, random string
-		start                  func(*testing.T) *sqlServer
+		start                  func(testing.TB) *sqlkit.Database
 		ignoresAccents         bool
 	}{
-		{"mysql", "mail", "RAND()", startMariaDB, true},
-		{"pgsql", "postgres", "random()", startPostgreSQL, false},
+		{"mysql", "mail", "RAND()", sqlkit.StartMariaDB, true},
+		{"pgsql", "postgres", "random()", sqlkit.StartPostgreSQL, false},
 	} {
 		t.Run(c.kind, func(t *testing.T) {
 			t.Parallel()
 			site, server := newSite(t), c.start(t)
-			server.exec("CREATE TABLE relay (domain varchar(99), host varchar(99), priority int, active int)",
+			server.Exec("CREATE TABLE relay (domain varchar(99), host varchar(99), priority int, active int)",
 				"INSERT INTO relay VALUES ('a.example', 'backup', 2, 1), ('a.example', 'primary', 1, 1), ('b.example', 'b', 1, 2)",
 				"CREATE TABLE mailbox (name varchar(99), domain varchar(99))",
 				"INSERT INTO mailbox VALUES ('ann', 'a.example'), ('bob', 'b.example')")
 			file := func(name, queries string) string {
-				return c.kind + ":" + writeSettled(t, filepath.Join(site, name), "hosts = "+server.address+"\nuser = mail\n"+
+				return c.kind + ":" + writeSettled(t, filepath.Join(site, name), "hosts = "+server.Address+"\nuser = mail\n"+
 					"password = "+clitest.ServerPassword+"\ndbname = "+c.database+"\n"+queries+"\n", 0o600)
 			}
 			const query = "query = SELECT r.host FROM relay r WHERE r.domain = '%s' ORDER BY priority\n"
@@ -74,7 +75,7 @@ func TestSource_SQLComparison(t *testing.T) {
 			// The first sync of either table also reads the other, and must not see the swap before the manual sync does.
 			n.Finds("ordered", "a.example", "primary,backup")
 			kit.AwaitCaughtUp(t, n.Agent)
-			server.exec("UPDATE relay SET priority = 3 WHERE host = 'primary'")
+			server.Exec("UPDATE relay SET priority = 3 WHERE host = 'primary'")
 			clitest.Has(t, n.OK("source", "sync", "ordered"), "1 changed")
 			if got, want := n.OK("get", "ordered", "a.example"), postmapQuery(t, site, "a.example", ordered); got != want {
 				t.Errorf("after a swap: %q, and %q in Postfix", got, want)
@@ -117,13 +118,13 @@ func TestSource_SQLComparison(t *testing.T) {
 func TestAdopt_Directory(t *testing.T) {
 	t.Parallel()
 	site := newSite(t)
-	directory := startOpenLDAP(t, readerLDIF+
+	directory := startExampleDirectory(t, readerLDIF+
 		"dn: cn=zoe,dc=example,dc=com\nobjectClass: inetOrgPerson\nsn: z\nmail: zoe@x\ndescription: boss@x\nuid: z2\nuid: z1\n\n"+
 		"dn: cn=al,dc=example,dc=com\nobjectClass: inetOrgPerson\nsn: a\nmail: al@x\nuid: al\n\n"+
 		"dn: cn=all,dc=example,dc=com\nobjectClass: groupOfNames\ndescription: all@x\n"+
 		"member: cn=zoe,dc=example,dc=com\nmember: cn=al,dc=example,dc=com\n\n")
 	file := func(name, settings string) string {
-		return "ldap:" + writeSettled(t, filepath.Join(site, name), "server_host = ldap://"+directory.address+"\nversion = 3\n"+
+		return "ldap:" + writeSettled(t, filepath.Join(site, name), "server_host = ldap://"+directory.Address+"\nversion = 3\n"+
 			"search_base = dc=example,dc=com\nbind_dn = cn=reader,dc=example,dc=com\nbind_pw = "+clitest.ServerPassword+"\n"+
 			"result_attribute = uid\n"+settings+"\n", 0o640)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
@@ -246,27 +247,27 @@ func TestFallback_OnlyNamedTables(t *testing.T) {
 		{name: "not understood", isPartial: true, settings: "query = SELECT MIN(target) /*! /* */ */ FROM box WHERE address = '%s'"},
 	}
 
-	postgres := startPostgreSQL(t)
-	postgres.exec(statements...)
+	postgres := sqlkit.StartPostgreSQL(t)
+	postgres.Exec(statements...)
 	compareCopies(t, "pgsql", loginOf(postgres, "postgres"), cases)
 
-	mariadb := startMariaDB(t)
-	mariadb.exec("ALTER DATABASE mail CHARACTER SET utf8mb4")
-	mariadb.exec(statements...)
+	mariadb := sqlkit.StartMariaDB(t)
+	mariadb.Exec("ALTER DATABASE mail CHARACTER SET utf8mb4")
+	mariadb.Exec(statements...)
 	compareCopies(t, "mysql", loginOf(mariadb, "mail"), cases)
 }
 
-func loginOf(server *sqlServer, database string) string {
-	return "hosts = " + server.address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = " + database + "\n"
+func loginOf(server *sqlkit.Database, database string) string {
+	return "hosts = " + server.Address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = " + database + "\n"
 }
 
 func TestFallback_AnswersOfMariaDB(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	server := startMariaDB(t)
-	server.exec("ALTER DATABASE mail CHARACTER SET utf8mb4")
-	server.exec(mailSchema()...)
-	server.exec("CREATE FUNCTION hidden(k TEXT) RETURNS TEXT RETURN (SELECT MIN(target) FROM box WHERE address = k)")
+	server := sqlkit.StartMariaDB(t)
+	server.Exec("ALTER DATABASE mail CHARACTER SET utf8mb4")
+	server.Exec(mailSchema()...)
+	server.Exec("CREATE FUNCTION hidden(k TEXT) RETURNS TEXT RETURN (SELECT MIN(target) FROM box WHERE address = k)")
 	compareCopies(t, "mysql", loginOf(server, "mail"), append(commonSQLCases(),
 		copyCase{name: "both quotes", settings: `query = SELECT CONCAT('%u', '/', state) FROM box WHERE address = "%s" AND state = 1`},
 		copyCase{name: "extension", settings: "query = SELECT target FROM mail.`box` " +
@@ -277,9 +278,9 @@ func TestFallback_AnswersOfMariaDB(t *testing.T) {
 func TestFallback_AnswersOfPostgreSQL(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	server := startPostgreSQL(t)
-	server.exec(mailSchema()...)
-	server.exec("CREATE FUNCTION hidden(k TEXT) RETURNS TEXT LANGUAGE sql AS 'SELECT MIN(target) FROM box WHERE address = k'")
+	server := sqlkit.StartPostgreSQL(t)
+	server.Exec(mailSchema()...)
+	server.Exec("CREATE FUNCTION hidden(k TEXT) RETURNS TEXT LANGUAGE sql AS 'SELECT MIN(target) FROM box WHERE address = k'")
 	compareCopies(t, "pgsql", loginOf(server, "postgres"), append(commonSQLCases(),
 		copyCase{name: "extension", settings: `query = SELECT target FROM public."box" ` +
 			"WHERE address = split_part('%u', '+', 1) || '@' || '%d' AND state = 1"},
@@ -300,9 +301,9 @@ func TestFallback_AnswersOfOpenLDAP(t *testing.T) {
 	}
 	ldif += "dn: cn=sales@example.com,dc=example,dc=com\nobjectClass: groupOfNames\ncn: sales@example.com\n" +
 		"member: uid=ann,o=example.com,dc=example,dc=com\nmember: uid=bob,o=example.org,dc=example,dc=com\n\n"
-	server := startOpenLDAP(t, ldif)
+	server := startExampleDirectory(t, ldif)
 
-	login := "server_host = " + server.address + "\nversion = 3\nsearch_base = dc=example,dc=com\nbind_dn = cn=reader,dc=example,dc=com\n" +
+	login := "server_host = " + server.Address + "\nversion = 3\nsearch_base = dc=example,dc=com\nbind_dn = cn=reader,dc=example,dc=com\n" +
 		"bind_pw = " + clitest.ServerPassword + "\nresult_attribute = mail\n"
 	compareCopies(t, "ldap", login, []copyCase{
 		{name: "prefix", settings: "query_filter = (&(objectClass=person)(|(mail=%s)(description=smtp:%s)))"},

@@ -51,12 +51,12 @@ func TestFallback_ChangesInRestart(t *testing.T) {
 	lost := data.addUserTo(*disabled, "guest")
 	s, r := startCopiedSite(t, "mysql", data)
 	server := s.server.(hostingMariaDB)
-	server.exec("CREATE INDEX by_name ON zone (name)", "CREATE INDEX by_address ON person (address)")
-	r.adopt()
-	copies := awaitCurrentCopies(t, r.agent, 2).Fallbacks
+	server.Exec("CREATE INDEX by_name ON zone (name)", "CREATE INDEX by_address ON person (address)")
+	r.Adopt()
+	copies := awaitCurrentCopies(t, r.Agent, 2).Fallbacks
 
 	before := server.countStatements()
-	restartAgent(r.agent, 1, func() {
+	restartAgent(r.Agent, 1, func() {
 		enabled.isActive, disabled.isActive = true, false
 		for range 5 {
 			data.addDomain()
@@ -68,22 +68,22 @@ func TestFallback_ChangesInRestart(t *testing.T) {
 		before += server.countStatements() - beforeStore
 	})
 	r.awaitFrontEnd()
-	awaitCurrentCopies(t, r.agent, 2)
-	syncCompletely(t, r.agent, copies[0].Copy)
+	awaitCurrentCopies(t, r.Agent, 2)
+	syncCompletely(t, r.Agent, copies[0].Copy)
 	if statements := server.countStatements() - before; statements > size/2 {
 		t.Errorf("the server has got %d statements since the restart, for %d domains", statements, size)
 	}
 
 	server.stop()
-	r.wantOutcome(delivered, gained...)
-	r.wantOutcome(deferred, lost)
+	r.wantOutcome(kit.Delivered, gained...)
+	r.wantOutcome(kit.Deferred, lost)
 }
 
 // countStatements returns how many statements the server has received.
 func (s hostingMariaDB) countStatements() int {
 	var name string
 	var count int
-	kit.Must(s.t, s.admin.QueryRow("SHOW GLOBAL STATUS LIKE 'Questions'").Scan(&name, &count))
+	kit.Must(s.T, s.admin.QueryRow("SHOW GLOBAL STATUS LIKE 'Questions'").Scan(&name, &count))
 	return count
 }
 
@@ -98,18 +98,18 @@ func TestFallback_LaggingReplica(t *testing.T) {
 		primary := s.server.hostAndPort()
 		kit.WriteSettled(t, s.file(name), strings.Replace(text, primary, primary+" "+replica.hostAndPort(), 1))
 	}
-	r.adopt()
-	table := awaitCurrentCopies(t, r.agent, 2).Fallbacks[0].Copy
+	r.Adopt()
+	table := awaitCurrentCopies(t, r.Agent, 2).Fallbacks[0].Copy
 
 	s.data.addDomain()
 	address := s.data.addressOf(s.data.users[len(s.data.users)-1])
 	s.server.store(s.data.hosting)
-	syncCompletely(t, r.agent, table)
+	syncCompletely(t, r.Agent, table)
 	s.server.stop()
-	out, _ := r.agent.Command("", "source", "sync", table) // The sync may be refused, or keep the missing rows.
+	out, _ := r.Agent.Command("", "source", "sync", table) // The sync may be refused, or keep the missing rows.
 	t.Log(out)
 	replica.stop()
-	r.wantOutcome(delivered, address)
+	r.wantOutcome(kit.Delivered, address)
 }
 
 // TestFallback_Capitals ensures that a lookup with capitals outside ASCII, which Postfix does not fold without SMTPUTF8, leaves the
@@ -122,12 +122,12 @@ func TestFallback_Capitals(t *testing.T) {
 	s.addTables(map[string]string{"aliases": "SELECT target FROM forward WHERE address = '%s' LIMIT 1"}, 50)
 	relay := startHostingRelay(t, "smtputf8_enable = no\nrelay_domains = example.com\nvirtual_alias_maps = proxy:"+s.table("aliases")+"\n")
 	s.startCluster(1, []*mailRelay{relay}, "--source-interval", "1h")
-	relay.adopt()
-	table := awaitCurrentCopies(t, relay.agent, 1).Fallbacks[0].Copy
+	relay.Adopt()
+	table := awaitCurrentCopies(t, relay.Agent, 1).Fallbacks[0].Copy
 
-	want := fate{outcome: delivered, route: "box@store.test outside"}
+	want := kit.Fate{Outcome: kit.Delivered, Route: "box@store.test outside"}
 	wantRoute := func(recipient string) {
-		fates, err := relay.deliver(recipient)
+		fates, err := relay.Deliver(recipient)
 		kit.Must(t, err)
 		if got := fates[recipient]; got != want {
 			t.Fatalf("%s has %+v, want %+v", recipient, got, want)
@@ -135,8 +135,8 @@ func TestFallback_Capitals(t *testing.T) {
 	}
 	wantRoute("JÖRG@example.com")
 	testkit.Eventually(t, "the copy learns the spelling", func() error {
-		relay.agent.Must("", "source", "sync", table)
-		if out := relay.agent.Must("", "table", "export", table); !strings.Contains(out, "jÖrg@example.com") {
+		relay.Agent.Must("", "source", "sync", table)
+		if out := relay.Agent.Must("", "table", "export", table); !strings.Contains(out, "jÖrg@example.com") {
 			return fmt.Errorf("it has\n%s", out)
 		}
 		return nil
@@ -161,7 +161,7 @@ func testTooLarge(t *testing.T, rows int) {
 	data := newFixedHosting()
 	s := startHostingSite(t, "mysql", plainLayout(), data)
 	server := s.server.(hostingMariaDB)
-	server.exec("CREATE TABLE crowd (address VARCHAR(99) PRIMARY KEY) ENGINE MyISAM " +
+	server.Exec("CREATE TABLE crowd (address VARCHAR(99) PRIMARY KEY) ENGINE MyISAM " +
 		"SELECT CONCAT('user', seq + 1000000, '@example.net') AS address FROM " + mariaDBSequence(rows))
 	s.addTables(map[string]string{
 		"aliases": "SELECT target FROM forward WHERE address = '%s'",
@@ -170,15 +170,15 @@ func testTooLarge(t *testing.T, rows int) {
 	relay := startHostingRelay(t, "virtual_alias_maps = proxy:"+s.table("aliases")+"\nrelay_recipient_maps = proxy:"+s.table("crowd")+"\n")
 	s.startCluster(1, []*mailRelay{relay}, "--max-memory", fmt.Sprint(limitMB, "M"))
 
-	if out := relay.adopt(); !strings.Contains(out, "memory") || !strings.Contains(out, "crowd.cf: it gets no fallback copy") {
+	if out := relay.Adopt(); !strings.Contains(out, "memory") || !strings.Contains(out, "crowd.cf: it gets no fallback copy") {
 		t.Errorf("adopt does not say that the copy is too large:\n%s", out)
 	}
 	address := data.addAlias()
 	server.store(data.hosting)
-	awaitEntry(t, relay.agent, "aliases", address)
+	awaitEntry(t, relay.Agent, "aliases", address)
 
 	// The mapped program does not count, because the kernel can evict it.
-	if peak := memoryMB(t, relay.agent, "VmHWM:") - memoryMB(t, relay.agent, "RssFile:"); peak > limitMB {
+	if peak := memoryMB(t, relay.Agent, "VmHWM:") - memoryMB(t, relay.Agent, "RssFile:"); peak > limitMB {
 		t.Errorf("the agent has used %d MB of %d", peak, limitMB)
 	}
 }
@@ -202,26 +202,26 @@ func TestFallback_Upgrade(t *testing.T) {
 	data.domains = []hostedDomain{{id: data.nextSerial(), name: "example.com", isActive: true}}
 	known := []string{data.addUserTo(data.domains[0], "ann"), data.addUserTo(data.domains[0], "bob.ross")}
 	s, r := startCopiedSite(t, "mysql", data)
-	r.adopt("--repair") // This only connects Postfix to the agent.
+	r.Adopt("--repair") // This only connects Postfix to the agent.
 
-	r.agent.End(syscall.SIGTERM)
-	r.agent.Args = append(r.agent.Args,
+	r.Agent.End(syscall.SIGTERM)
+	r.Agent.Args = append(r.Agent.Args,
 		"--source", "domains=fallback:mysql:"+s.file("domains"), "--source", "boxes=fallback:mysql:"+s.file("boxes"))
 	s.server.stop()
-	kit.Must(t, os.RemoveAll(r.agent.Path("data")))
-	kit.Must(t, os.CopyFS(r.agent.Path("data"), os.DirFS("testdata/1.4.0")))
-	r.agent.Start()
-	r.agent.AwaitReady(1)
+	kit.Must(t, os.RemoveAll(r.Agent.Path("data")))
+	kit.Must(t, os.CopyFS(r.Agent.Path("data"), os.DirFS("testdata/1.4.0")))
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
 	r.awaitFrontEnd()
-	r.wantOutcome(delivered, known...)
-	r.wantOutcome(deferred, "nobody@example.com")
+	r.wantOutcome(kit.Delivered, known...)
+	r.wantOutcome(kit.Deferred, "nobody@example.com")
 
-	s.server.start()
+	s.server.Start()
 	known = append(known, data.addUserTo(data.domains[0], "cy"))
 	s.server.store(data.hosting)
-	syncCompletely(t, r.agent, "boxes")
-	awaitCurrentCopies(t, r.agent, 2)
+	syncCompletely(t, r.Agent, "boxes")
+	awaitCurrentCopies(t, r.Agent, 2)
 	s.server.stop()
-	r.wantOutcome(delivered, known...)
-	r.wantOutcome(deferred, "nobody@example.com")
+	r.wantOutcome(kit.Delivered, known...)
+	r.wantOutcome(kit.Deferred, "nobody@example.com")
 }

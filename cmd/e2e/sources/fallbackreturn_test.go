@@ -3,20 +3,18 @@ package sources
 import (
 	"database/sql"
 	"fmt"
-	"os"
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 )
 
 // addSettings appends lines to main.cf.
 func (r *mailRelay) addSettings(lines string) {
 	r.t.Helper()
-	mainCF, err := os.ReadFile(r.file("main.cf"))
-	kit.Must(r.t, err)
-	kit.WriteSettled(r.t, r.file("main.cf"), string(mainCF)+lines)
+	r.Write("main.cf", r.Read("main.cf")+lines)
 }
 
 // TestFallback_TableOfNetworks ensures that a table returns to its server although its query fails for any key but an IP address.
@@ -24,21 +22,21 @@ func TestFallback_TableOfNetworks(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := startSQLRelay(t)
-	pg := startPostgreSQL(t)
-	pg.exec("CREATE TABLE acl (net cidr, action text)", "INSERT INTO acl VALUES ('192.0.2.0/24', 'reject')")
-	kit.WriteSettled(t, r.file("acl.cf"), loginOf(pg, "postgres")+"query = SELECT action FROM acl WHERE net >>= '%s'\n")
-	table := "pgsql:" + r.file("acl.cf")
+	pg := sqlkit.StartPostgreSQL(t)
+	pg.Exec("CREATE TABLE acl (net cidr, action text)", "INSERT INTO acl VALUES ('192.0.2.0/24', 'reject')")
+	kit.WriteSettled(t, r.File("acl.cf"), loginOf(pg, "postgres")+"query = SELECT action FROM acl WHERE net >>= '%s'\n")
+	table := "pgsql:" + r.File("acl.cf")
 	r.addSettings("postscreen_access_list = proxy:" + table + "\nproxy_read_maps = $relay_recipient_maps $postscreen_access_list\n")
-	r.adopt()
+	r.Adopt()
 
-	client := r.postfix.Proxymap("proxymap")
+	client := r.Proxymap("proxymap")
 
-	pg.kill()
+	pg.Kill()
 	if status, _, err := client.Lookup(table, "192.0.2.1"); status != kit.StatusRetry {
 		t.Fatalf("without the server, the status is %q (%v)", status, err)
 	}
-	pg.start()
-	r.postfix.Control("reload") // Otherwise Postfix avoids the host for a minute.
+	pg.Start()
+	r.Reload() // Otherwise Postfix avoids the host for a minute.
 	testkit.Eventually(t, "the server answers again", func() error {
 		if status, value, err := client.Lookup(table, "192.0.2.2"); value != "reject" {
 			return fmt.Errorf("status %q, error %v", status, err)
@@ -53,8 +51,8 @@ func TestFallback_LockedTable(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := startSQLRelay(t, "--source-interval", "1h")
-	r.adopt()
-	db, err := sql.Open("mysql", "mail:"+clitest.ServerPassword+"@tcp("+r.server.address+")/mail")
+	r.Adopt()
+	db, err := sql.Open("mysql", "mail:"+clitest.ServerPassword+"@tcp("+r.server.Address+")/mail")
 	kit.Must(t, err)
 	defer db.Close()
 	locker, err := db.Conn(t.Context())

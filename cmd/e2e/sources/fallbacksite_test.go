@@ -3,7 +3,6 @@ package sources
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 )
@@ -19,8 +19,8 @@ import (
 // startSQLRelay starts Postfix, MariaDB and an agent. None of the relay's tables can become a source.
 func startSQLRelay(t *testing.T, agentArgs ...string) *mailRelay {
 	r := newMailRelay(t)
-	r.useSQL(startMariaDB(t))
-	r.sql.exec(mailSchema()...)
+	r.useSQL(sqlkit.StartMariaDB(t))
+	r.sql.Exec(mailSchema()...)
 	for name, query := range map[string]string{
 		"domains":  "SELECT 1 FROM zone WHERE name = '%s' AND is_on = 1 UNION SELECT 1 FROM twin WHERE name = '%s'",
 		"boxes":    "SELECT 1 FROM box WHERE address = '%s' AND state > 0 LIMIT 1",
@@ -28,9 +28,9 @@ func startSQLRelay(t *testing.T, agentArgs ...string) *mailRelay {
 		"routes":   "SELECT hop FROM vacant WHERE name = '%s'",
 		"excepted": "SELECT hop FROM vacant WHERE name = '%d'",
 	} {
-		kit.WriteSettled(t, r.file(name+".cf"), loginOf(r.sql, "mail")+"query = "+query+"\n")
+		kit.WriteSettled(t, r.File(name+".cf"), loginOf(r.sql, "mail")+"query = "+query+"\n")
 	}
-	kit.WriteSettled(t, r.file("main.cf"), r.postfix.BaseSettings()+`compatibility_level = 3.6
+	kit.WriteSettled(t, r.File("main.cf"), r.BaseSettings()+`compatibility_level = 3.6
 myhostname = mx.test
 mydestination =
 mynetworks = 192.0.2.1
@@ -50,13 +50,13 @@ transport_maps = ${sql}/routes.cf
 smtp_generic_maps = ${sql}/excepted.cf
 proxy_read_maps = $relay_recipient_maps $relay_domains
 `)
-	r.postfix.Write("master.cf", masterCFWith(
-		r.smtp+" inet n - n - - smtpd",
+	r.Write("master.cf", masterCFWith(
+		r.SMTP+" inet n - n - - smtpd",
 		"discard unix - - n - - discard",
 		"smtp unix - - n - - smtp",
 		"anvil unix - - n - 1 anvil",
 	))
-	r.postfix.Start()
+	r.Start()
 
 	startAgentsFor(t, 1, []*mailRelay{r}, agentArgs...)
 	return r
@@ -64,24 +64,16 @@ proxy_read_maps = $relay_recipient_maps $relay_domains
 
 func (r *mailRelay) configuration() string {
 	r.t.Helper()
-	mainCF, err := os.ReadFile(r.file("main.cf"))
-	kit.Must(r.t, err)
-	masterCF, err := os.ReadFile(r.file("master.cf"))
-	kit.Must(r.t, err)
-	return string(mainCF) + string(masterCF)
+	return r.Read("main.cf") + r.Read("master.cf")
 }
 
 // send returns an error unless the first refusal of a message, or else its acceptance, has a code.
 func (r *mailRelay) send(to, code string) error {
-	conn, err := net.Dial("tcp", r.smtp)
-	if err != nil {
-		return err
-	}
 	commands := []string{"HELO far.test", "MAIL FROM:<stranger@far.test>", "RCPT TO:<" + to + ">"}
 	if code == "250" {
 		commands = append(commands, "DATA", "Subject: test\r\n\r\n.")
 	}
-	replies, err := kit.Dialog(conn, commands...)
+	replies, err := kit.Dialog(r.SMTP, commands...)
 	if err == nil && !strings.HasPrefix(replies[len(replies)-1], code) {
 		err = fmt.Errorf("%s: got %q, want %s", to, replies, code)
 	}
@@ -101,33 +93,33 @@ func TestFallback_Site(t *testing.T) {
 	t.Parallel()
 	r := startSQLRelay(t)
 	before := r.configuration()
-	out := r.adopt("--except", "smtp_generic_maps")
+	out := r.Adopt("--except", "smtp_generic_maps")
 	for _, want := range []string{"without the agent, known mail flows", "excepted.cf (it has no fallback copy)"} {
-		if !strings.Contains(out, want) || !strings.Contains(r.agent.Must("", "status"), want) {
+		if !strings.Contains(out, want) || !strings.Contains(r.Agent.Must("", "status"), want) {
 			t.Errorf("adopt or status does not say %q:\n%s", want, out)
 		}
 	}
 	if !strings.Contains(out, "a lookup is put before the restrictions in smtpd_relay_restrictions") {
 		t.Errorf("adopt does not say that it defers the mail for a new domain:\n%s", out)
 	}
-	if again := r.adopt(); !strings.Contains(again, "nothing to change") {
+	if again := r.Adopt(); !strings.Contains(again, "nothing to change") {
 		t.Errorf("a second run says:\n%s", again)
 	}
 
 	// A healthy site gets the answers of its server.
-	r.sql.exec("INSERT INTO box VALUES ('new@example.com', 'x', 1)")
+	r.sql.Exec("INSERT INTO box VALUES ('new@example.com', 'x', 1)")
 	kit.Must(t, errors.Join(r.send("new@example.com", "250"), r.send("nobody@example.com", "550"), r.send("a@departed.test", "554")))
 
-	kit.Suspend(t, r.server.cmd.Process.Pid)
+	kit.Suspend(t, r.server.PID())
 	r.wantOutage()
-	r.server.kill()
+	r.server.Kill()
 	r.wantOutage()
-	if trace, _ := r.agent.Command("", "route", "ann@twin.example"); !strings.Contains(trace, "fallback copy") ||
+	if trace, _ := r.Agent.Command("", "route", "ann@twin.example"); !strings.Contains(trace, "fallback copy") ||
 		!strings.Contains(trace, "ann@example.com") {
 		t.Errorf("route says:\n%s", trace)
 	}
 
-	r.agent.AwaitStatus("one warning describes the outage", func(status api.Status) error {
+	r.Agent.AwaitStatus("one warning describes the outage", func(status api.Status) error {
 		text := strings.Join(status.Warnings, "\n")
 		if !strings.Contains(text, "4 tables are not synchronized from the mysql database mail") ||
 			strings.Count(text, "fallback copies answer") != 1 || strings.Contains(text, "is stale since") {
@@ -136,21 +128,21 @@ func TestFallback_Site(t *testing.T) {
 		return nil
 	})
 
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.End(syscall.SIGTERM)
 	testkit.Eventually(t, "the standby answers", func() error { return r.send("ann@example.com", "250") })
 	r.wantOutage()
 
-	r.server.start()
-	r.agent.Start()
-	r.agent.AwaitReady(1)
-	r.adopt("--leave")
+	r.server.Start()
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
+	r.Adopt("--leave")
 	if after := r.configuration(); after != before {
 		t.Errorf("after the way back:\n%s\nbefore:\n%s", after, before)
 	}
-	if files, _ := filepath.Glob(r.file("*fallback*")); len(files) > 0 {
+	if files, _ := filepath.Glob(r.File("*fallback*")); len(files) > 0 {
 		t.Errorf("the passwords are still in %q", files)
 	}
-	r.agent.AwaitStatus("the copies are gone", func(status api.Status) error {
+	r.Agent.AwaitStatus("the copies are gone", func(status api.Status) error {
 		isAboutCopy := func(warning string) bool { return strings.Contains(warning, "fallback") }
 		if len(status.Tables)+len(status.Fallbacks) > 0 || slices.ContainsFunc(status.Warnings, isAboutCopy) {
 			return fmt.Errorf("%+v", status)
@@ -164,19 +156,19 @@ func TestFallback_NewDomain(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := startSQLRelay(t, "--source-interval", "1h")
-	r.adopt("--name", "mysql:"+r.file("domains.cf")+"=domains")
-	r.sql.exec("INSERT INTO zone (name, is_on) VALUES ('new.example', 1)", "INSERT INTO box VALUES ('ann@new.example', 'x', 1)")
+	r.Adopt("--name", "mysql:"+r.File("domains.cf")+"=domains")
+	r.sql.Exec("INSERT INTO zone (name, is_on) VALUES ('new.example', 1)", "INSERT INTO box VALUES ('ann@new.example', 'x', 1)")
 	kit.Must(t, r.send("ann@new.example", "250"))
 
-	r.server.kill()
+	r.server.Kill()
 	kit.Must(t, r.send("bob@new.example", "451"))
 	testkit.Eventually(t, "the copy has an entry for the domain", func() error {
-		if out, code := r.agent.Command("", "get", "domains", "new.example"); code != 0 {
+		if out, code := r.Agent.Command("", "get", "domains", "new.example"); code != 0 {
 			return errors.New(out)
 		}
 		return nil
 	})
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.End(syscall.SIGTERM)
 	testkit.Eventually(t, "the standby answers", func() error { return r.send("ann@example.com", "250") })
 	kit.Must(t, r.send("cy@new.example", "451"))
 }
@@ -187,24 +179,24 @@ func TestFallback_DropInOutage(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := startSQLRelay(t)
-	withoutCopies := r.agent.Path("before.snapshot")
-	r.agent.Must("", "snapshot", "save", withoutCopies)
-	r.adopt("--name", "mysql:"+r.file("domains.cf")+"=domains")
+	withoutCopies := r.Agent.Path("before.snapshot")
+	r.Agent.Must("", "snapshot", "save", withoutCopies)
+	r.Adopt("--name", "mysql:"+r.File("domains.cf")+"=domains")
 
 	const warning = "Postfix looks up table domains on n1"
 	kit.Must(t, r.send("ann@example.com", "250"))
-	if out := r.agent.Must("", "table", "drop", "domains", "--dry-run"); strings.Contains(out, warning) {
+	if out := r.Agent.Must("", "table", "drop", "domains", "--dry-run"); strings.Contains(out, warning) {
 		t.Errorf("table drop warns although the server works:\n%s", out)
 	}
 
-	r.server.kill()
+	r.server.Kill()
 	r.wantOutage()
-	if out := r.agent.Must("", "table", "drop", "domains", "--dry-run"); !strings.Contains(out, warning) {
+	if out := r.Agent.Must("", "table", "drop", "domains", "--dry-run"); !strings.Contains(out, warning) {
 		t.Errorf("table drop does not warn:\n%s", out)
 	}
 
-	r.agent.Must("", "snapshot", "restore", withoutCopies, "--yes")
-	r.agent.Must("", "get", "domains", "example.com")
+	r.Agent.Must("", "snapshot", "restore", withoutCopies, "--yes")
+	r.Agent.Must("", "get", "domains", "example.com")
 	kit.Must(t, r.send("ann@example.com", "250"))
 }
 
@@ -217,7 +209,7 @@ func TestFallback_Verification(t *testing.T) {
 smtpd_recipient_restrictions = reject_unverified_recipient
 unverified_recipient_reject_code = 550
 `)
-	if out := r.adopt(); !strings.Contains(out, "set unverified_recipient_reject_code = 450") {
+	if out := r.Adopt(); !strings.Contains(out, "set unverified_recipient_reject_code = 450") {
 		t.Errorf("adopt says:\n%s", out)
 	}
 }
@@ -229,27 +221,27 @@ func TestFallback_Secrets(t *testing.T) {
 	t.Parallel()
 	r := startSQLRelay(t)
 	const secret = "c2VjcmV0"
-	r.sql.exec("INSERT INTO vacant (name, hop) VALUES ('mx.example.com', '" + secret + "')")
-	kit.WriteSettled(t, r.file("routes.cf"), loginOf(r.sql, "mail")+"query = SELECT hop FROM vacant WHERE name = '%s' LIMIT 1\n")
+	r.sql.Exec("INSERT INTO vacant (name, hop) VALUES ('mx.example.com', '" + secret + "')")
+	kit.WriteSettled(t, r.File("routes.cf"), loginOf(r.sql, "mail")+"query = SELECT hop FROM vacant WHERE name = '%s' LIMIT 1\n")
 	copies := map[string]string{"routes": "tls_server_sni_maps", "excepted": "future_key_maps"}
-	r.adopt("--name", "mysql:"+r.file("routes.cf")+"=routes", "--name", "mysql:"+r.file("excepted.cf")+"=excepted")
+	r.Adopt("--name", "mysql:"+r.File("routes.cf")+"=routes", "--name", "mysql:"+r.File("excepted.cf")+"=excepted")
 
 	for name := range copies {
-		if entries := r.agent.Must("", "list", name); !strings.Contains(entries, secret) {
+		if entries := r.Agent.Must("", "list", name); !strings.Contains(entries, secret) {
 			t.Fatalf("the copy %s lacks an ordinary value:\n%s", name, entries)
 		}
 	}
 	for name, parameter := range copies {
-		mainCF, err := os.ReadFile(r.file("main.cf"))
+		mainCF, err := os.ReadFile(r.File("main.cf"))
 		kit.Must(t, err)
 		settings := "transport_maps =\nsmtp_generic_maps =\nproxy_read_maps = $tls_server_sni_maps $future_key_maps\n" +
-			parameter + " = proxy:mysql:" + r.file(name+".cf") + "\n"
-		kit.WriteSettled(t, r.file("main.cf"), string(mainCF)+settings)
+			parameter + " = proxy:mysql:" + r.File(name+".cf") + "\n"
+		kit.WriteSettled(t, r.File("main.cf"), string(mainCF)+settings)
 	}
 	wantNoSecret := func() error {
 		for name := range copies {
-			r.agent.Must("", "source", "sync", name)
-			if shown := r.agent.Must("", "list", name) + r.agent.Must("", "history", name, "--json"); strings.Contains(shown, secret) {
+			r.Agent.Must("", "source", "sync", name)
+			if shown := r.Agent.Must("", "list", name) + r.Agent.Must("", "history", name, "--json"); strings.Contains(shown, secret) {
 				return errors.New(shown)
 			}
 		}
@@ -257,8 +249,8 @@ func TestFallback_Secrets(t *testing.T) {
 	}
 	testkit.Eventually(t, "the copies have no secret", wantNoSecret)
 
-	r.agent.End(syscall.SIGTERM)
-	r.agent.Start()
-	r.agent.AwaitReady(1)
+	r.Agent.End(syscall.SIGTERM)
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
 	testkit.Eventually(t, "the copies have no secret after a restart", wantNoSecret)
 }

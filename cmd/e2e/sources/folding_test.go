@@ -61,24 +61,24 @@ func (c foldingCase) run(t *testing.T) {
 	plainPostfix := startHostingRelay(t, settings)
 	relay := startHostingRelay(t, settings)
 	site.startCluster(1, []*mailRelay{relay})
-	relay.adopt()
+	relay.Adopt()
 
 	// The address reaches the relay only through a sync, so the relay cannot have learned the answer from its own lookups.
 	site.data.forwards = append(site.data.forwards, hostedForward{address: sharpSAddress, target: sharpSTarget})
 	site.server.store(site.data.hosting)
-	awaitCurrentCopies(t, relay.agent, c.wantCopies)
-	syncOnAllReaders(t, relay.agent)
+	awaitCurrentCopies(t, relay.Agent, c.wantCopies)
+	syncOnAllReaders(t, relay.Agent)
 
-	want, err := plainPostfix.deliver(sharpSAddress)
+	want, err := plainPostfix.Deliver(sharpSAddress)
 	kit.Must(t, err)
 	site.server.stop()
-	got, err := relay.deliver(sharpSAddress)
+	got, err := relay.Deliver(sharpSAddress)
 	kit.Must(t, err)
 	if !maps.Equal(got, want) {
 		t.Errorf("the relay has %v, but plain Postfix had %v", got, want)
 	}
 	const nextHop = "outside" // of the relays' default_transport
-	if route := got[sharpSAddress].route; route != c.wantTarget+" "+nextHop {
+	if route := got[sharpSAddress].Route; route != c.wantTarget+" "+nextHop {
 		t.Errorf("the route is %q, want %s through the default transport", route, c.wantTarget)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/source"
@@ -23,12 +24,12 @@ const activeAliases = "state = 1"
 // fallback copy.
 func startEditedRelay(t *testing.T) *mailRelay {
 	r := newMailRelay(t)
-	r.useSQL(startMariaDB(t))
-	r.sql.exec("CREATE TABLE box (address VARCHAR(99))", "INSERT INTO box VALUES ('ann@example.com')",
+	r.useSQL(sqlkit.StartMariaDB(t))
+	r.sql.Exec("CREATE TABLE box (address VARCHAR(99))", "INSERT INTO box VALUES ('ann@example.com')",
 		"CREATE TABLE alias (address VARCHAR(99), goto VARCHAR(99), state INT)",
 		"INSERT INTO alias VALUES ('info@example.com', 'ann@example.com', 1), ('paused@example.com', 'ann@example.com', 2)")
-	r.deploy(r.server.address, clitest.ServerPassword, activeAliases)
-	kit.WriteSettled(t, r.file("main.cf"), r.postfix.BaseSettings()+`compatibility_level = 3.6
+	r.deploy(r.server.Address, clitest.ServerPassword, activeAliases)
+	kit.WriteSettled(t, r.File("main.cf"), r.BaseSettings()+`compatibility_level = 3.6
 myhostname = mx.test
 mydestination =
 mynetworks = 192.0.2.1
@@ -40,16 +41,16 @@ relay_domains = example.com
 relay_recipient_maps = proxy:mysql:$config_directory/boxes.cf
 virtual_alias_maps = mysql:$config_directory/alias.cf
 `)
-	r.postfix.Write("master.cf", masterCFWith(
-		r.smtp+" inet n - n - - smtpd",
+	r.Write("master.cf", masterCFWith(
+		r.SMTP+" inet n - n - - smtpd",
 		"discard unix - - n - - discard",
 		"anvil unix - - n - 1 anvil",
 	))
-	r.postfix.Start()
+	r.Start()
 
 	r.startAgentAs("daemon")
-	r.adopt("--only", "mysql:"+r.file("alias.cf"))
-	r.adopt()
+	r.Adopt("--only", "mysql:"+r.File("alias.cf"))
+	r.Adopt()
 	return r
 }
 
@@ -57,10 +58,10 @@ virtual_alias_maps = mysql:$config_directory/alias.cf
 func (r *mailRelay) deploy(hosts, password, aliasCondition string) {
 	login := fmt.Sprintf("hosts = %s\nuser = mail\npassword = %s\ndbname = mail\n", hosts, password)
 	replace := func(name, query string, group int) {
-		next := r.file(name + ".new")
+		next := r.File(name + ".new")
 		kit.Must(r.t, os.WriteFile(next, []byte(login+"query = "+query+"\n"), 0o640))
 		kit.Must(r.t, os.Chown(next, 0, group))
-		kit.Must(r.t, os.Rename(next, r.file(name)))
+		kit.Must(r.t, os.Rename(next, r.File(name)))
 	}
 	replace("alias.cf", "SELECT goto FROM alias WHERE address = '%s' AND "+aliasCondition, 0)
 	replace("boxes.cf", "SELECT 1 FROM box WHERE address = '%s' LIMIT 1", kit.LookupAccount(r.t, "postfix").GID)
@@ -68,7 +69,7 @@ func (r *mailRelay) deploy(hosts, password, aliasCondition string) {
 
 // changePassword sets a new password on the server, and ends the connections that have used the previous one.
 func (r *mailRelay) changePassword(password string) {
-	r.sql.exec("SET PASSWORD = PASSWORD('"+password+"')", `BEGIN NOT ATOMIC
+	r.sql.Exec("SET PASSWORD = PASSWORD('"+password+"')", `BEGIN NOT ATOMIC
 		DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;
 		FOR other IN (SELECT id FROM information_schema.processlist WHERE id <> CONNECTION_ID() AND user = 'mail') DO
 			EXECUTE IMMEDIATE CONCAT('KILL ', other.id);
@@ -79,7 +80,7 @@ func (r *mailRelay) changePassword(password string) {
 // awaitEditWarnings waits until the status has so many warnings about edits, each of them with the given words.
 func (r *mailRelay) awaitEditWarnings(want int, words ...string) {
 	r.t.Helper()
-	r.agent.AwaitStatus("the warnings about edits", func(status api.Status) error {
+	r.Agent.AwaitStatus("the warnings about edits", func(status api.Status) error {
 		warnings := slices.DeleteFunc(status.Warnings, func(text string) bool { return !strings.Contains(text, "the previous settings") })
 		isMissing := func(word string) bool { return !strings.Contains(strings.Join(warnings, "\n"), word) }
 		if len(warnings) != want || slices.ContainsFunc(words, isMissing) {
@@ -93,7 +94,7 @@ func (r *mailRelay) awaitEditWarnings(want int, words ...string) {
 func (r *mailRelay) awaitAlias(address string) {
 	r.t.Helper()
 	testkit.Eventually(r.t, "the source has "+address, func() error {
-		if out, code := r.agent.Command("", "get", "alias", address); code != 0 {
+		if out, code := r.Agent.Command("", "get", "alias", address); code != 0 {
 			return errors.New(out)
 		}
 		return nil
@@ -103,10 +104,10 @@ func (r *mailRelay) awaitAlias(address string) {
 // awaitCopy waits until the fallback copy can be synchronized.
 func (r *mailRelay) awaitCopy() {
 	r.t.Helper()
-	status, err := r.agent.Status()
+	status, err := r.Agent.Status()
 	kit.Must(r.t, err)
 	testkit.Eventually(r.t, "the copy is synchronized", func() error {
-		if out, code := r.agent.Command("", "source", "sync", status.Fallbacks[0].Copy); code != 0 {
+		if out, code := r.Agent.Command("", "source", "sync", status.Fallbacks[0].Copy); code != 0 {
 			return errors.New(out)
 		}
 		return nil
@@ -120,30 +121,30 @@ func TestFollow_NewPasswordAndQuery(t *testing.T) {
 	r := startEditedRelay(t)
 
 	// The operator edits the files first, and changes the password on the server afterwards.
-	r.deploy(r.server.address, "second", activeAliases)
-	r.postfix.Control("reload")
+	r.deploy(r.server.Address, "second", activeAliases)
+	r.Reload()
 	r.awaitEditWarnings(1, "alias.cf", "boxes.cf", "Access denied")
-	r.sql.exec("INSERT INTO alias VALUES ('before@example.com', 'ann@example.com', 1)")
+	r.sql.Exec("INSERT INTO alias VALUES ('before@example.com', 'ann@example.com', 1)")
 	r.awaitAlias("before@example.com")
 	r.changePassword("second")
-	r.sql.exec("INSERT INTO alias VALUES ('after@example.com', 'ann@example.com', 1)")
+	r.sql.Exec("INSERT INTO alias VALUES ('after@example.com', 'ann@example.com', 1)")
 	r.awaitAlias("after@example.com")
 	r.awaitCopy()
 	r.awaitEditWarnings(0)
 
 	// A panel writes its directory again while the agent is down, and does not reload Postfix.
-	r.agent.End(syscall.SIGTERM)
-	duplicates := []string{r.file("alias.cf") + source.CopySuffix, r.file("boxes.cf") + source.FallbackSuffix}
+	r.Agent.End(syscall.SIGTERM)
+	duplicates := []string{r.File("alias.cf") + source.CopySuffix, r.File("boxes.cf") + source.FallbackSuffix}
 	for _, path := range duplicates {
 		kit.Must(t, os.Remove(path))
 	}
 	r.changePassword("third")
-	r.deploy(r.server.address, "third", "state <> 0")
-	r.agent.Start()
+	r.deploy(r.server.Address, "third", "state <> 0")
+	r.Agent.Start()
 	r.awaitAlias("paused@example.com")
 	r.awaitCopy()
 
-	r.adopt("--repair")
+	r.Adopt("--repair")
 	for _, path := range duplicates {
 		if text, err := os.ReadFile(path); err != nil || !strings.Contains(string(text), "password = third") {
 			t.Errorf("the repair has not restored %s: %v", path, err)
@@ -154,8 +155,8 @@ func TestFollow_NewPasswordAndQuery(t *testing.T) {
 	for _, path := range duplicates {
 		kit.Must(t, os.Remove(path))
 	}
-	r.adopt("--leave")
-	if text, _ := os.ReadFile(r.agent.Path("postraft-adopt.cf")); strings.Contains(string(text), "mysql:") {
+	r.Adopt("--leave")
+	if text, _ := os.ReadFile(r.Agent.Path("postraft-adopt.cf")); strings.Contains(string(text), "mysql:") {
 		t.Errorf("the agent still has sources:\n%s", text)
 	}
 }
@@ -165,14 +166,14 @@ func TestFollow_BadEditInOutage(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := startEditedRelay(t)
-	r.server.kill()
+	r.server.Kill()
 	hosts := testkit.FreePort(t)
 	r.deploy(hosts, clitest.ServerPassword, activeAliases)
-	r.postfix.Control("reload")
+	r.Reload()
 	r.awaitEditWarnings(1, "boxes.cf", hosts, "adopt --apply --repair")
 	kit.Must(t, r.send("ann@example.com", "250"))
 
-	out, code := r.agent.Command("", "adopt", "--apply", "--repair", "--yes", "--config-dir", r.postfix.Config())
+	out, code := r.Agent.Command("", "adopt", "--apply", "--repair", "--yes", "--config-dir", r.Config())
 	if code == 0 || !strings.Contains(out, "boxes.cf was not taken over") {
 		t.Errorf("the repair exits %d:\n%s", code, out)
 	}

@@ -21,6 +21,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/ops/opstest/servertest"
 )
 
 const (
@@ -33,19 +34,19 @@ const (
 type directoryEntry map[string][]string
 
 type hostingDirectory struct {
-	*server
+	*servertest.Server
 	stored map[string]directoryEntry // by DN
 }
 
 func startHostingDirectory(t *testing.T) *hostingDirectory {
-	d := &hostingDirectory{server: startOpenLDAP(t, readerLDIF)}
+	d := &hostingDirectory{Server: startExampleDirectory(t, readerLDIF)}
 	d.stop()
-	config := filepath.Join(d.dir, "slapd.conf")
+	config := filepath.Join(d.Dir, "slapd.conf")
 	more := "rootpw admin\nmoduleload ppolicy\noverlay ppolicy\nppolicy_default cn=policy," + directorySuffix + "\n"
 	more += "limits dn.exact=" + accountDN(limitedAccount()) + " size=2 size.prtotal=2\n"
 	kit.Must(t, os.WriteFile(config, append(clitest.ReadFile(t, config), more...), 0o644))
-	d.answers = func() error { return d.administer(func(*ldap.Conn) error { return nil }) }
-	d.start()
+	d.Ping = func() error { return d.administer(func(*ldap.Conn) error { return nil }) }
+	d.Start()
 
 	d.add("cn=policy,"+directorySuffix, directoryEntry{
 		"objectClass":   {"device", "pwdPolicy"},
@@ -59,7 +60,7 @@ func startHostingDirectory(t *testing.T) *hostingDirectory {
 
 // administer does some work on a connection that may write.
 func (d *hostingDirectory) administer(work func(*ldap.Conn) error) error {
-	conn, err := ldap.DialURL("ldap://" + d.address)
+	conn, err := ldap.DialURL("ldap://" + d.Address)
 	if err != nil {
 		return err
 	}
@@ -77,7 +78,7 @@ func (d *hostingDirectory) add(dn string, entry directoryEntry) {
 			request.Attribute(name, values)
 		}
 	}
-	kit.Must(d.t, d.administer(func(conn *ldap.Conn) error { return conn.Add(request) }))
+	kit.Must(d.T, d.administer(func(conn *ldap.Conn) error { return conn.Add(request) }))
 }
 
 // replace sets some attributes of an entry.
@@ -97,12 +98,12 @@ func (d *hostingDirectory) store(h hosting) {
 		case !exists:
 			d.add(dn, entries[dn])
 		case !maps.EqualFunc(previous, entries[dn], slices.Equal):
-			kit.Must(d.t, d.replace(dn, entries[dn]))
+			kit.Must(d.T, d.replace(dn, entries[dn]))
 		}
 	}
 	for dn := range d.stored {
 		if entries[dn] == nil {
-			kit.Must(d.t, d.administer(func(conn *ldap.Conn) error { return conn.Del(ldap.NewDelRequest(dn, nil)) }))
+			kit.Must(d.T, d.administer(func(conn *ldap.Conn) error { return conn.Del(ldap.NewDelRequest(dn, nil)) }))
 		}
 	}
 	d.stored = entries
@@ -170,31 +171,35 @@ func (d *hostingDirectory) addAccount(account databaseAccount, _ int) {
 }
 
 func (d *hostingDirectory) setPassword(account databaseAccount) {
-	kit.Must(d.t, d.replace(accountDN(account), directoryEntry{"userPassword": {account.password}}))
+	kit.Must(d.T, d.replace(accountDN(account), directoryEntry{"userPassword": {account.password}}))
 }
 
 func (d *hostingDirectory) fileFor(account databaseAccount, settings string) string {
 	return fmt.Sprintf("server_host = %s\nversion = 3\nsearch_base = %s\nbind_dn = %s\nbind_pw = %s\n%s\n",
-		d.address, hostingBase, accountDN(account), account.password, settings)
+		d.Address, hostingBase, accountDN(account), account.password, settings)
 }
 
 // lock suspends the server, because readers of a directory never wait for a writer.
 func (d *hostingDirectory) lock() (unlock func()) {
-	kit.Suspend(d.t, d.cmd.Process.Pid)
-	return func() { kit.Must(d.t, d.cmd.Process.Signal(syscall.SIGCONT)) }
+	kit.Suspend(d.T, d.PID())
+	return func() { kit.Must(d.T, syscall.Kill(d.PID(), syscall.SIGCONT)) }
+}
+
+func (d *hostingDirectory) hostAndPort() string {
+	return d.Address
 }
 
 func (d *hostingDirectory) stop() {
-	d.kill()
+	d.Kill()
 }
 
 // startWithData changes the entries on a port that no client knows, because a directory has no transactions.
 func (d *hostingDirectory) startWithData(h hosting) {
-	address, args := d.address, slices.Clone(d.args)
-	d.move()
-	d.start()
+	address, args := d.Address, slices.Clone(d.Args)
+	d.ChangePort()
+	d.Start()
 	d.store(h)
 	d.stop()
-	d.address, d.args = address, args
-	d.start()
+	d.Address, d.Args = address, args
+	d.Start()
 }

@@ -5,17 +5,14 @@ package sources
 import (
 	"database/sql"
 	"fmt"
-	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
-
-	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 	"postraft/ops/source"
 )
@@ -39,15 +36,15 @@ type hostingServer interface {
 	// lock makes all lookups wait until unlock is called.
 	lock() (unlock func())
 
-	// stop ends the server, and start starts it with the same data.
+	// stop ends the server, and Start starts it with the same data.
 	stop()
-	start()
+	Start()
 
 	// startWithData starts the stopped server with other data. No client sees a part of it.
 	startWithData(hosting)
 
-	// move gives the stopped server another port, which hostAndPort returns from then on.
-	move()
+	// ChangePort gives the stopped server another port, which hostAndPort returns from then on.
+	ChangePort()
 	hostAndPort() string
 }
 
@@ -89,28 +86,14 @@ func startHostingServer(t *testing.T, kind string, layout sqlLayout) hostingServ
 	}
 }
 
-func (s *server) hostAndPort() string {
-	return s.address
-}
-
-func (s *server) move() {
-	oldPort := s.port()
-	s.address = testkit.FreePort(s.t)
-	for i, arg := range s.args {
-		if strings.HasSuffix(arg, "="+oldPort) || strings.HasSuffix(arg, ":"+oldPort) {
-			s.args[i] = strings.TrimSuffix(arg, oldPort) + s.port()
-		}
-	}
-}
-
-// A hostingSQL has what MariaDB and PostgreSQL have in common. Its function do runs several statements as the administrator.
+// A hostingSQL has what MariaDB and PostgreSQL have in common. Its function Do runs several statements as the administrator.
 type hostingSQL struct {
-	*sqlServer
+	*sqlkit.Database
 	database string
 }
 
 func (s hostingSQL) createTables(layout sqlLayout) {
-	s.exec(
+	s.Exec(
 		"CREATE TABLE zone (id INT PRIMARY KEY, name VARCHAR(99), is_on INT)",
 		"CREATE TABLE twin (name VARCHAR(99), base VARCHAR(99), zone_id INT)",
 		"CREATE TABLE person (id INT PRIMARY KEY, login VARCHAR(99), zone_id INT, domain VARCHAR(99), address VARCHAR(99), "+
@@ -121,12 +104,16 @@ func (s hostingSQL) createTables(layout sqlLayout) {
 		"CREATE VIEW mailbox AS SELECT p.id AS person_id, CONCAT(p.login, '@', z.name) AS mail FROM person p JOIN zone z ON z.id = p.zone_id")
 }
 
+func (s hostingSQL) hostAndPort() string {
+	return s.Address
+}
+
 func hostingTables() []string {
 	return []string{"zone", "twin", "person", "forward", "blocked", "setting"}
 }
 
 func (s hostingSQL) store(h hosting) {
-	s.t.Helper()
+	s.T.Helper()
 	statements := []string{"BEGIN"}
 	for _, table := range hostingTables() {
 		statements = append(statements, "DELETE FROM "+table)
@@ -156,7 +143,7 @@ func (s hostingSQL) store(h hosting) {
 	if len(h.domains) > 0 {
 		insert("setting", "open", flagCell(h.isOpen))
 	}
-	s.exec(strings.Join(statements, ";\n") + ";\nCOMMIT")
+	s.Exec(strings.Join(statements, ";\n") + ";\nCOMMIT")
 }
 
 func flagCell(isSet bool) string {
@@ -167,17 +154,17 @@ func flagCell(isSet bool) string {
 }
 
 func (s hostingSQL) touch() error {
-	return s.do("UPDATE person SET used = used + 1")
+	return s.Do("UPDATE person SET used = used + 1")
 }
 
 func (s hostingSQL) startWithData(h hosting) {
-	s.start()
+	s.Start()
 	s.store(h)
 }
 
 func (s hostingSQL) fileFor(account databaseAccount, query string) string {
 	return fmt.Sprintf("hosts = %s\nuser = %s\npassword = %s\ndbname = %s\nquery = %s\n",
-		s.address, account.name, account.password, s.database, query)
+		s.Address, account.name, account.password, s.database, query)
 }
 
 type hostingMariaDB struct {
@@ -186,49 +173,49 @@ type hostingMariaDB struct {
 }
 
 func startHostingMariaDB(t *testing.T, layout sqlLayout) hostingMariaDB {
-	server := startMariaDB(t)
-	admin, err := sql.Open("mysql", "root@unix("+filepath.Join(server.dir, "sock")+")/mail?multiStatements=true")
+	server := sqlkit.StartMariaDB(t)
+	admin, err := sql.Open("mysql", "root@unix("+filepath.Join(server.Dir, "sock")+")/mail?multiStatements=true")
 	kit.Must(t, err)
 	t.Cleanup(func() { admin.Close() })
 	admin.SetMaxIdleConns(0) // The server is often restarted.
-	server.answers = admin.Ping
-	server.do = func(statements string) error {
+	server.Ping = admin.Ping
+	server.Do = func(statements string) error {
 		_, err := admin.Exec(statements)
 		return err
 	}
 
-	if !usesMySQL() {
-		server.args = append(server.args, fmt.Sprint("--max-password-errors=", maxFailedLogins))
-		server.exec(fmt.Sprint("SET GLOBAL max_password_errors = ", maxFailedLogins))
+	if !sqlkit.UsesMySQL() {
+		server.Args = append(server.Args, fmt.Sprint("--max-password-errors=", maxFailedLogins))
+		server.Exec(fmt.Sprint("SET GLOBAL max_password_errors = ", maxFailedLogins))
 	}
-	server.exec("ALTER DATABASE mail COLLATE " + layout.collation)
-	s := hostingMariaDB{hostingSQL: hostingSQL{sqlServer: server, database: "mail"}, admin: admin}
+	server.Exec("ALTER DATABASE mail COLLATE " + layout.collation)
+	s := hostingMariaDB{hostingSQL: hostingSQL{Database: server, database: "mail"}, admin: admin}
 	s.createTables(layout)
 	return s
 }
 
 func (s hostingMariaDB) addAccount(account databaseAccount, maxConnections int) {
 	create := fmt.Sprintf("CREATE USER %s IDENTIFIED BY '%s' WITH MAX_USER_CONNECTIONS %d", account.name, account.password, maxConnections)
-	if usesMySQL() {
+	if sqlkit.UsesMySQL() {
 		create += fmt.Sprintf(" FAILED_LOGIN_ATTEMPTS %d PASSWORD_LOCK_TIME UNBOUNDED", maxFailedLogins)
 	}
-	s.exec(create, "GRANT SELECT ON mail.* TO "+account.name)
+	s.Exec(create, "GRANT SELECT ON mail.* TO "+account.name)
 }
 
 func (s hostingMariaDB) setPassword(account databaseAccount) {
-	s.exec(fmt.Sprintf("ALTER USER %s IDENTIFIED BY '%s'", account.name, account.password))
+	s.Exec(fmt.Sprintf("ALTER USER %s IDENTIFIED BY '%s'", account.name, account.password))
 }
 
 func (s hostingMariaDB) lock() (unlock func()) {
-	conn, err := s.admin.Conn(s.t.Context())
-	kit.Must(s.t, err)
-	_, err = conn.ExecContext(s.t.Context(), "LOCK TABLES "+strings.Join(hostingTables(), " WRITE, ")+" WRITE")
-	kit.Must(s.t, err)
-	return func() { kit.Must(s.t, conn.Close()) }
+	conn, err := s.admin.Conn(s.T.Context())
+	kit.Must(s.T, err)
+	_, err = conn.ExecContext(s.T.Context(), "LOCK TABLES "+strings.Join(hostingTables(), " WRITE, ")+" WRITE")
+	kit.Must(s.T, err)
+	return func() { kit.Must(s.T, conn.Close()) }
 }
 
 func (s hostingMariaDB) stop() {
-	s.kill()
+	s.Kill()
 }
 
 type hostingPostgreSQL struct {
@@ -236,50 +223,33 @@ type hostingPostgreSQL struct {
 }
 
 func startHostingPostgreSQL(t *testing.T, layout sqlLayout) hostingPostgreSQL {
-	s := hostingPostgreSQL{hostingSQL: hostingSQL{sqlServer: startPostgreSQL(t), database: "postgres"}}
-	s.answers = func() error { return s.do("SELECT 1") }
-	s.do = func(statements string) error {
-		conn, err := s.connect()
-		if err != nil {
-			return err
-		}
-		defer conn.Close(t.Context())
-		_, err = conn.Exec(t.Context(), statements)
-		return err
-	}
+	s := hostingPostgreSQL{hostingSQL: hostingSQL{Database: sqlkit.StartPostgreSQL(t), database: "postgres"}}
 	s.createTables(layout)
-	s.exec("ALTER TABLE person ADD aliases TEXT[] GENERATED ALWAYS AS (string_to_array(nicknames, ',')) STORED")
+	s.Exec("ALTER TABLE person ADD aliases TEXT[] GENERATED ALWAYS AS (string_to_array(nicknames, ',')) STORED")
 	return s
 }
 
-func (s hostingPostgreSQL) connect() (*pgx.Conn, error) {
-	address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", clitest.ServerPassword), Host: s.address, Path: s.database}
-	return pgx.Connect(s.t.Context(), address.String())
-}
-
 func (s hostingPostgreSQL) addAccount(account databaseAccount, maxConnections int) {
-	s.exec(fmt.Sprintf("CREATE USER %s PASSWORD '%s' CONNECTION LIMIT %d IN ROLE pg_read_all_data",
+	s.Exec(fmt.Sprintf("CREATE USER %s PASSWORD '%s' CONNECTION LIMIT %d IN ROLE pg_read_all_data",
 		account.name, account.password, maxConnections))
 }
 
 func (s hostingPostgreSQL) setPassword(account databaseAccount) {
-	s.exec(fmt.Sprintf("ALTER USER %s PASSWORD '%s'", account.name, account.password))
+	s.Exec(fmt.Sprintf("ALTER USER %s PASSWORD '%s'", account.name, account.password))
 }
 
 func (s hostingPostgreSQL) lock() (unlock func()) {
-	conn, err := s.connect()
-	kit.Must(s.t, err)
+	conn, err := sqlkit.ConnectPostgreSQL(s.Server)
+	kit.Must(s.T, err)
 	// The reader locks the tables in another order, so a wait for one of them could be a deadlock.
-	testkit.Eventually(s.t, "the tables are locked", func() error {
-		_, err := conn.Exec(s.t.Context(), "ROLLBACK; BEGIN; LOCK TABLE "+strings.Join(hostingTables(), ", ")+" NOWAIT")
+	testkit.Eventually(s.T, "the tables are locked", func() error {
+		_, err := conn.Exec(s.T.Context(), "ROLLBACK; BEGIN; LOCK TABLE "+strings.Join(hostingTables(), ", ")+" NOWAIT")
 		return err
 	})
-	return func() { kit.Must(s.t, conn.Close(s.t.Context())) }
+	return func() { kit.Must(s.T, conn.Close(s.T.Context())) }
 }
 
 // stop makes a fast shutdown. After SIGKILL, the server's remaining processes could prevent its next start.
 func (s hostingPostgreSQL) stop() {
-	kit.Must(s.t, s.cmd.Process.Signal(syscall.SIGINT))
-	kit.Must(s.t, s.cmd.Wait())
-	s.cmd = nil
+	s.Stop(syscall.SIGINT)
 }

@@ -9,21 +9,23 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
+	"postraft/ops/opstest/servertest"
 	"postraft/ops/source"
 )
 
 // startKind starts a server, and returns it with the text of a source's file, in which HOSTS stands for the hosts.
-func startKind(t *testing.T, kind string) (*server, string) {
+func startKind(t *testing.T, kind string) (*servertest.Server, string) {
 	const sqlLogin = "hosts = HOSTS\nuser = mail\npassword = " + clitest.ServerPassword + "\n"
 	switch kind {
 	case "mysql":
-		return startMariaDB(t).server, sqlLogin + "dbname = mail\ndump_query = SELECT 'k', 'v'\n"
+		return sqlkit.StartMariaDB(t).Server, sqlLogin + "dbname = mail\ndump_query = SELECT 'k', 'v'\n"
 	case "pgsql":
-		return startPostgreSQL(t).server, sqlLogin + "dbname = postgres\ndump_query = CREATE TEMP TABLE t AS SELECT 1 k, 2 v; TABLE t\n"
+		return sqlkit.StartPostgreSQL(t).Server, sqlLogin + "dbname = postgres\ndump_query = CREATE TEMP TABLE t AS SELECT 1 k, 2 v; TABLE t\n"
 	default:
-		return startOpenLDAP(t, readerLDIF), "server_host = HOSTS\nsearch_base = dc=example,dc=com\n" +
+		return startExampleDirectory(t, readerLDIF), "server_host = HOSTS\nsearch_base = dc=example,dc=com\n" +
 			"bind_dn = cn=reader,dc=example,dc=com\nbind_pw = " + clitest.ServerPassword + "\nquery_filter = (sn=%s)\nresult_attribute = cn\n"
 	}
 }
@@ -37,8 +39,8 @@ func TestSource_KeepsConnection(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			server, text := startKind(t, kind)
-			first, second := startCutter(t, server.address), startCutter(t, server.address)
-			from, err := source.Parse(kind + ":" + server.write("source.cf", strings.Replace(text, "HOSTS", first.address+" "+second.address, 1)))
+			first, second := startCutter(t, server.Address), startCutter(t, server.Address)
+			from, err := source.Parse(kind + ":" + server.WriteFile("source.cf", strings.Replace(text, "HOSTS", first.address+" "+second.address, 1)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -83,21 +85,21 @@ func TestSource_KeepsConnection(t *testing.T) {
 func TestSource_LaggingHost(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	primary, replica := startMariaDB(t), startMariaDB(t)
+	primary, replica := sqlkit.StartMariaDB(t), sqlkit.StartMariaDB(t)
 	const create = "CREATE TABLE mailbox SELECT CONCAT('u', seq) name FROM "
-	primary.exec(create + mariaDBSequence(21))
-	replica.exec(create + mariaDBSequence(20))
-	file := primary.write("mysql.cf", "hosts = "+primary.address+" "+replica.address+"\nuser = mail\npassword = "+clitest.ServerPassword+
+	primary.Exec(create + mariaDBSequence(21))
+	replica.Exec(create + mariaDBSequence(20))
+	file := primary.WriteFile("mysql.cf", "hosts = "+primary.Address+" "+replica.Address+"\nuser = mail\npassword = "+clitest.ServerPassword+
 		"\ndbname = mail\ndump_query = SELECT name, 'OK' FROM mailbox\n")
 	n := clitest.StartAgent(t, "--source", "boxes=mysql:"+file, "--source-interval", "1s")
 	n.Finds("boxes", "u21", "OK")
 
-	primary.kill()
-	n.Warns("from "+replica.address, "1 of the table's entries", "source sync boxes --force")
+	primary.Kill()
+	n.Warns("from "+replica.Address, "1 of the table's entries", "source sync boxes --force")
 	n.OK("get", "boxes", "u21")
-	primary.args = append(primary.args, "--autocommit=0")
-	primary.start()
+	primary.Args = append(primary.Args, "--autocommit=0")
+	primary.Start()
 	n.Warns()
-	primary.exec("BEGIN NOT ATOMIC DELETE FROM mailbox WHERE name = 'u21'; COMMIT; END")
+	primary.Exec("BEGIN NOT ATOMIC DELETE FROM mailbox WHERE name = 'u21'; COMMIT; END")
 	n.Finds("boxes", "u21", "")
 }

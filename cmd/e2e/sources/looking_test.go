@@ -12,20 +12,20 @@ import (
 func TestLooking_DefersNoMail(t *testing.T) {
 	t.Parallel()
 	r := startSQLRelay(t)
-	r.sql.exec("ALTER TABLE box CONVERT TO CHARACTER SET latin1")
-	r.adopt("--except", "relay_recipient_maps")
+	r.sql.Exec("ALTER TABLE box CONVERT TO CHARACTER SET latin1")
+	r.Adopt("--except", "relay_recipient_maps")
 	kit.Must(t, r.send("ann@example.com", "250"))
 
-	if out, _ := r.agent.Command("", "route", "micha\u0142@example.com"); !strings.Contains(out, "deferred") {
+	if out, _ := r.Agent.Command("", "route", "micha\u0142@example.com"); !strings.Contains(out, "deferred") {
 		t.Fatalf("the lookup has not failed:\n%s", out)
 	}
-	if out := r.agent.Must("", "route", "ann@example.com"); !strings.Contains(out, "accepted") {
+	if out := r.Agent.Must("", "route", "ann@example.com"); !strings.Contains(out, "accepted") {
 		t.Errorf("the next trace:\n%s", out)
 	}
 	kit.Must(t, r.send("ann@example.com", "250"))
 	kit.Must(t, r.send("nobody@example.com", "550"))
-	r.postfix.AwaitLog("postraft-lookup/proxymap")
-	for line := range strings.Lines(r.postfix.Log()) {
+	r.AwaitLog("postraft-lookup/proxymap")
+	for line := range strings.Lines(r.Log()) {
 		if strings.Contains(line, "query failed") && !strings.Contains(line, "postraft-lookup/") {
 			t.Errorf("a process that serves mail has sent the query: %s", line)
 		}

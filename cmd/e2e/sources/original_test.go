@@ -9,6 +9,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 	"postraft/proxy/master"
 )
@@ -22,12 +23,12 @@ func TestAdopt_EditedServerFile(t *testing.T) {
 	}
 	t.Parallel()
 	site := newSite(t)
-	server := startMariaDB(t)
-	server.exec("CREATE TABLE alias (address TEXT, goto TEXT, active INT)",
+	server := sqlkit.StartMariaDB(t)
+	server.Exec("CREATE TABLE alias (address TEXT, goto TEXT, active INT)",
 		"INSERT INTO alias VALUES ('on@example.com', 'a@example.org', 1), ('paused@example.com', 'b@example.org', 2)")
 	original := filepath.Join(site, "alias.cf")
 	edit := func(password, condition string) {
-		clitest.WriteFile(t, original, []byte("hosts = "+server.address+"\nuser = mail\npassword = "+password+"\ndbname = mail\n"+
+		clitest.WriteFile(t, original, []byte("hosts = "+server.Address+"\nuser = mail\npassword = "+password+"\ndbname = mail\n"+
 			"query = SELECT goto FROM alias WHERE address = '%s' AND "+condition+"\n"))
 	}
 	edit(clitest.ServerPassword, "active = 1")
@@ -56,7 +57,7 @@ func TestAdopt_EditedServerFile(t *testing.T) {
 	n.Fails(cli.ExitConfig, []string{"was not taken over", "Access denied"}, apply...)
 	n.OK("source", "sync", "alias")
 
-	server.exec("SET PASSWORD = PASSWORD('rotated')")
+	server.Exec("SET PASSWORD = PASSWORD('rotated')")
 	edit("rotated", "active <> 0")
 	clitest.Has(t, n.OK(append(apply, "--repair")...), "to the source of alias: password, query")
 	n.Finds("alias", "paused@example.com", "b@example.org")

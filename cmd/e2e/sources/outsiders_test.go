@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 )
 
@@ -82,8 +83,8 @@ func (m addressMaker) sender(recipient string) string {
 }
 
 // storePostfixadminSite creates the tables of a site, and returns its domains and the addresses that receive mail.
-func storePostfixadminSite(server *sqlServer, m addressMaker, size int) (domains, recipients []string) {
-	server.exec(
+func storePostfixadminSite(server *sqlkit.Database, m addressMaker, size int) (domains, recipients []string) {
+	server.Exec(
 		"CREATE TABLE domain (domain VARCHAR(255) PRIMARY KEY, transport VARCHAR(255), active INT DEFAULT 1)",
 		"CREATE TABLE alias_domain (alias_domain VARCHAR(255) PRIMARY KEY, target_domain VARCHAR(255), active INT DEFAULT 1)",
 		"CREATE TABLE mailbox (username VARCHAR(255) PRIMARY KEY, maildir VARCHAR(255), active INT DEFAULT 1)",
@@ -119,7 +120,7 @@ func storePostfixadminSite(server *sqlServer, m addressMaker, size int) (domains
 	}
 	add("alias", "@"+domains[0], recipients[0])
 	for _, table := range slices.Sorted(maps.Keys(rows)) {
-		server.exec("INSERT IGNORE INTO " + table + " VALUES " + strings.Join(rows[table], ", "))
+		server.Exec("INSERT IGNORE INTO " + table + " VALUES " + strings.Join(rows[table], ", "))
 	}
 	return domains, recipients
 }
@@ -131,7 +132,7 @@ func TestFallback_OutsideSenders(t *testing.T) {
 	t.Parallel()
 	kit.NeedPostfix(t)
 	m := addressMaker{random: rand.New(rand.NewPCG(testSeed(t), 0))}
-	server := startMariaDB(t)
+	server := sqlkit.StartMariaDB(t)
 	domains, recipients := storePostfixadminSite(server, m, testkit.Size(400, 2000))
 
 	dir := kit.ShortDir(t)
@@ -147,12 +148,12 @@ virtual_alias_maps = %[1]s/aliases %[1]s/twin_aliases %[1]s/twin_catchalls
 transport_maps = %[1]s/transport
 `, "proxy:mysql:"+dir))
 	startAgentsFor(t, 1, []*mailRelay{relay}, agentArgs...)
-	relay.adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
-	syncCompletely(t, relay.agent, "boxes")
-	awaitCurrentCopies(t, relay.agent, len(postfixadminQueries()))
-	server.kill()
+	relay.Adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
+	syncCompletely(t, relay.Agent, "boxes")
+	awaitCurrentCopies(t, relay.Agent, len(postfixadminQueries()))
+	server.Kill()
 
-	session, err := relay.dial()
+	session, err := kit.DialSMTP(relay.SMTP)
 	kit.Must(t, err)
 	defer session.Close()
 	messages := testkit.Size(2000, 20_000)
@@ -164,7 +165,7 @@ transport_maps = %[1]s/transport
 			continue // This sender is not an outsider.
 		}
 		sent++
-		reply, err := session.send("MAIL FROM:<"+sender+">", "RCPT TO:<"+recipient+">")
+		reply, err := session.Transaction("RSET", "MAIL FROM:<"+sender+">", "RCPT TO:<"+recipient+">")
 		kit.Must(t, err)
 		switch reply[0] {
 		case '4':

@@ -68,11 +68,11 @@ func (s *hostingSite) settle(mailbox string) {
 func wantSameFates(t *testing.T, sessions int, addresses []string, judge *mailRelay, relays ...*mailRelay) {
 	t.Helper()
 	all := append([]*mailRelay{judge}, slices.Repeat(relays, sessions)...)
-	fates := make([]map[string]fate, len(all))
+	fates := make([]map[string]kit.Fate, len(all))
 	errs := make([]error, len(all))
 	var senders sync.WaitGroup
 	for i, relay := range all {
-		senders.Go(func() { fates[i], errs[i] = relay.deliver(addresses...) })
+		senders.Go(func() { fates[i], errs[i] = relay.Deliver(addresses...) })
 	}
 	senders.Wait()
 	kit.Must(t, errors.Join(errs...))
@@ -97,8 +97,8 @@ func TestPanel_Changes(t *testing.T) {
 			relays := []*mailRelay{s.startRelay(), s.startRelay(defaultAliasDomains)}
 			s.startCluster(len(relays), relays)
 			for _, relay := range relays {
-				relay.adopt()
-				awaitSources(t, relay.agent)
+				relay.Adopt()
+				awaitSources(t, relay.Agent)
 			}
 
 			changes := []func() []string{
@@ -119,7 +119,7 @@ func TestPanel_Changes(t *testing.T) {
 
 					s.settle(s.addPlainMailbox())
 					for _, relay := range relays {
-						relay.agent.Must("", "status", "--check")
+						relay.Agent.Must("", "status", "--check")
 					}
 				}
 
@@ -154,48 +154,48 @@ func TestPanel_Exceptions(t *testing.T) {
 	wantRoute := func(address, want string) {
 		t.Helper()
 		time.Sleep(sharedAnswerAge)
-		fates, err := relay.deliver(address)
+		fates, err := relay.Deliver(address)
 		kit.Must(t, err)
-		clitest.Has(t, fates[address].route, want)
-		clitest.Has(t, relay.agent.Must("", "route", address), want)
+		clitest.Has(t, fates[address].Route, want)
+		clitest.Has(t, relay.Agent.Must("", "route", address), want)
 	}
 
-	relay.agent.Must("", "check")
+	relay.Agent.Must("", "check")
 	s.data.forwards = append(s.data.forwards, hostedForward{address: member, target: team})
 	s.data.forwards[0].target = "moved@store.test"
 	s.server.store(s.data.hosting)
 	wantRoute(known, "moved@store.test")
-	problems, _ := relay.agent.Command("", "check")
+	problems, _ := relay.Agent.Command("", "check")
 	clitest.Has(t, problems, team, "loop")
 
-	relay.agent.Must("", "put", "aliases", known, "holiday@store.test", "--expires", "1h")
+	relay.Agent.Must("", "put", "aliases", known, "holiday@store.test", "--expires", "1h")
 	wantRoute(known, "holiday@store.test")
 	alias := s.data.forwards[1].address
-	relay.agent.Must("", "put", "aliases", alias, "forced@store.test", "--force")
+	relay.Agent.Must("", "put", "aliases", alias, "forced@store.test", "--force")
 	wantRoute(alias, "forced@store.test")
-	syncOnce(t, relay.agent, "aliases")
+	syncOnce(t, relay.Agent, "aliases")
 	s.data.forwards[1].target = "later@store.test"
 	s.server.store(s.data.hosting)
 	wantRoute(alias, "later@store.test")
 
 	const noEffect = "no effect while its database server answers"
-	clitest.Has(t, relay.agent.Must("", "delete", "aliases", alias, "--force"), noEffect)
+	clitest.Has(t, relay.Agent.Must("", "delete", "aliases", alias, "--force"), noEffect)
 	wantRoute(alias, "later@store.test")
 	s.data.forwards = s.data.forwards[:len(s.data.forwards)-1]
 	s.server.store(s.data.hosting)
-	if output := syncOnce(t, relay.agent, "aliases", "--force"); strings.Contains(output, noEffect) {
+	if output := syncOnce(t, relay.Agent, "aliases", "--force"); strings.Contains(output, noEffect) {
 		t.Errorf("a sync warns about its own deletion:\n%s", output)
 	}
 
 	s.server.store(hosting{})
-	if output, code := relay.agent.Command("", "source", "sync", "boxes"); code == 0 {
+	if output, code := relay.Agent.Command("", "source", "sync", "boxes"); code == 0 {
 		t.Fatalf("the sync of an empty database was not refused:\n%s", output)
 	}
-	relay.wantOutcome(delivered, known, alias)
-	relay.wantOutcome(deferred, s.unknownAddress())
+	relay.wantOutcome(kit.Delivered, known, alias)
+	relay.wantOutcome(kit.Deferred, s.unknownAddress())
 
 	added := s.addPlainMailbox()
 	s.server.store(s.data.hosting)
-	syncOnce(t, relay.agent, "boxes")
-	relay.wantOutcome(delivered, added)
+	syncOnce(t, relay.Agent, "boxes")
+	relay.wantOutcome(kit.Delivered, added)
 }

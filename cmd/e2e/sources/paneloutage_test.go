@@ -51,8 +51,8 @@ func withSourcesAndCopies(t *testing.T, kind string, test func(s *outageSite)) {
 			s.server.store(s.data.hosting)
 			s.relay = s.startRelay(defaultAliasDomains)
 			s.startCluster(2, []*mailRelay{s.relay})
-			s.relay.adopt()
-			awaitCurrentCopies(t, s.relay.agent, len(copies))
+			s.relay.Adopt()
+			awaitCurrentCopies(t, s.relay.Agent, len(copies))
 			test(s)
 		})
 	}
@@ -61,7 +61,7 @@ func withSourcesAndCopies(t *testing.T, kind string, test func(s *outageSite)) {
 // synchronize stores the data, and returns when the raft tables have it.
 func (s *outageSite) synchronize() {
 	s.server.store(s.data.hosting)
-	syncOnAllReaders(s.t, s.relay.agent)
+	syncOnAllReaders(s.t, s.relay.Agent)
 }
 
 // setAlias replaces any alias of an address with one for each target, and returns the address.
@@ -91,27 +91,27 @@ func (s *outageSite) prepareChanges() []func() string {
 
 // changeAndStopServer makes some changes in a random order, sends a message after each, and repeats those messages in an outage.
 // It returns the fates in that outage, by address.
-func (s *outageSite) changeAndStopServer(changes []func() string) map[string]fate {
+func (s *outageSite) changeAndStopServer(changes []func() string) map[string]kit.Fate {
 	judge := s.startRelay()
-	accepted, err := judge.deliver(s.unchanged...)
+	accepted, err := judge.Deliver(s.unchanged...)
 	kit.Must(s.t, err)
 	for _, change := range shuffledCopy(s.data.random, changes) {
 		address := change()
 		s.server.store(s.data.hosting)
 		time.Sleep(sharedAnswerAge)
 		wantSameFates(s.t, 1, []string{address}, judge, s.relay)
-		fates, err := judge.deliver(address)
+		fates, err := judge.Deliver(address)
 		kit.Must(s.t, err)
 		maps.Copy(accepted, fates)
 	}
 
 	s.server.stop()
 	time.Sleep(sharedAnswerAge)
-	inOutage, err := s.relay.deliver(slices.Sorted(maps.Keys(accepted))...)
+	inOutage, err := s.relay.Deliver(slices.Sorted(maps.Keys(accepted))...)
 	kit.Must(s.t, err)
 	for address, before := range accepted {
 		after := inOutage[address]
-		if before.outcome != delivered || after != before && after.outcome != deferred {
+		if before.Outcome != kit.Delivered || after != before && after.Outcome != kit.Deferred {
 			s.t.Errorf("the mail for %s was %v, and in the outage it is %v", address, before, after)
 		}
 	}
@@ -129,36 +129,36 @@ func TestPanel_ChangesBeforeOutage(t *testing.T) {
 	t.Parallel()
 	for _, kind := range hostingKinds() {
 		withSourcesAndCopies(t, kind, func(s *outageSite) {
-			wantUnchanged := func(fates map[string]fate, want outcome) {
+			wantUnchanged := func(fates map[string]kit.Fate, want kit.Outcome) {
 				for _, address := range s.unchanged {
-					if got := fates[address].outcome; got != want {
+					if got := fates[address].Outcome; got != want {
 						s.t.Errorf("in the outage, the mail for the unchanged %s is %v, want %v", address, got, want)
 					}
 				}
 			}
 			changes := s.prepareChanges()
 			s.synchronize()
-			wantUnchanged(s.changeAndStopServer(changes), delivered)
+			wantUnchanged(s.changeAndStopServer(changes), kit.Delivered)
 
-			s.server.start()
-			s.relay.restartPostfix()
+			s.server.Start()
+			s.relay.Restart()
 			s.awaitServerAnswers(s.relay)
 			changes = s.prepareChanges()
 			s.synchronize()
 			s.agents[1].Kill()
-			awaitNoLeader(s.relay.agent)
-			awaitStaleTables(s.relay.agent) // Until then, the relay takes the loss of its leader for an ordinary election.
-			wantUnchanged(s.changeAndStopServer(changes), deferred)
+			awaitNoLeader(s.relay.Agent)
+			awaitStaleTables(s.relay.Agent) // Until then, the relay takes the loss of its leader for an ordinary election.
+			wantUnchanged(s.changeAndStopServer(changes), kit.Deferred)
 		})
 	}
 }
 
 // rebootWithoutAgent leaves the relay as it is after a boot in which the agent has failed to start.
 func (r *mailRelay) rebootWithoutAgent() {
-	r.agent.End(syscall.SIGTERM)
-	r.postfix.Kill()
-	kit.Must(r.t, os.RemoveAll(r.agent.Path("run")))
-	kit.Must(r.t, r.postfix.TryStart())
+	r.Agent.End(syscall.SIGTERM)
+	r.Kill()
+	kit.Must(r.t, os.RemoveAll(r.Agent.Path("run")))
+	kit.Must(r.t, r.TryStart())
 }
 
 // awaitDomainNoticed waits until the relay would remember the deletion of an address's domain. An agent finds deletions by comparing its
@@ -168,7 +168,7 @@ func (r *mailRelay) awaitDomainNoticed(address string) {
 	r.t.Helper()
 	_, domain, _ := strings.Cut(address, "@")
 	testkit.Eventually(r.t, "the standby copy has the domain", func() error {
-		saved, err := standby.Load(r.agent.Path("data"))
+		saved, err := standby.Load(r.Agent.Path("data"))
 		if err != nil {
 			return err
 		}
@@ -192,27 +192,27 @@ func TestPanel_DeletedDomain(t *testing.T) {
 		before := s.data.hosting
 		deleted := s.addDomain()
 		s.synchronize()
-		relay.wantOutcome(delivered, deleted)
+		relay.wantOutcome(kit.Delivered, deleted)
 		relay.awaitDomainNoticed(deleted)
 		s.data.hosting = before
 		s.synchronize()
 		time.Sleep(sharedAnswerAge)
-		relay.wantOutcome(rejected, deleted)
-		relay.agent.Must("", "status", "--check")
+		relay.wantOutcome(kit.Rejected, deleted)
+		relay.Agent.Must("", "status", "--check")
 
 		wantOnlyDeletedDeferred := func() {
 			s.t.Helper()
-			relay.wantOutcome(delivered, s.unchanged...)
-			relay.wantOutcome(deferred, deleted)
-			relay.wantOutcome(rejected, "ann@foreign.test")
+			relay.wantOutcome(kit.Delivered, s.unchanged...)
+			relay.wantOutcome(kit.Deferred, deleted)
+			relay.wantOutcome(kit.Rejected, "ann@foreign.test")
 		}
 		s.server.stop()
 		time.Sleep(sharedAnswerAge)
 		wantOnlyDeletedDeferred()
-		traced, _ := relay.agent.Command("", "route", deleted)
+		traced, _ := relay.Agent.Command("", "route", deleted)
 		clitest.Has(s.t, traced, "Deferred", "was deleted")
 
-		restartAgent(relay.agent, len(s.agents), func() {})
+		restartAgent(relay.Agent, len(s.agents), func() {})
 		relay.awaitFrontEnd()
 		wantOnlyDeletedDeferred()
 		relay.rebootWithoutAgent()
@@ -220,8 +220,8 @@ func TestPanel_DeletedDomain(t *testing.T) {
 
 		added := s.addDomain()
 		s.server.startWithData(s.data.hosting)
-		relay.restartPostfix()
-		relay.wantOutcome(delivered, added)
+		relay.Restart()
+		relay.wantOutcome(kit.Delivered, added)
 	})
 }
 
@@ -240,17 +240,17 @@ func TestPanel_ClearedTransports(t *testing.T) {
 	s.relay = startHostingRelay(t, "relay_domains =\nvirtual_mailbox_domains = "+s.data.domains[0].name+"\n"+
 		"transport_maps = proxy:"+s.table("routes")+", proxy:"+s.table("copied")+"\n")
 	s.startCluster(1, []*mailRelay{s.relay})
-	s.relay.adopt()
-	awaitCurrentCopies(t, s.relay.agent, 1)
+	s.relay.Adopt()
+	awaitCurrentCopies(t, s.relay.Agent, 1)
 
 	s.data.forwards = nil
 	s.synchronize()
-	s.relay.agent.Must("", "status", "--check")
+	s.relay.Agent.Must("", "status", "--check")
 	s.server.stop()
 	time.Sleep(sharedAnswerAge)
-	fates, err := s.relay.deliver(moved)
+	fates, err := s.relay.Deliver(moved)
 	kit.Must(t, err)
-	clitest.Has(t, fates[moved].route, "inside")
+	clitest.Has(t, fates[moved].Route, "inside")
 }
 
 // TestPanel_RowsInCapitals ensures that such a row receives mail in an outage exactly if it does with plain Postfix.
@@ -262,11 +262,11 @@ func TestPanel_RowsInCapitals(t *testing.T) {
 			mailbox := s.addPlainMailbox()
 			s.setAlias(strings.ToUpper(mailbox), s.data.newTarget())
 			s.synchronize()
-			want, err := s.startRelay().deliver(mailbox)
+			want, err := s.startRelay().Deliver(mailbox)
 			kit.Must(s.t, err)
 
 			s.server.stop()
-			got, err := s.relay.deliver(mailbox)
+			got, err := s.relay.Deliver(mailbox)
 			kit.Must(s.t, err)
 			if !maps.Equal(got, want) {
 				s.t.Errorf("the relay has %v, but plain Postfix had %v", got, want)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict"
 	"postraft/ops/source"
 )
@@ -14,14 +15,14 @@ import (
 // TestSource_SecondMXQueries runs the queries of the manual on the columns that the panels have, with a row for each kind of address.
 func TestSource_SecondMXQueries(t *testing.T) {
 	t.Parallel()
-	server := startMariaDB(t)
+	server := sqlkit.StartMariaDB(t)
 	manual := string(clitest.ReadFile(t, "../../../ops/docs/recipes.md"))
 	selects := func(heading, keys string) {
 		t.Helper()
 		_, block, _ := strings.Cut(manual, "# /etc/postraft/"+heading+"\n")
 		block, _, _ = strings.Cut(block, "```")
-		login := "hosts = " + server.address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = mail\n"
-		from, err := source.Parse("mysql:" + server.write("mysql.cf", login+block))
+		login := "hosts = " + server.Address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = mail\n"
+		from, err := source.Parse("mysql:" + server.WriteFile("mysql.cf", login+block))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -38,7 +39,7 @@ func TestSource_SecondMXQueries(t *testing.T) {
 		}
 	}
 
-	server.exec(
+	server.Exec(
 		"CREATE TABLE domain (domain TEXT, backupmx INT, active INT)",
 		"INSERT INTO domain VALUES ('main', 0, 1), ('off', 0, 0), ('all', 1, 1), ('some', 1, 1)",
 		"CREATE TABLE alias_domain (alias_domain TEXT, target_domain TEXT, active INT)",
@@ -50,7 +51,7 @@ func TestSource_SecondMXQueries(t *testing.T) {
 	selects("domains.cf", "main all some twin")
 	selects("recipients.cf, for postfixadmin", "sales@main @main ann@main sales@twin @twin ann@twin @all @some")
 
-	server.exec(
+	server.Exec(
 		"ALTER TABLE domain ADD relay_all_recipients INT",
 		"UPDATE domain SET relay_all_recipients = (domain = 'all')",
 		"ALTER TABLE mailbox ADD kind TEXT",

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
 )
 
@@ -27,7 +28,7 @@ const passwordSiteCopies = 4
 func startPasswordSite(t *testing.T) *passwordSite {
 	s := &passwordSite{hostingSite: startPanelSite(t, "mysql", fixedRandom()), queries: panelQueries("mysql")}
 	s.mariaDB = s.server.(hostingMariaDB)
-	s.mariaDB.exec("SET GLOBAL max_password_errors = 1000") // The failures of the two relays together would lock the account.
+	s.mariaDB.Exec("SET GLOBAL max_password_errors = 1000") // The failures of the two relays together would lock the account.
 
 	// Only with "proxy:" does plain Postfix share one connection among its daemons, as a migrated relay does.
 	settings := "virtual_mailbox_domains = proxy:" + s.table("domains") + "\nvirtual_alias_maps = proxy:" + s.table("aliases")
@@ -40,8 +41,8 @@ func startPasswordSite(t *testing.T) *passwordSite {
 	s.plain = s.startRelay(defaultAliasDomains, settings+"\n")
 	s.relay = s.startRelay(defaultAliasDomains, settings+"\n")
 	s.startCluster(1, []*mailRelay{s.relay})
-	s.relay.adopt()
-	awaitCurrentCopies(t, s.relay.agent, passwordSiteCopies)
+	s.relay.Adopt()
+	awaitCurrentCopies(t, s.relay.Agent, passwordSiteCopies)
 	return s
 }
 
@@ -50,7 +51,7 @@ func (s *passwordSite) knownAddress() string {
 }
 
 func (s *passwordSite) status() string {
-	out, _ := s.relay.agent.Command("", "status")
+	out, _ := s.relay.Agent.Command("", "status")
 	return out
 }
 
@@ -69,7 +70,7 @@ func (s *passwordSite) awaitRefusal() {
 func (s *passwordSite) awaitNewPassword() {
 	for name := range s.queries {
 		passed := "file=" + s.file(name) + " settings=[password]"
-		testkit.Eventually(s.t, "the agent has the new password for "+name, func() error { return s.relay.agent.Said(passed) })
+		testkit.Eventually(s.t, "the agent has the new password for "+name, func() error { return s.relay.Agent.Said(passed) })
 	}
 }
 
@@ -77,10 +78,10 @@ func (s *passwordSite) awaitNewPassword() {
 // returns the number of logins that have failed for them.
 func (s *passwordSite) failedLoginsOf(relay *mailRelay) int {
 	s.t.Helper()
-	relay.restartPostfix()
+	relay.Restart()
 	before := abortedConnects(s.t, s.mariaDB.admin)
-	relay.wantOutcome(deferred, s.knownAddress())
-	relay.wantOutcome(deferred, s.unknownAddress())
+	relay.wantOutcome(kit.Deferred, s.knownAddress())
+	relay.wantOutcome(kit.Deferred, s.unknownAddress())
 	return abortedConnects(s.t, s.mariaDB.admin) - before
 }
 
@@ -102,7 +103,7 @@ func (s *passwordSite) wantDeferrals() {
 		s.t.Errorf("the status says that the copies answer:\n%s", out)
 	}
 
-	trace, _ := s.relay.agent.Command("", "route", s.knownAddress())
+	trace, _ := s.relay.Agent.Command("", "route", s.knownAddress())
 	if !strings.Contains(trace, "refuses Postfix's login") || strings.Contains(trace, "was answered") {
 		s.t.Errorf("route must report the refused login, and no answer of a copy:\n%s", trace)
 	}
@@ -112,13 +113,13 @@ func (s *passwordSite) wantDeferrals() {
 // changes meanwhile, because the syncs may not have resumed yet, and the copies would then be behind.
 func (s *passwordSite) wantRecovery() {
 	s.t.Helper()
-	s.relay.postfix.Control("reload")
+	s.relay.Reload()
 	testkit.Eventually(s.t, "the server answers", func() error { return s.relay.send(s.knownAddress(), "250") })
 	if out := s.status(); strings.Contains(out, "refuses Postfix's login") {
 		s.t.Errorf("the status still reports the refusal:\n%s", out)
 	}
 	s.server.stop()
-	s.relay.wantOutcome(delivered, s.knownAddress())
+	s.relay.wantOutcome(kit.Delivered, s.knownAddress())
 }
 
 // TestPassword_ServerFirst changes the password on the server, and only later in Postfix's files.
@@ -128,7 +129,7 @@ func TestPassword_ServerFirst(t *testing.T) {
 	s := startPasswordSite(t)
 	s.account.password = "second"
 	s.mariaDB.setPassword(s.account)
-	s.mariaDB.exec("KILL USER " + s.account.name)
+	s.mariaDB.Exec("KILL USER " + s.account.name)
 	s.awaitRefusal()
 	s.wantDeferrals()
 
@@ -157,19 +158,19 @@ func TestPassword_LockedAccount(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	s := startPasswordSite(t)
-	s.mariaDB.exec("ALTER USER "+s.account.name+" ACCOUNT LOCK", "KILL USER "+s.account.name)
+	s.mariaDB.Exec("ALTER USER "+s.account.name+" ACCOUNT LOCK", "KILL USER "+s.account.name)
 	s.awaitRefusal()
 	inNewDomain := s.addDomain()
 	s.server.store(s.data.hosting)
 	s.wantDeferrals()
-	s.relay.wantOutcome(deferred, inNewDomain)
+	s.relay.wantOutcome(kit.Deferred, inNewDomain)
 
-	s.mariaDB.exec("ALTER USER " + s.account.name + " ACCOUNT UNLOCK")
-	s.relay.restartPostfix()
-	s.relay.wantOutcome(delivered, inNewDomain)
+	s.mariaDB.Exec("ALTER USER " + s.account.name + " ACCOUNT UNLOCK")
+	s.relay.Restart()
+	s.relay.wantOutcome(kit.Delivered, inNewDomain)
 
 	// That answer has shown the copies to be behind, which only a sync ends.
-	syncOnAllReaders(t, s.relay.agent)
-	awaitCurrentCopies(t, s.relay.agent, passwordSiteCopies)
+	syncOnAllReaders(t, s.relay.Agent)
+	awaitCurrentCopies(t, s.relay.Agent, passwordSiteCopies)
 	s.wantRecovery()
 }

@@ -221,14 +221,14 @@ func TestDatabase_Failures(t *testing.T) {
 	if out, code := agent.Command("", "source", "sync", "aliases"); code == 0 {
 		t.Fatalf("a sync without the server has succeeded:\n%s", out)
 	}
-	d.server.start()
+	d.server.Start()
 	awaitEntry(t, agent, "aliases", address)
 	awaitCurrentCopies(t, agent, 3)
 
 	// In PostgreSQL, an error also ends the transaction in which the other tables are read.
 	address = d.data.addAlias()
 	d.server.store(d.data.hosting)
-	d.server.(hostingPostgreSQL).exec("ALTER TABLE twin RENAME base TO renamed")
+	d.server.(hostingPostgreSQL).Exec("ALTER TABLE twin RENAME base TO renamed")
 	agent.Must("", "source", "sync", "aliases")
 	awaitEntry(t, agent, "aliases", address)
 	testkit.Eventually(t, "only the table with the failing query is stale", func() error {

@@ -14,6 +14,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
+	"postraft/ops/opstest/servertest"
 )
 
 // mark is a part of each value that must stay in the database.
@@ -22,10 +23,10 @@ const mark = "xmarked"
 // markSQL adds private columns to each table, a private table, and secrets that the queries name.
 func markSQL(s hostingSQL) {
 	for _, table := range hostingTables() {
-		s.exec(fmt.Sprintf("ALTER TABLE %s ADD email_other VARCHAR(99) DEFAULT 'ann.%[2]s@%[2]s.example', "+
+		s.Exec(fmt.Sprintf("ALTER TABLE %s ADD email_other VARCHAR(99) DEFAULT 'ann.%[2]s@%[2]s.example', "+
 			"ADD iban VARCHAR(99) DEFAULT 'de89%[2]s', ADD relay_pass VARCHAR(99) DEFAULT 'pass.%[2]s'", table, mark))
 	}
-	s.exec("CREATE TABLE customer (name VARCHAR(99), address VARCHAR(99))",
+	s.Exec("CREATE TABLE customer (name VARCHAR(99), address VARCHAR(99))",
 		fmt.Sprintf("INSERT INTO customer VALUES ('%[1]s.example', 'bob@%[1]s.example')", mark),
 		"INSERT INTO setting (name, value) VALUES ('smtp_password', '"+mark+"')",
 		"UPDATE person SET nicknames = 'key."+mark+"'") // The table of passwords returns this column.
@@ -40,7 +41,7 @@ func markDirectory(d *hostingDirectory, users []hostedUser) {
 		"title":        {"key." + mark}, // The table of passwords returns this attribute.
 	}
 	for _, user := range users {
-		kit.Must(d.t, d.replace(userDN(user.id), private))
+		kit.Must(d.T, d.replace(userDN(user.id), private))
 	}
 	d.add("cn=bob@"+mark+".example,"+directorySuffix, directoryEntry{"objectClass": {"device"}})
 }
@@ -48,26 +49,26 @@ func markDirectory(d *hostingDirectory, users []hostedUser) {
 // markAndLog marks the private values of a server, and restarts it with a log of all requests. It returns the path of that log.
 func markAndLog(hosted hostingServer, users []hostedUser) string {
 	const name = "requests.log"
-	var s *server
+	var s *servertest.Server
 	switch hosted := hosted.(type) {
 	case hostingMariaDB:
 		markSQL(hosted.hostingSQL)
-		s = hosted.server
-		s.args = append(s.args, "--general-log", "--general-log-file="+filepath.Join(s.dir, name))
+		s = hosted.Server
+		s.Args = append(s.Args, "--general-log", "--general-log-file="+filepath.Join(s.Dir, name))
 	case hostingPostgreSQL:
 		markSQL(hosted.hostingSQL)
-		s = hosted.server
-		s.args = append(s.args, "--log_statement=all", "--logging_collector=on", "--log_directory="+s.dir, "--log_filename="+name)
+		s = hosted.Server
+		s.Args = append(s.Args, "--log_statement=all", "--logging_collector=on", "--log_directory="+s.Dir, "--log_filename="+name)
 	case *hostingDirectory:
 		markDirectory(hosted, users)
-		s = hosted.server
-		config := filepath.Join(s.dir, "slapd.conf")
-		kit.Must(s.t, os.WriteFile(config, fmt.Appendf(nil, "logfile %s\n%s", filepath.Join(s.dir, name), clitest.ReadFile(s.t, config)), 0o644))
-		s.args = append(s.args, "-d", "stats")
+		s = hosted.Server
+		config := filepath.Join(s.Dir, "slapd.conf")
+		kit.Must(s.T, os.WriteFile(config, fmt.Appendf(nil, "logfile %s\n%s", filepath.Join(s.Dir, name), kit.ReadText(s.T, config)), 0o644))
+		s.Args = append(s.Args, "-d", "stats")
 	}
 	hosted.stop()
-	hosted.start()
-	return filepath.Join(s.dir, name)
+	hosted.Start()
+	return filepath.Join(s.Dir, name)
 }
 
 // privacyQueries returns the query for each parameter of main.cf. They cover a source, copies that infer answers, one that
@@ -114,7 +115,7 @@ func TestPrivacy_MarkedValues(t *testing.T) {
 			relay := startHostingRelay(t, settings)
 			agent := startAgentsFor(t, 1, []*mailRelay{relay}, "--log-level", "debug")[0]
 
-			texts := map[string]string{"adopt": relay.adopt("--verbose")}
+			texts := map[string]string{"adopt": relay.Adopt("--verbose")}
 			status, err := agent.Status()
 			kit.Must(t, err)
 			if len(status.Tables) != len(privacyQueries(kind)) {
@@ -130,7 +131,7 @@ func TestPrivacy_MarkedValues(t *testing.T) {
 			agent.End(syscall.SIGTERM)
 			server.stop()
 			texts["the agent's log"] = agent.Out.String()
-			texts["the mail log"] = relay.postfix.Log()
+			texts["the mail log"] = relay.Log()
 			texts["the server's log"] = string(clitest.ReadFile(t, serverLog))
 			addFiles(t, texts, agent.Dir)
 
@@ -168,10 +169,10 @@ func TestFallback_UnreadableAttributes(t *testing.T) {
 	user := data.someASCIIUser()
 	d := startSiteDatabase(t, "ldap", data.hosting).(*hostingDirectory)
 	d.stop()
-	config := filepath.Join(d.dir, "slapd.conf")
+	config := filepath.Join(d.Dir, "slapd.conf")
 	restricted := strings.Replace(string(clitest.ReadFile(t, config)), "access to *", "access to attrs=st by users search\naccess to *", 1)
 	kit.Must(t, os.WriteFile(config, []byte(restricted), 0o644))
-	d.start()
+	d.Start()
 
 	site := newSite(t)
 	tableWith := func(name, condition string) string {

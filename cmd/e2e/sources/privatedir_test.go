@@ -9,14 +9,14 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 )
 
 // startRelayWith returns a running Postfix for an agent, whose SQL files are in dir.
 func startRelayWith(t *testing.T, agent *kit.Agent, dir string) *mailRelay {
 	r := newMailRelay(t)
-	r.agent = agent
-	kit.WriteSettled(t, r.file("main.cf"), r.postfix.BaseSettings()+`compatibility_level = 3.6
+	kit.WriteSettled(t, r.File("main.cf"), r.BaseSettings()+`compatibility_level = 3.6
 myhostname = mx.test
 mydestination =
 mynetworks = 192.0.2.1
@@ -28,10 +28,11 @@ relay_domains = example.com
 relay_recipient_maps = proxy:mysql:`+dir+`/boxes.cf
 virtual_alias_maps = proxy:mysql:`+dir+`/alias.cf
 `)
-	r.postfix.Write("master.cf", masterCFWith(r.smtp+" inet n - n - - smtpd", "discard unix - - n - - discard", "anvil unix - - n - 1 anvil"))
-	r.postfix.Start()
+	r.Write("master.cf", masterCFWith(r.SMTP+" inet n - n - - smtpd", "discard unix - - n - - discard", "anvil unix - - n - 1 anvil"))
+	r.Start()
 	kit.WriteSettled(t, agent.Path("postraft.cf"), "")
-	agent.Args = append(agent.Args, "--config", agent.Path("postraft.cf"), "--postfix-config", r.postfix.Config())
+	agent.Args = append(agent.Args, "--config", agent.Path("postraft.cf"))
+	r.Attach(agent)
 	agent.Start()
 	return r
 }
@@ -42,8 +43,8 @@ func TestAdopt_PrivateDirectory(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	kit.NeedPostfix(t)
-	server := startMariaDB(t)
-	server.exec("CREATE TABLE box (address VARCHAR(99))", "INSERT INTO box VALUES ('ann@example.com')",
+	server := sqlkit.StartMariaDB(t)
+	server.Exec("CREATE TABLE box (address VARCHAR(99))", "INSERT INTO box VALUES ('ann@example.com')",
 		"CREATE TABLE alias (address VARCHAR(99), goto VARCHAR(99))", "INSERT INTO alias VALUES ('info@example.com', 'ann@example.com')")
 	dir := kit.ShortDir(t)
 	login := loginOf(server, "mail")
@@ -61,8 +62,8 @@ func TestAdopt_PrivateDirectory(t *testing.T) {
 		for _, path := range duplicates {
 			kit.Must(t, os.Remove(path))
 		}
-		r.agent.AwaitReady(2)
-		r.adopt()
+		r.Agent.AwaitReady(2)
+		r.Adopt()
 	}
 	if info, err := os.Stat(dir); err != nil || info.Mode().Perm() != 0o750 {
 		t.Errorf("the directory is now %v, %v", info, err)
@@ -70,28 +71,28 @@ func TestAdopt_PrivateDirectory(t *testing.T) {
 
 	// A further relay may have been migrated without access.
 	further := relays[1]
-	savedSettings := further.agent.Path("data/dbsettings.json")
+	savedSettings := further.Agent.Path("data/dbsettings.json")
 	testkit.Eventually(t, "the saved settings", func() error { // The agent writes them up to a second after the migration.
 		_, err := os.Stat(savedSettings)
 		return err
 	})
-	further.agent.End(syscall.SIGTERM)
+	further.Agent.End(syscall.SIGTERM)
 	kit.Must(t, errors.Join(os.Remove(savedSettings), os.Chmod(dir, 0o700)))
-	further.agent.Start()
+	further.Agent.Start()
 	testkit.Eventually(t, "the warning", func() error {
-		out, _ := further.agent.Command("", "status", "--check")
+		out, _ := further.Agent.Command("", "status", "--check")
 		if !strings.Contains(out, "mail may be at risk") || !strings.Contains(out, "adopt --apply --repair") {
 			return errors.New(out)
 		}
 		return nil
 	})
 	kit.Must(t, os.Chown(dir, kit.LookupAccount(t, "postfix").UID, 0))
-	further.agent.AwaitReady(2)
-	further.adopt("--repair")
+	further.Agent.AwaitReady(2)
+	further.Adopt("--repair")
 
-	server.kill()
+	server.Kill()
 	for _, r := range relays {
-		testkit.Eventually(t, "the outage on "+r.agent.Name, func() error {
+		testkit.Eventually(t, "the outage on "+r.Agent.Name, func() error {
 			return errors.Join(r.send("ann@example.com", "250"), r.send("info@example.com", "250"), r.send("nobody@example.com", "451"))
 		})
 	}

@@ -19,6 +19,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/dict/fallback"
@@ -48,16 +49,16 @@ var textSearch = regexp.MustCompile(`tsquery|tsvector|^ts_`)
 func startCatalogSite(t *testing.T, kind string) *catalogSite {
 	s := &catalogSite{t: t, kind: kind, config: newSite(t), random: rand.New(rand.NewPCG(testSeed(t), 0))}
 	if kind == "mysql" {
-		server := startMariaDB(t)
-		server.exec("ALTER DATABASE mail CHARACTER SET utf8mb4")
+		server := sqlkit.StartMariaDB(t)
+		server.Exec("ALTER DATABASE mail CHARACTER SET utf8mb4")
 		s.run = connectToMariaDB(t, server)
 		s.login = loginOf(server, "mail")
 		s.functions = s.mustList("SELECT `function` FROM information_schema.SQL_FUNCTIONS")
 		s.types = s.mustList("SELECT DISTINCT column_type FROM information_schema.COLUMNS")
 		s.collations = s.mustList("SELECT collation_name FROM information_schema.COLLATIONS")
 	} else {
-		server := startPostgreSQL(t)
-		server.exec("CREATE COLLATION loose (provider = icu, locale = 'und-u-ka-shifted-ks-level1', deterministic = false)",
+		server := sqlkit.StartPostgreSQL(t)
+		server.Exec("CREATE COLLATION loose (provider = icu, locale = 'und-u-ka-shifted-ks-level1', deterministic = false)",
 			"CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false)")
 		s.run = connectToPostgreSQL(t, server)
 		s.login = loginOf(server, "postgres")
@@ -72,8 +73,8 @@ func startCatalogSite(t *testing.T, kind string) *catalogSite {
 }
 
 // connectToMariaDB returns catalogSite.run.
-func connectToMariaDB(t *testing.T, server *sqlServer) func(string) ([]string, error) {
-	db, err := sql.Open("mysql", "mail:"+clitest.ServerPassword+"@tcp("+server.address+")/mail")
+func connectToMariaDB(t *testing.T, server *sqlkit.Database) func(string) ([]string, error) {
+	db, err := sql.Open("mysql", "mail:"+clitest.ServerPassword+"@tcp("+server.Address+")/mail")
 	kit.Must(t, err)
 	t.Cleanup(func() { db.Close() })
 	return func(statement string) ([]string, error) {
@@ -93,8 +94,8 @@ func connectToMariaDB(t *testing.T, server *sqlServer) func(string) ([]string, e
 }
 
 // connectToPostgreSQL returns catalogSite.run.
-func connectToPostgreSQL(t *testing.T, server *sqlServer) func(string) ([]string, error) {
-	address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", clitest.ServerPassword), Host: server.address, Path: "postgres"}
+func connectToPostgreSQL(t *testing.T, server *sqlkit.Database) func(string) ([]string, error) {
+	address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", clitest.ServerPassword), Host: server.Address, Path: "postgres"}
 	conn, err := pgconn.Connect(t.Context(), address.String())
 	kit.Must(t, err)
 	t.Cleanup(func() { conn.Conn().Close() })
@@ -257,10 +258,10 @@ func TestFallback_CatalogQueries(t *testing.T) {
 func TestFallback_WrappersOfMariaDB(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	server := startMariaDB(t)
-	server.exec("ALTER DATABASE mail CHARACTER SET utf8mb4")
-	server.exec(mailSchema()...)
-	server.exec("CREATE TABLE room (address VARCHAR(99), quota BIGINT UNSIGNED, used BIGINT UNSIGNED)",
+	server := sqlkit.StartMariaDB(t)
+	server.Exec("ALTER DATABASE mail CHARACTER SET utf8mb4")
+	server.Exec(mailSchema()...)
+	server.Exec("CREATE TABLE room (address VARCHAR(99), quota BIGINT UNSIGNED, used BIGINT UNSIGNED)",
 		"INSERT INTO room VALUES ('ann@example.com', 1000, 10), ('bob@example.org', 0, 10)",
 		"CREATE VIEW spare AS SELECT address, quota - used AS free FROM room")
 	cases := []copyCase{
@@ -278,10 +279,10 @@ func TestFallback_WrappersOfMariaDB(t *testing.T) {
 	}
 	compareCopies(t, "mysql", loginOf(server, "mail"), cases)
 
-	server.kill()
-	server.args = append(server.args, "--sql-mode=ANSI")
-	server.args = slices.DeleteFunc(server.args, func(arg string) bool { return strings.HasPrefix(arg, "--init-file") })
-	server.start()
+	server.Kill()
+	server.Args = append(server.Args, "--sql-mode=ANSI")
+	server.Args = slices.DeleteFunc(server.Args, func(arg string) bool { return strings.HasPrefix(arg, "--init-file") })
+	server.Start()
 	compareCopies(t, "mysql", loginOf(server, "mail"), []copyCase{
 		{name: "ANSI", settings: `query = SELECT "target" FROM "box" WHERE "address" = '%u' || '@' || '%d' AND state = 1`},
 	})
@@ -309,9 +310,9 @@ func TestFallback_MembersOutsideTheBase(t *testing.T) {
 	site := newSite(t)
 	entries := copyEntries{}
 	for _, address := range []string{"old@example.org", "new@example.org"} {
-		server := startOpenLDAP(t, strings.Replace(ldif, "ADDRESS", address, 1))
+		server := startExampleDirectory(t, strings.Replace(ldif, "ADDRESS", address, 1))
 		settings := fmt.Sprintf("server_host = %s\nversion = 3\nsearch_base = ou=groups,%s\nbind_dn = cn=reader,%[2]s\nbind_pw = %s\n"+
-			"query_filter = (cn=%%s)\nresult_attribute = mail\nspecial_result_attribute = member\n", server.address, suffix, clitest.ServerPassword)
+			"query_filter = (cn=%%s)\nresult_attribute = mail\nspecial_result_attribute = member\n", server.Address, suffix, clitest.ServerPassword)
 		described := updateCopy(t, site, "ldap:"+writeSettled(t, filepath.Join(site, "groups.cf"), settings, 0o644), entries)
 		if answer, err := described.Lookup(entries, []byte("team")); answer.Value != address {
 			t.Errorf("the copy has %+v, %v; want %s", answer, err, address)

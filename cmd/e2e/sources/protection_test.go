@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/dict/budget"
@@ -25,7 +26,7 @@ import (
 
 // A protectedServer is an SQL server with 30 aliases in the table forward. Its account may do everything.
 type protectedServer struct {
-	*sqlServer
+	*sqlkit.Database
 	kind  string
 	login string // the lines of a file that reach it
 }
@@ -44,13 +45,13 @@ func forEachSQLServer(t *testing.T, test func(t *testing.T, s protectedServer)) 
 func startProtectedServer(t *testing.T, kind string) protectedServer {
 	s := protectedServer{kind: kind}
 	if kind == "mysql" {
-		s.sqlServer = startMariaDB(t)
-		s.login = loginOf(s.sqlServer, "mail")
+		s.Database = sqlkit.StartMariaDB(t)
+		s.login = loginOf(s.Database, "mail")
 	} else {
-		s.sqlServer = startPostgreSQL(t)
-		s.login = loginOf(s.sqlServer, "postgres")
+		s.Database = sqlkit.StartPostgreSQL(t)
+		s.login = loginOf(s.Database, "postgres")
 	}
-	s.exec("CREATE TABLE forward (address VARCHAR(99), target VARCHAR(99))",
+	s.Exec("CREATE TABLE forward (address VARCHAR(99), target VARCHAR(99))",
 		"INSERT INTO forward SELECT CONCAT('shop', seq, '@example.com'), 'ann@example.net' FROM "+s.numbers(30))
 	return s
 }
@@ -71,7 +72,7 @@ func (s protectedServer) numbers(count int) string {
 // source returns a source on the server. name is as in postraft.cf, with KIND for the server's kind.
 func (s protectedServer) source(name, lines string) source.Source {
 	from, err := source.Parse(strings.Replace(name, "KIND", s.kind, 1))
-	kit.Must(s.t, err)
+	kit.Must(s.T, err)
 	from.Text = s.login + lines + "\n"
 	return from
 }
@@ -165,7 +166,7 @@ func TestProtection_VanishedReader(t *testing.T) {
 		defer readers.Wait()
 		defer stop()
 		cutOff := func(dump string, isLast func(count int64, request string) bool) {
-			hole := startBlackHole(t, s.address, isLast)
+			hole := startBlackHole(t, s.Address, isLast)
 			tables := []source.RoundTable{
 				{Name: "source", Source: s.source("KIND:/x", "hosts = "+hole.address+"\ndump_query = "+dump), Rows: new(atomic.Int64)},
 				{Name: "copy", Source: s.source("fallback:KIND:/x", "hosts = "+hole.address+"\n"+lookup)},
@@ -191,7 +192,7 @@ func TestProtection_VanishedReader(t *testing.T) {
 
 		// The limits are the server's own timers, which have begun before this.
 		alterCh := make(chan error, 1)
-		go func() { alterCh <- s.do("ALTER TABLE forward ADD COLUMN note INT") }()
+		go func() { alterCh <- s.Do("ALTER TABLE forward ADD COLUMN note INT") }()
 		s.awaitLockWait(t)
 		answerCh := make(chan string, 1)
 		go func() { answerCh <- askPostmap(t, site, table, []string{"shop1@example.com"})["shop1@example.com"] }()
@@ -199,7 +200,7 @@ func TestProtection_VanishedReader(t *testing.T) {
 		case err := <-alterCh:
 			kit.Must(t, err)
 		case <-time.After(30 * time.Second):
-			s.kill()
+			s.Kill()
 			t.Error("ALTER TABLE is still waiting after 30 seconds")
 		}
 		if answer := <-answerCh; answer != "ann@example.net" {
@@ -254,12 +255,12 @@ func TestProtection_OnlyReads(t *testing.T) {
 	testkit.Long(t)
 	forEachSQLServer(t, func(t *testing.T, s protectedServer) {
 		const count = "UPDATE used SET times = times + 1"
-		s.exec("CREATE TABLE used (times INT)", "INSERT INTO used VALUES (0)")
+		s.Exec("CREATE TABLE used (times INT)", "INSERT INTO used VALUES (0)")
 		if s.kind == "mysql" {
-			s.exec("CREATE FUNCTION note_use(t TEXT) RETURNS TEXT BEGIN "+count+"; RETURN t; END",
+			s.Exec("CREATE FUNCTION note_use(t TEXT) RETURNS TEXT BEGIN "+count+"; RETURN t; END",
 				"CREATE PROCEDURE find(k TEXT) BEGIN START TRANSACTION; "+count+"; COMMIT; SELECT k; END")
 		} else {
-			s.exec("CREATE FUNCTION note_use(t TEXT) RETURNS TEXT LANGUAGE plpgsql AS 'BEGIN " + count + "; RETURN t; END'")
+			s.Exec("CREATE FUNCTION note_use(t TEXT) RETURNS TEXT LANGUAGE plpgsql AS 'BEGIN " + count + "; RETURN t; END'")
 		}
 		const lookup = "query = SELECT note_use(target) FROM forward WHERE address = '%s'"
 		const dump = "dump_query = SELECT address, note_use(target) FROM forward"
@@ -289,14 +290,14 @@ func TestProtection_OnlyReads(t *testing.T) {
 func TestProtection_ReplacedTable(t *testing.T) {
 	t.Parallel()
 	s := startProtectedServer(t, "pgsql")
-	s.exec("CREATE TABLE master AS TABLE forward", "CREATE TABLE spare (LIKE forward)", "CREATE VIEW aliases AS TABLE forward")
+	s.Exec("CREATE TABLE master AS TABLE forward", "CREATE TABLE spare (LIKE forward)", "CREATE VIEW aliases AS TABLE forward")
 	const awaitReader = "DO 'BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted) LOOP PERFORM pg_sleep(0.01); END LOOP; END'"
 	for _, test := range []struct{ table, job string }{
 		{table: "aliases", job: "TRUNCATE forward; INSERT INTO forward TABLE master"},
 		{table: "forward", job: "INSERT INTO spare TABLE master; ALTER TABLE forward RENAME TO previous; ALTER TABLE spare RENAME TO forward"},
 	} {
 		jobCh := make(chan error, 1)
-		go func() { jobCh <- s.do("BEGIN; " + test.job + "; " + awaitReader + "; COMMIT") }()
+		go func() { jobCh <- s.Do("BEGIN; " + test.job + "; " + awaitReader + "; COMMIT") }()
 
 		// A reading that comes before the job sees the old rows. One that waits too long for the lock fails, which is no wrong answer.
 		for len(jobCh) == 0 {
@@ -347,12 +348,12 @@ func TestProtection_RefusedLogins(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	server := startHostingMariaDB(t, plainLayout())
-	server.exec("CREATE USER stranger IDENTIFIED BY 'first'", "CREATE USER expired IDENTIFIED BY 'first' PASSWORD EXPIRE",
+	server.Exec("CREATE USER stranger IDENTIFIED BY 'first'", "CREATE USER expired IDENTIFIED BY 'first' PASSWORD EXPIRE",
 		"GRANT SELECT ON mail.* TO expired")
 	for _, disconnects := range []string{"ON", "OFF"} {
 		server.stop()
-		server.args = append(server.args, "--disconnect-on-expired-password="+disconnects)
-		server.start()
+		server.Args = append(server.Args, "--disconnect-on-expired-password="+disconnects)
+		server.Start()
 		for _, name := range []string{"stranger", "expired"} {
 			from, err := source.Parse("mysql:/x")
 			kit.Must(t, err)

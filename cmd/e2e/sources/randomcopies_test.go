@@ -67,7 +67,7 @@ func startRandomSite(t *testing.T, kind string, random *rand.Rand) *hostingSite 
 	// No miss in relocated_maps rejects a recipient, so the relay passes all answers of the copies on unchanged.
 	relay := startHostingRelay(t, "relocated_maps = proxy:"+strings.Join(s.copiedTables(), " proxy:")+"\n")
 	s.startCluster(3, []*mailRelay{relay}, agentArgs...)
-	relay.adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
+	relay.Adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
 	syncOnAllReaders(t, s.agents[0])
 	awaitCurrentCopies(s.t, s.agents[0], len(s.queries))
 	return s
@@ -117,7 +117,7 @@ func (s *hostingSite) whileRowsChange(work func()) {
 
 // lookUpLive looks up some keys while the server works, from which the copies may learn.
 func (s *hostingSite) lookUpLive() {
-	client := s.relays[0].postfix.Proxymap("proxymap")
+	client := s.relays[0].Proxymap("proxymap")
 	client.TableKind = dict.Fixed
 	defer client.Close()
 	keys := s.allKeys()
@@ -143,7 +143,7 @@ func (s *hostingSite) endDisputes(query int, values map[string]string) {
 	stored := storedCopy{}
 	kit.Must(s.t, s.agents[0].Admin(testkit.Patience).Entries(s.t.Context(), described.Table, nil, stored.add))
 
-	client := s.relays[0].postfix.Proxymap("proxymap")
+	client := s.relays[0].Proxymap("proxymap")
 	client.TableKind = dict.Fixed
 	defer client.Close()
 	for _, key := range s.knownKeys() {
@@ -247,7 +247,7 @@ func (s *hostingSite) compareInOutage() {
 	}
 	var values []map[string]string
 	for _, table := range s.copiedTables() {
-		values = append(values, askPostmap(s.t, s.relays[0].postfix.Config(), table, keys))
+		values = append(values, askPostmap(s.t, s.relays[0].Config(), table, keys))
 	}
 	awaitCurrentCopies(s.t, s.agents[0], len(s.queries))
 	for query := range s.queries {
@@ -263,13 +263,13 @@ func (s *hostingSite) compareInOutage() {
 	if s.t.Failed() {
 		s.t.Fatalf("the data is %+v\n%s", s.data.hosting, s.agents[0].Must("", "status"))
 	}
-	s.server.start()
-	s.relays[0].postfix.Control("reload") // Otherwise Postfix avoids the server for a minute.
+	s.server.Start()
+	s.relays[0].Reload() // Otherwise Postfix avoids the server for a minute.
 }
 
 // compareCopy describes each key for which the relay's answer breaks an invariant. values has what the server has found.
 func (s *hostingSite) compareCopy(table string, query randomQuery, keys []string, values map[string]string) (faults []string) {
-	client := s.relays[0].postfix.Proxymap("proxymap")
+	client := s.relays[0].Proxymap("proxymap")
 	client.TableKind = dict.Fixed
 	defer client.Close()
 	known := s.knownKeys()

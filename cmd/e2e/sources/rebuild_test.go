@@ -73,22 +73,22 @@ func TestFallback_RebuiltCluster(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	lost := startSQLRelay(t)
-	lost.adopt()
-	backup := lost.agent.Path("backup")
-	lost.agent.Must("", "snapshot", "save", backup)
+	lost.Adopt()
+	backup := lost.Agent.Path("backup")
+	lost.Agent.Must("", "snapshot", "save", backup)
 
 	rebuilt := startSQLRelay(t)
-	for line := range strings.Lines(rebuilt.agent.Must("", "snapshot", "restore", backup)) {
+	for line := range strings.Lines(rebuilt.Agent.Must("", "snapshot", "restore", backup)) {
 		if strings.Contains(line, "warning") && (len(line) > 400 || !strings.Contains(line, "postraft adopt --apply --keep")) {
 			t.Errorf("the warning is long, or lacks the next step: %s", line)
 		}
 	}
-	if out, _ := rebuilt.agent.Command("", "status", "--check"); !strings.HasPrefix(out, "1 problem") {
+	if out, _ := rebuilt.Agent.Command("", "status", "--check"); !strings.HasPrefix(out, "1 problem") {
 		t.Errorf("five lost sources are not one problem:\n%s", out)
 	}
 
-	rebuilt.adopt("--keep")
-	rebuilt.agent.AwaitStatus("only the new copies", func(status api.Status) error {
+	rebuilt.Adopt("--keep")
+	rebuilt.Agent.AwaitStatus("only the new copies", func(status api.Status) error {
 		if len(status.Tables) != len(status.Fallbacks) || len(status.Warnings) > 0 {
 			return fmt.Errorf("%d tables, %d copies, warnings %q", len(status.Tables), len(status.Fallbacks), status.Warnings)
 		}
@@ -102,19 +102,19 @@ func TestFallback_RestoreInOutage(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := startSQLRelay(t)
-	r.adopt()
-	backup := r.agent.Path("backup")
-	r.agent.Must("", "snapshot", "save", backup)
+	r.Adopt()
+	backup := r.Agent.Path("backup")
+	r.Agent.Must("", "snapshot", "save", backup)
 
-	r.sql.exec("INSERT INTO zone (id, name, is_on) VALUES (9, 'new.example', 1)", "INSERT INTO box VALUES ('fay@new.example', 'x', 1)")
-	status := r.agent.AwaitStatus("the copies", func(status api.Status) error {
+	r.sql.Exec("INSERT INTO zone (id, name, is_on) VALUES (9, 'new.example', 1)", "INSERT INTO box VALUES ('fay@new.example', 'x', 1)")
+	status := r.Agent.AwaitStatus("the copies", func(status api.Status) error {
 		if len(status.Fallbacks) == 0 {
 			return errors.New("there are none")
 		}
 		return nil
 	})
-	r.agent.Must("", "source", "sync", status.Fallbacks[0].Copy)
-	r.server.kill()
-	r.agent.Must("", "snapshot", "restore", backup, "--yes")
+	r.Agent.Must("", "source", "sync", status.Fallbacks[0].Copy)
+	r.server.Kill()
+	r.Agent.Must("", "snapshot", "restore", backup, "--yes")
 	testkit.Eventually(t, "the new mailbox is accepted", func() error { return r.send("fay@new.example", "250") })
 }

@@ -56,31 +56,31 @@ func checkRecordedSite(t *testing.T, recording string) {
 	r := newRelayInSiteRoot(t)
 	restoreSiteFiles(t, recording)
 	r.compileLists()
-	r.postfix.ReplacePostlogd()
-	r.postfix.Start()
+	r.ReplacePostlogd()
+	r.Start()
 
 	t.Log("the front end answers from the standby copy, before the agent has run")
 	r.wantRecordedMail()
 
 	t.Log("the agent answers from its data directory")
-	r.agent.Start()
-	r.agent.AwaitReady(1)
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
 	r.awaitFrontEnd()
-	r.restartPostfix() // Its daemons remember some answers of the front end.
+	r.Restart() // Its daemons remember some answers of the front end.
 	r.wantRecordedMail()
 
 	t.Log("the agent still watches the file, and still knows the migration")
-	awaitEntry(t, r.agent, "lists", "staff@example.com")
-	r.postfix.Write("lists", recordedLists+"news@example.com bob@example.com\n")
+	awaitEntry(t, r.Agent, "lists", "staff@example.com")
+	r.Write("lists", recordedLists+"news@example.com bob@example.com\n")
 	r.compileLists()
-	awaitEntry(t, r.agent, "lists", "news@example.com")
-	wayBack := r.agent.Must("", "adopt", "--leave", "--config-dir", r.postfix.Config())
-	if original := "mysql:" + r.file("aliases.cf"); !strings.Contains(wayBack, original) {
+	awaitEntry(t, r.Agent, "lists", "news@example.com")
+	wayBack := r.Agent.Must("", "adopt", "--leave", "--config-dir", r.Config())
+	if original := "mysql:" + r.File("aliases.cf"); !strings.Contains(wayBack, original) {
 		t.Errorf("the way back does not lead to %s:\n%s", original, wayBack)
 	}
 
 	t.Log("a template gets the site's own restriction, with the defer lookup")
-	clitest.Has(t, r.agent.Must("", "adopt", "--lines", "template", "--config-dir", r.postfix.Config()),
+	clitest.Has(t, r.Agent.Must("", "adopt", "--lines", "template", "--config-dir", r.Config()),
 		"smtpd_relay_restrictions = check_recipient_access proxy:raft:postraft.defer, reject_unauth_destination\n")
 
 	t.Log("the agent has the edited query from dbsettings.json")
@@ -90,11 +90,11 @@ func checkRecordedSite(t *testing.T, recording string) {
 // wantStoredQuery removes the other files with the query for mailboxes. A fallback copy is ready only if it was filled for the query that
 // the agent uses.
 func (r *mailRelay) wantStoredQuery() {
-	restartAgent(r.agent, 1, func() {
-		kit.Must(r.t, os.Remove(r.file("boxes.cf")))
-		kit.Must(r.t, os.Remove(r.file("boxes.cf.postraft-fallback")))
+	restartAgent(r.Agent, 1, func() {
+		kit.Must(r.t, os.Remove(r.File("boxes.cf")))
+		kit.Must(r.t, os.Remove(r.File("boxes.cf.postraft-fallback")))
 	})
-	r.agent.AwaitStatus("both copies are ready", func(status api.Status) error {
+	r.Agent.AwaitStatus("both copies are ready", func(status api.Status) error {
 		copies := status.Fallbacks
 		if len(copies) != 2 || !copies[0].Ready || !copies[1].Ready {
 			return fmt.Errorf("the copies are %+v", copies)
@@ -109,17 +109,17 @@ func (r *mailRelay) wantRecordedMail() {
 	for _, test := range []struct {
 		to   string
 		why  string
-		want fate
+		want kit.Fate
 	}{
-		{to: "ann@example.com", why: "in the fallback copy", want: fate{outcome: delivered, route: "ann@example.com inside"}},
-		{to: "cy@example.com", why: "found by the edited query", want: fate{outcome: delivered, route: "cy@example.com inside"}},
-		{to: "info@example.com", why: "in a migrated table", want: fate{outcome: delivered, route: "ann@example.com inside"}},
-		{to: "staff@example.com", why: "in the watched file", want: fate{outcome: delivered, route: "bob@example.com inside"}},
-		{to: "nobody@example.com", why: "unknown, but possibly new", want: fate{outcome: deferred}},
-		{to: "dora@deleted.example", why: "in a recently deleted domain", want: fate{outcome: deferred}},
-		{to: "dora@foreign.example", why: "in a domain that was never hosted", want: fate{outcome: rejected}},
+		{to: "ann@example.com", why: "in the fallback copy", want: kit.Fate{Outcome: kit.Delivered, Route: "ann@example.com inside"}},
+		{to: "cy@example.com", why: "found by the edited query", want: kit.Fate{Outcome: kit.Delivered, Route: "cy@example.com inside"}},
+		{to: "info@example.com", why: "in a migrated table", want: kit.Fate{Outcome: kit.Delivered, Route: "ann@example.com inside"}},
+		{to: "staff@example.com", why: "in the watched file", want: kit.Fate{Outcome: kit.Delivered, Route: "bob@example.com inside"}},
+		{to: "nobody@example.com", why: "unknown, but possibly new", want: kit.Fate{Outcome: kit.Deferred}},
+		{to: "dora@deleted.example", why: "in a recently deleted domain", want: kit.Fate{Outcome: kit.Deferred}},
+		{to: "dora@foreign.example", why: "in a domain that was never hosted", want: kit.Fate{Outcome: kit.Rejected}},
 	} {
-		fates, err := r.deliver(test.to)
+		fates, err := r.Deliver(test.to)
 		kit.Must(r.t, err)
 		if got := fates[test.to]; got != test.want {
 			r.t.Errorf("%s is %s: got %+v, want %+v", test.to, test.why, got, test.want)
@@ -136,10 +136,12 @@ func newRelayInSiteRoot(t *testing.T) *mailRelay {
 
 	postfix := kit.NewPostfixIn(t, postfixDir, kit.Program(t, "postraft-proxymap"))
 	agent := kit.NewAgent(t, kit.AgentConfig{Program: kit.Program(t, "postraft"), Name: "n1", Dir: agentDir})
-	agent.Args = append(agent.Args, "--bootstrap-expect", "1", "--config", agent.Path("postraft.cf"), "--postfix-config", postfix.Config())
+	agent.Args = append(agent.Args, "--bootstrap-expect", "1", "--config", agent.Path("postraft.cf"))
+	relay := &kit.Relay{Postfix: postfix, SMTP: "127.0.0.1:25"}
+	relay.Attach(agent)
 	agent.Env = append(agent.Env, "MAIL_CONFIG=/nonexistent") // Otherwise the agent also reads the default instance.
 	kit.Must(t, os.WriteFile(agent.Secret, []byte(trust.NewSecret()), 0o600))
-	return &mailRelay{t: t, postfix: postfix, agent: agent, smtp: "127.0.0.1:25"}
+	return &mailRelay{Relay: relay, t: t}
 }
 
 // restoreSiteFiles copies a recording to siteRoot. Git keeps no modes, so it makes the agent's files with passwords private again.
@@ -159,7 +161,5 @@ func restoreSiteFiles(t *testing.T, recording string) {
 // compileLists runs postmap(1) on the watched file. A recording lacks the result, whose format depends on the host.
 func (r *mailRelay) compileLists() {
 	r.t.Helper()
-	if output, code := r.postfix.Command("postmap", "hash:"+r.file("lists")); code != 0 {
-		r.t.Fatalf("postmap: exit code %d\n%s", code, output)
-	}
+	r.MustRun("postmap", "hash:"+r.File("lists"))
 }

@@ -19,6 +19,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 	"postraft/fsm/standby"
 )
@@ -44,15 +45,15 @@ func recordSite(t *testing.T, to string) {
 	r.migrateRecordedTables()
 	r.editRecordedQuery()
 	r.deleteRecordedDomain()
-	r.postfix.Kill()
-	r.agent.End(syscall.SIGTERM)
+	r.Kill()
+	r.Agent.End(syscall.SIGTERM)
 	saveSiteFiles(t, to)
 }
 
 func (r *mailRelay) startRecordedDatabase() {
-	r.useSQL(startMariaDB(r.t))
-	kit.Must(r.t, os.Symlink(filepath.Join(r.server.dir, "sock"), recordedSocket))
-	r.sql.exec(
+	r.useSQL(sqlkit.StartMariaDB(r.t))
+	kit.Must(r.t, os.Symlink(filepath.Join(r.server.Dir, "sock"), recordedSocket))
+	r.sql.Exec(
 		"CREATE TABLE zone (name varchar(99))",
 		"INSERT INTO zone VALUES ('example.com'), ('example.net'), ('example.org'), ('deleted.example')",
 		"CREATE TABLE box (name varchar(99), zone varchar(99), active int)",
@@ -63,40 +64,40 @@ func (r *mailRelay) startRecordedDatabase() {
 }
 
 func (r *mailRelay) migrateRecordedTables() {
-	r.postfix.Write("main.cf", r.postfix.BaseSettings()+hostingMainCF+recordedMainCF)
-	r.postfix.Write("master.cf", hostingMasterCF(r.smtp))
-	r.postfix.Write("domains.cf", recordedLogin+"query = SELECT name FROM zone WHERE name = '%s'\n")
-	r.postfix.Write("aliases.cf", recordedLogin+"query = SELECT target FROM alias WHERE address = '%s'\n")
-	r.postfix.Write("boxes.cf", recordedLogin+recordedBoxQuery+" AND active = 1\n")
-	r.postfix.Write("lists", recordedLists)
+	r.Write("main.cf", r.BaseSettings()+hostingMainCF+recordedMainCF)
+	r.Write("master.cf", hostingMasterCF(r.SMTP))
+	r.Write("domains.cf", recordedLogin+"query = SELECT name FROM zone WHERE name = '%s'\n")
+	r.Write("aliases.cf", recordedLogin+"query = SELECT target FROM alias WHERE address = '%s'\n")
+	r.Write("boxes.cf", recordedLogin+recordedBoxQuery+" AND active = 1\n")
+	r.Write("lists", recordedLists)
 	r.compileLists()
-	r.postfix.ReplacePostlogd()
-	r.postfix.Start()
+	r.ReplacePostlogd()
+	r.Start()
 
-	kit.WriteSettled(r.t, r.agent.Path("postraft.cf"), "")
-	r.agent.Start()
-	r.agent.AwaitReady(1)
-	r.adopt("--watch", "hash:"+r.file("lists"))
-	awaitCurrentCopies(r.t, r.agent, 2)
+	kit.WriteSettled(r.t, r.Agent.Path("postraft.cf"), "")
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
+	r.Adopt("--watch", "hash:"+r.File("lists"))
+	awaitCurrentCopies(r.t, r.Agent, 2)
 }
 
 // editRecordedQuery makes Postfix accept inactive mailboxes too, and waits until the fallback copy has been filled for that query.
 func (r *mailRelay) editRecordedQuery() {
-	r.postfix.Write("boxes.cf", recordedLogin+recordedBoxQuery+"\n")
-	r.restartPostfix()
-	r.wantOutcome(delivered, "cy@example.com")
-	testkit.Eventually(r.t, "the agent uses the new query", func() error { return r.agent.Said("new settings have passed their test") })
-	syncOnAllReaders(r.t, r.agent)
-	awaitCurrentCopies(r.t, r.agent, 2)
+	r.Write("boxes.cf", recordedLogin+recordedBoxQuery+"\n")
+	r.Restart()
+	r.wantOutcome(kit.Delivered, "cy@example.com")
+	testkit.Eventually(r.t, "the agent uses the new query", func() error { return r.Agent.Said("new settings have passed their test") })
+	syncOnAllReaders(r.t, r.Agent)
+	awaitCurrentCopies(r.t, r.Agent, 2)
 }
 
 // deleteRecordedDomain deletes a domain from the database, and waits until the agent has saved that deletion in its standby copy.
 func (r *mailRelay) deleteRecordedDomain() {
 	r.awaitDomainNoticed("dora@deleted.example")
-	r.sql.exec("DELETE FROM zone WHERE name = 'deleted.example'")
-	syncOnAllReaders(r.t, r.agent)
+	r.sql.Exec("DELETE FROM zone WHERE name = 'deleted.example'")
+	syncOnAllReaders(r.t, r.Agent)
 	testkit.Eventually(r.t, "the deletion is saved", func() error {
-		saved, err := standby.Load(r.agent.Path("data"))
+		saved, err := standby.Load(r.Agent.Path("data"))
 		if err != nil {
 			return err
 		}

@@ -1,25 +1,22 @@
 package sources
 
-// This file has a Postfix instance that says what has become of each message.
+// This file has the configuration of a relay for hosted domains, and the waits for its agents.
 
 import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
-	"net/textproto"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
+	"postraft/ops/opstest/servertest"
 )
 
 // hostingMainCF makes each route recognizable in the log: discard(8) reports the next hop.
@@ -58,14 +55,12 @@ func hostingMasterCF(smtpAddress string) string {
 	)
 }
 
-// A mailRelay is a Postfix instance with an SMTP service.
+// A mailRelay is a kit.Relay with the database that its tables query.
 type mailRelay struct {
-	t       *testing.T
-	postfix *kit.Postfix
-	smtp    string
-	agent   *kit.Agent // nil for plain Postfix
-	server  *server    // nil unless the relay has a database of its own
-	sql     *sqlServer // the same server, unless it is LDAP
+	*kit.Relay
+	t      *testing.T
+	server *servertest.Server // nil unless the relay has a database of its own
+	sql    *sqlkit.Database   // the same server, unless it is LDAP
 
 	layout    siteLayout // see newDatabaseSite
 	otherSMTP string
@@ -74,26 +69,21 @@ type mailRelay struct {
 
 // newMailRelay returns a relay without main.cf and master.cf.
 func newMailRelay(t *testing.T) *mailRelay {
-	return &mailRelay{t: t, postfix: kit.NewPostfix(t), smtp: testkit.FreePort(t)}
+	return &mailRelay{Relay: kit.NewRelay(kit.NewPostfix(t)), t: t}
 }
 
-func (r *mailRelay) useSQL(database *sqlServer) {
+func (r *mailRelay) useSQL(database *sqlkit.Database) {
 	r.sql = database
-	r.server = database.server
-}
-
-// file returns the path of a file in Postfix's configuration directory.
-func (r *mailRelay) file(name string) string {
-	return filepath.Join(r.postfix.Config(), name)
+	r.server = database.Server
 }
 
 // startHostingRelay starts a plain Postfix with some more lines in main.cf.
 func startHostingRelay(t *testing.T, settings string) *mailRelay {
 	r := newMailRelay(t)
-	r.postfix.Write("main.cf", r.postfix.BaseSettings()+hostingMainCF+settings)
-	r.postfix.Write("master.cf", hostingMasterCF(r.smtp))
-	r.postfix.ReplacePostlogd()
-	r.postfix.Start()
+	r.Write("main.cf", r.BaseSettings()+hostingMainCF+settings)
+	r.Write("master.cf", hostingMasterCF(r.SMTP))
+	r.ReplacePostlogd()
+	r.Start()
 	return r
 }
 
@@ -111,8 +101,7 @@ func startAgents(t *testing.T, agents []*kit.Agent, relays []*mailRelay, args ..
 		agent.Args = append(agent.Args, "--config", agent.Path("postraft.cf"))
 		agent.Args = append(agent.Args, args...)
 		if i < len(relays) {
-			relays[i].agent = agent
-			agent.Args = append(agent.Args, "--postfix-config", relays[i].postfix.Config())
+			relays[i].Attach(agent)
 		}
 		agent.Env = append(agent.Env, "MAIL_CONFIG=/nonexistent") // Otherwise each agent also reads the default instance.
 		agent.Start()
@@ -140,7 +129,7 @@ func restartAgent(agent *kit.Agent, voters int, meanwhile func()) {
 // awaitFrontEnd waits until a restarted agent serves Postfix. The front end stays on standby for a moment after the agent is ready.
 func (r *mailRelay) awaitFrontEnd() {
 	r.t.Helper()
-	testkit.Eventually(r.t, "the agent serves Postfix", func() error { return r.agent.Said("front end connected") })
+	testkit.Eventually(r.t, "the agent serves Postfix", func() error { return r.Agent.Said("front end connected") })
 }
 
 // awaitCurrentCopies waits until an agent has a number of fallback copies, and has caught up. It returns the status after that.
@@ -255,143 +244,14 @@ func awaitEntry(t *testing.T, agent *kit.Agent, table, key string) {
 	})
 }
 
-func (r *mailRelay) adopt(args ...string) string {
-	r.t.Helper()
-	return r.agent.Must("", append([]string{"adopt", "--apply", "--yes", "--config-dir", r.postfix.Config()}, args...)...)
-}
-
-// restartPostfix makes Postfix try its servers again. Otherwise it avoids an SQL host for a minute after a failure.
-func (r *mailRelay) restartPostfix() {
-	r.postfix.Kill()
-	kit.Must(r.t, r.postfix.TryStart())
-}
-
-// An outcome is one of the three things that a relay can do with a message.
-type outcome string
-
-const (
-	delivered outcome = "delivered"
-	deferred  outcome = "deferred" // by a reply, or in the queue
-	rejected  outcome = "rejected" // by a reply, or by a bounce; also as mail for a foreign domain
-)
-
-// A fate is what has become of a message.
-type fate struct {
-	outcome outcome
-	route   string // the final recipients and their next hops, if the message was delivered
-}
-
-// deliver sends one message to each recipient, and returns their fates by recipient. Any goroutine may call it.
-func (r *mailRelay) deliver(recipients ...string) (map[string]fate, error) {
-	session, err := r.dial()
-	if err != nil {
-		return nil, err
-	}
-	defer session.Close()
-
-	fates := map[string]fate{}
-	queueIDs := map[string]string{}
-	for _, recipient := range recipients {
-		reply, err := session.send("MAIL FROM:<stranger@far.test>", "RCPT TO:<"+recipient+">", "DATA", "Subject: test\r\n\r\n.")
-		if err != nil {
-			return nil, fmt.Errorf("send to %s: %w", recipient, err)
-		}
-		// These temporary replies come from the defer lookup, and from the defer_unauth_destination of a recorded site. Either way, all
-		// lookups have worked, and have found no such domain.
-		isForeignDomain := strings.Contains(reply, "may not know the domain yet") || strings.Contains(reply, "Relay access denied")
-		switch {
-		case reply[0] == '2':
-			_, queueIDs[recipient], _ = strings.Cut(reply, "queued as ")
-		case reply[0] == '4' && !isForeignDomain:
-			fates[recipient] = fate{outcome: deferred}
-		default:
-			fates[recipient] = fate{outcome: rejected}
-		}
-	}
-	for recipient, queueID := range queueIDs {
-		fates[recipient], err = r.awaitFate(queueID)
-		if err != nil {
-			return nil, fmt.Errorf("deliver to %s: %w", recipient, err)
-		}
-	}
-	return fates, nil
-}
-
 // wantOutcome ensures that a message for each recipient has an outcome.
-func (r *mailRelay) wantOutcome(want outcome, recipients ...string) {
+func (r *mailRelay) wantOutcome(want kit.Outcome, recipients ...string) {
 	r.t.Helper()
-	fates, err := r.deliver(recipients...)
+	fates, err := r.Deliver(recipients...)
 	kit.Must(r.t, err)
 	for recipient, got := range fates {
-		if got.outcome != want {
-			r.t.Errorf("the message for %s is %s, but should be %s", recipient, got.outcome, want)
+		if got.Outcome != want {
+			r.t.Errorf("the message for %s is %s, but should be %s", recipient, got.Outcome, want)
 		}
 	}
-}
-
-// awaitFate waits until the log shows that a message has left the queue, or has to stay there.
-func (r *mailRelay) awaitFate(queueID string) (fate, error) {
-	delivery := regexp.MustCompile(queueID + `: to=<([^>]*)>,.* status=(\w+) \((.*)\)`)
-	deadline := time.After(testkit.Patience)
-	for {
-		log := r.postfix.Log()
-		var routes []string
-		for _, match := range delivery.FindAllStringSubmatch(log, -1) {
-			switch match[2] {
-			case "deferred":
-				return fate{outcome: deferred}, nil
-			case "bounced":
-				return fate{outcome: rejected}, nil
-			}
-			routes = append(routes, match[1]+" "+match[3])
-		}
-		if strings.Contains(log, queueID+": removed") {
-			slices.Sort(routes)
-			return fate{outcome: delivered, route: strings.Join(routes, ", ")}, nil
-		}
-		select {
-		case <-deadline:
-			return fate{}, fmt.Errorf("the log has no result for message %s", queueID)
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
-}
-
-// A mailSession is an SMTP session for many messages.
-type mailSession struct {
-	*textproto.Conn
-	socket net.Conn
-}
-
-func (r *mailRelay) dial() (*mailSession, error) {
-	socket, err := net.Dial("tcp", r.smtp)
-	if err != nil {
-		return nil, err
-	}
-	session := &mailSession{Conn: textproto.NewConn(socket), socket: socket}
-	if _, err := session.readReply(); err != nil {
-		session.Close()
-		return nil, fmt.Errorf("read the greeting: %w", err)
-	}
-	return session, nil
-}
-
-// send begins a new transaction, and sends commands until one is refused. It returns the last reply.
-func (s *mailSession) send(commands ...string) (reply string, err error) {
-	for _, command := range append([]string{"RSET"}, commands...) {
-		if err := s.PrintfLine("%s", command); err != nil {
-			return "", err
-		}
-		reply, err = s.readReply()
-		if err != nil || reply[0] >= '4' {
-			break
-		}
-	}
-	return reply, err
-}
-
-func (s *mailSession) readReply() (string, error) {
-	s.socket.SetDeadline(time.Now().Add(testkit.Patience))
-	code, text, err := s.ReadResponse(0)
-	return fmt.Sprint(code, " ", text), err
 }

@@ -22,7 +22,9 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
+	"postraft/ops/opstest/servertest"
 )
 
 // databaseHost is the address at which the relay reaches the server.
@@ -54,12 +56,12 @@ func readRestoreCommands(t *testing.T) restoreCommands {
 }
 
 // listenOnAllAddresses makes a stopped server accept clients at any address, on the given port.
-func (s *server) listenOnAllAddresses(port string) {
-	replacer := strings.NewReplacer("127.0.0.1", "0.0.0.0", "="+s.port(), "="+port, ":"+s.port(), ":"+port)
-	for i, arg := range s.args {
-		s.args[i] = replacer.Replace(arg)
+func listenOnAllAddresses(s *servertest.Server, port string) {
+	replacer := strings.NewReplacer("127.0.0.1", "0.0.0.0", "="+s.Port(), "="+port, ":"+s.Port(), ":"+port)
+	for i, arg := range s.Args {
+		s.Args[i] = replacer.Replace(arg)
 	}
-	s.address = "127.0.0.1:" + port
+	s.Address = "127.0.0.1:" + port
 }
 
 // A restoreSite is one migrated relay and its database server. The relay queries the server for mailboxes, and falls back on a copy in a
@@ -90,8 +92,8 @@ func startRestoreSite(t *testing.T, kind, port string) *restoreSite {
 	}
 	s.relay = s.startRelay(defaultAliasDomains)
 	s.startCluster(1, []*mailRelay{s.relay})
-	s.relay.adopt("--name", s.table("boxes")+"=mailboxes")
-	awaitCurrentCopies(t, s.relay.agent, 1)
+	s.relay.Adopt("--name", s.table("boxes")+"=mailboxes")
+	awaitCurrentCopies(t, s.relay.Agent, 1)
 	return s
 }
 
@@ -100,14 +102,14 @@ func (s *restoreSite) restartOnAllAddresses(port string) {
 	s.server.stop()
 	switch server := s.server.(type) {
 	case hostingMariaDB:
-		server.listenOnAllAddresses(port)
+		listenOnAllAddresses(server.Server, port)
 	case hostingPostgreSQL:
-		server.listenOnAllAddresses(port)
-		server.write("data/pg_hba.conf", "host all all all scram-sha-256\n")
+		listenOnAllAddresses(server.Server, port)
+		server.WriteFile("data/pg_hba.conf", "host all all all scram-sha-256\n")
 	case *hostingDirectory:
-		server.listenOnAllAddresses(port)
+		listenOnAllAddresses(server.Server, port)
 	}
-	s.server.start()
+	s.server.Start()
 }
 
 // run runs a block of commands on the relay, which is also the server's host. The test runs as root, so it needs no sudo(8).
@@ -115,7 +117,7 @@ func (s *restoreSite) run(commands string) (output string, err error) {
 	shell := exec.Command("sh", "-ec", `sudo() { "$@"; }`+"\n"+commands)
 	shell.Env = append(os.Environ(),
 		"PATH="+filepath.Dir(kit.Program(s.t, "postraft"))+":"+os.Getenv("PATH"),
-		"POSTRAFT_RUN_DIR="+s.relay.agent.Path("run"),
+		"POSTRAFT_RUN_DIR="+s.relay.Agent.Path("run"),
 	)
 	printed, err := shell.CombinedOutput()
 	return string(printed), err
@@ -129,12 +131,12 @@ func (s *restoreSite) mustRun(commands string) {
 }
 
 // awaitOutcome sends mail to a recipient until the outcome is the wanted one. Old Postfix daemons keep running briefly after a reload.
-func (s *restoreSite) awaitOutcome(want outcome, recipient string) {
+func (s *restoreSite) awaitOutcome(want kit.Outcome, recipient string) {
 	s.t.Helper()
 	testkit.Eventually(s.t, fmt.Sprint("the mail for ", recipient, " is ", want), func() error {
-		deliveries, err := s.relay.deliver(recipient)
-		if err == nil && deliveries[recipient].outcome != want {
-			return fmt.Errorf("it is %s", deliveries[recipient].outcome)
+		deliveries, err := s.relay.Deliver(recipient)
+		if err == nil && deliveries[recipient].Outcome != want {
+			return fmt.Errorf("it is %s", deliveries[recipient].Outcome)
 		}
 		return err
 	})
@@ -151,8 +153,8 @@ func (s *restoreSite) deleteByMistake() (deleted []string, backup hosting) {
 
 	s.data.hosting = withoutAdditions
 	s.synchronize()
-	s.awaitOutcome(rejected, mailbox)
-	s.awaitOutcome(rejected, inNewDomain)
+	s.awaitOutcome(kit.Rejected, mailbox)
+	s.awaitOutcome(kit.Rejected, inNewDomain)
 	return []string{mailbox, inNewDomain}, backup
 }
 
@@ -166,10 +168,10 @@ func (s *restoreSite) awaitLoginFailureInStatus() {
 	s.t.Helper()
 	var status string
 	testkit.Eventually(s.t, "the status reports the refusal", func() error {
-		if _, err := s.relay.deliver(s.unchanged[0]); err != nil {
+		if _, err := s.relay.Deliver(s.unchanged[0]); err != nil {
 			return err
 		}
-		status, _ = s.relay.agent.Command("", "status")
+		status, _ = s.relay.Agent.Command("", "status")
 		if !strings.Contains(status, "refuses Postfix's login") {
 			return errors.New(status)
 		}
@@ -185,8 +187,8 @@ func (s *restoreSite) awaitLoginFailureInStatus() {
 func (s *restoreSite) restore(deleted []string, backup hosting) {
 	s.t.Helper()
 	s.blockRelay()
-	s.awaitOutcome(delivered, s.unchanged[0])
-	s.awaitOutcome(deferred, deleted[1])
+	s.awaitOutcome(kit.Delivered, s.unchanged[0])
+	s.awaitOutcome(kit.Deferred, deleted[1])
 	s.wantNoBounce(deleted)
 
 	// A restore begins with an empty database, which may also lack the account.
@@ -198,18 +200,18 @@ func (s *restoreSite) restore(deleted []string, backup hosting) {
 	s.server.setPassword(s.account)
 
 	s.mustRun(s.commands.unblock)
-	s.relay.postfix.Control("reload")
+	s.relay.Reload()
 	for _, address := range deleted {
-		s.awaitOutcome(delivered, address)
+		s.awaitOutcome(kit.Delivered, address)
 	}
-	s.relay.wantOutcome(delivered, s.unchanged...)
+	s.relay.wantOutcome(kit.Delivered, s.unchanged...)
 }
 
 // wantNoBounce checks the invariant at the top of this file.
 func (s *restoreSite) wantNoBounce(deleted []string) {
 	s.t.Helper()
-	s.relay.wantOutcome(delivered, s.unchanged...)
-	s.relay.wantOutcome(deferred, deleted...)
+	s.relay.wantOutcome(kit.Delivered, s.unchanged...)
+	s.relay.wantOutcome(kit.Deferred, deleted...)
 }
 
 // blockRelay sets up the firewall, waits until the agent finds the server unreachable, and reloads Postfix.
@@ -220,13 +222,13 @@ func (s *restoreSite) blockRelay() {
 		s.t.Fatalf("the sync has not failed as the manual says: %v\n%s", err, output)
 	}
 	testkit.Eventually(s.t, "the relay knows of the outage", func() error {
-		status, _ := s.relay.agent.Command("", "status")
+		status, _ := s.relay.Agent.Command("", "status")
 		if !strings.Contains(status, "connection refused") || strings.Contains(status, "refuses Postfix's login") {
 			return errors.New(status)
 		}
 		return nil
 	})
-	s.relay.postfix.Control("reload")
+	s.relay.Reload()
 }
 
 // TestManual_RestoreDatabase takes the steps twice: while the relay has open connections, and after the server has refused its login.
@@ -234,16 +236,14 @@ func TestManual_RestoreDatabase(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	for _, database := range []struct{ kind, program, port string }{
-		{kind: "mysql", program: newestOr("mysqld", "/usr/sbin/mariadbd"), port: "3306"},
-		{kind: "pgsql", program: newestOr("postgres", "/usr/lib/postgresql/*/bin/postgres"), port: "5432"},
-		{kind: "ldap", program: "/usr/sbin/slapd", port: "389"},
+		{kind: "mysql", program: sqlkit.MariaDBProgram(), port: "3306"},
+		{kind: "pgsql", program: sqlkit.PostgreSQLProgram(), port: "5432"},
+		{kind: "ldap", program: servertest.SlapdProgram, port: "389"},
 	} {
 		t.Run(database.kind, func(t *testing.T) {
 			t.Parallel()
 			kit.NeedPostfix(t)
-			if found, _ := filepath.Glob(database.program); len(found) == 0 {
-				t.Skipf("there is no %s", database.program)
-			}
+			servertest.FindProgram(t, database.program) // It skips the test before that has a host of its own.
 			if _, err := exec.LookPath("nft"); err != nil {
 				t.Skip("needs nft(8)")
 			}
@@ -255,7 +255,7 @@ func TestManual_RestoreDatabase(t *testing.T) {
 				deleted, backup = s.deleteByMistake()
 				s.breakRelayLogin()
 				s.server.stop() // The restart ends all sessions.
-				s.server.start()
+				s.server.Start()
 				s.awaitLoginFailureInStatus()
 				s.restore(deleted, backup)
 			})

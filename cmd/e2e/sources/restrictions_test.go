@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"strings"
 	"syscall"
@@ -51,7 +50,7 @@ type attempt struct {
 
 func startPolicySite(t *testing.T, level string) *policySite {
 	s := &policySite{mailRelay: newMailRelay(t), services: map[string]string{}}
-	s.services[s.smtp] = ""
+	s.services[s.SMTP] = ""
 	random := rand.New(rand.NewPCG(1, 1))
 	for i := range 12 {
 		relayList := relayLists[i%len(relayLists)]
@@ -64,9 +63,9 @@ func startPolicySite(t *testing.T, level string) *policySite {
 	for address, options := range s.services {
 		lines = append(lines, address+" inet n - n - 1 smtpd"+options)
 	}
-	s.postfix.Write("master.cf", masterCFWith(lines...))
-	s.postfix.Write("domains", "relay.test OK\n")
-	s.postfix.Write("senders", "blocked@far.test REJECT\nintern@relay.test inside_only\n")
+	s.Write("master.cf", masterCFWith(lines...))
+	s.Write("domains", "relay.test OK\n")
+	s.Write("senders", "blocked@far.test REJECT\nintern@relay.test inside_only\n")
 	mainCF := strings.Replace(hostingMainCF, "smtpd_relay_restrictions = reject_unauth_destination\n", `smtpd_relay_restrictions =
     # Our own hosts may relay.
     permit_mynetworks
@@ -79,8 +78,8 @@ closed_relay = reject_unauth_destination
 relay_domains = listed.test, texthash:$config_directory/domains
 proxy_read_maps = $relay_domains
 `, 1)
-	s.postfix.Write("main.cf", s.postfix.BaseSettings()+mainCF+"compatibility_level = "+level+"\n")
-	s.postfix.Start()
+	s.Write("main.cf", s.BaseSettings()+mainCF+"compatibility_level = "+level+"\n")
+	s.Start()
 	startAgentsFor(t, 1, []*mailRelay{s.mailRelay})
 	return s
 }
@@ -92,9 +91,7 @@ func (s *policySite) replies(recipients ...string) map[attempt]string {
 	for service := range s.services {
 		for _, sender := range []string{"stranger@far.test", "blocked@far.test", "intern@relay.test"} {
 			for _, recipient := range recipients {
-				conn, err := net.Dial("tcp", service)
-				kit.Must(s.t, err)
-				dialog, err := kit.Dialog(conn, "HELO far.test", "MAIL FROM:<"+sender+">", "RCPT TO:<"+recipient+">")
+				dialog, err := kit.Dialog(service, "HELO far.test", "MAIL FROM:<"+sender+">", "RCPT TO:<"+recipient+">")
 				kit.Must(s.t, err)
 				replies[attempt{service: service, sender: sender, recipient: recipient}] = dialog[len(dialog)-1]
 			}
@@ -144,26 +141,26 @@ func checkRestrictions(s *policySite) {
 	plain := s.replies(all...)
 	before := s.configuration()
 
-	s.adopt()
+	s.Adopt()
 	s.wantReplies("after the migration", s.replies(all...), plain)
-	if out, code := s.agent.Command("", "status", "--check"); code != 0 || strings.Contains(out, "new domain") {
+	if out, code := s.Agent.Command("", "status", "--check"); code != 0 || strings.Contains(out, "new domain") {
 		s.t.Errorf("status exits %d:\n%s", code, out)
 	}
-	if out, _ := s.agent.Command("", "check"); strings.Contains(out, "postraft.defer") {
+	if out, _ := s.Agent.Command("", "check"); strings.Contains(out, "postraft.defer") {
 		s.t.Errorf("check says:\n%s", out)
 	}
 
 	// The smtpd(8) processes have just learned that this domain is foreign.
-	s.agent.Must("", "put", "domains", "new.test", "OK")
+	s.Agent.Must("", "put", "domains", "new.test", "OK")
 	s.wantNoBounce("with a new domain", "ann@new.test", plain)
 	for recipient, want := range map[string]string{"ann%far.test@new.test": "450 4.7.1", "ann%far.test@relay.test": "554 5.7.1"} {
-		if out, _ := s.agent.Command("", "route", recipient, "--service", s.smtp); !strings.Contains(out, want) {
+		if out, _ := s.Agent.Command("", "route", recipient, "--service", s.SMTP); !strings.Contains(out, want) {
 			s.t.Errorf("route %s lacks %s:\n%s", recipient, want, out)
 		}
 	}
 	s.wantReplies("beside a new domain", s.replies(known...), plain)
 
-	s.agent.End(syscall.SIGTERM)
+	s.Agent.End(syscall.SIGTERM)
 	testkit.Eventually(s.t, "the standby answers", func() error { return s.send("ann@later.test", "450") })
 	s.wantReplies("on standby", s.replies(known...), plain)
 	s.wantNoBounce("on standby", "ann@new.test", plain)
@@ -173,10 +170,10 @@ func checkRestrictions(s *policySite) {
 		s.t.Error("the standby relays mail for a foreign domain")
 	}
 
-	s.agent.Start()
-	s.agent.AwaitReady(1)
+	s.Agent.Start()
+	s.Agent.AwaitReady(1)
 	testkit.Eventually(s.t, "the agent rejects a foreign domain", func() error { return s.send("ann@later.test", "554") })
-	s.adopt("--leave")
+	s.Adopt("--leave")
 	if after := s.configuration(); after != before {
 		s.t.Errorf("after the way back:\n%s\nbefore:\n%s", after, before)
 	}

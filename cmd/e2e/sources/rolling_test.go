@@ -60,19 +60,19 @@ func startRollingSite(t *testing.T, programs string) *rollingSite {
 	s.known = append(s.known, s.createList())
 	for _, relay := range s.relays {
 		relay.installFrontEnd(programs)
-		relay.postconf("-M", "proxywrite/unix = proxywrite unix - - n - 1 proxymap")
-		relay.postconf("virtual_alias_maps = hash:" + s.listFile() + " proxy:" + s.table("aliases"))
-		relay.restartPostfix()
+		relay.MustRun("postconf", "-M", "proxywrite/unix = proxywrite unix - - n - 1 proxymap")
+		relay.MustRun("postconf", "virtual_alias_maps = hash:"+s.listFile()+" proxy:"+s.table("aliases"))
+		relay.Restart()
 	}
 	s.agents = kit.NewCluster(t, kit.ClusterConfig{Size: 3, Program: filepath.Join(programs, "postraft")})
 	startAgents(t, s.agents, s.relays)
-	s.relays[0].adopt("--watch", "hash:"+s.listFile())
-	s.relays[1].adopt()
+	s.relays[0].Adopt("--watch", "hash:"+s.listFile())
+	s.relays[1].Adopt()
 	for _, relay := range s.relays {
-		relay.postconf("postscreen_cache_map = proxy:raft:" + postscreenCache)
-		relay.postconf("address_verify_map = proxy:raft:" + verifyCache)
-		relay.restartPostfix()
-		awaitCurrentCopies(t, relay.agent, 1)
+		relay.MustRun("postconf", "postscreen_cache_map = proxy:raft:"+postscreenCache)
+		relay.MustRun("postconf", "address_verify_map = proxy:raft:"+verifyCache)
+		relay.Restart()
+		awaitCurrentCopies(t, relay.Agent, 1)
 	}
 	s.agents[0].Must("", "table", "create", "notes")
 	s.wantSharedCache()
@@ -81,7 +81,7 @@ func startRollingSite(t *testing.T, programs string) *rollingSite {
 
 // installFrontEnd replaces the front end as a package does, which leaves the running one alone.
 func (r *mailRelay) installFrontEnd(programs string) {
-	path := r.postfix.Path("sbin/postraft_proxymap")
+	path := r.Path("sbin/postraft_proxymap")
 	kit.Must(r.t, os.Remove(path))
 	kit.CopyProgram(r.t, filepath.Join(programs, "postraft-proxymap"), path)
 }
@@ -110,18 +110,18 @@ func (s *rollingSite) upgradeInOutage(node int) {
 	s.wantSharedCache()
 	s.wantKnownMail()
 
-	s.server.start()
+	s.server.Start()
 	s.deleteForward(forward) // The reader may change at this moment.
 	for _, relay := range s.relays {
-		relay.restartPostfix()
-		awaitCurrentCopies(s.t, relay.agent, 1)
+		relay.Restart()
+		awaitCurrentCopies(s.t, relay.Agent, 1)
 	}
 }
 
 func (s *rollingSite) wantKnownMail() {
 	s.t.Helper()
 	for _, relay := range s.relays {
-		relay.wantOutcome(delivered, s.known...)
+		relay.wantOutcome(kit.Delivered, s.known...)
 	}
 }
 
@@ -197,10 +197,10 @@ func (r *mailRelay) awaitCacheMiss(entry cacheEntry) {
 // awaitCacheReply repeats a request for a shared cache until it gets the wanted reply.
 func (r *mailRelay) awaitCacheReply(name, table string, attributes []string, want ...string) {
 	r.t.Helper()
-	client := r.postfix.Proxymap("proxywrite")
+	client := r.Proxymap("proxywrite")
 	defer client.Close()
 	request := append([]string{"request", name, "table", "raft:" + table, "flags", cacheFlags}, attributes...)
-	testkit.Eventually(r.t, fmt.Sprintf("%s answers %q", r.agent.Name, request), func() error {
+	testkit.Eventually(r.t, fmt.Sprintf("%s answers %q", r.Agent.Name, request), func() error {
 		reply, err := client.Ask(request...)
 		if err != nil {
 			return err
@@ -218,7 +218,7 @@ func (s *rollingSite) createList() string {
 	address := fmt.Sprintf("list%d@%s", s.data.nextSerial(), domain)
 	s.listEntries += address + " " + s.data.newTarget() + "\n"
 	kit.WriteSettled(s.t, s.listFile(), s.listEntries)
-	if output, code := s.relays[0].postfix.Command("postmap", "hash:"+s.listFile()); code != 0 {
+	if output, code := s.relays[0].Command("postmap", "hash:"+s.listFile()); code != 0 {
 		s.t.Fatalf("postmap: exit code %d\n%s", code, output)
 	}
 	return address
@@ -297,16 +297,16 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 
 	for _, relay := range s.relays {
-		relay.adopt("--repair", "--keep")
+		relay.Adopt("--repair", "--keep")
 		s.awaitServerAnswers(relay)
 	}
 	s.welcome(s.startRelay(), s.relays...)
 
 	// Once the file is back in main.cf, a new list works at once on its own host.
-	s.relays[0].adopt("--watch", "hash:"+s.listFile())
-	s.relays[0].restartPostfix()
+	s.relays[0].Adopt("--watch", "hash:"+s.listFile())
+	s.relays[0].Restart()
 	list := s.createList()
-	s.relays[0].wantOutcome(delivered, list)
+	s.relays[0].wantOutcome(kit.Delivered, list)
 	s.awaitList(list)
 	s.wantKnownMail()
 

@@ -105,7 +105,7 @@ func (s *rollingSite) downgrade(programs string) {
 	agent.End(syscall.SIGTERM)
 	agent.Program = filepath.Join(programs, "postraft")
 	relay.installFrontEnd(programs)
-	relay.restartPostfix()
+	relay.Restart()
 	s.wantKnownMail() // The front end answers from the standby copy that the newer agent has written.
 
 	agent.Start()

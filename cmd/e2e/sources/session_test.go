@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/ops/source"
@@ -50,10 +51,10 @@ func onlyValue(t *testing.T, from source.Source) string {
 func TestSource_NoStateBetweenReadings(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	mariadb := startMariaDB(t)
-	mariadb.exec("CREATE FUNCTION counted() RETURNS INT BEGIN SET @n = COALESCE(@n, 0) + 1; RETURN @n; END",
+	mariadb := sqlkit.StartMariaDB(t)
+	mariadb.Exec("CREATE FUNCTION counted() RETURNS INT BEGIN SET @n = COALESCE(@n, 0) + 1; RETURN @n; END",
 		"CREATE PROCEDURE listed() BEGIN CREATE TEMPORARY TABLE t SELECT 'k', 1; SELECT * FROM t; END")
-	postgres := startPostgreSQL(t)
+	postgres := sqlkit.StartPostgreSQL(t)
 
 	for _, tt := range []struct{ kind, query string }{
 		{"mysql", "SELECT 'k', @m := COALESCE(@m, 0) + 1"},
@@ -67,9 +68,9 @@ func TestSource_NoStateBetweenReadings(t *testing.T) {
 		if tt.kind == "pgsql" {
 			server, database = postgres, "postgres"
 		}
-		text := "hosts = " + server.address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = " + database +
+		text := "hosts = " + server.Address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = " + database +
 			"\ndump_query = " + tt.query + "\n"
-		from := keptSource(t, tt.kind, server.write("source.cf", text))
+		from := keptSource(t, tt.kind, server.WriteFile("source.cf", text))
 		for range 4 {
 			if got := onlyValue(t, from); got != "1" {
 				t.Errorf("%s: got %q, want 1", tt.query, got)
@@ -83,10 +84,10 @@ func TestSource_HungHost(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	first, text := startKind(t, "mysql")
-	second := startMariaDB(t)
-	text = strings.Replace(text, "HOSTS", first.address+" "+second.address, 1) +
-		"dump_query = SELECT 'k', SLEEP(IF(@@port = " + first.port() + ", 3600, 0))\n"
-	from := keptSource(t, "mysql", first.write("source.cf", text))
+	second := sqlkit.StartMariaDB(t)
+	text = strings.Replace(text, "HOSTS", first.Address+" "+second.Address, 1) +
+		"dump_query = SELECT 'k', SLEEP(IF(@@port = " + first.Port() + ", 3600, 0))\n"
+	from := keptSource(t, "mysql", first.WriteFile("source.cf", text))
 	for range 2 {
 		if got := onlyValue(t, from); got != "0" {
 			t.Errorf("got %q, want 0", got)

@@ -16,6 +16,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 )
 
@@ -30,15 +31,15 @@ func TestSource_MariaDB(t *testing.T) {
 	t.Parallel()
 	rows := testkit.Size(2000, 100_000)
 	lastKey, lastValue := fmt.Sprintf("user%06d@example.com", rows), fmt.Sprintf("box%d@example.org", rows)
-	server := startMariaDB(t)
-	server.exec("CREATE TABLE alias (address VARCHAR(99), goto TEXT, active INT, KEY (address))",
+	server := sqlkit.StartMariaDB(t)
+	server.Exec("CREATE TABLE alias (address VARCHAR(99), goto TEXT, active INT, KEY (address))",
 		"INSERT INTO alias SELECT CONCAT('User', LPAD(seq, 6, '0'), '@example.com'), "+
 			"CONCAT('box', seq, '@example.org'), 1 FROM "+mariaDBSequence(rows),
 		"INSERT INTO alias VALUES ('two@example.com', 'b@example.org', 1), "+
 			"('Two@example.com', 'a@example.org', 1), ('off@example.com', 'x', 0)")
-	settings := "hosts = inet:" + server.address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = mail\n" +
+	settings := "hosts = inet:" + server.Address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = mail\n" +
 		"dump_query = SELECT address, goto\n  FROM alias WHERE active = 1\n"
-	file := server.write("mysql.cf", settings)
+	file := server.WriteFile("mysql.cf", settings)
 	n := clitest.StartAgent(t, "--source", "virtual=mysql:"+file, "--source-interval", "9s virtual=1s")
 	n.Finds("virtual", lastKey, lastValue)
 	n.Finds("virtual", "two@example.com", "b@example.org,a@example.org")
@@ -69,7 +70,7 @@ func TestSource_MariaDB(t *testing.T) {
 		return nil
 	})
 
-	server.exec("UPDATE alias SET goto = 'new@example.org' WHERE address = 'user000001@example.com'",
+	server.Exec("UPDATE alias SET goto = 'new@example.org' WHERE address = 'user000001@example.com'",
 		"DELETE FROM alias WHERE address = 'user000002@example.com'",
 		"INSERT INTO alias VALUES ('added@example.com', 'x@example.org', 1)")
 	n.Finds("virtual", "user000001@example.com", "new@example.org")
@@ -91,7 +92,7 @@ func TestSource_MariaDB(t *testing.T) {
 			t.Errorf("it has %d entries, not %d", now.Entries, entries)
 		}
 	}
-	server.exec("CREATE TABLE few LIKE alias", "RENAME TABLE alias TO full, few TO alias")
+	server.Exec("CREATE TABLE few LIKE alias", "RENAME TABLE alias TO full, few TO alias")
 	all, removed := fmt.Sprintf("%d of %[1]d entries", rows+1), fmt.Sprint(rows+1, " removed")
 	n.Warns(all, "postraft source sync virtual --force")
 	n.Fails(cli.ExitData, []string{all}, "source", "sync", "virtual")
@@ -100,31 +101,31 @@ func TestSource_MariaDB(t *testing.T) {
 		t.Errorf("dry run: %+v", r)
 	}
 	n.Finds("virtual", "user000001@example.com", "new@example.org")
-	server.exec("INSERT INTO alias VALUES ('few@example.com', 'x@example.org', 1)")
+	server.Exec("INSERT INTO alias VALUES ('few@example.com', 'x@example.org', 1)")
 	if out := n.OK("source", "sync", "virtual", "--force"); out != "virtual: 1 added, 0 changed, "+removed+", 0 unchanged\n" {
 		t.Errorf("sync: %s", out)
 	}
 	unharmed(1)
 
-	server.kill()
+	server.Kill()
 	n.Warns("table virtual is not synchronized from mysql:" + file + ", since 2")
 	n.Finds("virtual", "few@example.com", "x@example.org")
-	server.start()
+	server.Start()
 	unharmed(1)
-	server.write("mysql.cf", strings.Replace(settings, "se'", "wrong", 1))
+	server.WriteFile("mysql.cf", strings.Replace(settings, "se'", "wrong", 1))
 	n.Warns("Access denied")
-	server.write("mysql.cf", settings)
+	server.WriteFile("mysql.cf", settings)
 	unharmed(1)
 }
 
 // TestSource_Kinds ensures that tables follow PostgreSQL, LDAP servers that return pages, and commands.
 func TestSource_Kinds(t *testing.T) {
 	t.Parallel()
-	pg := startPostgreSQL(t)
-	pg.exec("CREATE TABLE mailbox (username text, active bool)",
+	pg := sqlkit.StartPostgreSQL(t)
+	pg.Exec("CREATE TABLE mailbox (username text, active bool)",
 		"INSERT INTO mailbox VALUES ('Info@example.com', true), ('off', false)")
-	host, port, _ := net.SplitHostPort(pg.address)
-	pgsql := pg.write("pgsql.cf", "hosts = "+host+":"+port+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = postgres\n"+
+	host, port, _ := net.SplitHostPort(pg.Address)
+	pgsql := pg.WriteFile("pgsql.cf", "hosts = "+host+":"+port+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = postgres\n"+
 		"result_format = virtual:[%d]\ndump_query = SELECT username, username FROM mailbox WHERE active\n")
 
 	var ldif strings.Builder
@@ -135,12 +136,12 @@ func TestSource_Kinds(t *testing.T) {
 			"objectCategory: dc=example,dc=com\ncn: u%[1]d\nsn: u\nmail: u%[1]d@example.com\nproxyAddresses: SMTP:U%[1]d@example.com\n"+
 			"proxyAddresses: smtp:alias%[1]d@example.com\nproxyAddresses: X400:c=us\n\n", i)
 	}
-	directory := startOpenLDAP(t, ldif.String())
-	ldap := directory.write("ldap.cf", "server_host = ldap://"+directory.address+"\nversion = 3\nsearch_base = dc=example,dc=com\n"+
+	directory := startExampleDirectory(t, ldif.String())
+	ldap := directory.WriteFile("ldap.cf", "server_host = ldap://"+directory.Address+"\nversion = 3\nsearch_base = dc=example,dc=com\n"+
 		"bind_dn = cn=reader,dc=example,dc=com\nbind_pw = "+clitest.ServerPassword+"\nquery_filter = (proxyAddresses=smtp:%s)\n"+
 		"dump_filter = (proxyAddresses=*)\nkey_attribute = proxyAddresses\nkey_prefix = smtp:\nresult_attribute = mail\n")
 
-	rules := filepath.Join(pg.dir, "rules")
+	rules := filepath.Join(pg.Dir, "rules")
 	script := func(text string) {
 		t.Helper()
 		if err := os.WriteFile(rules, []byte("#!/bin/sh\n"+text), 0o700); err != nil {
@@ -172,8 +173,8 @@ func TestSource_Kinds(t *testing.T) {
 	n.Warns("table clients is not synchronized", "line 1")
 	script("echo '192.0.2.0/24 OK'")
 	n.Finds("clients", "192.0.2.1", "OK")
-	pg.kill()
-	directory.kill()
+	pg.Kill()
+	directory.Kill()
 	n.Warns("table boxes is not synchronized from pgsql:" + pgsql)
 	n.Warns("table users is not synchronized from ldap:" + ldap)
 	n.Finds("boxes", "info@example.com", "virtual:[example.com]")
@@ -186,10 +187,10 @@ func TestSource_Relays(t *testing.T) {
 	t.Parallel()
 	rows := testkit.Size("2500", "20000") // too many to sort in 64 kB
 	last := "user" + rows + "@example.com"
-	pg := startPostgreSQL(t)
-	pg.exec("CREATE TABLE alias (address text, goto text)",
+	pg := sqlkit.StartPostgreSQL(t)
+	pg.Exec("CREATE TABLE alias (address text, goto text)",
 		"INSERT INTO alias SELECT 'user' || n || '@example.com', '0' FROM generate_series(1, "+rows+") n")
-	file := pg.write("pgsql.cf", "hosts = "+pg.address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = postgres\n"+
+	file := pg.WriteFile("pgsql.cf", "hosts = "+pg.Address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = postgres\n"+
 		"dump_query = SELECT address, goto FROM alias UNION ALL (SELECT '.' || address, goto FROM alias ORDER BY goto, address)\n")
 	const interval = 2 * time.Second
 	secret := trust.NewSecret()
@@ -231,22 +232,22 @@ func TestSource_Relays(t *testing.T) {
 		})
 	}
 	shows("0")
-	pg.exec("UPDATE alias SET goto = '1' WHERE address = '" + last + "'")
+	pg.Exec("UPDATE alias SET goto = '1' WHERE address = '" + last + "'")
 	shows("1")
 
 	// The settings of a role take effect with the next login.
 	const disconnect = "SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity " +
 		"WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()"
 	// The server has sent half of the rows when it begins to sort the others.
-	pg.exec("ALTER ROLE mail SET work_mem = '64kB'", "ALTER ROLE mail SET temp_file_limit = '64kB'", disconnect,
+	pg.Exec("ALTER ROLE mail SET work_mem = '64kB'", "ALTER ROLE mail SET temp_file_limit = '64kB'", disconnect,
 		"UPDATE alias SET goto = 'later'")
 	state("temporary file size exceeds")
 	shows("1")
-	pg.exec("ALTER ROLE mail RESET ALL", disconnect)
+	pg.Exec("ALTER ROLE mail RESET ALL", disconnect)
 	shows("later")
 	state("  follows\n")
 
-	pg.kill()
+	pg.Kill()
 	state("refused")
 	shows("later")
 }
@@ -258,41 +259,41 @@ func TestSource_TLS(t *testing.T) {
 	ca := testkit.NewCA(t)
 	trusted, other := ca.Issue("x", nil).CA, testkit.NewCA(t).Issue("x", nil).CA
 
-	maria := startMariaDB(t)
-	maria.exec("CREATE TABLE alias (address TEXT, goto TEXT)", "INSERT INTO alias VALUES ('k', 'v')")
-	maria.kill()
-	cert, key := maria.certificate(ca)
-	maria.args = append(maria.args, "--ssl-cert="+cert, "--ssl-key="+key)
-	maria.start()
+	maria := sqlkit.StartMariaDB(t)
+	maria.Exec("CREATE TABLE alias (address TEXT, goto TEXT)", "INSERT INTO alias VALUES ('k', 'v')")
+	maria.Kill()
+	cert, key := issueCertificate(maria.Server, ca)
+	maria.Args = append(maria.Args, "--ssl-cert="+cert, "--ssl-key="+key)
+	maria.Start()
 
-	pg := startPostgreSQL(t)
-	pg.kill()
-	cert, key = pg.certificate(ca)
-	pg.args = append(pg.args, "-c", "ssl=on", "-c", "ssl_cert_file="+cert, "-c", "ssl_key_file="+key)
-	pg.start()
+	pg := sqlkit.StartPostgreSQL(t)
+	pg.Kill()
+	cert, key = issueCertificate(pg.Server, ca)
+	pg.Args = append(pg.Args, "-c", "ssl=on", "-c", "ssl_cert_file="+cert, "-c", "ssl_key_file="+key)
+	pg.Start()
 
-	directory := startOpenLDAP(t, readerLDIF)
-	directory.kill()
-	cert, key = directory.certificate(ca)
-	config, err := os.ReadFile(filepath.Join(directory.dir, "slapd.conf"))
+	directory := startExampleDirectory(t, readerLDIF)
+	directory.Kill()
+	cert, key = issueCertificate(directory, ca)
+	config, err := os.ReadFile(filepath.Join(directory.Dir, "slapd.conf"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	directory.write("slapd.conf", "TLSCertificateFile "+cert+"\nTLSCertificateKeyFile "+key+"\n"+string(config))
-	directory.start()
+	directory.WriteFile("slapd.conf", "TLSCertificateFile "+cert+"\nTLSCertificateKeyFile "+key+"\n"+string(config))
+	directory.Start()
 
 	settings := map[string]func(ca string) string{
 		"maria": func(ca string) string {
-			return maria.write("client.cf", "hosts = "+maria.address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = mail\n"+
+			return maria.WriteFile("client.cf", "hosts = "+maria.Address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = mail\n"+
 				"dump_query = SELECT address, goto FROM alias\ntls_CAfile = "+ca+"\ntls_verify_cert = yes\n")
 		},
 		"pg": func(ca string) string {
-			address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", clitest.ServerPassword), Host: pg.address, Path: "postgres",
+			address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", clitest.ServerPassword), Host: pg.Address, Path: "postgres",
 				RawQuery: "sslmode=verify-full&sslrootcert=" + ca}
-			return pg.write("client.cf", "hosts = "+address.String()+"\ndump_query = SELECT 'k', 'v'\n")
+			return pg.WriteFile("client.cf", "hosts = "+address.String()+"\ndump_query = SELECT 'k', 'v'\n")
 		},
 		"ldap": func(ca string) string {
-			return directory.write("client.cf", "server_host = "+directory.address+"\nstart_tls = yes\ntls_ca_cert_file = "+ca+"\n"+
+			return directory.WriteFile("client.cf", "server_host = "+directory.Address+"\nstart_tls = yes\ntls_ca_cert_file = "+ca+"\n"+
 				"tls_require_cert = yes\nsearch_base = dc=example,dc=com\nbind_dn = cn=reader,dc=example,dc=com\nbind_pw = "+
 				clitest.ServerPassword+"\ndump_filter = (cn=reader)\nkey_attribute = cn\nresult_attribute = sn\n")
 		},

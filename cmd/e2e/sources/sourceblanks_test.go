@@ -11,6 +11,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 	"postraft/proxy/postcmd"
 )
@@ -31,18 +32,18 @@ func TestSource_Blanks(t *testing.T) {
 		}
 		t.Skipf("Postfix has no tables of type %s", kind)
 	}
-	maria, pg := startMariaDB(t), startPostgreSQL(t)
+	maria, pg := sqlkit.StartMariaDB(t), sqlkit.StartPostgreSQL(t)
 	// These collations do not ignore trailing spaces.
 	exactCollation, foldingCollation := "utf8mb4_nopad_bin", "latin1_swedish_nopad_ci"
-	if usesMySQL() {
+	if sqlkit.UsesMySQL() {
 		exactCollation, foldingCollation = "utf8mb4_0900_bin", "utf8mb4_0900_ai_ci"
 	}
-	maria.exec("CREATE PROCEDURE dump() SELECT address, goto FROM t1")
+	maria.Exec("CREATE PROCEDURE dump() SELECT address, goto FROM t1")
 	var sources string
 	files := map[string]string{} // names of Postfix tables, by raft table
 	for i, c := range []struct {
 		kind   string
-		server *sqlServer
+		server *sqlkit.Database
 		column string
 		dump   string // TABLE stands for the table; empty for a simple query
 	}{
@@ -58,13 +59,13 @@ func TestSource_Blanks(t *testing.T) {
 		{"pgsql", pg, "text", ""},
 	} {
 		table := fmt.Sprintf("t%d", i)
-		c.server.exec("CREATE TABLE "+table+" (address "+c.column+", goto "+c.column+")",
+		c.server.Exec("CREATE TABLE "+table+" (address "+c.column+", goto "+c.column+")",
 			"INSERT INTO "+table+" VALUES ('plain@x', 'a'), ('only@x  ', 'b '), ('both@x', 'c'), ('both@x ', 'd'), ('  ', 'e')")
 		if c.dump == "" {
 			c.dump = "SELECT address, goto FROM TABLE"
 		}
 		database := map[string]string{"mysql": "mail", "pgsql": "postgres"}[c.kind]
-		files[table] = c.kind + ":" + c.server.write(table+".cf", "hosts = "+c.server.address+"\nuser = mail\n"+
+		files[table] = c.kind + ":" + c.server.WriteFile(table+".cf", "hosts = "+c.server.Address+"\nuser = mail\n"+
 			"password = "+clitest.ServerPassword+"\ndbname = "+database+"\n"+
 			"query = SELECT goto FROM "+table+" WHERE address = '%s' ORDER BY goto\n"+
 			"dump_query = "+strings.ReplaceAll(c.dump, "TABLE", table)+"\n")
@@ -76,8 +77,8 @@ func TestSource_Blanks(t *testing.T) {
 		ldif += fmt.Sprintf("dn: cn=%d,dc=example,dc=com\nobjectClass: inetOrgPerson\ncn: %[1]d\nmail:: %s\nsn:: %s\n\n", i,
 			base64.StdEncoding.EncodeToString([]byte(entry[0])), base64.StdEncoding.EncodeToString([]byte(entry[1])))
 	}
-	directory := startOpenLDAP(t, ldif)
-	files["directory"] = "ldap:" + directory.write("ldap.cf", "server_host = ldap://"+directory.address+"\nversion = 3\n"+
+	directory := startExampleDirectory(t, ldif)
+	files["directory"] = "ldap:" + directory.WriteFile("ldap.cf", "server_host = ldap://"+directory.Address+"\nversion = 3\n"+
 		"search_base = dc=example,dc=com\nbind = yes\nbind_dn = cn=reader,dc=example,dc=com\nbind_pw = "+clitest.ServerPassword+"\n"+
 		"query_filter = (mail=%s)\nresult_attribute = sn\nresult_format = %s for %S\n"+
 		"dump_filter = (mail=*)\nkey_attribute = mail\n")

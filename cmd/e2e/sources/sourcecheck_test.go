@@ -12,6 +12,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict/base/testkit"
 )
 
@@ -20,11 +21,11 @@ import (
 func TestSource_Check(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	site, pg, n := newSite(t), startPostgreSQL(t), clitest.StartAgent(t)
-	pg.exec("CREATE TABLE alias (address text PRIMARY KEY, goto text, active bool)",
+	site, pg, n := newSite(t), sqlkit.StartPostgreSQL(t), clitest.StartAgent(t)
+	pg.Exec("CREATE TABLE alias (address text PRIMARY KEY, goto text, active bool)",
 		"INSERT INTO alias SELECT 'u' || n || '@x', 'box' || n, n <> 7 FROM generate_series(1, 20001) n", "ANALYZE alias")
 	check := func(more string, args ...string) []string {
-		file := pg.write("pgsql.cf", "hosts = "+pg.address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = postgres\n"+
+		file := pg.WriteFile("pgsql.cf", "hosts = "+pg.Address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = postgres\n"+
 			"query = SELECT goto FROM alias WHERE address = '%s' AND active\n"+more+"\n")
 		past := time.Now().Add(-time.Hour) // Postfix waits for files that are being written to
 		if err := os.Chtimes(file, past, past); err != nil {
@@ -109,8 +110,8 @@ func TestSource_Loss(t *testing.T) {
 func TestSource_Nothing(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	pg := startPostgreSQL(t)
-	file := pg.write("pgsql.cf", "hosts = "+pg.address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = postgres\n"+
+	pg := sqlkit.StartPostgreSQL(t)
+	file := pg.WriteFile("pgsql.cf", "hosts = "+pg.Address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = postgres\n"+
 		"dump_query = SELECT 'a', 'b' WHERE false\n")
 	n := clitest.StartAgent(t, "--source", "silent={command:/bin/true} purpose={command:/bin/echo # nobody} rows=pgsql:"+file,
 		"--source-interval", "1s")

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cmd/e2e/internal/clitest"
-
 	"golang.org/x/sys/unix"
 
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit/sqlkit"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/ops/source"
@@ -38,7 +38,7 @@ type sqlCase struct {
 
 // An sqlFile is a file that works for both Postfix and a source.
 type sqlFile struct {
-	*sqlServer
+	*sqlkit.Database
 	site, kind, dbname string
 }
 
@@ -46,7 +46,7 @@ type sqlFile struct {
 func (f sqlFile) common() []sqlCase {
 	const two = "\ndump_query = SELECT 'bare', goto FROM alias WHERE address = 'a@example.com'"
 	return []sqlCase{
-		{lines: "hosts = unix:" + f.dir + "/none, inet:" + f.address},
+		{lines: "hosts = unix:" + f.Dir + "/none, inet:" + f.Address},
 		{lines: "user = stranger", refused: "stranger"},
 		{lines: "password = wrong", refused: "password"},
 		{lines: "dbname = missing", refused: "missing"},
@@ -57,12 +57,12 @@ func (f sqlFile) common() []sqlCase {
 		{lines: "result_format = %3"},
 		{lines: "result_filter = only for LDAP"},
 		{lines: "domain = Example.COM, example.org"},
-		{lines: "domain = !example.com " + f.write("domains", "# ours\nexample.com, sub.example.org\n")},
+		{lines: "domain = !example.com " + f.WriteFile("domains", "# ours\nexample.com, sub.example.org\n")},
 		{lines: "domain = inline:{ example.com=1, Sub.example.org=1 } !example.com"},
 		{lines: "domain = inline:{other=1} !example.com static:all"},
 		{lines: "domain = !inline:{example.com=1} example.com sub.example.org"},
-		{lines: "domain = hash:" + f.dir + "/none\ndump_query = SELECT 'a@b', 'c'", notice: "domain", want: "a@b\tc"},
-		{lines: "domain = " + f.dir + "/none" + two, notice: "domain", want: "bare\tx@y,z"},
+		{lines: "domain = hash:" + f.Dir + "/none\ndump_query = SELECT 'a@b', 'c'", notice: "domain", want: "a@b\tc"},
+		{lines: "domain = " + f.Dir + "/none" + two, notice: "domain", want: "bare\tx@y,z"},
 		{lines: "expansion_limit = 2"},
 		{lines: "expansion_limit = 1\nresult_format = %d"},
 		{lines: "expansion_limit = 1" + two, notice: "expansion_limit", want: "bare\tx@y,z"},
@@ -72,20 +72,20 @@ func (f sqlFile) common() []sqlCase {
 func (f sqlFile) compare(t *testing.T, cases ...sqlCase) {
 	t.Helper()
 	for _, c := range cases {
-		text := "hosts = " + f.address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = " + f.dbname +
+		text := "hosts = " + f.Address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = " + f.dbname +
 			"\nquery = SELECT goto FROM alias WHERE address = '%s' ORDER BY goto\n" + c.lines + "\n"
-		path := f.write("table.cf", text)
+		path := f.WriteFile("table.cf", text)
 		var duplicate source.Duplicate
 		duplicate.Original = dict.Name{Type: f.kind, Map: path}
 		duplicate.Path = path
 		derived, err := duplicate.Derive()
 		s := duplicate.Source(derived)
 		if err != nil || strings.Contains(text, "dump_query") {
-			s, _ = source.Parse(f.kind + ":" + f.write("table.cf", "dump_query = SELECT address, goto FROM alias\n"+text))
+			s, _ = source.Parse(f.kind + ":" + f.WriteFile("table.cf", "dump_query = SELECT address, goto FROM alias\n"+text))
 		}
 		content, err := s.Read(t.Context(), dict.TypeHash, new(atomic.Int64), sourcesync.PostmapFinder(postcmd.Commands(f.site)))
 		if c.refused != "" {
-			if err == nil || !strings.Contains(strings.ReplaceAll(err.Error(), f.dir, ""), c.refused) {
+			if err == nil || !strings.Contains(strings.ReplaceAll(err.Error(), f.Dir, ""), c.refused) {
 				t.Errorf("%q: error %v, want %s", c.lines, err, c.refused)
 			}
 			continue
@@ -120,17 +120,17 @@ func (f sqlFile) compare(t *testing.T, cases ...sqlCase) {
 func TestSource_MySQLParameters(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	f := sqlFile{startMariaDB(t), newSite(t), "mysql", "mail"}
-	f.exec(aliasTable, aliasRows, "CREATE PROCEDURE two() BEGIN SELECT 'a', 'b'; SELECT 'c', 'd'; END",
+	f := sqlFile{sqlkit.StartMariaDB(t), newSite(t), "mysql", "mail"}
+	f.Exec(aliasTable, aliasRows, "CREATE PROCEDURE two() BEGIN SELECT 'a', 'b'; SELECT 'c', 'd'; END",
 		"CREATE PROCEDURE late() BEGIN SELECT 'a', 'b'; SELECT * FROM gone; END")
 	f.compare(t, f.common()...)
 	both := func(value string) string {
 		return "\nquery = SELECT " + value + " FROM alias WHERE address = '%s'\ndump_query = SELECT address, " + value + " FROM alias"
 	}
-	f.write("more.cnf", "[mysqld]\nuser = no\n[ours]\nuser = \"mail\"\n")
-	options := "option_file = " + f.write("options", "[client]\nuser = no\n!include "+f.dir+"/more.cnf\n")
+	f.WriteFile("more.cnf", "[mysqld]\nuser = no\n[ours]\nuser = \"mail\"\n")
+	options := "option_file = " + f.WriteFile("options", "[client]\nuser = no\n!include "+f.Dir+"/more.cnf\n")
 	f.compare(t, []sqlCase{
-		{lines: "hosts = " + f.address + " unix:" + f.dir + "/sock" +
+		{lines: "hosts = " + f.Address + " unix:" + f.Dir + "/sock" +
 			both("(SELECT INSTR(host, ':') > 0 FROM information_schema.processlist WHERE id = CONNECTION_ID())")},
 		{lines: "charset = latin1\ndump_query = SELECT 'bare', @@character_set_results", want: "bare\tlatin1"},
 		{lines: "require_result_set = no"},
@@ -138,13 +138,13 @@ func TestSource_MySQLParameters(t *testing.T) {
 		{lines: "dump_query = CALL late()", refused: "gone"},
 		{lines: options},
 		{lines: options + "\noption_group = ours\nuser ="},
-		{lines: "option_file = " + f.dir + "/none", refused: "option_file"},
+		{lines: "option_file = " + f.Dir + "/none", refused: "option_file"},
 		{lines: "tls_ciphers = HIGH", notice: "tls_ciphers"}, // the server has no TLS yet
 		{lines: "tls_verify_cert = yes", refused: "TLS"},
 		{lines: "user = strict", refused: "requires TLS, since the server does not offer it"},
 	}...)
 
-	f.exec("CREATE TABLE box (id INT(4) ZEROFILL, big BIGINT(9) ZEROFILL, f FLOAT, fixed DOUBLE(9,3), y YEAR, d DECIMAL(5,2))",
+	f.Exec("CREATE TABLE box (id INT(4) ZEROFILL, big BIGINT(9) ZEROFILL, f FLOAT, fixed DOUBLE(9,3), y YEAR, d DECIMAL(5,2))",
 		"INSERT INTO box VALUES (42, 7, 16777216, 1.5, 0, 2.5)",
 		"CREATE PROCEDURE boxes() SELECT id, big FROM box")
 	f.compare(t, []sqlCase{
@@ -154,14 +154,14 @@ func TestSource_MySQLParameters(t *testing.T) {
 	}...)
 
 	ca := testkit.NewCA(t)
-	cert, key := f.certificate(ca)
+	cert, key := issueCertificate(f.Server, ca)
 	signer, err := os.ReadFile(ca.Issue("any", nil).CA)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.kill()
-	f.args = append(f.args, "--ssl-cert="+cert, "--ssl-key="+key, "--ssl-ca="+f.write("ca.pem", string(signer)))
-	f.start()
+	f.Kill()
+	f.Args = append(f.Args, "--ssl-cert="+cert, "--ssl-key="+key, "--ssl-ca="+f.WriteFile("ca.pem", string(signer)))
+	f.Start()
 	caPath := func(ca *testkit.CA) string {
 		dir := t.TempDir()
 		if err := cmp.Or(os.Symlink(ca.Issue("any", nil).CA, dir+"/ca.pem"),
@@ -172,7 +172,7 @@ func TestSource_MySQLParameters(t *testing.T) {
 	}
 	cas := caPath(ca)
 	encrypted := both("(SELECT variable_value <> '' FROM information_schema.session_status WHERE variable_name = 'ssl_cipher')")
-	plainText := "\noption_file = " + f.write("plain", "[client]\nskip-ssl\n")
+	plainText := "\noption_file = " + f.WriteFile("plain", "[client]\nskip-ssl\n")
 	const whetherEncrypted = "\ndump_query = SELECT 'tls', variable_value <> '' FROM information_schema.session_status " +
 		"WHERE variable_name = 'ssl_cipher'"
 	f.compare(t, []sqlCase{
@@ -187,7 +187,7 @@ func TestSource_MySQLParameters(t *testing.T) {
 		{lines: "tls_verify_cert = yes\ntls_CApath = " + cas + encrypted},
 		{lines: "tls_verify_cert = yes\ntls_CApath = " + caPath(testkit.NewCA(t)), refused: "certificate"},
 		{lines: "tls_verify_cert = no\ntls_CApath = " + caPath(testkit.NewCA(t)), refused: "certificate"},
-		{lines: "option_file = " + f.write("tls", "[client]\nssl_ca = "+cas+"/ca.pem\n") + encrypted},
+		{lines: "option_file = " + f.WriteFile("tls", "[client]\nssl_ca = "+cas+"/ca.pem\n") + encrypted},
 	}...)
 
 	t.Run("localhost", func(t *testing.T) {
@@ -203,7 +203,7 @@ func TestSource_MySQLParameters(t *testing.T) {
 		}
 		must(os.Mkdir("/etc/mysql/conf.d", 0o755))
 		must(os.WriteFile("/etc/mysql/my.cnf", []byte("[client]\n!includedir /etc/mysql/conf.d/\n"), 0o644))
-		for _, text := range []string{"[client]\nsocket = " + f.dir + "/sock", "[client-server]\nhost=127.0.0.1\nport=" + f.port()} {
+		for _, text := range []string{"[client]\nsocket = " + f.Dir + "/sock", "[client-server]\nhost=127.0.0.1\nport=" + f.Port()} {
 			must(os.WriteFile("/etc/mysql/conf.d/my.cnf", []byte(text+"\n"), 0o644))
 			f.compare(t, sqlCase{lines: "hosts = localhost"}, sqlCase{lines: "hosts =\noption_group =", refused: "no such file"})
 		}
@@ -216,7 +216,7 @@ func TestSource_MySQLParameters(t *testing.T) {
 		f.compare(t, sqlCase{lines: "dump_query = SELECT 'a', 'b'", notice: "ssl-cert", want: "a\tb"})
 		must(os.Remove("/etc/mysql/my.cnf"))
 		must(os.Mkdir("/var/lib/mysql", 0o755))
-		must(os.Symlink(filepath.Join(f.dir, "sock"), "/var/lib/mysql/mysql.sock"))
+		must(os.Symlink(filepath.Join(f.Dir, "sock"), "/var/lib/mysql/mysql.sock"))
 		f.compare(t, sqlCase{lines: "hosts = localhost\ndump_query = SELECT 'bare', 'Red Hat'", want: "bare\tRed Hat"})
 	})
 }
@@ -225,14 +225,14 @@ func TestSource_MySQLParameters(t *testing.T) {
 func TestSource_PgSQLParameters(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	f := sqlFile{startPostgreSQL(t), newSite(t), "pgsql", "postgres"}
-	f.exec(aliasTable, aliasRows, "CREATE DATABASE latin ENCODING LATIN1 TEMPLATE template0",
+	f := sqlFile{sqlkit.StartPostgreSQL(t), newSite(t), "pgsql", "postgres"}
+	f.Exec(aliasTable, aliasRows, "CREATE DATABASE latin ENCODING LATIN1 TEMPLATE template0",
 		"CREATE DATABASE ascii ENCODING SQL_ASCII TEMPLATE template0",
 		"CREATE FUNCTION find(text) RETURNS SETOF text LANGUAGE sql AS 'SELECT goto FROM alias WHERE address = $1 ORDER BY 1'")
 	f.compare(t, f.common()...)
 	login := url.UserPassword("mail", clitest.ServerPassword).String()
-	uri := "postgresql://" + login + "@" + f.address
-	hostless := "postgresql://" + login + "@/postgres?port=" + f.port()
+	uri := "postgresql://" + login + "@" + f.Address
+	hostless := "postgresql://" + login + "@/postgres?port=" + f.Port()
 	const bytes = "\nquery = SELECT E'\\303\\251' WHERE 'bare' = '%s'\ndump_query = SELECT 'bare', E'\\303\\251'"
 	f.compare(t, []sqlCase{
 		{lines: "dbname = ascii" + bytes},
@@ -244,12 +244,12 @@ func TestSource_PgSQLParameters(t *testing.T) {
 		{lines: "dbname = dbname=postgres sslmode=require", refused: "TLS"},
 		{lines: "dbname = postgresql://other@/postgres?sslmode=disable"},
 		{lines: "dbname = " + uri + "/postgres\nuser =\npassword ="},
-		{lines: "hosts = unix:" + f.dir + "\ndbname = dbname=postgres port=" + f.port()},
+		{lines: "hosts = unix:" + f.Dir + "\ndbname = dbname=postgres port=" + f.Port()},
 		{lines: "hosts = " + uri + "/latin " + uri + "/postgres"}, // the query fails on the first
 		{lines: "hosts = " + uri + "/postgres?hostaddr=127.0.0.1"},
-		{lines: "hosts = " + hostless + "&host=" + f.dir + "/none&hostaddr=127.0.0.1"},
-		{lines: "hosts = " + hostless + "&host=" + f.dir + "/a%2C" + f.dir + "/b&hostaddr=127.0.0.1%2C127.0.0.1"},
-		{lines: "hosts = unix:" + f.dir + "/none\ndbname = dbname=postgres hostaddr=127.0.0.1 port=" + f.port()},
+		{lines: "hosts = " + hostless + "&host=" + f.Dir + "/none&hostaddr=127.0.0.1"},
+		{lines: "hosts = " + hostless + "&host=" + f.Dir + "/a%2C" + f.Dir + "/b&hostaddr=127.0.0.1%2C127.0.0.1"},
+		{lines: "hosts = unix:" + f.Dir + "/none\ndbname = dbname=postgres hostaddr=127.0.0.1 port=" + f.Port()},
 		{lines: "hosts = " + uri + "/postgres?hostaddr=none", refused: "hostaddr"},
 		{lines: "query =\nselect_function = find"},
 		{lines: "dump_query = SET search_path = public; SELECT address, goto FROM alias"},

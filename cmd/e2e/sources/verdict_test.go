@@ -85,23 +85,23 @@ func TestVerdict_Relay(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := startSQLRelay(t)
-	r.adopt()
+	r.Adopt()
 	kit.Must(t, r.send("ann@example.com", "250"))
-	wantScreen(t, r.agent, "healthy", "^OK")
+	wantScreen(t, r.Agent, "healthy", "^OK")
 
-	r.agent.End(syscall.SIGTERM)
+	r.Agent.End(syscall.SIGTERM)
 	kit.Must(t, r.send("ann@example.com", "250"))
 	kit.Must(t, r.send("nobody@example.com", "550")) // The database still answers.
-	wantScreen(t, r.agent, "agent-down", "standby")
-	r.agent.Start()
-	r.agent.AwaitReady(1)
-	wantScreen(t, r.agent, "healthy", "^OK")
+	wantScreen(t, r.Agent, "agent-down", "standby")
+	r.Agent.Start()
+	r.Agent.AwaitReady(1)
+	wantScreen(t, r.Agent, "healthy", "^OK")
 
-	r.server.kill()
+	r.server.Kill()
 	kit.Must(t, r.send("ann@example.com", "250"))
-	wantScreen(t, r.agent, "database-down", "^1 problem(?s:.*)5 tables.*(?s:.*)refused")
-	testkit.Eventually(t, "the log has the failure", func() error { return r.agent.Said("cannot synchronize tables from a database") })
-	if r.agent.Said("background task failed") == nil {
+	wantScreen(t, r.Agent, "database-down", "^1 problem(?s:.*)5 tables.*(?s:.*)refused")
+	testkit.Eventually(t, "the log has the failure", func() error { return r.Agent.Said("cannot synchronize tables from a database") })
+	if r.Agent.Said("background task failed") == nil {
 		t.Error("the log reports single tables")
 	}
 }
@@ -112,18 +112,18 @@ func TestVerdict_Password(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := startSQLRelay(t)
-	r.adopt()
-	wantScreen(t, r.agent, "healthy", "^OK")
+	r.Adopt()
+	wantScreen(t, r.Agent, "healthy", "^OK")
 	r.changePassword("changed")
-	wantScreen(t, r.agent, "password-changed", "^1 problem(?s:.*)5 tables.*(?s:.*)denied")
+	wantScreen(t, r.Agent, "password-changed", "^1 problem(?s:.*)5 tables.*(?s:.*)denied")
 
 	r.changePassword(strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(clitest.ServerPassword))
-	r.postfix.Control("reload")
+	r.Reload()
 	testkit.Eventually(t, "the end of the reader's pause", func() error {
 		if err := r.send("ann@example.com", "250"); err != nil {
 			return err
 		}
-		if out, code := r.agent.Command("", "status", "--check"); code != 0 {
+		if out, code := r.Agent.Command("", "status", "--check"); code != 0 {
 			return errors.New(out)
 		}
 		return nil
@@ -172,12 +172,12 @@ func TestVerdict_Rebuild(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := startSQLRelay(t)
-	r.adopt()
-	wantScreen(t, r.agent, "healthy", "^OK")
-	settings, err := os.ReadFile(r.file("main.cf"))
+	r.Adopt()
+	wantScreen(t, r.Agent, "healthy", "^OK")
+	settings, err := os.ReadFile(r.File("main.cf"))
 	kit.Must(t, err)
-	kit.WriteSettled(t, r.file("main.cf"), string(settings)+"relocated_maps = proxy:raft:moved\n")
-	command := clitest.NewCLI(t, r.agent.Path("run"))
+	kit.WriteSettled(t, r.File("main.cf"), string(settings)+"relocated_maps = proxy:raft:moved\n")
+	command := clitest.NewCLI(t, r.Agent.Path("run"))
 	testkit.Eventually(t, "the missing table", func() error {
 		got := command.Run("status", "--check").Out
 		if !strings.Contains(got, "mail is at risk") || !strings.Contains(got, "postraft snapshot restore FILE") {

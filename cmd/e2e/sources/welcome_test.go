@@ -98,18 +98,18 @@ func (s *hostingSite) welcome(judge *mailRelay, relays ...*mailRelay) {
 	for _, create := range shuffledCopy(s.data.random, kinds) {
 		address := create()
 		s.server.store(s.data.hosting)
-		var fates []fate
+		var fates []kit.Fate
 		for _, relay := range append(shuffledCopy(s.data.random, relays), judge) {
-			sent, err := relay.deliver(address)
+			sent, err := relay.Deliver(address)
 			kit.Must(s.t, err)
 			fates = append(fates, sent[address])
 		}
 		want := fates[len(relays)]
-		if want.outcome != delivered && !strings.Contains(address, "é") {
+		if want.Outcome != kit.Delivered && !strings.Contains(address, "é") {
 			s.t.Fatalf("plain Postfix has not delivered the mail for %s: %v", address, want)
 		}
 		for _, got := range fates {
-			if got != want && (want.outcome == delivered || got.outcome == delivered) {
+			if got != want && (want.Outcome == kit.Delivered || got.Outcome == kit.Delivered) {
 				s.t.Errorf("the mail for %s is %v, but plain Postfix has it %v", address, got, want)
 			}
 		}
@@ -146,8 +146,8 @@ func TestWelcome_Failures(t *testing.T) {
 			const voters = 5
 			agents := startAgentsFor(t, voters, relays)
 			for _, relay := range relays {
-				relay.adopt()
-				awaitSources(t, relay.agent)
+				relay.Adopt()
+				awaitSources(t, relay.Agent)
 			}
 			known := s.data.addressOf(s.data.users[0])
 
@@ -173,13 +173,13 @@ func TestWelcome_Failures(t *testing.T) {
 				awaitNoneBehind(relays)
 				repair := fail()
 				for _, relay := range relays {
-					relay.wantOutcome(deferred, s.unknownAddress())
-					relay.wantOutcome(delivered, known)
+					relay.wantOutcome(kit.Deferred, s.unknownAddress())
+					relay.wantOutcome(kit.Delivered, known)
 				}
 				repair()
 				// Postfix avoids a failed host for a minute, and the relays take a second to try again.
 				for _, relay := range append(relays, judge) {
-					relay.restartPostfix()
+					relay.Restart()
 					s.awaitServerAnswers(relay)
 				}
 			}
@@ -190,7 +190,7 @@ func TestWelcome_Failures(t *testing.T) {
 				func() {
 					withoutDatabase(func() func() {
 						s.server.stop()
-						return s.server.start
+						return s.server.Start
 					})
 				},
 			}
@@ -246,8 +246,8 @@ func (s *hostingSite) awaitServerAnswers(relay *mailRelay) {
 		mailbox := s.data.addUserTo(s.data.domains[len(s.data.domains)-1], "plain")
 		s.data.forwards = append(s.data.forwards, hostedForward{address: "info@" + domain, target: s.data.newTarget()})
 		s.server.store(s.data.hosting)
-		fates, err := relay.deliver(mailbox, "info@"+domain)
-		if err == nil && (fates[mailbox].outcome != delivered || fates["info@"+domain].outcome != delivered) {
+		fates, err := relay.Deliver(mailbox, "info@"+domain)
+		if err == nil && (fates[mailbox].Outcome != kit.Delivered || fates["info@"+domain].Outcome != kit.Delivered) {
 			return fmt.Errorf("the fates are %v", fates)
 		}
 		return err
@@ -258,9 +258,9 @@ func (s *hostingSite) awaitServerAnswers(relay *mailRelay) {
 func (s *hostingSite) awaitRejection(relay *mailRelay) {
 	testkit.Eventually(s.t, "an unknown recipient is rejected", func() error {
 		address := s.unknownAddress()
-		fates, err := relay.deliver(address)
-		if err == nil && fates[address].outcome != rejected {
-			return fmt.Errorf("its mail is %s", fates[address].outcome)
+		fates, err := relay.Deliver(address)
+		if err == nil && fates[address].Outcome != kit.Rejected {
+			return fmt.Errorf("its mail is %s", fates[address].Outcome)
 		}
 		return err
 	})
@@ -270,15 +270,15 @@ func (s *hostingSite) awaitRejection(relay *mailRelay) {
 func (s *hostingSite) startUnsyncedRelay() *mailRelay {
 	relay := s.startRelay()
 	startAgentsFor(s.t, 1, []*mailRelay{relay}, "--source-interval", "1h")
-	relay.adopt()
-	awaitSources(s.t, relay.agent)
+	relay.Adopt()
+	awaitSources(s.t, relay.Agent)
 	return relay
 }
 
 // configure replaces the agent's own settings.
 func (r *mailRelay) configure(settings string) {
-	kit.WriteSettled(r.t, r.agent.Path("postraft.cf"), settings)
-	kit.Must(r.t, r.agent.Admin(testkit.Patience).Reload(r.t.Context()))
+	kit.WriteSettled(r.t, r.Agent.Path("postraft.cf"), settings)
+	kit.Must(r.t, r.Agent.Admin(testkit.Patience).Reload(r.t.Context()))
 }
 
 // TestWelcome_Relay ensures that a new mailbox works at once, that route says why, and that the setting and proxy_read_maps turn that off.
@@ -289,43 +289,43 @@ func TestWelcome_Relay(t *testing.T) {
 	address := s.addPlainMailbox()
 	s.server.store(s.data.hosting)
 
-	relay.wantOutcome(delivered, address)
-	relay.wantOutcome(rejected, s.unknownAddress())
-	clitest.Has(t, relay.agent.Must("", "route", address), "came from the server")
-	if output, code := relay.agent.Command("", "get", "boxes", address); code == 0 {
+	relay.wantOutcome(kit.Delivered, address)
+	relay.wantOutcome(kit.Rejected, s.unknownAddress())
+	clitest.Has(t, relay.Agent.Must("", "route", address), "came from the server")
+	if output, code := relay.Agent.Command("", "get", "boxes", address); code == 0 {
 		t.Errorf("get has asked the server: %s", output)
 	}
 
-	for settings, want := range map[string]outcome{"*": rejected, "boxes": rejected, "aliases, domains": delivered} {
+	for settings, want := range map[string]kit.Outcome{"*": kit.Rejected, "boxes": kit.Rejected, "aliases, domains": kit.Delivered} {
 		relay.configure("no_confirmation = " + settings + "\n")
 		relay.wantOutcome(want, address)
 	}
 	relay.configure("no_confirmation = boxes, boxen\n")
-	clitest.Has(t, relay.agent.Must("", "status"), "no_confirmation has no effect for boxen, because")
+	clitest.Has(t, relay.Agent.Must("", "status"), "no_confirmation has no effect for boxen, because")
 	relay.configure("")
 
 	// A stored configuration may not approve the originals.
-	relay.postconf("-X", "proxy_read_maps")
-	relay.postfix.Control("reload")
+	relay.MustRun("postconf", "-X", "proxy_read_maps")
+	relay.Reload()
 	hasNote := func(status api.Status) bool {
 		return slices.ContainsFunc(status.Notes, func(note string) bool { return strings.Contains(note, "--repair") })
 	}
-	relay.agent.AwaitStatus("a note recommends a repair", func(status api.Status) error {
+	relay.Agent.AwaitStatus("a note recommends a repair", func(status api.Status) error {
 		needsRepair := slices.ContainsFunc(status.Dependencies, func(d api.Dependency) bool { return d.NeedsRepair })
 		if !hasNote(status) || !needsRepair {
 			return fmt.Errorf("the notes are %q", status.Notes)
 		}
 		return nil
 	})
-	relay.agent.Must("", "status", "--check")
-	relay.adopt("--repair")
-	relay.wantOutcome(delivered, address)
+	relay.Agent.Must("", "status", "--check")
+	relay.Adopt("--repair")
+	relay.wantOutcome(kit.Delivered, address)
 
 	s.server.stop()
-	traced, _ := relay.agent.Command("", "route", s.unknownAddress())
+	traced, _ := relay.Agent.Command("", "route", s.unknownAddress())
 	clitest.Has(t, traced, "451", "does not answer")
-	relay.wantOutcome(deferred, s.unknownAddress())
-	awaitStaleTables(relay.agent) // No sync has failed, so only the lookup can have shown that.
+	relay.wantOutcome(kit.Deferred, s.unknownAddress())
+	awaitStaleTables(relay.Agent) // No sync has failed, so only the lookup can have shown that.
 }
 
 // TestWelcome_FromTemplate ensures that a relay whose main.cf comes from a migrated one also accepts a new mailbox at once.
@@ -335,22 +335,22 @@ func TestWelcome_FromTemplate(t *testing.T) {
 	s := startPanelSite(t, "mysql", fixedRandom())
 	first, second := s.startRelay(), s.startRelay()
 	startAgentsFor(t, 2, []*mailRelay{first, second}, "--source-interval", "1h")
-	first.adopt()
-	awaitSources(t, second.agent)
+	first.Adopt()
+	awaitSources(t, second.Agent)
 
 	for _, name := range []string{"virtual_alias_maps", "virtual_mailbox_domains", "virtual_mailbox_maps", "proxy_read_maps"} {
-		setting, _ := first.postfix.Command("postconf", name)
-		second.postconf("-e", strings.TrimSpace(setting))
+		setting, _ := first.Command("postconf", name)
+		second.MustRun("postconf", "-e", strings.TrimSpace(setting))
 	}
 	for name := range panelQueries(s.kind) {
 		kit.Must(t, os.Remove(s.file(name)+".postraft")) // The relays share the directory, but a template has only Postfix's files.
 	}
-	second.adopt()
-	awaitSources(t, second.agent)
+	second.Adopt()
+	awaitSources(t, second.Agent)
 
 	address := s.addPlainMailbox()
 	s.server.store(s.data.hosting)
-	second.wantOutcome(delivered, address)
+	second.wantOutcome(kit.Delivered, address)
 }
 
 // TestWelcome_RepairAfterOutage ensures that a repair does not mistake a deferred unknown recipient for a fault. For some time after an
@@ -363,24 +363,17 @@ func TestWelcome_RepairAfterOutage(t *testing.T) {
 	s.server.store(s.data.hosting)
 	kit.WriteSettled(t, s.file("lists"), "list"+address+" "+address+"\n")
 	relay := s.startRelay()
-	relay.postconf("virtual_alias_maps = texthash:" + s.file("lists") + " proxy:" + s.table("aliases"))
+	relay.MustRun("postconf", "virtual_alias_maps = texthash:"+s.file("lists")+" proxy:"+s.table("aliases"))
 	s.startCluster(1, []*mailRelay{relay})
-	relay.adopt()
+	relay.Adopt()
 
 	s.server.stop()
-	relay.wantOutcome(delivered, address)
-	s.server.start()
-	relay.postconf("-X", "proxy_read_maps")
-	relay.restartPostfix()
-	relay.adopt("--repair")
-	relay.wantOutcome(delivered, "list"+address)
-}
-
-func (r *mailRelay) postconf(args ...string) {
-	r.t.Helper()
-	if output, code := r.postfix.Command("postconf", args...); code != 0 {
-		r.t.Fatal(output)
-	}
+	relay.wantOutcome(kit.Delivered, address)
+	s.server.Start()
+	relay.MustRun("postconf", "-X", "proxy_read_maps")
+	relay.Restart()
+	relay.Adopt("--repair")
+	relay.wantOutcome(kit.Delivered, "list"+address)
 }
 
 // TestWelcome_Mirror ensures that virtual(8), which reads a mirror, defers the mail for a new mailbox, and bounces that for an unknown one.
@@ -389,16 +382,16 @@ func TestWelcome_Mirror(t *testing.T) {
 	t.Parallel()
 	s := startPanelSite(t, "mysql", fixedRandom())
 	relay := s.startUnsyncedRelay()
-	relay.postconf("-M", "virtual/unix=virtual unix - n n - - virtual")
-	relay.postconf("-e", "virtual_transport=virtual", "virtual_mailbox_base="+relay.postfix.Path("mail"), "virtual_uid_maps=static:65534",
+	relay.MustRun("postconf", "-M", "virtual/unix=virtual unix - n n - - virtual")
+	relay.MustRun("postconf", "-e", "virtual_transport=virtual", "virtual_mailbox_base="+relay.Path("mail"), "virtual_uid_maps=static:65534",
 		"virtual_gid_maps=static:65534")
-	relay.adopt("--repair")
+	relay.Adopt("--repair")
 
 	address := s.addPlainMailbox()
 	s.data.forwards = append(s.data.forwards, hostedForward{address: "gone@" + s.data.domains[0].name, target: s.unknownAddress()})
 	s.server.store(s.data.hosting)
-	relay.wantOutcome(deferred, address)
-	relay.wantOutcome(rejected, "gone@"+s.data.domains[0].name)
+	relay.wantOutcome(kit.Deferred, address)
+	relay.wantOutcome(kit.Rejected, "gone@"+s.data.domains[0].name)
 }
 
 // tableNames returns the names of the raft tables and of the sources that the cluster knows.
@@ -429,8 +422,8 @@ func TestAdopt_SamePlan(t *testing.T) {
 	s.writeFiles(t, s.server, map[string]string{"domains": panelQueries("pgsql")["domains"] + "\nexpansion_limit = 1"})
 	s.data.domains = append(s.data.domains, hostedDomain{id: s.data.nextSerial(), name: s.data.domains[0].name, isActive: true})
 	s.server.store(s.data.hosting)
-	relays[0].adopt("--except", s.table("domains"))
-	relays[0].adopt("--only", s.table("domains"))
+	relays[0].Adopt("--except", s.table("domains"))
+	relays[0].Adopt("--only", s.table("domains"))
 
 	s.data.domains = s.data.domains[:len(s.data.domains)-1]
 	s.data.forwards = append(s.data.forwards, hostedForward{address: "INFO@" + s.data.domains[0].name, target: s.data.newTarget()})
@@ -438,10 +431,10 @@ func TestAdopt_SamePlan(t *testing.T) {
 	for _, name := range []string{"aliases", "boxes"} {
 		kit.Must(t, os.Rename(s.file(name)+".postraft", s.file(name)+".saved")) // The second relay has only Postfix's files.
 	}
-	relays[1].adopt("--keep")
+	relays[1].Adopt("--keep")
 
 	for _, relay := range relays {
-		settings, _ := relay.postfix.Command("postconf", "-h", "virtual_alias_maps", "virtual_mailbox_domains", "virtual_mailbox_maps")
+		settings, _ := relay.Command("postconf", "-h", "virtual_alias_maps", "virtual_mailbox_domains", "virtual_mailbox_maps")
 		if want := "proxy:raft:aliases\nproxy:" + s.table("domains") + "\nproxy:raft:boxes"; strings.TrimSpace(settings) != want {
 			t.Errorf("the tables are\n%s\nwant\n%s", settings, want)
 		}
@@ -462,10 +455,10 @@ func TestAdopt_RollbackLeavesNothing(t *testing.T) {
 	agent := startAgentsFor(t, 1, []*mailRelay{relay})[0]
 
 	// The front end cannot start, so the verification of Postfix fails, when the agent already has its sources.
-	frontEnd := relay.postfix.Path("sbin/postraft_proxymap")
+	frontEnd := relay.Path("sbin/postraft_proxymap")
 	kit.Must(t, os.Remove(frontEnd))
 	kit.Must(t, os.Symlink("/bin/false", frontEnd))
-	output, code := agent.Command("", "adopt", "--apply", "--yes", "--config-dir", relay.postfix.Config())
+	output, code := agent.Command("", "adopt", "--apply", "--yes", "--config-dir", relay.Config())
 	if code == 0 {
 		t.Fatalf("the migration has succeeded:\n%s", output)
 	}

@@ -15,11 +15,11 @@ import (
 // startRelayWithDomains starts a relay that has a table of domains, and its agent with some arguments.
 func startRelayWithDomains(t *testing.T, agentArgs ...string) *mailRelay {
 	r := newMailRelay(t)
-	r.postfix.Write("domains", "relay.test OK\n")
-	r.postfix.Write("main.cf", r.postfix.BaseSettings()+hostingMainCF+"relay_domains = texthash:$config_directory/domains\n")
-	r.postfix.Write("master.cf", hostingMasterCF(r.smtp))
-	r.postfix.ReplacePostlogd()
-	r.postfix.Start()
+	r.Write("domains", "relay.test OK\n")
+	r.Write("main.cf", r.BaseSettings()+hostingMainCF+"relay_domains = texthash:$config_directory/domains\n")
+	r.Write("master.cf", hostingMasterCF(r.SMTP))
+	r.ReplacePostlogd()
+	r.Start()
 	startAgentsFor(t, 1, []*mailRelay{r}, agentArgs...)
 	return r
 }
@@ -28,7 +28,7 @@ func startRelayWithDomains(t *testing.T, agentArgs ...string) *mailRelay {
 func TestAdopt_RejectsStaleRecipients(t *testing.T) {
 	t.Parallel()
 	r := startRelayWithDomains(t, "--stale-recipients", "reject")
-	if out := r.adopt(); strings.Contains(out, "postraft.defer") {
+	if out := r.Adopt(); strings.Contains(out, "postraft.defer") {
 		t.Errorf("adopt advises the defer lookup:\n%s", out)
 	}
 }
@@ -38,27 +38,27 @@ func TestAdopt_RejectsStaleRecipients(t *testing.T) {
 func TestAdopt_OldFrontEnd(t *testing.T) {
 	t.Parallel()
 	r := startRelayWithDomains(t)
-	r.adopt()
+	r.Adopt()
 	r.installFrontEndWithoutDeferLookup()
 
-	out := r.adopt("--repair")
+	out := r.Adopt("--repair")
 	clitest.Has(t, out, "is too old to answer it")
 	if strings.Contains(out, "begin that list") {
 		t.Errorf("adopt advises the defer lookup:\n%s", out)
 	}
 
-	record, err := os.ReadFile(r.file("postraft.adopted"))
+	record, err := os.ReadFile(r.File("postraft.adopted"))
 	kit.Must(t, err)
-	r.postfix.Write("postraft.adopted", string(record)+`deferred "smtpd_relay_restrictions" "reject_unauth_destination"`+"\n")
-	r.postconf("-e", "smtpd_relay_restrictions = defer_unauth_destination")
-	template := r.agent.Must("", "adopt", "--lines", "template", "--config-dir", r.postfix.Config())
+	r.Write("postraft.adopted", string(record)+`deferred "smtpd_relay_restrictions" "reject_unauth_destination"`+"\n")
+	r.MustRun("postconf", "-e", "smtpd_relay_restrictions = defer_unauth_destination")
+	template := r.Agent.Must("", "adopt", "--lines", "template", "--config-dir", r.Config())
 	clitest.Has(t, template, "smtpd_relay_restrictions = defer_unauth_destination\n", "is too old to answer it")
 }
 
 // installFrontEndWithoutDeferLookup installs a front end that works, but whose help does not name the defer lookup.
 func (r *mailRelay) installFrontEndWithoutDeferLookup() {
-	path := r.postfix.Path("sbin/postraft_proxymap")
-	current := r.postfix.Path("postraft_proxymap")
+	path := r.Path("sbin/postraft_proxymap")
+	current := r.Path("postraft_proxymap")
 	kit.Must(r.t, os.Rename(path, current))
 	script := "#!/bin/sh\n[ \"$1\" = --help ] || exec " + current + " \"$@\"\n"
 	kit.Must(r.t, os.WriteFile(path, []byte(script), 0o755))

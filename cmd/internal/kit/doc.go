@@ -7,10 +7,13 @@
 //	agent.Start()
 //	agent.AwaitReady(1)
 //
-//	postfix := kit.NewPostfix(t)
-//	postfix.Write("main.cf", postfix.BaseSettings()+settings)
-//	postfix.Write("master.cf", services)
-//	postfix.Start()
+//	relay := kit.NewRelay(kit.NewPostfix(t))
+//	relay.Write("main.cf", relay.BaseSettings()+settings)
+//	relay.Write("master.cf", services)
+//	relay.Start()
+//
+// Relay is the fixture for migrating a Postfix instance and sending mail through it. Package sqlkit starts MariaDB and PostgreSQL, and package
+// ops/opstest/servertest starts OpenLDAP.
 //
 // Whatever a function starts is ended when its test ends, and its log is printed if the test has failed. Every wait is for a
 // condition, with the patience of package testkit. An agent does much of its work in the background, so call AwaitCaughtUp between the

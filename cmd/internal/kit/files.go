@@ -50,6 +50,14 @@ func shortDirIn(t testing.TB, parent string) string {
 	return dir
 }
 
+// ReadText returns the content of a file that must exist.
+func ReadText(t testing.TB, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	Must(t, err)
+	return string(text)
+}
+
 // WriteSettled writes a file that every user can read, and dates it back. Postfix waits for a file that has just been written.
 func WriteSettled(t testing.TB, path, text string) {
 	t.Helper()

@@ -111,6 +111,11 @@ func (p *Postfix) Config() string {
 	return p.Path("etc")
 }
 
+// File returns the path of a file in the configuration directory.
+func (p *Postfix) File(name string) string {
+	return filepath.Join(p.Config(), name)
+}
+
 // BaseSettings returns the lines with which main.cf must begin.
 func (p *Postfix) BaseSettings() string {
 	return installationSettings() +
@@ -124,18 +129,30 @@ func (p *Postfix) BaseSettings() string {
 // Write writes a file in the configuration directory, and returns its path.
 func (p *Postfix) Write(name, text string) string {
 	p.t.Helper()
-	path := filepath.Join(p.Config(), name)
+	path := p.File(name)
 	WriteSettled(p.t, path, text)
 	return path
+}
+
+// Read returns the text of a file in the configuration directory.
+func (p *Postfix) Read(name string) string {
+	p.t.Helper()
+	return ReadText(p.t, p.File(name))
 }
 
 // Start starts an instance that has to work. Its services accept connections when Start returns.
 func (p *Postfix) Start() {
 	p.t.Helper()
+	p.CheckSettings()
+	Must(p.t, p.TryStart())
+}
+
+// CheckSettings fails the test if the configuration sets a parameter that nothing uses.
+func (p *Postfix) CheckSettings() {
+	p.t.Helper()
 	if out, _ := p.Command("postconf", "-n"); strings.Contains(out, "unused parameter") {
 		p.t.Errorf("postconf says:\n%s", out)
 	}
-	Must(p.t, p.TryStart())
 }
 
 // TryStart starts master(8) without the slow checks of postfix(1). It returns when master(8) listens on all its sockets, or has
@@ -146,6 +163,20 @@ func (p *Postfix) TryStart() error {
 		return fmt.Errorf("start master(8): %w", err)
 	}
 	return nil
+}
+
+// Restart kills the instance and starts it again. Unlike a reload, that leaves no daemon that hangs, or that still avoids an SQL server
+// after a failure.
+func (p *Postfix) Restart() {
+	p.t.Helper()
+	p.Kill()
+	Must(p.t, p.TryStart())
+}
+
+// Reload runs "postfix reload", which only sends a signal to master(8). AwaitExit waits until daemons have obeyed it.
+func (p *Postfix) Reload() {
+	p.t.Helper()
+	p.Control("reload")
 }
 
 // Control runs postfix(1). The command must not complain about a setting, because cron would mail each such line.
@@ -164,6 +195,14 @@ func (p *Postfix) Control(verb string) {
 func (p *Postfix) Command(name string, args ...string) (output string, code int) {
 	p.t.Helper()
 	return Command(p.t, "", PostfixCommand(name), slices.Concat([]string{"-c", p.Config()}, args)...)
+}
+
+// MustRun is like Command, for a command that has to succeed.
+func (p *Postfix) MustRun(name string, args ...string) {
+	p.t.Helper()
+	if out, code := p.Command(name, args...); code != 0 {
+		p.t.Fatalf("%s %s: exit code %d\n%s", name, strings.Join(args, " "), code, out)
+	}
 }
 
 // Proxymap returns a client of one of the instance's private services.

@@ -66,6 +66,19 @@ func (p *Process) Wait(limit time.Duration) error {
 	}
 }
 
+// AwaitExit waits until processes that the test has not started itself are gone, such as the daemons from before a reload of Postfix.
+func AwaitExit(t testing.TB, pids ...int) {
+	t.Helper()
+	testkit.Eventually(t, "the end of the previous processes", func() error {
+		for _, pid := range pids {
+			if _, err := os.Stat(fmt.Sprintf("/proc/%d", pid)); err == nil {
+				return fmt.Errorf("process %d is still there", pid)
+			}
+		}
+		return nil
+	})
+}
+
 // Suspend sends SIGSTOP to a process, and waits until it has stopped. SIGCONT resumes it.
 //
 // The signal alone is not enough. The kernel gives it to one thread, and until that thread runs, the others continue to answer requests.

@@ -10,45 +10,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	"postraft/dict/base/testkit"
 	"postraft/dict/base/throttle"
 )
-
-// Dialog reads an SMTP server's greeting, sends commands, and returns the last line of the reply to each. With an error, it returns
-// the replies so far. It closes the connection.
-func Dialog(conn net.Conn, commands ...string) ([]string, error) {
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(testkit.Patience))
-	session := textproto.NewConn(conn)
-	if _, err := readLastLine(session); err != nil {
-		return nil, fmt.Errorf("read the greeting: %w", err)
-	}
-
-	var replies []string
-	for _, command := range commands {
-		if err := session.PrintfLine("%s", command); err != nil {
-			return replies, err
-		}
-		reply, err := readLastLine(session)
-		if err != nil {
-			return replies, fmt.Errorf("after %q: %w", command, err)
-		}
-		replies = append(replies, reply)
-	}
-	return replies, nil
-}
-
-func readLastLine(session *textproto.Conn) (string, error) {
-	for {
-		line, err := session.ReadLine()
-		isContinued := len(line) > 3 && line[3] == '-'
-		if err != nil || !isContinued {
-			return strings.TrimSpace(line), err
-		}
-	}
-}
 
 // ServeConns handles each connection to a listener on a goroutine of its own, and then closes it. The listener and all connections are
 // closed when the test ends.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
+	"postraft/ops/opstest/servertest"
 )
 
 // Fields sorts the names in a JSON object.
@@ -55,4 +56,4 @@ func WriteFile(t *testing.T, path string, content []byte) {
 }
 
 // ServerPassword is the password of the SQL and LDAP users in tests. It needs quoting, and must never be shown.
-const ServerPassword = `se'cret \word`
+const ServerPassword = servertest.Password
