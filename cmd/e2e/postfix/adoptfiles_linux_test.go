@@ -79,7 +79,7 @@ func TestAdopt_OffersToWatch(t *testing.T) {
 	t.Parallel()
 	s := newFileSite(t, pipeLayout())
 	terminal := clitest.NewCLI(t, s.Agent.Path("run"))
-	args := []string{"adopt", "--apply", "--config-dir", s.Config(), "--only", "addresses"}
+	args := s.ApplyArgs("--only", "addresses")
 	wantAll(t, terminal.RunOnTerminal("no\nno", args...).Out, "Watch these files", "--watch addresses", "not confirmed")
 	before := s.files()
 	wantAll(t, terminal.RunOnTerminal("\nyes", args...).Out, "put is refused in a watched table", "Type yes or no:")

@@ -52,7 +52,7 @@ func TestAdopt_ForgottenPostmap(t *testing.T) {
 	r.start()
 
 	// The migration reports the alias on a terminal.
-	screen := clitest.NewCLI(t, r.Agent.Path("run")).RunOnTerminal("yes", "adopt", "--apply", "--config-dir", r.Config()).Out
+	screen := clitest.NewCLI(t, r.Agent.Path("run")).RunOnTerminal("yes", r.ApplyArgs()...).Out
 	wantAll(t, strings.Join(strings.Fields(screen), " "), `only in the text: "workshop@alias.test"`, "Postfix uses the raft tables")
 
 	// Before postmap, the status recommends no repair, and Postfix rejects the alias.

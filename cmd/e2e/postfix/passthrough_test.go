@@ -37,7 +37,7 @@ func needSQL(t *testing.T) {
 
 // pgsqlTableFile returns Postfix's file for the table t, whose columns are k and v. It names the socket of the server.
 func pgsqlTableFile(server *sqlkit.Database) string {
-	return "hosts = unix:" + server.Dir + ":" + server.Port() + "\n" +
+	return "hosts = unix:" + server.Dir + "\n" +
 		"user = mail\n" +
 		"password = " + servertest.Password + "\n" +
 		"dbname = postgres\n" +

@@ -34,20 +34,20 @@ func TestAdopt_OnTerminal(t *testing.T) {
 		"texthash:list8", "main.cf (+", "add --apply")
 	verbose := terminal.RunOnTerminal("", "adopt", "--config-dir", site.Config(), "--verbose").Out
 	clitest.Has(t, verbose, "a per-host cache", "+++ "+site.Path("etc/master.cf"), "\n+virtual_alias_maps = proxy:raft:aliases")
-	applied := terminal.RunOnTerminal("yes", "adopt", "--config-dir", site.Config(), "--apply").Out
+	applied := terminal.RunOnTerminal("yes", site.ApplyArgs()...).Out
 	clitest.Has(t, applied, "a lookup is put before the restrictions", "Tested: ", "known mail flows", "sample messages were accepted", "postraft status")
 	if count := strings.Count(applied, "ignores accents"); count != 1 {
 		t.Errorf("the collation is mentioned %d times, want once", count)
 	}
 
-	declined := terminal.RunOnTerminal("no", "adopt", "--config-dir", site.Config(), "--leave", "--apply").Out
+	declined := terminal.RunOnTerminal("no", site.ApplyArgs("--leave")...).Out
 	clitest.Has(t, applied, "Migrate this relay now?")
 	clitest.Has(t, declined, "Migrate this relay back to its original tables now?")
 
 	leavePreview := terminal.RunOnTerminal("", "adopt", "--config-dir", site.Config(), "--leave").Out
 	clitest.Has(t, leavePreview, "to migrate back.", "texthash:list8", "main.cf (+", "add --apply")
 	clitest.Has(t, terminal.RunOnTerminal("", "adopt", "--config-dir", site.Config(), "--leave", "--verbose").Out, "postconf ")
-	left := terminal.RunOnWindow(100, "", "adopt", "--config-dir", site.Config(), "--leave", "--apply", "--yes").Out
+	left := terminal.RunOnWindow(100, "", site.ApplyArgs("--leave", "--yes")...).Out
 	clitest.Has(t, left, "Postfix uses its original tables again.", "this last node")
 
 	for _, out := range []string{preview, applied, leavePreview, left} {
@@ -92,7 +92,7 @@ func TestAdopt_LowLimitOnTerminal(t *testing.T) {
 	site.server.Start()
 	site.start()
 	terminal := clitest.NewCLI(t, site.Agent.Path("run"))
-	applied := terminal.RunOnTerminal("yes", "adopt", "--config-dir", site.Config(), "--apply").Out
+	applied := terminal.RunOnTerminal("yes", site.ApplyArgs()...).Out
 	clitest.Has(t, applied, "Note: a database account has too low a limit", "max_user_connections is 18")
 }
 

@@ -173,7 +173,7 @@ func TestFollow_BadEditInOutage(t *testing.T) {
 	r.awaitEditWarnings(1, "boxes.cf", hosts, "adopt --apply --repair")
 	kit.Must(t, r.send("ann@example.com", "250"))
 
-	out, code := r.Agent.Command("", "adopt", "--apply", "--repair", "--yes", "--config-dir", r.Config())
+	out, code := r.TryAdopt("--repair")
 	if code == 0 || !strings.Contains(out, "boxes.cf was not taken over") {
 		t.Errorf("the repair exits %d:\n%s", code, out)
 	}

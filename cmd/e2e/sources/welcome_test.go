@@ -458,7 +458,7 @@ func TestAdopt_RollbackLeavesNothing(t *testing.T) {
 	frontEnd := relay.Path("sbin/postraft_proxymap")
 	kit.Must(t, os.Remove(frontEnd))
 	kit.Must(t, os.Symlink("/bin/false", frontEnd))
-	output, code := agent.Command("", "adopt", "--apply", "--yes", "--config-dir", relay.Config())
+	output, code := relay.TryAdopt()
 	if code == 0 {
 		t.Fatalf("the migration has succeeded:\n%s", output)
 	}

@@ -2,16 +2,18 @@ package sqlkit
 
 import (
 	"net/url"
+	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 
+	"postraft/cmd/internal/kit"
 	"postraft/ops/opstest/servertest"
 )
 
 // StartPostgreSQL starts a server whose superuser is "mail", with the empty database "postgres". The server listens on its Address, and on
-// a socket in its directory.
+// a socket in its directory, which Postfix reaches with "hosts = unix:DIRECTORY".
 func StartPostgreSQL(t testing.TB) *Database {
 	t.Helper()
 	program := servertest.FindProgram(t, PostgreSQLProgram())
@@ -25,6 +27,10 @@ func StartPostgreSQL(t testing.TB) *Database {
 		"-c", "fsync=off",
 		"-c", "dynamic_shared_memory_type=mmap", // Otherwise a killed server leaves files in /dev/shm.
 	}
+
+	// The name of the socket ends with the port, but Postfix knows only the default one there.
+	kit.Must(t, os.Symlink(".s.PGSQL."+server.Port(), filepath.Join(server.Dir, ".s.PGSQL.5432")))
+
 	return startDatabase(server, func(statement string) error {
 		conn, err := ConnectPostgreSQL(server)
 		if err != nil {
