@@ -53,10 +53,13 @@ func (l *leader) noteDifferences(found map[string][]fsm.Checkpoint) {
 }
 
 // describeDifference says that two servers have different tables, and how the operator can resolve that.
-func describeDifference(id, leader string, index uint64) string {
-	return fmt.Sprintf(`the tables of %s and %s differ at index %d, and there is no majority to decide which are correct; `+
-		`start any voter that is down, or else compare the output of "postraft table export --all DIR" on both, `+
-		`run "postraft leave --yes" on the node that is wrong, and let it rejoin`, nameOf(id), nameOf(leader), index)
+func describeDifference(id, leader string, index uint64) Fault {
+	return Fault{
+		Text: fmt.Sprintf("the tables of %s and %s differ at index %d, and there is no majority to decide which are correct",
+			nameOf(id), nameOf(leader), index),
+		Advice: `start any voter that is down, or else compare the output of "postraft table export --all DIR" on both, ` +
+			`run "postraft leave --yes" on the node that is wrong, and let it rejoin`,
+	}
 }
 
 // findWrongTables returns the servers whose checkpoint differs from that of the majority of the voters, with the highest index

@@ -27,8 +27,9 @@ const gossipSettles = 20 * time.Second
 
 // A report is what the leader knows of the members. The other nodes ask it for its report (survey.go).
 type report struct {
-	Faults    map[string]string `json:"faults,omitempty"`    // what is wrong with members, in words for an operator, by server id
-	Answering []string          `json:"answering,omitempty"` // ids of the servers that answer the leader
+	Faults     map[string]string `json:"faults,omitempty"`      // what is wrong with members, in words for an operator, by server id
+	FaultParts map[string]Fault  `json:"fault_parts,omitempty"` // the same faults in parts; see setFault
+	Answering  []string          `json:"answering,omitempty"`   // ids of the servers that answer the leader
 
 	FailingDisks []string `json:"failing_disks,omitempty"` // ids of the servers that cannot write
 
@@ -41,23 +42,22 @@ type report struct {
 
 // publishFaults replaces the report. Of the faults that the leader has found in this round, it shows and logs those that have
 // lasted for faultAfter.
-func (l *leader) publishFaults(found map[string]string) {
+func (l *leader) publishFaults(found map[string]Fault) {
 	if l.raft.isStalled() {
 		return // The survey fetches the report of this node's successor.
 	}
 	r := &report{
-		Faults:      map[string]string{},
 		Silent:      map[string]time.Duration{},
 		TwoClusters: l.twoClusters,
 	}
 	l.faulty.set(slices.Collect(maps.Keys(found)))
 	for _, id := range l.faulty.longerThan(faultAfter) {
-		r.Faults[id] = found[id]
+		r.setFault(id, found[id])
 		if l.healthOf(id).status.Disk != "" {
 			r.FailingDisks = append(r.FailingDisks, id)
 		}
 		if _, known := l.report.Load().Faults[id]; !known {
-			l.logger.Warn("member is unhealthy", "member", nameOf(id), "fault", found[id])
+			l.logger.Warn("member is unhealthy", "member", nameOf(id), "fault", found[id].String())
 		}
 	}
 	for _, id := range l.raft.serverIDs() {
@@ -78,11 +78,11 @@ func (l *leader) isSilent(id string) bool {
 }
 
 // serverFaults returns what is wrong with the servers as of the latest round, by id.
-func (l *leader) serverFaults() map[string]string {
-	found := map[string]string{}
+func (l *leader) serverFaults() map[string]Fault {
+	found := map[string]Fault{}
 	unheard := l.unheardByGossip()
 	for _, id := range l.raft.serverIDs() {
-		if fault := l.faultOf(id, unheard[id]); fault != "" {
+		if fault := l.faultOf(id, unheard[id]); fault != (Fault{}) {
 			found[id] = fault
 		}
 	}
@@ -105,61 +105,63 @@ func (l *leader) unheardByGossip() map[string]bool {
 	return unheard
 }
 
-// faultOf returns the most important fault of a server, or "" if it has none. A server that gossip calls failed has none,
+// faultOf returns the most important fault of a server, or zero if it has none. A server that gossip calls failed has none,
 // because each node sees that without the leader.
-func (l *leader) faultOf(id string, unheard bool) string {
+func (l *leader) faultOf(id string, unheard bool) Fault {
 	s := l.healthOf(id)
 	m, alive := l.peers.members.Member(id)
 	name := nameOf(id)
 	switch {
 	case s.wrongTables != "":
-		return s.wrongTables
+		return Fault{Text: s.wrongTables}
 	case l.differing[id] != 0:
 		return describeDifference(id, l.id, l.differing[id])
 	case s.err != nil && alive:
-		return fmt.Sprintf("%s is not receiving log entries: %s", name, l.peers.describeLink(m.Address, s.err))
+		return l.peers.describeLink(m.Address, s.err).causing("%s is not receiving log entries", name)
 	case s.err != nil:
-		return ""
+		return Fault{}
 	case s.status.Disk != "":
-		return s.status.Disk
+		return receivedFault(s.status.Disk, s.status.DiskParts)
 	case s.stalled || !s.status.Led:
-		return fmt.Sprintf("%s is not receiving log entries: %s", name, l.peers.describeLink(l.peers.address(id), peer.ErrStalled))
+		return l.peers.describeLink(l.peers.address(id), peer.ErrStalled).causing("%s is not receiving log entries", name)
 	case s.status.LeaderFault != "":
-		return s.status.LeaderFault
+		return receivedFault(s.status.LeaderFault, s.status.LeaderFaultParts)
 	case s.status.LeaderSilent:
 		return describeLeaderFault(id, l.id, describeBlockedPort(l.peers.port.Address()))
 	case unheard && m.Gossip != "":
-		return fmt.Sprintf("%s is not receiving gossip: %s", name, describeBlockedPort(m.Gossip))
+		return describeBlockedPort(m.Gossip).causing("%s is not receiving gossip", name)
 	case s.behind > maxLag:
-		return fmt.Sprintf("%s is %d entries behind", name, s.behind)
+		return Fault{Text: fmt.Sprintf("%s is %d entries behind", name, s.behind)}
 	}
-	return describeClockFault(id, s.clocks.wall, l.peekAgreedTime())
+	return Fault{Text: describeClockFault(id, s.clocks.wall, l.peekAgreedTime())}
 }
 
 // describeLeaderFault says that a server gets no answers from the leader. link describes the cause.
-func describeLeaderFault(id, leader, link string) string {
-	return fmt.Sprintf("writes on %s fail, because it cannot reach the leader %s: %s", nameOf(id), nameOf(leader), link)
+func describeLeaderFault(id, leader string, link Fault) Fault {
+	return link.causing("writes on %s fail, because it cannot reach the leader %s", nameOf(id), nameOf(leader))
 }
 
 // describeLink names the port and the likely cause, after a request to the node at HOST:PORT has failed with err.
-func (p *peers) describeLink(address string, err error) string {
+func (p *peers) describeLink(address string, err error) Fault {
 	if dialErr := p.port.DialError(address); dialErr != nil {
 		err = dialErr
 	}
 	switch {
 	case errors.Is(err, peer.ErrStalled):
 		host, port, _ := net.SplitHostPort(address)
-		return fmt.Sprintf("its port %s at %s accepts connections, but transfers stall; the link probably drops large packets: "+
-			"check the MTU along the path", port, host)
+		return Fault{
+			Text:   fmt.Sprintf("its port %s at %s accepts connections, but transfers stall", port, host),
+			Advice: "the link probably drops large packets: check the MTU along the path",
+		}
 	case isBlocked(err):
 		return describeBlockedPort(address)
 	}
-	return fmt.Sprintf("cannot connect to its port at %s: %v", address, err)
+	return Fault{Text: fmt.Sprintf("cannot connect to its port at %s: %v", address, err)}
 }
 
-func describeBlockedPort(address string) string {
+func describeBlockedPort(address string) Fault {
 	host, port, _ := net.SplitHostPort(address)
-	return fmt.Sprintf("its port %s is unreachable at %s; check the firewall", port, host)
+	return Fault{Text: fmt.Sprintf("its port %s is unreachable at %s", port, host), Advice: "check the firewall"}
 }
 
 // isBlocked reports whether an error is one that a firewall causes, by dropping or by rejecting packets. A blackhole route causes EINVAL.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -146,7 +145,7 @@ func (l *leader) isUnreachable() bool {
 }
 
 // changeMembership makes the next change of membership, if one is due. It adds to found why a member cannot be changed.
-func (l *leader) changeMembership(ctx context.Context, found map[string]string) {
+func (l *leader) changeMembership(ctx context.Context, found map[string]Fault) {
 	v := &membership.View{
 		Leader:       l.id,
 		Servers:      l.raft.servers(),
@@ -165,13 +164,13 @@ func (l *leader) changeMembership(ctx context.Context, found map[string]string) 
 		l.handOver(ctx, c.Reason)
 	default:
 		if err := l.makeChange(ctx, c, v.Servers); err != nil {
-			found[c.ID] = fmt.Sprintf("the membership of %s cannot be changed: %v", nameOf(c.ID), err)
+			found[c.ID] = faultFromError(err).causing("the membership of %s cannot be changed", nameOf(c.ID))
 		}
 	}
 }
 
 // admitMembers admits the members that are not servers yet. It adds to found why a member cannot be admitted.
-func (l *leader) admitMembers(ctx context.Context, v *membership.View, found map[string]string) {
+func (l *leader) admitMembers(ctx context.Context, v *membership.View, found map[string]Fault) {
 	l.twoClusters = Condition{}
 	candidates := slices.DeleteFunc(slices.Collect(maps.Keys(v.Alive)), l.raft.isServer)
 	answers := askAll[peerStatus](ctx, l.peers, candidates, askStatus, nil)
@@ -179,7 +178,7 @@ func (l *leader) admitMembers(ctx context.Context, v *membership.View, found map
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		a, m := answers[id], v.Alive[id]
 		if a.err != nil {
-			found[id] = fmt.Sprintf("%s cannot join: %s", nameOf(id), l.peers.describeLink(m.Address, a.err))
+			found[id] = l.peers.describeLink(m.Address, a.err).causing("%s cannot join", nameOf(id))
 			continue
 		}
 		if a.value.Leaving || a.value.Excludes {
@@ -190,14 +189,13 @@ func (l *leader) admitMembers(ctx context.Context, v *membership.View, found map
 		c, err := v.Admit(applicant, func(id string) bool { return l.peers.isAlive(ctx, id) })
 		if err == nil && otherCluster() != "" {
 			l.twoClusters = l.survey.describeTwoClusters()
-			refusal := Condition{Text: otherCluster() + " belongs to another cluster", Advice: l.twoClusters.Advice}
-			err = fmt.Errorf("%w: %v", ErrRefused, refusal)
+			err = membership.Refusal{Cause: otherCluster() + " belongs to another cluster", Advice: l.twoClusters.Advice}
 		}
 		if err == nil {
 			err = l.makeChange(ctx, c, v.Servers)
 		}
 		if err != nil {
-			found[id] = fmt.Sprintf("%s cannot join: %v", nameOf(id), err)
+			found[id] = faultFromError(err).causing("%s cannot join", nameOf(id))
 		} else if ctx.Err() != nil || time.Since(answered) > 2*askTimeout {
 			return // the other answers are too old
 		}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/freshness"
 	"postraft/cluster/peer"
 	"postraft/fsm"
@@ -82,7 +83,7 @@ func (n *Node) serveStatus(from string, payload []byte) ([]byte, error) {
 	}
 	status := n.peerStatus(from)
 	if told.CheckRoom && status.Disk == "" && n.disk.Dir.IsFull() {
-		status.Disk = fmt.Sprintf("disk is full on %s: no space left in %s: free some space; no restart is needed", n.cfg.Name, n.cfg.DataDir)
+		status.setDiskError(disk.FullError{Facts: fmt.Sprintf("disk is full on %s: no space left in %s", n.cfg.Name, n.cfg.DataDir)})
 	}
 	return json.Marshal(status)
 }
@@ -156,6 +157,10 @@ type peerStatus struct {
 	Now         time.Time          `json:"now,omitzero"`    // the node's wall clock
 	Agreed      time.Time          `json:"agreed,omitzero"` // the agreed time; zero if no leader has told the node
 
+	// These are Disk and LeaderFault in parts. An older node does not send them; see receivedFault.
+	DiskParts        Fault `json:"disk_parts,omitzero"`
+	LeaderFaultParts Fault `json:"leader_fault_parts,omitzero"`
+
 	// Inventory is sent only with Excludes.
 	Inventory *Inventory `json:"inventory,omitempty"`
 }
@@ -190,7 +195,6 @@ func (n *Node) peerStatus(from string) peerStatus {
 		Gossip:       n.members.Address(),
 		LastIndex:    n.raft.LastIndex(),
 		Received:     n.raft.transport.received.Load(),
-		LeaderFault:  n.survey.faultWith(from),
 		Progress:     n.lookups.progress(),
 	}
 	if s.Excludes {
@@ -207,8 +211,9 @@ func (n *Node) peerStatus(from string) peerStatus {
 		diskErr = n.disk.SnapshotErr()
 	}
 	if diskErr != nil {
-		s.Disk = diskErr.Error()
+		s.setDiskError(diskErr)
 	}
+	s.setLeaderFault(n.survey.faultWith(from))
 	return s
 }
 

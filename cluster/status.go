@@ -56,8 +56,9 @@ type Status struct {
 	FailedIDs    []string `json:"-"`             // server ids, in the order of Failed
 	GossipHealth int      `json:"-"`             // memberlist's health score of this node: 0 is healthy, 8 is the worst
 
-	// Faults are what the leader has found wrong with members, by server id.
-	Faults map[string]string `json:"-"`
+	// Faults are what the leader has found wrong with members, by server id. FaultOf returns the parts of a sentence.
+	Faults     map[string]string `json:"-"`
+	faultParts map[string]Fault
 
 	// FailingDisks has the server ids whose fault is that they cannot write to their disks.
 	FailingDisks []string `json:"-"`
@@ -93,7 +94,7 @@ func (n *Node) Status() Status {
 		Name: n.cfg.Name, ID: n.id, Version: n.cfg.Version, Address: n.port.Address(), Gossip: n.members.Address(),
 		State: n.raft.reportedState(), Leader: nameOf(n.lookups.reportedLeader()), Term: n.raft.CurrentTerm(),
 		AppliedIndex: state.Index, CommitIndex: max(state.Index, n.raft.CommitIndex()), LastLogIndex: n.raft.LastIndex(),
-		Ready: true, Staleness: min(n.raft.sinceContact(), n.uptime()), Faults: n.report.Load().Faults,
+		Ready: true, Staleness: min(n.raft.sinceContact(), n.uptime()),
 		Tables: state.Tables(), TableMemory: n.TableMemory(), GossipHealth: n.members.HealthScore(),
 		Disk: n.disk.Err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.identity.CertificateEnd(),
 		Started: n.openedAt, Discarded: n.disk.Discarded, Rejoins: !n.raft.formed() && n.disk.Dir.Has(store.RejoinMark),
@@ -114,7 +115,10 @@ func (n *Node) Status() Status {
 	s.Waiting = n.describeWaiting()
 	s.Notes = n.notes()
 	s.DivergedFiles = n.disk.DivergedFiles()
-	s.FailingDisks = n.report.Load().FailingDisks
+	leaderReport := n.report.Load()
+	s.Faults = leaderReport.Faults
+	s.faultParts = leaderReport.FaultParts
+	s.FailingDisks = leaderReport.FailingDisks
 	for _, condition := range s.Conditions {
 		s.Warnings = append(s.Warnings, condition.String())
 	}

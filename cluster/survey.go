@@ -50,7 +50,7 @@ type survey struct {
 // A leaderFault says why this node gets no answers from a leader.
 type leaderFault struct {
 	leader      string // server id
-	description string
+	description Fault
 }
 
 // run returns when the node has ended.
@@ -227,11 +227,11 @@ func (s *survey) noteLeaderAnswer(leader string, err error) {
 	s.silentLeader.set([]string{leader})
 }
 
-// faultWith describes why this node gets no answers from a leader. It returns "" if it gets them.
-func (s *survey) faultWith(leader string) string {
+// faultWith describes why this node gets no answers from a leader. It returns zero if it gets them.
+func (s *survey) faultWith(leader string) Fault {
 	fault := s.leaderFault.Load()
 	if fault == nil || fault.leader != leader {
-		return ""
+		return Fault{}
 	}
 	return fault.description
 }
@@ -268,7 +268,9 @@ func (s *survey) storeReport(answers map[string]peerStatus) {
 		}
 	}
 	if fault := s.leaderFault.Load(); fault != nil && s.isSilent(fault.leader) {
-		found.Faults = map[string]string{s.id: fault.description}
+		found.Faults = nil // The leader's findings are out of date.
+		found.FaultParts = nil
+		found.setFault(s.id, fault.description)
 		found.Silent = nil
 	}
 	s.report.Store(&found)

@@ -129,8 +129,8 @@ func memberWarnings(status cluster.Status) []Warning {
 			continue // nodeWarnings has reported it
 		}
 		name := trust.NameOf(id)
-		text, advice, _ := strings.Cut(status.Faults[id], "; ") // The leader sends both as one line, which Warning.String restores.
-		warning := Warning{Kind: WarnFault, Text: text, Advice: advice, Nodes: []string{name}}
+		fault := status.FaultOf(id)
+		warning := Warning{Kind: WarnFault, Text: fault.Text, Advice: fault.Advice, Nodes: []string{name}}
 		if slices.Contains(status.FailingDisks, id) {
 			warning.Origin = Origin{Kind: OriginDisk, Name: name}
 		}

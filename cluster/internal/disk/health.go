@@ -43,12 +43,32 @@ func (d *Disk) SnapshotErr() error {
 	return d.explain("snapshot failure", d.Snapshots.Disk.Health())
 }
 
+// A FullError says that the file system of the data directory has no space left.
+type FullError struct {
+	Facts string // which node and which directory
+}
+
+// Error returns the text and the advice.
+func (e FullError) Error() string {
+	return e.Text() + "; " + e.Advice()
+}
+
+// Text returns the facts with the step that ends the failure.
+func (e FullError) Text() string {
+	return e.Facts + ": free some space"
+}
+
+// Advice says what else an operator needs to know.
+func (e FullError) Advice() string {
+	return "no restart is needed"
+}
+
 // explain returns nil if h is good, and otherwise an error whose text begins with failure.
 func (d *Disk) explain(failure string, h store.Health) error {
 	switch {
 	case store.IsFull(h.Failing):
-		return fmt.Errorf("%s on %s: no space left in %s since %s: free some space; no restart is needed", failure, d.cfg.NodeName, d.Dir,
-			h.Since.Format(time.TimeOnly))
+		since := h.Since.Format(time.TimeOnly)
+		return FullError{Facts: fmt.Sprintf("%s on %s: no space left in %s since %s", failure, d.cfg.NodeName, d.Dir, since)}
 	case h.Failing != nil:
 		return fmt.Errorf("%s on %s since %s: %w", failure, d.cfg.NodeName, h.Since.Format(time.TimeOnly), h.Failing)
 	case h.Busy > max(stuckLeases*d.cfg.LeaderLease, minStuckTime):

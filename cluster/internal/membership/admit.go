@@ -29,12 +29,16 @@ func (v *View) Admit(a Applicant, isRunning func(id string) bool) (Change, error
 		}
 	}
 	if len(sameName) > 1 || slices.ContainsFunc(sameName, isRunning) {
-		return Change{}, fmt.Errorf("%w: its name is in use by %s; set another name for it in postraft.cf or with --name",
-			peer.ErrRefused, strings.Join(sameName, ", "))
+		return Change{}, Refusal{
+			Cause:  "its name is in use by " + strings.Join(sameName, ", "),
+			Advice: "set another name for it in postraft.cf or with --name",
+		}
 	}
 	if a.HasConfiguration {
-		return Change{}, fmt.Errorf("%w: its data directory belongs to another cluster, or to a member that left or was "+
-			"removed; \"postraft status\" on that node says what it has, and how to continue", peer.ErrRefused)
+		return Change{}, Refusal{
+			Cause:  "its data directory belongs to another cluster, or to a member that left or was removed",
+			Advice: `"postraft status" on that node says what it has, and how to continue`,
+		}
 	}
 	if len(sameName) == 1 {
 		return Change{Kind: Remove, ID: sameName[0], Reason: "a new node has its name: " + a.ID}, nil
@@ -44,8 +48,34 @@ func (v *View) Admit(a Applicant, isRunning func(id string) bool) (Change, error
 		return Change{Kind: AddNonvoter, ID: a.ID, Address: a.Address, Reason: "it has joined"}, nil
 	}
 	if v.Alive[string(holder.ID)].Address == a.Address && isRunning(string(holder.ID)) {
-		return Change{}, fmt.Errorf("%w: the running agent %s already has the address %s; correct the advertise setting on one of them",
-			peer.ErrRefused, holder.ID, a.Address)
+		return Change{}, Refusal{
+			Cause:  fmt.Sprintf("the running agent %s already has the address %s", holder.ID, a.Address),
+			Advice: "correct the advertise setting on one of them",
+		}
 	}
 	return vacateAddress(holder, a.ID), nil
+}
+
+// A Refusal says why a node is not admitted. It is a peer.ErrRefused.
+type Refusal struct {
+	Cause  string
+	Advice string // what an operator should do; may be empty
+}
+
+// Error returns the text and the advice.
+func (r Refusal) Error() string {
+	if r.Advice == "" {
+		return r.Text()
+	}
+	return r.Text() + "; " + r.Advice
+}
+
+// Text returns the refusal without its advice.
+func (r Refusal) Text() string {
+	return peer.ErrRefused.Error() + ": " + r.Cause
+}
+
+// Unwrap returns peer.ErrRefused.
+func (r Refusal) Unwrap() error {
+	return peer.ErrRefused
 }
