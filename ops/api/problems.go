@@ -64,6 +64,13 @@ type Problem struct {
 	Message string `json:"message"` // a clause that says what is wrong
 	Hint    string `json:"hint"`    // a clause that says what to do
 
+	// ShortMessage is Message without the list of relays at its end, such as " (on mx1, mx2)". It is empty if Message has no such list.
+	ShortMessage string `json:"short_message,omitempty"`
+
+	// These are known only inside the agent, and are empty unless Message begins by naming them.
+	BlamedKey string `json:"-"` // see BlamedOn
+	ConfigDir string `json:"-"` // of the Postfix instance
+
 	// Mistake is a recipient in the entry's value that looks mistyped, and Suggestion the address that was probably meant. Both may
 	// be empty.
 	Mistake    string `json:"mistake,omitempty"`
@@ -100,14 +107,11 @@ func (p Problem) Causes() []Cause {
 	return p.CausedBy
 }
 
-// MessageWithoutNodes returns the message without the list of relays at its end, such as " (on mx1, mx2)".
-func (p Problem) MessageWithoutNodes() string {
-	if nodes := p.NodeNames(); len(nodes) > 0 {
-		if start := strings.LastIndex(p.Message, " (on "+nodes[0]); start > 0 {
-			return p.Message[:start]
-		}
-	}
-	return p.Message
+// BlamedOn returns the problem with a message that begins by naming the entry that causes it, as in "because of KEY, ...".
+func (p Problem) BlamedOn(key string) Problem {
+	p.BlamedKey = key
+	p.Message = "because of " + key + ", " + p.Message
+	return p
 }
 
 // NodeNames returns the relays on which the problem occurs.

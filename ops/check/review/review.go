@@ -145,7 +145,10 @@ func namingRelays(problems api.Problems, view *site.View) api.Problems {
 
 	named := slices.Clone(problems)
 	for i, problem := range named {
-		named[i].Message += onRelays(problem.NodeNames(), view)
+		if list := onRelays(problem.NodeNames(), view); list != "" {
+			named[i].ShortMessage = problem.Message
+			named[i].Message += list
+		}
 		// A node that was not checked must be named even if it is the only relay, because the others are nodes too.
 		isAboutOneNode := problem.Kind == api.Unchecked && len(relays) == 1
 		named[i].OnAllRelays = slices.Equal(problem.NodeNames(), relays) && !isAboutOneNode

@@ -1,7 +1,7 @@
 package wording
 
 import (
-	"strings"
+	"cmp"
 
 	"postraft/ops/api"
 )
@@ -57,16 +57,14 @@ var kindWordings = map[api.ProblemKind]kindWording{
 
 // Explain returns the words for a problem. A page lists its relays separately.
 func Explain(problem api.Problem) Explanation {
-	message := problem.MessageWithoutNodes()
 	words, isKnown := kindWordings[problem.Kind]
 	if !isKnown {
 		words.title = "There is a problem"
 	}
 
-	// A message may start with an address, whose case must stay.
-	message += "."
-	if strings.HasPrefix(message, "because of ") {
-		message = "B" + message[1:]
+	message := cmp.Or(problem.ShortMessage, problem.Message) + "." // It may start with an address, whose case must stay.
+	if problem.BlamedKey != "" {
+		message = capitalize(message)
 	}
 	switch {
 	case problem.Kind == api.DomainNotHosted && problem.Suggestion == "":

@@ -107,12 +107,16 @@ func Incidents(incidents []api.Incident) []string {
 
 // Sentence capitalizes a text and ends it with a full stop, unless it is a question.
 func Sentence(text string) string {
-	first, size := utf8.DecodeRuneInString(text)
-	sentence := string(unicode.ToUpper(first)) + strings.TrimSuffix(text[size:], ".")
+	sentence := strings.TrimSuffix(capitalize(text), ".")
 	if strings.HasSuffix(sentence, "?") {
 		return sentence
 	}
 	return sentence + "."
+}
+
+func capitalize(text string) string {
+	first, size := utf8.DecodeRuneInString(text)
+	return string(unicode.ToUpper(first)) + text[size:]
 }
 
 // Number formats a non-negative number with thousands separators, such as 19,921.

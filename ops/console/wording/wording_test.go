@@ -54,7 +54,8 @@ func TestMessages_NoShellAdvice(t *testing.T) {
 func TestExplain(t *testing.T) {
 	titles := map[string]bool{Explain(api.Problem{Kind: "from a later release"}).Title: true}
 	for _, kind := range api.ProblemKinds() {
-		words := Explain(api.Problem{Kind: kind, Message: "it fails (on mx1, mx2)", Hint: "fix it"}.OnNodes("mx2", "mx1"))
+		problem := api.Problem{Kind: kind, Message: "it fails (on mx1, mx2)", ShortMessage: "it fails", Hint: "fix it"}
+		words := Explain(problem.OnNodes("mx2", "mx1"))
 		if titles[words.Title] || words.Advice == "" || words.Cause+words.Details != "it fails." {
 			t.Errorf("%s: %+v", kind, words)
 		}

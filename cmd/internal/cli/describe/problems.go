@@ -79,7 +79,7 @@ func isSummary(problem api.Problem) bool {
 
 func groupOfOne(problem api.Problem) ProblemGroup {
 	if problem.OnAllRelays {
-		problem.Message = problem.MessageWithoutNodes()
+		problem.Message = cmp.Or(problem.ShortMessage, problem.Message)
 	}
 	return ProblemGroup{Kind: problem.Kind, Text: problem.Fact(), Hint: problem.Hint}
 }

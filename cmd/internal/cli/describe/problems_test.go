@@ -12,13 +12,14 @@ import (
 // brokenAlias returns the problem of an alias on both relays of a site, as an agent reports it.
 func brokenAlias(key string, missing ...string) api.Problem {
 	problem := api.Problem{
-		Kind:        api.UnknownRecipient,
-		Table:       "virtual",
-		Key:         key,
-		Message:     key + " leads to " + strings.Join(missing, " and ") + " (on mx1, mx2)",
-		Hint:        "correct it",
-		OnAllRelays: true,
-		Scope:       &api.Scope{Nodes: []string{"mx1", "mx2"}},
+		Kind:         api.UnknownRecipient,
+		Table:        "virtual",
+		Key:          key,
+		Message:      key + " leads to " + strings.Join(missing, " and ") + " (on mx1, mx2)",
+		ShortMessage: key + " leads to " + strings.Join(missing, " and "),
+		Hint:         "correct it",
+		OnAllRelays:  true,
+		Scope:        &api.Scope{Nodes: []string{"mx1", "mx2"}},
 	}
 	for _, address := range missing {
 		problem.CausedBy = append(problem.CausedBy, api.Cause{Text: address + " does not exist", Hint: "add " + address})

@@ -30,10 +30,10 @@ func (c *Checker) reportVictims(group *sampleGroup, victims []victim) {
 	if traced := len(group.samples()); traced < group.total {
 		message += fmt.Sprintf(" (of a sample of %d among %d)", traced, group.total)
 	}
-	if blamed.Key != "" {
-		message = "because of " + findings.Shorten(blamed.Key) + ", " + message
-	}
 	problem := api.Problem{Kind: victims[0].kind, Message: message, Hint: c.hintForHarm(blamed)}
+	if blamed.Key != "" {
+		problem = problem.BlamedOn(findings.Shorten(blamed.Key))
+	}
 	c.ReportCaused(blamed.Entry, findings.WithExamples(problem, len(victims), examples), "")
 }
 

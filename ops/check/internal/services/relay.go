@@ -156,7 +156,7 @@ func (c *Checker) describeOpenRelay(service *conf.Service, d disguise, blamed mo
 	if blamed.Key == "" {
 		return badAnswer{problem: problem, blamed: blamed, cause: problem.Message}
 	}
-	problem.Message = "because of " + findings.Shorten(blamed.Key) + ", " + problem.Message
+	problem = problem.BlamedOn(findings.Shorten(blamed.Key))
 	return badAnswer{problem: problem, blamed: blamed, cause: blamed.Table + " " + blamed.Key}
 }
 

@@ -82,7 +82,13 @@ func (c *Checker) addConfigProblem(raftTable string, problem conf.Problem) {
 		return
 	}
 
-	reported := api.Problem{Kind: kind, Table: raftTable, Message: c.dirPrefix() + problem.Message, Hint: problem.Hint}
+	reported := api.Problem{
+		Kind:      kind,
+		Table:     raftTable,
+		ConfigDir: c.Config.Dir(),
+		Message:   c.dirPrefix() + problem.Message,
+		Hint:      problem.Hint,
+	}
 	if raftTable != "" && problem.Fault != "" {
 		hint := problem.Hint
 		if strings.Contains(hint, dict.RaftType+":"+raftTable) {
@@ -94,6 +100,7 @@ func (c *Checker) addConfigProblem(raftTable string, problem conf.Problem) {
 		// The file name shows the directory already.
 		reported.File = filepath.Join(c.Config.Dir(), "master.cf")
 		reported.Line = problem.Line
+		reported.ConfigDir = ""
 		reported.Message = problem.Message
 	}
 	c.AddProblem(reported)
@@ -105,7 +112,7 @@ func (c *Checker) findReported(raftTable string, kind api.ProblemKind) (earlier 
 		return api.Problem{}, false
 	}
 	for _, problem := range c.Found.Report.Problems {
-		if problem.Table == raftTable && problem.Kind == kind && strings.HasPrefix(problem.Message, c.dirPrefix()) {
+		if problem.Table == raftTable && problem.Kind == kind && problem.ConfigDir == c.Config.Dir() {
 			return problem, true
 		}
 	}
