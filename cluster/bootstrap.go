@@ -14,6 +14,7 @@ import (
 
 	"postraft/cluster/gossip"
 	"postraft/cluster/store"
+	"postraft/dict"
 	"postraft/dict/base/wait"
 )
 
@@ -192,7 +193,7 @@ func (b *bootstrapper) pledgeTo(ctx context.Context, coordinator string) error {
 
 	if b.checkMayBootstrap() == nil && time.Since(b.contactedAt) > contactValidFor {
 		if err := b.members.ContactAll(b.ctx); err != nil {
-			return fmt.Errorf("%w: %w", ErrRefused, err)
+			return dict.WithKind(ErrRefused, err)
 		}
 		b.contactedAt = time.Now()
 	}

@@ -22,7 +22,7 @@ func (n *Node) CatchUp(ctx context.Context) error {
 			return n.fsm.WaitIndex(ctx, index)
 		}
 		if n.raft.backOff(ctx) != nil {
-			return fmt.Errorf("%w: %w", ErrNoLeader, err)
+			return noLeaderError(err)
 		}
 	}
 }

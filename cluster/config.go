@@ -92,6 +92,29 @@ type Config struct {
 // ErrNoLeader says that there is no leader, or that the leader does not answer. It wraps dict.ErrRetry.
 var ErrNoLeader = fmt.Errorf("no leader: %w", dict.ErrRetry)
 
+// noLeaderError returns an ErrNoLeader with its cause. The text says "try again later" only once, even if the cause is a dict.ErrRetry too.
+func noLeaderError(cause error) error {
+	if errors.Is(cause, dict.ErrRetry) && !errors.Is(cause, ErrNoLeader) {
+		return retryWithoutLeader{cause: cause}
+	}
+	return dict.WithKind(ErrNoLeader, cause)
+}
+
+// A retryWithoutLeader is an ErrNoLeader whose cause is a dict.ErrRetry, such as ErrClosed.
+type retryWithoutLeader struct {
+	cause error
+}
+
+// Error implements error.
+func (e retryWithoutLeader) Error() string {
+	return "no leader: " + e.cause.Error()
+}
+
+// Unwrap makes the error match both ErrNoLeader and its cause.
+func (e retryWithoutLeader) Unwrap() []error {
+	return []error{ErrNoLeader, e.cause}
+}
+
 // ErrClosed says that the node was closed. It wraps dict.ErrRetry.
 var ErrClosed = fmt.Errorf("node is closed: %w", dict.ErrRetry)
 

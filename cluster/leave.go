@@ -13,6 +13,7 @@ import (
 	"postraft/cluster/internal/membership"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
+	"postraft/dict"
 	"postraft/dict/base/wait"
 )
 
@@ -153,7 +154,7 @@ func (n *Node) removeServer(ctx context.Context, id string, tried *attempt.Histo
 			return nil // An earlier request has succeeded, and its answer was lost.
 		}
 		if n.raft.backOff(ctx) != nil {
-			return tried.Failure(fmt.Errorf("%w: %w", ErrNoLeader, tried.Reason()))
+			return tried.Failure(noLeaderError(tried.Reason()))
 		}
 	}
 }
@@ -161,7 +162,7 @@ func (n *Node) removeServer(ctx context.Context, id string, tried *attempt.Histo
 // serveRemove serves askRemove. A leader does not remove itself: it transfers its leadership, and the next leader is asked.
 func (l *leader) serveRemove(ctx context.Context, id string) error {
 	if err := l.raft.reconfiguring.Acquire(ctx); err != nil {
-		return fmt.Errorf("%w: %w", peer.ErrNotDone, err)
+		return dict.WithKind(peer.ErrNotDone, err)
 	}
 	defer l.raft.reconfiguring.Release()
 

@@ -17,6 +17,7 @@ import (
 	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/logbridge"
 	"postraft/cluster/peer"
+	"postraft/dict"
 	"postraft/dict/base/wait"
 	"postraft/fsm"
 )
@@ -267,7 +268,7 @@ func (r *raftNode) propose(ctx context.Context, command []byte) (consensus.Posit
 	}
 	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrEnqueueTimeout) ||
 		errors.Is(err, raft.ErrLeadershipTransferInProgress) {
-		return consensus.Position{}, fmt.Errorf("%w: %w", peer.ErrNotDone, err)
+		return consensus.Position{}, dict.WithKind(peer.ErrNotDone, err)
 	}
 	if err == nil {
 		err, _ = future.Response().(error)

@@ -32,6 +32,7 @@ import (
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
+	"postraft/dict"
 	"postraft/dict/base/wait"
 )
 
@@ -168,7 +169,7 @@ func (c *repairClient) serveRequest(_ context.Context, _ string, kind byte, _ []
 // serveRepair is the leader's side of the protocol. id is the server ID that the asking node has proved.
 func (l *leader) serveRepair(ctx context.Context, id, token string) error {
 	if err := l.raft.reconfiguring.Acquire(ctx); err != nil {
-		return fmt.Errorf("%w: %w", peer.ErrNotDone, err)
+		return dict.WithKind(peer.ErrNotDone, err)
 	}
 	defer l.raft.reconfiguring.Release()
 

@@ -11,6 +11,7 @@ import (
 	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/freshness"
 	"postraft/cluster/peer"
+	"postraft/dict"
 	"postraft/fsm"
 )
 
@@ -107,7 +108,7 @@ func (n *Node) servePropose(ctx context.Context, command []byte) ([]byte, error)
 		return nil, fmt.Errorf("%w: the leader %s does not support the command: %w", ErrRefused, n.cfg.Name, err)
 	}
 	if err := n.disk.Err(); err != nil {
-		return nil, fmt.Errorf("%w: %w", peer.ErrNotDone, err)
+		return nil, dict.WithKind(peer.ErrNotDone, err)
 	}
 	if level := n.cfg.LevelOf(command); level > 1 {
 		leader := n.leader.Load()

@@ -11,6 +11,7 @@ import (
 
 	"postraft/cluster/internal/conflict"
 	"postraft/cluster/internal/freshness"
+	"postraft/dict"
 	"postraft/dict/base/wait"
 )
 
@@ -206,7 +207,7 @@ func (s *survey) stopNode(reason error) {
 	case errors.Is(reason, conflict.ErrSameName):
 		s.peers.members.Leave() // If this fails, the others notice the stop a few seconds later.
 	}
-	s.fail(fmt.Errorf("%w: %w", ErrRefused, reason))
+	s.fail(dict.WithKind(ErrRefused, reason))
 }
 
 // rejoin restarts the node without its data, so that it joins as a new member.

@@ -66,7 +66,7 @@ func (n *Node) transferOnce(ctx context.Context, target string) error {
 	ctx, cancel := context.WithTimeout(ctx, transferRoundTimeout)
 	defer cancel()
 	if err := n.raft.waitForLeader(ctx); err != nil {
-		return fmt.Errorf("%w: %w", ErrNoLeader, err)
+		return noLeaderError(err)
 	}
 
 	previous := n.raft.leaderID()
@@ -111,7 +111,11 @@ func (l *leader) transferTo(ctx context.Context, target string) error {
 
 	// In an idle cluster, a node notices a failing disk or a broken link only at the next entry. So a named successor has to store one.
 	if target != "" {
-		if err := l.commitEmpty(ctx); err != nil {
+		err := l.commitEmpty(ctx)
+		if errors.Is(err, peer.ErrNotDone) {
+			return err
+		}
+		if err != nil {
 			return fmt.Errorf("%w: %v", peer.ErrNotDone, err)
 		}
 	}

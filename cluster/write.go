@@ -30,7 +30,7 @@ import (
 func (n *Node) queueWrite(ctx context.Context, queue *writequeue.Queue, w *writequeue.Write) (fsm.Result, error) {
 	err := queue.Add(w)
 	if errors.Is(err, writequeue.ErrNoTimeLeft) {
-		return fsm.Result{}, fmt.Errorf("%w: %w", ErrNoLeader, err)
+		return fsm.Result{}, noLeaderError(err)
 	}
 	if err != nil {
 		return fsm.Result{}, err
@@ -52,7 +52,7 @@ func errorOf(o writequeue.Outcome) error {
 	case writequeue.Done:
 		return nil
 	case writequeue.Waiting:
-		return fmt.Errorf("%w: %w", ErrNoLeader, o.Cause)
+		return noLeaderError(o.Cause)
 	case writequeue.Refused:
 		return refusedWriteError{cause: o.Cause}
 	default:

@@ -72,7 +72,7 @@ func (a Annotation) Check() error {
 		return nil
 	}
 	if seconds := a.Expires.Unix(); seconds <= 0 || seconds > latestExpiry {
-		return invalidf("the expiry must be between the years 1970 and 9999")
+		return Invalidf("the expiry must be between the years 1970 and 9999")
 	}
 	return CheckUseful(a.Key, a.Value)
 }
@@ -87,11 +87,11 @@ func CleanNote(text string) string {
 func CheckNote(note string) error {
 	switch {
 	case len(note) > MaxNoteLen:
-		return invalidf("the note has %d bytes, but at most %d are allowed", len(note), MaxNoteLen)
+		return Invalidf("the note has %d bytes, but at most %d are allowed", len(note), MaxNoteLen)
 	case !utf8.ValidString(note):
-		return invalidf("the note is not UTF-8")
+		return Invalidf("the note is not UTF-8")
 	case strings.ContainsFunc(note, unicode.IsControl):
-		return invalidf("the note has a control character")
+		return Invalidf("the note has a control character")
 	}
 	return nil
 }

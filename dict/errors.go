@@ -47,6 +47,16 @@ type kindError struct {
 func (e kindError) Error() string        { return e.text }
 func (e kindError) Is(target error) bool { return target == e.kind }
 
-func invalidf(format string, args ...any) error {
+// Invalidf returns an ErrBadSource whose text says only what is wrong, without the words "invalid input".
+func Invalidf(format string, args ...any) error {
 	return kindError{kind: ErrBadSource, text: fmt.Sprintf(format, args...)}
+}
+
+// WithKind returns err with the text of a sentinel error before its own, as in "invalid input: line 3 is too long". The result matches
+// both. If err matches the sentinel already, it is returned unchanged, so that a message does not name its kind twice.
+func WithKind(kind, err error) error {
+	if errors.Is(err, kind) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", kind, err)
 }

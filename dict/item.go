@@ -3,7 +3,6 @@ package dict
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"time"
 )
 
@@ -138,7 +137,7 @@ const (
 // MaxMetadataLen bounds the result of Item.EncodeMetadata, in bytes.
 const MaxMetadataLen = MaxValueLen + 2*MaxNoteLen + 64
 
-var errItemEncoding = fmt.Errorf("the encoding of an entry's note or expiry is invalid: %w", ErrBadSource)
+var errItemEncoding = Invalidf("the encoding of an entry's note or expiry is invalid")
 
 // Encode returns the encoding that DecodeItem reads. Equal items have equal encodings.
 func (i Item) Encode() []byte {

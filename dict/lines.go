@@ -60,8 +60,7 @@ func LogicalLines(r io.Reader) iter.Seq2[LogicalLine, error] {
 					return
 				}
 			case len(held)+len(raw) > MaxLineLen:
-				yield(LogicalLine{}, fmt.Errorf("line %d: entry %s is longer than %d bytes: %w", first, firstWord(held),
-					MaxLineLen, ErrBadSource))
+				yield(LogicalLine{}, Invalidf("line %d: entry %s is longer than %d bytes", first, firstWord(held), MaxLineLen))
 				return
 			default:
 				held = append(held, raw...)
@@ -72,8 +71,7 @@ func LogicalLines(r io.Reader) iter.Seq2[LogicalLine, error] {
 		}
 		switch err := sc.Err(); {
 		case err == bufio.ErrTooLong:
-			yield(LogicalLine{}, fmt.Errorf("line %d: entry %s is longer than %d bytes: %w", n+1, firstWord(last),
-				MaxLineLen, ErrBadSource))
+			yield(LogicalLine{}, Invalidf("line %d: entry %s is longer than %d bytes", n+1, firstWord(last), MaxLineLen))
 		case errors.Is(err, ErrBadSource):
 			yield(LogicalLine{}, err)
 		case err != nil:

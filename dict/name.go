@@ -49,7 +49,7 @@ type Name struct{ Type, Map string }
 func ParseName(s string) (Name, error) {
 	typ, m, ok := strings.Cut(s, ":")
 	if !ok || typ == "" {
-		return Name{}, invalidf("parse table name %q: want maptype:mapname", s)
+		return Name{}, Invalidf("parse table name %q: want maptype:mapname", s)
 	}
 	return Name{typ, m}, nil
 }
@@ -71,7 +71,7 @@ func TrimProxy(s string) string {
 // characters of A-Z a-z 0-9 . _ -
 func CheckTableName(name string) error {
 	if name == "" || len(name) > MaxNameLen {
-		return invalidf("table name %q: want 1 to %d characters, not %d", name[:min(len(name), MaxNameLen)], MaxNameLen,
+		return Invalidf("table name %q: want 1 to %d characters, not %d", name[:min(len(name), MaxNameLen)], MaxNameLen,
 			len(name))
 	}
 	for i := 0; i < len(name); i++ {
@@ -79,7 +79,7 @@ func CheckTableName(name string) error {
 		switch {
 		case 'A' <= c && c <= 'Z', 'a' <= c && c <= 'z', '0' <= c && c <= '9', c == '.', c == '_', c == '-':
 		default:
-			return invalidf("only A-Z a-z 0-9 . _ - are allowed in the table name %q", name)
+			return Invalidf("only A-Z a-z 0-9 . _ - are allowed in the table name %q", name)
 		}
 	}
 	return nil
@@ -88,7 +88,7 @@ func CheckTableName(name string) error {
 // CheckTableType returns an ErrBadSource if raft tables cannot have this type.
 func CheckTableType(typ string) error {
 	if typ != TypeHash && !IsPattern(typ) {
-		return invalidf("table type %q is not %s, %s, %s or %s", typ, TypeHash, TypeCIDR, TypeRegexp, TypePCRE)
+		return Invalidf("table type %q is not %s, %s, %s or %s", typ, TypeHash, TypeCIDR, TypeRegexp, TypePCRE)
 	}
 	return nil
 }

@@ -18,6 +18,6 @@ func (p ProblemPolicy) Check() error {
 	case "", WarnOfProblems, RefuseProblems, IgnoreProblems:
 		return nil
 	default:
-		return invalidf("on-problem %q: want warn, refuse or ignore", string(p))
+		return Invalidf("on-problem %q: want warn, refuse or ignore", string(p))
 	}
 }

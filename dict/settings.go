@@ -123,10 +123,10 @@ func (s Settings) Check(typ string) error {
 			"only max-staleness, max-removal and on-problem apply", ErrBadSource, typ)
 	}
 	if s.MaxEntries < 0 || s.MaxEntries > maxEntriesLimit {
-		return invalidf("max-entries %d: want 1 to %d, or 0 for no limit", s.MaxEntries, int64(maxEntriesLimit))
+		return Invalidf("max-entries %d: want 1 to %d, or 0 for no limit", s.MaxEntries, int64(maxEntriesLimit))
 	}
 	if s.MaxRemoval < 0 || s.MaxRemoval > 100 {
-		return invalidf("max-removal %d%%: want 1%% to 100%%", s.MaxRemoval)
+		return Invalidf("max-removal %d%%: want 1%% to 100%%", s.MaxRemoval)
 	}
 	for _, d := range []struct {
 		name            string
@@ -137,7 +137,7 @@ func (s Settings) Check(typ string) error {
 		{"max-staleness", s.MaxStaleness, minMaxStaleness, maxMaxStaleness},
 	} {
 		if d.is != 0 && (d.is < d.least || d.is > d.most) {
-			return invalidf("%s %s: want %s to %s, or off", d.name, FormatDuration(d.is),
+			return Invalidf("%s %s: want %s to %s, or off", d.name, FormatDuration(d.is),
 				FormatDuration(d.least), FormatDuration(d.most))
 		}
 	}
@@ -179,7 +179,7 @@ func ParseDuration(text string) (time.Duration, error) {
 }
 
 func badDuration(text string) error {
-	return invalidf("duration %q: want a value such as 100ms, 90s, 12h, 7d, or off", text)
+	return Invalidf("duration %q: want a value such as 100ms, 90s, 12h, 7d, or off", text)
 }
 
 // FormatDuration formats a duration for ParseDuration, in days if that is a whole number.

@@ -17,11 +17,11 @@ const (
 func CheckEntry(key, value []byte) error {
 	switch {
 	case len(key) > MaxKeyLen:
-		return invalidf("the key has %d bytes, but at most %d are allowed", len(key), MaxKeyLen)
+		return Invalidf("the key has %d bytes, but at most %d are allowed", len(key), MaxKeyLen)
 	case len(value) > MaxValueLen:
-		return invalidf("the value has %d bytes, but at most %d are allowed", len(value), MaxValueLen)
+		return Invalidf("the value has %d bytes, but at most %d are allowed", len(value), MaxValueLen)
 	case bytes.IndexByte(key, 0) >= 0 || bytes.IndexByte(value, 0) >= 0:
-		return invalidf("entry with a NUL byte")
+		return Invalidf("entry with a NUL byte")
 	}
 	return nil
 }
@@ -32,9 +32,9 @@ func CheckEntry(key, value []byte) error {
 func CheckUseful(key, value []byte) error {
 	switch {
 	case len(key) == 0:
-		return invalidf("the key is empty, and Postfix never looks up an empty key")
+		return Invalidf("the key is empty, and Postfix never looks up an empty key")
 	case len(value) == 0:
-		return invalidf("the value is empty, which makes Postfix defer mail; to remove the entry, delete it")
+		return Invalidf("the value is empty, which makes Postfix defer mail; to remove the entry, delete it")
 	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 )
@@ -134,10 +133,25 @@ func (p *Port) tryAsk(ctx context.Context, address string, idle chan *client, ki
 	}
 	c.release(p.idleTo(address))
 	if failure := outcomes[a.outcome]; failure != nil {
-		cause := strings.TrimPrefix(string(a.body), failure.Error()+": ")
-		return nil, fmt.Errorf("%w: %s", failure, cause)
+		return nil, remoteError{outcome: failure, text: string(a.body)}
 	}
 	return a.body, nil
+}
+
+// A remoteError is the error that the handler of another node has returned.
+type remoteError struct {
+	outcome error // ErrNotDone, ErrUnknown or ErrRefused
+	text    string
+}
+
+// Error implements error.
+func (e remoteError) Error() string {
+	return e.text
+}
+
+// Unwrap returns the outcome.
+func (e remoteError) Unwrap() error {
+	return e.outcome
 }
 
 // A client is a connection on which this node sends requests.

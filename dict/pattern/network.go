@@ -2,7 +2,6 @@ package pattern
 
 import (
 	"bytes"
-	"fmt"
 	"iter"
 	"net/netip"
 	"slices"
@@ -18,8 +17,7 @@ import (
 func ParseNetwork(text string) (netip.Prefix, error) {
 	network, err := parseNetwork(text)
 	if err != nil {
-		return netip.Prefix{}, fmt.Errorf("the key of a cidr table must be an address or a network such as 192.0.2.0/24: %.200v: %w",
-			err, dict.ErrBadSource)
+		return netip.Prefix{}, dict.Invalidf("the key of a cidr table must be an address or a network such as 192.0.2.0/24: %.200v", err)
 	}
 	return network, nil
 }
@@ -54,7 +52,7 @@ func NetworkLine(network, result []byte) []byte {
 // CheckResult returns a dict.ErrBadSource unless the rule for a network would have exactly this result.
 func CheckResult(network, result []byte) error {
 	if bytes.ContainsAny(result, "\r\n") || len(bytes.Trim(result, dict.Blanks)) != len(result) || len(result) == 0 {
-		return fmt.Errorf("the result of a rule must be one line, without white space at its ends: %w", dict.ErrBadSource)
+		return dict.Invalidf("the result of a rule must be one line, without white space at its ends")
 	}
 	return dict.CheckEntry(network, NetworkLine(network, result))
 }

@@ -12,7 +12,7 @@ import (
 // ForOperator classifies a non-nil err and fills in Error.Next, unless it is already set.
 func ForOperator(err error) *Error {
 	described := *Classify(err)
-	described.Text = plainText(described.Text)
+	described.Text = withoutGoTerms(described.Text)
 	if described.Next != "" {
 		return &described
 	}
@@ -26,9 +26,14 @@ func ForOperator(err error) *Error {
 	return &described
 }
 
-// ConsoleText returns the sentences that the console shows instead of the text of an error, or "".
-func (r Reason) ConsoleText() string {
-	return r.spec().consoleText
+// ConsoleText returns the sentences that the console shows instead of the text of e, or "". They say whether to try again, so they
+// fit only an error that has the usual kind of its reason.
+func (e *Error) ConsoleText() string {
+	spec := e.Reason.spec()
+	if e.Kind != spec.kind {
+		return ""
+	}
+	return spec.consoleText
 }
 
 // ConsoleAdvice returns the sentences that the console shows after the text of an error, or "".
@@ -61,26 +66,8 @@ func NodeLeftError(kind Kind) *Error {
 			"if init did not set up this node, add --reset to its agent's flags for one start")
 }
 
-// plainText tidies the text of an error for a person. Each layer that wraps an error may name its class again, and those of package
-// context speak of Go instead of the request.
-func plainText(text string) string {
-	text = strings.NewReplacer(context.DeadlineExceeded.Error(), "timed out", context.Canceled.Error(), "interrupted").Replace(text)
-	var kept []string
-	for clause := range strings.SplitSeq(text, ": ") {
-		isRepeated := len(kept) > 0 && clause == kept[len(kept)-1] || namesClass(clause) && slices.Contains(kept, clause)
-		if !isRepeated {
-			kept = append(kept, clause)
-		}
-	}
-	return strings.Join(kept, ": ")
-}
-
-// namesClass reports whether a clause is the text of one of reasonSpecs.
-func namesClass(clause string) bool {
-	for _, class := range reasonSpecs {
-		if class.sentinel != nil && clause == class.sentinel.Error() {
-			return true
-		}
-	}
-	return false
+// withoutGoTerms translates the two errors of package context, whose texts speak of Go instead of the request. Libraries quote them in
+// their own errors, so they cannot be replaced where they arise.
+func withoutGoTerms(text string) string {
+	return strings.NewReplacer(context.DeadlineExceeded.Error(), "timed out", context.Canceled.Error(), "interrupted").Replace(text)
 }

@@ -71,6 +71,9 @@ type Result struct {
 	// Verdict states Result and the fate of the copies in one sentence, with the reason.
 	Verdict string `json:"verdict"`
 
+	// Reason is the clause in Verdict that says why a message is rejected or deferred. It is empty for any other message.
+	Reason string `json:"-"`
+
 	// Result is the SMTP result if no check in Conditions intervenes. It is Unknown only if a table that decides the
 	// destination cannot be read.
 	Result Outcome `json:"result"`
@@ -186,6 +189,11 @@ type rejection struct {
 	finding finding
 }
 
+// reason returns a clause that says why the daemon refuses the message.
+func (r *rejection) reason() string {
+	return clause(r.finding.sentence())
+}
+
 // isPermanent reports whether the client gives up.
 func (r *rejection) isPermanent() bool {
 	return r.reply != nil && r.reply.IsPermanent()
@@ -230,6 +238,7 @@ func newResult(disp disposition, rec *recorder) Result {
 	result.Destinations = append(result.Destinations, disp.destinations...)
 	if disp.rejection != nil {
 		result.Cause = disp.rejection.finding.cause
+		result.Reason = disp.rejection.reason()
 	}
 
 	result.Outcome = disp.outcome()
@@ -269,9 +278,9 @@ func (d disposition) replyLine() string {
 func (d disposition) verdict() string {
 	switch d.outcome() {
 	case Rejected:
-		return "Rejected: " + clause(d.rejection.finding.sentence()) + "."
+		return "Rejected: " + d.rejection.reason() + "."
 	case Deferred:
-		return "Deferred: " + clause(d.rejection.finding.sentence()) + "."
+		return "Deferred: " + d.rejection.reason() + "."
 	}
 
 	// The most serious fate decides the sentence.

@@ -2,7 +2,6 @@ package route
 
 import (
 	"cmp"
-	"fmt"
 	"net/netip"
 	"regexp"
 	"strings"
@@ -113,14 +112,13 @@ func (c smtpClient) specified() bool {
 func parseEnvelope(m Mail) (envelope, error) {
 	for _, field := range []string{m.To, m.From, m.Client, m.Helo, m.Login, m.Service} {
 		if !fitsSMTPCommand(field) {
-			return envelope{}, fmt.Errorf("want an address or name of at most %d bytes of UTF-8, without control characters: %w",
-				maxFieldLength, dict.ErrBadSource)
+			return envelope{}, dict.Invalidf("want an address or name of at most %d bytes of UTF-8, without control characters", maxFieldLength)
 		}
 	}
 
 	recipient := Bare(m.To)
 	if recipient == "" {
-		return envelope{}, fmt.Errorf("the address is empty: %w", dict.ErrBadSource)
+		return envelope{}, dict.Invalidf("the address is empty")
 	}
 
 	client, err := parseClient(m.Client)
@@ -166,7 +164,7 @@ func parseClient(text string) (smtpClient, error) {
 	addr, err := netip.ParseAddr(ip)
 	validName := name == "" || mailaddr.IsHostname(name)
 	if err != nil || !validName {
-		return smtpClient{}, fmt.Errorf("client %q: want IP or NAME[IP]: %w", text, dict.ErrBadSource)
+		return smtpClient{}, dict.Invalidf("client %q: want IP or NAME[IP]", text)
 	}
 
 	// Postfix treats an IPv4-mapped address as IPv4, and drops the zone of an IPv6 address.

@@ -2,7 +2,6 @@ package table
 
 import (
 	"encoding/binary"
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -121,7 +120,7 @@ func recordKey(kind byte, key []byte) []byte {
 // CheckBaseRecord returns an error unless an entry from a log or a snapshot can be a record of a Base.
 func CheckBaseRecord(key, value []byte) error {
 	if len(key) == 0 || !slices.Contains([]byte{stampRecord, datedRecord, earlierRecord}, key[0]) {
-		return fmt.Errorf("the base of the last apply has an unknown record: %w", dict.ErrBadSource)
+		return dict.Invalidf("the base of the last apply has an unknown record")
 	}
 	_, err := dict.DecodeItem(value)
 	return err

@@ -2,7 +2,6 @@ package table
 
 import (
 	"encoding/binary"
-	"fmt"
 	"iter"
 	"time"
 
@@ -55,7 +54,7 @@ func LoadMetadata(t *Table, items *packed.Table) error {
 			return err
 		}
 		if _, found := t.Get(key); item.IsPlain() || !found && m.networks == nil {
-			return fmt.Errorf("a note or an expiry belongs to no entry: %w", dict.ErrBadSource)
+			return dict.Invalidf("a note or an expiry belongs to no entry")
 		}
 		if item.IsTemporary() {
 			deadlines.Put(deadlineKey(key, item.Expires), nil)
@@ -95,7 +94,7 @@ func decodeItemFor(typ string, key, encoded []byte) (dict.Item, error) {
 		return item, nil
 	}
 	if _, isNetwork := networkOfKey(key); typ != dict.TypeCIDR || !isNetwork {
-		return dict.Item{}, fmt.Errorf("a %s table cannot hold this entry: %w", typ, dict.ErrBadSource)
+		return dict.Item{}, dict.Invalidf("a %s table cannot hold this entry", typ)
 	}
 	return item, nil
 }

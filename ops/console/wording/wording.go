@@ -49,8 +49,8 @@ func Error(err error, isSave bool) string {
 	case classified.Kind == api.UnknownOutcome:
 		return "The change may or may not have been saved: the other relays did not confirm it in time. When they are reachable again, " +
 			"check the result or submit it again."
-	case classified.Reason.ConsoleText() != "":
-		return classified.Reason.ConsoleText()
+	case classified.ConsoleText() != "":
+		return classified.ConsoleText()
 	case classified.Kind == api.Full:
 		return "Nothing was saved: the tables would exceed their memory limit. " + api.AskAdministrator
 	case classified.Kind == api.Retry && !isSave:
@@ -59,7 +59,7 @@ func Error(err error, isSave bool) string {
 		return "Nothing was saved: too few relays can confirm a change right now, or its check took too long. Try again in a moment."
 	}
 
-	message := Sentence(strings.TrimSuffix(classified.Text, ": "+dict.ErrBadSource.Error()))
+	message := Sentence(classified.Text)
 	if advice := classified.Reason.ConsoleAdvice(); advice != "" {
 		return message + " " + advice
 	}

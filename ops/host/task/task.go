@@ -118,6 +118,8 @@ func (w *Warnings) Report(failure Failure, err error) {
 	active := &w.active[index]
 	active.Failure = failure
 	cause, advice := explain(err)
+	cause = oneLine(cause)
+	advice = oneLine(advice)
 	if active.cause == cause && active.advice == advice {
 		return
 	}
@@ -133,7 +135,11 @@ func (w *Warnings) Report(failure Failure, err error) {
 
 // log logs a new or changed warning.
 func (w *Warnings) log(warning api.Warning, err error) {
-	text := strings.ReplaceAll(Describe(err), "\n", "; ")
+	text, advice := explain(err)
+	if advice != "" {
+		text += "; " + advice
+	}
+	text = oneLine(text)
 	if warning.Origin.Kind == api.OriginDatabase {
 		w.Logger.Warn("cannot synchronize tables from a database", "database", warning.Origin.Name, "err", text)
 		return
@@ -148,26 +154,24 @@ func (w *Warnings) log(warning api.Warning, err error) {
 	w.Logger.Log(context.Background(), level, "background task failed", "task", name, "err", text)
 }
 
-// explain returns the two parts of Describe, on one line each.
+// explain returns the text of a task's error, and the advice for the operator. The advice is empty if there is none, or if the text has it.
 func explain(err error) (cause, advice string) {
-	advice = api.ForOperator(err).Next
-	cause, hasAdvice := strings.CutSuffix(Describe(err), "; "+advice)
-	if !hasAdvice {
-		advice = "" // There is none, or err joins several errors, each with its own.
+	classified := api.Classify(err)
+	switch {
+	case classified.Next == "" && classified.Reason == api.ReasonUnavailable:
+		return err.Error(), "" // The usual advice is to read the status, which is where this text appears.
+	case classified.Next == "":
+		return err.Error(), api.ForOperator(err).Next
+	case err.Error() == classified.Error():
+		return classified.Text, classified.Next
+	default:
+		return err.Error(), "" // err joins several errors, or wraps one in a text of its own.
 	}
-	return strings.ReplaceAll(cause, "\n", "; "), strings.ReplaceAll(advice, "\n", "; ")
 }
 
-// Describe returns the text of a task's error, followed by advice for the operator if there is any.
-func Describe(err error) string {
-	if api.Classify(err).Next != "" {
-		return err.Error() // it already includes its advice
-	}
-	advised := api.ForOperator(err)
-	if advised.Next == "" || advised.Reason == api.ReasonUnavailable {
-		return err.Error() // The advice for that reason is to read the status, which is where this text appears.
-	}
-	return err.Error() + "; " + advised.Next
+// oneLine joins the lines of a text, of which errors.Join writes one for each error.
+func oneLine(text string) string {
+	return strings.ReplaceAll(text, "\n", "; ")
 }
 
 // List returns the current warnings, oldest first.

@@ -44,12 +44,6 @@ func (a attempt) isRefusedByRule() bool {
 	return (a.Outcome == route.Rejected || a.Outcome == route.Deferred) && a.Cause == "" && !a.isGuess
 }
 
-// reason returns the verdict without its opening words, such as "Rejected:".
-func (a attempt) reason() string {
-	_, reason, _ := strings.Cut(a.Verdict, ": ")
-	return strings.TrimSuffix(reason, ".")
-}
-
 // try traces a message that arrives at a service. It assumes that all daemons start, because an audit reports the others anyway.
 func (c *Checker) try(tracer route.Tracer, service *conf.Service, mail route.Mail) attempt {
 	var tried attempt

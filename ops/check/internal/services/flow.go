@@ -114,8 +114,8 @@ func (s *flowSurvey) askIncoming(service *conf.Service, recipients []string) {
 // noteFailures records the settings that have stopped a message, which the subject describes.
 func (s *flowSurvey) noteFailures(tried attempt, service *conf.Service, subject string) {
 	if problem, isSetting := settingProblem(tried.Cause); isSetting {
-		problem.Message = fmt.Sprintf("the service %s refuses mail: %s", service, tried.reason())
-		s.answers.add(badAnswer{problem: problem, cause: tried.reason()})
+		problem.Message = fmt.Sprintf("the service %s refuses mail: %s", service, tried.Reason)
+		s.answers.add(badAnswer{problem: problem, cause: tried.Reason})
 	}
 	for _, dest := range tried.Destinations {
 		problem, hasFailed := s.deliveryProblem(dest)
@@ -232,7 +232,7 @@ func (s *flowSurvey) askAnybodyAdmitted(mx *conf.Service, recipients []string) {
 	}
 	problem := api.Problem{
 		Kind:    api.MailLost,
-		Message: fmt.Sprintf("the service %s takes mail for %s from no other host: %s", mx, findings.Shorten(refused.Address), refused.reason()),
+		Message: fmt.Sprintf("the service %s takes mail for %s from no other host: %s", mx, findings.Shorten(refused.Address), refused.Reason),
 		Hint:    "use reject_unauth_destination instead, or add the gateway to mynetworks",
 	}
 	s.answers.add(badAnswer{problem: problem, cause: "nobody is admitted"})
