@@ -124,6 +124,15 @@ const (
 var reasonSpecs = []reasonSpec{
 	// The refusals of package tables.
 	{
+		reason:   ReasonRemovalLimit,
+		kind:     BadData,
+		sentinel: tables.ErrRemovalLimit,
+		outcome:  nothingChanged,
+		advice: func(s Subject) string {
+			return "--dry-run shows what would be deleted; if that is intended, use --force, or raise the limit: " + RaiseRemovalLimit(s)
+		},
+	},
+	{
 		reason:        ReasonEmptyAlias,
 		kind:          BadData,
 		sentinel:      tables.ErrEmptyAlias,
@@ -230,15 +239,7 @@ var reasonSpecs = []reasonSpec{
 		summary:  Summary{Cause: "the cluster has no member with that name"},
 	},
 	{kind: Refused, sentinel: cluster.ErrRefused},
-	{
-		reason:   ReasonRemovalLimit,
-		kind:     BadData,
-		sentinel: fsm.ErrTooMuch,
-		outcome:  nothingChanged,
-		advice: func(s Subject) string {
-			return "--dry-run shows what would be deleted; if that is intended, use --force, or raise the limit: " + RaiseRemovalLimit(s)
-		},
-	},
+	{reason: ReasonRemovalLimit, kind: BadData, sentinel: fsm.ErrTooMuch},
 	{kind: Exists, sentinel: fsm.ErrExists},
 	{
 		reason:   ReasonBadSnapshot,
