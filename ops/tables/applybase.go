@@ -19,30 +19,30 @@ import (
 //
 // A dated row is a line of the file with an expiry. It becomes a temporary value, which ends early if the line is deleted.
 
-// An applyBase is the content of the file that was last deployed to a table.
-type applyBase struct {
+// An appliedFile is the content of a file that an apply deploys. The last one is the base of its table.
+type appliedFile struct {
 	table *fsm.Table           // for its permanent values and notes; nil if those are unknown
 	dated map[string]dict.Item // by key: the temporary values that came from the file
 }
 
-func (b applyBase) isKnown() bool {
-	return b.table != nil
+func (f appliedFile) isKnown() bool {
+	return f.table != nil
 }
 
-func (b applyBase) item(key []byte) dict.Item {
-	item := b.dated[string(key)]
-	item.Permanent = b.table.Item(key).Permanent
+func (f appliedFile) item(key []byte) dict.Item {
+	item := f.dated[string(key)]
+	item.Permanent = f.table.Item(key).Permanent
 	return item
 }
 
 // baseOf returns the base for the file of an existing table. Each apply stores one with the table. Until then, the history has to tell.
-func (op *ApplyDirectory) baseOf(p *Plan, file *ImportTable) applyBase {
+func (op *ApplyDirectory) baseOf(p *Plan, file *ImportTable) appliedFile {
 	current := p.Peek(file.Table)
 	stored := current.Base()
 	if stored == nil {
 		return baseFromHistory(p, file, op.Marks[file.Table])
 	}
-	base := applyBase{table: current.Deployed(), dated: storedDatedRows(stored)}
+	base := appliedFile{table: current.Deployed(), dated: storedDatedRows(stored)}
 
 	// A new export of a watched table differs from the base, although nobody has edited it.
 	if op.isWatched(file.Table) && (base.table == nil || base.table.Permanent().Digest() != file.loaded.Digest()) {
@@ -71,13 +71,13 @@ type Mark struct {
 }
 
 // baseFromHistory returns the base of a table that was last deployed by an import, or by an apply that has stored no base.
-func baseFromHistory(p *Plan, file *ImportTable, mark Mark) applyBase {
+func baseFromHistory(p *Plan, file *ImportTable, mark Mark) appliedFile {
 	history := p.node.FSM().History()
 	records, _ := history.Records(p.state, file.Table)
 	if mark.Index > p.state.Index {
 		mark.Index = 0 // The mark refers to the log of another cluster.
 	}
-	base := applyBase{dated: map[string]dict.Item{}}
+	base := appliedFile{dated: map[string]dict.Item{}}
 	applied, imported := lastDeployments(records)
 	applied = max(applied, mark.Index)
 	base.table = p.findVersionWithEntries(file.Table, file.loaded, applied)
@@ -151,10 +151,10 @@ func lastDeployments(records []fsm.Record) (applied, imported uint64) {
 
 // withoutDeletedRows ends the dated rows of the base that a file no longer has. dated has those that it has. A temporary value
 // that somebody else has written since stays.
-func (b applyBase) withoutDeletedRows(table *fsm.Table, dated map[string]dict.Item) *fsm.Table {
+func (f appliedFile) withoutDeletedRows(table *fsm.Table, dated map[string]dict.Item) *fsm.Table {
 	editor := table.EditSorted()
-	for _, key := range slices.Sorted(maps.Keys(b.dated)) {
-		if item := editor.Item([]byte(key)); !dated[key].IsTemporary() && b.isDatedRow(key, item) {
+	for _, key := range slices.Sorted(maps.Keys(f.dated)) {
+		if item := editor.Item([]byte(key)); !dated[key].IsTemporary() && f.isDatedRow(key, item) {
 			editor.Set([]byte(key), item.WithoutTemporary())
 		}
 	}
@@ -162,16 +162,16 @@ func (b applyBase) withoutDeletedRows(table *fsm.Table, dated map[string]dict.It
 }
 
 // isDatedRow reports whether an item still has the temporary value that the file has given it, perhaps with another note.
-func (b applyBase) isDatedRow(key string, item dict.Item) bool {
-	row := b.dated[key]
+func (f appliedFile) isDatedRow(key string, item dict.Item) bool {
+	row := f.dated[key]
 	return item.IsTemporary() && item.Expires.Equal(row.Expires) && bytes.Equal(item.Temporary.Value, row.Temporary.Value)
 }
 
 // countDatedRows returns how many dated rows of the base a table still has.
-func (b applyBase) countDatedRows(table *fsm.Table) int {
+func (f appliedFile) countDatedRows(table *fsm.Table) int {
 	count := 0
-	for key := range b.dated {
-		if b.isDatedRow(key, table.Item([]byte(key))) {
+	for key := range f.dated {
+		if f.isDatedRow(key, table.Item([]byte(key))) {
 			count++
 		}
 	}

@@ -1,105 +1,98 @@
 package tables
 
-// "postraft apply" deploys a directory with one file for each table. This file plans the change of one table:
+// "postraft apply" deploys a directory with one file for each table. People may also have changed a table directly, and the apply must
+// keep their changes. This file plans the apply of one file, in four steps:
 //
-//  1. Merge the file with the changes that others have made in the table since the last apply (applymerge.go).
-//  2. Add the merged table to the plan, and the file as the base for the next merge (applynextbase.go).
-//  3. Report the changes of others: those that the apply keeps, and those that it would overwrite (drift.go).
+//  1. Merge: combine the edits of the file with the direct changes, as git merges two branches.
+//  2. Write: add the merged table to the plan. Store the file with it, as the base of the next merge.
+//  3. Report: list the entries in which the table will still differ from its file.
+//  4. Prepare the safety checks: count the deleted entries, and list the direct changes that the file would overwrite.
 //
-// Nothing is refused here for overwriting a change or for deleting too much. The guards decide that once all files are planned.
+// The safety checks themselves run later, when all files are planned. So nothing is refused here for deleting or overwriting too much.
 
 import (
 	"fmt"
 	"slices"
 
-	"postraft/dict"
-	"postraft/dict/pattern"
 	"postraft/fsm"
-	"postraft/ops/tables/changeset"
 )
 
-// planFile adds the change of one table to the plan, and describes it in the plan's result.
+// planFile adds the apply of one file to the plan, and describes it in the plan's result.
 func (op *ApplyDirectory) planFile(p *Plan, file *ImportTable) error {
-	current := p.Peek(file.Table) // nil if the apply creates the table
-	if current != nil && current.Type != file.Options.Type {
-		return fmt.Errorf("%w: %s is of type %s, but the name of its file means %s; change the ending of the file, or drop the table first",
-			fsm.ErrExists, file.Table, current.Type, file.Options.Type)
+	name := file.Table
+	current := p.Peek(name) // nil if the apply creates the table
+	if err := checkSameType(file, current); err != nil {
+		return err
 	}
-	merge, err := op.mergeFile(p, file)
+
+	// Step 1: merge.
+	input, err := op.readMergeInput(p, file, current)
+	if err != nil {
+		return err
+	}
+	merge, err := p.mergeFile(input)
 	if err != nil {
 		return err
 	}
 
-	change, counts, err := p.addContent(merge.result)
+	// Step 2: write.
+	wanted := contentToWrite(input, merge.newTable)
+	change, counts, err := p.addContent(wanted)
 	if err != nil {
 		return err
 	}
-	if err := p.planNextBase(change, merge); err != nil {
+	if err := p.planNextBase(change, merge, file.fileDigest()); err != nil {
 		return err
 	}
-	isModified := change.payload.HasWork()
-	p.result.Applied.Tables = append(p.result.Applied.Tables, AppliedTable{
-		Table:     file.Table,
+
+	// Step 3: report.
+	report := &p.result.Applied
+	isModified := change.needsCommit()
+	report.Tables = append(report.Tables, AppliedTable{
+		Table:     name,
 		Created:   current == nil,
 		Modified:  isModified,
 		Added:     counts.Added,
 		Changed:   counts.Changed,
 		Removed:   counts.Removed,
-		Unchanged: p.result.Import.Unchanged,
-		Skipped:   op.isWatched(file.Table) && !isModified,
+		Unchanged: wanted.countUnchanged(counts),
+		Skipped:   op.isWatched(name) && !isModified,
 	})
-
-	if err := op.reportSurvivingChanges(p, change, merge); err != nil {
+	if err := op.reportRemainingDifferences(p, change, merge); err != nil {
 		return err
 	}
 	if !isModified {
-		p.removeChange(change)
+		p.removeChange(change) // The table needs neither a write nor the safety checks.
 		return nil
 	}
-	change.limits = removalFigures(file, merge, counts)
-	return p.findDrift(change, merge.oldBase, &p.result.Applied.Drift)
+
+	// Step 4: prepare the safety checks.
+	change.limits = limitsOfApply(file, merge, counts)
+	return p.findDrift(change, merge.oldBase, &report.Drift)
 }
 
-// reportSurvivingChanges lists where the table will still differ from its file: temporary values that hide a deployed one, and the
-// permanent changes of others.
-func (op *ApplyDirectory) reportSurvivingChanges(p *Plan, change *TableChange, merge fileMerge) error {
-	if p.Peek(change.Name) != nil {
+// checkSameType returns an error if a file is for another type of table, as clients.cidr is for the hash table clients.
+func checkSameType(file *ImportTable, current *fsm.Table) error {
+	if current == nil || current.Type == file.Options.Type {
+		return nil
+	}
+	return fmt.Errorf("%w: %s is of type %s, but the name of its file means %s; change the ending of the file, or drop the table first",
+		fsm.ErrExists, file.Table, current.Type, file.Options.Type)
+}
+
+// reportRemainingDifferences lists the two reasons for which a lookup may not return what the file says. A temporary value, such as a
+// holiday forward, can hide the value of the file. Or the merge has kept a direct change.
+func (op *ApplyDirectory) reportRemainingDifferences(p *Plan, change *TableChange, merge fileMerge) error {
+	if merge.oldTable != nil {
 		p.reportHidden(change, merge.oldBase, merge.newBase.dated)
 	}
 	if op.isWatched(change.Name) {
-		return nil // A watched file on some relay fills this table, so differences are expected.
+		return nil // A relay imports this table from a file of its own, so direct changes are normal.
 	}
-	return p.reportKept(change.Name, merge.result.after, merge.newBase.table)
+	return p.reportKept(change.Name, merge.newTable, merge.newBase.table)
 }
 
-// removeChange takes a change that writes nothing out of the plan.
+// removeChange takes the change of a table out of the plan. The new base of the table stays in the plan.
 func (p *Plan) removeChange(change *TableChange) {
 	p.Tables = slices.DeleteFunc(p.Tables, func(planned *TableChange) bool { return planned == change })
-}
-
-// removalFigures returns the numbers for the safety checks, such as max-removal, which refuse an apply that deletes too much of a table.
-func removalFigures(file *ImportTable, merge fileMerge, counts changeset.Counts) *importLimits {
-	before := merge.result.before
-	after := merge.result.after
-	limits := newImportLimits(file.Options, before, after.Permanent(), counts)
-
-	// Deleting a line with an expiry date counts as a removal. The total has only permanent entries so far, so those lines are added to it.
-	deletedDatedRows := merge.oldBase.countDatedRows(before) - merge.oldBase.countDatedRows(after)
-	limits.entries += deletedDatedRows
-
-	// A failed script leaves an empty file. That counts as deleting everything, even if some entries of others survive the merge.
-	isEmptyFile := file.countEntries() == 0 && len(merge.newBase.dated) == 0
-	if isEmptyFile && limits.removed > 0 {
-		limits.entries = limits.removed
-		limits.isEmptyImport = true
-	}
-	return limits
-}
-
-// countEntries returns the number of permanent entries in the file. The comments and empty lines of a pattern table do not count.
-func (op *ImportTable) countEntries() int {
-	if dict.IsPattern(op.Options.Type) {
-		return pattern.Count(op.loaded.All())
-	}
-	return op.loaded.Len()
 }

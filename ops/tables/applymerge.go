@@ -1,16 +1,14 @@
 package tables
 
-// An apply writes only what its file has changed since the last apply, so that a put by the help desk survives a deployment. This file
-// computes the resulting table with a three-way merge, as git does:
+// People may change a table directly, as the help desk does, although "postraft apply" deploys it from a file. The next apply must not
+// revert their changes. So it does a three-way merge, as git does. The base of the merge is the file of the previous apply:
 //
-//	key      base (the last applied file)   current table   new file   result
-//	info@    ann                            bob             ann        bob
-//	sales@   ann                            ann             eve        eve
-//	press@   ann                            bob             eve        eve
+//	key      base   current table   new file   result
+//	info@    ann    bob             ann        bob      Only the table has changed.
+//	sales@   ann    ann             eve        eve      Only the file has changed.
+//	press@   ann    bob             eve        eve      Both have changed. The file wins, and a later check reports the conflict.
 //
-// Invariant: the result has every edit of the file, even in a conflict such as press@. drift.go finds the conflicts afterwards.
-//
-// Invariant: the next base is the file, and never the result. So info@ still differs from the base, and each later apply keeps it again.
+// Invariant: the next base is the new file, never the result. So info@ still differs from the base, and each later apply keeps bob.
 
 import (
 	"time"
@@ -21,86 +19,69 @@ import (
 	"postraft/ops/tables/threeway"
 )
 
-// A fileMerge is the outcome of merging one file into its table.
+// A fileMerge has a table and its base, before and after the apply of one file.
 type fileMerge struct {
-	oldBase    applyBase // the file of the last apply; empty for a new table
-	newBase    applyBase // the file of this apply
-	fileDigest string    // of the file of this apply
-	result     content   // the table before and after the apply
+	oldTable *fsm.Table // nil if the apply creates the table
+	newTable *fsm.Table
+	oldBase  appliedFile // the file of the previous apply; it may be unknown
+	newBase  appliedFile // the file of this apply
 }
 
 // mergeFile computes what a file makes of its table. It does not change the plan.
-func (op *ApplyDirectory) mergeFile(p *Plan, file *ImportTable) (fileMerge, error) {
-	current := p.Peek(file.Table)
-	imported, err := file.contentFor(current, p.now, p.memory) // This is what a plain import of the file would do.
+func (p *Plan) mergeFile(in mergeInput) (fileMerge, error) {
+	if !in.needsMerge() {
+		// The file simply replaces the table.
+		return fileMerge{oldTable: in.current, newTable: in.file.table, oldBase: in.base, newBase: in.file}, nil
+	}
+
+	// A file that was exported without its notes must not delete them.
+	fileWithNotes := restoreOmittedNotes(in.file.table, in.base.table)
+	merged, err := p.mergeTables(in.base, in.current, fileWithNotes)
 	if err != nil {
 		return fileMerge{}, err
 	}
-	imported.mayWriteBlindly = false // An apply must not overwrite what somebody writes between its plan and its commit.
-	merge := fileMerge{
-		newBase:    applyBase{table: imported.after, dated: file.datedRows(imported.after, p.now)},
-		fileDigest: file.fileDigest(),
-		result:     imported,
-	}
-	if current == nil {
-		merge.oldBase = applyBase{table: emptyLike(imported.after)}
-		return merge, nil
-	}
-
-	merge.oldBase = op.baseOf(p, file)
-	if !merge.oldBase.isKnown() && current.Base().FileDigest() == merge.fileDigest {
-		merge.oldBase = merge.newBase // The file is unchanged, so it is its own base.
-	}
-	wanted := merge.oldBase.withoutDeletedRows(imported.after, merge.newBase.dated)
-	merge.newBase.table = wanted
-	if !merge.oldBase.isKnown() || p.revertsOthers {
-		merge.result.after = wanted // Without a base, or with --force, the table becomes equal to the file.
-		return merge, nil
-	}
-
-	wanted = restoreOmittedNotes(wanted, merge.oldBase.table)
-	if !file.hasNotes() {
-		merge.newBase.table = wanted // Otherwise each later apply would report the restored notes as changes of others.
-	}
-	merge.result, err = p.mergeWithCurrent(imported, merge.oldBase, wanted)
-	if err != nil {
-		return fileMerge{}, err
-	}
-	return merge, nil
+	return fileMerge{oldTable: in.current, newTable: merged, oldBase: in.base, newBase: nextBase(in, fileWithNotes)}, nil
 }
 
-// mergeWithCurrent turns the content of an import into that of a three-way merge. The base must be known.
-func (p *Plan) mergeWithCurrent(imported content, base applyBase, wanted *fsm.Table) (content, error) {
-	current := imported.before
-	merged := imported
-	if wanted.Type == dict.TypeHash {
-		merged.after = mergeHashTable(base, current, wanted, p.now)
-		return merged, nil
+// nextBase returns the new file as the next apply should see it. A file without any notes gets the restored ones, because each later
+// apply would otherwise report them as direct changes.
+func nextBase(in mergeInput, fileWithNotes *fsm.Table) appliedFile {
+	base := in.file
+	if !in.fileHasNotes {
+		base.table = fileWithNotes
 	}
-	after, err := p.mergePatternTable(base.table, current, wanted)
-	if err != nil {
-		return content{}, err
-	}
-	merged.after = after
-
-	// A pattern table is committed as its whole text, followed by the notes and single networks that importing the text would not leave.
-	merged.items = fsm.DiffMetadata(current.Reimported(after.Table), after)
-	return merged, nil
+	return base
 }
 
-// mergeHashTable merges the three versions key by key.
-func mergeHashTable(base applyBase, current, wanted *fsm.Table, now time.Time) *fsm.Table {
-	// Usually nobody else has written, and then no key of a large file needs a lookup.
-	if len(base.dated) == 0 && !changeset.HasAny(fsm.DiffItems(base.table, current)) {
-		return wanted
+// mergeTables returns the current table with the edits that lead from the base to the file.
+func (p *Plan) mergeTables(base appliedFile, current, file *fsm.Table) (*fsm.Table, error) {
+	if file.Type == dict.TypeHash {
+		return mergeHashTable(base, current, file, p.now), nil
 	}
-	editor := wanted.EditSorted()
-	for change := range fsm.DiffItems(current, wanted) {
-		items := threeway.Items{Base: base.item(change.Key), Current: change.OldItem(), Wanted: change.NewItem()}
-		merged := items.MergePreferringWanted(now)
-		if !merged.Equal(items.Wanted) {
-			editor.Set(change.Key, merged)
+	// The rules of a cidr or regexp table have an order, so they are merged as a text.
+	return p.mergePatternTable(base.table, current, file)
+}
+
+// mergeHashTable merges key by key. It starts from the file, and puts back the direct changes that the file has not overruled.
+func mergeHashTable(base appliedFile, current, file *fsm.Table, now time.Time) *fsm.Table {
+	if isUntouched(current, base) {
+		return file // This is the usual case, and saves a lookup for each edited key.
+	}
+	result := file.EditSorted()
+	for difference := range fsm.DiffItems(current, file) {
+		inFile := difference.NewItem()
+		versions := threeway.Items{Base: base.item(difference.Key), Current: difference.OldItem(), Wanted: inFile}
+		merged := versions.MergePreferringWanted(now)
+		if !merged.Equal(inFile) {
+			result.Set(difference.Key, merged)
 		}
 	}
-	return editor.Table()
+	return result.Table()
+}
+
+// isUntouched reports whether a table certainly has no direct changes. The comparison of the two tables would miss a change of a line
+// with an expiry date, so a base with such lines never counts.
+func isUntouched(current *fsm.Table, base appliedFile) bool {
+	hasExpiryDates := len(base.dated) > 0
+	return !hasExpiryDates && !changeset.HasAny(fsm.DiffItems(base.table, current))
 }

@@ -31,6 +31,11 @@ type content struct {
 	mayWriteBlindly bool
 }
 
+// countUnchanged returns how many of the supplied values the table already has.
+func (c content) countUnchanged(changed changeset.Counts) int {
+	return max(0, c.values-changed.Added-changed.Changed)
+}
+
 // addContent adds the change that gives a table a content, and sets Result.Import.
 //
 // A hash table normally gets only the keys that differ. That is the same as replacing it only while its other permanent values stay as
@@ -53,7 +58,7 @@ func (p *Plan) addContent(c content) (*TableChange, changeset.Counts, error) {
 		Changed:   changed.Changed,
 		Removed:   changed.Removed,
 		Uncovered: changed.Uncovered,
-		Unchanged: max(0, c.values-changed.Added-changed.Changed),
+		Unchanged: c.countUnchanged(changed),
 		Version:   version,
 		Was:       version,
 	}

@@ -53,14 +53,14 @@ type Reversal struct {
 // A driftSearch has the versions of one table that are compared.
 type driftSearch struct {
 	name    string
-	base    applyBase
+	base    appliedFile
 	current *fsm.Table
 	wanted  *fsm.Table
 	changes iter.Seq[fsm.Change] // from current to wanted
 }
 
 // findDrift adds what the change of a table reverts to drift.
-func (p *Plan) findDrift(table *TableChange, base applyBase, drift *Drift) error {
+func (p *Plan) findDrift(table *TableChange, base appliedFile, drift *Drift) error {
 	if table.Creates {
 		return nil
 	}

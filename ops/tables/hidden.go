@@ -23,7 +23,7 @@ type HiddenChange struct {
 }
 
 // reportHidden adds the hidden changes of an existing table to Result.Applied. dated has the temporary values of the file.
-func (p *Plan) reportHidden(table *TableChange, base applyBase, dated map[string]dict.Item) {
+func (p *Plan) reportHidden(table *TableChange, base appliedFile, dated map[string]dict.Item) {
 	after := table.After()
 	if after.TemporaryLen() == 0 {
 		return
@@ -54,7 +54,7 @@ func (p *Plan) reportHidden(table *TableChange, base applyBase, dated map[string
 }
 
 // coveringKeys returns the keys of a hash table that the file has changed, but whose temporary value gives lookups another answer.
-func (p *Plan) coveringKeys(name string, after *fsm.Table, base applyBase, dated map[string]dict.Item) map[string]bool {
+func (p *Plan) coveringKeys(name string, after *fsm.Table, base appliedFile, dated map[string]dict.Item) map[string]bool {
 	before := p.Peek(name)
 	revived := p.revivedRows(name)
 	covering := map[string]bool{}

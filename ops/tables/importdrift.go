@@ -36,7 +36,7 @@ func (op *ImportTable) revertedChanges(p *Plan, table *TableChange) *Drift {
 	}
 
 	// A line of the file may have an expiry date. Its temporary value then belongs to the base. Any other one is somebody else's.
-	base := applyBase{table: imported, dated: map[string]dict.Item{}}
+	base := appliedFile{table: imported, dated: map[string]dict.Item{}}
 	for key := range op.datedKeys(p.now) {
 		base.dated[string(key)] = imported.Item(key)
 	}

@@ -1,45 +1,34 @@
 package tables
 
-// Each table stores its last applied file as its base, and the next apply deploys only what differs from that base. So the undo of an apply
-// must restore the previous base too. For example:
+// Each table stores the file of its last "postraft apply", which is called its base. The next apply writes only what differs from the
+// base. So the undo of an apply must restore the previous base too:
 //
-//	                          base   table
-//	an apply deploys bob      bob    bob
-//	the undo restores ann     ann    ann     With bob still in the base, ann would look like somebody's put, which every apply keeps.
-//	the same file is applied  bob    bob
+//	                                 base   table
+//	an apply changes ann to bob      bob    bob
+//	the undo restores ann            ann    ann     If the base still had bob, the next step would write nothing.
+//	the same file is applied again   bob    bob
 //
-// For each table of the apply, this file takes three steps:
-//
-//  1. Find the fsm.BaseDelta that the apply has stored (applynextbase.go).
-//  2. Take the changes of the apply, as the history has them, out of the current base.
-//  3. Write the delta over the result. It corrects the keys in which the table had differed from its base before the apply.
-//
-// Invariant: an entry that no file has deployed never enters a base, because the next apply would delete it. So a table whose previous base
-// cannot be rebuilt exactly keeps its current one.
+// An apply leaves a delta in the base of each of its tables, from which rebuildPreviousBase computes the base before it. This file finds
+// the deltas of the apply that is undone, and adds the rebuilt bases to the plan.
 
 import (
-	"maps"
-	"slices"
-
 	"postraft/dict"
 	"postraft/fsm"
 )
 
-// restoreBases adds the previous bases to the planned undo of an apply. parts has what the apply has done to each table that it has changed.
+// restoreBases adds the previous bases to a plan that already reverts the tables. parts has what the apply has done to each table whose
+// entries it has changed.
 func (op *UndoChange) restoreBases(p *Plan, parts []tablePart) error {
-	stamp := stampOfApply(parts, op.Index)
+	planIndex := planIndexOfApply(parts, op.Index)
 
-	// Every table is a candidate, because an apply changes only the base if the table already has the new values of the file.
+	// The loop cannot be over parts, because an apply may have changed the base of a table and none of its entries.
 	for name, table := range p.state.Each() {
-		delta, isPartOfApply := findDelta(table, stamp)
-		if !isPartOfApply {
+		delta, wasInApply := findDelta(table, planIndex)
+		if !wasInApply || !op.mayChangeTable(name) {
 			continue
 		}
-		if op.Guard.Table(name) != nil {
-			continue // The caller has no right to change this table.
-		}
-		part, isChanged := partOf(parts, name)
-		if !isChanged {
+		part, hasChangedEntries := partOf(parts, name)
+		if !hasChangedEntries {
 			part = tablePart{name: name, current: table}
 		}
 		if err := p.restoreBase(part, delta); err != nil {
@@ -49,109 +38,84 @@ func (op *UndoChange) restoreBases(p *Plan, parts []tablePart) error {
 	return nil
 }
 
-// stampOfApply returns the stamp with which the apply at a Raft index has marked its deltas. A stamp is the index at which an apply was
-// planned, so it is the highest one below the index of the commit.
-func stampOfApply(parts []tablePart, commitIndex uint64) uint64 {
-	var stamp uint64
-	for _, part := range parts {
-		for _, delta := range deltasBefore(part.current, commitIndex) {
-			stamp = max(stamp, delta.Stamp)
-		}
-	}
-	return stamp
+// mayChangeTable reports whether the caller of the undo has the right to change a table.
+func (op *UndoChange) mayChangeTable(name string) bool {
+	return op.Guard.Table(name) == nil
 }
 
-func findDelta(table *fsm.Table, stamp uint64) (delta fsm.BaseDelta, found bool) {
-	deltas := table.Base().Deltas()
-	position := slices.IndexFunc(deltas, func(delta fsm.BaseDelta) bool { return delta.Stamp == stamp })
-	if position < 0 {
-		return fsm.BaseDelta{}, false
+// planIndexOfApply returns the Raft index at which an apply was planned. Its deltas have that index as their Stamp, because the index of
+// the commit was not known yet. For example, with deltas stamped 10, 20 and 30, the apply that was committed at 23 was planned at 20.
+func planIndexOfApply(parts []tablePart, commitIndex uint64) uint64 {
+	var planIndex uint64
+	for _, part := range parts {
+		for _, delta := range deltasBefore(part.current, commitIndex) {
+			planIndex = max(planIndex, delta.Stamp)
+		}
 	}
-	return deltas[position], true
+	return planIndex
+}
+
+// findDelta returns the delta that the apply with a plan index has left in the base of a table.
+func findDelta(table *fsm.Table, planIndex uint64) (delta fsm.BaseDelta, found bool) {
+	for _, delta := range table.Base().Deltas() {
+		if delta.Stamp == planIndex {
+			return delta, true
+		}
+	}
+	return fsm.BaseDelta{}, false
 }
 
 // restoreBase adds the previous base of one table to the plan.
 func (p *Plan) restoreBase(part tablePart, delta fsm.BaseDelta) error {
-	tableAfterUndo := p.plannedTable(part.name)
-	if tableAfterUndo == nil {
+	tableAfterUndo, exists := p.plannedTable(part.name)
+	if !exists {
 		return nil // The undo drops the table, and its base with it.
 	}
-	previousFile := p.baseWithoutApply(part, delta)
-	if previousFile == nil {
-		return nil // See the invariant.
+	apply := pastApply{current: part.current, delta: delta}
+	if part.current.Type == dict.TypeHash {
+		apply.changes = part.changes()
+	} else {
+		apply.tableBefore = p.tableBeforeApply(part, delta.Stamp)
+	}
+	previous, ok := rebuildPreviousBase(apply)
+	if !ok {
+		return nil // The current base stays. A guessed one could make the next apply delete entries.
 	}
 
-	currentBase := part.current.Base()
-	fileDigest := currentBase.FileDigest()
-	if isLastAppliedFile(part.current, delta) {
-		fileDigest = delta.PreviousDigest
-	}
-	restored, err := fsm.NewBase(fsm.Deployment{
+	base, err := fsm.NewBase(fsm.Deployment{
 		Stamp:      p.state.Index,
-		FileDigest: fileDigest,
-		File:       previousFile.WithPermanentItems(delta.PermanentItems),
-		Dated:      previousDatedRows(currentBase, delta),
+		FileDigest: previous.digest,
+		File:       previous.entries,
+		Dated:      previous.datedRows,
 		Table:      tableAfterUndo,
-		Deltas:     currentBase.Deltas(),
+		Deltas:     part.current.Base().Deltas(), // Earlier applies can still be undone.
 	})
 	if err != nil {
 		return err
 	}
-	p.bases[part.name] = restored
-	p.dependOnBaseInputs(part.name)
+	p.bases[part.name] = base
+	p.dependOnBaseInputs(part.name) // The commit fails if the table or its base changes meanwhile.
 	return nil
 }
 
-// isLastAppliedFile reports whether no other file has been applied to a table since the apply that has stored a delta.
-func isLastAppliedFile(table *fsm.Table, delta fsm.BaseDelta) bool {
-	return table.Base().FileDigest() == delta.FileDigest
-}
-
-// plannedTable returns a table as the plan leaves it, or nil if there will be none.
-func (p *Plan) plannedTable(name string) *fsm.Table {
-	for _, table := range p.Tables {
-		if table.Name == name {
-			return table.After()
+// plannedTable returns a table as the plan leaves it.
+func (p *Plan) plannedTable(name string) (table *fsm.Table, exists bool) {
+	table = p.Peek(name)
+	for _, change := range p.Tables {
+		if change.Name == name {
+			table = change.After()
+			break
 		}
 	}
-	return p.Peek(name)
+	return table, table != nil
 }
 
-// baseWithoutApply returns the entries of a table's base without the changes of one apply, or nil if they cannot be rebuilt.
-func (p *Plan) baseWithoutApply(part tablePart, delta fsm.BaseDelta) *fsm.Table {
-	if part.current.Type == dict.TypeHash {
-		return hashBaseWithoutApply(part)
-	}
-
-	// The keys of a pattern table are line numbers, so it can only be reverted as a whole, which would lose the changes of a later apply.
-	if !isLastAppliedFile(part.current, delta) {
-		return nil
-	}
-	hasApplyChangedTable := len(part.records) > 0
-	if hasApplyChangedTable {
+// tableBeforeApply returns a table as it was just before an apply, or nil if the history does not have that version.
+func (p *Plan) tableBeforeApply(part tablePart, planIndex uint64) *fsm.Table {
+	hasChangedEntries := len(part.records) > 0
+	if hasChangedEntries {
 		return part.before
 	}
-	tableAtApply, _ := p.node.FSM().History().At(p.state, part.name, delta.Stamp) // It is nil if the history no longer has it.
-	return tableAtApply
-}
-
-// hashBaseWithoutApply reverts the changes of one apply key by key. It skips the keys that a later apply has changed again.
-func hashBaseWithoutApply(part tablePart) *fsm.Table {
-	base := part.current.Deployed().EditItems()
-	for change := range part.changes() {
-		item := base.Item(change.Key)
-		if samePermanent(item, change.NewItem()) {
-			item.Permanent = change.OldItem().Permanent
-			base.Set(change.Key, item)
-		}
-	}
-	return base.Table()
-}
-
-// previousDatedRows returns the lines with an expiry date that a base had before an apply, by key.
-func previousDatedRows(base *fsm.Base, delta fsm.BaseDelta) map[string]dict.Item {
-	rows := storedDatedRows(base)
-	maps.Copy(rows, delta.DatedRows)
-	maps.DeleteFunc(rows, func(_ string, row dict.Item) bool { return !row.IsTemporary() }) // The apply had added these.
-	return rows
+	table, _ := p.node.FSM().History().At(p.state, part.name, planIndex)
+	return table
 }
