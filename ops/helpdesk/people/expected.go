@@ -2,8 +2,6 @@ package people
 
 import (
 	"slices"
-	"strings"
-	"unicode"
 
 	"postraft/dict/mailaddr"
 	"postraft/ops/api"
@@ -91,45 +89,4 @@ func (d *Directory) aliasChain(address string) []string {
 		address = hop.Next[0]
 		chain = append(chain, address)
 	}
-}
-
-// isSpellingOf reports whether the local part of an address is a way to write a person's name. For anna.berg@, that holds for anna@, berg@,
-// aberg@, berg.anna@ and her previous name anna.lind@. It does not hold for tom.berg@ or tberg@, which she may have inherited.
-func isSpellingOf(address, person string) bool {
-	words := wordsOf(address)
-	names := wordsOf(person)
-	if len(words) == 0 || len(names) == 0 {
-		return false
-	}
-	if len(names[0]) > 1 && words[0] == names[0] {
-		return true
-	}
-	for _, name := range names {
-		isWord := len(name) > 1 && slices.Contains(words, name)
-		before, after, isEmbedded := strings.Cut(strings.Join(words, ""), name)
-		if !isWord && (len(name) < minEmbeddedName || !isEmbedded) {
-			continue
-		}
-		// What surrounds the name must be the start of another one. If the person's address has no other, it can be anything.
-		fits := func(rest string) bool {
-			return slices.ContainsFunc(names, func(other string) bool { return strings.HasPrefix(other, rest) || strings.HasPrefix(rest, other) })
-		}
-		if len(names) == 1 || fits(before) && fits(after) {
-			return true
-		}
-	}
-	return false
-}
-
-// initialsOf returns "ab" for anna.berg@.
-func initialsOf(address string) string {
-	var initials []rune
-	for _, word := range wordsOf(address) {
-		initials = append(initials, []rune(word)[0])
-	}
-	return string(initials)
-}
-
-func wordsOf(address string) []string {
-	return strings.FieldsFunc(mailaddr.LocalPart(address), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
 }

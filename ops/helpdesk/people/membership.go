@@ -39,7 +39,7 @@ func (d *Directory) Members(address string) []string {
 		return nil
 	}
 	// The alias "anna.berg@ ab@store.example, anna@private.example" has her name among its recipients, and no colleague.
-	isOwnName := func(member string) bool { return isSameName(address, member) }
+	isOwnName := func(member string) bool { return isSimilarName(address, member) }
 	isColleague := func(member string) bool { return !isOwnName(member) && d.isHosted(mailaddr.Domain(member)) }
 	if slices.ContainsFunc(hop.Next, isOwnName) && !slices.ContainsFunc(hop.Next, isColleague) {
 		return nil

@@ -1,15 +1,16 @@
 package people
 
 // To Postfix, a mailing list and a person's address are both just aliases. But whoever is added to Jane's alias reads all of her mail,
-// so that change needs a confirmation. This file guesses which of the two an address is:
+// so that change needs a confirmation. This file guesses which of the two an address is. The first rule that applies decides:
 //
-//	alias    recipients                    guess     reason
-//	jane@    jane@provider.example         personal  It has one recipient.
-//	jane@    jane@, tom@                   personal  It keeps a copy in her mailbox.
-//	j.roe@   jr@, home@provider.example    personal  The only recipient that we host has her initials.
-//	crew@    jane@, tom@                   list      It has several recipients, and is named after none of them.
-//	ship@    crew@                         list      It is another name for a list.
-//	sales@   jane@                         list      It has the name of a group.
+//	rule   address   recipients                   guess      reason
+//	1      sales@    jane@                        list       It has the name of a group, and keeps no copy in a mailbox of its own.
+//	2      jane@     (no alias)                   personal   It is a plain mailbox.
+//	3      joe@      tom@, until 1 May            personal   It only has a temporary forward, as after a departure.
+//	4      jane@     jane@provider.example        personal   It leads to one recipient.
+//	4      jane@     jane@, tom@                  personal   It keeps a copy in her mailbox.
+//	5      j.roe@    jr@, home@provider.example   personal   It is named after one of its recipients.
+//	5      crew@     jane@, tom@                  list       It is named after none of its recipients.
 //
 // A wrong "personal" costs one question, and a wrong "list" gives somebody's mail away. So in doubt, an address is personal.
 
@@ -17,71 +18,91 @@ import (
 	"slices"
 
 	"postraft/dict/mailaddr"
-	"postraft/ops/route"
 )
 
-// isPersonal reports whether an address seems to belong to one person, in the tables as they were before a change.
-func (d *Directory) isPersonal(before Draft, address string) bool {
-	// A hop is the result of one alias lookup, and its field Next has the recipients. A permanent hop ignores holiday forwards.
-	hop := d.permanentHop(address)
-	if hasGroupName(address) {
-		keepsCopyInMailbox := slices.Contains(hop.Next, hop.Address)
-		return keepsCopyInMailbox
-	}
-	if hop.HasOwnAlias() {
-		return d.isPersonalAlias(before, address, hop)
-	}
-	if hop.Mailbox != route.MailboxAbsent {
-		return true
-	}
+// An addressInfo is what the tables say about one address, without their temporary values.
+type addressInfo struct {
+	address    string   // in the form in which Postfix looks it up
+	recipients []string // of the alias that applies, which may be a catch-all
 
-	// The address can only have a temporary alias. With one recipient, that is the forward of a person who has left. With several, it
-	// is a list that expires.
-	temporaryRecipients := d.hop(before.Current, address).Next
-	return len(temporaryRecipients) == 1
+	hasAlias       bool // a catch-all does not count
+	hasMailbox     bool // for certain
+	mayHaveMailbox bool // also true if the table of mailboxes cannot be read
 }
 
-// isPersonalAlias is isPersonal for an address that has a permanent alias, which is firstHop.
-func (d *Directory) isPersonalAlias(before Draft, address string, firstHop route.Hop) bool {
-	// An alias with one recipient is only another name, as ship@ is for crew@. So the end of a chain of these aliases decides.
-	lastHop := firstHop
-	if chain := d.aliasChain(address); len(chain) > 0 {
-		lastHop = d.permanentHop(chain[len(chain)-1])
+// keepsCopy reports whether the alias lists its own address, so that Postfix also delivers to the mailbox.
+func (a addressInfo) keepsCopy() bool {
+	return slices.Contains(a.recipients, a.address)
+}
+
+// An addressBook answers the questions that the guess depends on. Each call may be slow, so the rules ask only what they need.
+type addressBook interface {
+	lookUp(address string) addressInfo
+
+	// followAliases follows aliases with a single recipient, and returns where they end. If ship@ leads to crew@, and crew@ to two
+	// people, that is crew@. An address that has no such alias ends at itself.
+	followAliases(address string) string
+
+	// currentRecipients returns the recipients of an address with its temporary alias, if it has one.
+	currentRecipients(address string) []string
+
+	// isInOwnDomain reports whether the site takes the mail for the domain of an address.
+	isInOwnDomain(address string) bool
+}
+
+// seemsPersonal reports whether an address seems to belong to one person.
+func seemsPersonal(book addressBook, address string) bool {
+	info := book.lookUp(address)
+	switch {
+	case hasGroupName(address): // rule 1
+		return info.keepsCopy()
+	case info.hasAlias: // rules 4 and 5
+		return seemsPersonalAlias(book, address)
+	case info.mayHaveMailbox: // rule 2
+		return true
+	default: // rule 3; a temporary alias with several recipients is a list that expires
+		return len(book.currentRecipients(address)) == 1
 	}
-	recipients := lastHop.Next
-	if isMailbox(lastHop) || len(recipients) <= 1 {
+}
+
+// seemsPersonalAlias applies rules 4 and 5 to an address that has a permanent alias.
+func seemsPersonalAlias(book addressBook, address string) bool {
+	// An alias with one recipient is only another name for that recipient, which may be a list.
+	target := book.lookUp(book.followAliases(address))
+	if target.hasMailbox || target.keepsCopy() || len(target.recipients) <= 1 {
 		return true
 	}
-
-	isHosted := func(recipient string) bool { return d.hosts(before.Permanent, mailaddr.Domain(recipient)) }
-	return isNamedAfterRecipient(address, recipients, isHosted) || isNamedAfterRecipient(lastHop.Address, recipients, isHosted)
+	return isNamedAfterRecipient(book, address, target.recipients) || isNamedAfterRecipient(book, target.address, target.recipients)
 }
 
 // isNamedAfterRecipient reports whether an alias has the name of one of its recipients. The other recipients then only get copies of
-// that person's mail. isHosted reports whether a recipient is in one of the site's own domains.
-func isNamedAfterRecipient(alias string, recipients []string, isHosted func(recipient string) bool) bool {
+// that person's mail.
+func isNamedAfterRecipient(book addressBook, alias string, recipients []string) bool {
 	if hasGroupName(alias) {
 		return false
 	}
-	for _, recipient := range recipients {
-		if mailaddr.LocalPart(recipient) == mailaddr.LocalPart(alias) {
-			return true
-		}
+	hasEqualName := func(recipient string) bool { return mailaddr.LocalPart(recipient) == mailaddr.LocalPart(alias) }
+	if slices.ContainsFunc(recipients, hasEqualName) {
+		return true
 	}
+	hasSimilarName := func(recipient string) bool { return isSimilarName(alias, recipient) }
+	return slices.ContainsFunc(possibleOwners(book, recipients), hasSimilarName)
+}
 
-	// A name that is only similar is weaker evidence. Two hosted recipients are probably two colleagues, and so form a list.
-	var hosted []string
+// possibleOwners returns the recipients for whom a merely similar name, such as initials, is evidence enough.
+func possibleOwners(book addressBook, recipients []string) []string {
+	var colleagues []string
 	for _, recipient := range recipients {
-		if isHosted(recipient) {
-			hosted = append(hosted, recipient)
+		if book.isInOwnDomain(recipient) {
+			colleagues = append(colleagues, recipient)
 		}
 	}
-	switch len(hosted) {
+	switch len(colleagues) {
 	case 0:
-		return slices.ContainsFunc(recipients, func(recipient string) bool { return isSameName(alias, recipient) })
+		return recipients // All mail is forwarded to other sites.
 	case 1:
-		return isSameName(alias, hosted[0])
+		return colleagues
 	default:
-		return false
+		return nil // Several colleagues form a list, even if one of them has matching initials.
 	}
 }
