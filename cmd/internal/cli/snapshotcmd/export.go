@@ -68,7 +68,8 @@ func (c *exportCommand) run(_ context.Context, args []string) error {
 
 // exportAll writes the tables into a directory. The files are as private as a backup, because a table of passwords may go unrecognized.
 func (c *exportCommand) exportAll(snapshot *fsm.Snapshot, dir string, write tableexport.TableWriter) error {
-	selection, err := tableexport.Select(exportableTables(snapshot), snapshot.Sources, nil, passwordTables(snapshot))
+	excluded := tableexport.Exclusions{Sources: snapshot.Sources, Passwords: passwordTables(snapshot)}
+	selection, err := tableexport.Select(exportableTables(snapshot), excluded)
 	if err != nil {
 		return cmderr.AsMissingTable(err)
 	}

@@ -80,7 +80,8 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string, write tableex
 	if err != nil {
 		return err
 	}
-	selection, err := tableexport.Select(infos, sources, watchedTables(purposes), passwordTables(purposes))
+	excluded := tableexport.Exclusions{Sources: sources, Watched: watchedTables(purposes), Passwords: passwordTables(purposes)}
+	selection, err := tableexport.Select(infos, excluded)
 	if err != nil {
 		return err
 	}

@@ -34,21 +34,27 @@ type Selection struct {
 	types map[string]string // of all tables, by name
 }
 
-// Select selects the tables that people maintain. It leaves out the caches, the tables that are keys of sources, and those in watched and
-// passwords.
-func Select(infos []fsm.TableInfo, sources map[string]string, watched, passwords []string) (Selection, error) {
+// Exclusions name the tables that get no file, besides the caches.
+type Exclusions struct {
+	Sources   map[string]string // has an element for each table that is synchronized from a source
+	Watched   []string          // are imported from a watched file
+	Passwords []string
+}
+
+// Select selects the tables that people maintain.
+func Select(infos []fsm.TableInfo, excluded Exclusions) (Selection, error) {
 	selection := Selection{types: map[string]string{}}
 	for _, info := range infos {
 		selection.types[info.Name] = info.Type
-		source, hasSource := sources[info.Name]
+		source, hasSource := excluded.Sources[info.Name]
 		isPublished := strings.HasPrefix(source, api.WatchedFilePrefix)
 		switch {
 		case dict.IsReserved(info.Name):
-		case slices.Contains(passwords, info.Name):
+		case slices.Contains(excluded.Passwords, info.Name):
 			selection.passwords = append(selection.passwords, info.Name)
 		case hasSource && !isPublished, info.Settings.IsCache():
 			selection.automatic = append(selection.automatic, info.Name)
-		case isPublished, slices.Contains(watched, info.Name):
+		case isPublished, slices.Contains(excluded.Watched, info.Name):
 			selection.watched = append(selection.watched, info.Name)
 		default:
 			file, err := tablefile.FileFor(info.Name, info.Type)

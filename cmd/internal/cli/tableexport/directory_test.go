@@ -21,7 +21,7 @@ func TestWriteDir_Exclusions(t *testing.T) {
 		infos = append(infos, fsm.TableInfo{Name: name, Type: dict.TypeHash})
 	}
 	sources := map[string]string{"mailboxes": "mysql", "members": api.WatchedFilePrefix + "/etc/postfix/members"}
-	selection, err := Select(infos, sources, []string{"lists"}, []string{"logins"})
+	selection, err := Select(infos, Exclusions{Sources: sources, Watched: []string{"lists"}, Passwords: []string{"logins"}})
 	if err != nil {
 		t.Fatal(err)
 	}
