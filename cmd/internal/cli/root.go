@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,7 +22,6 @@ import (
 	"postraft/cmd/internal/cli/statuscmd"
 	"postraft/cmd/internal/cli/tablecmd"
 	"postraft/cmd/internal/cli/tokencmd"
-	"postraft/cmd/internal/postfixhelp"
 )
 
 // NewRootCommand returns the command "postraft" with all its subcommands.
@@ -134,12 +132,8 @@ func addBuiltinCommands(root *cobra.Command, groupID string) {
 	help, _, _ := root.Find([]string{"help"})
 	help.Short = "Show the help of a command"
 	help.Long = ""
-	help.Example = "  postraft help table import\n  postraft help postfix"
-	isPostfixTopic := func(args []string) bool { return slices.Equal(args, []string{"postfix"}) }
+	help.Example = "  postraft help table import"
 	help.Args = func(_ *cobra.Command, args []string) error {
-		if isPostfixTopic(args) {
-			return nil
-		}
 		cmd, rest, err := root.Find(args)
 		if err != nil || len(rest) > 0 && cmd.HasSubCommands() {
 			topic := strings.Join(args, " ")
@@ -149,14 +143,7 @@ func addBuiltinCommands(root *cobra.Command, groupID string) {
 		}
 		return nil
 	}
-	showCommand := help.Run
-	help.Run = func(cmd *cobra.Command, args []string) {
-		if isPostfixTopic(args) {
-			fmt.Fprintln(cmd.OutOrStdout(), postfixTopicStart+postfixhelp.Steps)
-		} else {
-			showCommand(cmd, args)
-		}
-	}
+	addPostfixTopic(help)
 
 	root.SetCompletionCommandGroupID(groupID)
 	root.InitDefaultCompletionCmd()
