@@ -81,6 +81,17 @@ func (d Dependency) String() string {
 	}
 }
 
+// Remedies returns a clause such as "mysql:/etc/postfix/alias.cf: run ..." for each obstacle that has a remedy.
+func (d Dependency) Remedies() []string {
+	var remedies []string
+	for _, obstacle := range d.Obstacles {
+		if obstacle.Remedy != "" {
+			remedies = append(remedies, obstacle.Table+": "+obstacle.Remedy)
+		}
+	}
+	return remedies
+}
+
 // RehearsalResult returns a clause with the counts of the rehearsal, or "" if that has tested no message.
 func (d Dependency) RehearsalResult() string {
 	if d.Rehearsal == nil || d.Rehearsal.Messages == 0 {
@@ -121,6 +132,9 @@ func (r Rehearsal) String() string {
 type Obstacle struct {
 	Table  string `json:"table"`
 	Reason string `json:"reason"`
+
+	// Remedy says what to do about it. It is empty if the obstacle ends without help, or if the reason says enough.
+	Remedy string `json:"remedy,omitempty"`
 
 	// DelaysOnly says that mail is still accepted, and waits in the queue.
 	DelaysOnly bool `json:"delays_only,omitempty"`

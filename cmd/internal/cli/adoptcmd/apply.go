@@ -244,6 +244,9 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 		if rehearsal := dependency.RehearsalResult(); rehearsal != "" {
 			outages = append(outages, "    "+rehearsal)
 		}
+		for _, remedy := range dependency.Remedies() {
+			outages = append(outages, "    "+remedy)
+		}
 	}
 	c.printSection("What keeps working on this relay:", outages)
 	return nil

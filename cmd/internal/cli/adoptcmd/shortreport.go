@@ -186,6 +186,9 @@ func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 		if rehearsal := dependency.RehearsalResult(); rehearsal != "" {
 			c.PrintWrapped("  " + rehearsal)
 		}
+		for _, remedy := range dependency.Remedies() {
+			c.PrintWrapped("  " + remedy)
+		}
 	}
 	c.printNotes(outcome.Notes)
 	if canRevert {

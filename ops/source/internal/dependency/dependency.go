@@ -232,46 +232,59 @@ func (i Instance) checkDatabase(service *conf.Service, use catalog.Use, obstacle
 		return
 	}
 	name := dict.TrimProxy(use.Table)
-	if reason := i.whyFails(service, use); reason != "" {
+	if reason, remedy := i.whyFails(service, use); reason != "" {
 		receives := slices.Contains([]string{"postscreen", "smtpd", "pickup", "cleanup", "trivial-rewrite"}, service.Command())
-		obstacles.add(api.Obstacle{Table: name, Reason: reason, DelaysOnly: !receives})
+		obstacles.add(api.Obstacle{Table: name, Reason: reason, Remedy: remedy, DelaysOnly: !receives})
 	}
 }
 
-// whyFails returns why a daemon's lookups in a table on a server can fail for known mail, or "" if its fallback copy prevents that.
-func (i Instance) whyFails(service *conf.Service, use catalog.Use) string {
+// whyFails returns why a daemon's lookups in a table on a server can fail for known mail, and what to do about it. The reason is ""
+// if the fallback copy prevents a failure.
+func (i Instance) whyFails(service *conf.Service, use catalog.Use) (reason, remedy string) {
 	name := dict.TrimProxy(use.Table)
 	index := slices.IndexFunc(i.Fallbacks, func(state api.FallbackState) bool { return state.Table == name })
 	switch {
 	case service.OpensDirectly(use.Parameter):
-		return service.Command() + "(8) reads the server itself"
+		return service.Command() + "(8) reads the server itself", "to avoid the delay, deliver with LMTP"
 	case index < 0:
-		return "it has no fallback copy"
+		return "it has no fallback copy", `"postraft adopt --apply" adds a copy, or explains why it cannot`
 	case name == use.Table:
-		return use.Parameter + " lacks proxy: before it"
+		return use.Parameter + " lacks proxy: before it", ""
 	case i.usesStockProxymap(service):
-		return "the service " + service.String() + " has its own proxymap service"
+		return "the service " + service.String() + " has its own proxymap service", "remove its proxymap_service_name from master.cf"
 	}
 
 	state := i.Fallbacks[index]
 	switch {
 	case !state.Ready:
-		return "its fallback copy is not filled yet"
+		return "its fallback copy is not filled yet", "keep the server up, and wait"
 	case state.Distrusted:
-		return "its fallback copy differs from this relay's server"
+		return "its fallback copy differs from this relay's server",
+			`run "postraft adopt --apply", with --name if the relays have different databases`
 	case state.Refilling:
-		return "its fallback copy is being filled again"
+		return "its fallback copy is being filled again", "keep the server up, and wait"
 	case state.Incomplete != "":
-		return "its fallback copy answers only the keys that it has asked, because " + state.Incomplete
+		return "its fallback copy answers only the keys that it has asked, because " + state.Incomplete, remedyForIncompleteCopy(name)
 	case i.Sources[state.Copy].IsFallback() && i.Sources[state.Copy].ChoosesAtRandom():
-		return "its fallback copy cannot follow a query that chooses at random"
+		return "its fallback copy cannot follow a query that chooses at random", "remove the random choice from the query"
 	case catalog.Of(use).Values == catalog.Password:
-		return "its fallback copy has no passwords"
+		return "its fallback copy has no passwords", "keep the passwords in a local table"
 	case catalog.Of(use).Values == catalog.PrivateKeys:
-		return "its fallback copy has no private keys"
+		return "its fallback copy has no private keys", "keep the keys in a local table"
 	default:
-		return ""
+		return "", ""
 	}
+}
+
+// remedyForIncompleteCopy says how to change the query of a table, so that its copy can answer keys that the database does not have.
+func remedyForIncompleteCopy(table string) string {
+	const alternative = "; or see ADD A SOURCE in postraft-databases(7)"
+	if strings.HasPrefix(table, "ldap:") {
+		return "compare the whole key with a stored attribute, set dereference = 0, and let bind_dn read that attribute and cn=Subschema" +
+			alternative
+	}
+	return "compare the key with a text column of a general collation, and move other logic into a view and patterns into a pattern table" +
+		alternative
 }
 
 // usesStockProxymap reports whether an option in master.cf sends a daemon to Postfix's own proxymap(8), which has no fallback copies.
@@ -291,6 +304,9 @@ func Notes(dependencies []api.Dependency) []string {
 		notes = append(notes, "Postfix in "+d.Instance+": "+d.String())
 		if result := d.RehearsalResult(); result != "" {
 			notes = append(notes, "Postfix in "+d.Instance+": "+result)
+		}
+		for _, remedy := range d.Remedies() {
+			notes = append(notes, "Postfix in "+d.Instance+": "+remedy)
 		}
 	}
 	return notes

@@ -91,6 +91,29 @@ func TestOf(t *testing.T) {
 	}
 }
 
+// TestNotes_GiveRemedies ensures that the status says what to do about a copy that cannot answer.
+func TestNotes_GiveRemedies(t *testing.T) {
+	for _, test := range []struct {
+		table string
+		copy  api.FallbackState
+		want  string
+	}{
+		{table: "mysql:/t.cf", want: `mysql:/t.cf: "postraft adopt --apply" adds a copy`},
+		{table: "mysql:/t.cf", copy: api.FallbackState{Table: "mysql:/t.cf", Ready: true, Distrusted: true}, want: "with --name"},
+		{table: "mysql:/t.cf", copy: api.FallbackState{Table: "mysql:/t.cf", Ready: true, Incomplete: "of patterns"}, want: "text column"},
+		{table: "ldap:/t.cf", copy: api.FallbackState{Table: "ldap:/t.cf", Ready: true, Incomplete: "of aliases"}, want: "dereference = 0"},
+	} {
+		loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, "virtual_alias_maps = proxy:"+test.table+"\n", masterCF))
+		if err != nil {
+			t.Fatal(err)
+		}
+		dependencies, _ := Of(Instance{Setup: mta.Setup{Config: loaded.Config}, Fallbacks: []api.FallbackState{test.copy}})
+		if notes := strings.Join(Notes(dependencies), "\n"); !strings.Contains(notes, test.want) {
+			t.Errorf("the notes lack %q:\n%s", test.want, notes)
+		}
+	}
+}
+
 // TestOf_UnknownServer ensures that nothing is promised for a database while a table whose file is unreadable may need it too.
 func TestOf_UnknownServer(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "aliases.cf")

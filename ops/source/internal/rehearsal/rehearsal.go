@@ -271,7 +271,7 @@ func (o *outage) lookup(query route.Query) (route.Answer, error) {
 		if o.fault == nil {
 			o.deferredMiss = query.Key
 		}
-		o.blame(table, "it lacks a recipient, and unknown recipients are deferred during an outage")
+		o.blame(table, "it lacks a recipient, and unknown recipients are deferred during an outage; add the recipient, or correct its alias")
 	default:
 		o.blame(table, "the agent cannot tell whether a key that it lacks would reject a recipient")
 	}
