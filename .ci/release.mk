@@ -62,6 +62,8 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),static) ## install into DEST
 	install -m 644 ops/dist/containers/*.yaml $(SHAREDIR)
 	install -m 644 ops/dist/grafana/postraft.json $(SHAREDIR)/grafana
 	install -m 644 ops/dist/nginx/*.conf $(SHAREDIR)/nginx
+	install -d $(SHAREDIR)/sources
+	install -m 644 ops/dist/sources/*.cf $(SHAREDIR)/sources
 	install -D -m 644 ops/dist/ansible/playbook.yml $(SHAREDIR)/ansible/playbook.yml
 	install -D -m 644 ops/dist/fail2ban/postraft.conf $(SHAREDIR)/fail2ban/postraft.conf
 	$(FOR_PREFIX) ops/dist/prometheus/postraft.rules.yml > $(SHAREDIR)/prometheus/postraft.rules.yml

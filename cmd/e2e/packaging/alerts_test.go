@@ -34,7 +34,7 @@ func TestAlerts(t *testing.T) {
 // TestAlerts_ManualLoadsThem ensures that the Prometheus configuration in the manual is valid, and loads every rule.
 func TestAlerts_ManualLoadsThem(t *testing.T) {
 	t.Parallel()
-	_, example, _ := strings.Cut(distFile(t, "../docs/metrics.md"), "```yaml\n")
+	_, example, _ := strings.Cut(distFile(t, "../docs/monitoring.md"), "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
 	rules := distFile(t, "prometheus/postraft.rules.yml")
 	dir := t.TempDir()
@@ -47,7 +47,7 @@ func TestAlerts_ManualLoadsThem(t *testing.T) {
 
 // TestAlerts_Severities ensures that the manual lists each alert under the severity that its rule has.
 func TestAlerts_Severities(t *testing.T) {
-	_, tables, _ := strings.Cut(distFile(t, "../docs/metrics.md"), "| Critical alert |")
+	_, tables, _ := strings.Cut(distFile(t, "../docs/monitoring.md"), "| Critical alert |")
 	critical, warning, _ := strings.Cut(tables, "| Warning |")
 	tableOf := map[string]string{"critical": critical, "warning": warning}
 

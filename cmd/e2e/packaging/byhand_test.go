@@ -1,6 +1,6 @@
 package packaging
 
-// This file translates the page "Setting up by hand" into shell functions, one for each section. TestReadme_Deploy runs them on three
+// This file translates "Setting up by hand" into shell functions, one for each subsection. TestReadme_Deploy runs them on three
 // relays, and testdata/deploy checks the replies of Postfix in between. The words in bold before a block, such as "**On mx2 and mx3**",
 // decide where it runs.
 
@@ -15,7 +15,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 )
 
-const byHand = "ops/docs/by-hand.md"
+const byHand = "ops/docs/postfix.md"
 
 // byHandSections has the name of the function for each section with commands.
 var byHandSections = map[string]string{
@@ -41,11 +41,15 @@ type pageBlock struct {
 	text     string
 }
 
-// readByHand returns the blocks of the page, in their order.
+// readByHand returns the blocks of the section, in their order.
 func readByHand(t *testing.T) []pageBlock {
 	t.Helper()
-	// The fences divide the page into prose and blocks, which alternate.
-	parts := strings.Split(string(clitest.ReadFile(t, filepath.Join(moduleRoot, byHand))), "```")
+	page := string(clitest.ReadFile(t, filepath.Join(moduleRoot, byHand)))
+	_, steps, _ := strings.Cut(page, "\n## Setting up by hand\n")
+	steps, _, _ = strings.Cut(steps, "\n## ")
+
+	// The fences divide the text into prose and blocks, which alternate.
+	parts := strings.Split(steps, "```")
 	var blocks []pageBlock
 	heading := ""
 	for i := 1; i < len(parts); i += 2 {
@@ -111,7 +115,7 @@ func (b pageBlock) script(t *testing.T) string {
 	}
 }
 
-// TestByHand_AllCommandsTested ensures that TestReadme_Deploy, which is a long test, runs every block of the page.
+// TestByHand_AllCommandsTested ensures that TestReadme_Deploy, which is a long test, runs every block of the section.
 func TestByHand_AllCommandsTested(t *testing.T) {
 	functions := byHandFunctions(t)
 	deploy := string(clitest.ReadFile(t, "testdata/deploy"))

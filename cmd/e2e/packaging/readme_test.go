@@ -28,20 +28,19 @@ type section struct{ page, heading string }
 const (
 	readme       = "README.md"
 	installation = "ops/docs/installation.md"
-	packages     = "ops/docs/packages.md"
-	disasters    = "ops/docs/disasters.md"
+	databases    = "ops/docs/databases.md"
 	backup       = "ops/docs/backup.md"
-	monitoring   = "ops/docs/metrics.md"
+	monitoring   = "ops/docs/monitoring.md"
 )
 
 // makeInSentence matches a command of the README that is not in a block.
 var makeInSentence = regexp.MustCompile("`(make [^`]+)`")
 
 // readCommands returns the commands in the shell blocks of these pages, without their comments. Of the pages on backups and
-// disasters, it returns only the sections that continue the installation.
+// databases, it returns only the sections that continue the installation.
 func readCommands(t *testing.T) map[section][]string {
 	commands := map[section][]string{}
-	for _, page := range []string{readme, installation, packages, monitoring, backup, disasters} {
+	for _, page := range []string{readme, installation, monitoring, backup, databases} {
 		current := section{page: page}
 		fence := "" // the line that has opened the current block
 		for line := range strings.Lines(string(clitest.ReadFile(t, filepath.Join(moduleRoot, page)))) {
@@ -53,7 +52,7 @@ func readCommands(t *testing.T) map[section][]string {
 				fence = ""
 			case fence == "" && strings.HasPrefix(line, "#"):
 				current.heading = strings.TrimLeft(line, "# ")
-			case (page == backup || page == disasters) && relaySections[current] == "":
+			case (page == backup || page == databases) && relaySections[current] == "":
 				continue
 			case page == readme && fence == "":
 				for _, match := range makeInSentence.FindAllStringSubmatch(line, -1) {
@@ -86,24 +85,24 @@ const (
 
 // relaySections are the sections whose commands testdata/deploy runs, by the name under which it finds them.
 var relaySections = map[section]string{
-	{page: installation, heading: "Install the package"}:        "install_package",
-	{page: installation, heading: "Set up the nodes"}:           "set_up",
-	{page: installation, heading: "Migrate the relays"}:         "migrate",
-	{page: installation, heading: "Check the result"}:           "check_result",
-	{page: installation, heading: "Test an outage"}:             "outage",
-	{page: backup, heading: "Practise a restore"}:               "restore",
-	{page: monitoring, heading: "Set up Prometheus"}:            "monitoring",
-	{page: disasters, heading: "Rebuild from a backup"}:         "discard_data",
-	{page: disasters, heading: "If you have the configuration"}: "rebuild",
-	{page: packages, heading: "Install the programs"}:           "install_programs",
-	{page: packages, heading: "Start the agent"}:                "start_agent",
+	{page: installation, heading: "Install the package"}:     "install_package",
+	{page: installation, heading: "Set up the nodes"}:        "set_up",
+	{page: installation, heading: "Migrate the relays"}:      "migrate",
+	{page: installation, heading: "Check the result"}:        "check_result",
+	{page: databases, heading: "Test an outage"}:             "outage",
+	{page: backup, heading: "Practise a restore"}:            "restore",
+	{page: monitoring, heading: "Set up Prometheus"}:         "monitoring",
+	{page: backup, heading: "Rebuild from a backup"}:         "discard_data",
+	{page: backup, heading: "If you have the configuration"}: "rebuild",
+	{page: installation, heading: "Install the programs"}:    "install_programs",
+	{page: installation, heading: "Start the agent"}:         "start_agent",
 }
 
 // transcript is the section of the README that forms one session on two relays.
 var transcript = section{page: readme, heading: "Use it"}
 
 // connectPostfix is the session on a relay without systemd.
-var connectPostfix = section{page: packages, heading: "Connect Postfix"}
+var connectPostfix = section{page: installation, heading: "Connect Postfix"}
 
 // readSession returns the first block below a heading: commands, each with its prompt and its output.
 func readSession(t *testing.T, where section) string {
@@ -125,6 +124,7 @@ func transcriptVariables(t *testing.T) string {
 	var variables strings.Builder
 	for _, part := range []struct{ name, nextStep string }{
 		{name: "readme_install", nextStep: "# Form a cluster"},
+		{name: "readme_migration", nextStep: "# A few seconds later"},
 		{name: "readme_changes", nextStep: "# Restore the table"},
 		{name: "readme_restore", nextStep: "# Return mx2"},
 	} {

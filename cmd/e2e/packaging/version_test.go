@@ -61,10 +61,10 @@ func versionOfTree(t *testing.T, changelog string) string {
 // The shell would then list 1.9.0 last, and apt installs the last file that it is given.
 func TestVersion_UpgradeNamesOnePackage(t *testing.T) {
 	t.Parallel()
-	page := string(clitest.ReadFile(t, "../../../ops/docs/upgrading.md"))
+	page := string(clitest.ReadFile(t, "../../../ops/docs/nodes.md"))
 	commands := regexp.MustCompile(`apt install .*\.deb`).FindAllString(page, -1)
 	if len(commands) == 0 {
-		t.Fatal("upgrading.md installs no package")
+		t.Fatal("nodes.md installs no package")
 	}
 	for _, command := range commands {
 		if strings.Contains(command, "*") {

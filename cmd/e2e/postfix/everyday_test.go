@@ -33,6 +33,16 @@ var everydayEffects = map[string]func(*relay){
 		r.wantCopies("bob@example.com", "ann@example.com", "bob@example.com")
 		wantAll(r.t, r.Agent.Must("", "list", "virtual", "--temporary"), "bob@example.com")
 	},
+	"Suspend an account": func(r *relay) {
+		const fromDave = "route alice@example.com --from dave@example.com --login dave@example.com --expect "
+		r.wantRcpt("a@sender.test", "dave@example.com", "450")
+		r.Agent.Must("", strings.Fields(fromDave+"rejected")...)
+
+		// The page ends the suspension with these commands.
+		r.Agent.Must("", "undo", "sasl_access", "dave@example.com")
+		r.Agent.Must("", "undo", "transport", "dave@example.com")
+		r.Agent.Must("", strings.Fields(fromDave+"accepted")...)
+	},
 	"Remove a departing user": func(r *relay) {
 		r.wantCopies("info@example.com", "alice@example.com", "carol@example.com")
 
@@ -154,10 +164,13 @@ func startEverydayRelay(t *testing.T) *relay {
 		"virtual_alias_maps":        "lmdb:$config_directory/virtual",
 		"transport_maps":            "lmdb:$config_directory/transport",
 		"smtpd_sender_login_maps":   "lmdb:$config_directory/logins",
-		"smtpd_sender_restrictions": "check_sender_access lmdb:$config_directory/sender_access",
+		"smtpd_sender_restrictions": "check_sasl_access lmdb:$config_directory/sasl_access, check_sender_access lmdb:$config_directory/sender_access",
+		"smtpd_sasl_auth_enable":    "yes",
+		"smtpd_tls_auth_only":       "yes", // Then smtpd(8) starts without any SASL mechanism installed.
 	}
 	files := map[string]string{
-		"lmdb:recipients":    "alice@example.com OK\nann@example.com OK\nbob@example.com OK\ncarol@example.com OK\n",
+		"lmdb:recipients":    "alice@example.com OK\nann@example.com OK\nbob@example.com OK\ncarol@example.com OK\ndave@example.com OK\n",
+		"lmdb:sasl_access":   "old@example.com REJECT\n",
 		"lmdb:virtual":       "postmaster@example.com alice@example.com\n",
 		"lmdb:transport":     "closed.example error:this domain is closed\n",
 		"lmdb:logins":        "alice@example.com alice@example.com\n",

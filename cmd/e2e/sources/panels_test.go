@@ -12,30 +12,29 @@ import (
 	"postraft/ops/source"
 )
 
-// TestSource_SecondMXQueries runs the queries of the manual on the columns that the panels have, with a row for each kind of address.
+// TestSource_SecondMXQueries runs the queries of the example files on the columns that the panels have, with a row for each kind of address.
 func TestSource_SecondMXQueries(t *testing.T) {
 	t.Parallel()
 	server := sqlkit.StartMariaDB(t)
-	manual := string(clitest.ReadFile(t, "../../../ops/docs/recipes.md"))
-	selects := func(heading, keys string) {
+	selects := func(example, keys string) {
 		t.Helper()
-		_, block, _ := strings.Cut(manual, "# /etc/postraft/"+heading+"\n")
-		block, _, _ = strings.Cut(block, "```")
+		text := string(clitest.ReadFile(t, "../../../ops/dist/sources/"+example))
+		query := text[strings.Index(text, "\ndump_query ="):]
 		login := "hosts = " + server.Address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = mail\n"
-		from, err := source.Parse("mysql:" + server.WriteFile("mysql.cf", login+block))
+		from, err := source.Parse("mysql:" + server.WriteFile("mysql.cf", login+query))
 		if err != nil {
 			t.Fatal(err)
 		}
 		reading, err := from.Read(t.Context(), dict.TypeHash, new(atomic.Int64), nil)
 		if err != nil {
-			t.Fatalf("%s: %v", heading, err)
+			t.Fatalf("%s: %v", example, err)
 		}
 		var got []string
 		for key := range reading.All() {
 			got = append(got, string(key))
 		}
 		if want := slices.Sorted(strings.FieldsSeq(keys)); !slices.Equal(got, want) {
-			t.Errorf("%s:\n got %s\nwant %s", heading, got, want)
+			t.Errorf("%s:\n got %s\nwant %s", example, got, want)
 		}
 	}
 
@@ -49,7 +48,7 @@ func TestSource_SecondMXQueries(t *testing.T) {
 		"CREATE TABLE mailbox (username TEXT, domain TEXT, active INT)",
 		"INSERT INTO mailbox VALUES ('ann@main', 'main', 1), ('gone@main', 'main', 0)")
 	selects("domains.cf", "main all some twin")
-	selects("recipients.cf, for postfixadmin", "sales@main @main ann@main sales@twin @twin ann@twin @all @some")
+	selects("postfixadmin-recipients.cf", "sales@main @main ann@main sales@twin @twin ann@twin @all @some")
 
 	server.Exec(
 		"ALTER TABLE domain ADD relay_all_recipients INT",
@@ -60,6 +59,6 @@ func TestSource_SecondMXQueries(t *testing.T) {
 		"INSERT INTO spamalias VALUES ('brief@main', UNIX_TIMESTAMP() + 86400, 0), ('expired@main', 1, 0), ('kept@main', 1, 1)",
 		"CREATE TABLE recipient_maps (old_dest TEXT, active INT)",
 		"INSERT INTO recipient_maps VALUES ('mapped@main', 1), ('unmapped@main', 0)")
-	selects("recipients.cf, for mailcow",
+	selects("mailcow-recipients.cf",
 		"sales@main @main ann@main ann@twin nologin@main nologin@twin room@main brief@main kept@main mapped@main @all")
 }

@@ -15,7 +15,7 @@ import (
 	agentconfig "postraft/ops/agent/config"
 )
 
-// These comments enclose the generated part of commands.md.
+// These comments enclose the generated part of a page.
 const (
 	beginMarker = "<!-- begin generated -->\n"
 	endMarker   = "<!-- end generated -->\n"
@@ -31,12 +31,6 @@ func newRootCommand() *cobra.Command {
 
 // updateCommands returns commands.md with a current reference of all commands.
 func updateCommands(page string) (string, error) {
-	before, rest, hasBegin := strings.Cut(page, beginMarker)
-	_, after, hasEnd := strings.Cut(rest, endMarker)
-	if !hasBegin || !hasEnd {
-		return "", fmt.Errorf("the page needs the lines %q and %q", beginMarker, endMarker)
-	}
-
 	root := newRootCommand()
 	var out strings.Builder
 	writeOverview(&out, root)
@@ -48,7 +42,17 @@ func updateCommands(page string) (string, error) {
 			writeCommand(&out, cmd)
 		}
 	}
-	return before + beginMarker + out.String() + endMarker + after, nil
+	return replaceGenerated(page, out.String())
+}
+
+// replaceGenerated returns a page with a new text between its markers.
+func replaceGenerated(page, text string) (string, error) {
+	before, rest, hasBegin := strings.Cut(page, beginMarker)
+	_, after, hasEnd := strings.Cut(rest, endMarker)
+	if !hasBegin || !hasEnd {
+		return "", fmt.Errorf("the page needs the lines %q and %q", beginMarker, endMarker)
+	}
+	return before + beginMarker + text + endMarker + after, nil
 }
 
 // writeOverview lists the top-level commands of each group. A command that has no entry of its own, such as "table", links to that of its

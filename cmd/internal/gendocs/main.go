@@ -4,6 +4,7 @@
 //
 //	command definitions  ─>  ops/docs/commands.md
 //	setting definitions  ─>  ops/docs/settings.md
+//	metric definitions   ─>  ops/docs/metrics.md
 //	ops/docs/*.md        ─>  ops/dist/man/*
 //
 // The tests of this package fail if a generated file is stale. They also check the manual's links and examples, and the

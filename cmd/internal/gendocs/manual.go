@@ -27,6 +27,10 @@ type manPage struct {
 	whatis  string   // the text of the section NAME
 	usage   string   // the command line for the section SYNOPSIS, if it has one
 	pages   []string // file names in docsDir
+
+	// sections are second-level headings of the further pages that become sections too, because messages cite them. Each must be the
+	// last heading of that level on its page.
+	sections []string
 }
 
 var manPages = []manPage{
@@ -36,7 +40,7 @@ var manPages = []manPage{
 		volume:  "User Commands",
 		whatis:  "postraft - replicated lookup tables for Postfix",
 		usage:   "postraft [--run-dir DIR] [--timeout DURATION] [--json] COMMAND [ARGUMENT...]",
-		pages:   []string{"commands.md", "tables.md", "problems.md"},
+		pages:   []string{"commands.md", "tables.md"},
 	},
 	{
 		name:    "postraft.cf",
@@ -50,7 +54,7 @@ var manPages = []manPage{
 		section: 7,
 		volume:  "Miscellaneous",
 		whatis:  "postraft-databases - keep mail flowing while an SQL or LDAP server is down",
-		pages:   []string{"databases.md", "sql.md", "ldap.md"},
+		pages:   []string{"databases.md"},
 	},
 	{
 		name:    "postraft-operations",
@@ -58,10 +62,10 @@ var manPages = []manPage{
 		volume:  "Miscellaneous",
 		whatis:  "postraft-operations - install, operate and troubleshoot a postraft cluster",
 		pages: []string{
-			"concepts.md", "tutorial.md", "installation.md", "migration.md", "packages.md", "failures.md", "bounces.md", "nodes.md",
-			"backup.md", "disasters.md", "upgrading.md", "security.md", "console.md", "api.md", "files.md", "recipes.md", "mailman.md",
-			"limits.md", "benchmarks.md",
+			"concepts.md", "tutorial.md", "installation.md", "files.md", "console.md", "api.md", "nodes.md", "failures.md", "backup.md",
+			"security.md", "recipes.md", "limits.md", "benchmarks.md",
 		},
+		sections: []string{"Packages and files", "Upgrading and downgrading", "Disaster recovery"},
 	},
 	{
 		name:    "postraft-containers",
@@ -75,14 +79,14 @@ var manPages = []manPage{
 		section: 7,
 		volume:  "Miscellaneous",
 		whatis:  "postraft-metrics - monitoring, alerts and metrics of the postraft agent",
-		pages:   []string{"metrics.md"},
+		pages:   []string{"monitoring.md", "metrics.md"},
 	},
 	{
 		name:    "postraft-proxymap",
 		section: 8,
 		volume:  "System Administration",
 		whatis:  "postraft_proxymap, postraft-proxymap - Postfix proxymap service for replicated tables",
-		pages:   []string{"postfix.md", "by-hand.md", "caches.md"},
+		pages:   []string{"postfix.md"},
 	},
 }
 
@@ -134,12 +138,18 @@ func generate(pages map[string]string) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s/settings.md: %w", docsDir, err)
 	}
+	metrics, err := updateMetrics(pages["metrics.md"])
+	if err != nil {
+		return nil, fmt.Errorf("%s/metrics.md: %w", docsDir, err)
+	}
 	pages = maps.Clone(pages)
+	pages["metrics.md"] = metrics
 	pages["commands.md"] = commands
 	pages["settings.md"] = settings
 
 	files := map[string]string{
 		docsDir + "/commands.md": commands,
+		docsDir + "/metrics.md":  metrics,
 		docsDir + "/settings.md": settings,
 	}
 	for _, man := range manPages {

@@ -126,10 +126,10 @@ func TestSettings_MatchHeadings(t *testing.T) {
 
 // TestSettings_Obsolete ensures that the page on upgrading describes the hidden settings, which the reference omits.
 func TestSettings_Obsolete(t *testing.T) {
-	page := mustReadPages(t)["upgrading.md"]
+	page := mustReadPages(t)["nodes.md"]
 	for name, flag := range settingFlags() {
 		if flag.Hidden && !strings.Contains(page, "`"+name) {
-			t.Errorf("upgrading.md does not describe %s", name)
+			t.Errorf("nodes.md does not describe %s", name)
 		}
 	}
 }
@@ -251,12 +251,12 @@ func TestAPI_Endpoints(t *testing.T) {
 	}
 }
 
-// TestMonitoring_ListsAlerts ensures that metrics.md has a row for each alert rule, and none for an alert that does not exist.
+// TestMonitoring_ListsAlerts ensures that monitoring.md has a row for each alert rule, and none for an alert that does not exist.
 func TestMonitoring_ListsAlerts(t *testing.T) {
 	defined := sortedCaptures(`- alert: (\w+)`, readFile(t, "ops/dist/prometheus/postraft.rules.yml"))
-	listed := sortedCaptures("(?m)^\\| `(Postraft\\w+)` \\| [^|]", mustReadPages(t)["metrics.md"])
+	listed := sortedCaptures("(?m)^\\| `(Postraft\\w+)` \\| [^|]", mustReadPages(t)["monitoring.md"])
 	if len(defined) == 0 || !slices.Equal(listed, defined) {
-		t.Errorf("metrics.md lists the alerts\n%v\nbut the rules define\n%v", listed, defined)
+		t.Errorf("monitoring.md lists the alerts\n%v\nbut the rules define\n%v", listed, defined)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/cpuguy83/go-md2man/v2/md2man"
@@ -87,7 +88,7 @@ func (w *roffWriter) renderChildren(node *blackfriday.Node) {
 func (w *roffWriter) renderHeading(heading *blackfriday.Node) {
 	title := plainText(heading)
 	level := heading.Level
-	if w.isFirstPage {
+	if w.isFirstPage || slices.Contains(w.man.sections, title) {
 		level--
 	}
 	switch level {

@@ -71,7 +71,7 @@ func (r *Reloadable) addFlags(flags *pflag.FlagSet) {
 		"keep the local Postfix table TYPE:PATH in sync with the raft table TABLE (repeatable)")
 	flags.Var(list(&r.Sources, "[TYPE:]TABLE=KIND:PATH", parseSource), "source",
 		"synchronize TABLE from mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM; "+
-			"fallback: before one of the first three keeps a fallback copy of that Postfix table (repeatable)")
+			"a KIND such as fallback:mysql keeps a fallback copy of that SQL or LDAP table instead (repeatable)")
 	flags.Var(list(&r.SourceIntervals, "[TABLE=]DURATION", parseSourceInterval), "source-interval",
 		"interval between syncs of all sources, or of the source of TABLE (default: 1m, and down to 2s for SQL and LDAP; repeatable)")
 	flags.Var(list(&r.NoConfirmation, "TABLE", parseNoConfirmation), "no-confirmation",

@@ -12,9 +12,9 @@ import (
 // metricPrefix starts the name of every metric of the agent.
 const metricPrefix = "postraft_"
 
-// newRegistry returns a registry with the metrics of the agent, the Go runtime and the process. currentAgent returns nil
+// NewRegistry returns a registry with the metrics of the agent, the Go runtime and the process. currentAgent returns nil
 // while the agent is starting.
-func newRegistry(version string, currentAgent func() Agent) *prometheus.Registry {
+func NewRegistry(version string, currentAgent func() Agent) *prometheus.Registry {
 	buildInfo := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name:        metricPrefix + "build_info",
 		Help:        "Always 1. The labels give the version of the program.",

@@ -9,8 +9,8 @@ import (
 	"postraft/proxy"
 )
 
-// This file declares each metric of the agent once. Their names and labels are a public interface, and
-// postraft-metrics(7) must list them all.
+// This file declares each metric of the agent once. Their names and labels are a public interface, and "make docs" copies
+// their help texts into postraft-metrics(7).
 
 // taskSettings are the settings for which tasks_failing is reported, even when it is zero.
 var taskSettings = []string{
@@ -36,7 +36,7 @@ func writeRaftMetrics(w metricWriter, status api.Status) {
 	w.gauge("members", membersHelp, float64(len(status.Alive)), label{"state", "alive"})
 	w.gauge("members", membersHelp, float64(len(status.Failed)), label{"state", "failed"})
 	w.gauge("clock_offset_seconds", "How far the clock of this host is ahead of the time on which the voters agree.", status.ClockOffset.Seconds())
-	w.gauge("gossip_health_score", "Health score of this node's gossip: 0 is healthy.", float64(status.GossipHealth))
+	w.gauge("gossip_health_score", "How slow this host or its network appears to gossip, from 0 (healthy) to 8.", float64(status.GossipHealth))
 
 	// Every node knows the faults, but only the leader reports them, so that they raise one alert.
 	alarms := 0
@@ -115,7 +115,7 @@ func writeTableMetrics(w metricWriter, status api.Status) {
 	w.gauge("tables_memory_bytes", "Estimated memory used by all tables.", float64(status.TableMemory.Taken))
 	w.gauge("max_table_bytes", "Memory limit for all tables: the smallest limit of all voters.", float64(status.TableMemory.Limit))
 	for _, name := range status.Missing {
-		w.gauge("table_missing", "1 for a missing table that Postfix has looked up within the last hour.", 1, label{"table", name})
+		w.gauge("table_missing", "1 for a missing table that Postfix is configured to use, or has looked up within the last hour.", 1, label{"table", name})
 	}
 	for _, state := range status.StaleTables {
 		w.gauge("table_stale_seconds", "Time for which a table may have lacked changes, with the reason. Only for stale tables.",
@@ -193,7 +193,7 @@ func writeFallbackMetrics(w metricWriter, states []api.FallbackState) {
 		table := label{"table", state.Table}
 		canAnswer := state.Ready && !state.Distrusted && !state.Behind
 		w.flag("fallback_ready", "1 if the fallback copy of a Postfix table can answer.", canAnswer, table)
-		w.flag("fallback_complete", "1 if a fallback copy also answers keys that it has not asked.", state.Ready && state.Incomplete == "", table)
+		w.flag("fallback_complete", "1 if a fallback copy can answer any key, and not only those in the database.", state.Ready && state.Incomplete == "", table)
 		w.flag("fallback_active", "1 if the last lookup in a table has found its server failing.", !state.FailingSince.IsZero(), table)
 
 		const lookupsHelp = "Lookups that needed a fallback copy, by result: answered or deferred."

@@ -78,7 +78,7 @@ func New(config Config) *Server {
 		config: config,
 		page:   template.Must(template.New("page").Funcs(theme.Funcs()).Parse(pageTemplate)),
 	}
-	s.metrics = promhttp.HandlerFor(newRegistry(config.Version, s.currentAgent), promhttp.HandlerOpts{
+	s.metrics = promhttp.HandlerFor(NewRegistry(config.Version, s.currentAgent), promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(config.Logger.Handler(), slog.LevelWarn),
 		MaxRequestsInFlight: maxConcurrentScrapes,
 	})

@@ -25,17 +25,17 @@ func sectionOn(topic string) string {
 	case "fail2ban", "bans":
 		return "RECIPES in postraft-operations(7)"
 	case "cache", "caches":
-		return "SHARED CACHES in postraft-proxymap(8)"
+		return `"Shared caches" in postraft-operations(7)`
 	case "failures", "stale", "standby", "guarantees", "troubleshooting":
-		return "FAILURES AND ALERTS in postraft-operations(7)"
+		return "FAILURES in postraft-operations(7)"
 	case "migration":
-		return "MIGRATING A SITE in postraft-operations(7)"
+		return "INSTALLING AND MIGRATING in postraft-operations(7)"
 	case "disaster", "disasters", "recovery", "quorum", "split brain":
 		return "DISASTER RECOVERY in postraft-operations(7)"
 	case "nodes":
-		return "MANAGING NODES in postraft-operations(7)"
+		return "NODES AND UPGRADES in postraft-operations(7)"
 	case "backup":
-		return "BACKUP AND RESTORE in postraft-operations(7)"
+		return "BACKUP AND RECOVERY in postraft-operations(7)"
 	case "upgrade", "downgrade":
 		return "UPGRADING AND DOWNGRADING in postraft-operations(7)"
 	case "monitoring", "metrics":

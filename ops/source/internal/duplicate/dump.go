@@ -28,7 +28,7 @@ func (p Pair) withDump(driver conn.Driver, original []byte) ([]byte, error) {
 	lines, err := driver.DeriveDump(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot be turned into a query for all entries: %w; write a copy with %s to %s: "+
-			"see SOURCES in postraft-databases(7)", p.Original.Map, err, driver.Traits().Dump[0], p.Path)
+			"see ADD A SOURCE in postraft-databases(7)", p.Original.Map, err, driver.Traits().Dump[0], p.Path)
 	}
 	return withLines(original, lines), nil
 }
