@@ -18,8 +18,8 @@ type Conflict struct {
 	InTable *string // nil if the table lacks the key
 }
 
-// ConflictValues returns both values for each of the conflicts that Decide has found in the given facts.
-func (d Decision) ConflictValues(f Facts) []Conflict {
+// ConflictValues returns both values for each of the conflicts that Decide has found in the given input.
+func (d Decision) ConflictValues(f MergeInput) []Conflict {
 	if len(d.Conflicts) == 0 {
 		return nil
 	}

@@ -15,8 +15,8 @@ import (
 	"postraft/fsm/packed"
 )
 
-// Facts are the input of Decide.
-type Facts struct {
+// A MergeInput has the three sides of a merge, and what else is known about the file.
+type MergeInput struct {
 	MergeState
 	File      *packed.Table // the entries that the file has now
 	Table     *packed.Table // the entries that the table has now, without temporary ones
@@ -32,6 +32,18 @@ type MergeState struct {
 	Base           *packed.Table // the merge base: the entries that the table has got from the file so far
 	PreviousFile   *packed.Table // the entries that the file had; they differ from Base if some of them have not reached the table
 	IsPartlyMerged bool          // somebody has edited the file, and the merge has left some keys for an operator to resolve
+}
+
+// withPreviousFile returns the state that remembers a text without merging it. Its differences from the merge base are no new edits from
+// then on: the agent only warns of them, until an operator runs a repair.
+func (s MergeState) withPreviousFile(text *packed.Table) MergeState {
+	isEdited := text.Digest() != s.PreviousFile.Digest()
+	differsFromBase := text.Digest() != s.Base.Digest()
+	return MergeState{
+		Base:           s.Base,
+		PreviousFile:   text,
+		IsPartlyMerged: differsFromBase && (isEdited || s.IsPartlyMerged),
+	}
 }
 
 // A Decision is the result of a merge. Decide only computes it, and the caller writes the table and the state.
@@ -55,7 +67,7 @@ type Decision struct {
 }
 
 // Decide merges a file into its table. It has no side effects.
-func Decide(f Facts) Decision {
+func Decide(f MergeInput) Decision {
 	f.MergeState = startingState(f)
 	switch {
 	case !f.isFileMaintained():
@@ -70,7 +82,7 @@ func Decide(f Facts) Decision {
 }
 
 // startingState returns the state from which a merge starts. Neither of its tables is nil.
-func startingState(f Facts) MergeState {
+func startingState(f MergeInput) MergeState {
 	state := f.MergeState
 	if state.Base == nil {
 		state.Base = new(packed.Table)
@@ -86,16 +98,16 @@ func startingState(f Facts) MergeState {
 }
 
 // isFileMaintained reports whether somebody has shown that they still expect the file to take effect.
-func (f Facts) isFileMaintained() bool {
+func (f MergeInput) isFileMaintained() bool {
 	return f.isFileEdited() || f.IsPartlyMerged || f.IsRebuilt
 }
 
-func (f Facts) isFileEdited() bool {
+func (f MergeInput) isFileEdited() bool {
 	return f.PreviousFile == nil || f.File.Digest() != f.PreviousFile.Digest()
 }
 
 // decideEmptyFile never deletes anything, because an empty file may only be a placeholder, as after the reinstallation of a package.
-func decideEmptyFile(f Facts) Decision {
+func decideEmptyFile(f MergeInput) Decision {
 	stillInTable := keysDeletedOnlyFromFile(f)
 	if len(stillInTable) == 0 && !f.IsRecreated {
 		return keepTable(f.Table, fullyMerged(f.File)) // The entries were deleted from the table too, so the file is empty on purpose.

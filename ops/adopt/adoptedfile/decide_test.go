@@ -96,7 +96,7 @@ func TestDecide_Merge(t *testing.T) {
 		if test.typ != dict.TypeHash {
 			parse = rules
 		}
-		facts := Facts{File: parse(test.file), Table: parse(test.table), TableType: test.typ}
+		facts := MergeInput{File: parse(test.file), Table: parse(test.table), TableType: test.typ}
 		if test.imported != unknown {
 			facts.MergeState = fullyMerged(parse(test.imported))
 		}
@@ -114,7 +114,7 @@ func TestDecide_Merge(t *testing.T) {
 // TestDecide_RecreatedRules ensures that a recreated pattern file only adds rules, even if it lacks just one.
 func TestDecide_RecreatedRules(t *testing.T) {
 	imported := rules("a b c")
-	decision := Decide(Facts{MergeState: fullyMerged(imported), File: rules("a b new"), Table: imported, TableType: "regexp", IsRecreated: true})
+	decision := Decide(MergeInput{MergeState: fullyMerged(imported), File: rules("a b new"), Table: imported, TableType: "regexp", IsRecreated: true})
 	if decision.Entries.Len() != 4 || unmergedKeys(decision) != "skipped:/c/" {
 		t.Errorf("the rules are %q, and the report is %q", changeset.Lines(decision.Entries), unmergedKeys(decision))
 	}
@@ -182,7 +182,7 @@ func TestDecide_Histories(t *testing.T) {
 		"the last entry is removed from both sides, and added again": {"a=1", "a=1", []string{
 			"text", "table", "check", "text a=1", "merge a=1"}},
 	} {
-		facts := Facts{
+		facts := MergeInput{
 			MergeState: MergeState{Base: pairs(test.imported), PreviousFile: pairs(test.seen)},
 			File:       pairs(test.seen),
 			Table:      pairs(test.imported),
@@ -197,7 +197,7 @@ func TestDecide_Histories(t *testing.T) {
 }
 
 // takeStep takes one step of TestDecide_Histories. It returns the step, with the actual results of a run in place of the wanted ones.
-func takeStep(facts *Facts, step string) string {
+func takeStep(facts *MergeInput, step string) string {
 	action, entries, _ := strings.Cut(step, " ")
 	switch action {
 	case "text":
@@ -234,7 +234,7 @@ func TestDecide_Rules(t *testing.T) {
 		return pairs(text)
 	}
 	for range 5000 {
-		facts := Facts{
+		facts := MergeInput{
 			MergeState:  MergeState{Base: randomEntries(), PreviousFile: randomEntries(), IsPartlyMerged: random.IntN(2) == 0},
 			File:        randomEntries(),
 			Table:       randomEntries(),
@@ -249,7 +249,7 @@ func TestDecide_Rules(t *testing.T) {
 	}
 }
 
-func brokenRule(facts Facts) string {
+func brokenRule(facts MergeInput) string {
 	decision := Decide(facts)
 	for _, key := range differingKeys(facts.Table, decision.Entries) {
 		switch {
@@ -268,7 +268,7 @@ func brokenRule(facts Facts) string {
 		return "the agent's check has changed what a run merges"
 	}
 
-	second := Facts{MergeState: decision.StateAfterMerge, File: facts.File, Table: decision.Entries, TableType: dict.TypeHash, IsRepair: facts.IsRepair}
+	second := MergeInput{MergeState: decision.StateAfterMerge, File: facts.File, Table: decision.Entries, TableType: dict.TypeHash, IsRepair: facts.IsRepair}
 	again := Decide(second)
 	switch {
 	case again.Entries.Digest() != decision.Entries.Digest():
@@ -284,7 +284,7 @@ func brokenRule(facts Facts) string {
 
 // TestDecide_RulesInConflict ensures that only a repair ends the conflict of a pattern table, and that no other edit is merged twice.
 func TestDecide_RulesInConflict(t *testing.T) {
-	facts := Facts{
+	facts := MergeInput{
 		MergeState: fullyMerged(tableOfLines([]byte("/gone/ 1\n/a/ 1\n/y/ 1\n/z/ 1\n"))),
 		File:       tableOfLines([]byte("/a/ 1\n/y/ 1\n/z/ 1\n/new/ 1\n")),
 		Table:      tableOfLines([]byte("/gone/ 2\n/a/ 1\n/y/ 1\n/z/ 1\n")),

@@ -19,7 +19,8 @@
 //	decide.go     chooses the merge: keys.go for fixed keys, rules.go for patterns, with the safeguard of replaced.go
 //	nextstate.go  what is remembered for the next merge, which versions.go stores
 //	edit.go       the part of an edit that the agent merges by itself, with the help of the table's history (edithistory.go)
-//	merge.go      plans that merge, between mergeread.go and mergesave.go; scope.go, writers.go and ownwrite.go have its safeguards
+//	merge.go      plans that merge, between mergeread.go and mergesave.go
+//	mergeable.go  the files that the agent leaves alone; scope.go, writers.go and ownwrite.go have its other safeguards
 //	tracker.go    the files of a host; for each, observe.go gathers facts, filestate.go names its state, and record.go saves the result
 //	report.go     the warning about a file
 package adoptedfile

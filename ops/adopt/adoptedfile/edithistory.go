@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"postraft/fsm"
-	"postraft/fsm/packed"
 )
 
 // maxDeploymentTime is how long a deployment may take to reach its last relay.
@@ -34,28 +33,28 @@ type historyReview struct {
 	index uint64
 }
 
-// reviewHistory looks up the changed keys of a version of the file.
-func (e edit) reviewHistory(version *packed.Table, changedKeys []string) historyReview {
-	file := keysOf(e.tableType, version)
-	base := keysOf(e.tableType, e.saved.Base)
-	table := keysOf(e.tableType, e.table)
+// review looks up the changed keys of a file.
+func (h tableHistory) review(input MergeInput, changed []string) historyReview {
+	file := keysOf(input.TableType, input.File)
+	base := keysOf(input.TableType, input.Base)
+	table := keysOf(input.TableType, input.Table)
 
-	review := historyReview{index: e.lastMergeIndex}
-	for _, key := range changedKeys {
+	review := historyReview{index: h.lastMergeIndex}
+	for _, key := range changed {
 		inFile := valueOf(file, key)
 		inBase := valueOf(base, key)
 		inTable := valueOf(table, key)
-		write := e.history.lastWrite(key, inFile)
-		hasHadValue := write.index > e.lastMergeIndex
+		write := h.changes.lastWrite(key, inFile)
+		hasHadValue := write.index > h.lastMergeIndex
 		review.index = max(review.index, write.index)
 		switch {
 		case inFile == inTable, inFile == inBase:
 			// A merge writes nothing for this key anyway.
-		case hasHadValue && write.isRecentDeployment(e.now):
+		case hasHadValue && write.isRecentDeployment(h.now):
 			review.repeatedKeys = append(review.repeatedKeys, key)
 		case hasHadValue:
 			review.doubtfulKeys = append(review.doubtfulKeys, key)
-		case e.history.isChangedOnlyByUndos(key, inBase, inTable):
+		case h.changes.isChangedOnlyByUndos(key, inBase, inTable):
 			review.undoneKeys = append(review.undoneKeys, key)
 		}
 	}

@@ -1,13 +1,14 @@
 package adoptedfile
 
-// This file merges an edit of a file with fixed keys, such as /etc/postfix/virtual. The agent accepts a change when plain Postfix would have
-// obeyed it. Postfix reads virtual.db and not the text, so the agent looks at both:
+// This file merges an edit of a file with fixed keys, such as /etc/postfix/virtual, into its raft table. Suppose that somebody adds jobs@
+// to the text and runs postmap(1), and then adds press@ and forgets postmap:
 //
-//	text          database             the agent
-//	changed       unchanged            waits for postmap
-//	changed       has the same change  accepts the change
-//	unchanged     has a new value      accepts that value, which stems from "postmap -i"
-//	has the key   has lost it          only warns, because postmap may have failed halfway
+//	key      text   database   merged table   next merge base   next previous file
+//	jobs@    eve    eve        eve            eve               eve
+//	press@   bob    -          -              -                 -
+//
+// Plain Postfix would know only jobs@, so only that change is accepted. The previous file, with which the next merge compares the text,
+// does not get press@. That line therefore still counts as a new edit when somebody runs postmap.
 
 import (
 	"slices"
@@ -16,80 +17,53 @@ import (
 	"postraft/fsm/packed"
 )
 
-// mergeKeyEdit is edit.merge for a table with fixed keys.
-func (e edit) mergeKeyEdit() editResult {
-	accepted := withValuesFrom(e.saved.PreviousFile, e.effective, e.acceptedKeys())
-	changedKeys := e.changedKeys(accepted)
-	review := e.reviewHistory(accepted, changedKeys)
+// mergeKeyEdit merges an edit into a table with fixed keys.
+func mergeKeyEdit(e edit) editResult {
+	// 1. Replace the text by a version that has only the accepted changes.
+	accepted := e.input
+	accepted.File = textWithAcceptedChanges(e.input, e.database, e.scope)
 
-	merged := e.table
+	// 2. Find the changes that the table has had before, and merge the others.
+	changed := changedKeys(accepted, e.database)
+	review := e.history.review(accepted, changed)
+	merged := e.input.Table
 	if e.scope != noChanges {
-		merged = e.threeWayMerge(accepted, review).Entries
+		merged = Decide(correctByHistory(accepted, review)).Entries
 	}
 
-	// The merge base gets only the changes that the table has now.
-	state := e.saved
-	state.Base = withValuesFrom(e.baseWithRepeatedEdits(accepted, review), accepted, keysWithSameValue(changedKeys, accepted, merged))
+	// 3. The merge base gets the accepted changes that the table has now.
+	state := e.input.MergeState
+	state.Base = baseWithRepeatedEdits(accepted, review)
+	state.Base = withAgreedValues(state.Base, changed, accepted.File, merged)
 
-	// The remembered text gets only the changes that the text has. With a key from "postmap -i" in it, the text would seem to delete that key.
-	state = state.markSeen(withValuesFrom(e.saved.PreviousFile, accepted, keysWithSameValue(changedKeys, accepted, e.text)))
+	// 4. The previous file gets the accepted changes that the text has. "postmap -i" adds a key to the database alone. If the previous file
+	// got that key, the next merge would miss it in the text, and delete it.
+	text := e.input.File
+	previousFile := withAgreedValues(state.PreviousFile, changed, accepted.File, text)
+	state = state.withPreviousFile(previousFile)
 	if e.scope == additionsOnly {
-		state = state.markSeen(withoutNewKeys(e.text, state)) // A new line stays unseen, so that it is merged after the next postmap.
+		state = leaveChangesToOperator(state, text)
 	}
 	return editResult{entries: merged, state: state, review: review}
 }
 
-// acceptedKeys returns the keys whose change the agent accepts, according to the table above and to the scope.
-func (e edit) acceptedKeys() []string {
-	var keys []string
-	for _, key := range differingKeys(e.text, e.saved.PreviousFile) {
-		inText := valueOf(e.text, key)
-		if !inText.exists && e.isBareDatabase {
-			continue // There is no real text that could confirm the deletion.
-		}
-		if inText == valueOf(e.effective, key) {
-			keys = append(keys, key)
-		}
-	}
-	inDatabase := Compare(dict.TypeHash, e.previousEffective, e.effective)
-	keys = slices.Concat(keys, inDatabase.Added, inDatabase.Changed)
-	if e.scope.allowsOnlyAdditions() {
-		return slices.DeleteFunc(keys, e.saved.hasKey)
-	}
-	return keys
-}
-
-// keysWithSameValue returns those of the keys in which a and b agree. Both may lack a key.
-func keysWithSameValue(keys []string, a, b *packed.Table) []string {
-	var same []string
+// withAgreedValues returns a copy of target with new values for some keys. A key gets the value that a and b agree on, and is deleted if
+// both lack it. It is left alone if they differ.
+func withAgreedValues(target *packed.Table, keys []string, a, b *packed.Table) *packed.Table {
+	var agreed []string
 	for _, key := range keys {
 		if valueOf(a, key) == valueOf(b, key) {
-			same = append(same, key)
+			agreed = append(agreed, key)
 		}
 	}
-	return same
+	return withValuesFrom(target, a, agreed)
 }
 
-// withoutNewKeys returns a text without the keys that a state does not know.
-func withoutNewKeys(text *packed.Table, state MergeState) *packed.Table {
+// leaveChangesToOperator copies the changed and deleted lines of the text into the previous file, so that no later merge takes them for
+// new edits. The added lines are not copied, because the agent should still merge them after the next postmap.
+func leaveChangesToOperator(state MergeState, text *packed.Table) MergeState {
 	added := Compare(dict.TypeHash, state.PreviousFile, text).Added
 	newKeys := slices.DeleteFunc(added, state.hasKey)
-	return withValuesFrom(text, state.PreviousFile, newKeys)
-}
-
-// hasKey reports whether the merge base or the previous text has a key.
-func (s MergeState) hasKey(key string) bool {
-	return valueOf(s.Base, key).exists || valueOf(s.PreviousFile, key).exists
-}
-
-// unmergedDatabaseKeys returns the keys in which the database differs from the text, and whose change the table has never got.
-func (e edit) unmergedDatabaseKeys(result editResult) []string {
-	var keys []string
-	for _, key := range differingKeys(e.effective, e.text) {
-		inDatabase := valueOf(e.effective, key)
-		if inDatabase != valueOf(result.state.Base, key) && inDatabase != valueOf(result.entries, key) {
-			keys = append(keys, key)
-		}
-	}
-	return keys
+	withoutNewKeys := withValuesFrom(text, state.PreviousFile, newKeys)
+	return state.withPreviousFile(withoutNewKeys)
 }

@@ -34,7 +34,7 @@ const (
 type keysByStatus map[keyStatus][]string
 
 // decideKeys merges a file into a table whose entries have no order.
-func decideKeys(f Facts) Decision {
+func decideKeys(f MergeInput) Decision {
 	keys := classifyKeys(f)
 	toMerge := keys[newEdit]
 	if f.IsRepair {
@@ -51,7 +51,7 @@ func decideKeys(f Facts) Decision {
 }
 
 // classifyKeys finds the status of each key in which the file differs from the merge base or from the previous file.
-func classifyKeys(f Facts) keysByStatus {
+func classifyKeys(f MergeInput) keysByStatus {
 	addOnly := addOnlyStatuses(f)
 	keys := keysByStatus{}
 	for _, key := range differingKeys(f.File, f.Base, f.PreviousFile) {
@@ -71,7 +71,7 @@ func classifyKeys(f Facts) keysByStatus {
 }
 
 // addOnlyStatuses returns the statuses with which the file may add an entry to the table, but may not change or delete one.
-func addOnlyStatuses(f Facts) []keyStatus {
+func addOnlyStatuses(f MergeInput) []keyStatus {
 	switch {
 	case f.isFileReplaced(): // For example, a package has installed its default file.
 		return []keyStatus{newEdit, dormantEdit, conflict}

@@ -41,6 +41,30 @@ func (c fileContents) isUnreadable() bool {
 	return c.err != nil && c.stats != Stats{}
 }
 
+// prepareEdit returns the input of the merge of a file that has been read. It fails if the file must be left to an operator.
+func prepareEdit(o Original, contents fileContents, request MergeRequest, scope scope) (edit, error) {
+	input := o.MergeInput(contents.saved, contents.text)
+	input.Table = request.Table.Permanent()
+	input.TableType = request.Table.Type
+	if err := input.checkMergeable(); err != nil {
+		return edit{}, err
+	}
+	if input.PreviousFile == nil {
+		input.PreviousFile = input.Base // The saved text is lost, and the merge base is the closest to it.
+	}
+
+	database := databaseVersions{previous: contents.previousEffective, current: contents.effective, isBare: o.Database != ""}
+	if database.previous == nil {
+		database.previous = database.current // With nothing to compare, the database counts as unchanged.
+	}
+	history := tableHistory{
+		changes:        request.History,
+		lastMergeIndex: min(o.LastMerge.Index, request.Table.Version), // A cluster that was formed again has lower indexes.
+		now:            request.Now,
+	}
+	return edit{input: input, database: database, history: history, scope: scope}, nil
+}
+
 // readContents returns the present contents of a file. It takes whatever is still valid from cached.
 func (t *Tracker) readContents(o Original, cached fileContents) fileContents {
 	stats, err := o.currentStats()

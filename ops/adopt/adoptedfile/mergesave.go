@@ -10,17 +10,18 @@ import "slices"
 // SaveMerge records that the table has the entries of a merge. index is the Raft index of the write, or 0 if none was needed.
 func (t *Tracker) SaveMerge(merge *Merge, index uint64) error {
 	f := merge.File
+	record := merge.record
 	before := f.Original
 	after := before
-	after.markSaved(merge.state, merge.contents.text, merge.contents.stats.Text)
-	after.LastMerge = merge.lastMerge
+	after.markSaved(record.state, record.text, record.textStat)
+	after.LastMerge = record.lastMerge
 	if index != 0 {
 		after.LastMerge.Index = index
 	}
 
 	hasNewVersions := !slices.Equal(before.versionDigests(), after.versionDigests())
 	if hasNewVersions {
-		if err := t.store.saveVersions(f.Table, merge.state.Base, merge.state.PreviousFile, merge.effective); err != nil {
+		if err := t.store.saveVersions(f.Table, record.state.Base, record.state.PreviousFile, record.database); err != nil {
 			return err
 		}
 	}

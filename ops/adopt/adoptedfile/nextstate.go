@@ -17,7 +17,7 @@ import (
 )
 
 // stateAfterMerge returns the state to save once the table has got the merged entries.
-func stateAfterMerge(f Facts, keys keysByStatus) MergeState {
+func stateAfterMerge(f MergeInput, keys keysByStatus) MergeState {
 	if f.IsRepair {
 		return fullyMerged(f.File) // An operator has reviewed every key.
 	}
@@ -37,7 +37,7 @@ func stateAfterMerge(f Facts, keys keysByStatus) MergeState {
 }
 
 // stateWithoutMerge returns the state to save while the table stays as it is. Only the keys that need no merge advance.
-func stateWithoutMerge(f Facts, keys keysByStatus) MergeState {
+func stateWithoutMerge(f MergeInput, keys keysByStatus) MergeState {
 	if f.isFileReplaced() {
 		// A replaced file is recognized by how much it differs from the previous file, so the previous file must stay until the merge.
 		state := f.MergeState

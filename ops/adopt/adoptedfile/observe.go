@@ -21,7 +21,7 @@ import (
 type fileCache struct {
 	stat         fsutil.Stat // of the file when it was read
 	tableVersion uint64      // of the table when the file was last compared
-	facts        Facts       // the input of the merge; step 2 sets its File, and step 3 its Table
+	facts        MergeInput  // the input of the merge; step 2 sets its File, and step 3 its Table
 	repair       Decision    // the result of the most complete merge, which "postraft adopt --repair" would make
 
 	isRecorded bool // the store has what the comparison has found
@@ -89,7 +89,7 @@ func (t *Tracker) readIntoCache(f *TrackedFile, stat fsutil.Stat) {
 	if f.hasPreviousEntries(entries, stat) {
 		f.markOnlyTouched(entries, stat)
 	}
-	f.cache.facts = f.Facts(t.store.MergeState(f.Original), entries)
+	f.cache.facts = f.MergeInput(t.store.MergeState(f.Original), entries)
 }
 
 // observeEntries compares the entries of a file with its table, if they can be read.

@@ -15,7 +15,7 @@ import (
 
 // isFileReplaced reports whether the file seems to be a different file, rather than an edited one. It compares the file with its previous
 // version and with the merge base, which has the entries that the table has got from the file.
-func (f Facts) isFileReplaced() bool {
+func (f MergeInput) isFileReplaced() bool {
 	if f.IsRecreated {
 		return true
 	}
@@ -37,7 +37,7 @@ func lacksMostKeys(file, expected *packed.Table) bool {
 }
 
 // keysDeletedOnlyFromFile returns the keys that the file has lost, and that the table still has.
-func keysDeletedOnlyFromFile(f Facts) []string {
+func keysDeletedOnlyFromFile(f MergeInput) []string {
 	lost := missingKeys(keysOf(f.TableType, f.Base), keysOf(f.TableType, f.File))
 	return keysPresentIn(keysOf(f.TableType, f.Table), lost)
 }

@@ -21,7 +21,7 @@ import (
 )
 
 // decideRules merges a file into a table of ordered rules. It reports each rule by its pattern, such as 10.1.0.0/16.
-func decideRules(f Facts) Decision {
+func decideRules(f MergeInput) Decision {
 	if f.isFileReplaced() {
 		return addNewRules(f)
 	}
@@ -29,7 +29,7 @@ func decideRules(f Facts) Decision {
 }
 
 // mergeRules gives the table all additions, changes and deletions of the file that are neither in conflict nor dormant.
-func mergeRules(f Facts) Decision {
+func mergeRules(f MergeInput) Decision {
 	complete := mergeVersion(f, f.File)
 	hasDormantEdits := f.PreviousFile.Len() > 0 && f.PreviousFile.Digest() != f.Base.Digest()
 	if !hasDormantEdits {
@@ -52,7 +52,7 @@ func mergeRules(f Facts) Decision {
 }
 
 // mergeVersion merges one version of the file into the table.
-func mergeVersion(f Facts, file *packed.Table) Decision {
+func mergeVersion(f MergeInput, file *packed.Table) Decision {
 	rules := parseRules(f.TableType, f.Base, f.Table, file)
 	merged := rules.Merge()
 
@@ -72,7 +72,7 @@ func mergeVersion(f Facts, file *packed.Table) Decision {
 
 // addNewRules gives the table only the additions of the file. It is for a file that was overwritten rather than edited, for example by
 // the default of a package, which must not change or delete any rule.
-func addNewRules(f Facts) Decision {
+func addNewRules(f MergeInput) Decision {
 	// The first merge is an ordinary one. It leaves out the rules that somebody has deleted from the table, so they do not return.
 	withAllEdits := parseRules(f.TableType, f.Base, f.Table, f.File).Merge()
 

@@ -231,7 +231,7 @@ func (s *trackedSite) decide() Decision {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	facts := originals[0].Facts(s.tracker.store.MergeState(originals[0]), text)
+	facts := originals[0].MergeInput(s.tracker.store.MergeState(originals[0]), text)
 	facts.Table = s.table.Permanent()
 	facts.TableType = s.table.Type
 	return Decide(facts)

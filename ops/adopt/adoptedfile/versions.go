@@ -41,8 +41,8 @@ func (s Store) LastEffective(o Original) *packed.Table {
 	return s.version(o.Table, o.LastMerge.Digest)
 }
 
-// Facts returns what Decide must know about a file that has the given text. The caller adds the table.
-func (o Original) Facts(saved MergeState, text *packed.Table) Facts {
+// MergeInput returns what Decide must know about a file that has the given text. The caller adds the table.
+func (o Original) MergeInput(saved MergeState, text *packed.Table) MergeInput {
 	isUnchanged := hasDigest(text, o.TextDigest)
 	if hasDigest(text, o.Digest) {
 		saved.Base = text
@@ -54,7 +54,7 @@ func (o Original) Facts(saved MergeState, text *packed.Table) Facts {
 		saved.PreviousFile = text
 		saved.IsPartlyMerged = true
 	}
-	return Facts{MergeState: saved, File: text, IsRecreated: o.WasRemoved && !isUnchanged, IsRebuilt: o.WasRebuilt}
+	return MergeInput{MergeState: saved, File: text, IsRecreated: o.WasRemoved && !isUnchanged, IsRebuilt: o.WasRebuilt}
 }
 
 // Describe returns a file with the digests of the versions that are not nil.

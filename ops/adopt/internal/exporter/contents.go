@@ -122,6 +122,18 @@ func (c *contents) keepUnmerged(lines unmergedLines) {
 	c.unmerged = lines
 }
 
+// withValues returns entries in which some keys have the given values.
+func withValues(entries *packed.Table, values map[string][]byte) *packed.Table {
+	if len(values) == 0 {
+		return entries
+	}
+	editor := entries.Edit()
+	for key, value := range values {
+		editor.Put([]byte(key), value)
+	}
+	return editor.Table()
+}
+
 // explains reports whether a text differs from its database in exactly the lines that wait for postmap(1). mismatch may be nil.
 func (c *contents) explains(mismatch *adoptedfile.Changes) bool {
 	if mismatch == nil || len(mismatch.Deleted) > 0 {

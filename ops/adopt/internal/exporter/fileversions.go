@@ -1,7 +1,13 @@
 package exporter
 
-// Before a revert overwrites an original file, such as /etc/postfix/virtual, it must know which lines the raft table has never received.
-// This file reads the versions that unmerged.go compares for that: the text, the database, and the merge base that the agent has saved.
+// A revert overwrites an original file, such as /etc/postfix/virtual, with the entries of its raft table. Before that, it must find the lines
+// that the raft table has never received. This file reads the versions that have to be compared for that:
+//
+//	text       /etc/postfix/virtual
+//	database   virtual.db, which postmap(1) builds from the text, and which Postfix reads
+//	base       the merge base: the entries that the raft table has received from the file, as the agent has saved them
+//
+// A site can also have a bare database, which a program fills without a text. Its text counts as empty.
 
 import (
 	"context"
@@ -14,69 +20,89 @@ import (
 	"postraft/ops/api"
 )
 
-// fileVersions has the versions of a table with fixed keys that decide what becomes of its lines.
+// fileVersions has the versions of one table with fixed keys.
 type fileVersions struct {
-	base     *packed.Table // the entries that the raft table has received from the file; nil if they are unknown
-	text     *packed.Table // empty for a database without source text
-	database *packed.Table // equals text for a texthash table
-	table    *packed.Table // the entries that the file would get if it had no unmerged lines
+	text             *packed.Table
+	base             *packed.Table // nil if it is unknown
+	table            *packed.Table // the entries of the raft table that the revert is about to write
+	previousDatabase *packed.Table // the database at the agent's last merge, or else at the migration; nil if it is unknown
+	database         databaseFile
 
-	// previousDatabase is database at the agent's last merge, or else at the migration. It is nil if that is unknown.
-	previousDatabase *packed.Table
-
-	// merged is table after a three-way merge of the text. That merge leaves out conflicts, and edits that are too old to be trusted.
-	merged *packed.Table
-
-	// suspectKeys are the sorted keys that the merge has skipped because the text seems to be another file, such as a package's default.
-	suspectKeys []string
-
-	hasDatabase     bool
-	isDatabaseNewer bool // than the text, as after "postmap -i"
-	isAliasFile     bool
+	// mergeInput is the input for a three-way merge of the text into the raft table. It is zero for a bare database.
+	mergeInput adoptedfile.MergeInput
 }
 
-// readVersions reads the files of an original table. isReadable is false if the table has lost its text, and so has no lines to keep.
-func (e *Export) readVersions(ctx context.Context, t *plan.Table, entries *packed.Table) (v fileVersions, isReadable bool) {
-	original := e.trackedOriginal(t)
-	v = fileVersions{
-		text:            new(packed.Table),
-		database:        new(packed.Table),
-		table:           entries,
-		hasDatabase:     dict.DatabaseSuffix(t.Name.Type) != "",
-		isDatabaseNewer: !isTextNewer(t.Name),
-		isAliasFile:     original.Type == dict.TypeAliases,
-	}
-	// If Postfix cannot read the database, it stays empty here, because no line has taken effect.
-	if current, err := load.Table(ctx, e.postfix, t.Name, e.revert.Settings.UTF8()); err == nil {
-		v.database = tableOfSource(current)
-		v.isAliasFile = current.Aliases
-	}
+// A databaseFile is what Postfix would read of an original table.
+type databaseFile struct {
+	entries         *packed.Table
+	isSeparate      bool // false for the type texthash, for which Postfix reads the text itself
+	isNewerThanText bool // as after "postmap -i"
+	hasAliases      bool // postalias(1) builds it, and not postmap(1)
+}
 
+// readVersions reads the files of an original table, whose raft table has the given entries. It fails if the table had a text at the
+// migration, and that text is now missing or unreadable.
+func (e *Export) readVersions(ctx context.Context, t *plan.Table, entries *packed.Table) (fileVersions, error) {
+	original := e.trackedOriginal(t) // what the agent has saved about the file
 	saved := e.savedMergeState(original)
-	wasMigratedWithoutText := original.Database != ""
-	if wasMigratedWithoutText {
-		v.base = saved.Base
-		v.previousDatabase = saved.Base // Every merge has read the database.
-		return v, true
+	database := e.readDatabase(ctx, t.Name, original)
+
+	isBareDatabase := original.Database != "" // The agent tracks the database only where there is no text.
+	if isBareDatabase {
+		return versionsOfBareDatabase(database, saved.Base, entries), nil
 	}
 
-	file := api.AdoptedFile{Path: t.Name.Map, Type: dict.TypeHash, NoUTF8: !e.revert.Settings.UTF8()}
-	if v.isAliasFile {
-		file.Type = dict.TypeAliases
-	}
-	text, err := adoptedfile.ReadEntries(file)
+	text, err := e.readText(t.Name, database)
 	if err != nil {
-		return fileVersions{}, false
+		return fileVersions{}, err
 	}
-	mergeInput := original.Facts(saved, text)
+	mergeInput := original.MergeInput(saved, text)
 	mergeInput.Table = entries
 	mergeInput.TableType = dict.TypeHash
-	decision := adoptedfile.Decide(mergeInput)
+	store := adoptedfile.Store(e.revert.Observed.AgentDataDir())
+	return fileVersions{
+		text:             text,
+		base:             mergeInput.Base,
+		table:            entries,
+		previousDatabase: store.LastEffective(original),
+		database:         database,
+		mergeInput:       mergeInput,
+	}, nil
+}
 
-	v.text = text
-	v.base = mergeInput.Base
-	v.previousDatabase = adoptedfile.Store(e.revert.Observed.AgentDataDir()).LastEffective(original)
-	v.merged = decision.Entries
-	v.suspectKeys = decision.Skipped
-	return v, true
+// versionsOfBareDatabase returns the versions of a table without a text.
+func versionsOfBareDatabase(database databaseFile, base, table *packed.Table) fileVersions {
+	return fileVersions{
+		text:             new(packed.Table),
+		base:             base,
+		table:            table,
+		previousDatabase: base, // Every merge has taken its entries from the database.
+		database:         database,
+	}
+}
+
+// readDatabase reads a table as Postfix would. If Postfix cannot read it, the result has no entries, because no line has taken effect.
+func (e *Export) readDatabase(ctx context.Context, name dict.Name, original adoptedfile.Original) databaseFile {
+	database := databaseFile{
+		entries:         new(packed.Table),
+		isSeparate:      dict.DatabaseSuffix(name.Type) != "",
+		isNewerThanText: !isTextNewer(name),
+		hasAliases:      original.Type == dict.TypeAliases,
+	}
+	loaded, err := load.Table(ctx, e.postfix, name, e.revert.Settings.UTF8())
+	if err != nil {
+		return database
+	}
+	database.entries = tableOfSource(loaded)
+	database.hasAliases = loaded.Aliases
+	return database
+}
+
+// readText reads the text of a table, in the format from which its database is built.
+func (e *Export) readText(name dict.Name, database databaseFile) (*packed.Table, error) {
+	file := api.AdoptedFile{Path: name.Map, Type: dict.TypeHash, NoUTF8: !e.revert.Settings.UTF8()}
+	if database.hasAliases {
+		file.Type = dict.TypeAliases
+	}
+	return adoptedfile.ReadEntries(file)
 }

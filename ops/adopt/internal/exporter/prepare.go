@@ -124,10 +124,10 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 	if !original.WasRemoved {
 		saved = e.savedMergeState(original)
 	}
-	facts := adoptedfile.Facts{MergeState: adoptedfile.MergeState{Base: saved.Base, PreviousFile: saved.Base}, File: inUse}
+	facts := adoptedfile.MergeInput{MergeState: adoptedfile.MergeState{Base: saved.Base, PreviousFile: saved.Base}, File: inUse}
 	if text, err := adoptedfile.ReadEntries(original.AdoptedFile); err == nil && isTextNewer(t.Name) {
 		// The database lacks the lines that were merged without postmap, which must not count as deleted.
-		facts = original.Facts(saved, text)
+		facts = original.MergeInput(saved, text)
 	}
 	facts.Table = raftTable.Permanent()
 	facts.TableType = raftTable.Type

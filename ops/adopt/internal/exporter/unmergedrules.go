@@ -28,7 +28,7 @@ func (e *Export) withUnmergedRules(t *plan.Table, raftTable *fsm.Table, entries 
 		return entries // A file that is missing or unreadable has no lines to keep.
 	}
 	original := e.trackedOriginal(t) // what the agent has saved about the file
-	mergeInput := original.Facts(e.savedMergeState(original), file)
+	mergeInput := original.MergeInput(e.savedMergeState(original), file)
 	received := newLineSet(entries, mergeInput.Base) // The raft table has these lines, or has had them.
 	fileLines := withoutGeneratedComments(linesOf(file), raftTable, received)
 	unmerged := selectUnmerged(fileLines, received)

@@ -96,7 +96,7 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 
 	edit := fileEdit{
 		original:        original.AdoptedFile,
-		facts:           original.Facts(saved, text),
+		facts:           original.MergeInput(saved, text),
 		hasLocalAliases: original.Type == dict.TypeAliases || p.HasLocalAliasesIn(original.Table),
 		allowsCommands:  p.IsNamedByOnly(original.Table),
 		isHidden:        isHiddenFromAgent(p, original),
@@ -182,7 +182,7 @@ func (o *OriginalEdits) planEmptiedFile(edit fileEdit, keptKeys []string) {
 }
 
 // dormantEditsOnlyAdd reports whether a text has dormant edits, and the table lacks all of their keys.
-func dormantEditsOnlyAdd(facts adoptedfile.Facts) bool {
+func dormantEditsOnlyAdd(facts adoptedfile.MergeInput) bool {
 	withoutRepair := adoptedfile.Decide(facts)
 	facts.IsRepair = true
 	changes := adoptedfile.Compare(facts.TableType, withoutRepair.Entries, adoptedfile.Decide(facts).Entries)

@@ -181,7 +181,7 @@ func (o *OriginalEdits) compareRestoredFile(ctx context.Context, p *plan.Plan, f
 	databaseEntries, err := adoptedfile.ReadOriginal(ctx, o.postfix, file.watched)
 	isDatabaseCurrent := err == nil && databaseEntries.Digest() == tableEntries.Digest()
 
-	facts := file.source.Facts(o.store.MergeState(file.source), sourceEntries)
+	facts := file.source.MergeInput(o.store.MergeState(file.source), sourceEntries)
 	facts.Table = tableEntries
 	facts.TableType = file.table.Type
 	facts.IsRepair = p.Options.Repair
@@ -196,7 +196,7 @@ func (o *OriginalEdits) compareRestoredFile(ctx context.Context, p *plan.Plan, f
 }
 
 // findUnmergedLines returns the keys or rules of a source file that differ both from its last import and from its raft table.
-func findUnmergedLines(facts adoptedfile.Facts) []string {
+func findUnmergedLines(facts adoptedfile.MergeInput) []string {
 	decision := adoptedfile.Decide(facts)
 	if facts.IsRepair && len(decision.Conflicts)+len(decision.Skipped) > 0 {
 		return nil // The plan of the repair shows these lines, and the operator agrees to discard them.

@@ -124,7 +124,7 @@ func TestAddWatchedFiles_Deployed(t *testing.T) {
 	t.Parallel()
 	p := mustPlan(t, plan.Options{})
 	file := api.AdoptedFile{Table: "t", Path: "/virtual", Type: dict.TypeHash}
-	facts := adoptedfile.Facts{File: parseEntries(t, "ann 1\nbob 2"), Table: parseEntries(t, "ann 1"), TableType: dict.TypeHash}
+	facts := adoptedfile.MergeInput{File: parseEntries(t, "ann 1\nbob 2"), Table: parseEntries(t, "ann 1"), TableType: dict.TypeHash}
 	err := new(OriginalEdits).addRestoredFile(p, fileEdit{original: file, facts: facts, isDeployed: true})
 	adopttest.WantError(t, "the refusal", err, "postraft table diff t /virtual")
 	adopttest.WantEqual(t, "suggests --keep", strings.Contains(err.Error(), "--keep"), false)

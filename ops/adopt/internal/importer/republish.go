@@ -79,7 +79,7 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 
 	edit := fileEdit{
 		original:      file,
-		facts:         adoptedfile.Facts{File: inFile, Table: inTable, TableType: table.Type},
+		facts:         adoptedfile.MergeInput{File: inFile, Table: inTable, TableType: table.Type},
 		replacesTable: true,
 		isDeployed:    table.Base() != nil,
 	}

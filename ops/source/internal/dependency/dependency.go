@@ -85,7 +85,7 @@ func Of(instance Instance) (dependencies []api.Dependency, tablesOf map[string][
 	opaque := obstacleSet{}
 	databases := map[database]obstacleSet{}
 	tablesOf = map[string][]string{}
-	for service, use := range conf.TablesOf(servicesWithMail(instance.Config, instance.List)) {
+	for service, use := range conf.TablesOf(servicesToCheck(instance.Config, instance.List)) {
 		if use.Write || use.Parameter == "fast_flush_domains" {
 			continue // No message depends on these.
 		}
@@ -130,7 +130,7 @@ func (i Instance) withServerTable(tables []string, use catalog.Use) []string {
 // OpenedDirectly returns the tables that a daemon which delivers mail opens itself, even if they have "proxy:".
 func OpenedDirectly(config *conf.Config, list Lister) []string {
 	var tables []string
-	for service, use := range conf.TablesOf(servicesWithMail(config, list)) {
+	for service, use := range conf.TablesOf(servicesToCheck(config, list)) {
 		if service.OpensDirectly(use.Parameter) {
 			tables = append(tables, dict.TrimProxy(use.Table))
 		}

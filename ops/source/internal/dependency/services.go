@@ -1,15 +1,19 @@
 package dependency
 
-// Every master.cf has virtual(8) and local(8), but many sites send no mail there. Those daemons open their tables themselves, so no
-// fallback copy protects them. Whether mail needs a database therefore depends on whether anything routes it to one of them:
+// To find out whether mail needs a database, package dependency checks the tables that the services in master.cf open. This file selects
+// those services.
 //
-//	main.cf        local_transport = virtual
-//	transport(5)   example.org   virtual:
+// Every master.cf has virtual(8) and local(8), but many sites send no mail there, so their tables must not count. Mail can reach such a
+// delivery agent in two ways:
+//
+//	through a parameter in main.cf   local_transport = virtual
+//	through a transport(5) table     example.org   virtual:
+//
+// The first way shows in the configuration. The second needs the entries of whole tables, which are read only if they can change the result.
 
 import (
 	"slices"
 	"strings"
-	"sync"
 
 	"postraft/dict"
 	"postraft/ops/postfix/catalog"
@@ -17,44 +21,61 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// A Lister returns the entries of a table, given one place in the configuration that names it. isListed is false if they are not known.
-type Lister func(use catalog.Use) (listing mta.Listing, isListed bool)
+// A Lister returns the entries of a table, given one place in the configuration that names it. isKnown is false if they cannot be read.
+type Lister func(table catalog.Use) (entries mta.Listing, isKnown bool)
 
-// servicesWithMail returns the services of master.cf that matter for whether mail needs a database. list may be nil.
-func servicesWithMail(config *conf.Config, list Lister) []*conf.Service {
-	// UsedServices considers only the parameters, so it omits a virtual(8) or local(8) that gets its mail through a transport table.
-	services := config.UsedServices()
-
-	// Finding the routes reads whole tables, so it is put off until a service needs it.
-	findRoutes := sync.OnceValue(func() mta.Routes {
-		return mta.FindRoutes(config, list.listIfRouting)
-	})
-	for _, service := range config.Services() {
-		if slices.Contains(services, service) || !isTransport(config, service) || !opensRemoteTable(service) {
-			continue
-		}
-		if findRoutes().Reach(service) {
-			services = append(services, service)
+// servicesToCheck returns the services whose tables mail may depend on. If list is nil, no transport table is read.
+func servicesToCheck(config *conf.Config, list Lister) []*conf.Service {
+	services := config.UsedServices() // These get mail without any transport table.
+	candidates := otherAgentsWithRemoteTables(config, services)
+	if len(candidates) == 0 {
+		return services
+	}
+	routes := findRoutes(config, list)
+	for _, agent := range candidates {
+		if routes.Reach(agent) {
+			services = append(services, agent)
 		}
 	}
 	return services
 }
 
-// listIfRouting lists a table only if all its values are routes, as in transport_maps. A nil Lister lists nothing.
-func (list Lister) listIfRouting(use catalog.Use) (listing mta.Listing, isListed bool) {
-	if list == nil || !mta.NamesRoutes(use) {
-		return mta.Listing{}, false
+// otherAgentsWithRemoteTables returns the delivery agents that are not among the used services, and would need another host if they got mail.
+func otherAgentsWithRemoteTables(config *conf.Config, used []*conf.Service) []*conf.Service {
+	var agents []*conf.Service
+	for _, service := range config.Services() {
+		if !slices.Contains(used, service) && isEnabledTransport(config, service) && opensRemoteTable(service) {
+			agents = append(agents, service)
+		}
 	}
-	return list(use)
+	return agents
 }
 
-// isTransport reports whether the queue manager can deliver to a service, which it cannot to one that is disabled.
-func isTransport(config *conf.Config, service *conf.Service) bool {
+// isEnabledTransport reports whether a route such as "virtual:" would lead to a service such as virtual/unix. It does not if
+// master_service_disable has turned the service off.
+func isEnabledTransport(config *conf.Config, service *conf.Service) bool {
 	name, _, _ := strings.Cut(service.String(), "/")
 	return config.Transport(name) == service
 }
 
-// opensRemoteTable reports whether a service has a table that needs more than this host.
+// opensRemoteTable reports whether a service has a table that needs more than this host, such as mysql:/etc/postfix/mailbox.cf.
 func opensRemoteTable(service *conf.Service) bool {
-	return slices.ContainsFunc(service.Tables(), func(use catalog.Use) bool { return !IsLocal(dict.TrimProxy(use.Table)) })
+	for _, use := range service.Tables() {
+		if !IsLocal(dict.TrimProxy(use.Table)) {
+			return true
+		}
+	}
+	return false
+}
+
+// findRoutes returns the routes in main.cf and in the transport tables. It does not search the access tables for FILTER actions.
+func findRoutes(config *conf.Config, list Lister) mta.Routes {
+	listTransportTable := func(table catalog.Use) (entries mta.Listing, isKnown bool) {
+		isTransportTable := mta.NamesRoutes(table)
+		if list == nil || !isTransportTable {
+			return mta.Listing{}, false
+		}
+		return list(table)
+	}
+	return mta.FindRoutes(config, listTransportTable)
 }

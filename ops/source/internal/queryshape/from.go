@@ -82,7 +82,7 @@ func (a *analysis) addTable(name []sqltree.Token, within *scope) relation {
 	var tables []*tableUse
 	described := relation{isUnordered: true}
 	for i := range a.catalog {
-		if newTableName(name).mayMean(a.catalog[i]) {
+		if newTableName(name).canReferTo(a.catalog[i]) {
 			table := &tableUse{CatalogTable: &a.catalog[i]}
 			tables = append(tables, table)
 			described.columns = append(described.columns, table.relation().columns...)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"postraft/ops/source/internal/conn"
+	"postraft/ops/source/internal/copyfill"
 	"postraft/ops/source/internal/queryshape"
 )
 
@@ -29,7 +30,7 @@ func (a *attempt) loadPlan(ctx context.Context, t *task) error {
 	// Several copies share one reading of a table, which a wrong query could make fail for all. So the query is tried first.
 	table := a.connection.Table(t.work(a.connection))
 	err := a.query(ctx, func(ctx context.Context) error {
-		return tryLookup(ctx, table, t.Table)
+		return tryLookup(ctx, table, t.Query)
 	})
 	if err != nil {
 		return err
@@ -49,9 +50,9 @@ func (a *attempt) loadPlan(ctx context.Context, t *task) error {
 	return nil
 }
 
-// tryLookup runs the query of a copy for an invented key, to find out whether it works.
-func tryLookup(ctx context.Context, reader conn.TableReader, table Table) error {
-	_, err := reader.Values(ctx, table.Query.Shape, table.Query.KeyForServerTest())
+// tryLookup runs a query of Postfix for an invented key, to find out whether it works.
+func tryLookup(ctx context.Context, reader conn.TableReader, query *copyfill.Query) error {
+	_, err := reader.Values(ctx, query.Shape, query.KeyForServerTest())
 	if errors.Is(err, conn.ErrKeyFails) {
 		return nil
 	}

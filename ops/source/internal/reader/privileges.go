@@ -1,17 +1,20 @@
 package reader
 
-// "Permission denied" during a sync can mean two things:
+// "Permission denied" during the sync of an SQL or LDAP table can mean two things:
 //
-//   - Postfix's own query is denied too. The server is up and its rows keep changing, so the caller must not treat this as an outage.
-//   - Only a query of the sync is denied, for example because it reads more columns than Postfix does. Postfix is not affected.
+//	GRANT                             the sync reads   Postfix reads   meaning
+//	none on the table                 alias.*          alias.goto      Postfix's lookups fail too
+//	only on the columns of a lookup   alias.*          alias.goto      only the sync fails, and Postfix is not affected
 //
-// This file tells them apart by running Postfix's query once, with an invented key.
+// In the first case the server is up and its rows keep changing, so the caller must not treat the error as an outage. This file tells the
+// cases apart by running Postfix's query once, with an invented key.
 
 import (
 	"context"
 	"errors"
 
 	"postraft/ops/source/internal/conn"
+	"postraft/ops/source/internal/copyfill"
 	"postraft/ops/source/internal/dberr"
 )
 
@@ -21,39 +24,35 @@ func (a *attempt) classifyDenial(ctx context.Context, t *task, syncErr error) er
 	if !errors.Is(syncErr, conn.ErrNoPrivilege) {
 		return syncErr
 	}
-	table, hasQuery := withPostfixQuery(t.Table)
-	if !hasQuery {
-		return syncErr
+	query, err := postfixQueryOf(t.Table)
+	if err != nil {
+		return syncErr // The table's file has no usable query for a lookup, so there is nothing to try.
 	}
-	tableReader := a.connection.Table(t.work(a.connection))
-	lookupErr := a.runPostfixQuery(ctx, tableReader, table)
+	lookupErr := a.tryPostfixQuery(ctx, t, query)
 	if !errors.Is(lookupErr, conn.ErrNoPrivilege) {
 		return syncErr
 	}
 	return dberr.WithKind(dberr.ErrLookupDenied, syncErr)
 }
 
-// withPostfixQuery returns the table with its Query set to the one that Postfix runs for a lookup. hasQuery is false if the table's
-// configuration file has no usable lookup query.
-func withPostfixQuery(table Table) (result Table, hasQuery bool) {
+// postfixQueryOf returns the query that Postfix runs for a lookup in a table.
+func postfixQueryOf(table Table) (*copyfill.Query, error) {
 	if table.Query != nil {
-		return table, true // A fallback copy is filled with that query, so it has it already.
+		return table.Query, nil // A fallback copy is filled with that query, so it has been parsed already.
 	}
-	query, err := NewQuery(table.Table)
-	if err != nil {
-		return Table{}, false
-	}
-	table.Query = query
-	return table, true
+	configuration := table.Table // Postfix's .cf file, with its driver
+	return NewQuery(configuration)
 }
 
-// runPostfixQuery looks up an invented key, in the transaction of the sync and within its time limit for one statement.
-func (a *attempt) runPostfixQuery(ctx context.Context, tableReader conn.TableReader, table Table) error {
-	lookup := func(ctx context.Context) error {
-		return tryLookup(ctx, tableReader, table)
+// tryPostfixQuery looks up an invented key, on the connection of the sync and within its time limit for one statement. The denied statement
+// has left that connection usable, as it must for the other tables of the database.
+func (a *attempt) tryPostfixQuery(ctx context.Context, t *task, query *copyfill.Query) error {
+	server := a.connection.Table(t.work(a.connection))
+	lookUp := func(ctx context.Context) error {
+		return tryLookup(ctx, server, query)
 	}
-	// The result is discarded, so the serial number of the transaction does not matter.
-	return a.transaction.use(ctx, func(serial int) error {
-		return a.query(ctx, lookup)
-	})
+	lookUpWithTimeLimit := func(_ int) error { // Only the error matters, and not which transaction has produced it.
+		return a.query(ctx, lookUp)
+	}
+	return a.transaction.use(ctx, lookUpWithTimeLimit)
 }

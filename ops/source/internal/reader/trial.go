@@ -11,7 +11,7 @@ import (
 // TryLookup runs Postfix's query for a table once, to find out whether its settings work. The error has no password.
 func TryLookup(ctx context.Context, pool *conn.Pool, table Table) error {
 	return withReader(ctx, pool, table, func(ctx context.Context, reader conn.TableReader) error {
-		return tryLookup(ctx, reader, table)
+		return tryLookup(ctx, reader, table.Query)
 	})
 }
 
