@@ -19,7 +19,7 @@ var transportSuffixes = strings.Fields(`_delivery_slot_cost _delivery_slot_disco
 	_destination_concurrency_positive_feedback _destination_rate_delay _destination_recipient_limit _extra_recipient_limit
 	_recipient_limit _recipient_refill_delay _recipient_refill_limit _transport_rate_delay`)
 
-// These suffixes do not follow that rule.
+// The defaults for these suffixes do not come from a parameter that begins with "default".
 const (
 	initialConcurrencySuffix = "_initial_destination_concurrency"
 	timeLimitSuffix          = "_time_limit"

@@ -15,7 +15,7 @@ import (
 	"postraft/ops/source/filestate"
 )
 
-// beginFilePoll returns those facts for the watched file of a table.
+// beginFilePoll finds out who else uses a table, before its watcher looks at the file.
 func (s *Set) beginFilePoll(ctx context.Context, table string) filestate.Poll {
 	poll := s.config.Syncer.BeginFilePoll(ctx, table)
 	if file, isPublished := s.config.Migrations.PublishedFile(table); isPublished {

@@ -13,6 +13,7 @@ type eventTimes struct {
 	byName sync.Map // of time.Time
 }
 
+// record sets the time for a name to now.
 func (e *eventTimes) record(name string) {
 	e.byName.Store(name, time.Now())
 }
@@ -21,7 +22,7 @@ func (e *eventTimes) forget(name string) {
 	e.byName.Delete(name)
 }
 
-// last returns the zero time if there has been no event.
+// last returns the time for a name, or the zero time if there has been no event.
 func (e *eventTimes) last(name string) time.Time {
 	stored, _ := e.byName.Load(name)
 	at, _ := stored.(time.Time)

@@ -16,7 +16,7 @@ import (
 	"postraft/ops/source"
 )
 
-// quickLimit also bounds how long the server keeps its locks for a reader that vanishes during a query.
+// quickLimit is the time limit for one query in the quick lane. It also bounds how long the server keeps its locks if this node vanishes.
 const quickLimit = 10 * time.Second
 
 // A lane is one of the two connections to a database.
@@ -27,7 +27,7 @@ const (
 	slowLane
 )
 
-// statementLimit returns the value for source.Round.StatementLimit.
+// statementLimit returns the time limit for one query, or 0 if there is none.
 func (l lane) statementLimit() time.Duration {
 	if l == slowLane {
 		return 0

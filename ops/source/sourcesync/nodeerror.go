@@ -1,7 +1,11 @@
 package sourcesync
 
-// A sync can fail because of its source, or because of the node that reads it, for example if that has a full disk. The remedies differ, and
-// one failure must not hide the other. This file tells them apart.
+// A sync reads a source, such as an SQL table, and commits its entries to the cluster. It can fail because of the source, or because of the
+// node that reads it. The remedies differ, so this file tells the two apart by the phase in which the sync has failed:
+//
+//	phase        example                      at fault
+//	atSource     the query has an error       the source
+//	committing   the node's disk is full      the node
 
 // A phase says how far the sync of a table has come.
 type phase int

@@ -1,16 +1,22 @@
 package sourcesync
 
+// A fallback copy answers for an SQL or LDAP table while its server is down. If the update of a copy fails or is refused, the copy falls
+// behind the other tables of its database. For example:
+//
+//  1. Somebody adds the mailbox ann@example.com, and an alias with the same address.
+//  2. The copy of the mailboxes is updated, but that of the aliases is not.
+//  3. In an outage, Postfix would accept the mail for Ann, and miss her alias.
+//
+// So each key that changes anywhere in the database is withdrawn from a copy that is behind: the copy answers RETRY for that key until it
+// has caught up.
+
 import (
 	"postraft/dict/fallback"
 	"postraft/ops/tables"
 )
 
-// A fallback copy that fails or is held stays at an earlier moment than the other tables of its database. Postfix might then accept a new
-// mailbox by one table, and miss its alias in that copy. So each key that changes anywhere in the database is withdrawn from such a copy,
-// which answers RETRY for it until it has caught up.
-
-// withdrawChangedKeys sets the entries of the fallback copies that stay behind. It returns syncs for those among them that the batch has
-// skipped.
+// withdrawChangedKeys prepares new entries for the copies that stay behind in this batch, which is one sync of several tables. Some of
+// those copies are not part of the batch, and are returned so that the caller commits them too.
 func (b *batch) withdrawChangedKeys() (skipped []*tableSync) {
 	withdrawn := map[string]string{}
 	for _, t := range b.tables {
@@ -41,13 +47,14 @@ func (b *batch) withdrawChangedKeys() (skipped []*tableSync) {
 	return skipped
 }
 
-// withdraw sets the entries of a table to its present ones with some edits, if it is a fallback copy and that changes anything.
+// withdraw prepares the present entries of a fallback copy, plus some edits, for the commit. It does nothing for any other table.
 func (b *batch) withdraw(t *tableSync, edits map[string]string) {
 	table, exists := b.state.Table(t.name())
 	if !exists || !t.isFallback() {
 		return
 	}
-	if wanted := withEdits(table.Permanent(), edits); wanted.Digest() != table.Permanent().Digest() {
+	wanted := withEdits(table.Permanent(), edits)
+	if wanted.Digest() != table.Permanent().Digest() {
 		t.entries = wanted.All()
 	}
 }

@@ -1,14 +1,14 @@
 package load
 
+// By default, Go lets the heap grow to twice the size of what is in use before it collects garbage. Loading a file of 50 MB uses 150 MB
+// for a moment, and would so take 300 MB from a relay that is handling mail. The entries have no pointers, which makes a collection
+// cheap enough to run much more often.
+
 import (
 	"os"
 	"runtime"
 	"runtime/debug"
 )
-
-// By default, Go lets the heap grow to twice the size of what is in use before it collects garbage. Loading a file of 50 MB uses 150 MB
-// for a moment, and would so take 300 MB from a relay that is handling mail. The entries have no pointers, which makes a collection
-// cheap enough to run much more often.
 
 const (
 	// largeFileBytes is the size from which a file is worth the additional collections.

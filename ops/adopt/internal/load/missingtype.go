@@ -1,5 +1,7 @@
 package load
 
+// An upgrade of Postfix can remove a database type, as RHEL 10 did with hash. The text file is then all that is left of a table.
+
 import (
 	"context"
 	"fmt"
@@ -9,8 +11,6 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/proxy/postcmd"
 )
-
-// An upgrade of Postfix can remove a database type, as RHEL 10 did with hash. The text file is then all that is left of a table.
 
 // rescueText reads the source text of a database that Postfix cannot open. It returns cause unless that is for lack of its type.
 func rescueText(ctx context.Context, postfix postcmd.Postfix, name dict.Name, opts dict.SourceOptions, cause error) (*Source, error) {

@@ -1,13 +1,5 @@
 package plan
 
-import (
-	"strings"
-
-	"postraft/dict"
-	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/adopt/migration"
-)
-
 // newaliases(1) rebuilds the databases that alias_database names, and fails at a raft table. Debian spells the file out there, but
 // many sites refer to the parameter that the migration changes:
 //
@@ -16,6 +8,14 @@ import (
 //
 // Packages and list managers run newaliases, and fail with it. So such a reference is replaced by the original tables. Like every
 // override, that is recorded, and undone in a revert.
+
+import (
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/migration"
+)
 
 // keepAliasDatabase gives alias_database the original tables in place of raft tables and mirrors. One whose original is unknown is
 // left out. replacements are those of this migration, which the record does not have yet.

@@ -1,17 +1,17 @@
 package plan
 
-import (
-	"slices"
-
-	"postraft/ops/adopt/internal/load"
-)
-
 // A raft table that replaces an SQL or LDAP table needs a source, which is a setting of the agent:
 //
 //	source = virtual=mysql:/etc/postfix/virtual.cf.postraft
 //
 // --apply cannot add that setting if the agent has no configuration file, or if its command line overrides the file. Such a table is
 // called unsyncable here. The operator can still migrate it by hand, so a preview keeps it in the plan, while --apply excludes it.
+
+import (
+	"slices"
+
+	"postraft/ops/adopt/internal/load"
+)
 
 // whyUnsyncable returns why --apply cannot give the agent the source for an SQL or LDAP table. It is empty for all other tables.
 func (p *Plan) whyUnsyncable(t *Table) string {

@@ -1,5 +1,11 @@
 package usage
 
+// This file finds the services in master.cf whose daemons open a table. They matter because a daemon can have a proxymap service of its own:
+//
+//	smtp inet n - n - - smtpd -o proxymap_service_name=other
+//
+// A migration leaves that service alone. It has no raft tables, so the tables of its clients must stay as they are.
+
 import (
 	"fmt"
 	"slices"
@@ -9,12 +15,6 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/postfix/catalog"
 )
-
-// This file finds the services in master.cf whose daemons open a table. They matter because a daemon can have a proxymap service of its own:
-//
-//	smtp inet n - n - - smtpd -o proxymap_service_name=other
-//
-// A migration leaves that service alone. It has no raft tables, so the tables of its clients must stay as they are.
 
 // servicesReading returns the services whose daemons get the value of a parameter from the given line of main.cf or master.cf.
 func servicesReading(settings *observe.Settings, parameter *observe.Parameter) []observe.Service {

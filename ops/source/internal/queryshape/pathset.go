@@ -9,8 +9,8 @@ package queryshape
 
 import "strings"
 
-// A pathSet has paths of which a key must take at least one to affect a row; see paths.go. The zero value means that no path is known, so
-// that a row may matter for every key.
+// A pathSet has the paths of a condition: a key can affect a row only through one of them. The zero value means that no path is known,
+// so that a row may matter for every key.
 type pathSet struct {
 	paths   []Path
 	breadth breadth // of the broadest path
@@ -29,7 +29,8 @@ func (s pathSet) isKnown() bool {
 	return s.paths != nil
 }
 
-// narrowestOf returns the first narrowest of the known sets. That suits conditions that must all hold, as the paths of any one are right.
+// narrowestOf returns the paths for conditions that are joined by AND. The paths of any operand would be right, so it takes the first
+// of those with the lowest breadth.
 func narrowestOf(operands ...pathSet) pathSet {
 	var best pathSet
 	for _, operand := range operands {
@@ -40,7 +41,7 @@ func narrowestOf(operands ...pathSet) pathSet {
 	return best
 }
 
-// unionOf returns the paths for conditions of which one must hold. That needs the paths of each, so one without any leaves none.
+// unionOf returns the paths for conditions that are joined by OR. If the paths of one operand are unknown, so is the result.
 func unionOf(operands ...pathSet) pathSet {
 	var union pathSet
 	for _, operand := range operands {

@@ -13,6 +13,7 @@ import (
 // drainTime is how long the rest of a result is skipped after an error.
 const drainTime = time.Second
 
+// dump passes the rows of the query that lists all entries of a table to take.
 func (r *Reader) dump(ctx context.Context, query string, take RowFunc) error {
 	receiver := &rowReceiver{take: take, received: r.Work.Received}
 	err := r.Querier.Dump(ctx, r.Work, query, receiver.receive)
