@@ -22,6 +22,18 @@
 // This package knows nothing about callers and their rights. The agent supplies the check from
 // its service layer. The only writes that bypass Execute are Postfix's own cache updates (Table)
 // and the leader's removal of expired entries (Leader).
+//
+// # Undoing a restore
+//
+//  1. UndoChange reads from the history what the restore and the later changes did to each table.
+//  2. Package threeway decides key by key. A value returns to its state before the restore, unless a later change has written it.
+//  3. The results become one Plan, so all tables change atomically.
+//
+// # Applying a directory
+//
+//  1. Each file is merged into its table. The merge base is the file of the last apply, which the table stores as the keys in which
+//     it differs from that file.
+//  2. The file wins every conflict in this merge, so a separate check refuses a Plan that would overwrite somebody else's change.
 package tables
 
 import (

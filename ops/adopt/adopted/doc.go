@@ -7,5 +7,14 @@
 // adoptedfile). A host that was never migrated has neither, and is compared with the other relays (peers.go). The Monitor reports
 // the differences to all nodes, and merges the edits of the original files (merge.go). Package adopt removes the other differences.
 //
+// Suppose that somebody edits /etc/postfix/virtual, and runs postmap:
+//
+//  1. The Monitor notices the new time of virtual.db. Until step 4 has ended, the table is stale on this relay, and its lookups wait
+//     for up to two seconds.
+//  2. Package adoptedfile finds the keys that plain Postfix would have obeyed, and leaves out the edits that the table's history
+//     already has.
+//  3. adoptedfile.Decide compares each key of the file and the table with their merge base, and returns what to merge and to report.
+//  4. The Monitor submits the result as one write, and then saves the new merge base.
+//
 // Package adopt defines the terms, such as mirror, front end, record and fallback copy.
 package adopted
