@@ -67,6 +67,15 @@ func TrimProxy(s string) string {
 	return s
 }
 
+// TrimDebug removes "debug:" from the beginning of a table, as often as it occurs there. Since Postfix 3.11, that prefix
+// logs the lookups in the table that follows, and changes no answer.
+func TrimDebug(table string) string {
+	for strings.HasPrefix(table, "debug:") {
+		table = table[len("debug:"):]
+	}
+	return table
+}
+
 // CheckTableName returns an ErrBadSource if name is not valid for a raft table. Valid names have 1 to MaxNameLen
 // characters of A-Z a-z 0-9 . _ -
 func CheckTableName(name string) error {

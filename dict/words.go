@@ -57,3 +57,12 @@ func Words(list string) (words []string) {
 		words = append(words, word)
 	}
 }
+
+// CompoundMembers returns the members of a unionmap or pipemap, or nil for any other table. It does not look behind "debug:" or "proxy:".
+func CompoundMembers(table string) []string {
+	typ, name, _ := strings.Cut(table, ":")
+	if typ != "unionmap" && typ != "pipemap" {
+		return nil
+	}
+	return Words(Unbrace(name))
+}

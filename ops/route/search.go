@@ -181,7 +181,7 @@ func (s *searcher) tableProblem(use conf.TableUse) *conf.Problem {
 		return problem
 	}
 
-	members := conf.Members(use.Table)
+	members := dict.CompoundMembers(use.Table)
 	if members == nil {
 		problem = s.service.CheckTable(use, s.exists)
 	}

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"postraft/dict"
 	"postraft/ops/postfix/stamp"
-	"postraft/ops/route/conf"
 )
 
 // A Query is the lookup of one key in one table.
@@ -120,12 +120,12 @@ func (t *tableReader) lookupUncached(q Query) (Answer, error) {
 	tableType, _, _ := strings.Cut(q.Table, ":")
 	switch tableType {
 	case "debug":
-		q.Table = conf.TrimDebug(q.Table)
+		q.Table = dict.TrimDebug(q.Table)
 		return t.lookupCached(q)
 	case "unionmap":
-		return t.lookupUnion(q, conf.Members(q.Table))
+		return t.lookupUnion(q, dict.CompoundMembers(q.Table))
 	case "pipemap":
-		return t.lookupPipeline(q, conf.Members(q.Table))
+		return t.lookupPipeline(q, dict.CompoundMembers(q.Table))
 	default:
 		return t.backend(q)
 	}

@@ -144,7 +144,7 @@ func (p *plainFiles) readSource(table string) (model.Source, error) {
 
 // bareName returns the type:name of a table without the prefixes that do not change its content.
 func bareName(table string) string {
-	return dict.TrimProxy(conf.TrimDebug(dict.TrimProxy(table)))
+	return dict.TrimProxy(dict.TrimDebug(dict.TrimProxy(table)))
 }
 
 // exists implements conf.ExistsFunc.

@@ -97,7 +97,7 @@ const markerTimeout = 5 * time.Second
 
 // isAliasDatabase reports whether local(8) reads the table type:path, or newaliases(1) builds it.
 func isAliasDatabase(config *conf.Config, name string) bool {
-	isTable := func(table string) bool { return dict.TrimProxy(conf.TrimDebug(table)) == name }
+	isTable := func(table string) bool { return dict.TrimProxy(dict.TrimDebug(table)) == name }
 	return isBuiltByNewaliases(config, name) || slices.ContainsFunc(config.UsedServices(), func(service *conf.Service) bool {
 		return slices.ContainsFunc(dict.Words(service.Value("alias_maps")), isTable)
 	})

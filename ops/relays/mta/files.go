@@ -16,7 +16,6 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/route/conf"
 )
 
 // ErrNewerSource means that the text of a table is newer than its database.
@@ -26,7 +25,7 @@ var ErrNewerSource = errors.New("the file has changed since it was compiled")
 func (i *Instance) tableExists(ctx context.Context, table string) bool {
 	exists, known := i.exists[table]
 	if !known {
-		exists = i.hasFile(ctx, conf.TrimDebug(dict.TrimProxy(table)))
+		exists = i.hasFile(ctx, dict.TrimDebug(dict.TrimProxy(table)))
 		i.exists[table] = exists
 	}
 	return exists
@@ -71,7 +70,7 @@ func (i *Instance) isOutOfSight(path string) bool {
 // ReadSource returns the source text of a table that is a file, or is compiled from one. If Postfix reads something older, the
 // error wraps ErrNewerSource, and the other results are still valid.
 func (i *Instance) ReadSource(table string) (path string, text []byte, err error) {
-	absoluteTable, opened := i.locate(conf.TrimDebug(dict.TrimProxy(table)))
+	absoluteTable, opened := i.locate(dict.TrimDebug(dict.TrimProxy(table)))
 	_, path, _ = strings.Cut(absoluteTable, ":")
 	if opened == "" {
 		return "", nil, errors.New("the table is not a file")

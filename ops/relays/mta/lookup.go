@@ -11,7 +11,6 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/route"
-	"postraft/ops/route/conf"
 	"postraft/proxy/master"
 )
 
@@ -103,7 +102,7 @@ func (i *Instance) lookup(ctx context.Context, query route.Query) (route.Answer,
 		return i.lookupOrFallBack(ctx, bare, query.Key, i.flagsOf(query))
 	}
 	answer, err := i.lookupInTime(ctx, query.Table, query.Key, i.flagsOf(query))
-	if strings.HasPrefix(conf.TrimDebug(bare), "unix:") {
+	if strings.HasPrefix(dict.TrimDebug(bare), "unix:") {
 		// Only the name and home directory of an account matter for mail. The other fields are nobody's business.
 		fields := strings.Split(answer.Value, ":")
 		answer.Value = fields[0]
@@ -120,7 +119,7 @@ func (i *Instance) lookup(ctx context.Context, query route.Query) (route.Answer,
 func (i *Instance) lookupOther(ctx context.Context, name, key string, flags dict.Flags) (route.Answer, error) {
 	table := dict.TrimProxy(name)
 	proxied := table != name
-	hasProxiedMember := conf.Members(conf.TrimDebug(table)) != nil && proxiedMember.MatchString(table)
+	hasProxiedMember := dict.CompoundMembers(dict.TrimDebug(table)) != nil && proxiedMember.MatchString(table)
 	if hasProxiedMember {
 		table = proxiedMember.ReplaceAllString(table, "$1")
 	}
@@ -136,7 +135,7 @@ func (i *Instance) lookupOther(ctx context.Context, name, key string, flags dict
 	}
 
 	// Behind "proxy:", the name may still have the prefix "debug:", which would hide its file.
-	table, path := i.locate(conf.TrimDebug(table))
+	table, path := i.locate(dict.TrimDebug(table))
 	if !i.postmap.hasRead(table) && isUnreadable(path) {
 		// That is usual for a file with an SQL password. postmap(1) would take a second to find it out.
 		if errors.Is(privateErr, master.ErrGone) {

@@ -23,7 +23,7 @@ type Setup struct {
 // RaftTable returns the name of the raft table that answers for a table as main.cf names it, either
 // directly or through an alias. It returns "" if no raft table does.
 func (s Setup) RaftTable(table string) string {
-	table = conf.TrimDebug(table)
+	table = dict.TrimDebug(table)
 	bare := dict.TrimProxy(table)
 	if bare == table {
 		return "" // without "proxy:", Postfix opens the table itself
@@ -37,7 +37,7 @@ func (s Setup) RaftTable(table string) string {
 // RaftTableBehind returns the raft table whose content Postfix gets, or is meant to get, from a table in main.cf. A mirror lags behind its
 // table, so reading the file would miss a recipient that has just been added.
 func (s Setup) RaftTableBehind(table string) string {
-	bare := dict.TrimProxy(conf.TrimDebug(table))
+	bare := dict.TrimProxy(dict.TrimDebug(table))
 	if name, isRaft := strings.CutPrefix(bare, dict.RaftType+":"); isRaft {
 		return name
 	}

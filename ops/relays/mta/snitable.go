@@ -51,7 +51,7 @@ func SNITables(config *conf.Config) []SNITable {
 			continue
 		}
 		for _, word := range dict.Words(service.Value("tls_server_sni_maps")) {
-			name, isDatabase := dbfile.ParseName(dict.TrimProxy(conf.TrimDebug(word)))
+			name, isDatabase := dbfile.ParseName(dict.TrimProxy(dict.TrimDebug(word)))
 			table := SNITable{
 				Name:      name,
 				Source:    name.Map,

@@ -5,9 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
+
+	"postraft/ops/postfix/catalog"
 )
 
 // statusTimeout limits how long LastEdit and MayNeedTable wait for the configuration, because the status must not block.
@@ -46,5 +47,12 @@ func MayNeedTable(host *Host, dir, table string) bool {
 
 	// The name of a table may itself contain separators, so the values are not split into words.
 	name := regexp.MustCompile(regexp.QuoteMeta("proxy:"+strings.ToValidUTF8(table, "")) + `($|[\s,}])`)
-	return slices.ContainsFunc(instance.settings(), func(s setting) bool { return name.MatchString(s.value) })
+	for _, parameters := range instance.Config.ParameterSets() {
+		for parameter, value := range parameters {
+			if !catalog.OnlyApproves(parameter) && name.MatchString(value) {
+				return true
+			}
+		}
+	}
+	return false
 }

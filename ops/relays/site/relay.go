@@ -245,7 +245,7 @@ func lookUpAll(ctx context.Context, instance *mta.Instance, queries []route.Quer
 // readPublicSource returns the source text of a table whose keys other nodes may list. It is empty for a pattern table.
 func readPublicSource(instance *mta.Instance, table string) ([]byte, error) {
 	const readableByOthers = 0o004
-	if !sharedTables(instance.Config)[dict.TrimProxy(conf.TrimDebug(table))] {
+	if !sharedTables(instance.Config)[dict.TrimProxy(dict.TrimDebug(table))] {
 		return nil, errNotForOthers
 	}
 	if typ, _, _ := strings.Cut(dict.TrimProxy(table), ":"); dict.IsPattern(typ) {

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"postraft/ops/route/tableuse"
 	"postraft/proxy"
 )
 
@@ -55,6 +56,8 @@ type Config struct {
 	tableTypes []string
 	interfaces []netip.Addr
 	aliases    proxy.Aliases
+
+	tableParser tableuse.Parser
 
 	ownSockets     bool            // see Source
 	socketApproval *proxy.Approval // see Source

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/route/tableuse"
 )
 
 // A ProblemKind classifies a Problem.
@@ -135,6 +136,7 @@ func (c *Config) check(proxyFaults []ProxyFault) {
 	c.stockProxymap = readProxy.isStock
 	c.externalProxymap = c.transports[readProxy.name] == nil && !readProxy.missing
 
+	c.tableParser = tableuse.NewParser(c.ParameterSets())
 	c.master.checkSettings()
 	for _, fault := range proxyFaults {
 		c.master.add(fault.problem())

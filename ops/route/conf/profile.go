@@ -134,7 +134,7 @@ func (c *Config) newPublisher() func(parameters map[string]string) map[string]st
 func inlineTables(tables []string) []string {
 	var inline []string
 	for _, table := range tables {
-		members := Members(TrimDebug(dict.TrimProxy(TrimDebug(table))))
+		members := dict.CompoundMembers(dict.TrimDebug(dict.TrimProxy(dict.TrimDebug(table))))
 		switch {
 		case len(members) > 0:
 			inline = append(inline, inlineTables(members)...)

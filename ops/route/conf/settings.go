@@ -264,3 +264,22 @@ func (s *Service) restrictsRelaying(parameter string, classes []string, visited 
 	}
 	return false
 }
+
+// restrictionLists returns the lists of smtpd(8), and one for each restriction class.
+func (s *Service) restrictionLists() []restriction.List {
+	lists := restriction.Lists()
+	for _, name := range dict.Words(s.Value("smtpd_restriction_classes")) {
+		class := restriction.RecipientList
+		class.Parameter = name
+		lists = append(lists, class)
+	}
+	return lists
+}
+
+// forDaemon returns the names that a map lists for a daemon, deriving those of lmtp(8) from smtp(8).
+func forDaemon(names map[string]string, command string) string {
+	if command == "lmtp" {
+		return strings.ReplaceAll(names["smtp"], "smtp_", "lmtp_")
+	}
+	return names[command]
+}

@@ -1,153 +1,26 @@
 package conf
 
+// This file decides whether a daemon can use a table that its configuration names. The type may be missing from this Postfix, the daemon
+// may distrust "proxy:", or proxymap(8) may refuse the table.
+
 import (
 	"cmp"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/maincf"
 	"postraft/ops/postfix/catalog"
-	"postraft/ops/postfix/parameter"
-	"postraft/ops/route/restriction"
 	"postraft/proxy"
 )
 
 // A TableUse is one table that a daemon opens. The members of a unionmap or pipemap count as separate tables.
 type TableUse = catalog.Use
 
-// TablesOf yields each table that some services open, with its service.
-func TablesOf(services []*Service) iter.Seq2[*Service, TableUse] {
-	return func(yield func(*Service, TableUse) bool) {
-		for _, service := range services {
-			for _, use := range service.tables {
-				if !yield(service, use) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// DeferLookups returns the places in which the daemon makes the defer lookup (package stale). Tables leaves them out.
-func (s *Service) DeferLookups() []TableUse {
-	return s.deferLookups
-}
-
 // OpensDirectly reports whether the daemon distrusts the tables in a parameter, because they decide with whose
 // privileges mail is delivered. It then ignores "proxy:", and skips pattern rules with $number (DICT_FLAG_PARANOID).
 func (s *Service) OpensDirectly(parameter string) bool {
 	return slices.Contains(catalog.Named(parameter).Readers, catalog.Reader{Program: s.command, Proxy: catalog.RefusesProxy})
-}
-
-// Members returns the members of a unionmap or pipemap, or nil for any other table. It does not look behind "debug:".
-func Members(table string) []string {
-	typ, name, _ := strings.Cut(table, ":")
-	if typ != "unionmap" && typ != "pipemap" {
-		return nil
-	}
-	return dict.Words(dict.Unbrace(name))
-}
-
-// findTables records the tables that the daemon opens, in the parameters that a Profile has.
-func (s *Service) findTables() {
-	for _, name := range catalog.OpenedBy(s.command) {
-		if !parameter.IsModelled(name) || name == "smtpd_reject_filter_maps" && !s.FiltersRejections() {
-			continue
-		}
-		client, isPasswords := strings.CutSuffix(name, "_sasl_password_maps")
-		if isPasswords && !s.enabled(client+"_sasl_auth_enable") {
-			continue
-		}
-
-		for _, table := range s.tablesIn(name) {
-			s.addTable(TableUse{Parameter: name}, table)
-		}
-	}
-	if s.command == "smtpd" {
-		s.findAccessTables()
-	}
-}
-
-// tablesIn returns the words of a parameter that must be tables. A match list, such as mydestination, has other patterns too.
-func (s *Service) tablesIn(parameter string) []string {
-	if !catalog.Named(parameter).IsList {
-		return dict.Words(s.Value(parameter))
-	}
-	var tables []string
-	for _, pattern := range maincf.ParseMatchList(s.Value(parameter)) {
-		if pattern.IsTable() {
-			tables = append(tables, pattern.Text)
-		}
-	}
-	return tables
-}
-
-// forDaemon returns the names that a map lists for a daemon, deriving those of lmtp(8) from smtp(8).
-func forDaemon(names map[string]string, command string) string {
-	if command == "lmtp" {
-		return strings.ReplaceAll(names["smtp"], "smtp_", "lmtp_")
-	}
-	return names[command]
-}
-
-func (s *Service) findAccessTables() {
-	for _, list := range s.restrictionLists() {
-		for _, r := range list.Parse(s.Value(list.Parameter)) {
-			if r.TakesTable() && !r.LacksArgument() {
-				// A table in braces is followed by its options.
-				table, _ := dict.NextWord(dict.Unbrace(r.Argument))
-				s.addTable(TableUse{Parameter: list.Parameter, Restriction: r.Name}, table)
-			}
-		}
-	}
-}
-
-// restrictionLists returns the lists of smtpd(8), and one for each restriction class.
-func (s *Service) restrictionLists() []restriction.List {
-	lists := restriction.Lists()
-	for _, name := range dict.Words(s.Value("smtpd_restriction_classes")) {
-		class := restriction.RecipientList
-		class.Parameter = name
-		lists = append(lists, class)
-	}
-	return lists
-}
-
-// addTable records one word of a parameter that must be a table. use describes where the word stands.
-func (s *Service) addTable(use TableUse, table string) {
-	parameter := use.Parameter
-	table = s.Unwrap(table)
-	typ, name, _ := strings.Cut(table, ":")
-	if typ == "" || name == "" {
-		message := fmt.Sprintf("%q in %s is not of the form type:name", table, parameter)
-		hint := "write the type before the name, and keep comments on lines of their own"
-		if strings.HasPrefix(table, "::") {
-			hint = "put an IPv6 address into brackets, as in [::1]/128"
-		}
-		s.addFatal(parameter, message, hint)
-		return
-	}
-
-	// The defer lookup has no entries, so it is listed apart from the tables. Without "proxy:", it is a mistake like any other.
-	if dict.IsDeferLookup(table) && table != dict.TrimProxy(table) {
-		use.Table = table
-		s.deferLookups = append(s.deferLookups, use)
-		return
-	}
-
-	members := Members(table)
-	use.InPipeline = use.InPipeline || typ == "pipemap"
-	for _, member := range members {
-		s.addTable(use, member)
-	}
-	if members == nil {
-		use.Table = table
-		use.Write = catalog.Named(parameter).IsCache()
-		s.tables = append(s.tables, use)
-	}
 }
 
 // CheckTable returns the problem that makes every lookup of the daemon in a table fail, or nil.

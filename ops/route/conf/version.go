@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/postfix/parameter"
 	"postraft/proxy/postcmd"
 )
@@ -49,19 +50,10 @@ func (s *Service) FiltersRejections() bool {
 	return s.command == "smtpd" && s.atLeast(3, 11)
 }
 
-// TrimDebug removes "debug:" from the beginning of a table, as often as it occurs there. Since Postfix 3.11, that prefix
-// logs the lookups in the table that follows, and changes no answer.
-func TrimDebug(table string) string {
-	for strings.HasPrefix(table, "debug:") {
-		table = table[len("debug:"):]
-	}
-	return table
-}
-
-// Unwrap returns the table that answers the daemon's lookups in a table of main.cf. That is the result of TrimDebug,
+// Unwrap returns the table that answers the daemon's lookups in a table of main.cf. That is the result of dict.TrimDebug,
 // unless this version of Postfix takes "debug" for an unknown type.
 func (s *Service) Unwrap(table string) string {
-	inner := TrimDebug(table)
+	inner := dict.TrimDebug(table)
 	if inner == table || !s.atLeast(3, 11) {
 		return table
 	}

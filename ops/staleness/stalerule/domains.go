@@ -11,7 +11,6 @@ import (
 	"postraft/dict/maincf"
 	"postraft/dict/stale"
 	"postraft/ops/postfix/stamp"
-	"postraft/ops/route/conf"
 )
 
 // This file translates lists of domains (match_list.c) into a form that needs only raft tables. The domains in local files are copied.
@@ -123,7 +122,7 @@ func (p *planner) readTable(table string) element {
 	if raftTable := p.RaftTableBehind(table); raftTable != "" {
 		return element{RaftTable: raftTable}
 	}
-	keys, err := p.keysOf(conf.TrimDebug(dict.TrimProxy(table)))
+	keys, err := p.keysOf(dict.TrimDebug(dict.TrimProxy(table)))
 	if err != nil {
 		return element{err: fmt.Errorf("the agent cannot list the domains in %s (%w)", describe(table), err)}
 	}

@@ -74,19 +74,19 @@ func (p *planner) newSearch(service *conf.Service, parameter string) search {
 
 // unionMembers returns the members of a unionmap, or else the table itself.
 func unionMembers(table string) []string {
-	table = conf.TrimDebug(table)
+	table = dict.TrimDebug(table)
 	if !strings.HasPrefix(table, "unionmap:") {
 		return []string{table}
 	}
 	var members []string
-	for _, member := range conf.Members(table) {
+	for _, member := range dict.CompoundMembers(table) {
 		members = append(members, unionMembers(member)...)
 	}
 	return members
 }
 
 func (p *planner) isPattern(table string) bool {
-	if members := conf.Members(conf.TrimDebug(table)); len(members) > 0 {
+	if members := dict.CompoundMembers(dict.TrimDebug(table)); len(members) > 0 {
 		return p.isPattern(members[0])
 	}
 	if raftTable := p.RaftTable(table); raftTable != "" {

@@ -12,9 +12,6 @@
 package usage
 
 import (
-	"slices"
-	"strings"
-
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
@@ -35,16 +32,18 @@ type Scanner struct {
 // Scan returns the tables in which Postfix looks up keys. The result refers to the parameters of settings, and is outdated once those change.
 func (s Scanner) Scan(settings *observe.Settings) Tables {
 	var tables Tables
-	referrers := settings.Referrers()
+	byName := map[dict.Name]*Found{}
+	index := newTableIndex(settings)
 	for _, parameter := range settings.LookupParameters() {
-		for _, o := range occurrencesIn(settings, parameter) {
+		for _, o := range index.occurrencesIn(parameter) {
 			use := newUse(parameter, o.word)
-			use.addReferrers(o.table, referrers[parameter.Name])
+			use.ReadThrough = index.readersOf(o.table, parameter)
 			s.applyPolicies(settings, use, o.table)
 
-			found := tables.Named(o.table.String())
+			found := byName[o.table]
 			if found == nil {
 				found = &Found{Name: o.table}
+				byName[o.table] = found
 				tables = append(tables, found)
 			}
 			found.Uses = append(found.Uses, use)
@@ -60,67 +59,6 @@ func (s Scanner) UseAt(settings *observe.Settings, table dict.Name, parameter *o
 	return use
 }
 
-// An occurrence is a table in the value of a parameter.
-type occurrence struct {
-	table dict.Name
-	word  *maincf.TableWord // nil if the value has the table only after expansion
-}
-
-// occurrencesIn returns the tables that a parameter names itself.
-func occurrencesIn(settings *observe.Settings, parameter *observe.Parameter) []occurrence {
-	var occurrences []occurrence
-	add := func(table string, word *maincf.TableWord) {
-		// The defer lookup is named like a raft table, but has no entries to migrate.
-		if name, err := dict.ParseName(table); err == nil && !dict.IsDeferLookup(table) {
-			occurrences = append(occurrences, occurrence{table: name, word: word})
-		}
-	}
-
-	tables := simpleTables(parameter.Expanded)
-	hasUse := inheritedTables(settings, parameter)
-	for _, word := range settings.TableWords(parameter) {
-		table, isUnderstood := settings.Expand(word.Text)
-		if isUnderstood && word.Leaf && slices.Contains(tables, table) {
-			hasUse[table] = true
-			add(table, word)
-		}
-	}
-	// The remaining tables come from expressions such as ${stress?hash:/etc/postfix/strict}, so no word names them.
-	for _, table := range tables {
-		if !hasUse[table] {
-			add(table, nil)
-		}
-	}
-	return occurrences
-}
-
-// simpleTables returns the tables of an expanded value in sorted order. Of a pipemap or unionmap, it returns only the members.
-func simpleTables(value string) []string {
-	var tables []string
-	for table, isSimple := range maincf.Names(value) {
-		if isSimple {
-			tables = append(tables, table)
-		}
-	}
-	slices.Sort(tables)
-	return tables
-}
-
-// inheritedTables returns the tables that a parameter gets from the parameters to which it refers. Their uses are in those parameters.
-func inheritedTables(settings *observe.Settings, parameter *observe.Parameter) map[string]bool {
-	inherited := map[string]bool{}
-	for _, name := range maincf.References(parameter.Raw) {
-		param := settings.ByName[name]
-		if param == nil || param == parameter {
-			continue
-		}
-		for table := range maincf.Names(param.Expanded) {
-			inherited[table] = true
-		}
-	}
-	return inherited
-}
-
 // newUse returns a use with what follows from its syntax. word is nil if the value has the table only after expansion.
 func newUse(parameter *observe.Parameter, word *maincf.TableWord) *Use {
 	u := &Use{Parameter: parameter, Word: word, ReadThrough: []*observe.Parameter{parameter}}
@@ -132,14 +70,4 @@ func newUse(parameter *observe.Parameter, word *maincf.TableWord) *Use {
 	}
 	u.StaysBecause, u.Help = u.SyntaxObstacle()
 	return u
-}
-
-// addReferrers adds to ReadThrough the parameters that get the table by referring to the parameter of the use.
-func (u *Use) addReferrers(table dict.Name, referrers []*observe.Parameter) {
-	for _, referrer := range referrers {
-		// A condition may leave the reference out, as with $mydestination in the default of relay_domains.
-		if u.Parameter.Service != "" || strings.Contains(referrer.Expanded, table.String()) {
-			u.ReadThrough = append(u.ReadThrough, referrer)
-		}
-	}
 }

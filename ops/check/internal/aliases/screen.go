@@ -20,7 +20,6 @@ import (
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/route"
-	"postraft/ops/route/conf"
 )
 
 // suspect is the weight of an alias that the screen cannot prove sound.
@@ -230,7 +229,7 @@ func (s *screen) search(sources []source, keys []string, lookup func(route.Query
 				}
 				continue
 			}
-			if conf.Members(source.name) != nil {
+			if dict.CompoundMembers(source.name) != nil {
 				return match{}, errNeedsTrace
 			}
 			answer, err := lookup(route.Query{Table: source.name, Key: key, Partial: i > 0})
@@ -248,7 +247,7 @@ func (s *screen) sourcesOf(parameter string) []source {
 		return sources
 	}
 	for _, name := range dict.Words(s.instance.Config.Value(parameter)) {
-		name = conf.TrimDebug(name)
+		name = dict.TrimDebug(name)
 		added := source{name: name}
 		raftTable := s.instance.RaftTable(name)
 		if raftTable != "" && s.instance.AskServer == nil {
