@@ -5,7 +5,8 @@ package route
 // Alias returns the recipients that the tables in a parameter, virtual_alias_maps or alias_maps, give for an address or a local name.
 // They are not expanded further, and are empty if there is no entry. known is false if a table cannot be read, or if the entry is hidden.
 func (tracer Tracer) Alias(parameter, address string) (recipients string, known bool) {
-	t := newTableTrace(tracer)
+	t := beginTableTrace(tracer)
+	defer t.end()
 	maps := addressMaps{
 		parameter:   parameter,
 		matchFormat: virtualAliasMaps.matchFormat,

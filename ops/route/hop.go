@@ -44,7 +44,8 @@ const (
 
 // Hop returns the next step for a recipient, which may lack its domain.
 func (tracer Tracer) Hop(address string) Hop {
-	t := newTableTrace(tracer)
+	t := beginTableTrace(tracer)
+	defer t.end()
 	daemon := t.daemon(tracer.Config.Master().Cleanup())
 	address = daemon.config.fold(daemon.rewriter.standardize(address))
 	if t.privacy.isForeign(address) {

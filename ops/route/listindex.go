@@ -23,13 +23,6 @@ type listIndex struct {
 	others   []int          // the positions of tables and missing files
 }
 
-// WithListCache returns a tracer that reads each list, such as mydestination, only once. Unlike other tracers, it and its copies are not
-// safe for concurrent use, and do not notice when the file of a list changes.
-func (tracer Tracer) WithListCache() Tracer {
-	tracer.lists = map[listID]*listIndex{}
-	return tracer
-}
-
 func newListIndex(patterns []maincf.ListPattern, fold func(string) string) *listIndex {
 	index := &listIndex{patterns: patterns}
 	const minIndexed = 16 // A shorter list is searched faster than it is indexed.

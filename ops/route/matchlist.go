@@ -224,7 +224,8 @@ type Domain struct {
 
 // Classify returns the address class of a domain. known is false if the domain is malformed, or a table cannot be read.
 func (tracer Tracer) Classify(name string) (domain Domain, known bool) {
-	t := newTableTrace(tracer)
+	t := beginTableTrace(tracer)
+	defer t.end()
 	daemon := t.daemon(tracer.Config.Master().Rewrite())
 	if !daemon.resolver.isValidDomain(name) {
 		return Domain{}, false
@@ -240,7 +241,8 @@ func (tracer Tracer) Classify(name string) (domain Domain, known bool) {
 
 // Lists reports whether a parameter such as relay_domains is known to list a domain itself, as opposed to its parent.
 func (tracer Tracer) Lists(parameter, domain string) bool {
-	t := newTableTrace(tracer)
+	t := beginTableTrace(tracer)
+	defer t.end()
 	listed, err := t.daemon(tracer.Config.Master().Rewrite()).lists.containsName(parameter, domain)
 	return listed && err == nil && !t.recorder.aborted()
 }

@@ -66,7 +66,8 @@ func (r *receipt) rejectAll(recipients []recipient, why *rejection) {
 // Unlike Trace, it shows what the address tables alone do. It leaves out restrictions, content filters and automatic BCC
 // recipients, and assumes that every daemon starts. A failure of the whole message is its only Destination.
 func (tracer Tracer) Destinations(address string) []Destination {
-	t := newTableTrace(tracer)
+	t := beginTableTrace(tracer)
+	defer t.end()
 	msg := message{recipients: []recipient{{address: address}}}
 	file, refusal := t.submit(tracer.Config.Master().Cleanup(), cleanupRequest{isForwarded: true}, msg)
 
@@ -84,7 +85,9 @@ func (tracer Tracer) Destinations(address string) []Destination {
 
 // Members returns the standard addresses in the value of a virtual alias, in the form that Destinations takes.
 func (tracer Tracer) Members(value string) []string {
-	daemon := newTableTrace(tracer).daemon(tracer.Config.Master().Cleanup())
+	t := beginTableTrace(tracer)
+	defer t.end()
+	daemon := t.daemon(tracer.Config.Master().Cleanup())
 	var addresses []string
 	for _, member := range dict.ParseRecipients(value) {
 		addresses = append(addresses, daemon.rewriter.standardizeMember(member))
@@ -97,12 +100,6 @@ func (tracer Tracer) Members(value string) []string {
 func (tracer Tracer) TraceTables(m Mail) (Result, error) {
 	tracer.tablesOnly = true
 	return tracer.Trace(m)
-}
-
-// newTableTrace returns a trace that is concerned only with the content of the tables.
-func newTableTrace(tracer Tracer) *trace {
-	tracer.tablesOnly = true
-	return newTrace(tracer, envelope{})
 }
 
 // receive hands a message to a service that runs postscreen(8), smtpd(8) or pickup(8).

@@ -87,14 +87,17 @@ const (
 	reasonExternal = "an external program inspects the message"
 )
 
-func newRecorder(brief bool) *recorder {
-	return &recorder{
+// reset prepares the recorder for a new trace. It reuses no slice, because the Result of the last trace has them.
+func (r *recorder) reset(brief bool) {
+	*r = recorder{
 		brief:      brief,
 		steps:      []Step{},
-		seen:       make(map[stepID]bool),
-		mainSteps:  make(map[string]int),
 		conditions: []Condition{},
 		problems:   []conf.Problem{},
+	}
+	if !brief {
+		r.seen = make(map[stepID]bool)
+		r.mainSteps = make(map[string]int)
 	}
 }
 

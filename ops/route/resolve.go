@@ -270,6 +270,9 @@ func (r *resolver) senderDependentValue(parameter, sender string) (string, error
 // applyTransportMaps overrides dest with the transport(5) entry for an address, if there is one (transport.c).
 func (r *resolver) applyTransportMaps(dest *destination, address string) error {
 	const parameter = "transport_maps"
+	if !r.config.isSet(parameter) {
+		return nil
+	}
 
 	localPart, domain := mailaddr.Split(address)
 	keys := keySequence(

@@ -79,10 +79,17 @@ type searcher struct {
 // find tries each key in every table before it moves on to the next key, and returns the first match. Its error either
 // wraps dict.ErrRetry, for a lookup that fails in Postfix too, or is errAborted.
 func (s *searcher) find(req search) (match, error) {
+	direct := s.service.OpensDirectly(req.parameter)
 	var misses []Query
 	for _, key := range req.keys {
 		for _, table := range req.tables {
-			query := s.newQuery(req, table, key)
+			query := Query{
+				Table:    table,
+				Key:      key.text,
+				Partial:  !key.full,
+				NoRegSub: req.noRegSub || direct,
+				Direct:   direct,
+			}
 			answer, err := s.lookup(req, query)
 			switch {
 			case errors.Is(err, errUnreadable):
@@ -106,17 +113,6 @@ func (s *searcher) find(req search) (match, error) {
 	}
 	s.recordMisses(req, misses)
 	return match{}, nil
-}
-
-func (s *searcher) newQuery(req search, table string, key lookupKey) Query {
-	direct := s.service.OpensDirectly(req.parameter)
-	return Query{
-		Table:    table,
-		Key:      key.text,
-		Partial:  !key.full,
-		NoRegSub: req.noRegSub || direct,
-		Direct:   direct,
-	}
 }
 
 // findVisible is like find, for callers that will reveal the value. It aborts the trace if the match is hidden.

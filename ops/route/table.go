@@ -68,12 +68,22 @@ type tableReader struct {
 	spent    int                         // the part of lookupBudget used so far
 }
 
-func newTableReader(rec *recorder, backend func(Query) (Answer, error)) *tableReader {
+func newTableReader(rec *recorder) *tableReader {
 	return &tableReader{
 		recorder: rec,
-		backend:  backend,
 		cache:    make(map[Query]Answer),
 	}
+}
+
+// reset prepares the reader for a new trace.
+func (t *tableReader) reset(backend func(Query) (Answer, error)) {
+	const maxClearedEntries = 100 // Clearing a map takes time in proportion to the largest size that it has had.
+	if len(t.cache) > maxClearedEntries {
+		t.cache = make(map[Query]Answer)
+	}
+	clear(t.cache)
+	t.backend = backend
+	t.spent = 0
 }
 
 // lookup answers q. It aborts the trace if the budget is exhausted, and returns errAborted after any abort.

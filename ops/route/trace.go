@@ -48,8 +48,8 @@ type Tracer struct {
 	// whose lists of domains are current.
 	MayHaveMissedDomain func(recipient string) bool
 
-	lists      map[listID]*listIndex // see WithListCache; if it is nil, each trace has its own
-	tablesOnly bool                  // see TraceTables
+	cache      *traceCache // see WithListCache; if it is nil, each trace has its own
+	tablesOnly bool        // see TraceTables
 }
 
 // Trace predicts what Postfix would do with m. It calls the functions of the Tracer only from the calling goroutine.
@@ -67,7 +67,8 @@ func (tracer Tracer) Trace(m Mail) (Result, error) {
 		Service: strings.TrimSpace(m.Service),
 		LogsIn:  env.login != "",
 	})
-	t := newTrace(tracer, env)
+	t := beginTrace(tracer, env)
+	defer t.end()
 	disp := t.follow(listener, env)
 
 	result := newResult(disp, t.recorder)
@@ -91,23 +92,30 @@ type trace struct {
 	daemons  map[*conf.Service]*services
 }
 
-func newTrace(tracer Tracer, env envelope) *trace {
-	if tracer.lists == nil {
-		tracer = tracer.WithListCache()
-	}
-	rec := newRecorder(tracer.tablesOnly)
+// newTrace returns a trace that is ready for reset.
+func newTrace() *trace {
+	rec := &recorder{}
 	return &trace{
-		tracer:    tracer,
-		hasSender: env.hasSender,
-		recorder:  rec,
-		privacy: &privacy{
-			recorder: rec,
-			hidden:   tracer.Hidden,
-			foreign:  tracer.Foreign,
-		},
-		tables:  newTableReader(rec, tracer.Lookup),
-		files:   newFileReader(tracer.ReadFile),
-		daemons: make(map[*conf.Service]*services),
+		recorder: rec,
+		privacy:  &privacy{recorder: rec},
+		tables:   newTableReader(rec),
+		files:    newFileReader(nil),
+		daemons:  make(map[*conf.Service]*services),
+	}
+}
+
+// reset prepares a trace for a message. It keeps only the daemons, and what they have derived from the configuration.
+func (t *trace) reset(tracer Tracer, env envelope) {
+	t.tracer = tracer
+	t.hasSender = env.hasSender
+	t.recorder.reset(tracer.tablesOnly)
+	t.privacy.hidden = tracer.Hidden
+	t.privacy.foreign = tracer.Foreign
+	t.tables.reset(tracer.Lookup)
+	*t.files = *newFileReader(tracer.ReadFile)
+	for _, daemon := range t.daemons {
+		daemon.resolver.hasSender = env.hasSender
+		daemon.searcher.mayHaveMissedDomain = tracer.MayHaveMissedDomain
 	}
 }
 
@@ -259,7 +267,7 @@ func (t *trace) daemon(service *conf.Service) *services {
 		config:   s.config,
 		searcher: s.searcher,
 		instance: t.tracer.Config,
-		parsed:   t.tracer.lists,
+		parsed:   t.tracer.cache.lists,
 	}
 	s.finder = &addressFinder{
 		config:   s.config,
