@@ -3,11 +3,14 @@ package aliases
 // A trace is too slow for a table with a million aliases. So each batch of candidates takes three steps:
 //
 //  1. The screen (screen.go) proves with a few lookups that all members of an ordinary alias exist. The other candidates are suspect.
+//     An audit then clears more of them with a second screen (auditscreen.go).
 //  2. The suspect candidates are traced. So are the first few others in a change, because a trace finds more than the screen does.
 //  3. The faults are reported.
 //
 // Steps 1 and 2 run inside Checker.Batch, which collects their lookups in local tables for one run of postmap(1). It repeats a step until
 // all lookups have had real answers, so a step must overwrite whatever its previous run has left.
+
+import "slices"
 
 const (
 	// batchSize is how many candidates are examined together.
@@ -17,6 +20,9 @@ const (
 	// memory of a check would grow with the length of the lists.
 	maxBatchBytes       = 512 << 10
 	maxUnreportedFaults = 10_000
+
+	// minAuditScreened is the number of suspects in a batch from which the audit screen saves more traces than it needs itself.
+	minAuditScreened = 20
 
 	// MaxExactTraces is how many candidates of a change are traced even if the screen has passed them.
 	MaxExactTraces = 100
@@ -42,6 +48,9 @@ func (c *Checker) Flush() {
 
 	alwaysTraced := c.reserveExactTraces(len(batch))
 	c.screenBatch(batch)
+	if c.IsAudit() {
+		c.screenSuspects(batch)
+	}
 
 	for len(batch) > 0 {
 		var finished int
@@ -98,6 +107,35 @@ func (c *Checker) screenBatch(batch []candidate) {
 		}
 	})
 	c.screen.settle() // The last run had real answers, which later batches can reuse.
+}
+
+// screenSuspects clears isSuspect for the candidates that the audit screen passes.
+func (c *Checker) screenSuspects(batch []candidate) {
+	var suspects []*candidate
+	for i := range batch {
+		if cand := &batch[i]; cand.isSuspect && !cand.isDomain() && !cand.IsCovered {
+			suspects = append(suspects, cand)
+		}
+	}
+	// The traces for a restricted caller stop at other domains, which the audit screen does not model.
+	if len(suspects) < minAuditScreened || c.Site.IsRestricted() {
+		return
+	}
+
+	var isSupported bool
+	c.Batch(func() { isSupported = c.screen.supportsAuditScreen() })
+	if !isSupported {
+		return
+	}
+	c.Batch(func() {
+		c.screen.forget() // The previous run may have cached provisional answers.
+		second := newAuditScreen(c.screen)
+		isSuspect := func(recipient string) bool { return !second.passes(recipient) }
+		for _, cand := range suspects {
+			cand.isSuspect = c.Ctx.Err() != nil || slices.ContainsFunc(c.addressesOf(cand), isSuspect)
+		}
+	})
+	c.screen.settle()
 }
 
 // traceBatch sets the verdicts of the first alwaysTraced candidates, and of all suspect ones. It returns the position at which it had to

@@ -156,13 +156,17 @@ func isRefusedMember(cand *candidate, dest route.Destination) bool {
 // refusalFault returns the fault for a copy that an entry refuses or discards.
 func (c *Checker) refusalFault(dest route.Destination) fault {
 	class, _ := c.TracerAfter.Classify(mailaddr.Domain(dest.Address))
-	isHosted := class.Class != ""
 	return fault{
 		kind:          api.MailLost,
 		address:       dest.Address,
 		reason:        dest.Reason,
-		mayBeIntended: dest.Cause == route.CauseDiscarded || !isHosted,
+		mayBeIntended: mayBeIntended(dest, class),
 	}
+}
+
+// mayBeIntended reports whether a refused copy is discarded, or is for a domain that the site does not host.
+func mayBeIntended(refused route.Destination, domain route.Domain) bool {
+	return refused.Cause == route.CauseDiscarded || domain.Class == ""
 }
 
 func isEmptyAlias(cand *candidate) bool {

@@ -50,10 +50,10 @@ type screen struct {
 	failed bool   // a lookup for the current alias has failed
 }
 
-// A source is one of the tables in a parameter.
+// A source is one of the tables in a parameter, or several consecutive ones that are searched as one.
 type source struct {
-	name  string     // as in main.cf
-	fixed *fsm.Table // nil unless it is a raft table with fixed keys, for which no server may answer
+	name  string       // as in main.cf; that of the first table
+	fixed *fixedTables // nil unless they are raft tables with fixed keys, for which no server may answer
 }
 
 func newScreen(inst *model.Instance, tracer route.Tracer, tables model.Tables) *screen {
@@ -134,10 +134,7 @@ func (s *screen) weigh(alias, members string) int {
 func (s *screen) weighList(alias, members string, depth int) int {
 	weight := 1
 	for member := range strings.FieldsFuncSeq(members, isListSeparator) {
-		member = strings.ToLower(member)
-		if !strings.Contains(member, "@") {
-			member += s.origin
-		}
+		member = s.withOrigin(member)
 		weight += s.weighMember(member, member == alias, depth)
 		if weight >= s.limit || s.failed {
 			return suspect
@@ -155,25 +152,13 @@ func isListSeparator(r rune) bool {
 
 // weighMember returns the weight of one member. isFinal is true for a member of itself, which is not expanded again.
 func (s *screen) weighMember(address string, isFinal bool, depth int) int {
-	const maxLength = 254
-	// Postfix refuses a leading hyphen, and quotes a local part whose dots do not each stand between two words.
-	needsCare := address[0] == '-' || address[0] == '.' || strings.Contains(address, "..") || strings.Contains(address, ".@")
-	if !model.IsOrdinaryAddress(address) || len(address) > maxLength || needsCare || depth >= s.limit {
+	keys, domain := s.keysOf(address)
+	if domain == nil || depth >= s.limit {
 		return suspect
-	}
-	localPart, name := mailaddr.Split(address)
-	domain := s.domain(name)
-	if domain == nil {
-		return suspect
-	}
-
-	keys := route.AddressKeys(s.instance.Config.Master().Cleanup(), address)
-	if !domain.hasBareKeys {
-		keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.Contains(key, "@") })
 	}
 	if !isFinal {
 		alias := s.searchOrFail(model.VirtualAliasMaps, keys)
-		mayInheritExtension := alias.key != address && strings.ContainsAny(localPart, s.delimiters)
+		mayInheritExtension := alias.key != address && strings.ContainsAny(mailaddr.LocalPart(address), s.delimiters)
 		if alias.value != "" && mayInheritExtension {
 			return suspect
 		}
@@ -185,6 +170,37 @@ func (s *screen) weighMember(address string, isFinal bool, depth int) int {
 		return suspect
 	}
 	return 1
+}
+
+// keysOf returns the lookup keys of an address in lower case, and its domain. The domain is nil if only a trace can follow the address.
+func (s *screen) keysOf(address string) ([]string, *domainInfo) {
+	const maxLength = 254
+	if !model.IsOrdinaryAddress(address) || len(address) > maxLength {
+		return nil, nil
+	}
+	// Postfix refuses a leading hyphen, and quotes a local part whose dots do not each stand between two words.
+	if address[0] == '-' || address[0] == '.' || strings.Contains(address, "..") || strings.Contains(address, ".@") {
+		return nil, nil
+	}
+	domain := s.domain(mailaddr.Domain(address))
+	if domain == nil {
+		return nil, nil
+	}
+
+	keys := route.AddressKeys(s.instance.Config.Master().Cleanup(), address)
+	if !domain.hasBareKeys {
+		keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.Contains(key, "@") })
+	}
+	return keys, domain
+}
+
+// withOrigin returns a member of a list in lower case, and with the domain that Postfix appends if it has none.
+func (s *screen) withOrigin(member string) string {
+	member = strings.ToLower(member)
+	if !strings.Contains(member, "@") {
+		return member + s.origin
+	}
+	return member
 }
 
 // weighNested returns the weight of an alias that is a member of another one.
@@ -224,7 +240,7 @@ func (s *screen) search(sources []source, keys []string, lookup func(route.Query
 		for _, source := range sources {
 			if source.fixed != nil {
 				s.key = append(s.key[:0], key...)
-				if value, found := source.fixed.Get(s.key); found {
+				if value, found := source.fixed.get(s.key); found {
 					return match{key: key, value: string(value)}, nil
 				}
 				continue
@@ -248,18 +264,32 @@ func (s *screen) sourcesOf(parameter string) []source {
 	}
 	for _, name := range dict.Words(s.instance.Config.Value(parameter)) {
 		name = dict.TrimDebug(name)
-		added := source{name: name}
-		raftTable := s.instance.RaftTable(name)
-		if raftTable != "" && s.instance.AskServer == nil {
-			table := s.tables(raftTable)
-			if table != nil && !dict.IsPattern(table.Type) {
-				added.fixed = table
-			}
+		table := s.fixedTable(name)
+		followsFixed := len(sources) > 0 && sources[len(sources)-1].fixed != nil
+		switch {
+		case table == nil:
+			sources = append(sources, source{name: name})
+		case followsFixed:
+			sources[len(sources)-1].fixed.add(table)
+		default:
+			sources = append(sources, source{name: name, fixed: newFixedTables(table)})
 		}
-		sources = append(sources, added)
 	}
 	s.sources[parameter] = sources
 	return sources
+}
+
+// fixedTable returns the raft table with fixed keys that has all answers of a table in main.cf, or nil if there is none.
+func (s *screen) fixedTable(name string) *fsm.Table {
+	raftTable := s.instance.RaftTable(name)
+	if raftTable == "" || s.instance.AskServer != nil {
+		return nil
+	}
+	table := s.tables(raftTable)
+	if table == nil || dict.IsPattern(table.Type) {
+		return nil
+	}
+	return table
 }
 
 // withoutExtension returns a local part up to the first recipient_delimiter. That suffices to find similar addresses, although Postfix

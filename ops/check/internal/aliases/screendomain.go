@@ -20,8 +20,12 @@ type domainInfo struct {
 	acceptsAll bool   // every address does
 	recipients string // the parameter whose tables list those that do
 
-	hasBareKeys bool // address tables are also searched for the local part alone
-	isLocal     bool // local(8) gets the mail, and applies alias_maps
+	// isDropped is true if the site has chosen that no mail arrives: it discards the domain, or refuses a domain that it does not host.
+	isDropped bool
+
+	class       string // see route.Domain
+	hasBareKeys bool   // address tables are also searched for the local part alone
+	isLocal     bool   // local(8) gets the mail, and applies alias_maps
 }
 
 // arrives reports whether the mail for an address that is no virtual alias is certain to arrive. keys are the address's lookup keys.
@@ -85,12 +89,14 @@ func (s *screen) domain(name string) *domainInfo {
 func (s *screen) describeDomain(name string, class route.Domain) *domainInfo {
 	address := model.SampleAddress(name)
 	dests, isLocal := s.traceWithoutEntry(address)
-	info := &domainInfo{hasBareKeys: class.HasBareKeys, isLocal: isLocal}
-	if len(dests) != 1 || dests[0].Address != address || model.IsRefused(dests[0]) {
-		return info // The whole domain is redirected or refused.
+	info := &domainInfo{class: class.Class, hasBareKeys: class.HasBareKeys, isLocal: isLocal}
+	if len(dests) != 1 || dests[0].Address != address {
+		return info // The whole domain is redirected.
 	}
 	dest := dests[0]
 	switch {
+	case model.IsRefused(dest):
+		info.isDropped = mayBeIntended(dest, class)
 	case dest.Cause == route.CauseUnknownRecipient && s.instance.DaemonOf(dest.Transport) == "virtual":
 		// virtual(8) delivers only to the mailboxes in this parameter, whatever the class of the domain is.
 		info.recipients = "virtual_mailbox_maps"

@@ -113,6 +113,9 @@ func caseFlaw(key string) flaw {
 
 // paddingFlaw checks for the characters that come along unseen when a key is pasted.
 func paddingFlaw(key string) flaw {
+	if !strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return flaw{} // Most keys have only visible ASCII characters.
+	}
 	const joiners = "\u200c\u200d" // Some scripts need them between their letters.
 	var visible []rune
 	for _, r := range key {
@@ -149,7 +152,7 @@ func syntaxFlaw(key string) flaw {
 		return flaw{why: "the punctuation at its end is part of the key", hint: "write " + findings.Shorten(stem)}
 	case strings.Contains(key, "@@"):
 		return flaw{why: "it has @ twice", hint: "write " + findings.Shorten(strings.ReplaceAll(key, "@@", "@"))}
-	case addressList.MatchString(key):
+	case strings.ContainsAny(key, ",;") && addressList.MatchString(key):
 		return flaw{why: "a comma or a semicolon is part of the key", hint: "give each address its own entry, with white space before the value"}
 	case strings.HasSuffix(key, ".") && len(key) > 1:
 		name := strings.TrimRight(key, ".")

@@ -30,6 +30,9 @@ var (
 
 // tagFlaw checks for a tag before the key. lmtp(8) has next hops that start with inet: or unix:.
 func tagFlaw(key string, u model.Use) flaw {
+	if !strings.ContainsAny(key, ":;") {
+		return flaw{} // This test is much faster than the regular expression.
+	}
 	parts := taggedKey.FindStringSubmatch(key)
 	isSocket := strings.HasPrefix(u.Parameter, "lmtp_") && (strings.HasPrefix(key, "inet:") || strings.HasPrefix(key, "unix:"))
 	_, isIP := model.FirstAddressOf(key) // The first group of fd00::/8 looks like a tag.
