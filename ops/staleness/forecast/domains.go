@@ -16,10 +16,11 @@ import (
 
 // domainGaps returns the cases in which a stale list of domains still loses the mail for a new domain.
 func domainGaps(setup mta.Setup, plan *stalerule.Plan) []Gap {
-	var raftTables []string
+	var domainTables nameSet
 	for _, pattern := range plan.Rule.Domains.RaftPatterns {
-		raftTables = appendUnique(raftTables, pattern.RaftTable)
+		domainTables.add(pattern.RaftTable)
 	}
+	raftTables := domainTables.names
 	if len(raftTables) == 0 {
 		return nil
 	}
@@ -43,7 +44,7 @@ func domainGaps(setup mta.Setup, plan *stalerule.Plan) []Gap {
 // lackingDeferLookup returns the lists of restrictions that lack the defer lookup in some smtpd(8) service. A list that differs from
 // main.cf is named with its service, as in 2525/inet/smtpd_relay_restrictions.
 func lackingDeferLookup(setup mta.Setup) []string {
-	var parameters []string
+	var parameters nameSet
 	for _, service := range setup.Config.Services() {
 		if service.Command() != "smtpd" {
 			continue
@@ -52,8 +53,8 @@ func lackingDeferLookup(setup mta.Setup) []string {
 			if _, isOverridden := service.Overrides()[parameter]; isOverridden {
 				parameter = service.String() + "/" + parameter
 			}
-			parameters = appendUnique(parameters, parameter)
+			parameters.add(parameter)
 		}
 	}
-	return parameters
+	return parameters.names
 }

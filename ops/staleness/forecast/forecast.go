@@ -11,7 +11,8 @@
 // a gap in the protection. The forecast also includes the gaps that package stalerule knows from the configuration alone,
 // and those for a new domain (domains.go).
 //
-// A forecast reads no file and asks no server (probe.go), so it takes milliseconds.
+// A forecast reads no file and asks no server (probe.go). Tables that behave alike share their traces (runs.go, sharedtraces.go), so the
+// time grows linearly with the number of tables.
 package forecast
 
 import (
@@ -56,66 +57,133 @@ type loss struct {
 	fate             fate
 	remedy           string
 
-	services  []string
-	dependsOn []string
+	services  nameSet
+	dependsOn nameSet
 }
 
 type forecaster struct {
 	setup  mta.Setup
 	plan   *stalerule.Plan
 	tables Tables
-	uses   map[string][]catalog.Use // by raft table
+	tracer route.Tracer // without its Lookup and ReadFile
 
-	deferring []string
+	uses      map[string][]catalog.Use // by raft table
+	runs      []run                    // of the tables in Plan.RecipientTables
+	lagTables map[string]bool          // see findLagTables
+	domainsIn map[string][]string      // the sorted domains that the plan has read from each table outside postraft
+
+	deferring nameSet
 	losses    []loss
 }
 
 // Make returns the forecast for an instance and its plan.
 func Make(setup mta.Setup, plan *stalerule.Plan, tables Tables) Forecast {
-	f := &forecaster{setup: setup, plan: plan, tables: tables, uses: setup.RaftTableUses()}
-	entrances := Entrances(setup.Config)
+	f := newForecaster(setup, plan, tables)
 	for _, class := range plan.Classes {
-		for _, domain := range sampleDomains(class, tables) {
-			for _, mail := range entrances {
-				mail.To = inventedUser + "@" + domain.name
-				f.examine(class, probe{forecaster: f, mail: mail, domain: domain})
-			}
+		domains := withoutRepeatedInventions(sampleDomains(class, tables), f.runs)
+		for _, p := range f.probes(domains) {
+			f.examine(class, p)
 		}
 	}
+	return f.forecast()
+}
 
-	forecast := Forecast{Deferring: f.deferring}
-	dir := setup.Config.Dir()
-	for _, gap := range plan.Gaps {
+func newForecaster(setup mta.Setup, plan *stalerule.Plan, tables Tables) *forecaster {
+	uses := setup.RaftTableUses()
+	return &forecaster{
+		setup:     setup,
+		plan:      plan,
+		tables:    tables,
+		tracer:    route.Tracer{Config: setup.Config}.WithListCache(),
+		uses:      uses,
+		runs:      findRuns(setup, plan.RecipientTables, uses),
+		lagTables: findLagTables(setup.Config, plan.RecipientTables),
+		domainsIn: domainsByTable(plan.Classes),
+	}
+}
+
+// probes returns a message for each domain and each entrance of Postfix.
+func (f *forecaster) probes(domains []domain) []probe {
+	entrances := Entrances(f.setup.Config)
+	var probes []probe
+	for _, domain := range domains {
+		for _, mail := range entrances {
+			mail.To = inventedUser + "@" + domain.name
+			probes = append(probes, probe{forecaster: f, mail: mail, domain: domain})
+		}
+	}
+	return probes
+}
+
+// forecast returns what the examined messages have shown, and the gaps that follow from the configuration alone.
+func (f *forecaster) forecast() Forecast {
+	forecast := Forecast{Deferring: f.deferring.names}
+	dir := f.setup.Config.Dir()
+	for _, gap := range f.plan.Gaps {
 		text := fmt.Sprintf("while a table is stale, %s of %s still rejects unknown recipients: %s", gap.Parameter, dir, gap.Reason)
 		forecast.Gaps = append(forecast.Gaps, Gap{DependsOn: gap.DependsOn, Text: text})
 	}
 	for _, lost := range f.losses {
 		forecast.Gaps = append(forecast.Gaps, lost.gap(dir))
 	}
-	forecast.Gaps = append(forecast.Gaps, domainGaps(setup, plan)...)
+	forecast.Gaps = append(forecast.Gaps, domainGaps(f.setup, f.plan)...)
 	return forecast
 }
 
 // examine takes the three steps for one message.
 func (f *forecaster) examine(class stalerule.Class, p probe) {
-	current := p.trace(scenario{})
+	current := p.trace(scenario{}).fate
 	if !current.isLost() {
 		return
 	}
-	for _, group := range p.savingGroups(current) {
-		withEntries := p.trace(scenario{knownIn: group})
-		for _, table := range group {
-			whileStale := p.trace(scenario{stale: table, knownIn: without(group, table)})
-			if whileStale == withEntries {
-				continue // The missing entry makes no difference.
-			}
-			// The tracer predicts a refusal by the next server from a miss in the recipient tables. The rule turns that miss into a
-			// failure, which removes the prediction, although the next server behaves as before.
-			if whileStale == handedOver && current == probablyBounces {
-				whileStale = probablyBounces
-			}
-			f.record(class, p.mail, table, whileStale)
+
+	fatesWithEntry := p.fatesWithEntry(current)
+	staleTraces := sharedStaleTraces{probe: p}
+	var insufficient []string // the tables that do not save the message alone
+	for _, table := range f.plan.RecipientTables {
+		withEntry, canAdd := fatesWithEntry[table]
+		switch {
+		case !canAdd:
+		case averts(withEntry, current):
+			f.compare(class, p.mail, table, fates{current: current, withEntries: withEntry, whileStale: staleTraces.fateWhileStale(table)})
+		default:
+			insufficient = append(insufficient, table)
 		}
+	}
+	f.examineGroup(class, p, p.savingGroup(insufficient, current), current)
+}
+
+// examineGroup takes step 3 for tables that save a message together. Each in turn is stale, while the others have their entries.
+func (f *forecaster) examineGroup(class stalerule.Class, p probe, group []string, current fate) {
+	if len(group) == 0 {
+		return
+	}
+	withEntries := p.trace(scenario{knownIn: setOf(group)}).fate
+	for _, table := range group {
+		others := setOf(group)
+		delete(others, table)
+		whileStale := p.trace(scenario{stale: table, knownIn: others}).fate
+		f.compare(class, p.mail, table, fates{current: current, withEntries: withEntries, whileStale: whileStale})
+	}
+}
+
+// fates has the results of the three steps for one message and one table.
+type fates struct {
+	current     fate
+	withEntries fate
+	whileStale  fate
+}
+
+// compare records the fate of a message while a table is stale, if the missing entry makes a difference.
+func (f *forecaster) compare(class stalerule.Class, mail route.Mail, table string, traced fates) {
+	switch {
+	case traced.whileStale == traced.withEntries:
+	case traced.whileStale == handedOver && traced.current == probablyBounces:
+		// The tracer predicts a refusal by the next server from a miss in the recipient tables. The rule turns that miss into a
+		// failure, which removes the prediction, although the next server behaves as before.
+		f.record(class, mail, table, probablyBounces)
+	default:
+		f.record(class, mail, table, traced.whileStale)
 	}
 }
 
@@ -123,7 +191,7 @@ func (f *forecaster) examine(class stalerule.Class, p probe) {
 func (f *forecaster) record(class stalerule.Class, mail route.Mail, table string, whileStale fate) {
 	switch {
 	case whileStale == deferred:
-		f.deferring = appendUnique(f.deferring, table)
+		f.deferring.add(table)
 	case whileStale == rejected && f.hasGap(class, table):
 		// Make reports the gap, so this loss would be a duplicate.
 	case whileStale.isLost():
@@ -176,24 +244,16 @@ func (f *forecaster) addLoss(lost loss, mail route.Mail, table string) {
 	if f.isSendmail(mail) {
 		service = sendmail
 	}
-	f.losses[i].services = appendUnique(f.losses[i].services, service)
-	f.losses[i].dependsOn = appendUnique(f.losses[i].dependsOn, table)
+	f.losses[i].services.add(service)
+	f.losses[i].dependsOn.add(table)
 }
 
 func (l loss) gap(dir string) Gap {
 	text := fmt.Sprintf("while table %s is stale, mail from %s for a new recipient in %s of %s %s",
-		strings.Join(l.dependsOn, " or "), strings.Join(l.services, " or "), l.domainsParameter, dir, l.fate)
+		strings.Join(l.dependsOn.names, " or "), strings.Join(l.services.names, " or "), l.domainsParameter, dir, l.fate)
 	if l.remedy != "" {
 		text += "; to defer it, " + l.remedy
 	}
-	isOnlyLocalMail := slices.Equal(l.services, []string{sendmail})
-	return Gap{DependsOn: l.dependsOn, Text: text, IsMinor: l.fate == handedOver || isOnlyLocalMail}
-}
-
-// appendUnique appends a name, unless the list already contains it.
-func appendUnique(names []string, name string) []string {
-	if slices.Contains(names, name) {
-		return names
-	}
-	return append(names, name)
+	isOnlyLocalMail := slices.Equal(l.services.names, []string{sendmail})
+	return Gap{DependsOn: l.dependsOn.names, Text: text, IsMinor: l.fate == handedOver || isOnlyLocalMail}
 }

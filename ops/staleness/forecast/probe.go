@@ -12,6 +12,7 @@ import (
 	"postraft/ops/postfix/lagfilter"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
+	"postraft/ops/staleness/stalerule"
 )
 
 // This file predicts what Postfix does with mail for a recipient who is so new that a stale raft table lacks them. It invents an address,
@@ -58,37 +59,44 @@ type probe struct {
 
 // A scenario says how the raft tables answer for the invented address.
 type scenario struct {
-	knownIn []string // these have an entry for it
-	stale   string   // this one is stale
+	knownIn map[string]bool // these have an entry for it
+	stale   string          // this one is stale
 }
 
-// savingGroups returns the groups of tables in which new entries would save a message whose current fate is a loss. Most groups have one
-// table, but a new mailbox may also need a transport, for example.
-func (p probe) savingGroups(current fate) [][]string {
-	var groups [][]string
-	var insufficient []string // the tables that do not save the message alone
-	for _, table := range p.plan.RecipientTables {
-		if !p.canAddRecipient(table, current) {
-			continue
-		}
-		if p.isSavedBy([]string{table}, current) {
-			groups = append(groups, []string{table})
-		} else {
-			insufficient = append(insufficient, table)
-		}
-	}
-	if len(insufficient) < 2 || !p.isSavedBy(insufficient, current) {
-		return groups
-	}
+// An outcome is the result of one trace.
+type outcome struct {
+	fate fate
 
-	// Together they save it. Leaving out one table at a time reduces them to a minimal group.
-	needed := insufficient
-	for _, table := range insufficient {
-		if fewer := without(needed, table); p.isSavedBy(fewer, current) {
-			needed = fewer
-		}
+	// matched has the raft tables in which a lookup has found an entry, apart from the entries that the scenario adds.
+	matched map[string]bool
+
+	// deferredBy has one element for each miss to which the stale rule applies: the tables whose staleness turns that miss into RETRY.
+	deferredBy [][]string
+}
+
+// savingGroup returns a minimal group of tables in which new entries would together save a message whose current fate is a loss. A new
+// mailbox may also need a transport, for example. The result is empty if all the given tables together do not save the message.
+func (p probe) savingGroup(tables []string, current fate) []string {
+	if len(tables) < 2 || !p.isSavedBy(tables, current) {
+		return nil
 	}
-	return append(groups, needed)
+	return p.withoutNeedless(tables, tables, current)
+}
+
+// withoutNeedless removes from a saving group those candidates that it does not need. It tries to remove them all, and then each half, so
+// a long list of needless tables takes few traces.
+func (p probe) withoutNeedless(group, candidates []string, current fate) []string {
+	isCandidate := setOf(candidates)
+	others := slices.DeleteFunc(slices.Clone(group), func(table string) bool { return isCandidate[table] })
+	if p.isSavedBy(others, current) {
+		return others
+	}
+	if len(candidates) == 1 {
+		return group
+	}
+	half := len(candidates) / 2
+	group = p.withoutNeedless(group, candidates[:half], current)
+	return p.withoutNeedless(group, candidates[half:], current)
 }
 
 // canAddRecipient reports whether an entry in a table could make the invented address valid. For a message that is accepted anyway, a
@@ -105,18 +113,18 @@ func (p probe) canAddRecipient(table string, current fate) bool {
 	return value != ""
 }
 
-// isSavedBy reports whether entries in some tables avert the current fate. A handover to the next server counts only where it replaces
-// a certain loss.
+// isSavedBy reports whether entries in some tables avert the current fate.
 func (p probe) isSavedBy(tables []string, current fate) bool {
-	withEntries := p.trace(scenario{knownIn: tables})
+	return averts(p.trace(scenario{knownIn: setOf(tables)}).fate, current)
+}
+
+// averts reports whether the fate of a message with new entries is better than its current one, which is a loss. A handover to the next
+// server counts only where it replaces a certain loss.
+func averts(withEntries, current fate) bool {
 	if withEntries == handedOver {
 		return current == rejected || current == bounces
 	}
 	return !withEntries.isLost()
-}
-
-func without(names []string, name string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(other string) bool { return other == name })
 }
 
 // valueIn returns the value with which a raft table would make the invented address valid, or "" if the table cannot do that.
@@ -135,10 +143,18 @@ func (p probe) valueIn(table string) string {
 	return ""
 }
 
-// trace returns the fate of the message in a scenario. It corrects the tracer's result for some things that the tracer does not model.
-func (p probe) trace(s scenario) fate {
-	tables := &assumedTables{probe: p, scenario: s}
-	tracer := route.Tracer{Config: p.setup.Config, Lookup: tables.answer, ReadFile: p.readFile}
+// trace simulates the delivery of the message in a scenario.
+func (p probe) trace(s scenario) outcome {
+	tables := &assumedTables{probe: p, scenario: s, matched: map[string]bool{}}
+	traced := p.fateWith(tables)
+	return outcome{fate: traced, matched: tables.matched, deferredBy: tables.deferredBy}
+}
+
+// fateWith returns the fate of the message. It corrects the tracer's result for some things that the tracer does not model.
+func (p probe) fateWith(tables *assumedTables) fate {
+	tracer := p.tracer
+	tracer.Lookup = tables.answer
+	tracer.ReadFile = p.readFile
 	result, err := tracer.TraceTables(p.mail)
 	if err != nil {
 		return unharmed // The address is malformed, because its domain is from a table key that is not a domain name.
@@ -152,7 +168,7 @@ func (p probe) trace(s scenario) fate {
 		return unharmed // An entry for @domain declares all its addresses valid.
 	case traced == bounces && loopsBack(result) && p.hasListManager():
 		return unharmed // The domain is routed to this host for its lists, each of which has a transport in a local table.
-	case traced == bounces && p.hasLagQuery(s.stale):
+	case traced == bounces && p.lagTables[tables.stale]:
 		return deferred // The delivery status filter turns the bounce into a deferral.
 	default:
 		return traced
@@ -176,11 +192,21 @@ func (p probe) hasListManager() bool {
 	return false
 }
 
-// hasLagQuery reports whether virtual(8) defers mail for an unknown mailbox while a table is stale. The tracer does not model that filter.
-func (p probe) hasLagQuery(table string) bool {
-	return table != "" && slices.ContainsFunc(p.setup.Config.Services(), func(service *conf.Service) bool {
-		return service.Command() == "virtual" && strings.Contains(service.Value("virtual_delivery_status_filter"), lagfilter.Query(table)+",")
-	})
+// findLagTables returns the tables during whose staleness virtual(8) defers mail for an unknown mailbox. The tracer does not model that
+// filter.
+func findLagTables(config *conf.Config, tables []string) map[string]bool {
+	lagTables := map[string]bool{}
+	for _, service := range config.Services() {
+		if service.Command() != "virtual" {
+			continue
+		}
+		for _, table := range tables {
+			if strings.Contains(service.Value("virtual_delivery_status_filter"), lagfilter.Query(table)+",") {
+				lagTables[table] = true
+			}
+		}
+	}
+	return lagTables
 }
 
 func (p probe) isLocalAliases(table string) bool {
@@ -250,26 +276,39 @@ type assumedTables struct {
 	probe
 	scenario
 
-	hasCatchAll bool // a lookup of @domain has succeeded
+	hasCatchAll bool            // a lookup of @domain has succeeded
+	matched     map[string]bool // see outcome
+	deferredBy  [][]string      // see outcome
 }
 
 // answer implements route.Tracer.Lookup. It tries the entries that the scenario adds, then the existing ones. A miss is finally passed
 // to the stale rule, which may turn it into a temporary failure, as it would in the running proxy.
 func (t *assumedTables) answer(query route.Query) (route.Answer, error) {
 	raftTable := t.setup.RaftTableBehind(query.Table)
+	value, exists := t.existingValue(query, raftTable)
+	if exists {
+		t.matched[raftTable] = true
+	}
 	isAddress := strings.EqualFold(query.Key, t.mail.To) || query.Key == inventedUser && t.isLocalAliases(raftTable)
-	if isAddress && slices.Contains(t.knownIn, raftTable) {
+	if isAddress && t.knownIn[raftTable] {
 		return route.Answer{Found: true, Value: t.valueIn(raftTable)}, nil
 	}
-	if value, found := t.existingValue(query, raftTable); found {
+	if exists {
 		t.hasCatchAll = t.hasCatchAll || strings.HasPrefix(query.Key, "@")
 		return route.Answer{Found: true, Value: value}, nil
 	}
 
 	miss := stale.Miss{Table: dict.TrimProxy(query.Table), RaftTable: t.setup.RaftTable(query.Table), Key: []byte(query.Key)}
 	isProxied := miss.Table != query.Table && !query.Direct
+	if !isProxied {
+		return route.Answer{}, nil
+	}
 	noTargets := func() stale.Targets { return stale.Targets{} }
-	if isProxied && slices.Contains(t.plan.Rule.RejectsOrBounces(miss, t, noTargets), t.stale) {
+	deferredBy := t.plan.Rule.RejectsOrBounces(miss, t, noTargets)
+	if len(deferredBy) > 0 {
+		t.deferredBy = append(t.deferredBy, deferredBy)
+	}
+	if slices.Contains(deferredBy, t.stale) {
 		return route.Answer{}, stale.ErrUnknownRecipient
 	}
 	return route.Answer{}, nil
@@ -287,14 +326,23 @@ func (t *assumedTables) existingValue(query route.Query, raftTable string) (valu
 	if list := t.domain.inventedFor; list != nil && list.Table == query.Table && query.Key == inventedDomain {
 		return "OK", true
 	}
-	for _, class := range t.plan.Classes {
+	if _, isListed := slices.BinarySearch(t.domainsIn[query.Table], query.Key); isListed {
+		return "OK", true
+	}
+	return "", false
+}
+
+// domainsByTable returns the sorted domains that a plan has read from each table.
+func domainsByTable(classes []stalerule.Class) map[string][]string {
+	domains := map[string][]string{}
+	for _, class := range classes {
 		for _, list := range class.Lists {
-			if _, isListed := slices.BinarySearch(list.Names, query.Key); isListed && list.Table == query.Table {
-				return "OK", true
+			if list.Table != "" && len(list.Names) > 0 {
+				domains[list.Table] = list.Names
 			}
 		}
 	}
-	return "", false
+	return domains
 }
 
 // Lookup implements stale.Tables. It reads a raft table, and adds the invented domain to the table for which that was invented, or to

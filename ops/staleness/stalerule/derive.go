@@ -104,9 +104,10 @@ func Derive(instance Instance) *Plan {
 	for table, uses := range p.RaftTableUses() {
 		p.plan.Covered[table] = true
 		if slices.ContainsFunc(uses, catalog.ConcernsRecipients) {
-			p.plan.RecipientTables = union(p.plan.RecipientTables, []string{table})
+			p.plan.RecipientTables = append(p.plan.RecipientTables, table)
 		}
 	}
+	slices.Sort(p.plan.RecipientTables)
 	p.plan.Rule = stale.Rule{
 		Deciders:   map[string]stale.Decider{},
 		NoUTF8:     !isEnabled(p.Config.Master(), "smtputf8_enable"),
@@ -130,17 +131,20 @@ func Derive(instance Instance) *Plan {
 
 // addValidatingTables records the tables whose entries make a recipient or a domain valid.
 func addValidatingTables(rule *stale.Rule, uses []catalog.Use) {
+	var recipientTables, domainTables []string
 	for _, use := range uses {
 		entry := catalog.Of(use)
-		name := []string{dict.TrimProxy(use.Table)}
+		name := dict.TrimProxy(use.Table)
 		switch {
 		case use.InPipeline: // A later member may still drop the key.
 		case entry.Miss == catalog.RejectsRecipient:
-			rule.RecipientTables = union(rule.RecipientTables, name)
+			recipientTables = append(recipientTables, name)
 		case entry.Role == catalog.Domains:
-			rule.DomainTables = union(rule.DomainTables, name)
+			domainTables = append(domainTables, name)
 		}
 	}
+	rule.RecipientTables = union(rule.RecipientTables, recipientTables)
+	rule.DomainTables = union(rule.DomainTables, domainTables)
 }
 
 // addDecider adds the decider of a search to the rule, or returns why it has none.
