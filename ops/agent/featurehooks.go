@@ -58,7 +58,7 @@ func (f *features) commitBans(ctx context.Context) {
 
 // checkMigrations keeps comparing this relay with what "postraft adopt" has set up, until ctx ends.
 func (f *features) checkMigrations(ctx context.Context) {
-	task.Every(ctx, cmp.Or(f.core.options.WatchPoll, migrationCheckInterval), func() { f.migrations.Check(ctx) })
+	f.migrations.CheckPeriodically(ctx, cmp.Or(f.core.options.WatchPoll, migrationCheckInterval))
 }
 
 // createLastTables keeps creating the empty tables that "postraft adopt" has put into main.cf, if they are missing, until ctx ends. It is a

@@ -12,8 +12,9 @@ package adopted
 // Invariant: a table is stale only while its file is waiting (pendingedits.go). An edit that cannot be merged must not defer mail for weeks.
 
 import (
-	"maps"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,8 +40,10 @@ type editQueue struct {
 	mayMerge  func(adoptedfile.Original) bool // reports whether a new version could change the table
 	published atomic.Pointer[pendingEdits]
 
-	mu    sync.Mutex // guards files and their fields
+	mu    sync.Mutex // guards the fields below, and those of each file
 	files map[string]*queuedFile
+	order []*queuedFile // the same files, in the order in which pollNext visits them
+	last  int           // the position in order of the file that pollNext has visited last
 }
 
 // A queueState says whether a file needs a merge.
@@ -54,7 +57,8 @@ const (
 
 // A queuedFile is the state of the original file of one table.
 type queuedFile struct {
-	original adoptedfile.Original
+	original  adoptedfile.Original
+	directory string // of original.Path
 
 	stat      fsutil.Stat // at the last poll; zero before the first
 	changedAt time.Time   // when stat was first seen
@@ -84,39 +88,69 @@ func (q *editQueue) setFiles(originals []adoptedfile.Original, now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	files := map[string]*queuedFile{}
+	var order []*queuedFile
 	for _, original := range originals {
 		file := q.files[original.Table]
 		isSameFile := file != nil && file.original.Path == original.Path && file.original.IndexedAs == original.IndexedAs
 		if !isSameFile {
-			file = &queuedFile{}
+			file = &queuedFile{directory: filepath.Dir(original.Path)}
 		}
 		file.original = original
 		files[original.Table] = file
+		order = append(order, file)
 	}
 	q.files = files
-	q.pollLocked(now)
+	q.order = order
+	q.pollLocked(order, now)
 }
 
-// paths returns the path of each file, such as /etc/postfix/virtual.
-func (q *editQueue) paths() []string {
+// directories returns the set of directories that have the files, such as /etc/postfix.
+func (q *editQueue) directories() map[string]bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	var paths []string
-	for _, file := range q.files {
-		paths = append(paths, file.original.Path)
+	directories := map[string]bool{}
+	for _, file := range q.order {
+		directories[file.directory] = true
 	}
-	return paths
+	return directories
 }
 
 // poll looks for files with a new size or modification time. It reads none of them.
 func (q *editQueue) poll(now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.pollLocked(now)
+	q.pollLocked(q.order, now)
 }
 
-func (q *editQueue) pollLocked(now time.Time) {
-	for _, file := range q.files {
+// pollNext is like poll, but for at most count files. Consecutive calls visit all files in turn.
+func (q *editQueue) pollNext(count int, now time.Time) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	var files []*queuedFile
+	for range min(count, len(q.order)) {
+		q.last = (q.last + 1) % len(q.order)
+		files = append(files, q.order[q.last])
+	}
+	q.pollLocked(files, now)
+}
+
+// pollPath is like poll, but only for the files whose text or database may be at a path, such as /etc/postfix/virtual.db.
+func (q *editQueue) pollPath(path string, now time.Time) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	var files []*queuedFile
+	for _, file := range q.order {
+		if strings.HasPrefix(path, file.original.Path) {
+			files = append(files, file)
+		}
+	}
+	if len(files) > 0 {
+		q.pollLocked(files, now)
+	}
+}
+
+func (q *editQueue) pollLocked(files []*queuedFile, now time.Time) {
+	for _, file := range files {
 		stat, err := file.original.EffectiveStat() // of virtual.db, or of the text if there is no database
 		if err != nil || stat == file.stat || stat == (fsutil.Stat{}) {
 			continue // A missing file counts as unchanged, because many programs remove a file for a moment while they write it.
@@ -147,9 +181,8 @@ func (q *editQueue) due(now time.Time) []dueMerge {
 	defer q.mu.Unlock()
 	var edits, retries []dueMerge
 	isRetryDue := false
-	for _, table := range slices.Sorted(maps.Keys(q.files)) {
-		file := q.files[table]
-		merge := dueMerge{table: table, stat: file.stat, isSettled: now.Sub(file.changedAt) >= file.settleTime(), dueAt: now}
+	for _, file := range q.busyFilesLocked() {
+		merge := dueMerge{table: file.original.Table, stat: file.stat, isSettled: now.Sub(file.changedAt) >= file.settleTime(), dueAt: now}
 		switch file.state {
 		case waiting:
 			if merge.isSettled || now.Sub(file.waitingSince) >= maxSettleWait {
@@ -166,6 +199,18 @@ func (q *editQueue) due(now time.Time) []dueMerge {
 	return append(edits, retries...)
 }
 
+// busyFilesLocked returns the files that are not idle, sorted by table.
+func (q *editQueue) busyFilesLocked() []*queuedFile {
+	var busy []*queuedFile
+	for _, file := range q.order {
+		if file.state != idle {
+			busy = append(busy, file)
+		}
+	}
+	slices.SortFunc(busy, func(a, b *queuedFile) int { return strings.Compare(a.original.Table, b.original.Table) })
+	return busy
+}
+
 func (f *queuedFile) settleTime() time.Duration {
 	if f.original.IsTextTable() {
 		return textSettleTime
@@ -177,11 +222,11 @@ func (f *queuedFile) settleTime() time.Duration {
 func (q *editQueue) finish(merge dueMerge, now, retryAt time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.pollLocked(now)
 	file := q.files[merge.table]
 	if file == nil {
 		return
 	}
+	q.pollLocked([]*queuedFile{file}, now)
 	if !merge.isSettled || file.stat != merge.stat {
 		// The merge has not seen the final version of the file.
 		file.state = waiting

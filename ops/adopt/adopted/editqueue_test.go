@@ -39,3 +39,30 @@ func TestMonitor_AwaitMerge(t *testing.T) {
 		})
 	}
 }
+
+// TestEditQueue_PartialPolls ensures that a notification makes the queue notice exactly its file, and that limited polls reach all others.
+func TestEditQueue_PartialPolls(t *testing.T) {
+	dir := t.TempDir()
+	var originals []adoptedfile.Original
+	for _, table := range []string{"a", "b", "c", "d", "e"} {
+		path := filepath.Join(dir, table)
+		originals = append(originals, adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: table, Path: path}, IndexedAs: "hash:" + path})
+	}
+	m := &Monitor{edits: newEditQueue(func(adoptedfile.Original) bool { return true })}
+	m.edits.setFiles(originals, time.Now())
+	for _, original := range originals {
+		opstest.WriteOldFile(t, original.Path, "a 1\n", 0o644)
+		opstest.WriteOldFile(t, original.Path+".db", "edited", 0o644)
+	}
+
+	m.edits.pollPath(filepath.Join(dir, "a.db"), time.Now())
+	if edited := m.EditedTables(); len(edited) != 1 || edited[0].Table != "a" {
+		t.Fatalf("after the notification, the edited tables are %v", edited)
+	}
+	for _, want := range []int{3, 5} {
+		m.edits.pollNext(2, time.Now())
+		if edited := m.EditedTables(); len(edited) != want {
+			t.Fatalf("the edited tables are %v, want %d", edited, want)
+		}
+	}
+}

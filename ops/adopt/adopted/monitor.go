@@ -17,6 +17,7 @@ import (
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
+	"postraft/ops/host/task"
 	"postraft/ops/postfix/cfedit"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
@@ -167,6 +168,29 @@ func (m *Monitor) Check(ctx context.Context) {
 		m.config.Logger.Warn("cannot store the state of the migration", "err", err)
 	}
 	m.isFailing = err != nil
+}
+
+// filesPerInterval is the number of original files for which CheckPeriodically waits one more interval.
+const filesPerInterval = 100
+
+// CheckPeriodically does a Check after each interval, until ctx ends. A Check examines every original file, so a host with hundreds of them
+// waits longer. That delays only warnings: WatchOriginals notices the edits that are to be merged.
+func (m *Monitor) CheckPeriodically(ctx context.Context, interval time.Duration) {
+	intervalsToSkip := 0
+	task.Every(ctx, interval, func() {
+		if intervalsToSkip > 0 {
+			intervalsToSkip--
+			return
+		}
+		m.Check(ctx)
+		intervalsToSkip = m.countOriginals() / filesPerInterval
+	})
+}
+
+func (m *Monitor) countOriginals() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.originals.Files)
 }
 
 // CheckOnce does a Check unless one has been completed.

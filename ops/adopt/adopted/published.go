@@ -89,8 +89,10 @@ func findRenamed(in instance, readOnPurpose []string, peers []*site.Member) []un
 	for _, peer := range peers {
 		for _, parameter := range comparedParameters() {
 			for _, raftTable := range peer.RaftTablesOf(parameter) {
-				isRead := inUse[raftTable] != "" || slices.Contains(in.setup.RaftTablesOf(parameter), raftTable)
-				if in.record.WatchedFiles[raftTable] == "" || isRead {
+				if in.record.WatchedFiles[raftTable] == "" || inUse[raftTable] != "" {
+					continue
+				}
+				if slices.Contains(in.setup.RaftTablesOf(parameter), raftTable) {
 					continue
 				}
 				for _, file := range localFiles(in.setup, parameter) {

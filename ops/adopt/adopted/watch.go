@@ -3,14 +3,13 @@ package adopted
 // This file tells the editQueue when to poll the original files. A poll every 100 ms finds every change, but a message from sendmail(1)
 // can be faster than that. So on Linux the kernel's notifications cause a poll too, as soon as postmap(1) begins to write.
 //
-// The notifications only save time, so their errors are ignored.
+// Polling hundreds of files that often would keep an idle agent busy. While the notifications work, the files therefore take turns. Those
+// polls find what no notification reports, such as a change behind a symbolic link.
 
 import (
 	"context"
-	"path/filepath"
+	"maps"
 	"runtime"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
@@ -18,7 +17,12 @@ import (
 	"postraft/ops/adopt/adoptedfile"
 )
 
-const pollInterval = 100 * time.Millisecond
+const (
+	pollInterval = 100 * time.Millisecond
+
+	// maxPolledFiles is how many files are polled in one interval while the notifications work. Most sites have fewer.
+	maxPolledFiles = 12
+)
 
 // WatchOriginals notices the changes of the original files until ctx ends. It reads none of them.
 func (m *Monitor) WatchOriginals(ctx context.Context) {
@@ -27,19 +31,18 @@ func (m *Monitor) WatchOriginals(ctx context.Context) {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 
-	var paths []string
 	for {
 		select {
 		case <-ticker.C:
-			paths = m.edits.paths()
-			notifier.watchDirectoriesOf(paths)
-			m.edits.poll(time.Now())
-		case event := <-notifier.events:
-			// A prefix matches both a text and its database, such as virtual and virtual.db.
-			if slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(event.Name, path) }) {
+			if notifier.watch(m.edits.directories()) {
+				m.edits.pollNext(maxPolledFiles, time.Now())
+			} else {
 				m.edits.poll(time.Now())
 			}
+		case event := <-notifier.events:
+			m.edits.pollPath(event.Name, time.Now())
 		case <-notifier.errors:
+			m.edits.poll(time.Now()) // The kernel may have dropped events.
 		case <-ctx.Done():
 			return
 		}
@@ -71,23 +74,29 @@ type notifier struct {
 	errors  <-chan error
 }
 
-func (n *notifier) watchDirectoriesOf(paths []string) {
-	if runtime.GOOS != "linux" || len(paths) == 0 {
-		return // With kqueue, a watch would open every file in /etc.
+// watch adds the directories that are not watched yet. It reports whether all are watched now.
+func (n *notifier) watch(directories map[string]bool) bool {
+	if runtime.GOOS != "linux" || len(directories) == 0 {
+		return false // With kqueue, a watch would open every file in /etc.
 	}
 	if n.watcher == nil {
 		watcher, err := fsnotify.NewWatcher()
 		if err != nil {
-			return
+			return false
 		}
 		*n = notifier{watcher: watcher, events: watcher.Events, errors: watcher.Errors}
 	}
-	watched := n.watcher.WatchList()
-	for _, path := range paths {
-		if dir := filepath.Dir(path); !slices.Contains(watched, dir) {
-			n.watcher.Add(dir)
+	missing := maps.Clone(directories)
+	for _, dir := range n.watcher.WatchList() {
+		delete(missing, dir)
+	}
+	watchesAll := true
+	for dir := range missing {
+		if err := n.watcher.Add(dir); err != nil {
+			watchesAll = false
 		}
 	}
+	return watchesAll
 }
 
 func (n *notifier) close() {

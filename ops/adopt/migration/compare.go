@@ -3,7 +3,6 @@ package migration
 import (
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -65,13 +64,19 @@ func compareFrontEnds(live Live) []Difference {
 
 func compareReplacements(record *Record, live Live) []Difference {
 	var differences []Difference
+	lists := map[string]tableList{} // by parameter
 	for _, x := range record.ActiveReplacements() {
-		if table := live.RevertedTo(record, x); table != "" {
+		list, isParsed := lists[x.Parameter]
+		if !isParsed {
+			list = live.parseList(record, x.Parameter)
+			lists[x.Parameter] = list
+		}
+		if table := list.revertedTo(x); table != "" {
 			text := fmt.Sprintf("%s in %s names %s again, so Postfix misses the changes of table %s",
 				x.Parameter, fileOf(x.Parameter), table, x.RaftTable)
 			differences = append(differences, Difference{Table: x.RaftTable, Text: text, Impact: api.ImpactRejected})
 		}
-		if table := live.AddedAgain(record, x); table != "" {
+		if table := list.addedAgain(x); table != "" {
 			text := fmt.Sprintf("%s in %s names %s again, beside table %s, so entries that are deleted from the table keep working",
 				x.Parameter, fileOf(x.Parameter), table, x.RaftTable)
 			differences = append(differences, Difference{Table: x.RaftTable, Text: text, NeedsMerge: true})
@@ -149,34 +154,13 @@ func (l Live) OriginalOf(x Replacement) dict.Name {
 // RevertedTo returns the original table if its parameter names it instead of the raft table, and otherwise "". The type may have changed,
 // as when a template has moved from hash to lmdb.
 func (l Live) RevertedTo(record *Record, x Replacement) string {
-	if l.isInEffect(record, x) {
-		return ""
-	}
-	for _, word := range maincf.TableWords(l.Value(x.Parameter)) {
-		_, path, _ := strings.Cut(word.Text, ":")
-		if l.isOriginal(x, path) && !l.isServed(word) {
-			return word.Text
-		}
-	}
-	return ""
+	return l.parseList(record, x.Parameter).revertedTo(x)
 }
 
 // AddedAgain returns the original table if its parameter names it beside the raft table, and otherwise "". An installer causes that if it
 // appends its table whenever it misses it. A file that is watched or excepted is there on purpose.
 func (l Live) AddedAgain(record *Record, x Replacement) string {
-	if !l.isInEffect(record, x) {
-		return ""
-	}
-	original := l.OriginalOf(x)
-	for _, word := range maincf.TableWords(l.Value(x.Parameter)) {
-		tableType, path, _ := strings.Cut(word.Text, ":")
-		isSameType := tableType == original.Type || (dict.DatabaseSuffix(tableType) != "" && dict.DatabaseSuffix(original.Type) != "")
-		isOnPurpose := record.WatchedFor(word.Text) != "" || slices.Contains(record.Excepted, word.Text)
-		if path == original.Map && isSameType && !isOnPurpose && !l.isServed(word) {
-			return word.Text
-		}
-	}
-	return ""
+	return l.parseList(record, x.Parameter).addedAgain(x)
 }
 
 // isServed reports whether the agent provides the entries of a table under its original name.
@@ -184,22 +168,9 @@ func (l Live) isServed(word *maincf.TableWord) bool {
 	return l.Mirrors[word.Text] != "" || word.Proxied && l.Aliases[word.Text] != ""
 }
 
-// isOriginal reports whether a file is the original of a replacement. An unknown one is recognized by the name of the raft table.
-func (l Live) isOriginal(x Replacement, path string) bool {
-	if x.Original == unknownOriginal {
-		return filepath.IsAbs(path) && DefaultTableName(path) == x.RaftTable
-	}
-	return path == l.OriginalOf(x).Map
-}
-
 // isInEffect reports whether the parameter of a replacement names its raft table, or a mirror of it.
 func (l Live) isInEffect(record *Record, x Replacement) bool {
-	for table := range maincf.Names(l.Value(x.Parameter)) {
-		if table == dict.RaftType+":"+x.RaftTable || record.HasMirror(table, x.RaftTable) {
-			return true
-		}
-	}
-	return false
+	return l.parseList(record, x.Parameter).raftTables[x.RaftTable]
 }
 
 // reads reports whether a recorded parameter names a mirror.

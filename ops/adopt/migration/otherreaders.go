@@ -8,9 +8,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"postraft/dict"
 	"postraft/dict/tablefile"
@@ -62,15 +64,17 @@ func originalsReadBy(config *conf.Config, originals []api.AdoptedFile) map[strin
 	if err != nil || record.State == Reverted {
 		return nil
 	}
+	files := sync.OnceValue(func() []os.FileInfo { return statEach(originals) })
 	tables := map[string]string{}
 	for _, use := range conf.TablesOf(config.UsedServices()) {
 		table := dict.TrimProxy(use.Table)
 		// Every instance names /etc/aliases by default, even if it has no local domain.
 		isNeverSearched := use.Parameter == "local_recipient_maps" && config.Value("mydestination") == ""
-		if isNeverSearched || slices.Contains(record.Excepted, table) {
+		_, path, _ := strings.Cut(table, ":")
+		if isNeverSearched || !filepath.IsAbs(path) || slices.Contains(record.Excepted, table) {
 			continue
 		}
-		i := slices.IndexFunc(originals, func(file api.AdoptedFile) bool { return isFileOf(table, file) })
+		i := indexOfFile(files(), path, dbfile.FileOf(table))
 		if i >= 0 && !record.UsesTable(originals[i].Table) && !namesRaftTable(config, originals[i].Table) {
 			tables[table] = originals[i].Table
 		}
@@ -78,10 +82,20 @@ func originalsReadBy(config *conf.Config, originals []api.AdoptedFile) map[strin
 	return tables
 }
 
-// isFileOf reports whether the table type:path reads an original, perhaps through a link.
-func isFileOf(table string, original api.AdoptedFile) bool {
-	_, path, _ := strings.Cut(table, ":")
-	return filepath.IsAbs(path) && (fsutil.IsSameFile(path, original.Path) || fsutil.IsSameFile(dbfile.FileOf(table), original.Path))
+// statEach returns the description of each original, which is nil if the file cannot be examined.
+func statEach(originals []api.AdoptedFile) []os.FileInfo {
+	files := make([]os.FileInfo, len(originals))
+	for i, original := range originals {
+		files[i], _ = os.Stat(original.Path)
+	}
+	return files
+}
+
+// indexOfFile returns the position of the first file that is the text or the database of a table, perhaps through a link, or -1.
+func indexOfFile(files []os.FileInfo, textPath, databasePath string) int {
+	text, _ := os.Stat(textPath) // os.SameFile is false for the nil that an error yields.
+	database, _ := os.Stat(databasePath)
+	return slices.IndexFunc(files, func(file os.FileInfo) bool { return os.SameFile(file, text) || os.SameFile(file, database) })
 }
 
 // namesRaftTable reports whether an instance uses a raft table, as it does after a migration by hand that has left no record.
