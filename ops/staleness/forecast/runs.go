@@ -92,7 +92,7 @@ func pairsIn(setup mta.Setup, words []string) []pair {
 			continue // The tables in "check_recipient_access A, check_recipient_access B" are adjacent.
 		}
 		if strings.HasPrefix(word, "unionmap:") {
-			pairs = append(pairs, pairsIn(setup, conf.Members(word))...)
+			pairs = append(pairs, pairsIn(setup, dict.CompoundMembers(word))...)
 		}
 		table := setup.RaftTableBehind(word)
 		if previous != "" && table != "" {
