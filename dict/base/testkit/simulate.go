@@ -26,9 +26,10 @@ func Simulate(t *testing.T, test func(*testing.T)) {
 	})
 }
 
-// IsSimulated reports whether the caller runs below Simulate, whose clock starts in the year 2000.
+// IsSimulated reports whether the caller runs below Simulate. Only the real clock has a monotonic reading, which Round(0) strips.
 func IsSimulated() bool {
-	return time.Now().Year() < 2010
+	now := time.Now()
+	return now == now.Round(0)
 }
 
 // ignoreAbandonedGoroutines recovers from synctest's complaint about goroutines that outlive a test. Raft never answers some

@@ -27,3 +27,17 @@ func TestSimulate_TimersThatAreDue(t *testing.T) {
 		}
 	})
 }
+
+// TestIsSimulated ensures that the answer does not depend on the date that the simulated clock shows.
+func TestIsSimulated(t *testing.T) {
+	if testkit.IsSimulated() {
+		t.Error("the real clock counts as simulated")
+	}
+	realTime := time.Now()
+	testkit.Simulate(t, func(t *testing.T) {
+		time.Sleep(time.Until(realTime))
+		if !testkit.IsSimulated() {
+			t.Error("the simulated clock counts as real")
+		}
+	})
+}

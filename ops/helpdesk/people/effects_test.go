@@ -16,8 +16,10 @@ import (
 
 // TestEffects_OfDryRun ensures that a preview names who gains and who loses mail, also through other aliases, and marks likely mistakes.
 func TestEffects_OfDryRun(t *testing.T) {
-	t.Parallel()
-	s := newSite(t)
+	simulateSite(t, testEffectsOfDryRun)
+}
+
+func testEffectsOfDryRun(t *testing.T, s site) {
 	s.reset(t, "users jo@x.test OK; users jo-ann@x.test OK; virtual team@x.test carol; virtual all@x.test team, boss")
 	for edit, want := range map[string]string{
 		"virtual team@x.test erin":            "all +[erin] -[carol] shares-mail; team +[erin] -[carol]",
@@ -59,8 +61,10 @@ func TestEffects_OfDryRun(t *testing.T) {
 
 // TestEffects_StandInOnHoliday ensures that a holiday forward asks if the stand-in's own forward passes the mail on, with or without a copy.
 func TestEffects_StandInOnHoliday(t *testing.T) {
-	t.Parallel()
-	s := newSite(t)
+	simulateSite(t, testEffectsStandInOnHoliday)
+}
+
+func testEffectsStandInOnHoliday(t *testing.T, s site) {
 	for entries, want := range map[string]api.Caution{
 		"":                                 "",
 		"virtual erin@x.test erin, boss":   "",
@@ -86,8 +90,10 @@ func TestEffects_StandInOnHoliday(t *testing.T) {
 // TestOutlook_TracedSenders ensures that the review's trace decides whether a domain counts as blocked, and that the console asks about
 // a new block of a hosted domain either way.
 func TestOutlook_TracedSenders(t *testing.T) {
-	t.Parallel()
-	s := newSite(t)
+	simulateSite(t, testOutlookTracedSenders)
+}
+
+func testOutlookTracedSenders(t *testing.T, s site) {
 	s.reset(t, "")
 	desk := s.desk(auth.Operator())
 	blocked := []api.Effect{{Address: "x.test", Caution: api.BlocksDomain}}

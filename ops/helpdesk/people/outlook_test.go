@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/helpdesk/people"
 	"postraft/ops/opstest"
@@ -26,8 +25,10 @@ func describeSurprises(outlook people.Outlook) string {
 
 // TestOutlook_OfEvents ensures that each consequence which an event is not for is a surprise, and that no other is.
 func TestOutlook_OfEvents(t *testing.T) {
-	t.Parallel()
-	s := newSite(t)
+	simulateSite(t, testOutlookOfEvents)
+}
+
+func testOutlookOfEvents(t *testing.T, s site) {
 	const tom = "users tom.berg@x.test OK; users una@x.test OK; users vic@x.test OK; "
 	const guarded = tom + "virtual @old.test @x.test; virtual board@x.test una, vic; guards board@x.test REJECT; "
 	leaves := people.Departure{Address: "tom.berg@x.test", Outcome: people.Reject}
@@ -201,8 +202,10 @@ func TestOutlook_OfEvents(t *testing.T) {
 
 // TestOutlook_OfEdits ensures the same for entries that somebody has typed.
 func TestOutlook_OfEdits(t *testing.T) {
-	t.Parallel()
-	s := newSite(t)
+	simulateSite(t, testOutlookOfEdits)
+}
+
+func testOutlookOfEdits(t *testing.T, s site) {
 	s.reset(t, "users jo@x.test OK; users jo-ann@x.test OK; users una@x.test OK; virtual team@x.test jo, una; virtual crowd@x.test team; "+
 		"virtual board@x.test una, jo; guards board@x.test REJECT; virtual fair@x.test jo, una; "+
 		"virtual heads@x.test erin; guards heads@ REJECT; partners boss@far.test OK; senders vip@far.test OK")
@@ -233,8 +236,10 @@ func TestOutlook_OfEdits(t *testing.T) {
 
 // TestOutlook_OfEditsDuringHoliday ensures that a stand-in gains no list unasked, but follows a new address of the person.
 func TestOutlook_OfEditsDuringHoliday(t *testing.T) {
-	t.Parallel()
-	s := newSite(t)
+	simulateSite(t, testOutlookOfEditsDuringHoliday)
+}
+
+func testOutlookOfEditsDuringHoliday(t *testing.T, s site) {
 	s.reset(t, "virtual team@x.test dave, erin; virtual carol@x.test ~carol, temp@far.test")
 	for edits, want := range map[string]string{
 		"virtual team@x.test dave, carol": "shares-mail team",
@@ -250,15 +255,11 @@ func TestOutlook_OfEditsDuringHoliday(t *testing.T) {
 
 // TestOutlook_OfWideChanges ensures that no row or address is left out because others precede it, and that the end of an alias domain is
 // a surprise.
-//
-// These traces take seconds of processor time, and an outlook has a time limit. On the simulated clock, they take no time on any machine.
-// The test is not parallel, because under the race detector that clock confines the whole process to one processor.
 func TestOutlook_OfWideChanges(t *testing.T) {
-	testkit.Simulate(t, testOutlookOfWideChanges)
+	simulateSite(t, testOutlookOfWideChanges)
 }
 
-func testOutlookOfWideChanges(t *testing.T) {
-	s := newSite(t)
+func testOutlookOfWideChanges(t *testing.T, s site) {
 	rows := func(count int, format string) string {
 		var text strings.Builder
 		for i := range count {
@@ -293,8 +294,10 @@ func testOutlookOfWideChanges(t *testing.T) {
 
 // TestOutlook_OfDomainToken ensures that a token learns of a protection that ends in an alias domain, but not of that domain's name.
 func TestOutlook_OfDomainToken(t *testing.T) {
-	t.Parallel()
-	s := newSite(t)
+	simulateSite(t, testOutlookOfDomainToken)
+}
+
+func testOutlookOfDomainToken(t *testing.T, s site) {
 	secret, err := s.Session(auth.Operator()).CreateToken(t.Context(), api.Token{Name: "desk", Write: true, Domains: []string{"x.test"}})
 	if err != nil {
 		t.Fatal(err)
@@ -328,8 +331,10 @@ func TestOutlook_OfDomainToken(t *testing.T) {
 
 // TestOutlook_OfEndedDomain ensures that a protected list does not count as a recipient once its domain is somebody else's.
 func TestOutlook_OfEndedDomain(t *testing.T) {
-	t.Parallel()
-	s := newSite(t)
+	simulateSite(t, testOutlookOfEndedDomain)
+}
+
+func testOutlookOfEndedDomain(t *testing.T, s site) {
 	s.reset(t, "domains shop.test OK; virtual team@shop.test carol, dave; guards team@shop.test REJECT")
 	removal := parseEdits("domains shop.test; virtual team@shop.test")
 	effects := s.outlookOf(t, removal, people.Intent{}).Effects

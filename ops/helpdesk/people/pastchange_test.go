@@ -11,7 +11,10 @@ import (
 
 // TestPastChange ensures that the records of an arrival, a departure and a change of name are recognized, and that similar changes are not.
 func TestPastChange(t *testing.T) {
-	t.Parallel()
+	simulateSite(t, testPastChange)
+}
+
+func testPastChange(t *testing.T, s site) {
 	const lists = "virtual jobs@x.test carol@x.test; virtual team@x.test carol+t, erin;"
 	reject := people.Departure{Address: "carol@x.test", Outcome: people.Reject}
 	forward := people.Departure{Address: "carol@x.test", Outcome: people.Forward, Successor: "dave@x.test", Until: nextWeek()}
@@ -19,7 +22,6 @@ func TestPastChange(t *testing.T) {
 	rename := people.NameChange{Address: "carol@x.test", NewAddress: "cleo@x.test"}
 	const forwarded, renamed = "carol@x.test left to dave@x.test", "carol@x.test became cleo@x.test"
 
-	s := newSite(t)
 	for name, test := range map[string]struct {
 		entries string
 		event   people.Event

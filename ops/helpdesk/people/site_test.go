@@ -82,6 +82,9 @@ func (s site) preview(t *testing.T, caller auth.Caller, event people.Event) (peo
 	return desk.Outlook(t.Context(), result.Result, result.Intent), result.Report, nil
 }
 
+// startOfRun is the time at which each simulation begins.
+var startOfRun = time.Now()
+
 // sharedHost returns the Postfix of all sites. No test changes it, and together they need far fewer runs of postmap(1).
 var sharedHost = sync.OnceValues(func() (*mta.Host, error) {
 	if err := os.Chmod(postfixDir, 0o755); err != nil {
@@ -96,7 +99,7 @@ var sharedHost = sync.OnceValues(func() (*mta.Host, error) {
 		"local":     "crew: fred, erin\nvoid: /dev/null\nguild: :include:" + postfixDir + "/members\n",
 	}
 	// Postfix waits for a file that has just been written, and the answers of such a table are not remembered.
-	old := time.Date(1999, time.January, 1, 0, 0, 0, 0, time.UTC) // This is in the past on the simulated clock too.
+	old := startOfRun.Add(-time.Hour)
 	for name, text := range files {
 		path := filepath.Join(postfixDir, name)
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
@@ -113,17 +116,17 @@ var sharedHost = sync.OnceValues(func() (*mta.Host, error) {
 	if err := os.Chtimes(filepath.Join(postfixDir, "local.db"), old, old); err != nil {
 		return nil, err
 	}
-	return newHost(), nil
-})
 
-// newHost returns a host for the files that sharedHost has written.
-func newHost() *mta.Host {
+	// The first scan creates the host's lock. That is a channel, which simulations can share only if none of them has created it.
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: postfixDir})
-	return host
-}
+	return host, host.Renew(context.Background())
+})
 
-func newSite(t testing.TB) site {
+// simulateSite runs a parallel test with a new site, on the simulated clock. That clock stands still while postmap(1) runs. So the help
+// desk's time limits do not expire on a slow machine, and neither do the answers that the host remembers.
+func simulateSite(t *testing.T, test func(*testing.T, site)) {
+	t.Parallel()
 	if _, err := os.Stat(postcmd.PostfixCommand("postconf")); err != nil {
 		t.Skip("needs Postfix")
 	}
@@ -131,9 +134,14 @@ func newSite(t testing.TB) site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if testkit.IsSimulated() {
-		host = newHost() // A host has channels, which a test on the simulated clock cannot share.
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		// The simulated clock starts in the year 2000, when /etc/passwd would seem too new for the host to remember its accounts.
+		time.Sleep(time.Until(startOfRun))
+		test(t, newSite(t, host))
+	})
+}
+
+func newSite(t *testing.T, host *mta.Host) site {
 	node := opstest.NewNode(t, nil).Node
 	relays := relaysite.New(relaysite.Config{Node: node, Postfix: host})
 	advisers := []service.NewAdviser{helpdesk.AdviseOnEffects(relays)}
@@ -202,8 +210,12 @@ type planCase struct {
 }
 
 func checkPlans(t *testing.T, cases map[string]planCase) {
-	t.Parallel()
-	s := newSite(t)
+	simulateSite(t, func(t *testing.T, s site) {
+		s.checkPlans(t, cases)
+	})
+}
+
+func (s site) checkPlans(t *testing.T, cases map[string]planCase) {
 	for name, c := range cases {
 		s.reset(t, c.entries)
 		session := s.desk(auth.Holder(api.Token{Name: "desk", Write: true, Domains: c.domains, Tables: c.tables}))
