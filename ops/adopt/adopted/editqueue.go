@@ -102,6 +102,7 @@ func (q *editQueue) setFiles(originals []adoptedfile.Original, now time.Time) {
 	q.files = files
 	q.order = order
 	q.pollLocked(order, now)
+	q.publishLocked() // A stale file may have left the list.
 }
 
 // directories returns the set of directories that have the files, such as /etc/postfix.
@@ -144,12 +145,11 @@ func (q *editQueue) pollPath(path string, now time.Time) {
 			files = append(files, file)
 		}
 	}
-	if len(files) > 0 {
-		q.pollLocked(files, now)
-	}
+	q.pollLocked(files, now)
 }
 
 func (q *editQueue) pollLocked(files []*queuedFile, now time.Time) {
+	hasNewEdit := false
 	for _, file := range files {
 		stat, err := file.original.EffectiveStat() // of virtual.db, or of the text if there is no database
 		if err != nil || stat == file.stat || stat == (fsutil.Stat{}) {
@@ -171,8 +171,11 @@ func (q *editQueue) pollLocked(files []*queuedFile, now time.Time) {
 			file.waitingSince = now
 		}
 		file.isStale = file.isStale || q.mayMerge(file.original)
+		hasNewEdit = true
 	}
-	q.publishLocked()
+	if hasNewEdit {
+		q.publishLocked()
+	}
 }
 
 // due returns the files that are to be merged now. If there are any, it adds all retries, because one edit may make another one valid.

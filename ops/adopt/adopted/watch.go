@@ -20,8 +20,8 @@ import (
 const (
 	pollInterval = 100 * time.Millisecond
 
-	// maxPolledFiles is how many files are polled in one interval while the notifications work. Most sites have fewer.
-	maxPolledFiles = 12
+	// maxPolledFiles is how many files are polled in one interval while the notifications work.
+	maxPolledFiles = 5
 )
 
 // WatchOriginals notices the changes of the original files until ctx ends. It reads none of them.
