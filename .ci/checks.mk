@@ -66,9 +66,10 @@ fuzz: ## run each fuzz target for FUZZTIME (60s)
 
 bench: static ## compare postraft with the stock proxymap, etcd and postmap (about an hour); BENCH=--help lists the options
 	@sh .ci/bench
+	@sh .ci/etcd '$(GO)' $(ETCD) bin/peers/etcd
 	@sh .ci/last-release $(LAST_RELEASE) || echo "the scenarios that compare with the last release are left out"
 	@$(BUILD_STATIC) -o bin/postraft-bench ./cmd/bench
-	@bin/postraft-bench $(BENCH)
+	@PATH="$(abspath bin/peers):$$PATH" bin/postraft-bench $(BENCH)
 
 growth: ## measure bootstrap, import, failover and restart with 25, 50 and 100 agents that are 20 ms apart
 	$(GO) test -v -timeout 0 -run '^$$' -bench Growth -benchtime 1x ./cmd/chaos
