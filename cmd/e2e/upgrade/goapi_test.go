@@ -1,8 +1,9 @@
 package upgrade
 
-// The manual promises a small Go API to other programs: the methods of client.Client, the JSON fields of their arguments and results,
-// dict.Fold and fsm.ReadSnapshot. The file testdata/interfaces/goapi lists that API as it was in the last release, one declaration a line.
-// This file makes the same list for the current code, from the type information of the compiler, and compares the two.
+// The manual promises a small Go API to other programs: the constructors and the methods of client.Client, the JSON fields of their
+// arguments and results, dict.Fold and fsm.ReadSnapshot. The file testdata/interfaces/goapi lists that API as it was in the last release,
+// one declaration a line. This file makes the same list for the current code, from the type information of the compiler, and compares
+// the two.
 
 import (
 	"go/importer"
@@ -40,6 +41,8 @@ func promisedAPI(packages map[string]*types.Package) map[string]bool {
 	lookup := func(path, name string) types.Object { return packages[path].Scope().Lookup(name) }
 	api := newAPIList(packages)
 	api.addMethods(lookup("postraft/ops/client", "Client").Type())
+	api.addFunction(lookup("postraft/ops/client", "New"))
+	api.addFunction(lookup("postraft/ops/client", "NewRemote"))
 	api.addFunction(lookup("postraft/dict", "Fold"))
 	api.addFunction(lookup("postraft/fsm", "ReadSnapshot"))
 
