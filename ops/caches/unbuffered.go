@@ -35,6 +35,9 @@ type unbufferedTable struct {
 
 // WriteWithin returns how long a write may take. A missing cache has no settings yet, so the default deadline of caches applies.
 func (t *unbufferedTable) WriteWithin() time.Duration {
+	if t.exists() {
+		return t.Table.WriteWithin() // Every write comes here, so the usual case starts no timer.
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), dict.CacheWriteDeadline)
 	defer cancel()
 	if t.isMissingCache(ctx) {
@@ -57,8 +60,10 @@ func (t *unbufferedTable) Create(ctx context.Context) error {
 
 // isMissingCache reports whether the table does not exist yet, and Postfix is configured to use it only as a cache.
 func (t *unbufferedTable) isMissingCache(ctx context.Context) bool {
-	if _, exists := t.caches.replica.node.FSM().State().Table(t.name); exists {
-		return false
-	}
-	return t.caches.useOf(ctx, t.name) == tables.CacheUse
+	return !t.exists() && t.caches.useOf(ctx, t.name) == tables.CacheUse
+}
+
+func (t *unbufferedTable) exists() bool {
+	_, exists := t.caches.replica.node.FSM().State().Table(t.name)
+	return exists
 }
