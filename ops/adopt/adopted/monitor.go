@@ -171,7 +171,7 @@ func (m *Monitor) Check(ctx context.Context) {
 }
 
 // filesPerInterval is the number of original files for which CheckPeriodically waits one more interval.
-const filesPerInterval = 100
+const filesPerInterval = 50
 
 // CheckPeriodically does a Check after each interval, until ctx ends. A Check examines every original file, so a host with hundreds of them
 // waits longer. That delays only warnings: WatchOriginals notices the edits that are to be merged.
