@@ -14,21 +14,23 @@ package store
 const allocationSize = 64 << 10
 
 // appendDurably writes encoded entries after the last one, and returns when they are on the disk. After an error it may be repeated.
-func (s *segment) appendDurably(encoded []byte) error {
+// The zeros stop at fullSize, so that the file of a full segment ends with its last entry.
+func (s *segment) appendDurably(encoded []byte, fullSize int64) error {
 	if _, err := s.WriteAt(encoded, s.end()); err != nil {
 		return err
 	}
 
 	// The large entries of an import would use the zeros up at once, so writing zeros after them would gain nothing.
 	newEnd := s.end() + int64(len(encoded))
-	if newEnd > s.allocatedEnd && len(encoded) < allocationSize/2 {
-		s.allocateFrom(newEnd)
+	isSmall := len(encoded) < allocationSize/2
+	if isSmall && newEnd > s.allocatedEnd && newEnd < fullSize {
+		s.allocate(newEnd, min(allocationSize, fullSize-newEnd))
 	}
 	return syncData(s.File)
 }
 
-// allocateFrom writes zeros from an offset on. It ignores a failure, because a disk that is nearly full may still have room for entries.
-func (s *segment) allocateFrom(offset int64) {
-	written, _ := s.WriteAt(make([]byte, allocationSize), offset)
+// allocate writes size zeros at an offset. It ignores a failure, because a disk that is nearly full may still have room for entries.
+func (s *segment) allocate(offset, size int64) {
+	written, _ := s.WriteAt(make([]byte, size), offset)
 	s.allocatedEnd = offset + int64(written)
 }

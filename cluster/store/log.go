@@ -239,7 +239,7 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 		stamps = append(stamps, Stamp{log.Term, [4]byte(b[start:])})
 		offsets = append(offsets, s.end()+int64(len(b)))
 	}
-	if err := l.retry("write log", func() error { return s.appendDurably(b) }); err != nil {
+	if err := l.retry("write log", func() error { return s.appendDurably(b, l.opts.segmentSize) }); err != nil {
 		return err
 	}
 	l.mu.Lock()
