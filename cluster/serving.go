@@ -1,11 +1,18 @@
 package cluster
 
 // This file decides whether this node may answer lookups from its own copy of the tables. A wrong "not found" bounces mail, whereas an
-// error only defers it. So a caller checks twice:
+// error only defers it. So a caller checks twice: CheckServing before any lookup, and CheckComplete before it answers "not found".
 //
-//  1. Before any lookup, CheckServing requires that the node has caught up with the leader that it knows, and that its last contact with a
-//     leader is within the setting max-staleness.
-//  2. Before the answer "not found", CheckComplete also requires that the node knows of no change that it lacks.
+// CheckServingStale is the lenient form of CheckServing. The first row that applies gives the result of each:
+//
+//	state of the node                                   CheckServing        CheckServingStale
+//	its tables are incomplete or have diverged          an error            the same error
+//	it is catching up, or briefly waits for a leader    ErrBehind           nil, if recently current
+//	no contact with a leader for max-staleness          ErrStale            ErrStale
+//	no leader, and other nodes have newer tables        ErrCannotCatchUp    nil, if recently current
+//	any other, even without a leader                    nil                 nil
+//
+// "Recently" means within the setting max-staleness. ErrCannotCatchUp wraps ErrBehind, so errors.Is(err, ErrBehind) matches both.
 
 import (
 	"context"
@@ -25,34 +32,40 @@ var ErrStale = fmt.Errorf("node has had no contact with a leader for longer than
 // the network.
 var ErrCannotCatchUp = freshness.ErrCannotCatchUp
 
-// CheckServing returns an error while this node must not answer lookups in a table. An empty name means the tables without a
-// max-staleness of their own.
+// CheckServing returns an error while this node must not answer lookups in a table. If the name is empty, only the node's own
+// max-staleness applies.
 func (n *Node) CheckServing(table string) error {
 	return n.checkServing(n.maxStaleness(table))
 }
 
-// checkServing is CheckServing for a given limit of staleness, where 0 means no limit.
-func (n *Node) checkServing(limit time.Duration) error {
-	err := n.lookups.view.Load().Check(n.lookups.now())
+// checkServing is CheckServing for a given max-staleness, where 0 means no limit.
+func (n *Node) checkServing(maxStaleness time.Duration) error {
+	err := n.checkFreshness()
 	if err != nil && !errors.Is(err, ErrCannotCatchUp) {
-		return err
+		return err // These are the first two rows above.
 	}
-	// ErrStale takes precedence, because CheckServingStale may overlook ErrCannotCatchUp.
-	if limit > 0 && n.raft.sinceContact() > limit {
+	if maxStaleness > 0 && n.raft.sinceContact() > maxStaleness {
 		return ErrStale
 	}
-	return err
+	return err // It is ErrCannotCatchUp or nil.
 }
 
-// CheckServingStale is CheckServing for a caller that can cope with stale tables, because it asks Outage about them. It lets a node
-// answer that is behind the leader, provided that its tables were once complete, and were current within max-staleness.
+// checkFreshness returns an error if the node's tables are unusable, or behind those of the cluster. It ignores max-staleness.
+func (n *Node) checkFreshness() error {
+	view := n.lookups.view.Load()
+	return view.Check(n.lookups.now())
+}
+
+// CheckServingStale is like CheckServing, but also lets a node answer that has recently fallen behind. The caller must call Outage to
+// learn whether the answer may be outdated.
 func (n *Node) CheckServingStale(table string) error {
 	return n.checkServingStale(n.maxStaleness(table))
 }
 
-func (n *Node) checkServingStale(limit time.Duration) error {
-	err := n.checkServing(limit)
-	if errors.Is(err, freshness.ErrBehind) && n.wasCurrentWithin(limit) {
+// checkServingStale is CheckServingStale for a given max-staleness, where 0 means no limit.
+func (n *Node) checkServingStale(maxStaleness time.Duration) error {
+	err := n.checkServing(maxStaleness)
+	if errors.Is(err, freshness.ErrBehind) && n.wasCurrentWithin(maxStaleness) {
 		return nil
 	}
 	return err
@@ -76,8 +89,8 @@ func (n *Node) maxStaleness(name string) time.Duration {
 	return dict.StricterLimit(n.cfg.MaxStaleness, table.Settings.MaxStaleness)
 }
 
-// CheckComplete returns an error if a key that this node's tables lack may well exist. Callers of CheckServing must call it before
-// they answer "not found" or list a table.
+// CheckComplete returns an error if the cluster may have keys that this node lacks. Call it before answering "not found" or listing a
+// table.
 func (n *Node) CheckComplete() error {
 	if n.lookups.isKnownBehind() {
 		return freshness.ErrBehind
@@ -90,14 +103,14 @@ func (n *Node) CheckComplete() error {
 
 // isLockedOut reports whether the cluster continues without this node, because it refuses the node's secret or certificate.
 func (n *Node) isLockedOut() bool {
-	refusal := n.survey.activeRefusal()
+	refusal := n.survey.activeRefusal() // It is nil unless other members refuse this node.
 	return refusal != nil && refusal.LockedOut
 }
 
 // WaitReady returns when this node answers lookups. If ctx or the node ends first, the error says why it does not answer.
 func (n *Node) WaitReady(ctx context.Context) error {
 	select {
-	case <-n.lookups.received:
+	case <-n.lookups.received: // The node has got its first complete copy of the tables. Polling is pointless before that.
 	case <-ctx.Done():
 	case <-n.ctx.Done():
 	}

@@ -4,10 +4,11 @@ package console
 // would say "already exists". This file runs the handler once, and gives both requests the same confirmation:
 //
 //  1. Each request gets a key. Two requests have the same key if their login, URL and fields are equal, including the random page ID.
-//  2. The first request with a key runs the handler, and stores the confirmation as a receipt; see receipt.go.
-//  3. The second request waits for the receipt, and repeats the confirmation. If nothing was saved, it runs the handler itself.
-//  4. If the change has been reverted since, the request is no double click: somebody has gone back to the form. It starts again at
-//     step 2 with a key that is derived from the old one, so a double click is recognized this time too.
+//  2. The first request with a key runs the handler. If that succeeds, its confirmation is stored under the key, as a receipt.
+//  3. The second request waits for the first, and replays the receipt. If there is none, it runs the handler itself.
+//
+// Not every repetition is a double click. Somebody may add an alias, undo that, go back to the form, and send it again. The receipt is
+// then outdated, and the request starts again at step 2 with the next key.
 //
 // Package once does the waiting and stores the receipts, for the whole cluster.
 
@@ -23,35 +24,54 @@ func (c *console) handleOnce(r *request, handle handler) (response, error) {
 	restore := ignoreDisconnect(r)
 	defer restore()
 
-	var resp response
+	key := submissionKey(r)
+	for {
+		resp, earlier, err := c.handleOrFindReceipt(r, key, handle)
+		if earlier == nil {
+			return resp, err
+		}
+		if !c.isOutdated(r, *earlier) {
+			return repeatConfirmation(r, *earlier)
+		}
+		key = nextSubmissionKey(key)
+	}
+}
+
+// handleOrFindReceipt returns the receipt of an earlier request with the same key. If there is none, it runs the handler, stores its
+// receipt, and returns the handler's results. earlier is nil then, and after any error.
+func (c *console) handleOrFindReceipt(r *request, key string, handle handler) (resp response, earlier *receipt, err error) {
 	var handlerErr error
-	process := func() (receipt []byte) {
+	runHandler := func() (receiptToStore []byte) {
 		resp, handlerErr = handle(r)
 		if handlerErr != nil {
 			return nil
 		}
 		return encodeReceipt(resp, r.Writer.Header().Values("Set-Cookie"))
 	}
-	for key := submissionKey(r); ; key = inputDigest(key) {
-		encoded, err := c.config.Forms.Do(r.Context(), key, process)
-		if err != nil {
-			return response{}, err
-		}
-		if encoded == nil {
-			return resp, handlerErr
-		}
-		earlier, err := decodeReceipt(encoded)
-		if err != nil {
-			return response{}, err
-		}
-		if !c.isOutdated(r, earlier) {
-			return repeatConfirmation(r, earlier)
-		}
+
+	// Do either returns a stored receipt, or calls runHandler and returns nil.
+	stored, err := c.config.Forms.Do(r.Context(), key, runHandler)
+	if err != nil {
+		return response{}, nil, err
 	}
+	if stored == nil {
+		return resp, nil, handlerErr
+	}
+	decoded, err := decodeReceipt(stored)
+	if err != nil {
+		return response{}, nil, err
+	}
+	return response{}, &decoded, nil
 }
 
-// repeatsOwnRevocation reports whether a request repeats the form with which a person has revoked their own token. The gate refuses that
-// request, because the first click has ended the session.
+// nextSubmissionKey returns the key that replaces one with an outdated receipt. It is a hash of the old key, so both requests of a
+// double click arrive at the same new key.
+func nextSubmissionKey(key string) string {
+	return inputDigest(key)
+}
+
+// repeatsOwnRevocation reports whether a request is the second click on the button that revokes the caller's own token. The first click
+// has ended the session, so the second fails authentication and never reaches handleOnce.
 func repeatsOwnRevocation(r *request) bool {
 	if !isRevocation(r) || !r.PostForm.Has(pageIDField) {
 		return false
@@ -71,7 +91,7 @@ func isRevocation(r *request) bool {
 
 // ignoreDisconnect gives a request a context that ends only at the request's deadline, until the caller calls restore.
 func ignoreDisconnect(r *request) (restore func()) {
-	httpRequest := r.Request.Request
+	httpRequest := r.Request.Request                // the *http.Request that r embeds, two levels down
 	deadline, _ := httpRequest.Context().Deadline() // The server sets a deadline for every request from the network.
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(httpRequest.Context()), deadline)
 	r.Request.Request = httpRequest.WithContext(ctx)

@@ -1,14 +1,18 @@
 package tables
 
-// This file is the three-way merge of an apply for a pattern table, such as cidr or regexp. Its rules are ordered, so they are merged as a
-// text, and not key by key as in applymerge.go.
+// "postraft apply" merges a file into a table that people may have edited since the last apply. This file does that three-way merge for
+// the types cidr, regexp and pcre. Their rules are ordered, so they are merged as lines of text.
 //
-// A cidr table can also have single networks, which "postraft put clients 192.0.2.0/24 OK" stores outside the text. The merge must not turn
-// one into a line, because it would then lose its precedence over earlier bans. So the steps are:
+// A cidr table can also have single networks, which "postraft put" stores apart from the text. Lookups try them before the text:
 //
-//  1. Set aside the single networks that neither the old nor the new file has.
+//	single network   192.0.2.7/32 OK        from "postraft put"; it wins for 192.0.2.7
+//	text             192.0.2.0/24 REJECT    from the file
+//
+// As a line of the text, a single network would lose that precedence. So the steps are:
+//
+//  1. Set aside the single networks that neither the old nor the new file mentions.
 //  2. Merge the three texts.
-//  3. Add those networks to the result again.
+//  3. Add the networks of step 1 to the result.
 
 import (
 	"net/netip"
@@ -16,33 +20,42 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/tables/changeset"
 )
 
-// mergePatternTable returns the current table with the edits that lead from base, the last applied file, to wanted, the new file.
-func (p *Plan) mergePatternTable(base, current, wanted *fsm.Table) (*fsm.Table, error) {
-	baseRules := base.Permanent()
-	wantedRules := wanted.Permanent()
-	if wantedRules.Digest() == baseRules.Digest() {
+// mergePatternTable returns the current table with the edits that lead from oldFile, which was applied last, to newFile.
+func (p *Plan) mergePatternTable(oldFile, current, newFile *fsm.Table) (*fsm.Table, error) {
+	oldRules := oldFile.Permanent()
+	newRules := newFile.Permanent()
+	if newRules.Digest() == oldRules.Digest() {
 		return current, nil // The file is unchanged.
 	}
 	currentDigest := current.Permanent().Digest()
-	if currentDigest == baseRules.Digest() || currentDigest == wantedRules.Digest() {
-		return wanted, nil // The table has no change of its own.
+	if currentDigest == oldRules.Digest() || currentDigest == newRules.Digest() {
+		return newFile, nil // The table has no edit that the new file lacks.
 	}
 
-	networks := singleNetworksNotIn(current, base, wanted)
-	currentRules := withoutNetworks(current, networks).Permanent()
-	rules, err := p.compareRules(current.Type, baseRules, currentRules, wantedRules)
+	setAside := singleNetworksNotIn(current, oldFile, newFile)
+	currentRules := withoutNetworks(current, setAside).Permanent()
+	mergedRules, err := p.mergeRuleTexts(current.Type, oldRules, currentRules, newRules)
 	if err != nil {
 		return nil, err
 	}
-	mergedRules, err := changeset.Pack(p.memory, pattern.Entries(rules.MergePreferringWanted()))
+	merged := current.Reimported(mergedRules) // This replaces the permanent rules, and keeps the temporary ones.
+	merged = withRuleNotes(merged, current)
+	return withNetworksFrom(merged, current, setAside), nil
+}
+
+// mergeRuleTexts merges three versions of a text rule by rule. The new file wins a conflict. The merge fails if it would exceed the
+// plan's memory budget.
+func (p *Plan) mergeRuleTexts(tableType string, oldRules, currentRules, newRules *packed.Table) (*packed.Table, error) {
+	versions, err := p.compareRules(tableType, oldRules, currentRules, newRules)
 	if err != nil {
 		return nil, err
 	}
-	merged := withRuleNotes(current.Reimported(mergedRules), current)
-	return withNetworksFrom(merged, current, networks), nil
+	mergedText := versions.MergePreferringWanted()
+	return changeset.Pack(p.memory, pattern.Entries(mergedText))
 }
 
 // singleNetworksNotIn returns the permanent single networks of a table for which none of the files has a rule.
@@ -58,21 +71,21 @@ func singleNetworksNotIn(table *fsm.Table, files ...*fsm.Table) map[netip.Prefix
 		return nil
 	}
 	for _, file := range files {
-		allLines := file.Permanent().After(nil)
-		for rule := range pattern.NetworkRules(pattern.Text(allLines)) {
+		text := pattern.Text(file.Permanent().After(nil)) // After(nil) yields all lines.
+		for rule := range pattern.NetworkRules(text) {
 			delete(networks, rule.Network)
 		}
 	}
 	return networks
 }
 
-// isPermanentSingleNetwork reports whether put has written the permanent value of an item. Only put assigns a rank, which orders the
-// single networks among themselves.
+// isPermanentSingleNetwork reports whether an item is a single network without an expiry date. Only single networks have a rank, which
+// orders them among themselves.
 func isPermanentSingleNetwork(item dict.Item) bool {
 	return item.Permanent.Rank > 0
 }
 
-// withoutNetworks returns a table without the permanent values of some single networks.
+// withoutNetworks returns a copy of table in which the networks have no permanent values.
 func withoutNetworks(table *fsm.Table, networks map[netip.Prefix]bool) *fsm.Table {
 	editor := table.EditItems()
 	for network := range networks {
@@ -82,7 +95,7 @@ func withoutNetworks(table *fsm.Table, networks map[netip.Prefix]bool) *fsm.Tabl
 	return editor.Table()
 }
 
-// withNetworksFrom returns a table with some single networks as source has them.
+// withNetworksFrom returns a copy of table in which the networks have their items from source.
 func withNetworksFrom(table, source *fsm.Table, networks map[netip.Prefix]bool) *fsm.Table {
 	editor := table.EditItems()
 	for network := range networks {

@@ -1,24 +1,30 @@
 package tables
 
-// A table can be a replica of a table in another cluster. That cluster sends steps, each with either the whole table or the changes since
-// the previous step. This file is the receiving side, which applies one step.
+// A table can be a replica of a table in another cluster. That cluster sends a series of steps, and this file applies one of them. There
+// are two kinds of step:
+//
+//	full           has all entries (Step.Whole is true)                    It is an ordinary import, which ImportTable does.
+//	incremental    has what has changed, such as "put ann, remove bob"     Its cost does not grow with the number of permanent entries.
+//
+// As for every Operation, Execute calls validate and load once, and then plan for each attempt to commit. Nothing here writes to a table:
+// plan only describes the change. If a concurrent write makes the commit fail, Execute plans again.
 
 import (
 	"context"
 
 	"postraft/dict"
+	"postraft/fsm"
 	"postraft/ops/tables/changeset"
 	"postraft/ops/tables/internal/replica"
 )
 
-// ApplyStep is the Operation that applies a Step to the local replica of a table. Unless the step is
-// Whole, its cost does not depend on the number of permanent entries.
+// ApplyStep is the Operation that applies a Step to the local replica of a table.
 type ApplyStep struct {
 	Table   string
 	Options ImportOptions
 	Step    Step
 
-	whole *ImportTable // imports a Whole step; nil for other steps
+	fullImport *ImportTable // set by validate for a full step; nil for an incremental one
 }
 
 // Targets implements Operation.
@@ -30,82 +36,116 @@ func (op *ApplyStep) request() Request {
 	return Request{Privilege: OperatesCluster, preconditions: op.Options.preconditions(op.Table)}
 }
 
+// validate completes the options, and prepares the import of a full step.
 func (op *ApplyStep) validate() error {
-	op.Options.Type = op.Step.Type
-	op.Options.NoUTF8 = op.Step.NoUTF8
-	op.Options.UTF8 = !op.Step.NoUTF8
-	op.Options.MayBeEmpty = true
-	op.Options.isReplica = true
+	op.Options = replicaOptions(op.Options, op.Step)
 	if !op.Step.Whole {
 		return nil
 	}
-	op.whole = &ImportTable{Table: op.Table, Options: op.Options, Entries: op.Step.Put.All(), step: &op.Step}
-	return op.whole.validate()
+	op.fullImport = &ImportTable{Table: op.Table, Options: op.Options, Entries: op.Step.Put.All(), step: &op.Step}
+	return op.fullImport.validate()
 }
 
+// replicaOptions returns the options with which a replica becomes exactly like its original, even if the original is empty.
+func replicaOptions(options ImportOptions, step Step) ImportOptions {
+	options.Type = step.Type
+	options.NoUTF8 = step.NoUTF8
+	options.UTF8 = !step.NoUTF8
+	options.MayBeEmpty = true
+	options.isReplica = true
+	return options
+}
+
+// load reads the entries of a full step.
 func (op *ApplyStep) load(ctx context.Context, n Node) error {
-	if op.whole == nil {
+	if op.fullImport == nil {
 		return nil
 	}
-	return op.whole.load(ctx, n)
+	return op.fullImport.load(ctx, n)
 }
 
+// plan adds the change of the replica to an empty plan.
 func (op *ApplyStep) plan(p *Plan) error {
 	var err error
-	if op.whole != nil {
-		err = op.whole.plan(p)
+	if op.fullImport != nil {
+		err = op.fullImport.plan(p)
 	} else {
-		err = op.planDifference(p)
+		err = op.planIncremental(p)
 	}
 	if err != nil {
 		return err
 	}
 
-	change := p.Tables[0]
+	// The setting max-removal refuses a change that removes too many entries. Only a permanent entry that is really gone counts toward it,
+	// and not one that expires or merely becomes temporary. So the plain count of removals is replaced.
+	change := p.Tables[0] // A step changes exactly one table.
 	if change.hasImportLimits() && change.limits.removed > 0 {
-		change.limits.removed = replica.CountLost(op.Step, p.Peek(op.Table), change.changes, change.limits.removed)
-		p.result.Lost = change.limits.removed
+		lost := replica.CountLost(op.Step, p.Peek(op.Table), change.changes, change.limits.removed)
+		change.limits.removed = lost
+		p.result.Lost = lost
 	}
 	return nil
 }
 
-// planDifference plans a step that is not Whole.
-func (op *ApplyStep) planDifference(p *Plan) error {
+// planIncremental adds the changes of an incremental step to the plan.
+func (op *ApplyStep) planIncremental(p *Plan) error {
 	table := p.Peek(op.Table)
-	if table == nil || table.Type != op.Step.Type || dict.IsPattern(table.Type) && !op.Step.IsEmpty() {
+	if !acceptsIncrementalStep(table, op.Step) {
 		return changedError(op.Table)
 	}
-	temporary, err := replica.TemporaryChanges(op.Step, table, p.now)
+	temporaryChanges, err := replica.TemporaryChanges(op.Step, table, p.now)
 	if err != nil {
 		return err
 	}
 
 	p.Forced = op.Options.Force
-	p.way = op.Options.Way
-	edit := p.addEdit(op.Table, replica.Changes(op.Step, table, temporary))
-	changed := changeset.Count(edit.changes)
+	p.way = op.Options.Way // The history records how a change was made.
+	change := p.addEdit(op.Table, replica.Changes(op.Step, table, temporaryChanges))
+	counts := changeset.Count(change.changes)
 	if !op.Step.IsEmpty() {
-		// The version is much cheaper to verify than the permanent values, but local temporary values could keep changing it.
-		if p.attempt == afterConflict {
-			p.dependOnPermanent(op.Table)
-		} else {
-			p.Read(op.Table)
-		}
-		edit.limits = newImportLimits(op.Options, table, nil, changed)
+		p.requireUnchangedReplica(op.Table)
+		change.limits = newImportLimits(op.Options, table, nil, counts)
 	}
-
-	entries := table.Len()
-	if table.Type == dict.TypeCIDR {
-		entries += table.TemporaryLen()
-	}
-	p.result.Import = ImportResult{
-		Table:     op.Table,
-		Added:     changed.Added,
-		Changed:   changed.Changed,
-		Removed:   changed.Removed,
-		Unchanged: max(0, entries-changed.Changed-changed.Removed),
-		Version:   table.Version,
-		Was:       table.Version,
-	}
+	p.result.Import = incrementalResult(op.Table, table, counts)
 	return nil
+}
+
+// acceptsIncrementalStep reports whether a step can be applied to a replica key by key. The table is nil if the replica does not exist.
+func acceptsIncrementalStep(table *fsm.Table, step Step) bool {
+	if table == nil || table.Type != step.Type {
+		return false
+	}
+	if dict.IsPattern(table.Type) {
+		return step.IsEmpty() // The rules of a cidr or regexp table are ordered, so only a full step may change them.
+	}
+	return true
+}
+
+// requireUnchangedReplica makes the commit fail if somebody changes the replica after the step was planned.
+//
+// The first attempt compares the table's version, which is cheap. But every local temporary value, such as a ban, changes the version too,
+// and could make all attempts fail. So a retry compares only the permanent values.
+func (p *Plan) requireUnchangedReplica(name string) {
+	if p.attempt == afterConflict {
+		p.dependOnPermanent(name)
+	} else {
+		p.dependOnWholeTable(name)
+	}
+}
+
+// incrementalResult returns the summary of an incremental step, given the table before the step.
+func incrementalResult(name string, before *fsm.Table, counts changeset.Counts) ImportResult {
+	entries := before.Len()
+	if before.Type == dict.TypeCIDR {
+		entries += before.TemporaryLen() // For this type, Len leaves out the temporary networks.
+	}
+	return ImportResult{
+		Table:     name,
+		Added:     counts.Added,
+		Changed:   counts.Changed,
+		Removed:   counts.Removed,
+		Unchanged: max(0, entries-counts.Changed-counts.Removed),
+		Version:   before.Version, // The new version is not known until the commit.
+		Was:       before.Version,
+	}
 }

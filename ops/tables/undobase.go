@@ -1,23 +1,26 @@
 package tables
 
-// Each table stores the file of its last "postraft apply", which is called its base. The next apply writes only what differs from the
-// base. So the undo of an apply must restore the previous base too:
+// "postraft apply" saves the applied file with the table, as its base. The next apply writes only what differs from the base. So the undo
+// of an apply must restore the previous base too:
 //
 //	                                 base   table
 //	an apply changes ann to bob      bob    bob
-//	the undo restores ann            ann    ann     If the base still had bob, the next step would write nothing.
-//	the same file is applied again   bob    bob
+//	the undo restores ann            ann    ann
+//	the same file is applied again   bob    bob     This would write nothing if the base still had bob.
 //
-// An apply leaves a delta in the base of each of its tables, from which rebuildPreviousBase computes the base before it. This file finds
-// the deltas of the apply that is undone, and adds the rebuilt bases to the plan.
+// Each apply also saves a delta with every table, from which the previous base can be computed. The steps are:
+//
+//  1. Find the Raft index with which the apply has labeled its deltas (planIndexOfApply).
+//  2. For each table with such a delta, compute the previous base (rebuildPreviousBase).
+//  3. Add that base to the plan, so that it is committed together with the reverted entries (restoreBase).
 
 import (
 	"postraft/dict"
 	"postraft/fsm"
 )
 
-// restoreBases adds the previous bases to a plan that already reverts the tables. parts has what the apply has done to each table whose
-// entries it has changed.
+// restoreBases adds the previous bases to the plan of an undo. The plan must already have the reverted entries. Each of the parts
+// describes one table in which the apply has changed entries.
 func (op *UndoChange) restoreBases(p *Plan, parts []tablePart) error {
 	planIndex := planIndexOfApply(parts, op.Index)
 
@@ -43,8 +46,8 @@ func (op *UndoChange) mayChangeTable(name string) bool {
 	return op.Guard.Table(name) == nil
 }
 
-// planIndexOfApply returns the Raft index at which an apply was planned. Its deltas have that index as their Stamp, because the index of
-// the commit was not known yet. For example, with deltas stamped 10, 20 and 30, the apply that was committed at 23 was planned at 20.
+// planIndexOfApply returns the Raft index at which an apply was planned, which is the Stamp of its deltas. It is the highest Stamp before
+// the commit: with deltas stamped 10, 20 and 30, the apply that was committed at index 23 was planned at 20.
 func planIndexOfApply(parts []tablePart, commitIndex uint64) uint64 {
 	var planIndex uint64
 	for _, part := range parts {
@@ -71,22 +74,16 @@ func (p *Plan) restoreBase(part tablePart, delta fsm.BaseDelta) error {
 	if !exists {
 		return nil // The undo drops the table, and its base with it.
 	}
-	apply := pastApply{current: part.current, delta: delta}
-	if part.current.Type == dict.TypeHash {
-		apply.changes = part.changes()
-	} else {
-		apply.tableBefore = p.tableBeforeApply(part, delta.Stamp)
-	}
-	previous, ok := rebuildPreviousBase(apply)
+	previous, ok := rebuildPreviousBase(p.describeUndoneApply(part, delta))
 	if !ok {
 		return nil // The current base stays. A guessed one could make the next apply delete entries.
 	}
 
 	base, err := fsm.NewBase(fsm.Deployment{
 		Stamp:      p.state.Index,
-		FileDigest: previous.digest,
+		FileDigest: previous.fileDigest,
 		File:       previous.entries,
-		Dated:      previous.datedRows,
+		Dated:      previous.expiringLines,
 		Table:      tableAfterUndo,
 		Deltas:     part.current.Base().Deltas(), // Earlier applies can still be undone.
 	})
@@ -94,11 +91,22 @@ func (p *Plan) restoreBase(part tablePart, delta fsm.BaseDelta) error {
 		return err
 	}
 	p.bases[part.name] = base
-	p.dependOnBaseInputs(part.name) // The commit fails if the table or its base changes meanwhile.
+
+	// The commit must fail if somebody changes the table or its base meanwhile.
+	p.dependOnBaseInputs(part.name)
 	return nil
 }
 
-// plannedTable returns a table as the plan leaves it.
+// describeUndoneApply collects what an apply did to one table. A hash table is reverted key by key, which needs the changes of its keys.
+// The other types are ordered lists of rules, which are reverted as a whole, and so need the whole old table.
+func (p *Plan) describeUndoneApply(part tablePart, delta fsm.BaseDelta) undoneApply {
+	if part.current.Type == dict.TypeHash {
+		return undoneApply{current: part.current, delta: delta, changes: part.changes()}
+	}
+	return undoneApply{current: part.current, delta: delta, tableBefore: p.tableBeforeApply(part, delta.Stamp)}
+}
+
+// plannedTable returns a table as it will be after the plan is committed.
 func (p *Plan) plannedTable(name string) (table *fsm.Table, exists bool) {
 	table = p.Peek(name)
 	for _, change := range p.Tables {

@@ -1,16 +1,20 @@
 package tables
 
-// The base of a table is the file of its last "postraft apply". This file rebuilds the base that a table had before an apply, for the
-// undo of that apply. Its functions only compute: they read nothing but their arguments. There are two steps:
+// "postraft apply" merges a file into a table, and saves that file as the base for its next three-way merge. To undo an apply, this file
+// computes the base that the table had before. Its functions read nothing but their arguments.
 //
-//  1. Take the current base, and revert in it what the apply has changed in the table.
-//  2. Write the apply's delta over the result. The delta has the keys in which the table had differed from its base before the apply.
+// Old bases are not stored. Usually the base equals the table, so the history of the table shows the old base too. For the keys in which
+// the two differed, the apply has saved the old base's values in a delta. This example shows the values of one key:
 //
-// For example, the base had ann, somebody put bob, and an apply then overwrote that with eve. Step 1 turns eve into bob, and step 2 turns
-// bob into ann.
+//	                                             table    base    delta
+//	a file with "ann" is applied                 ann      ann
+//	somebody edits the table                     bob      ann
+//	a file with "eve" is applied                 eve      eve     ann
+//	step 1 reverts bob -> eve in the base                 bob
+//	step 2 writes the delta over the base                 ann
 //
-// Invariant: an entry that was in no file never enters a base, because the next apply would take it for a deleted line and remove it
-// from the table. So a base is rebuilt exactly, or not at all.
+// Invariant: a base is rebuilt exactly, or not at all. If it had an entry that was in no file, the next apply would conclude that
+// somebody has deleted that line from the file, and would remove the entry from the table.
 
 import (
 	"iter"
@@ -20,78 +24,86 @@ import (
 	"postraft/fsm"
 )
 
-// A pastApply is what is known about one apply to one table.
-type pastApply struct {
-	current *fsm.Table    // the table as it is now, with its current base
-	delta   fsm.BaseDelta // that the apply has stored
+// An undoneApply describes what the apply that is being undone did to one table.
+type undoneApply struct {
+	current *fsm.Table    // the table as it is now, which includes its current base
+	delta   fsm.BaseDelta // the delta that the apply has saved
 
-	changes     iter.Seq[fsm.Change] // for a hash table: the entries that the apply has changed
-	tableBefore *fsm.Table           // for a pattern table: the table just before the apply, or nil if that is not known
+	// Only one of these is set, depending on the type of the table.
+	changes     iter.Seq[fsm.Change] // hash: the old and new item of each key that the apply has changed
+	tableBefore *fsm.Table           // cidr, regexp or pcre: the whole table before the apply; nil if the history has lost it
 }
 
-// isLatest reports whether no other file has been applied to the table since.
-func (a pastApply) isLatest() bool {
+// isLatest reports whether the current base is still the file of this apply.
+func (a undoneApply) isLatest() bool {
 	return a.current.Base().FileDigest() == a.delta.FileDigest
 }
 
-// A previousBase is the file that was applied to a table before a pastApply, with the edits of any later applies.
-type previousBase struct {
-	entries   *fsm.Table           // the permanent values and their notes
-	datedRows map[string]dict.Item // the lines with an expiry date, by key
-	digest    string
+// A rebuiltBase is the base that a table gets from the undo. If other files were applied after the undone one, it keeps their edits.
+type rebuiltBase struct {
+	entries       *fsm.Table           // the lines without an expiry date
+	expiringLines map[string]dict.Item // the lines with an expiry date, by key
+	fileDigest    string               // identifies the file that counts as the last applied one
 }
 
-// rebuildPreviousBase returns the base of a table without one apply. ok is false if it cannot be rebuilt exactly.
-func rebuildPreviousBase(apply pastApply) (base previousBase, ok bool) {
-	reverted, ok := revertInBase(apply)
+// rebuildPreviousBase returns the base of a table without the effect of one apply. ok is false if it cannot be rebuilt exactly.
+func rebuildPreviousBase(apply undoneApply) (base rebuiltBase, ok bool) {
+	reverted, ok := revertChangesInBase(apply) // step 1
 	if !ok {
-		return previousBase{}, false
+		return rebuiltBase{}, false
 	}
-	return previousBase{
-		entries:   reverted.WithPermanentItems(apply.delta.PermanentItems),
-		datedRows: previousDatedRows(apply),
-		digest:    previousDigest(apply),
+	entries := reverted.WithPermanentItems(apply.delta.PermanentItems) // step 2
+	return rebuiltBase{
+		entries:       entries,
+		expiringLines: previousExpiringLines(apply),
+		fileDigest:    previousFileDigest(apply),
 	}, true
 }
 
-// revertInBase is step 1.
-func revertInBase(apply pastApply) (reverted *fsm.Table, ok bool) {
+// revertChangesInBase returns the current base, with the values that the table had before the apply.
+func revertChangesInBase(apply undoneApply) (reverted *fsm.Table, ok bool) {
 	if apply.current.Type == dict.TypeHash {
-		currentBase := apply.current.Deployed()
+		currentBase := apply.current.Deployed() // Deployed returns the base in the form of a table.
 		return revertKeys(currentBase, apply.changes), true
 	}
-	// The keys of a pattern table are line numbers, so it can only be reverted as a whole. That would lose the edits of a later apply.
-	if !apply.isLatest() || apply.tableBefore == nil {
+
+	// The other types are ordered lists of rules, which can only be reverted as a whole.
+	if !apply.isLatest() {
+		return nil, false // The base would lose the edits of the later apply.
+	}
+	if apply.tableBefore == nil {
 		return nil, false
 	}
 	return apply.tableBefore, true
 }
 
-// revertKeys gives the changed keys of a base their old permanent values and notes. It skips a key that a later apply has changed again.
+// revertKeys returns a copy of base in which each changed key has its old value again.
 func revertKeys(base *fsm.Table, changes iter.Seq[fsm.Change]) *fsm.Table {
 	editor := base.EditItems()
 	for change := range changes {
 		item := editor.Item(change.Key)
-		if samePermanent(item, change.NewItem()) {
-			item.Permanent = change.OldItem().Permanent
-			editor.Set(change.Key, item)
+		if !samePermanent(item, change.NewItem()) {
+			continue // A later apply has changed the key again, and its value stays.
 		}
+		item.Permanent = change.OldItem().Permanent
+		editor.Set(change.Key, item)
 	}
 	return editor.Table()
 }
 
-// previousDatedRows returns the lines with an expiry date that the base had before the apply, by key.
-func previousDatedRows(apply pastApply) map[string]dict.Item {
-	rows := storedDatedRows(apply.current.Base())
-	maps.Copy(rows, apply.delta.DatedRows)
+// previousExpiringLines returns the base's lines with an expiry date as they were before the apply. They need no step 1, because the
+// delta has the old version of each one that the apply has changed.
+func previousExpiringLines(apply undoneApply) map[string]dict.Item {
+	lines := storedDatedRows(apply.current.Base())
+	maps.Copy(lines, apply.delta.DatedRows)
 
-	// The delta has an empty item for each line that the apply has added.
-	maps.DeleteFunc(rows, func(_ string, row dict.Item) bool { return !row.IsTemporary() })
-	return rows
+	// If the apply has added a line, the old version in the delta is an empty item.
+	maps.DeleteFunc(lines, func(_ string, line dict.Item) bool { return !line.IsTemporary() })
+	return lines
 }
 
-// previousDigest returns the digest of the file that counts as the last applied one after the undo.
-func previousDigest(apply pastApply) string {
+// previousFileDigest returns the digest of the file that counts as the last applied one after the undo.
+func previousFileDigest(apply undoneApply) string {
 	if apply.isLatest() {
 		return apply.delta.PreviousDigest
 	}

@@ -71,12 +71,12 @@ func compareReplacements(record *Record, live Live) []Difference {
 			list = live.parseList(record, x.Parameter)
 			lists[x.Parameter] = list
 		}
-		if table := list.revertedTo(x); table != "" {
+		if table := live.findRevertedTable(list, x); table != "" {
 			text := fmt.Sprintf("%s in %s names %s again, so Postfix misses the changes of table %s",
 				x.Parameter, fileOf(x.Parameter), table, x.RaftTable)
 			differences = append(differences, Difference{Table: x.RaftTable, Text: text, Impact: api.ImpactRejected})
 		}
-		if table := list.addedAgain(x); table != "" {
+		if table := live.findTableAddedAgain(list, record, x); table != "" {
 			text := fmt.Sprintf("%s in %s names %s again, beside table %s, so entries that are deleted from the table keep working",
 				x.Parameter, fileOf(x.Parameter), table, x.RaftTable)
 			differences = append(differences, Difference{Table: x.RaftTable, Text: text, NeedsMerge: true})
@@ -154,18 +154,13 @@ func (l Live) OriginalOf(x Replacement) dict.Name {
 // RevertedTo returns the original table if its parameter names it instead of the raft table, and otherwise "". The type may have changed,
 // as when a template has moved from hash to lmdb.
 func (l Live) RevertedTo(record *Record, x Replacement) string {
-	return l.parseList(record, x.Parameter).revertedTo(x)
+	return l.findRevertedTable(l.parseList(record, x.Parameter), x)
 }
 
 // AddedAgain returns the original table if its parameter names it beside the raft table, and otherwise "". An installer causes that if it
 // appends its table whenever it misses it. A file that is watched or excepted is there on purpose.
 func (l Live) AddedAgain(record *Record, x Replacement) string {
-	return l.parseList(record, x.Parameter).addedAgain(x)
-}
-
-// isServed reports whether the agent provides the entries of a table under its original name.
-func (l Live) isServed(word *maincf.TableWord) bool {
-	return l.Mirrors[word.Text] != "" || word.Proxied && l.Aliases[word.Text] != ""
+	return l.findTableAddedAgain(l.parseList(record, x.Parameter), record, x)
 }
 
 // isInEffect reports whether the parameter of a replacement names its raft table, or a mirror of it.

@@ -1,7 +1,13 @@
 package migration
 
-// One parameter can have hundreds of migrated tables, and the agent keeps comparing each of them with its record. This file parses the
-// parameter once, so that each comparison is a lookup.
+// A migration replaces a table in a parameter of Postfix with a raft table. A template or an installer may later bring the original table
+// back. This file detects the two forms of that:
+//
+//	as migrated    virtual_alias_maps = proxy:raft:virtual
+//	reverted       virtual_alias_maps = hash:/etc/postfix/virtual
+//	added again    virtual_alias_maps = proxy:raft:virtual, hash:/etc/postfix/virtual
+//
+// One parameter can have hundreds of migrated tables, and each is checked often. So the parameter is parsed only once, into a tableList.
 
 import (
 	"path/filepath"
@@ -12,53 +18,68 @@ import (
 	"postraft/dict/maincf"
 )
 
-// A tableList is the present value of a parameter, such as virtual_alias_maps.
+// A tableList is the parsed value of a parameter. The examples in its comments are for the last line above.
 type tableList struct {
-	live   Live
-	record *Record
+	// raftTables is the set of raft tables that Postfix reads through the parameter, such as "virtual".
+	raftTables map[string]bool
 
-	raftTables map[string]bool // those that the list names, directly or by a mirror
+	// tables has each type:name in the order of the value, such as "hash:/etc/postfix/virtual".
+	tables []string
 
-	// These have the tables of the list, such as hash:/etc/postfix/virtual, except for those in Live.Mirrors and Live.Aliases.
-	unserved       []string
-	unservedByPath map[string][]string
+	// tablesByPath is an index of tables. Its key is the part after the colon, such as "/etc/postfix/virtual".
+	tablesByPath map[string][]string
 }
 
+// parseList parses the present value of a parameter.
 func (l Live) parseList(record *Record, parameter string) tableList {
-	list := tableList{live: l, record: record, raftTables: map[string]bool{}, unservedByPath: map[string][]string{}}
+	list := tableList{raftTables: map[string]bool{}, tablesByPath: map[string][]string{}}
 	for _, word := range maincf.TableWords(l.Value(parameter)) {
 		tableType, path, _ := strings.Cut(word.Text, ":")
 		if tableType == dict.RaftType {
 			list.raftTables[path] = true
 		}
+
+		// A mirror is a file into which the agent copies a raft table, so it counts as that raft table.
 		if raftTable, isMirror := record.Mirrors[word.Text]; isMirror {
 			list.raftTables[raftTable] = true
 		}
-		if !l.isServed(word) {
-			list.unserved = append(list.unserved, word.Text)
-			list.unservedByPath[path] = append(list.unservedByPath[path], word.Text)
+
+		if l.isBackedByRaftTable(word) {
+			continue // It may have the name of an original table, but Postfix does not get the original's entries.
 		}
+		list.tables = append(list.tables, word.Text)
+		list.tablesByPath[path] = append(list.tablesByPath[path], word.Text)
 	}
 	return list
 }
 
-// revertedTo implements Live.RevertedTo.
-func (t tableList) revertedTo(x Replacement) string {
-	if t.raftTables[x.RaftTable] {
+// isBackedByRaftTable reports whether the entries of a table come from a raft table, although its type is not "raft".
+func (l Live) isBackedByRaftTable(word *maincf.TableWord) bool {
+	isMirror := l.Mirrors[word.Text] != ""
+	isAlias := word.Proxied && l.Aliases[word.Text] != "" // The agent answers lookups of proxy:type:name from a raft table.
+	return isMirror || isAlias
+}
+
+// findRevertedTable returns the original table if the list has it instead of the raft table, and otherwise "". Only the path is
+// compared, because a site may have moved from hash to lmdb since the migration.
+func (l Live) findRevertedTable(list tableList, replacement Replacement) string {
+	if list.raftTables[replacement.RaftTable] {
 		return ""
 	}
-	if x.Original == unknownOriginal {
-		return t.fileNamedLike(x.RaftTable)
+	if replacement.Original == unknownOriginal {
+		return guessOriginal(list.tables, replacement.RaftTable)
 	}
-	if tables := t.unservedByPath[t.live.OriginalOf(x).Map]; len(tables) > 0 {
+	originalPath := l.OriginalOf(replacement).Map
+	if tables := list.tablesByPath[originalPath]; len(tables) > 0 {
 		return tables[0]
 	}
 	return ""
 }
 
-// fileNamedLike returns the first table whose file a migration would give the name of a raft table, or "".
-func (t tableList) fileNamedLike(raftTable string) string {
-	for _, table := range t.unserved {
+// guessOriginal returns the first table whose file is named like the raft table, or "". For example, it takes hash:/etc/postfix/virtual
+// or mysql:/etc/postfix/virtual.cf for the original of the raft table "virtual".
+func guessOriginal(tables []string, raftTable string) string {
+	for _, table := range tables {
 		_, path, _ := strings.Cut(table, ":")
 		if filepath.IsAbs(path) && DefaultTableName(path) == raftTable {
 			return table
@@ -67,19 +88,28 @@ func (t tableList) fileNamedLike(raftTable string) string {
 	return ""
 }
 
-// addedAgain implements Live.AddedAgain.
-func (t tableList) addedAgain(x Replacement) string {
-	if !t.raftTables[x.RaftTable] {
+// findTableAddedAgain returns the original table if the list has it beside the raft table by accident, and otherwise "".
+func (l Live) findTableAddedAgain(list tableList, record *Record, replacement Replacement) string {
+	if !list.raftTables[replacement.RaftTable] {
 		return ""
 	}
-	original := t.live.OriginalOf(x)
-	for _, table := range t.unservedByPath[original.Map] {
+	original := l.OriginalOf(replacement)
+	for _, table := range list.tablesByPath[original.Map] {
 		tableType, _, _ := strings.Cut(table, ":")
-		areBothDatabases := dict.DatabaseSuffix(tableType) != "" && dict.DatabaseSuffix(original.Type) != ""
-		isOnPurpose := t.record.WatchedFor(table) != "" || slices.Contains(t.record.Excepted, table)
-		if (tableType == original.Type || areBothDatabases) && !isOnPurpose {
+		if areInterchangeable(tableType, original.Type) && !isKeptOnPurpose(record, table) {
 			return table
 		}
 	}
 	return ""
+}
+
+// areInterchangeable reports whether two types of table give the same entries for one source file, as hash and lmdb do.
+func areInterchangeable(typeA, typeB string) bool {
+	areBothDatabases := dict.DatabaseSuffix(typeA) != "" && dict.DatabaseSuffix(typeB) != ""
+	return typeA == typeB || areBothDatabases
+}
+
+// isKeptOnPurpose reports whether the operator has asked to keep a table, with the option --watch or --except of the migration.
+func isKeptOnPurpose(record *Record, table string) bool {
+	return record.WatchedFor(table) != "" || slices.Contains(record.Excepted, table)
 }

@@ -1,13 +1,16 @@
 package database
 
-// The copy of an SQL or LDAP table must not answer in an outage if it had fallen behind its server before. Package copylag decides that,
-// and the proxymap server gives it the answers of the servers. This file does the rest, in the background:
+// A raft table can hold a copy of an SQL or LDAP table, which answers while the database server is down. Regular syncs refresh the copy.
+// If they have failed since Monday, the copy lacks Tuesday's new mailboxes, and would bounce their mail. Such a copy is "behind", and
+// must not answer.
 //
-//   - trackLags reports that the syncs work again, or that Postfix has lost a privilege. It also saves the tracker's records, for the next
-//     start and for the front end that answers while the agent is down.
-//   - noteLastSyncs reports the time of each table's last sync, which only the node that reads the database knows.
+// A copylag.Tracker (Manager.lags) decides which copies are behind, and locks its own state. This file has the two background jobs that
+// feed the tracker:
 //
-// The Manager runs each of them in a goroutine of its own.
+//	trackLags       every second       tells it whether the syncs work, and saves its records to a file
+//	noteLastSyncs   every 5 seconds    tells it when each copy was last refreshed
+//
+// The file lets the records survive a restart. The standby process, which answers while the agent is down, reads and writes it too.
 
 import (
 	"context"
@@ -32,7 +35,7 @@ const (
 	lastSyncInterval = 5 * time.Second
 )
 
-// Lags returns the part that knows which copies have fallen behind their servers.
+// Lags returns the tracker that knows which copies have fallen behind their servers.
 func (m *Manager) Lags() *copylag.Tracker {
 	return m.lags
 }
@@ -41,7 +44,7 @@ func (m *Manager) lagPath() string {
 	return filepath.Join(m.config.DataDir, copylag.FileName)
 }
 
-// loadLags reads the findings of the previous run and of the standby.
+// loadLags gives the tracker the records in the file, if that exists.
 func (m *Manager) loadLags() error {
 	file, err := os.Open(m.lagPath())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -54,11 +57,11 @@ func (m *Manager) loadLags() error {
 	return m.lags.Load(file)
 }
 
-// trackLags updates and saves the records until ctx ends. It does so once more then, so that a clean stop loses nothing.
+// trackLags updates and saves the tracker's records until ctx ends. A last round follows, so that a clean stop loses nothing.
 func (m *Manager) trackLags(ctx context.Context) {
 	for {
 		m.updateLags()
-		m.reportLagFile(m.saveLags())
+		m.setLagFileWarning(m.saveLags())
 		if ctx.Err() != nil {
 			return
 		}
@@ -67,46 +70,56 @@ func (m *Manager) trackLags(ctx context.Context) {
 			pause = behindInterval
 		}
 		select {
-		case <-m.lags.FellBehind():
+		case <-m.lags.FellBehind(): // Save that at once, in case the agent crashes.
 		case <-time.After(pause):
 		case <-ctx.Done():
 		}
 	}
 }
 
-// updateLags tells the tracker the state of each table's syncs, and whether the server denies Postfix's login.
+// databaseTablesByCopy maps the name of each copy to its SQL or LDAP table, such as mysql:/etc/postfix/alias.cf.
+func (m *Manager) databaseTablesByCopy() map[string]string {
+	return m.keeper.ServerTables()
+}
+
+// updateLags tells the tracker for each copy whether its syncs work, and whether Postfix may still query the database.
 func (m *Manager) updateLags() {
-	for raftTable := range m.keeper.ServerTables() {
-		m.lags.UpdateSyncState(raftTable)
-		login, isKnown := m.watcher.PostfixLogin(raftTable)
-		if isKnown && m.coordinator.IsLookupDenied(raftTable, login) {
-			m.lags.NoteDenial(raftTable)
+	for copyName := range m.databaseTablesByCopy() {
+		m.lags.UpdateSyncState(copyName)
+		if m.isPostfixQueryDenied(copyName) {
+			m.lags.NoteDenial(copyName)
 		}
 	}
 }
 
-// noteLastSyncs asks the other nodes when each table was last synchronized. Without contact with the leader it records nothing, because
-// the results of those syncs may not have reached this node.
+// isPostfixQueryDenied reports whether the database account in Postfix's configuration lacks the privilege to read the original of a copy.
+func (m *Manager) isPostfixQueryDenied(copyName string) bool {
+	login, isKnown := m.watcher.PostfixLogin(copyName)
+	return isKnown && m.coordinator.IsLookupDenied(copyName, login)
+}
+
+// noteLastSyncs tells the tracker when each copy was last refreshed. It asks the other nodes, because only one node runs each sync.
 func (m *Manager) noteLastSyncs(ctx context.Context) {
-	serverTables := m.keeper.ServerTables()
-	if len(serverTables) == 0 {
+	databaseTables := m.databaseTablesByCopy()
+	if len(databaseTables) == 0 {
 		return
 	}
-	states := m.syncer.AskStates(ctx)
+	syncStates := m.syncer.AskStates(ctx)
 	if _, isCutOff := m.node.Outage(); isCutOff {
-		return
+		return // Without contact with the leader, the entries from those syncs may not have reached this node.
 	}
-	for _, state := range states {
-		lastSync := state.Read
-		if serverTables[state.Table] != "" && !lastSync.IsZero() {
-			m.lags.NoteSync(state.Table, lastSync)
+	for _, state := range syncStates {
+		isCopy := databaseTables[state.Table] != ""
+		lastSyncTime := state.Read
+		if isCopy && !lastSyncTime.IsZero() {
+			m.lags.NoteSync(state.Table, lastSyncTime)
 		}
 	}
 }
 
 // saveLags writes the records to their file. A relay without databases gets no file.
 func (m *Manager) saveLags() error {
-	if len(m.keeper.ServerTables()) == 0 {
+	if len(m.databaseTablesByCopy()) == 0 {
 		return nil
 	}
 	file, err := os.OpenFile(m.lagPath(), os.O_RDWR|os.O_CREATE, 0o600)
@@ -120,8 +133,8 @@ func (m *Manager) saveLags() error {
 	return file.Close()
 }
 
-// reportLagFile sets the warning about the file, or clears it if err is nil.
-func (m *Manager) reportLagFile(err error) {
+// setLagFileWarning warns that the file cannot be read or written, or clears that warning if err is nil.
+func (m *Manager) setLagFileWarning(err error) {
 	failure := task.Failure{Setting: "data_dir", Effect: "after a restart, the copy of a database may answer although it is behind"}
 	m.config.Warnings.Report(failure, err)
 }

@@ -104,7 +104,7 @@ func New(config Config) *Manager {
 		CompareEvery:     config.Poll,
 	})
 	m.lags = copylag.NewTracker(m.syncer.SyncState)
-	m.reportLagFile(m.loadLags())
+	m.setLagFileWarning(m.loadLags())
 	return m
 }
 
