@@ -1,9 +1,13 @@
 package adoptedfile
 
-// A merge needs the text of a file, its database, and the versions that the last merge has saved. This file reads them.
+// When somebody edits a migrated file, the agent merges the edit into the raft table. This file reads what that merge needs:
 //
-// A failed merge is tried again every few seconds, and a table can be large. So the contents of the previous attempt serve as a cache: the
-// text and the database are valid while their stats are unchanged, and the saved versions while their digests are.
+//	text       /etc/postfix/virtual
+//	database   /etc/postfix/virtual.db, which postmap(1) builds from the text, and which Postfix reads
+//	previous   the copies that the agent has saved at the last merge, which show what has changed since
+//
+// A failed merge is tried again every few seconds, and a table can be large. So the caller passes the result of its last attempt, and
+// only what has changed is read again.
 
 import (
 	"errors"
@@ -16,24 +20,32 @@ import (
 
 var errBeingWritten = errors.New("it is still being written")
 
-// fileContents has the entries of all files that one merge needs.
+// fileContents is the result of one attempt to read the files. Either err is set, or text and database are.
 type fileContents struct {
-	stats     Stats // of the text and the database; zero if the next attempt must read them again
-	text      *packed.Table
-	effective *packed.Table // the entries of the database, or of the text if there is none
-	err       error         // why text and effective are nil
+	// stats has the sizes and modification times of the text and the database. While they stay the same, this result is reused, even if it
+	// is an error. So stats is zero after an error that may pass by itself.
+	stats Stats
+	err   error
 
-	savedDigests      []string // identify the next two fields
-	saved             MergeState
-	previousEffective *packed.Table // the effective entries at the last merge; nil if they are unknown
+	text     *packed.Table
+	database *packed.Table // the same as text for a type without a database, such as cidr
+	previous savedCopies
 }
 
-// hasDatabaseEdit reports whether the database is known to have changed, and to differ from the text.
+// savedCopies has the versions of a file that the agent has saved at the last merge.
+type savedCopies struct {
+	digests    []string      // identify the saved files; while they stay the same, the copies are reused
+	mergeState MergeState    // the text, and the merge base: those entries that have reached the raft table
+	database   *packed.Table // nil if it is unknown
+}
+
+// hasDatabaseEdit reports whether somebody has changed the database directly, as "postmap -i" does. It is false if that is not known.
 func (c fileContents) hasDatabaseEdit() bool {
-	if c.err != nil || c.previousEffective == nil {
+	if c.err != nil || c.previous.database == nil {
 		return false
 	}
-	return c.effective.Digest() != c.previousEffective.Digest() && c.effective.Digest() != c.text.Digest()
+	digest := c.database.Digest()
+	return digest != c.previous.database.Digest() && digest != c.text.Digest()
 }
 
 // isUnreadable reports whether reading has failed, and will not be tried again until the file changes.
@@ -41,77 +53,56 @@ func (c fileContents) isUnreadable() bool {
 	return c.err != nil && c.stats != Stats{}
 }
 
-// prepareEdit returns the input of the merge of a file that has been read. It fails if the file must be left to an operator.
-func prepareEdit(o Original, contents fileContents, request MergeRequest, scope scope) (edit, error) {
-	input := o.MergeInput(contents.saved, contents.text)
-	input.Table = request.Table.Permanent()
-	input.TableType = request.Table.Type
-	if err := input.checkMergeable(); err != nil {
-		return edit{}, err
-	}
-	if input.PreviousFile == nil {
-		input.PreviousFile = input.Base // The saved text is lost, and the merge base is the closest to it.
-	}
-
-	database := databaseVersions{previous: contents.previousEffective, current: contents.effective, isBare: o.Database != ""}
-	if database.previous == nil {
-		database.previous = database.current // With nothing to compare, the database counts as unchanged.
-	}
-	history := tableHistory{
-		changes:        request.History,
-		lastMergeIndex: min(o.LastMerge.Index, request.Table.Version), // A cluster that was formed again has lower indexes.
-		now:            request.Now,
-	}
-	return edit{input: input, database: database, history: history, scope: scope}, nil
-}
-
-// readContents returns the present contents of a file. It takes whatever is still valid from cached.
-func (t *Tracker) readContents(o Original, cached fileContents) fileContents {
-	stats, err := o.currentStats()
+// readContents returns the present contents of a file. cached is the result of the last attempt, or zero.
+func (t *Tracker) readContents(file Original, cached fileContents) fileContents {
+	stats, err := file.currentStats()
 	if err != nil {
 		return fileContents{err: fmt.Errorf("it cannot be read: %w", err)}
 	}
 	contents := cached
 	if stats != cached.stats {
-		contents = t.readTextAndDatabase(o, stats)
+		contents = t.readTextAndDatabase(file, stats)
 	}
-	if contents.err == nil && !slices.Equal(contents.savedDigests, o.versionDigests()) {
-		contents.savedDigests = o.versionDigests()
-		contents.saved = t.store.MergeState(o)
-		contents.previousEffective = t.readPreviousEffective(o, contents.saved.Base)
+	if contents.err == nil && !slices.Equal(contents.previous.digests, file.versionDigests()) {
+		contents.previous = t.readSavedCopies(file)
 	}
-	contents.saved.IsPartlyMerged = o.IsPartlyMerged // This flag can change while the digests stay.
+	contents.previous.mergeState.IsPartlyMerged = file.IsPartlyMerged // No digest covers this flag, so it is never taken from the cache.
 	return contents
 }
 
-// readPreviousEffective returns the effective entries of the last merge. They usually equal the merge base, which is then not read twice.
-func (t *Tracker) readPreviousEffective(o Original, base *packed.Table) *packed.Table {
-	baseDigest := o.Digest
-	if o.LastMerge.Digest == baseDigest {
-		return base
-	}
-	return t.store.LastEffective(o)
-}
-
 // readTextAndDatabase reads the two files, whose stats have just been taken.
-func (t *Tracker) readTextAndDatabase(o Original, stats Stats) fileContents {
-	text, err := t.Read(o.AdoptedFile)
+func (t *Tracker) readTextAndDatabase(file Original, stats Stats) fileContents {
+	text, err := t.Read(file.AdoptedFile)
 	if err != nil {
 		return fileContents{stats: stats, err: fmt.Errorf("it cannot be read: %w", err)}
 	}
-	statAfterRead, _ := fsutil.StatOf(o.Path) // After an error it is zero, and so differs too.
+	statAfterRead, _ := fsutil.StatOf(file.Path) // After an error it is zero, and so differs too.
 	if statAfterRead != stats.Text {
 		return fileContents{err: errBeingWritten}
 	}
-	hasDatabase := o.IndexedAs != ""
+
+	hasDatabase := file.IndexedAs != "" // IndexedAs is the name of the database, such as hash:/etc/postfix/virtual.
 	if !hasDatabase {
-		return fileContents{stats: stats, text: text, effective: text}
+		return fileContents{stats: stats, text: text, database: text}
 	}
-	effective, err := t.Read(o.database())
+	database, err := t.Read(file.database())
 	if err != nil {
 		return fileContents{stats: stats, err: fmt.Errorf("its indexed file cannot be read: %w", err)}
 	}
-	return fileContents{stats: stats, text: text, effective: effective}
+	return fileContents{stats: stats, text: text, database: database}
+}
+
+// readSavedCopies reads the versions of the last merge from the agent's data directory.
+func (t *Tracker) readSavedCopies(file Original) savedCopies {
+	copies := savedCopies{digests: file.versionDigests(), mergeState: t.store.MergeState(file)}
+	baseDigest := file.Digest
+	databaseDigest := file.LastMerge.Digest
+	if databaseDigest == baseDigest {
+		copies.database = copies.mergeState.Base // This is the usual case, and saves reading the same entries twice.
+	} else {
+		copies.database = t.store.LastEffective(file)
+	}
+	return copies
 }
 
 // endsWithNewline reports whether the first size bytes of a file end with a complete line.

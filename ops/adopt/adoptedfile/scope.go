@@ -32,7 +32,7 @@ func (t *Tracker) chooseScope(o Original, contents fileContents, request MergeRe
 	switch {
 	case request.HasOtherOwner, isFromBackup, t.store.expectsOwnWrite(o):
 		return noChanges
-	case contents.previousEffective == nil:
+	case contents.previous.database == nil:
 		return additionsOnly
 	case o.IsTextTable() && stat != request.SettledStat:
 		return additionsUntilSettled

@@ -1,7 +1,11 @@
 package conf
 
-// Package tableuse says which tables a parameter has. This file adds which daemon opens them. That depends on the parameters that the
-// program reads, on the options of its service, and on the version of Postfix.
+// Each daemon of Postfix opens only some of the tables in main.cf. For example, cleanup(8) opens those in header_checks, and smtpd(8) does
+// not. This file finds the tables of each service in master.cf:
+//
+//  1. List the parameters that the service's program reads (tableParameters).
+//  2. Find the tables in their values, which the service may override with -o (findTables).
+//  3. Record each table in the Service, or record that its name keeps the daemon from starting (addTable).
 
 import (
 	"fmt"
@@ -27,7 +31,8 @@ func TablesOf(services []*Service) iter.Seq2[*Service, TableUse] {
 	}
 }
 
-// DeferLookups returns the places in which the daemon makes the defer lookup (package stale). Tables leaves them out.
+// DeferLookups returns the places in which the daemon makes the defer lookup. That lookup is written like a table, but has no entries: it
+// only turns a rejection into a temporary one while the tables may be outdated. So Tables leaves it out.
 func (s *Service) DeferLookups() []TableUse {
 	return s.deferLookups
 }
@@ -42,8 +47,8 @@ func (c *Config) ParameterSets() []tableuse.Parameters {
 }
 
 // TablesIn returns the tables in a parameter of main.cf.
-func (c *Config) TablesIn(parameter string) []tableuse.Table {
-	return c.tableParser.Tables(parameter, c.Value(parameter))
+func (c *Config) TablesIn(name string) []tableuse.Table {
+	return c.tableParser.Tables(name, c.Value(name))
 }
 
 // findTables records the tables that the daemon opens.
@@ -55,12 +60,12 @@ func (s *Service) findTables() {
 	}
 }
 
-// tableParameters returns the parameters whose tables the daemon opens. It is limited to those that a Profile has, so that all nodes
-// get the same result.
+// tableParameters returns the names of the parameters whose tables the daemon opens.
 func (s *Service) tableParameters() []string {
 	var names []string
 	for _, name := range catalog.OpenedBy(s.command) {
-		if parameter.IsModelled(name) && s.hasFeatureOf(name) {
+		// The nodes of a cluster exchange only the modelled parameters. With any other, they would get different results for one relay.
+		if parameter.IsModelled(name) && s.isFeatureEnabled(name) {
 			names = append(names, name)
 		}
 	}
@@ -70,13 +75,14 @@ func (s *Service) tableParameters() []string {
 	return names
 }
 
-// hasFeatureOf reports whether the feature that reads a parameter is available and enabled.
-func (s *Service) hasFeatureOf(parameter string) bool {
-	if client, isPasswords := strings.CutSuffix(parameter, "_sasl_password_maps"); isPasswords {
+// isFeatureEnabled reports whether the feature that a parameter belongs to is on. Postfix opens its tables only then. For example,
+// smtp_sasl_password_maps needs "smtp_sasl_auth_enable = yes". Most parameters belong to no optional feature.
+func (s *Service) isFeatureEnabled(name string) bool {
+	if client, isPasswords := strings.CutSuffix(name, "_sasl_password_maps"); isPasswords {
 		return s.enabled(client + "_sasl_auth_enable")
 	}
-	if parameter == "smtpd_reject_filter_maps" {
-		return s.FiltersRejections()
+	if name == "smtpd_reject_filter_maps" {
+		return s.FiltersRejections() // This needs Postfix 3.11.
 	}
 	return true
 }
@@ -84,16 +90,16 @@ func (s *Service) hasFeatureOf(parameter string) bool {
 // addTable records a table under the name with which the daemon opens it, including any mistake in that name.
 func (s *Service) addTable(table tableuse.Table) {
 	use := table.Use
-	use.Table = s.Unwrap(table.Word)
+	use.Table = s.Unwrap(table.Word) // This turns debug:hash:/a into hash:/a, if the version of Postfix knows "debug:".
 	typ, name, _ := strings.Cut(use.Table, ":")
 	switch {
 	case typ == "" || name == "":
 		s.addMalformedTable(use)
 	case typ == "proxy" && dict.IsDeferLookup(use.Table):
-		// The defer lookup has no entries, so it is listed apart from the tables. Without "proxy:", it is a mistake like any other.
+		// The defer lookup works only through "proxy:". Without that prefix, it is recorded as an ordinary table.
 		s.deferLookups = append(s.deferLookups, use)
 	case dict.CompoundMembers(use.Table) != nil:
-		// The daemon opens each member itself. With "proxy:" before the compound table, proxymap(8) would do that.
+		// For unionmap:{hash:/a, hash:/b}, the daemon opens both members. With "proxy:" before it, the default case applies instead.
 		for _, member := range table.Members {
 			s.addTable(member)
 		}

@@ -24,7 +24,7 @@ type Parameters = map[string]string
 
 // A Parser finds the tables in the parameters of one configuration. It is immutable.
 type Parser struct {
-	// restrictionLists has the syntax of each parameter that contains restrictions.
+	// restrictionLists has the rules for parsing each parameter with restrictions, by name. A class has the rules of its caller.
 	restrictionLists map[string]restriction.List
 }
 
@@ -43,10 +43,14 @@ func NewParser(configuration []Parameters) Parser {
 	return Parser{restrictionLists: lists}
 }
 
-// callersByName returns the list of smtpd(8) that invokes each restriction or class. A name that occurs in several gets the zero List.
+// callersByName maps each word in the restrictions of smtpd(8) to the parameter that has it. For example:
 //
-// A class needs this for a table without a restriction before it. Such a table means check_client_access if smtpd_client_restrictions
-// invokes the class, and check_sender_access if smtpd_sender_restrictions does. In the zero List, its meaning is unknown.
+//	smtpd_restriction_classes = strict
+//	smtpd_sender_restrictions = strict
+//	strict = hash:/a
+//
+// The caller of the class "strict" is smtpd_sender_restrictions, so its hash:/a is short for "check_sender_access hash:/a". If several
+// parameters call a class, that shorthand has no single meaning, and the class gets the zero List.
 func callersByName(configuration []Parameters) map[string]restriction.List {
 	callers := map[string]restriction.List{}
 	for _, list := range restriction.Lists() {
@@ -72,19 +76,44 @@ func RestrictionParameters(valueOf func(parameter string) string) []string {
 	return append(parameters, dict.Words(valueOf(classesParameter))...)
 }
 
+// A syntax is the form of a parameter's value. The top of this file has an example of each.
+type syntax int
+
+const (
+	unknownSyntax syntax = iota
+	restrictionSyntax
+	matchListSyntax
+	tableListSyntax
+)
+
+// syntaxOf returns the syntax of a parameter. The catalog describes those parameters of Postfix that can have tables.
+func (p Parser) syntaxOf(parameter string) syntax {
+	if _, hasRestrictions := p.restrictionLists[parameter]; hasRestrictions {
+		return restrictionSyntax
+	}
+	if isMatchList := catalog.Named(parameter).IsList; isMatchList {
+		return matchListSyntax
+	}
+	if isInCatalog := catalog.Lists(parameter); isInCatalog {
+		return tableListSyntax
+	}
+	return unknownSyntax
+}
+
 // Tables returns the tables in the value of a parameter, in order.
 func (p Parser) Tables(parameter, value string) []Table {
-	place := catalog.Use{Parameter: parameter, Write: catalog.Named(parameter).IsCache()}
-	list, hasRestrictions := p.restrictionLists[parameter]
-	switch {
-	case hasRestrictions:
-		return inRestrictions(list.Parse(value), place)
-	case catalog.Named(parameter).IsList:
-		return inMatchList(value, place)
-	case catalog.Lists(parameter):
-		return inTableList(value, place)
+	// Each table gets a copy of use, which says where the table stands and whether Postfix writes to it.
+	use := catalog.Use{Parameter: parameter, Write: catalog.Named(parameter).IsCache()}
+	switch p.syntaxOf(parameter) {
+	case restrictionSyntax:
+		restrictions := p.restrictionLists[parameter].Parse(value)
+		return inRestrictions(restrictions, use)
+	case matchListSyntax:
+		return inMatchList(value, use)
+	case tableListSyntax:
+		return inTableList(value, use)
 	default:
-		return inUnknownSyntax(value, place)
+		return inUnknownSyntax(value, use)
 	}
 }
 
@@ -95,47 +124,47 @@ func (p Parser) isReadByPostfix(parameter string) bool {
 }
 
 // inRestrictions returns the access tables. The argument of check_policy_service has a colon too, but is the address of a server.
-func inRestrictions(restrictions []restriction.Restriction, place catalog.Use) []Table {
+func inRestrictions(restrictions []restriction.Restriction, use catalog.Use) []Table {
 	var tables []Table
 	for _, r := range restrictions {
 		switch {
 		case r.TakesTable() && !r.LacksArgument():
-			place.Restriction = r.Name
-			tables = append(tables, newTable(withoutOptions(r.Argument), place))
+			use.Restriction = r.Name
+			tables = append(tables, newTable(withoutOptions(r.Argument), use))
 		case strings.Contains(r.Spelling, ":"):
-			// No restriction precedes this table, and the list implies none. smtpd(8) opens it nevertheless (smtpd_check_parse).
-			place.Restriction = ""
-			tables = append(tables, newTable(withoutOptions(r.Spelling), place))
+			// A table without a restriction has no meaning here, as in smtpd_data_restrictions. smtpd(8) opens it all the same.
+			use.Restriction = ""
+			tables = append(tables, newTable(withoutOptions(r.Spelling), use))
 		}
 	}
 	return tables
 }
 
 // inMatchList skips the names, networks and files of a match list, and a comment at its end.
-func inMatchList(value string, place catalog.Use) []Table {
+func inMatchList(value string, use catalog.Use) []Table {
 	var tables []Table
 	for _, pattern := range maincf.ParseMatchList(value) {
 		if pattern.IsTable() {
-			tables = append(tables, newTable(pattern.Text, place))
+			tables = append(tables, newTable(pattern.Text, use))
 		}
 	}
 	return tables
 }
 
 // inTableList returns every word, because Postfix tries to open each. Even "#" starts no comment here.
-func inTableList(value string, place catalog.Use) []Table {
+func inTableList(value string, use catalog.Use) []Table {
 	var tables []Table
 	for _, word := range dict.Words(value) {
-		tables = append(tables, newTable(word, place))
+		tables = append(tables, newTable(word, use))
 	}
 	return tables
 }
 
 // inUnknownSyntax recognizes tables by their type, because a word such as smtp:[relay.example.com] has the same form.
-func inUnknownSyntax(value string, place catalog.Use) []Table {
+func inUnknownSyntax(value string, use catalog.Use) []Table {
 	var tables []Table
 	for _, word := range dict.Words(value) {
-		if table := newTable(word, place); table.HasKnownType() {
+		if table := newTable(word, use); table.HasKnownType() {
 			tables = append(tables, table)
 		}
 	}

@@ -80,7 +80,7 @@ type forecaster struct {
 func Make(setup mta.Setup, plan *stalerule.Plan, tables Tables) Forecast {
 	f := newForecaster(setup, plan, tables)
 	for _, class := range plan.Classes {
-		domains := withoutRepeatedInventions(sampleDomains(class, tables), f.runs)
+		domains := oneInventedDomainPerRun(sampleDomains(class, tables), f.runs)
 		for _, p := range f.probes(domains) {
 			f.examine(class, p)
 		}

@@ -28,27 +28,52 @@ type pair struct {
 	second string
 }
 
-// findRuns divides some raft tables into the longest possible runs. uses has the uses of each raft table.
+// findRuns divides some raft tables into the longest possible runs. uses says, by raft table, where the configuration has it.
 func findRuns(setup mta.Setup, tables []string, uses map[string][]catalog.Use) []run {
-	tableCounts := map[string]int{}
-	pairCounts := map[pair]int{}
-	for value := range valuesOf(setup.Config, uses) {
-		for _, word := range maincf.TableWords(value) {
-			tableCounts[setup.RaftTableBehind("proxy:"+word.Text)]++
-		}
-		for _, adjacent := range pairsIn(setup, dict.Words(value)) {
-			pairCounts[adjacent]++
+	counts := countOccurrences(setup, valuesOf(setup.Config, uses))
+	successor := map[string]string{}
+	for adjacent := range counts.ofPair {
+		if counts.areAlwaysAdjacent(adjacent) && slices.EqualFunc(uses[adjacent.first], uses[adjacent.second], isSameKindOfUse) {
+			successor[adjacent.first] = adjacent.second
 		}
 	}
+	return chainRuns(tables, successor)
+}
 
-	successor := map[string]string{}
-	hasPredecessor := map[string]bool{}
-	for adjacent, count := range pairCounts {
-		areInseparable := tableCounts[adjacent.first] == count && tableCounts[adjacent.second] == count
-		if areInseparable && slices.EqualFunc(uses[adjacent.first], uses[adjacent.second], isSameKindOfUse) {
-			successor[adjacent.first] = adjacent.second
-			hasPredecessor[adjacent.second] = true
+// occurrenceCounts says how often the configuration has each raft table, and each pair.
+type occurrenceCounts struct {
+	ofTable map[string]int
+	ofPair  map[pair]int
+}
+
+// countOccurrences counts the raft tables and the pairs in a set of parameter values.
+func countOccurrences(setup mta.Setup, values map[string]bool) occurrenceCounts {
+	counts := occurrenceCounts{ofTable: map[string]int{}, ofPair: map[pair]int{}}
+	for value := range values {
+		for _, word := range maincf.TableWords(value) {
+			// TableWords strips "proxy:", but RaftTableBehind needs that prefix to recognize a raft table under another name.
+			raftTable := setup.RaftTableBehind("proxy:" + word.Text)
+			counts.ofTable[raftTable]++
 		}
+		for _, adjacent := range pairsIn(setup, dict.Words(value)) {
+			counts.ofPair[adjacent]++
+		}
+	}
+	return counts
+}
+
+// areAlwaysAdjacent reports whether two tables occur only as this pair. If acme, globex and "acme globex" each occur three times, neither
+// table can stand anywhere else.
+func (c occurrenceCounts) areAlwaysAdjacent(tables pair) bool {
+	together := c.ofPair[tables]
+	return c.ofTable[tables.first] == together && c.ofTable[tables.second] == together
+}
+
+// chainRuns starts a run at each of the tables that follows no other, and extends it from successor to successor.
+func chainRuns(tables []string, successor map[string]string) []run {
+	hasPredecessor := map[string]bool{}
+	for _, table := range successor {
+		hasPredecessor[table] = true
 	}
 
 	var runs []run
@@ -109,26 +134,30 @@ func isSameKindOfUse(a, b catalog.Use) bool {
 	return a == b
 }
 
-// withoutRepeatedInventions keeps one invented domain for each run, because it does not matter which table of a run lists that domain.
-func withoutRepeatedInventions(domains []domain, runs []run) []domain {
-	firstOfRun := map[string]string{}
-	for _, members := range runs {
+// oneInventedDomainPerRun drops redundant samples. A forecast traces mail to a few sample domains. If it does not know the real domains in
+// a table, it makes one up, and pretends that the table lists it. All tables of a run would give the same trace, so one is enough.
+func oneInventedDomainPerRun(samples []domain, runs []run) []domain {
+	runOfTable := map[string]int{} // an index into runs
+	for i, members := range runs {
 		for _, table := range members {
-			firstOfRun[table] = members[0]
+			runOfTable[table] = i
 		}
 	}
 
 	var kept []domain
-	hasInvention := map[string]bool{} // by the first table of a run
-	for _, sample := range domains {
-		if list := sample.inventedFor; list != nil && firstOfRun[list.RaftTable] != "" {
-			first := firstOfRun[list.RaftTable]
-			if hasInvention[first] {
-				continue
-			}
-			hasInvention[first] = true
+	hasSample := make([]bool, len(runs))
+	for _, sample := range samples {
+		if sample.inventedFor == nil {
+			kept = append(kept, sample) // It is a real domain.
+			continue
 		}
-		kept = append(kept, sample)
+		i, isInRun := runOfTable[sample.inventedFor.RaftTable]
+		if !isInRun {
+			kept = append(kept, sample)
+		} else if !hasSample[i] {
+			kept = append(kept, sample)
+			hasSample[i] = true
+		}
 	}
 	return kept
 }

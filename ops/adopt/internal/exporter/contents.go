@@ -118,7 +118,7 @@ func (c *contents) keep(kept []load.KeptEntry) {
 
 // keepUnmerged adds the lines of the file that the raft table has never received.
 func (c *contents) keepUnmerged(lines unmergedLines) {
-	c.entries = withValues(c.entries, lines.active)
+	c.entries = withValues(c.entries, lines.effective)
 	c.unmerged = lines
 }
 
@@ -141,7 +141,7 @@ func (c *contents) explains(mismatch *adoptedfile.Changes) bool {
 	}
 	differing := slices.Concat(mismatch.Added, mismatch.Changed)
 	slices.Sort(differing)
-	return slices.Equal(differing, sortedKeys(c.unmerged.textOnly))
+	return slices.Equal(differing, sortedKeys(c.unmerged.awaitingPostmap))
 }
 
 // describeTemporaryEntries returns notes for the operator about the temporary entries that the file gets, and about those that it lacks.

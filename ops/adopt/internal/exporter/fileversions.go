@@ -1,11 +1,15 @@
 package exporter
 
 // A revert overwrites an original file, such as /etc/postfix/virtual, with the entries of its raft table. Before that, it must find the lines
-// that the raft table has never received. This file reads the versions that have to be compared for that:
+// that the raft table has never received. For that, this file collects five versions of the entries. It changes nothing.
 //
-//	text       /etc/postfix/virtual
-//	database   virtual.db, which postmap(1) builds from the text, and which Postfix reads
-//	base       the merge base: the entries that the raft table has received from the file, as the agent has saved them
+// For example, a key had the value ann. Somebody changed it to bob in the text, and forgot postmap(1). The raft table now has eve:
+//
+//	text               bob    /etc/postfix/virtual
+//	database           ann    virtual.db, which postmap builds from the text, and which Postfix reads
+//	previousDatabase   ann    virtual.db as it was when the agent last merged the file into the raft table, or else at the migration
+//	base               ann    what the raft table has received from the file so far
+//	raftTable          eve    what the revert is about to write
 //
 // A site can also have a bare database, which a program fills without a text. Its text counts as empty.
 
@@ -20,13 +24,13 @@ import (
 	"postraft/ops/api"
 )
 
-// fileVersions has the versions of one table with fixed keys.
+// fileVersions has the five versions of one table. It is not for the types cidr, regexp and pcre.
 type fileVersions struct {
 	text             *packed.Table
-	base             *packed.Table // nil if it is unknown
-	table            *packed.Table // the entries of the raft table that the revert is about to write
-	previousDatabase *packed.Table // the database at the agent's last merge, or else at the migration; nil if it is unknown
 	database         databaseFile
+	previousDatabase *packed.Table // nil if it is unknown
+	base             *packed.Table // nil if it is unknown
+	raftTable        *packed.Table
 
 	// mergeInput is the input for a three-way merge of the text into the raft table. It is zero for a bare database.
 	mergeInput adoptedfile.MergeInput
@@ -34,60 +38,64 @@ type fileVersions struct {
 
 // A databaseFile is what Postfix would read of an original table.
 type databaseFile struct {
-	entries         *packed.Table
-	isSeparate      bool // false for the type texthash, for which Postfix reads the text itself
-	isNewerThanText bool // as after "postmap -i"
-	hasAliases      bool // postalias(1) builds it, and not postmap(1)
+	entries            *packed.Table
+	isSeparateFromText bool // false for the type texthash, for which Postfix reads the text itself
+	isNewerThanText    bool // as after "postmap -i"
+	hasAliases         bool // postalias(1) builds it, and not postmap(1)
 }
 
-// readVersions reads the files of an original table, whose raft table has the given entries. It fails if the table had a text at the
-// migration, and that text is now missing or unreadable.
-func (e *Export) readVersions(ctx context.Context, t *plan.Table, entries *packed.Table) (fileVersions, error) {
-	original := e.trackedOriginal(t) // what the agent has saved about the file
-	saved := e.savedMergeState(original)
-	database := e.readDatabase(ctx, t.Name, original)
+// readVersions collects the versions of a table. A missing or unreadable text is an error, except for a bare database.
+func (e *Export) readVersions(ctx context.Context, planned *plan.Table, raftTable *packed.Table) (fileVersions, error) {
+	fileRecord := e.trackedOriginal(planned) // what the agent has saved about the file
+	lastMerge := e.savedMergeState(fileRecord)
+	database := e.readDatabase(ctx, planned.Name, fileRecord)
 
-	isBareDatabase := original.Database != "" // The agent tracks the database only where there is no text.
+	isBareDatabase := fileRecord.Database != "" // The agent sets this field only where there is no text.
 	if isBareDatabase {
-		return versionsOfBareDatabase(database, saved.Base, entries), nil
+		return versionsOfBareDatabase(database, lastMerge.Base, raftTable), nil
 	}
 
-	text, err := e.readText(t.Name, database)
+	text, err := e.readText(planned.Name, database)
 	if err != nil {
 		return fileVersions{}, err
 	}
-	mergeInput := original.MergeInput(saved, text)
-	mergeInput.Table = entries
+	mergeInput := fileRecord.MergeInput(lastMerge, text)
+	mergeInput.Table = raftTable
 	mergeInput.TableType = dict.TypeHash
-	store := adoptedfile.Store(e.revert.Observed.AgentDataDir())
 	return fileVersions{
 		text:             text,
-		base:             mergeInput.Base,
-		table:            entries,
-		previousDatabase: store.LastEffective(original),
 		database:         database,
+		previousDatabase: e.readPreviousDatabase(fileRecord),
+		base:             mergeInput.Base,
+		raftTable:        raftTable,
 		mergeInput:       mergeInput,
 	}, nil
 }
 
 // versionsOfBareDatabase returns the versions of a table without a text.
-func versionsOfBareDatabase(database databaseFile, base, table *packed.Table) fileVersions {
+func versionsOfBareDatabase(database databaseFile, base, raftTable *packed.Table) fileVersions {
 	return fileVersions{
 		text:             new(packed.Table),
-		base:             base,
-		table:            table,
-		previousDatabase: base, // Every merge has taken its entries from the database.
 		database:         database,
+		previousDatabase: base, // Every merge has taken its entries from the database.
+		base:             base,
+		raftTable:        raftTable,
 	}
 }
 
+// readPreviousDatabase reads the copy of a database that the agent keeps in its data directory. It returns nil if there is none.
+func (e *Export) readPreviousDatabase(fileRecord adoptedfile.Original) *packed.Table {
+	store := adoptedfile.Store(e.revert.Observed.AgentDataDir())
+	return store.LastEffective(fileRecord)
+}
+
 // readDatabase reads a table as Postfix would. If Postfix cannot read it, the result has no entries, because no line has taken effect.
-func (e *Export) readDatabase(ctx context.Context, name dict.Name, original adoptedfile.Original) databaseFile {
+func (e *Export) readDatabase(ctx context.Context, name dict.Name, fileRecord adoptedfile.Original) databaseFile {
 	database := databaseFile{
-		entries:         new(packed.Table),
-		isSeparate:      dict.DatabaseSuffix(name.Type) != "",
-		isNewerThanText: !isTextNewer(name),
-		hasAliases:      original.Type == dict.TypeAliases,
+		entries:            new(packed.Table),
+		isSeparateFromText: dict.DatabaseSuffix(name.Type) != "",
+		isNewerThanText:    !isTextNewer(name),
+		hasAliases:         fileRecord.Type == dict.TypeAliases,
 	}
 	loaded, err := load.Table(ctx, e.postfix, name, e.revert.Settings.UTF8())
 	if err != nil {

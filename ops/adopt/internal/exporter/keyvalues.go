@@ -37,7 +37,7 @@ func (v fileVersions) valuesOf(key string) keyValues {
 		text:             v.valueIn(v.text, key),
 		database:         v.valueIn(v.database.entries, key),
 		previousDatabase: v.valueIn(v.previousDatabase, key),
-		table:            v.valueIn(v.table, key),
+		table:            v.valueIn(v.raftTable, key),
 	}
 }
 
@@ -59,7 +59,7 @@ func (v fileVersions) unmergedKeys(file *packed.Table) []string {
 	for rawKey, text := range file.All() {
 		key := string(rawKey)
 		inFile := entryValue{exists: true, text: string(text)}
-		if !v.valueIn(v.table, key).matches(inFile) && !v.valueIn(v.base, key).matches(inFile) {
+		if !v.valueIn(v.raftTable, key).matches(inFile) && !v.valueIn(v.base, key).matches(inFile) {
 			keys = append(keys, key)
 		}
 	}

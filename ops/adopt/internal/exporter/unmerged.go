@@ -7,12 +7,12 @@ package exporter
 // newer change of the raft table. In these examples, the text has the line "info@ bob". The merge base is the value that the raft table has
 // last received from the file, and the database is virtual.db:
 //
-//	merge base   database   raft table   the line
-//	unknown      bob        eve          becomes a comment, because nobody knows which value is newer
-//	ann          bob        eve          becomes a comment, because the raft table wins a conflict
-//	ann          bob        ann          takes effect
-//	-            bob        -            takes effect
-//	ann          ann        ann          stays in the text, but the database keeps ann until somebody runs postmap
+//	    merge base   database   raft table   outcome
+//	1   unknown      bob        eve          commentedOut, because nobody knows which value is newer
+//	2   ann          bob        eve          commentedOut, because the raft table wins a conflict
+//	3   ann          bob        ann          effective
+//	4   -            bob        -            effective
+//	5   ann          ann        ann          awaitingPostmap: the text keeps bob, and the database keeps ann
 
 import (
 	"slices"
@@ -20,67 +20,80 @@ import (
 	"postraft/ops/adopt/adoptedfile"
 )
 
-// unmergedLines has the values of the unmerged lines of one file, by key. The zero value has none.
-type unmergedLines struct {
-	active   map[string][]byte // The text and the database get these.
-	textOnly map[string][]byte // The text keeps these, but the database does not get them.
-	disabled map[string][]byte // These become comments.
-}
-
-// A lineFate says what becomes of an unmerged line.
-type lineFate int
+// A lineOutcome says what a revert does with an unmerged line.
+type lineOutcome int
 
 const (
-	becomesComment lineFate = iota
-	takesEffect
-	waitsForPostmap
+	commentedOut    lineOutcome = iota // The line becomes a comment.
+	effective                          // The text and the database get the line.
+	awaitingPostmap                    // The text keeps the line, but the database does not get it.
 )
 
-// classifyLines finds the unmerged lines of a text, and sorts them by their fates.
+// unmergedLines has the unmerged lines of one file, grouped by outcome. Each map has their values by key. The zero value has no lines.
+type unmergedLines struct {
+	commentedOut    map[string][]byte
+	effective       map[string][]byte
+	awaitingPostmap map[string][]byte
+}
+
+// classifyLines finds the unmerged lines of a text, and groups them by outcome.
 func classifyLines(versions fileVersions) unmergedLines {
-	lines := unmergedLines{active: map[string][]byte{}, textOnly: map[string][]byte{}, disabled: map[string][]byte{}}
+	lines := unmergedLines{
+		commentedOut:    map[string][]byte{},
+		effective:       map[string][]byte{},
+		awaitingPostmap: map[string][]byte{},
+	}
 	keys := versions.unmergedKeys(versions.text)
 	if len(keys) == 0 {
 		return lines
 	}
-	merge := adoptedfile.Decide(versions.mergeInput)
+	merge := adoptedfile.Decide(versions.mergeInput) // a three-way merge of the text into the raft table, in memory only
 	for _, key := range keys {
 		value := []byte(versions.valueIn(versions.text, key).text)
-		switch fateOfLine(versions, merge, key) {
-		case takesEffect:
-			lines.active[key] = value
-		case waitsForPostmap:
-			lines.textOnly[key] = value
-		case becomesComment:
-			lines.disabled[key] = value
+		switch outcomeOfLine(versions, merge, key) {
+		case commentedOut:
+			lines.commentedOut[key] = value
+		case effective:
+			lines.effective[key] = value
+		case awaitingPostmap:
+			lines.awaitingPostmap[key] = value
 		}
 	}
 	return lines
 }
 
-// fateOfLine decides about the unmerged line with a key. merge is the result of a three-way merge of the text into the raft table.
-func fateOfLine(versions fileVersions, merge adoptedfile.Decision, key string) lineFate {
+// outcomeOfLine decides about the unmerged line with a key. The row numbers refer to the examples above.
+func outcomeOfLine(versions fileVersions, merge adoptedfile.Decision, key string) lineOutcome {
 	if versions.base == nil {
-		return becomesComment // Without a merge base, nobody knows which value is newer.
+		return commentedOut // row 1
 	}
-	if _, isSkipped := slices.BinarySearch(merge.Skipped, key); isSkipped {
-		return becomesComment // The text seems to be another file, such as the default of a package.
+	if isFromForeignFile(merge, key) {
+		return commentedOut
 	}
 
-	// The merge refuses a conflict. It also refuses an old edit, because mail has been delivered without it ever since.
 	values := versions.valuesOf(key)
-	isAcceptedByMerge := versions.valueIn(merge.Entries, key).matches(values.text)
-	if values.hasTableChanged() && !isAcceptedByMerge {
-		return becomesComment
+	mergedValue := versions.valueIn(merge.Entries, key)
+	winsMerge := mergedValue.matches(values.text)
+	if values.hasTableChanged() && !winsMerge {
+		return commentedOut // row 2
 	}
 
+	// A line also loses the merge if the agent has seen it before and has left it out, because mail has been delivered without it since.
+	// If the raft table lacks the key, even such a line overwrites nothing.
+	isSafe := winsMerge || !values.table.exists
 	hasPostmapRun := values.database.matches(values.text)
-	addsKey := !values.table.exists // Even an old line can overwrite nothing then.
-	if hasPostmapRun && (isAcceptedByMerge || addsKey) {
-		return takesEffect
+	if hasPostmapRun && isSafe {
+		return effective // rows 3 and 4
 	}
-	if !versions.database.isSeparate {
-		return becomesComment // Postfix reads the text itself, so only a comment has no effect.
+	if !versions.database.isSeparateFromText {
+		return commentedOut // With texthash, Postfix reads the text itself, so only a comment has no effect.
 	}
-	return waitsForPostmap
+	return awaitingPostmap // row 5
+}
+
+// isFromForeignFile reports whether the merge has skipped a key because the text seems to be another file altogether, such as the default
+// that a package upgrade has installed.
+func isFromForeignFile(merge adoptedfile.Decision, key string) bool {
+	_, isSkipped := slices.BinarySearch(merge.Skipped, key) // Skipped is sorted.
+	return isSkipped
 }

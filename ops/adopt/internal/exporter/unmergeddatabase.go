@@ -16,7 +16,7 @@ package exporter
 
 // entriesOnlyInDatabase returns the unmerged entries that have no line in the text: the values of those to keep, and the keys of the others.
 func entriesOnlyInDatabase(versions fileVersions) (kept map[string][]byte, outdatedKeys []string) {
-	if !versions.database.isSeparate {
+	if !versions.database.isSeparateFromText {
 		return nil, nil
 	}
 	kept = map[string][]byte{}

@@ -25,12 +25,14 @@ func (e *Export) findUnmergedLines(ctx context.Context, t *plan.Table, entries *
 	}
 	lines := classifyLines(versions)
 	keptEntries, outdatedKeys := entriesOnlyInDatabase(versions)
-	maps.Copy(lines.active, keptEntries)
+	maps.Copy(lines.effective, keptEntries)
 
 	noteKeys(t, "only the indexed file has these entries, which may be outdated, so they stay only in its saved copy", outdatedKeys)
-	noteKeys(t, "these lines have never reached the raft table, and take effect on this relay only", sortedKeys(lines.active))
-	noteKeys(t, "these lines have never reached the raft table, and take effect only after postmap or postalias", sortedKeys(lines.textOnly))
-	noteKeys(t, "these lines differ from the raft table, which may never have received them, so they become comments", sortedKeys(lines.disabled))
+	noteKeys(t, "these lines have never reached the raft table, and take effect on this relay only", sortedKeys(lines.effective))
+	noteKeys(t, "these lines have never reached the raft table, and take effect only after postmap or postalias",
+		sortedKeys(lines.awaitingPostmap))
+	noteKeys(t, "these lines differ from the raft table, which may never have received them, so they become comments",
+		sortedKeys(lines.commentedOut))
 	noteKeys(t, "these entries were deleted from the file but not from the raft table, so the file gets them again", unmergedDeletions(versions))
 	return lines
 }
@@ -44,7 +46,7 @@ func unmergedDeletions(versions fileVersions) []string {
 	for key := range versions.base.All() {
 		_, isInText := versions.text.Get(key)
 		_, isInDatabase := versions.database.entries.Get(key)
-		_, isInTable := versions.table.Get(key)
+		_, isInTable := versions.raftTable.Get(key)
 		if isInTable && !isInText && !isInDatabase {
 			keys = append(keys, string(key))
 		}

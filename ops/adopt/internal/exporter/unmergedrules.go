@@ -1,12 +1,18 @@
 package exporter
 
-// The first matching rule of a cidr, regexp or pcre table wins, so its unmerged lines cannot be kept key by key, as in unmerged.go. They are
-// merged with the text of the raft table instead, which keeps their places. A rule that the merge leaves out becomes a comment at the end:
+// A revert undoes a migration: it writes a raft table back into its original file. Somebody may have added lines to that file that never
+// reached the raft table. Those lines are "unmerged", and a revert must not lose them.
 //
-//	merge base       file               raft table           result
+// This file keeps them for the types cidr, regexp and pcre. The first matching rule wins there, so each line must keep its place. A
+// three-way merge does that. Its base is the version of the file that the raft table has last received. A line that the merge leaves out
+// becomes a comment at the end:
+//
+//	base             file               raft table           result
 //	10.1.0.0/16 OK   10.2.0.0/16 OK     10.1.0.0/16 REJECT   10.2.0.0/16 OK
 //	                 10.1.0.0/16 HOLD                        10.1.0.0/16 REJECT
 //	                                                         # not merged: 10.1.0.0/16 HOLD
+//
+// In this file, a *packed.Table is always a text, with one entry for each line.
 
 import (
 	"fmt"
@@ -20,37 +26,48 @@ import (
 	"postraft/ops/api"
 )
 
-// withUnmergedRules returns the lines that the file of a pattern table must get: the given entries, and the file's own unmerged lines. If
-// there are any, it adds a note to t. The note does not quote them, because they may contain passwords.
-func (e *Export) withUnmergedRules(t *plan.Table, raftTable *fsm.Table, entries *packed.Table) *packed.Table {
-	file, err := adoptedfile.ReadEntries(api.AdoptedFile{Path: t.Name.Map, Type: t.Name.Type})
+// withUnmergedRules returns the new text for the file of a table: raftText, which is the text of raftTable, plus the file's unmerged lines.
+// If that differs from raftText, it tells the operator in a note on the planned table.
+func (e *Export) withUnmergedRules(planned *plan.Table, raftTable *fsm.Table, raftText *packed.Table) *packed.Table {
+	path := planned.Name.Map
+	fileText, err := adoptedfile.ReadEntries(api.AdoptedFile{Path: path, Type: planned.Name.Type})
 	if err != nil {
-		return entries // A file that is missing or unreadable has no lines to keep.
+		return raftText // A file that is missing or unreadable has no lines to keep.
 	}
-	original := e.trackedOriginal(t) // what the agent has saved about the file
-	mergeInput := original.MergeInput(e.savedMergeState(original), file)
-	received := newLineSet(entries, mergeInput.Base) // The raft table has these lines, or has had them.
-	fileLines := withoutGeneratedComments(linesOf(file), raftTable, received)
-	unmerged := selectUnmerged(fileLines, received)
 
-	merged := entries
-	if len(unmerged) > 0 && mergeInput.Base != nil {
-		mergeInput.File = tableOfLines(fileLines)
-		mergeInput.Table = entries
-		mergeInput.TableType = raftTable.Type
-		merged = adoptedfile.Decide(mergeInput).Entries
+	// The agent has saved the base at its last merge of the file.
+	fileRecord := e.trackedOriginal(planned)
+	input := fileRecord.MergeInput(e.savedMergeState(fileRecord), fileText)
+
+	newText := keepUnmergedLines(input, linesOf(fileText), raftTable, raftText)
+	if newText.Digest() != raftText.Digest() {
+		// The note does not quote the lines, because they may contain passwords.
+		planned.AddNote(fmt.Sprintf("its file keeps the lines that have never reached the raft table; "+
+			"those that cannot be merged are at its end, behind %q", disabledPrefix))
 	}
-	merged = appendMissingAsComments(merged, unmerged)
-	if merged.Digest() != entries.Digest() {
-		t.AddNote(fmt.Sprintf("its file keeps the lines that have never reached the raft table; those that cannot be merged are at its end, "+
-			"behind %q", disabledPrefix))
-	}
-	return merged
+	return newText
 }
 
-// withoutGeneratedComments removes the comments that an earlier revert has made of the raft table's notes. This revert writes the notes
-// again, so merging those comments would duplicate them.
-func withoutGeneratedComments(lines []string, raftTable *fsm.Table, received lineSet) []string {
+// keepUnmergedLines returns raftText with each unmerged line of the file, either in its place or as a comment. input.Base is nil if the
+// base is unknown. Nothing can be merged then, so all unmerged lines become comments.
+func keepUnmergedLines(input adoptedfile.MergeInput, fileLines []string, raftTable *fsm.Table, raftText *packed.Table) *packed.Table {
+	received := newLineSet(raftText, input.Base) // The raft table has these lines, or has had them.
+	fileLines = withoutNoteComments(fileLines, raftTable, received)
+	unmerged := selectUnmerged(fileLines, received)
+	if len(unmerged) == 0 || input.Base == nil {
+		return appendMissingAsComments(raftText, unmerged)
+	}
+
+	input.File = textOfLines(fileLines)
+	input.Table = raftText
+	input.TableType = raftTable.Type
+	merge := adoptedfile.Decide(input) // the three-way merge
+	return appendMissingAsComments(merge.Entries, unmerged)
+}
+
+// withoutNoteComments removes the comments that stand for notes. If a rule in the raft table has the note "ticket 42", every revert writes
+// the line "# ticket 42". A second revert must not take that line for an unmerged one, or the file would get it twice.
+func withoutNoteComments(lines []string, raftTable *fsm.Table, received lineSet) []string {
 	noteComments := map[string]bool{}
 	for _, item := range raftTable.AnnotatedItems() {
 		if item.Permanent.Note != "" {
@@ -98,7 +115,7 @@ func appendMissingAsComments(text *packed.Table, lines []string) *packed.Table {
 	if len(comments) == 0 {
 		return text
 	}
-	return tableOfLines(append(linesOf(text), comments...))
+	return textOfLines(append(linesOf(text), comments...))
 }
 
 // A lineSet is a set of lines that ignores white space at their beginnings and ends.
@@ -122,7 +139,7 @@ func (s lineSet) contains(line string) bool {
 	return s[strings.TrimSpace(line)]
 }
 
-// linesOf returns the lines of a pattern table, which has one entry for each.
+// linesOf returns the lines of a text, without their newlines.
 func linesOf(text *packed.Table) []string {
 	var lines []string
 	for _, line := range text.All() {
@@ -131,8 +148,8 @@ func linesOf(text *packed.Table) []string {
 	return lines
 }
 
-// tableOfLines is the inverse of linesOf.
-func tableOfLines(lines []string) *packed.Table {
+// textOfLines is the inverse of linesOf.
+func textOfLines(lines []string) *packed.Table {
 	var text []byte
 	for _, line := range lines {
 		text = append(text, line+"\n"...)

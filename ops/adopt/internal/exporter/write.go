@@ -58,15 +58,15 @@ func (f tableFile) EditText(format dict.SourceOptions) (text []byte, isEdited bo
 
 // AmendText implements mirror.TextEditor. It restores the unmerged lines that must not reach the database.
 func (f tableFile) AmendText(built []byte, format dict.SourceOptions) []byte {
-	if len(f.unmerged.textOnly)+len(f.unmerged.disabled) == 0 {
+	if len(f.unmerged.awaitingPostmap)+len(f.unmerged.commentedOut) == 0 {
 		return built
 	}
-	text, err := f.editOriginal(format, withValues(f.entries, f.unmerged.textOnly))
+	text, err := f.editOriginal(format, withValues(f.entries, f.unmerged.awaitingPostmap))
 	if err == nil {
 		return text
 	}
 	// The text has been generated, so the lines have lost their places.
-	for _, values := range []map[string][]byte{f.unmerged.textOnly, f.unmerged.disabled} {
+	for _, values := range []map[string][]byte{f.unmerged.awaitingPostmap, f.unmerged.commentedOut} {
 		for _, key := range sortedKeys(values) {
 			built = fmt.Appendf(built, "%s%s %s\n", disabledPrefix, key, values[key])
 		}
@@ -80,7 +80,7 @@ func (f tableFile) editOriginal(format dict.SourceOptions, entries *packed.Table
 	if err != nil {
 		return nil, err
 	}
-	text, err = disableEntries(text, format, f.unmerged.disabled)
+	text, err = disableEntries(text, format, f.unmerged.commentedOut)
 	if err != nil {
 		return nil, err
 	}

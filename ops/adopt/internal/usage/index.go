@@ -1,10 +1,13 @@
 package usage
 
-// Package tableuse finds the tables in expanded values, but a migration must edit the files as they are written. This file traces each
-// table back to the word that names it. Here, both expanded values have hash:/etc/aliases, and only the first line names it:
+// A migration replaces tables in main.cf and master.cf, so it must know where each table is written. That need not be the parameter
+// through which Postfix reads the table:
 //
-//	mine = hash:$dir/aliases
-//	alias_maps = $mine
+//	mine = hash:$dir/aliases     This line defines the table, and has the word to edit.
+//	alias_maps = $mine           This line inherits the table, and needs no edit.
+//
+// After expansion, both values are hash:/etc/aliases. This file indexes the tables in the expanded values, and answers two questions:
+// which tables a parameter defines (tablesDefinedBy), and which parameters inherit a table (parametersUsing).
 
 import (
 	"maps"
@@ -16,20 +19,20 @@ import (
 	"postraft/ops/route/tableuse"
 )
 
-// A tableSet has tables by their type:name, without "proxy:".
+// A tableSet is a set of tables. Its key is type:name without "proxy:", such as "hash:/etc/aliases".
 type tableSet map[string]dict.Name
 
-// A tableIndex has the tables in the expanded value of each parameter. It is outdated once the settings change.
+// A tableIndex is a snapshot of the tables in a Postfix configuration. Build a new one after an edit of the configuration.
 type tableIndex struct {
-	settings  *observe.Settings
-	tables    map[*observe.Parameter]tableSet
-	referrers map[string][]*observe.Parameter // see Settings.Referrers
+	settings  *observe.Settings               // the parameters of main.cf, and the -o options of master.cf
+	tables    map[*observe.Parameter]tableSet // the tables in each expanded value
+	referrers map[string][]*observe.Parameter // by name, the parameters that refer to it, even indirectly: "mine" has alias_maps
 }
 
-// An occurrence is a table in the value of a parameter.
+// An occurrence is a table that a parameter defines.
 type occurrence struct {
 	table dict.Name
-	word  *maincf.TableWord // nil if the value has the table only after expansion
+	word  *maincf.TableWord // the word to edit; nil if no plain word names the table, as in ${stress?hash:/etc/postfix/strict}
 }
 
 func newTableIndex(settings *observe.Settings) tableIndex {
@@ -65,42 +68,63 @@ func migrationCandidates(tables []tableuse.Table) tableSet {
 	return candidates
 }
 
-// occurrencesIn returns the tables that a parameter names itself, and does not merely get from another parameter.
-func (x tableIndex) occurrencesIn(parameter *observe.Parameter) []occurrence {
+// tablesDefinedBy returns the tables of a parameter, except those that it merely inherits. Those with a word to edit come first.
+func (x tableIndex) tablesDefinedBy(parameter *observe.Parameter) []occurrence {
+	tables := x.tables[parameter]
+	remaining := maps.Clone(tables)
+
 	var occurrences []occurrence
-	withoutWord := maps.Clone(x.tables[parameter])
 	for _, word := range x.settings.TableWords(parameter) {
 		name, isUnconditional := x.settings.Expand(word.Text)
-		if table, isCandidate := x.tables[parameter][name]; isCandidate && isUnconditional {
+		table, isTable := tables[name]
+		if isTable && isUnconditional {
 			occurrences = append(occurrences, occurrence{table: table, word: word})
-			delete(withoutWord, name)
+			delete(remaining, name)
 		}
 	}
 
-	// The other tables come from a reference such as $mine, or from a condition such as ${stress?hash:/etc/postfix/strict}.
-	for _, reference := range maincf.References(parameter.Raw) {
-		if source := x.settings.ByName[reference]; source != parameter {
-			for name := range x.tables[source] {
-				delete(withoutWord, name)
-			}
+	inherited := x.tablesInheritedBy(parameter)
+	for _, name := range slices.Sorted(maps.Keys(remaining)) {
+		if _, isInherited := inherited[name]; !isInherited {
+			occurrences = append(occurrences, occurrence{table: remaining[name], word: nil})
 		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(withoutWord)) {
-		occurrences = append(occurrences, occurrence{table: withoutWord[name]})
 	}
 	return occurrences
 }
 
-// readersOf returns the parameter that names a table, followed by the parameters that get the table by referring to it.
-func (x tableIndex) readersOf(table dict.Name, origin *observe.Parameter) []*observe.Parameter {
-	readers := []*observe.Parameter{origin}
-	for _, referrer := range x.referrers[origin.Name] {
-		// A condition may leave the reference out, as with $mydestination in the default of relay_domains. The index cannot tell that for an
-		// option in master.cf, because a referrer in main.cf is expanded without the option.
-		_, hasTable := x.tables[referrer][table.String()]
-		if hasTable || origin.Service != "" {
-			readers = append(readers, referrer)
+// tablesInheritedBy returns the tables of all other parameters to which a value refers, as alias_maps does to $mine.
+func (x tableIndex) tablesInheritedBy(parameter *observe.Parameter) tableSet {
+	inherited := tableSet{}
+	for _, name := range maincf.References(parameter.Raw) {
+		referenced := x.settings.ByName[name]
+		if referenced != parameter {
+			maps.Copy(inherited, x.tables[referenced])
 		}
 	}
-	return readers
+	return inherited
+}
+
+// parametersUsing returns the parameter that defines a table, followed by the parameters that inherit the table from it.
+func (x tableIndex) parametersUsing(table dict.Name, definition *observe.Parameter) []*observe.Parameter {
+	users := []*observe.Parameter{definition}
+	for _, referrer := range x.referrers[definition.Name] {
+		if x.mayInherit(referrer, table, definition) {
+			users = append(users, referrer)
+		}
+	}
+	return users
+}
+
+// mayInherit reports whether a parameter that refers to the definition of a table gets that table.
+func (x tableIndex) mayInherit(referrer *observe.Parameter, table dict.Name, definition *observe.Parameter) bool {
+	// With "-o mine=hash:/etc/other" in master.cf, alias_maps has that table for one service. The index has expanded alias_maps without
+	// the option, and so cannot tell.
+	isServiceOption := definition.Service != ""
+	if isServiceOption {
+		return true
+	}
+
+	// A reference in a false condition, such as ${stress?$mine}, brings no table.
+	_, hasTable := x.tables[referrer][table.String()]
+	return hasTable
 }

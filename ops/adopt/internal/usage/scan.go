@@ -35,9 +35,9 @@ func (s Scanner) Scan(settings *observe.Settings) Tables {
 	byName := map[dict.Name]*Found{}
 	index := newTableIndex(settings)
 	for _, parameter := range settings.LookupParameters() {
-		for _, o := range index.occurrencesIn(parameter) {
+		for _, o := range index.tablesDefinedBy(parameter) {
 			use := newUse(parameter, o.word)
-			use.ReadThrough = index.readersOf(o.table, parameter)
+			use.ReadThrough = index.parametersUsing(o.table, parameter)
 			s.applyPolicies(settings, use, o.table)
 
 			found := byName[o.table]
