@@ -153,9 +153,25 @@ func (s *siege) stands(linesPerMinute int) {
 }
 
 // TestAttack_Strangers ensures that who does not hold the secret gets nothing on the node port, whatever it shows.
+//
+// The node keeps many of these connections until their handshake times out, which adds up to minutes on the real clock.
 func TestAttack_Strangers(t *testing.T) {
-	s := besiege(t, nil)
+	testkit.Simulate(t, testAttackStrangers)
+}
+
+func testAttackStrangers(t *testing.T) {
+	network := simnet.New()
+	stranger := network.Host(netip.MustParseAddr(attackerIP.String()))
+	s := besiege(t, func(cfg *cluster.Config) { cfg.Network = network.Host(netip.MustParseAddr("127.0.0.1")) })
 	target := s.Leader().Config.Bind
+	dial := func() net.Conn {
+		c, err := stranger.Dial(t.Context(), target)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { c.Close() })
+		return c
+	}
 	refused := func(what string, c net.Conn, err error) {
 		t.Helper()
 		if err == nil {
@@ -182,13 +198,13 @@ func TestAttack_Strangers(t *testing.T) {
 			if protocol != "" {
 				config.NextProtos = []string{protocol}
 			}
-			c := tls.Client(attackerDial(t, "tcp", target), config)
+			c := tls.Client(dial(), config)
 			refused("no certificate, "+protocol, c, nil)
 			config.Certificates = []tls.Certificate{selfMade}
-			c = tls.Client(attackerDial(t, "tcp", target), config)
+			c = tls.Client(dial(), config)
 			refused("a certificate from elsewhere, "+protocol, c, nil)
 			config.MaxVersion = tls.VersionTLS12
-			c = tls.Client(attackerDial(t, "tcp", target), config)
+			c = tls.Client(dial(), config)
 			refused("TLS 1.2, "+protocol, c, nil)
 		}
 		for _, id := range []string{"n1/a", s.Leader().Status().ID} {
@@ -196,13 +212,13 @@ func TestAttack_Strangers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := other.Client(t.Context(), attackerDial(t, "tcp", target), nodeALPN); err == nil {
+			if _, err := other.Client(t.Context(), dial(), nodeALPN); err == nil {
 				t.Error("a node of another secret is believed")
 			}
 		}
 		for _, text := range []string{"GET / HTTP/1.1\r\nHost: x\r\n\r\n", "\x16\x03\x01\xff\xff", strings.Repeat("\x00", 4096),
 			"\x05\x00\x00\x00\x01"} {
-			c := attackerDial(t, "tcp", target)
+			c := dial()
 			c.SetDeadline(time.Now().Add(10 * time.Second))
 			c.Write([]byte(text))
 			if b, err := io.ReadAll(c); len(b) > 7 || len(b) > 0 && b[0] != tlsAlert || errors.Is(err, os.ErrDeadlineExceeded) {
