@@ -1,17 +1,20 @@
 package aliases
 
-// The first screen (screen.go) passes only virtual aliases whose mail reaches a mailbox or another server. An audit would still have to
-// trace every entry of these tables:
+// An audit looks for aliases whose mail bounces or loops. It finds them with a trace, which simulates all of Postfix for one recipient, and
+// is too slow for a million. The audit screen is a prefilter: it follows the ordinary cases with a few table lookups, and leaves the rest
+// to the trace. It goes through the same stages as Postfix:
 //
-//	sales: ann@example.com                  local aliases
-//	ann@example.com archive@example.com     BCC addresses
-//	sales@example.com ann@localhost         aliases for accounts, or for a domain whose mail is discarded
+//	weighSubmitted   canonical maps    Sales.Team@example.com -> sales@example.com
+//	weighVirtual     virtual aliases   sales@example.com -> ann@example.com, staff@localhost
+//	weighFinal       transport         ann@example.com has a mailbox
+//	weighLocal       local aliases     staff -> bob, eve
 //
-// The audit screen follows such mail with direct lookups, through the same stages as Postfix: canonical maps, virtual aliases, the
-// transport, and local aliases. Each stage returns a weight, which is the number of addresses that it has visited, or suspect.
+// Each stage returns a weight, which measures the size of an expansion: a mailbox weighs 1, and a virtual alias 1 more than its members
+// together. Postfix refuses an expansion that is too large or too deep. The special weight "suspect" means that the address needs a trace.
+// It is above every limit, so an alias with a suspect member is suspect too.
 //
-// Invariant: if the audit screen passes an address, a trace of that address gives an audit nothing to report. So anything unusual is
-// suspect, and so is a failed lookup.
+// Invariant: if the screen passes an address, a trace of that address has nothing to report. Returning suspect is always safe, and only
+// costs time. So anything unusual is suspect, and so is a failed lookup.
 
 import (
 	"strings"
@@ -21,30 +24,34 @@ import (
 	"postraft/ops/route"
 )
 
-// maxLocalAliases limits the local aliases in one expansion. local(8) reports a loop if 25 of them are nested.
+// maxLocalAliases is roughly how many local aliases one expansion may have before it is suspect. That is safely below the 25 nested
+// aliases at which local(8) reports a loop.
 const maxLocalAliases = 16
 
-// An auditScreen examines the addresses of one batch. It must be discarded if its lookups may have had provisional answers.
+// An auditScreen decides which recipients need no trace. It caches its results, so discard it if a lookup may have had a wrong answer.
 type auditScreen struct {
-	screen        *screen
+	resolver      *screen  // searches tables and classifies domains
+	limit         int      // the weight or depth at which an expansion may exceed a limit of Postfix
 	canonicalMaps []string // the parameters that rewrite a recipient, in Postfix's order
 
-	virtualWeights map[string]int // by address; suspect during the expansion of an alias, so that a loop is suspect
-	localWeights   map[string]int // likewise, by local name
-	tracedWeights  map[string]int // the results of weighByTrace
+	// These cache the weights. An alias is cached as suspect while it is being expanded, so a loop back to it is suspect.
+	virtualWeights map[string]int // by address
+	localWeights   map[string]int // by local part
+	tracedWeights  map[string]int // by address
 }
 
-// An address is an ordinary mail address in lower case, with what its lookups need.
+// An address is a mail address in lower case, with what its lookups need.
 type address struct {
-	text   string
-	keys   []string
-	domain *domainInfo
+	text   string      // such as ann+news@example.com
+	keys   []string    // what Postfix looks up for it, in order: the text, ann@example.com, and so on to @example.com
+	domain *domainInfo // what Postfix does with the mail for example.com
 }
 
-func newAuditScreen(first *screen) *auditScreen {
+func newAuditScreen(resolver *screen) *auditScreen {
 	return &auditScreen{
-		screen:         first,
-		canonicalMaps:  recipientCanonicalMaps(first.instance.Config),
+		resolver:       resolver,
+		limit:          resolver.limit,
+		canonicalMaps:  recipientCanonicalMaps(resolver.instance.Config),
 		virtualWeights: map[string]int{},
 		localWeights:   map[string]int{},
 		tracedWeights:  map[string]int{},
@@ -57,15 +64,16 @@ func (a *auditScreen) passes(recipient string) bool {
 	return isOrdinary && a.weighSubmitted(parsed, 0) != suspect
 }
 
+// parse completes a member of an alias with the default domain. isOrdinary is false for unusual syntax, and for an unclassified domain.
 func (a *auditScreen) parse(member string) (parsed address, isOrdinary bool) {
-	text := a.screen.withOrigin(member)
-	keys, domain := a.screen.keysOf(text)
+	text := a.resolver.withOrigin(member)
+	keys, domain := a.resolver.keysOf(text)
 	return address{text: text, keys: keys, domain: domain}, domain != nil
 }
 
 // find searches the tables of a parameter. ok is false if a lookup has failed, which for Postfix includes finding an empty value.
 func (a *auditScreen) find(parameter string, keys []string) (found match, ok bool) {
-	found, err := a.screen.search(a.screen.sourcesOf(parameter), keys, a.screen.tracer.Lookup)
+	found, err := a.resolver.search(a.resolver.sourcesOf(parameter), keys, a.resolver.tracer.Lookup)
 	isEmptyValue := found.key != "" && found.value == ""
 	return found, err == nil && !isEmptyValue
 }
@@ -81,7 +89,18 @@ func (a *auditScreen) lacks(to address, parameters ...string) bool {
 	return true
 }
 
-// weighSubmitted weighs the recipient of a new message, which cleanup(8) first passes through the canonical maps.
+// mayBeRerouted reports whether an address may have an entry that overrides the normal delivery for its domain.
+func (a *auditScreen) mayBeRerouted(to address) bool {
+	return !a.lacks(to, "transport_maps", "relocated_maps")
+}
+
+// mayBeRewritten reports whether cleanup(8) may replace an address with another.
+func (a *auditScreen) mayBeRewritten(to address) bool {
+	return !a.lacks(to, model.VirtualAliasMaps) || !a.lacks(to, a.canonicalMaps...)
+}
+
+// weighSubmitted weighs the recipient of a new message, which cleanup(8) first passes through the canonical maps. depth is the number of
+// aliases that have led to the address.
 func (a *auditScreen) weighSubmitted(to address, depth int) int {
 	for _, parameter := range a.canonicalMaps {
 		found, ok := a.find(parameter, to.keys)
@@ -92,8 +111,14 @@ func (a *auditScreen) weighSubmitted(to address, depth int) int {
 			continue
 		}
 		rewritten, isOrdinary := a.parse(found.value)
-		if !isOrdinary || found.key != to.text || !a.lacks(rewritten, parameter) {
+		if !isOrdinary {
 			return suspect
+		}
+		if found.key != to.text {
+			return suspect // A partial key such as @example.com has matched, so the result may depend on the rest of the address.
+		}
+		if !a.lacks(rewritten, parameter) {
+			return suspect // Postfix would rewrite the result again.
 		}
 		to = rewritten
 	}
@@ -103,7 +128,7 @@ func (a *auditScreen) weighSubmitted(to address, depth int) int {
 // weighVirtual weighs an address that may be a virtual alias.
 func (a *auditScreen) weighVirtual(to address, depth int) int {
 	alias, ok := a.find(model.VirtualAliasMaps, to.keys)
-	if !ok || depth >= a.screen.limit {
+	if !ok || depth >= a.limit {
 		return suspect
 	}
 	if alias.value == "" {
@@ -128,12 +153,9 @@ func (a *auditScreen) weighVirtual(to address, depth int) int {
 // ann and ann+news, so it does not depend on propagate_unmatched_extensions.
 func (a *auditScreen) virtualMembers(to address, alias match) []string {
 	localPart := mailaddr.LocalPart(to.text)
-	matched, _, _ := strings.Cut(alias.key, "@")
-	extension := ""
-	if matched != "" {
-		extension = strings.TrimPrefix(localPart, matched)
-	}
+	extension := unmatchedExtension(localPart, alias.key)
 
+	// A value such as "@example.net" means the same local part in that domain.
 	list := alias.value
 	if strings.HasPrefix(list, "@") {
 		if strings.ContainsFunc(list, isListSeparator) {
@@ -146,9 +168,18 @@ func (a *auditScreen) virtualMembers(to address, alias match) []string {
 		return members
 	}
 	for _, member := range members {
-		members = append(members, mailaddr.WithExtension(a.screen.withOrigin(member), extension))
+		members = append(members, mailaddr.WithExtension(a.resolver.withOrigin(member), extension))
 	}
 	return members
+}
+
+// unmatchedExtension returns the end of a local part that a key has not matched: "+news" for sales+news and the key sales@example.com.
+func unmatchedExtension(localPart, key string) string {
+	matched, _, _ := strings.Cut(key, "@")
+	if matched == "" {
+		return "" // A catch-all such as @example.com matches the whole local part.
+	}
+	return strings.TrimPrefix(localPart, matched)
 }
 
 // weighMembers returns the weight of an alias, given a function that weighs one member.
@@ -170,9 +201,9 @@ func (a *auditScreen) weighMembers(members []string, weigh func(member address) 
 	return total
 }
 
-// sum adds two weights. The result is suspect if it reaches Postfix's limits.
+// sum adds two weights. The result is suspect if it reaches the limit. The test subtracts, because adding to suspect could overflow.
 func (a *auditScreen) sum(first, second int) int {
-	if first >= a.screen.limit-second {
+	if first >= a.limit-second {
 		return suspect
 	}
 	return first + second
@@ -187,7 +218,7 @@ func (a *auditScreen) weighFinal(to address, depth int) int {
 		return 1
 	}
 	if to.domain.class == model.MyDestination {
-		return a.weighByTrace(to)
+		return a.weighByTrace(to) // The domain is in mydestination, but its transport is not local(8).
 	}
 	return suspect
 }
@@ -198,15 +229,18 @@ func (a *auditScreen) leavesWithoutFault(to address) bool {
 	if !ok || !a.lacks(to, "relocated_maps") {
 		return false
 	}
-	if transport.value != "" && !a.screen.instance.HandsOver(transport.value) {
-		return false
+	hasOwnTransport := transport.value != ""
+	if hasOwnTransport && !a.resolver.instance.HandsOver(transport.value) {
+		return false // The transport passes the mail to no server or command, as with "error:".
 	}
 	if to.domain.isDropped {
-		return transport.value == ""
+		return !hasOwnTransport
 	}
 	if to.domain.acceptsAll {
 		return true
 	}
+
+	// The domain has a table of valid recipients, such as virtual_mailbox_maps.
 	listing, ok := a.find(to.domain.recipients, to.keys)
 	return ok && listing.value != ""
 }
@@ -215,7 +249,10 @@ func (a *auditScreen) leavesWithoutFault(to address) bool {
 func (a *auditScreen) weighLocal(to address, depth int) int {
 	name := mailaddr.LocalPart(to.text)
 	alias, ok := a.find("alias_maps", []string{name})
-	if !ok || to.domain.class != model.MyDestination || !a.lacks(to, "transport_maps", "relocated_maps") || depth >= a.screen.limit {
+	if !ok || to.domain.class != model.MyDestination {
+		return suspect
+	}
+	if a.mayBeRerouted(to) || depth >= a.limit {
 		return suspect
 	}
 	if alias.value == "" {
@@ -229,34 +266,39 @@ func (a *auditScreen) weighLocal(to address, depth int) int {
 	weight := a.weighMembers(strings.FieldsFunc(alias.value, isListSeparator), func(member address) int {
 		return a.weighLocalMember(member, depth+1)
 	})
-	weight = a.sum(weight, a.screen.limit/maxLocalAliases)
+
+	// Each local alias uses up a share of the limit, so that too many of them are suspect without a counter of their own.
+	localAliasShare := a.limit / maxLocalAliases
+	weight = a.sum(weight, localAliasShare)
 	a.localWeights[name] = weight
 	return weight
 }
 
 // weighLocalMember weighs a member of a local alias. local(8) submits a new message for a member in another domain.
 func (a *auditScreen) weighLocalMember(member address, depth int) int {
-	if !a.lacks(member, "transport_maps", "relocated_maps") {
+	if a.mayBeRerouted(member) {
 		return suspect
 	}
 	if !member.domain.isLocal {
 		return a.weighSubmitted(member, depth)
 	}
-	// A local member gets a new message only if the alias has an owner. That makes no difference unless cleanup(8) rewrites the member.
-	if !a.lacks(member, model.VirtualAliasMaps) || !a.lacks(member, a.canonicalMaps...) {
+	// If the alias has an owner, such as owner-sales, a local member gets a new message too, which passes through cleanup(8). The screen
+	// does not look for the owner, so it passes only members that cleanup(8) would leave alone.
+	if a.mayBeRewritten(member) {
 		return suspect
 	}
 	return a.weighLocal(member, depth)
 }
 
-// weighByTrace weighs a local address that is no alias. Only a trace knows about accounts and .forward files, but many aliases share one.
+// weighByTrace weighs a local address that is no alias. It needs a trace, because only a trace reads UNIX accounts and .forward files. That
+// is still cheap: a thousand aliases that lead to root cost one trace of root.
 func (a *auditScreen) weighByTrace(to address) int {
 	weight, isKnown := a.tracedWeights[to.text]
 	if isKnown {
 		return weight
 	}
 	weight = suspect
-	if a.lacks(to, model.VirtualAliasMaps) && a.lacks(to, a.canonicalMaps...) && endsAt(to.text, a.screen.tracer.Destinations(to.text)) {
+	if !a.mayBeRewritten(to) && endsAt(to.text, a.resolver.tracer.Destinations(to.text)) {
 		weight = 1
 	}
 	a.tracedWeights[to.text] = weight

@@ -1,7 +1,15 @@
 package aliases
 
-// The audit screen (auditscreen.go) reads its tables from main.cf, and knows only the usual ways in which Postfix rewrites an address. This
-// file recognizes the configurations for which that is enough. The aliases of any other site are traced.
+// An audit normally traces each alias, which simulates all of Postfix for it. The "audit screen" is a prefilter that saves most of those
+// traces by looking the aliases up directly. But it reads only the tables of main.cf, and knows only the usual ways of rewriting an address.
+//
+// This file decides whether a configuration is ordinary enough for the prefilter. These settings rule it out, for example:
+//
+//	masquerade_domains, with envelope_recipient in masquerade_classes    rewrites recipients without a table
+//	alias_maps = regexp:/etc/aliases.re                                  local(8) ignores some of its rules
+//	-o virtual_alias_maps=hash:/etc/other for cleanup in master.cf       is not in main.cf
+//
+// Answering "no" is always safe: the audit then traces every alias, and is merely slower.
 
 import (
 	"cmp"
@@ -15,23 +23,29 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// supportsAuditScreen reports whether the audit screen can follow the mail of an instance. It makes lookups, so it belongs in a batch.
+// supportsAuditScreen reports whether the prefilter gives correct results for a Postfix instance. It makes table lookups, so like all
+// lookups of an audit it must run inside Batch.
 func (s *screen) supportsAuditScreen() bool {
 	config := s.instance.Config
-	if rewritesDomains(config) || s.hasLocalAliasPatterns() {
+	if rewritesDomains(config) || s.hasLocalAliasPatterns() || hasRoutingOverrides(config) {
 		return false
 	}
-	for _, service := range []*conf.Service{config.Master().Cleanup(), config.Master().Rewrite(), config.QueueManager()} {
-		if len(service.Overrides()) > 0 {
-			return false
-		}
-	}
 	for _, service := range config.Services() {
-		if !s.usesTablesOfMainCF(service) || !s.canReadDeliveryTables(service) {
+		if s.overridesRecipientTables(service) || !s.canReadDeliveryTables(service) {
 			return false
 		}
 	}
 	return true
+}
+
+// hasRoutingOverrides reports whether master.cf has any -o option for cleanup(8), trivial-rewrite(8) or the queue manager.
+func hasRoutingOverrides(config *conf.Config) bool {
+	for _, service := range []*conf.Service{config.Master().Cleanup(), config.Master().Rewrite(), config.QueueManager()} {
+		if len(service.Overrides()) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // rewritesDomains reports whether Postfix changes the domain of a recipient without a table.
@@ -58,42 +72,51 @@ func appliesToRecipients(classes string) bool {
 
 // hasLocalAliasPatterns reports whether alias_maps has a regexp or pcre table, some of whose rules local(8) ignores.
 func (s *screen) hasLocalAliasPatterns() bool {
-	for _, name := range dict.Words(s.instance.Config.Value("alias_maps")) {
-		tableType, _, _ := strings.Cut(dict.TrimProxy(dict.TrimDebug(name)), ":")
-		if raftTable := s.instance.RaftTable(name); raftTable != "" && s.tables(raftTable) != nil {
-			tableType = s.tables(raftTable).Type
-		}
-		if dict.IsPattern(tableType) {
+	for _, table := range dict.Words(s.instance.Config.Value("alias_maps")) {
+		if dict.IsPattern(s.typeOfTable(table)) {
 			return true
 		}
 	}
 	return false
 }
 
-// usesTablesOfMainCF reports whether a delivery agent finds the same recipients as main.cf says. It may read them from a mirror.
-func (s *screen) usesTablesOfMainCF(service *conf.Service) bool {
+// typeOfTable returns the type of a table's content, such as "regexp". For proxy:raft:aliases, it is the type of that raft table.
+func (s *screen) typeOfTable(table string) string {
+	if raftTable := s.instance.RaftTable(table); raftTable != "" && s.tables(raftTable) != nil {
+		return s.tables(raftTable).Type
+	}
+	tableType, _, _ := strings.Cut(dict.TrimProxy(dict.TrimDebug(table)), ":")
+	return tableType
+}
+
+// overridesRecipientTables reports whether master.cf gives local(8) or virtual(8) other tables of recipients than main.cf does.
+func (s *screen) overridesRecipientTables(service *conf.Service) bool {
 	switch service.Command() {
 	case "local":
-		return s.hasSameTables(service, "alias_maps")
+		return !s.matchesMainCF(service, "alias_maps")
 	case "virtual":
-		return s.hasSameTables(service, "virtual_mailbox_maps")
+		return !s.matchesMainCF(service, "virtual_mailbox_maps")
 	default:
-		return true
+		return false
 	}
 }
 
-func (s *screen) hasSameTables(service *conf.Service, parameter string) bool {
+// matchesMainCF reports whether a service has the same tables in a parameter as main.cf. Two names for one raft table count as the same.
+func (s *screen) matchesMainCF(service *conf.Service, parameter string) bool {
 	isSame := func(a, b string) bool {
 		return cmp.Or(s.instance.RaftTable(a), a) == cmp.Or(s.instance.RaftTable(b), b)
 	}
-	return slices.EqualFunc(dict.Words(service.Value(parameter)), dict.Words(s.instance.Config.Value(parameter)), isSame)
+	ofService := dict.Words(service.Value(parameter))
+	ofMainCF := dict.Words(s.instance.Config.Value(parameter))
+	return slices.EqualFunc(ofService, ofMainCF, isSame)
 }
 
-// canReadDeliveryTables reports whether the tables that a delivery agent searches for each recipient can be read. They cause no fault, so
-// the screen does not search them. But an audit has to say that it could not finish its traces.
+// canReadDeliveryTables makes a test lookup in each table that a delivery agent searches for every recipient. The prefilter skips those
+// tables, because their entries give an audit nothing to report. But an audit must report an unreadable table, and only traces notice one.
 func (s *screen) canReadDeliveryTables(service *conf.Service) bool {
+	deliveryParameters := []string{"smtp_generic_maps", "lmtp_generic_maps", "virtual_uid_maps", "virtual_gid_maps"}
 	for _, use := range service.Tables() {
-		if !slices.Contains([]string{"smtp_generic_maps", "lmtp_generic_maps", "virtual_uid_maps", "virtual_gid_maps"}, use.Parameter) {
+		if !slices.Contains(deliveryParameters, use.Parameter) {
 			continue
 		}
 		query := route.Query{Table: use.Table, Key: model.SampleAddress("*"), Direct: service.OpensDirectly(use.Parameter)}
