@@ -216,14 +216,14 @@ func (c *conn) readWithoutTimeout() error {
 	c.waitingSince.Store(time.Now().UnixNano())
 	defer c.waitingSince.Store(0)
 	n, err := c.socket.stream.Read(space)
-	c.received(n)
+	c.received(n, time.Now())
 	return err
 }
 
 // received records that a read has added n bytes to the input.
-func (c *conn) received(n int) {
+func (c *conn) received(n int, at time.Time) {
 	c.in.extend(n)
-	c.batch.arrived = time.Now()
+	c.batch.arrived = at
 }
 
 func (c *conn) flush() error {

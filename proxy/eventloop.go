@@ -5,6 +5,7 @@ package proxy
 
 import (
 	"errors"
+	"time"
 
 	"postraft/proxy/internal/eventloop"
 	"postraft/proxy/internal/nonblock"
@@ -40,8 +41,8 @@ func (h loopHandler) InputSpace() []byte {
 	return h.in.space()
 }
 
-func (h loopHandler) Received(n int) {
-	h.received(n)
+func (h loopHandler) Received(n int, at time.Time) {
+	h.received(n, at)
 }
 
 func (h loopHandler) Advance() (upstream *nonblock.Socket, err error) {

@@ -10,15 +10,17 @@ package eventloop
 
 import (
 	"sync"
+	"time"
 
 	"postraft/proxy/internal/nonblock"
 )
 
 // A Handler has the buffers and the protocol of one connection. The loop calls one method at a time, and none of them may block.
 type Handler interface {
-	// InputSpace returns the buffer for the next read, which must not be empty. Received says how much of it the loop has filled.
+	// InputSpace returns the buffer for the next read, which must not be empty. Received says how much of it the loop has filled,
+	// and when.
 	InputSpace() []byte
-	Received(n int)
+	Received(n int, at time.Time)
 
 	// Advance answers as much of the input as it can, and says what the connection needs next:
 	//

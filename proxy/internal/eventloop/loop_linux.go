@@ -3,7 +3,7 @@ package eventloop
 // A connection passes through the event loop in three steps:
 //
 //  1. Its goroutine calls Serve, which adds it to the loop and waits.
-//  2. Whenever its socket is readable, the loop reads, lets the Handler advance, and writes.
+//  2. Whenever its socket is readable, the loop reads, lets the Handler advance, and writes (round_linux.go).
 //  3. The loop meets something for which it would have to wait. It removes the connection, and Serve returns. Unanswered requests and
 //     unsent replies are still in the Handler's buffers.
 //
@@ -13,11 +13,8 @@ package eventloop
 // The loop reports no error of a socket, because the goroutine meets it again at its next read or write.
 
 import (
-	"errors"
 	"sync"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"postraft/proxy/internal/nonblock"
 )
@@ -39,6 +36,7 @@ type client struct {
 	handler   Handler
 	awaited   *upstream     // nil unless the handler waits for the reply to a forwarded request
 	removedCh chan struct{} // closed when the loop no longer uses the client
+	hasTurn   bool          // the client takes part in the current round
 }
 
 // start starts the goroutine of a loop. The caller must call stop.
@@ -88,7 +86,11 @@ func (l *Loop) add(c *client) error {
 		return err
 	}
 	l.clients[c.socket.FD()] = c
-	l.advanceLocked(c) // The handler may already have forwarded a request.
+
+	// The handler may already have answered or forwarded a request.
+	first := turn{client: c}
+	first.err = l.advanceLocked(c)
+	l.endTurnLocked(first)
 	return nil
 }
 
@@ -102,79 +104,4 @@ func (l *Loop) removeLocked(c *client) {
 	delete(l.clients, fd)
 	l.poller.unwatch(fd)
 	close(c.removedCh)
-}
-
-// run is the goroutine of the loop. It returns after stop has interrupted the poller.
-func (l *Loop) run() {
-	for {
-		for _, event := range l.poller.wait() {
-			if l.poller.isInterrupt(event) {
-				return
-			}
-			l.handleReadable(event)
-		}
-	}
-}
-
-// handleReadable serves the client that is waiting for a descriptor. An event can be outdated, so there may be no such client, or
-// nothing to read.
-func (l *Loop) handleReadable(event unix.EpollEvent) {
-	fd := int(event.Fd)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if isFromUpstream(event) {
-		if u := l.upstreams[fd]; u != nil && u.waiter != nil {
-			l.advanceLocked(u.waiter)
-		}
-		return
-	}
-	if c := l.clients[fd]; c != nil {
-		l.receiveLocked(c)
-	}
-}
-
-// receiveLocked reads once from a client, and answers it.
-func (l *Loop) receiveLocked(c *client) {
-	if c.awaited != nil {
-		l.removeLocked(c) // The client has hung up, or sent more, before it has got its reply.
-		return
-	}
-	n, err := c.socket.Receive(c.handler.InputSpace())
-	if errors.Is(err, nonblock.ErrWouldBlock) {
-		return
-	}
-	if err != nil {
-		l.removeLocked(c)
-		return
-	}
-	c.handler.Received(n)
-	l.advanceLocked(c)
-}
-
-// advanceLocked lets a handler work, and removes its client unless the loop can wait for what it needs next.
-func (l *Loop) advanceLocked(c *client) {
-	c.stopAwaiting()
-	socket, advanceErr := c.handler.Advance()
-	sendErr := c.send() // Even after an error of Advance, there may be replies to earlier requests.
-	if advanceErr != nil || sendErr != nil {
-		l.removeLocked(c)
-		return
-	}
-	if socket == nil {
-		return
-	}
-	if err := l.awaitLocked(c, socket); err != nil {
-		l.removeLocked(c)
-	}
-}
-
-// send writes the handler's output, and fails unless the socket takes all of it.
-func (c *client) send() error {
-	output := c.handler.Output()
-	if len(output) == 0 {
-		return nil
-	}
-	n, err := c.socket.Send(output)
-	c.handler.Sent(n)
-	return err
 }

@@ -20,10 +20,10 @@ type relay struct {
 	isAwaiting bool
 }
 
-func (r *relay) InputSpace() []byte { return r.buffer[:] }
-func (r *relay) Received(n int)     { r.input = r.buffer[:n] }
-func (r *relay) Output() []byte     { return r.output }
-func (r *relay) Sent(n int)         { r.output = r.output[n:] }
+func (r *relay) InputSpace() []byte          { return r.buffer[:] }
+func (r *relay) Received(n int, _ time.Time) { r.input = r.buffer[:n] }
+func (r *relay) Output() []byte              { return r.output }
+func (r *relay) Sent(n int)                  { r.output = r.output[n:] }
 
 func (r *relay) Advance() (*nonblock.Socket, error) {
 	switch {
