@@ -1,7 +1,7 @@
 package aliases
 
 // An audit normally traces each alias, which simulates all of Postfix for it. The "audit screen" is a prefilter that saves most of those
-// traces by looking the aliases up directly. But it reads only the tables of main.cf, and knows only the usual ways of rewriting an address.
+// traces by looking the aliases up directly. But it reads only the tables of main.cf, and knows only the usual ways to rewrite an address.
 //
 // This file decides whether a configuration is ordinary enough for the prefilter. These settings rule it out, for example:
 //
