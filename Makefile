@@ -1,5 +1,5 @@
-# "make help" lists the main targets. Those in this file use the go command's default compiler settings, so they share one build cache
-# with a plain "go build" or "go test".
+# "make help" lists the main targets. Those in this file compile the product with the go command's default settings, so they share one
+# build cache with a plain "go build" or "go test".
 
 GO          ?= go
 BIN         ?= bin
@@ -17,8 +17,11 @@ BUILDFLAGS = -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.
 # The tests of ./proxy mostly wait for timeouts. They come first, because at the end they would leave the processors idle.
 PKGS ?= ./proxy ./...
 RUN  ?=
+# These large packages only drive other programs. Without inlining and debugging data, they compile a fifth faster.
+TEST_DRIVERS = postraft/cmd/e2e/... postraft/cmd/chaos github.com/chromedp/... mvdan.cc/sh/...
+TEST_GCFLAGS = $(foreach pattern,$(TEST_DRIVERS),-gcflags '$(pattern)=-l -dwarf=false')
 # Many tests wait for other programs, so more of them run at a time than there are processors.
-TESTFLAGS = -vet=off -count=1 -shuffle=on -p 4 -parallel 4 -timeout 45m $(if $(RUN),-run '$(value RUN)')
+TESTFLAGS = $(TEST_GCFLAGS) -vet=off -count=1 -shuffle=on -p 4 -parallel 4 -timeout 45m $(if $(RUN),-run '$(value RUN)')
 # This is "go test" with totals. Its end-to-end tests run the programs in BIN.
 TESTRUN = TEST_BUILT_PROGRAMS='$(abspath $(BIN))' $(GO) run ./cmd/internal/testrun -go '$(GO)'
 # The packages without end-to-end tests.
