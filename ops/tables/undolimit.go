@@ -1,13 +1,24 @@
 package tables
 
-// Lowering a limit of a table evicts entries. This file plans the undo of such a change, which must restore both the limit and the entries.
+// This file plans the undo of a lowered max-entries or expire-after. Such a limit keeps evicting entries long after it was set:
+//
+//	index 10   max-entries is lowered from 1000 to 2     the table has a, b and c, so a is evicted
+//	index 11   somebody adds d                           b is evicted
+//	index 12   somebody deletes c
+//
+// The undo of index 10 restores the limit of 1000, and adds a and b. It keeps d, and does not bring c back.
+//
+// Invariant: the undo only adds entries. It changes none that the table has now.
 
-import "postraft/fsm"
+import (
+	"time"
 
-// planLimitUndo reverts a new max-entries or expire-after: the table gets its previous limits, and the entries that were evicted
-// since. Later log entries may have evicted those, so this undo starts from the previous version and not from a list of changes.
+	"postraft/fsm"
+)
+
+// planLimitUndo adds to the plan a version of the table that has its previous limits and its evicted entries.
 func (op *UndoChange) planLimitUndo(p *Plan, part tablePart) error {
-	if err := op.Guard.Key(part.name, nil); err != nil {
+	if err := op.Guard.Key(part.name, nil); err != nil { // A nil key asks for the right to change the whole table.
 		return err
 	}
 	if part.current == nil {
@@ -17,35 +28,51 @@ func (op *UndoChange) planLimitUndo(p *Plan, part tablePart) error {
 		return err
 	}
 
-	// Replaying all later changes except for the evictions gives the table as it would be without the limit.
-	replay := part.before.EditItems()
 	records, _ := p.node.FSM().History().Records(p.state, part.name)
-	for _, record := range records {
-		switch {
-		case record.Index <= op.Index, record.Way == fsm.WayExpiry:
-		case record.Whole:
-			return changedError(part.name)
-		default:
-			replay.Set(record.Key, record.NewItem())
-		}
+	unlimited, ok := replayWithoutEvictions(part.before, records, op.Index)
+	if !ok {
+		return changedError(part.name)
 	}
-
-	// The history may lack some changes, so only missing entries are taken from the replay.
-	editor := part.current.EditSorted()
-	undone := Undone{Tables: []string{part.name}, RestoredLimits: true}
-	for change := range fsm.DiffItems(part.current, replay.Table()) {
-		if evicted := change.NewItem().At(p.now); change.Old == nil && evicted.Current().Value != nil {
-			editor.Set(change.Key, evicted)
-			undone.Entries++
-		}
-	}
-	restored := editor.Table()
+	restored, added := addMissingEntries(part.current, unlimited, p.now)
 	restored.Settings.MaxEntries = part.before.Settings.MaxEntries
 	restored.Settings.ExpireAfter = part.before.Settings.ExpireAfter
 
-	p.result.Undone = undone
+	p.result.Undone = Undone{Tables: []string{part.name}, Entries: added, RestoredLimits: true}
 	p.way = fsm.WayUndo
 	p.privilege = ManagesTables
 	tableUndo{tablePart: part}.replaceWith(p, fsm.ActionRestore, restored)
 	return nil
+}
+
+// replayWithoutEvictions returns the table as it would be if its limit had not been lowered at limitIndex. before is the version that
+// preceded that change. ok is false if the table has been replaced as a whole since, for example by an import.
+func replayWithoutEvictions(before *fsm.Table, records []fsm.Record, limitIndex uint64) (table *fsm.Table, ok bool) {
+	editor := before.EditItems()
+	for _, record := range records {
+		isEviction := record.Way == fsm.WayExpiry
+		if record.Index <= limitIndex || isEviction {
+			continue
+		}
+		if record.Whole {
+			return nil, false
+		}
+		editor.Set(record.Key, record.NewItem())
+	}
+	return editor.Table(), true
+}
+
+// addMissingEntries returns current with the entries that only source has, unless they have expired. Other differences are ignored,
+// because source comes from the history, which may lack some changes.
+func addMissingEntries(current, source *fsm.Table, now time.Time) (table *fsm.Table, added int) {
+	editor := current.EditSorted()
+	for change := range fsm.DiffItems(current, source) {
+		isMissing := change.Old == nil
+		entry := change.NewItem().At(now)
+		hasValue := entry.Current().Value != nil
+		if isMissing && hasValue {
+			editor.Set(change.Key, entry)
+			added++
+		}
+	}
+	return editor.Table(), added
 }

@@ -18,7 +18,7 @@ import (
 	"postraft/ops/keyring"
 )
 
-// keyringCommand implements all four subcommands.
+// keyringCommand implements the subcommands list, reload, use and remove.
 type keyringCommand struct {
 	*app.App
 	operation string // keyring.List, Reload, Use or Remove
