@@ -56,9 +56,22 @@ func errorOf(o writequeue.Outcome) error {
 	case writequeue.Refused:
 		return refusedWriteError{cause: o.Cause}
 	default:
-		// The cause is not wrapped. It could be an error that makes the caller believe that nothing has happened.
-		return fmt.Errorf("%w: %v", dict.ErrUnknownOutcome, o.Cause)
+		return &UnconfirmedWriteError{Cause: o.Cause}
 	}
+}
+
+// An UnconfirmedWriteError says that a write may or may not have been applied.
+type UnconfirmedWriteError struct {
+	Cause error
+}
+
+func (e *UnconfirmedWriteError) Error() string {
+	return fmt.Sprintf("%v: %v", dict.ErrUnknownOutcome, e.Cause)
+}
+
+// Unwrap returns dict.ErrUnknownOutcome. It hides the cause, which could make the caller believe that nothing has happened.
+func (e *UnconfirmedWriteError) Unwrap() error {
+	return dict.ErrUnknownOutcome
 }
 
 // A refusedWriteError says that the leader has rejected a write. It matches dict.ErrRetry, but leaves out its text "try again

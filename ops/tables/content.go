@@ -149,7 +149,7 @@ func (p *Plan) renewAfterCommit(name string, imported *packed.Table) {
 	}
 	p.afterCommit = func(ctx context.Context) error {
 		if err := p.node.renew(ctx, name, p.way, imported); err != nil {
-			return fmt.Errorf("%w: the table has all entries, but some may expire too early: %v", dict.ErrUnknownOutcome, err)
+			return unfinishedError("the table has all entries, but some may expire too early", err)
 		}
 		return nil
 	}

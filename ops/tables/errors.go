@@ -112,3 +112,12 @@ func readOnlyError(name string) error {
 		cause: fmt.Sprintf("the rules of table %s cannot be changed one by one", name),
 	}
 }
+
+// unfinishedError returns the dict.ErrUnknownOutcome of a change that is committed, but whose follow-up write has failed with err.
+// state says what is done and what is not. The text says "the outcome is unknown" only once, even if that is true of err too.
+func unfinishedError(state string, err error) error {
+	if unconfirmed, ok := errors.AsType[*cluster.UnconfirmedWriteError](err); ok {
+		err = unconfirmed.Cause
+	}
+	return fmt.Errorf("%w: %s: %v", dict.ErrUnknownOutcome, state, err)
+}

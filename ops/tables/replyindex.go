@@ -9,9 +9,11 @@ package tables
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/fsm"
 )
@@ -30,11 +32,29 @@ func (p *Plan) replyIndex(ctx context.Context) (uint64, error) {
 	result, err := p.node.log().ApplyIf(ctx, fsm.WayUnknown, nil, &fsm.Write{})
 	if err != nil {
 		return 0, summarizedError{
-			error: fmt.Errorf("no entry had to be changed, but the cluster has not confirmed that (%v): %w", err, dict.ErrRetry),
+			error: noChangeUnconfirmedError{cause: err},
 			cause: "the cluster has not confirmed that the entries are already as requested",
 		}
 	}
 	return result.Index, nil
+}
+
+// A noChangeUnconfirmedError says that the empty log entry for a reply could not be written.
+type noChangeUnconfirmedError struct {
+	cause error
+}
+
+func (e noChangeUnconfirmedError) Error() string {
+	text := fmt.Sprintf("no entry had to be changed, but the cluster has not confirmed that (%v)", e.cause)
+	if errors.Is(e.cause, cluster.ErrNoLeader) {
+		return text // The cause says "try again later" already.
+	}
+	return fmt.Sprintf("%s: %v", text, dict.ErrRetry)
+}
+
+// Unwrap returns dict.ErrRetry. Whatever the cause is, the request has changed nothing and can be repeated.
+func (e noChangeUnconfirmedError) Unwrap() error {
+	return dict.ErrRetry
 }
 
 // endsWithChange reports whether an undo might revert the newest log entry of a state. Postfix's writes to its caches cannot be undone.

@@ -144,8 +144,8 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 	p.afterCommit = func(ctx context.Context) error {
 		for _, name := range op.restored {
 			if err := p.node.restoreWriteOrder(ctx, name, op.writeOrders[name]); err != nil {
-				return fmt.Errorf("restore snapshot: %w: all entries are restored, but not the order of the cache %s: %v",
-					dict.ErrUnknownOutcome, name, err)
+				state := "all entries are restored, but not the order of the cache " + name
+				return fmt.Errorf("restore snapshot: %w", unfinishedError(state, err))
 			}
 		}
 		return nil
