@@ -49,10 +49,10 @@ func connect(ctx context.Context, table Table, host string) (*Connection, error)
 	notes := table.NewNotes()
 	session, err := table.Driver.Open(ctx, table.File, host, notes)
 	if errors.Is(err, dberr.ErrLoginRefused) {
-		return nil, notes.Redact(err)
+		return nil, notes.HidePasswords(err)
 	}
 	if err != nil {
-		return nil, notes.Redact(dberr.WithKind(dberr.ErrUnreachable, err))
+		return nil, notes.HidePasswords(dberr.WithKind(dberr.ErrUnreachable, err))
 	}
 	return &Connection{
 		Session:    session,

@@ -68,7 +68,7 @@ func (p *Pool) useHost(ctx context.Context, table Table, host string, use UseFun
 	defer p.put(connection)
 	if err != nil {
 		connection.NoteFailure()
-		return connection.LoginNotes.Redact(fmt.Errorf("%s: %w", connection.Address(), err))
+		return connection.LoginNotes.HidePasswords(fmt.Errorf("%s: %w", connection.Address(), err))
 	}
 	p.recordSuccess(host, time.Since(start))
 	return nil

@@ -99,17 +99,37 @@ func (n *Notes) Secrets() []string {
 	return slices.Clone(n.secrets)
 }
 
-// Redact returns an error that may be shown and logged. Servers and libraries quote their input, so the text of err may have a password.
+// A hintedError is an error without passwords, followed by a hint about the file of settings.
+type hintedError struct {
+	err  error
+	hint string // may be empty
+}
+
+func (e hintedError) Error() string {
+	return e.err.Error() + e.hint
+}
+
+func (e hintedError) Unwrap() error {
+	return e.err
+}
+
+// Redact is like HidePasswords, but ends the error with a hint if a setting has stray text. The same hint is not added twice.
+func (n *Notes) Redact(err error) error {
+	hint := n.strayTextHint()
+	if earlier, isHinted := err.(hintedError); isHinted && earlier.hint == hint {
+		err = earlier.err
+	}
+	return hintedError{err: n.HidePasswords(err), hint: hint}
+}
+
+// HidePasswords returns an error that may be logged. Servers and libraries quote their input, so the text of err may have a password.
 // The result therefore does not wrap err, but only the sentinel errors that say what kind of failure it is. There can be several, if
 // the hosts of a table have failed in different ways.
-func (n *Notes) Redact(err error) error {
-	// The error of a login passes here twice. The hint belongs at the end, once.
-	hint := n.strayTextHint()
-	text := strings.ReplaceAll(err.Error(), hint, "")
+func (n *Notes) HidePasswords(err error) error {
+	text := err.Error()
 	for _, secret := range n.Secrets() {
 		text = strings.ReplaceAll(text, secret, "(password)")
 	}
-	text += hint
 
 	if errors.Is(err, dict.ErrBadSource) {
 		return fmt.Errorf("%w: %s", dberr.ErrData, text)
