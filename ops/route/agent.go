@@ -78,7 +78,7 @@ func (a *agent) bounced(d delivery, why finding) Destination {
 	dest := explainedDestination(d.address, d.hop(), StatusBounced, why)
 	if a.config.enabled("soft_bounce") {
 		dest.Status = StatusDeferred
-		dest.Reason += ", and soft_bounce prevents the bounce"
+		dest.extendReason("soft_bounce prevents the bounce")
 	}
 	return dest
 }
@@ -134,7 +134,7 @@ func (a *agent) deliverVirtual(d delivery) []Destination {
 		why := a.recorder.explainCause(CauseUnknownRecipient, "virtual_mailbox_maps", "%s has no virtual mailbox.", d.address)
 		if lagfilter.HasUnconditional(a.config.value("virtual_delivery_status_filter")) {
 			dest := deferred(d, why)
-			dest.Reason += ", and the message waits in case the mirror is out of date"
+			dest.extendReason("the message waits in case the mirror is out of date")
 			return []Destination{dest}
 		}
 		return []Destination{a.bounced(d, why)}

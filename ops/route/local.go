@@ -47,11 +47,11 @@ func (a *agent) deliverLocal(d delivery) []Destination {
 // followLocal returns the destinations for an action other than forwarding. lookupFailure explains a failed lookup.
 func (a *agent) followLocal(d delivery, action local.Action, lookupFailure finding) []Destination {
 	d.address = action.Address
-	why := newFinding("", "%s.", action.Reason)
+	why := newFinding("", action.ReasonFormat+".", action.ReasonArgs...)
 
 	switch action.Kind {
 	case local.Delivered:
-		dest := delivered(d, action.Reason)
+		dest := delivered(d, action.Reason())
 		dest.File = action.File
 		return []Destination{dest}
 	case local.Passed:
@@ -72,7 +72,7 @@ func (a *agent) followLocal(d delivery, action local.Action, lookupFailure findi
 		return sameFate([]delivery{d}, StatusDelivered, why)
 	case local.LookupFailed:
 		why.cause = CauseLookupFailure
-		if action.Reason == "" {
+		if action.ReasonFormat == "" {
 			why = lookupFailure
 		}
 		return sameFate([]delivery{d}, StatusDeferred, why)

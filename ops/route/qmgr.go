@@ -164,9 +164,9 @@ func (q *queueManager) dispatch(deliveries []delivery) []Destination {
 		// The message has been accepted, so a table that the agent cannot read hides only the fate of this batch.
 		var results []Destination
 		ending := q.recorder.isolate(func() { results = q.dispatchBatch(batch) })
-		if ending.abortReason != "" {
+		if ending.aborted() {
 			q.recorder.unreadable = q.recorder.unreadable || !ending.abortIsHidden
-			results = sameFate(batch, StatusUnknown, newFinding("", "%s", ending.abortReason))
+			results = sameFate(batch, StatusUnknown, ending.abortReason)
 		}
 		destinations = append(destinations, results...)
 	}
@@ -240,11 +240,14 @@ func sameFate(batch []delivery, status Status, why finding) []Destination {
 
 // explainedDestination returns a destination whose reason and cause are those of a finding.
 func explainedDestination(address, hop string, status Status, why finding) Destination {
+	sentence := why.sentence()
 	return Destination{
-		Address:   address,
-		Transport: hop,
-		Status:    status,
-		Reason:    clause(why.sentence()),
-		Cause:     why.cause,
+		Address:      address,
+		Transport:    hop,
+		Status:       status,
+		Reason:       clause(sentence),
+		Cause:        why.cause,
+		SharedReason: clause(why.without(address).sentence()),
+		stoppedBy:    sentence,
 	}
 }

@@ -78,7 +78,7 @@ func (tracer Tracer) Destinations(address string) []Destination {
 		destinations = append(destinations, explainedDestination(address, "", StatusDeferred, refusal.finding))
 	}
 	if t.recorder.aborted() {
-		return []Destination{explainedDestination(address, "", StatusUnknown, newFinding("", "%s", t.recorder.abortReason))}
+		return []Destination{explainedDestination(address, "", StatusUnknown, t.recorder.abortReason)}
 	}
 	return destinations
 }

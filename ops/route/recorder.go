@@ -45,7 +45,7 @@ type recorder struct {
 // certainty is what decides whether the outcome is Unknown.
 type certainty struct {
 	skippedChecks []string // the names for Result.Unless, without duplicates
-	abortReason   string   // empty unless the trace has been aborted
+	abortReason   finding  // the zero value unless the trace has been aborted
 	abortIsHidden bool     // the abort only protects an entry that the caller may not see
 	mayReject     bool     // a skipped check could reject the message
 	inconclusive  bool     // a skipped check could change any outcome, even a rejection
@@ -68,6 +68,17 @@ type finding struct {
 
 func (f finding) sentence() string {
 	return fmt.Sprintf(f.format, f.args...)
+}
+
+// without returns the finding with an empty string in place of each argument that is the address.
+func (f finding) without(address string) finding {
+	f.args = slices.Clone(f.args)
+	for i, arg := range f.args {
+		if text, isText := arg.(string); isText && text == address {
+			f.args[i] = ""
+		}
+	}
+	return f
 }
 
 // A condition is a check that the model cannot evaluate.
@@ -249,7 +260,7 @@ func (r *recorder) abortAt(step Step, why finding) {
 	}
 	step.Unknown = true
 	r.record(step, why)
-	r.abortReason = why.sentence()
+	r.abortReason = why
 }
 
 // abortHidden is like abort, for a trace whose next steps would reveal an entry that the caller may not see.
@@ -260,8 +271,8 @@ func (r *recorder) abortHidden(parameter, why string) {
 	}
 }
 
-func (r *recorder) aborted() bool {
-	return r.abortReason != ""
+func (c *certainty) aborted() bool {
+	return c.abortReason.format != ""
 }
 
 // isolate runs a part of the trace that cannot change the outcome, such as the delivery of a message that has been
@@ -274,10 +285,10 @@ func (r *recorder) isolate(part func()) certainty {
 	return inner
 }
 
-// markDecisive marks the step that a verdict quotes. If it quotes none, the message gets through, and the first entry that redirects
-// it has decided where to. Otherwise that is the last step.
-func markDecisive(steps []Step, verdict string) {
-	decisive := slices.IndexFunc(steps, func(step Step) bool { return strings.Contains(verdict, clause(step.Why)) })
+// markDecisive marks the step that best explains the verdict: the one that has stopped the message, whose Why is stoppedBy.
+// If there is none, it marks the first alias that redirects the message, or else the last main step.
+func markDecisive(steps []Step, stoppedBy string) {
+	decisive := slices.IndexFunc(steps, func(step Step) bool { return step.Why == stoppedBy })
 	if decisive < 0 {
 		decisive = slices.IndexFunc(steps, func(step Step) bool {
 			return step.Found && !step.Detail && strings.HasSuffix(step.Parameter, "alias_maps")

@@ -152,6 +152,19 @@ type Destination struct {
 	Reason    string `json:"reason"` // a clause that explains Status
 	Cause     Cause  `json:"cause,omitempty"`
 	File      string `json:"-"` // the file that an alias or a .forward file of local(8) names, such as /dev/null
+
+	// SharedReason is Reason without the address, so it is equal for all copies that one fault stops. It is not meant to be shown, and
+	// is empty if the copy is delivered.
+	SharedReason string `json:"-"`
+
+	// stoppedBy is the Why of the step that has bounced, deferred or discarded the copy. It is empty if the copy is delivered.
+	stoppedBy string
+}
+
+// extendReason appends a clause to the reason of a copy that is not delivered.
+func (d *Destination) extendReason(more string) {
+	d.Reason += ", and " + more
+	d.SharedReason += ", and " + more
 }
 
 // A Condition is a check that was not evaluated.
@@ -221,11 +234,12 @@ func newResult(disp disposition, rec *recorder) Result {
 		Steps:        rec.steps,
 	}
 	if rec.aborted() {
+		why := rec.abortReason.sentence()
 		result.Outcome = Unknown
 		result.Result = Unknown
-		result.Summary = rec.abortReason
-		result.Verdict = "Unknown: " + clause(rec.abortReason) + "."
-		markDecisive(result.Steps, result.Verdict)
+		result.Summary = why
+		result.Verdict = "Unknown: " + clause(why) + "."
+		markDecisive(result.Steps, why)
 		return result
 	}
 
@@ -234,7 +248,7 @@ func newResult(disp disposition, rec *recorder) Result {
 		result.Result = Unknown
 	}
 	result.Verdict = disp.verdict()
-	markDecisive(result.Steps, result.Verdict)
+	markDecisive(result.Steps, disp.stoppedBy())
 	result.Destinations = append(result.Destinations, disp.destinations...)
 	if disp.rejection != nil {
 		result.Cause = disp.rejection.finding.cause
@@ -283,7 +297,37 @@ func (d disposition) verdict() string {
 		return "Deferred: " + d.rejection.reason() + "."
 	}
 
-	// The most serious fate decides the sentence.
+	if phrase, affected := d.worstFate(); len(affected) > 0 {
+		if len(d.destinations) > 1 {
+			phrase += fmt.Sprintf(" for %d of %d copies", len(affected), len(d.destinations))
+		}
+		return phrase + ": " + affected[0].Reason + "."
+	}
+
+	switch len(d.destinations) {
+	case 0:
+		return "Accepted, then discarded: an access table says DISCARD, or an alias has no members."
+	case 1:
+		return "Accepted for " + d.destinations[0].Address + " and " + d.destinations[0].Reason + "."
+	default:
+		return fmt.Sprintf("Accepted and delivered in %d copies, to %s.", len(d.destinations), joinSome(addressesOf(d.destinations), "and"))
+	}
+}
+
+// stoppedBy returns the Why of the step on which the verdict rests. It returns "" if every copy is delivered.
+func (d disposition) stoppedBy() string {
+	if d.rejection != nil {
+		return d.rejection.finding.sentence()
+	}
+	if _, affected := d.worstFate(); len(affected) > 0 {
+		return affected[0].stoppedBy
+	}
+	return ""
+}
+
+// worstFate returns the copies of an accepted message that fare worst, and the phrase with which the verdict begins. It returns no
+// copies if all are delivered as usual.
+func (d disposition) worstFate() (phrase string, affected []Destination) {
 	fates := []struct {
 		status Status
 		cause  Cause // empty for any
@@ -296,24 +340,12 @@ func (d disposition) verdict() string {
 		{StatusDelivered, CauseDiscarded, "Accepted, then discarded"},
 	}
 	for _, fate := range fates {
-		affected := d.destinationsWith(fate.status, fate.cause)
-		if len(affected) == 0 {
-			continue
+		affected = d.destinationsWith(fate.status, fate.cause)
+		if len(affected) > 0 {
+			return fate.phrase, affected
 		}
-		if len(d.destinations) > 1 {
-			fate.phrase += fmt.Sprintf(" for %d of %d copies", len(affected), len(d.destinations))
-		}
-		return fate.phrase + ": " + affected[0].Reason + "."
 	}
-
-	switch len(d.destinations) {
-	case 0:
-		return "Accepted, then discarded: an access table says DISCARD, or an alias has no members."
-	case 1:
-		return "Accepted for " + d.destinations[0].Address + " and " + d.destinations[0].Reason + "."
-	default:
-		return fmt.Sprintf("Accepted and delivered in %d copies, to %s.", len(d.destinations), joinSome(addressesOf(d.destinations), "and"))
-	}
+	return "", nil
 }
 
 // destinationsWith returns the destinations that have a status and, unless it is empty, a cause.

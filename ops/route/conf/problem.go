@@ -32,6 +32,9 @@ type Problem struct {
 	// Fault is the end of Message if that is about a table, as in "does not exist".
 	Fault string `json:"-"`
 
+	// HintedTable is the table that Hint names, without "proxy:". It is empty if the same Hint would fit any table.
+	HintedTable string `json:"-"`
+
 	// Line is the number of a malformed line in master.cf, or 0.
 	Line int `json:"line,omitempty"`
 

@@ -38,60 +38,63 @@ func (s *Service) CheckTable(use TableUse, exists ExistsFunc) *Problem {
 
 	refused, isRefused := s.refusals[opened]
 	if isRefused {
-		return s.tableProblem(use, refused.kind, refused.fault, refused.hint)
+		return s.tableProblem(use, refused)
 	}
-	fault, hint := s.whyUnusable(use.Parameter, opened)
-	if fault != "" {
-		return s.tableProblem(use, UnusableTable, fault, hint)
+	if unusable := s.whyUnusable(use.Parameter, opened); unusable.fault != "" {
+		return s.tableProblem(use, unusable)
 	}
 	if use.Write || exists == nil || dict.IsDeferLookup(opened) || exists(opened) {
 		return nil
 	}
-	return s.tableProblem(use, MissingTable, "does not exist", hintForMissing(opened))
+	return s.tableProblem(use, refusal{kind: MissingTable, fault: "does not exist", hint: hintForMissing(opened)})
 }
 
-// tableProblem returns the problem of a table that the daemon fails to open. fault completes a sentence about the table.
-func (s *Service) tableProblem(use TableUse, kind ProblemKind, fault, hint string) *Problem {
+// tableProblem returns the problem of a table that the daemon fails to open.
+func (s *Service) tableProblem(use TableUse, why refusal) *Problem {
 	return &Problem{
-		Kind:      kind,
-		Service:   s.String(),
-		Parameter: use.Parameter,
-		Table:     use.Table,
-		Message:   fmt.Sprintf("%s in %s %s", use.Table, use.Parameter, fault),
-		Fault:     fault,
-		Hint:      hint,
-		Fatal:     s.enabled("daemon_table_open_error_is_fatal"),
+		Kind:        why.kind,
+		Service:     s.String(),
+		Parameter:   use.Parameter,
+		Table:       use.Table,
+		Message:     fmt.Sprintf("%s in %s %s", use.Table, use.Parameter, why.fault),
+		Fault:       why.fault,
+		Hint:        why.hint,
+		HintedTable: why.hintedTable,
+		Fatal:       s.enabled("daemon_table_open_error_is_fatal"),
 	}
 }
 
-// whyUnusable says why the daemon cannot use a table that it opens under the given name. fault is empty if it can.
-func (s *Service) whyUnusable(parameter, opened string) (fault, hint string) {
+// whyUnusable says why the daemon cannot use a table that it opens under the given name. The fault is empty if it can.
+func (s *Service) whyUnusable(parameter, opened string) refusal {
 	bare := dict.TrimProxy(opened)
 	typ, _, _ := strings.Cut(bare, ":")
 	isRaft := typ == dict.RaftType
 	isRemote := typ == "tcp" || typ == "socketmap" || typ == "memcache"
 
+	why := refusal{kind: UnusableTable}
 	switch {
 	case (isRaft || isRemote) && s.OpensDirectly(parameter):
-		hint = `use a local file, such as one that "mirror" in postraft.cf keeps up to date`
+		why.fault = "is not available to " + s.command + "(8), which does not trust another process with this table"
+		why.hint = `use a local file, such as one that "mirror" in postraft.cf keeps up to date`
 		if isRaft {
-			hint = `give it a mirror: run "postraft adopt --apply --repair" on each relay, or ` + hint
+			why.hint = `give it a mirror: run "postraft adopt --apply --repair" on each relay, or ` + why.hint
 		}
-		return "is not available to " + s.command + "(8), which does not trust another process with this table", hint
 	case isRaft && bare == opened:
-		return `lacks "proxy:"`, "write proxy:" + bare
+		why.fault = `lacks "proxy:"`
+		why.hint = "write proxy:" + bare
+		why.hintedTable = bare
 	case isRaft && s.config.stockProxymap:
-		return "is not available, because master.cf runs Postfix's own proxymap(8)",
-			"put postraft_proxymap into master.cf; see postraft-proxymap(8)"
+		why.fault = "is not available, because master.cf runs Postfix's own proxymap(8)"
+		why.hint = "put postraft_proxymap into master.cf; see postraft-proxymap(8)"
 	case isRaft || s.config.aliases[bare] != "":
-		return "", ""
+		return refusal{}
 	case s.config.Redirects(typ):
-		return s.config.whyNotRedirected(typ)
+		why.fault, why.hint = s.config.whyNotRedirected(typ)
 	case !s.config.supports(typ):
-		return "has a type that this Postfix does not support", `install the package for the type; "postconf -m" lists the types`
-	default:
-		return "", ""
+		why.fault = "has a type that this Postfix does not support"
+		why.hint = `install the package for the type; "postconf -m" lists the types`
 	}
+	return why
 }
 
 func hintForMissing(table string) string {
@@ -167,11 +170,12 @@ func (s *Service) approval(parameter string) *proxy.Approval {
 	return proxy.ParseApproval(lists...)
 }
 
-// A refusal says why a proxy service does not open a table.
+// A refusal says why a daemon or its proxy service does not open a table.
 type refusal struct {
-	kind  ProblemKind
-	fault string // completes a sentence about the table
-	hint  string
+	kind        ProblemKind
+	fault       string // completes a sentence about the table
+	hint        string
+	hintedTable string // see Problem.HintedTable
 }
 
 // checkApproval records it if the daemon cannot open a table through the proxy service.
@@ -194,6 +198,7 @@ func (s *Service) checkApproval(use TableUse, p proxyService) {
 		refused.kind = UnapprovedTable
 		refused.fault = "is not approved by " + p.parameter
 		refused.hint = "add " + use.Table + " to " + p.parameter
+		refused.hintedTable = bare
 	case p.raftOnly && !isRaft:
 		refused.fault = "is not a raft table, and the service " + p.name + " serves no others"
 		refused.hint = "give postraft_proxymap the option --passthrough; see postraft-proxymap(8)"
@@ -207,7 +212,7 @@ func (s *Service) checkApproval(use TableUse, p proxyService) {
 		s.refusals[use.Table] = refused
 		return
 	}
-	problem := s.tableProblem(use, refused.kind, refused.fault, refused.hint)
+	problem := s.tableProblem(use, refused)
 	problem.Fatal = true
 	s.add(*problem)
 }

@@ -6,6 +6,7 @@ package services
 // that Postfix cannot use, refusing all bounces, and a port 25 that takes mail from no other host.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -123,8 +124,7 @@ func (s *flowSurvey) noteFailures(tried attempt, service *conf.Service, subject 
 			continue
 		}
 		problem.Message = fmt.Sprintf("%s is accepted by the service %s, but not delivered: %s", subject, service, problem.Message)
-		// Without the address, the reason is the same for all recipients that one setting affects.
-		s.answers.add(badAnswer{problem: problem, cause: strings.ReplaceAll(dest.Reason, dest.Address, "")})
+		s.answers.add(badAnswer{problem: problem, cause: cmp.Or(dest.SharedReason, dest.Reason)})
 	}
 }
 

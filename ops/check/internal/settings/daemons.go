@@ -10,7 +10,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"postraft/dict"
 	"postraft/ops/api"
@@ -91,7 +90,7 @@ func (c *Checker) addConfigProblem(raftTable string, problem conf.Problem) {
 	}
 	if raftTable != "" && problem.Fault != "" {
 		hint := problem.Hint
-		if strings.Contains(hint, dict.RaftType+":"+raftTable) {
+		if problem.HintedTable == dict.RaftType+":"+raftTable {
 			hint += ", and do likewise for the others"
 		}
 		reported = findings.WithCause(reported, c.dirPrefix()+"a table "+problem.Fault, hint)

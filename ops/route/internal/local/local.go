@@ -91,12 +91,21 @@ const (
 type Action struct {
 	Kind    Kind
 	Address string
-	Reason  string // a clause; empty for Passed and Forwarded, and for a LookupFailed that the System has explained
+
+	// ReasonFormat and ReasonArgs make a clause that explains the action. The format is empty for Passed and Forwarded, and for a
+	// LookupFailed that the System has explained.
+	ReasonFormat string
+	ReasonArgs   []any
 
 	File        string // of Delivered: the path, if a list names a file
 	Transport   string // of Passed: transport or transport:nexthop
 	Sender      string // of Forwarded: the sender of the new message
 	DeliveredTo string // of Forwarded: the address in its new Delivered-To: header
+}
+
+// Reason returns the clause that explains the action.
+func (a Action) Reason() string {
+	return fmt.Sprintf(a.ReasonFormat, a.ReasonArgs...)
 }
 
 // Deliver returns what local(8) does with a request.
@@ -150,9 +159,10 @@ type state struct {
 
 func (d *delivery) add(s state, kind Kind, format string, args ...any) {
 	d.actions = append(d.actions, Action{
-		Kind:    kind,
-		Address: s.address,
-		Reason:  fmt.Sprintf(format, args...),
+		Kind:         kind,
+		Address:      s.address,
+		ReasonFormat: format,
+		ReasonArgs:   args,
 	})
 }
 
