@@ -1,4 +1,6 @@
-package apiv1_test
+package agent_test
+
+// This file compares the endpoints that the agent assembles from its features with their description in openapi.json.
 
 import (
 	"cmp"
@@ -71,7 +73,7 @@ func endpoints() apiv1.Endpoints {
 // loadDocument returns openapi.json and its operations, by their patterns.
 func loadDocument(t *testing.T) (document, map[string]operation) {
 	var doc document
-	text, err := os.ReadFile("openapi.json")
+	text, err := os.ReadFile("../server/apiv1/openapi.json")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -308,10 +310,10 @@ func TestParameters_KnownToGate(t *testing.T) {
 
 // parametersByPattern returns the query parameters that each endpoint reads. A feature has its handlers in a file endpoints.go.
 func parametersByPattern(t *testing.T) map[string][]string {
-	own, _ := filepath.Glob("*.go")
-	packages := [][]string{slices.DeleteFunc(own, func(path string) bool { return strings.HasSuffix(path, "_test.go") })}
-	features, _ := filepath.Glob("../../*/endpoints.go")
-	nested, _ := filepath.Glob("../../*/*/endpoints.go")
+	core, _ := filepath.Glob("../server/apiv1/*.go")
+	packages := [][]string{slices.DeleteFunc(core, func(path string) bool { return strings.HasSuffix(path, "_test.go") })}
+	features, _ := filepath.Glob("../*/endpoints.go")
+	nested, _ := filepath.Glob("../*/*/endpoints.go")
 	for _, path := range slices.Concat(features, nested) {
 		packages = append(packages, []string{path})
 	}
