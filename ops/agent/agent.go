@@ -31,6 +31,7 @@ import (
 	"postraft/ops/tables"
 	"postraft/proxy"
 	"postraft/proxy/master"
+	"postraft/proxy/postcmd"
 )
 
 // watchdogInterval is how often the agent reports to systemd's watchdog (WatchdogSec=).
@@ -94,8 +95,10 @@ func newAgent(p *process) *agent {
 
 // run opens the node, serves until the agent has to stop, and closes everything again.
 func (a *agent) run(ctx context.Context, hangupCh <-chan os.Signal) error {
+	ctx = postcmd.WithCache(ctx)
+
 	// Serving outlives ctx, because stop first transfers the leadership.
-	servingCtx, stopServing := context.WithCancel(context.Background())
+	servingCtx, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServing()
 
 	// Opening the node can take long, and the health checks should say so meanwhile.

@@ -54,13 +54,24 @@ func PostfixCommand(name string) string {
 // the command wrote to standard error.
 func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, out io.Writer,
 	args ...string) (said string, err error) {
-	if configDir != "" {
-		args = append([]string{"-c", configDir}, args...)
-		if filepath.Base(command) == "postconf" {
-			awaitCoolDown(ctx, configDir)
-		}
+	program := PostfixCommand(command)
+	if configDir == "" {
+		return runProgram(ctx, program, in, out, args)
 	}
-	cmd := exec.CommandContext(ctx, PostfixCommand(command), args...)
+	allArgs := append([]string{"-c", configDir}, args...)
+	if filepath.Base(command) != "postconf" {
+		return runProgram(ctx, program, in, out, allArgs)
+	}
+
+	awaitCoolDown(ctx, configDir)
+	if cache, hasCache := ctx.Value(cacheKey{}).(*outputCache); hasCache && isCacheable(args) {
+		return cache.runPostconf(ctx, program, configDir, out, allArgs)
+	}
+	return runProgram(ctx, program, in, out, allArgs)
+}
+
+func runProgram(ctx context.Context, program string, in io.Reader, out io.Writer, args []string) (said string, err error) {
+	cmd := exec.CommandContext(ctx, program, args...)
 	// On a busy host, reading the rest of the output can take a while after the command has exited. A caller that has given up needs none
 	// of it.
 	cmd.WaitDelay = 10 * time.Second

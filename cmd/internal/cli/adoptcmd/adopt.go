@@ -198,6 +198,7 @@ func (c *adoptCommand) run(ctx context.Context, args []string) error {
 	if err := c.prepare(); err != nil {
 		return err
 	}
+	ctx = postcmd.WithCache(ctx)
 	switch {
 	case c.verify:
 		return c.runVerify(ctx, args)
