@@ -22,12 +22,11 @@ func ReadOriginal(ctx context.Context, postfix postcmd.Postfix, file api.Adopted
 	if !isDatabase {
 		return ReadEntries(file)
 	}
-	format := dict.SourceOptions{Verbatim: true, NoUTF8: file.NoUTF8, Aliases: dbfile.IsAliases(ctx, postfix, name)}
-	text, err := dbfile.Text(ctx, postfix, name, format)
+	listing, err := dbfile.List(ctx, postfix, name, dict.SourceOptions{Verbatim: true, NoUTF8: file.NoUTF8})
 	if err != nil {
 		return nil, err
 	}
-	content, _, err := dict.LoadSource(bytes.NewReader(text), format)
+	content, _, err := dict.LoadSource(bytes.NewReader(listing.Text), listing.Format)
 	if err != nil {
 		return nil, err
 	}

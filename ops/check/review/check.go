@@ -207,12 +207,11 @@ func (r *Reviewer) readSource(ctx context.Context, instance *mta.Instance, table
 		return model.Source{}, err
 	}
 	postfix := postcmd.Commands(instance.Config.Dir())
-	format := dict.SourceOptions{Verbatim: true, Aliases: dbfile.IsAliases(ctx, postfix, database)}
-	listing, listErr := dbfile.Text(ctx, postfix, database, format)
+	listing, listErr := dbfile.List(ctx, postfix, database, dict.SourceOptions{Verbatim: true})
 	if listErr != nil {
 		return model.Source{}, err // The watcher reports why the database cannot be read.
 	}
-	return model.Source{Path: dbfile.FileOf(database.String()), Text: listing}, nil
+	return model.Source{Path: dbfile.FileOf(database.String()), Text: listing.Text}, nil
 }
 
 // watchedDatabase returns the database that this node watches for a table of main.cf. Its type differs if Postfix redirects the table.

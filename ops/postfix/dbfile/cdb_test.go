@@ -28,8 +28,8 @@ func build(t *testing.T, postfix postcmd.Postfix, command, tableType, text strin
 	return name
 }
 
-// TestText_CDB ensures that a cdb database has the same entries as an lmdb database from the same text, which postmap(1) lists.
-func TestText_CDB(t *testing.T) {
+// TestList_CDB ensures that a cdb database has the same entries as an lmdb database from the same text, which postmap(1) lists.
+func TestList_CDB(t *testing.T) {
 	postfix := postcmd.Commands(opstest.PostfixConfig(t, "", ""))
 	const entries = "Ann@example.com a,  b\n\"q t\"@example.com c\n  d\nann@example.com repeated\nzoë e\n"
 	for _, test := range []struct{ command, text string }{
@@ -40,11 +40,11 @@ func TestText_CDB(t *testing.T) {
 	} {
 		sortedLines := func(tableType string) []string {
 			name := build(t, postfix, test.command, tableType, test.text)
-			text, err := Text(t.Context(), postfix, name, dict.SourceOptions{Verbatim: true, Aliases: IsAliases(t.Context(), postfix, name)})
+			listing, err := List(t.Context(), postfix, name, dict.SourceOptions{Verbatim: true})
 			if err != nil {
 				t.Fatal(err)
 			}
-			return slices.Sorted(strings.Lines(string(text)))
+			return slices.Sorted(strings.Lines(string(listing.Text)))
 		}
 		got := sortedLines("cdb")
 		want := sortedLines("lmdb")

@@ -31,42 +31,64 @@ func FileOf(text string) string {
 
 // IsAliases reports whether postalias(1) has built a database, which it marks with the entry "@".
 func IsAliases(ctx context.Context, postfix postcmd.Postfix, name dict.Name) bool {
-	marker, _, _ := postfix.Lookup(ctx, name.String(), "@") // If postmap fails here, Text reports the same failure.
+	marker, _, _ := postfix.Lookup(ctx, name.String(), "@") // If postmap fails here, it also fails to list the database.
 	return marker == "@"
 }
 
-// Text returns all entries of a database as source text in the given format. It leaves out only those that postalias(1) adds.
-func Text(ctx context.Context, postfix postcmd.Postfix, name dict.Name, format dict.SourceOptions) ([]byte, error) {
-	// A listing looks like source text, but a listed key can begin with #, for example.
+// A Listing has all entries of a database as source text, except those that postalias(1) adds for its own use.
+type Listing struct {
+	Text   []byte
+	Format dict.SourceOptions // the options with which to parse Text
+}
+
+// List reads a database. It sets the option Aliases of format according to the program that has built the database.
+func List(ctx context.Context, postfix postcmd.Postfix, name dict.Name, format dict.SourceOptions) (Listing, error) {
+	if name.Type == "cdb" {
+		database, err := os.ReadFile(name.Map + dict.DatabaseSuffix(name.Type))
+		if err != nil {
+			return Listing{}, err
+		}
+		format.Aliases = IsAliases(ctx, postfix, name)
+		return newListing(database, listCDB, format)
+	}
+
+	out, stderr, err := postfix(ctx, "postmap", nil, "-s", name.String())
+	if err != nil {
+		return Listing{}, postcmd.CommandError("postmap", stderr, err)
+	}
+	format.Aliases = hasAliasMarker(out)
+	return newListing(out, listLines, format)
+}
+
+// hasAliasMarker is like IsAliases for the output of "postmap -s", and saves another run of that program.
+func hasAliasMarker(output []byte) bool {
+	const markerLine = "@\t@\n"
+	return bytes.HasPrefix(output, []byte(markerLine)) || bytes.Contains(output, []byte("\n"+markerLine))
+}
+
+// A listFunc calls visit for each entry in content.
+type listFunc func(content []byte, visit func(key, value []byte)) error
+
+func newListing(content []byte, list listFunc, format dict.SourceOptions) (Listing, error) {
+	// The output of "postmap -s" looks like source text, but a listed key can begin with #, for example.
 	var text bytes.Buffer
 	w := dict.NewSourceWriter(&text)
 	w.Options = format
-	err := list(ctx, postfix, name, func(key, value []byte) {
+	err := list(content, func(key, value []byte) {
 		isMarker := format.Aliases && dict.IsAliasMarker(key)
 		if !isMarker {
 			w.Entry(key, value) // A bytes.Buffer does not fail.
 		}
 	})
 	if err != nil {
-		return nil, err
+		return Listing{}, err
 	}
-	return text.Bytes(), nil
+	return Listing{Text: text.Bytes(), Format: format}, nil
 }
 
-func list(ctx context.Context, postfix postcmd.Postfix, name dict.Name, visit func(key, value []byte)) error {
-	if name.Type == "cdb" {
-		database, err := os.ReadFile(name.Map + dict.DatabaseSuffix(name.Type))
-		if err != nil {
-			return err
-		}
-		return listCDB(database, visit)
-	}
-
-	out, stderr, err := postfix(ctx, "postmap", nil, "-s", name.String())
-	if err != nil {
-		return postcmd.CommandError("postmap", stderr, err)
-	}
-	for line := range strings.Lines(string(out)) {
+// listLines is the listFunc for the output of "postmap -s".
+func listLines(output []byte, visit func(key, value []byte)) error {
+	for line := range strings.Lines(string(output)) {
 		key, value := CutKey(strings.TrimSuffix(line, "\n"), "\t")
 		visit([]byte(key), []byte(value))
 	}

@@ -217,11 +217,11 @@ func (t SNITable) readDatabase(ctx context.Context) (map[string]chain, error) {
 	if err := unix.Access(t.Compiled, unix.R_OK); err != nil {
 		return nil, fmt.Errorf("read %s: %w", t.Compiled, err)
 	}
-	listing, err := dbfile.Text(ctx, postcmd.Commands(t.configDir), t.Name, dict.SourceOptions{})
+	listing, err := dbfile.List(ctx, postcmd.Commands(t.configDir), t.Name, dict.SourceOptions{})
 	if err != nil {
 		return nil, err
 	}
-	entries, err := parseEntries(listing)
+	entries, err := parseEntries(listing.Text)
 	if err != nil {
 		return nil, err
 	}

@@ -61,10 +61,9 @@ func (w *Watcher) hasOtherType() bool {
 func (w *Watcher) listDatabase(ctx context.Context, name dict.Name, options dict.SourceOptions) (io.Reader, dict.SourceOptions, error) {
 	postfix := postcmd.Commands(w.ConfigDir)
 	options.Verbatim = true
-	options.Aliases = dbfile.IsAliases(ctx, postfix, name)
-	text, err := dbfile.Text(ctx, postfix, name, options)
+	listing, err := dbfile.List(ctx, postfix, name, options)
 	if err != nil {
 		return nil, options, w.unreadableError(err)
 	}
-	return bytes.NewReader(text), options, nil
+	return bytes.NewReader(listing.Text), listing.Format, nil
 }

@@ -16,21 +16,18 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// listDatabase returns all entries of a database, byte for byte, or an error. It leaves out only those that postalias(1) adds for
+// parseListing returns all entries of a database, byte for byte, or an error. It leaves out only those that postalias(1) adds for
 // its own use, such as "@".
-func listDatabase(ctx context.Context, postfix postcmd.Postfix, name dict.Name, opts dict.SourceOptions) (*Source, error) {
-	text, err := dbfile.Text(ctx, postfix, name, opts)
-	if err != nil {
-		return nil, err
-	}
+func parseListing(ctx context.Context, postfix postcmd.Postfix, name dict.Name, listing dbfile.Listing) (*Source, error) {
 	typ, err := postfix.DatabaseType(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 
 	// The entries pass through the parser for source text, so that they meet the same limits as those of a file. None may be skipped.
+	opts := listing.Format
 	opts.Lenient = false
-	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(typ), bytes.NewReader(text), opts)
+	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(typ), bytes.NewReader(listing.Text), opts)
 	if err != nil {
 		return nil, fmt.Errorf("a raft table cannot hold all entries of %s: %w", name, err)
 	}

@@ -44,8 +44,12 @@ func Fixed(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf
 		return rescueText(ctx, postfix, name, opts, missing)
 	}
 
-	opts.Aliases = dbfile.IsAliases(ctx, postfix, name)
-	fromDatabase, err := listDatabase(ctx, postfix, name, opts)
+	listing, err := dbfile.List(ctx, postfix, name, opts)
+	if err != nil {
+		return rescueText(ctx, postfix, name, opts, err)
+	}
+	opts = listing.Format
+	fromDatabase, err := parseListing(ctx, postfix, name, listing)
 	if err != nil {
 		return rescueText(ctx, postfix, name, opts, err)
 	}
