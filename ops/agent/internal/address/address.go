@@ -188,8 +188,11 @@ func isReachableAt(ip net.IP, config *cluster.Config) bool {
 
 // isLocalIP reports whether an interface of this host has the address. In case of doubt it does.
 func isLocalIP(ip net.IP) bool {
+	if ip.IsLoopback() {
+		return true
+	}
 	addresses, err := net.InterfaceAddrs()
-	return err != nil || ip.IsLoopback() || slices.ContainsFunc(ipsOf(addresses), ip.Equal)
+	return err != nil || slices.ContainsFunc(ipsOf(addresses), ip.Equal)
 }
 
 func ipsOf(addresses []net.Addr) []net.IP {
