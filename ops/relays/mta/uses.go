@@ -13,7 +13,7 @@ import (
 
 // Uses returns each use of a table in main.cf and in the options of master.cf, without duplicates.
 func (s Setup) Uses() []catalog.Use {
-	return tableuse.Uses(s.Config.ParameterSets())
+	return s.Config.Uses()
 }
 
 // RaftTableUses returns the uses of each raft table, including those through a mirror.

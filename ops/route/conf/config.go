@@ -10,7 +10,9 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"sync"
 
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/route/tableuse"
 	"postraft/proxy"
 )
@@ -58,6 +60,7 @@ type Config struct {
 	aliases    proxy.Aliases
 
 	tableParser tableuse.Parser
+	uses        func() []catalog.Use // computes its result at the first call
 
 	ownSockets     bool            // see Source
 	socketApproval *proxy.Approval // see Source
@@ -113,6 +116,7 @@ func newConfig(source Source) *Config {
 		socketApproval: source.SocketApproval,
 	}
 	c.master = c.newService("master", "", "master")
+	c.uses = sync.OnceValue(func() []catalog.Use { return tableuse.Uses(c.ParameterSets()) })
 	return c
 }
 

@@ -10,6 +10,7 @@ package conf
 import (
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -44,6 +45,11 @@ func (c *Config) ParameterSets() []tableuse.Parameters {
 		sets = append(sets, service.overrides)
 	}
 	return sets
+}
+
+// Uses returns each use of a table in main.cf and in the options of master.cf, without duplicates.
+func (c *Config) Uses() []catalog.Use {
+	return slices.Clone(c.uses())
 }
 
 // TablesIn returns the tables in a parameter of main.cf.
