@@ -57,10 +57,11 @@ func rewritesDomains(config *conf.Config) bool {
 // recipientCanonicalMaps returns the parameters with the canonical tables for recipients, in the order in which Postfix applies them.
 func recipientCanonicalMaps(config *conf.Config) []string {
 	var parameters []string
-	for _, prefix := range []string{"recipient_canonical", "canonical"} {
-		if config.Value(prefix+"_maps") != "" && appliesToRecipients(config.Value(prefix+"_classes")) {
-			parameters = append(parameters, prefix+"_maps")
-		}
+	if config.Value("recipient_canonical_maps") != "" && appliesToRecipients(config.Value("recipient_canonical_classes")) {
+		parameters = append(parameters, "recipient_canonical_maps")
+	}
+	if config.Value("canonical_maps") != "" && appliesToRecipients(config.Value("canonical_classes")) {
+		parameters = append(parameters, "canonical_maps")
 	}
 	return parameters
 }
