@@ -156,6 +156,31 @@ func TestMonitor_MergesEdit(t *testing.T) {
 	}
 }
 
+// TestMonitor_OriginalWithOwnVariable ensures that edits are merged if main.cf has named the file through a variable of the site. The
+// migration leaves such a variable unused, so that postconf(1) omits it, and the operator may delete it.
+func TestMonitor_OriginalWithOwnVariable(t *testing.T) {
+	for name, test := range map[string]struct{ original, variables string }{
+		"type":      {original: "${kind}:$config_directory/virtual", variables: "kind = texthash\n"},
+		"directory": {original: "texthash:$tables/virtual", variables: "tables = $config_directory\n"},
+		"nested":    {original: "${prefix}virtual", variables: "kind = texthash\nprefix = ${kind}:$config_directory/\n"},
+		"deleted":   {original: "${kind}:$tables/virtual"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newMergingRelay(t, "texthash", "a 1\n")
+			replacement := replacedVirtual
+			replacement.Original = test.original
+			r.writeRecord(migration.Record{State: migration.Migrated, Replacements: []migration.Replacement{replacement}})
+			r.write("main.cf", migratedMainCF+test.variables)
+			r.restart()
+			r.wantNextCheck(reported{})
+
+			r.edit("a 1\nb 2\n")
+			r.mergeAfter(textSettleTime)
+			r.wantTable("after the edit", "a 1\nb 2\n")
+		})
+	}
+}
+
 // TestMonitor_RefusedEdit ensures that an edit which a guard refuses only warns, and is merged once the obstacle is gone.
 func TestMonitor_RefusedEdit(t *testing.T) {
 	r := newMergingRelay(t, "texthash", "a 1\nb 1\n")

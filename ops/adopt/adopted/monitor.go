@@ -281,6 +281,7 @@ func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings S
 	live := migration.Live{
 		Parameter:        opened.Config.Value,
 		Master:           cfedit.ParseMaster([]byte(opened.Snapshot.MasterCF)),
+		Main:             opened.Snapshot.Main,
 		Mirrors:          settings.Mirrors,
 		Aliases:          settings.Aliases,
 		DataDir:          string(m.config.Store),
@@ -328,6 +329,9 @@ func (m *Monitor) discoverOriginalsLocked(instances []instance) {
 			original := in.live.OriginalOf(replacement)
 			m.originals.Discover(replacement.RaftTable, original)
 			m.originals.SetOriginal(replacement.RaftTable, original)
+			if in.live.HasLostVariable(replacement) {
+				m.originals.SetUnnamedOriginal(replacement.RaftTable)
+			}
 		}
 		for table, raftTable := range in.record.Aliases {
 			if original, err := dict.ParseName(table); err == nil {

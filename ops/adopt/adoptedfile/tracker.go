@@ -123,6 +123,19 @@ func (t *Tracker) SetOriginal(raftTable string, original dict.Name) {
 	}
 }
 
+// SetUnnamedOriginal is SetOriginal for a Postfix table whose name can no longer be found out. It relies on the type that an earlier call
+// of SetOriginal has stored. Without one, the file must be a text table, unless it has a database.
+func (t *Tracker) SetUnnamedOriginal(raftTable string) {
+	file := t.Files[raftTable]
+	if file == nil {
+		return
+	}
+	_, hasDatabase := statOfDatabase("hash:" + file.Path) // This name finds a database of any usual type.
+	if !file.IsTextTable() || !hasDatabase {
+		file.isMigrated = true
+	}
+}
+
 // Discover rebuilds the list after the store was lost. If a table has no file yet, it tracks the file of the Postfix table that was
 // migrated to it, such as hash:/etc/postfix/virtual. A file that cannot be opened is ignored.
 func (t *Tracker) Discover(tableName string, postfixTable dict.Name) {

@@ -20,6 +20,10 @@ type Live struct {
 	Parameter func(name string) string // returns the expanded value of a parameter of main.cf
 	Master    *cfedit.Master
 
+	// Main has the variables that Parameter may lack. postconf(1) omits a variable of the site once no parameter refers to it, as
+	// happens to "kind" when a migration replaces ${kind}:/etc/postfix/virtual.
+	Main maincf.Main
+
 	// These are the agent's settings, in the same form as in a Record.
 	Mirrors map[string]string
 	Aliases map[string]string
@@ -151,6 +155,11 @@ func (l Live) OriginalOf(x Replacement) dict.Name {
 	return name
 }
 
+// HasLostVariable reports whether an original table is written with a variable that main.cf no longer has. OriginalOf may then be wrong.
+func (l Live) HasLostVariable(x Replacement) bool {
+	return slices.ContainsFunc(maincf.References(x.Original), func(name string) bool { return l.definitionOf(name) == "" })
+}
+
 // RevertedTo returns the original table if its parameter names it instead of the raft table, and otherwise "". The type may have changed,
 // as when a template has moved from hash to lmdb.
 func (l Live) RevertedTo(record *Record, x Replacement) string {
@@ -196,13 +205,20 @@ func (l Live) Value(parameter string) string {
 
 // expand replaces the references to parameters. It returns an invalid text unchanged.
 func (l Live) expand(text string) string {
-	expansion, err := maincf.ExpandValue(text, func(name string) (string, bool) {
-		return strings.ReplaceAll(l.Parameter(name), "$", "$$"), true
-	})
+	expansion, err := maincf.ExpandValue(text, func(name string) (string, bool) { return l.definitionOf(name), true })
 	if err != nil {
 		return text
 	}
 	return expansion.Text
+}
+
+// definitionOf returns the text that a reference to a parameter stands for. That text may have further references.
+func (l Live) definitionOf(name string) string {
+	if value := l.Parameter(name); value != "" {
+		return strings.ReplaceAll(value, "$", "$$") // The value has been expanded already, so a "$" in it is literal.
+	}
+	assignment, _ := l.Main.Find(name)
+	return assignment.Value
 }
 
 // splitService returns the name/type of a parameter's service, which is empty for main.cf, and its plain name.
