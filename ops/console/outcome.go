@@ -1,8 +1,8 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -54,20 +54,9 @@ func (o *outcome) markInternal() {
 	o.Reply = ""
 }
 
-// restrictionName matches the name of an SMTP restriction as a word of a sentence, with the characters around it.
-var restrictionName = regexp.MustCompile(`(^| )(?:reject|defer|permit|check|warn)_[a-z_]+([.,]?(?: |$))`)
-
-func withoutRestrictionNames(sentence string) string {
-	plain := restrictionName.ReplaceAllString(sentence, "${1}a rule of the relay${2}")
-	if strings.HasPrefix(plain, "a rule") {
-		return wording.Sentence(plain)
-	}
-	return plain
-}
-
 // omitParameters sets MainSteps, and rewords what is about the configuration. The details of the page still have the original Steps.
 func (o *outcome) omitParameters() {
-	o.Verdict = withoutRestrictionNames(o.Verdict)
+	o.Verdict = cmp.Or(o.PlainVerdict, o.Verdict)
 	reason := decidingSetting
 	if isFaultOfConfig(o.Cause) {
 		reason = faultySetting
@@ -80,18 +69,17 @@ func (o *outcome) omitParameters() {
 	}
 
 	for _, step := range o.Steps {
-		namesParameter := step.Parameter != "" && strings.Contains(step.Why, step.Parameter) || strings.Contains(step.Why, " mynetworks")
+		step.Why = cmp.Or(step.PlainWhy, step.Why)
 		switch {
-		case step.Decisive && (namesParameter || reason == faultySetting):
+		case step.Decisive && (step.NamesParameter || reason == faultySetting):
 			step.Why = wording.Sentence(reason)
 			o.Verdict = wording.Sentence(string(o.Result.Result) + ": " + reason)
 			if o.Result.Result == route.Accepted {
 				o.Verdict = wording.Sentence("accepted, but not delivered as usual: " + reason)
 			}
-		case namesParameter || step.Detail && !step.Decisive:
+		case step.NamesParameter || step.Detail && !step.Decisive:
 			continue
 		}
-		step.Why = withoutRestrictionNames(step.Why)
 		o.MainSteps = append(o.MainSteps, step)
 	}
 }
@@ -99,11 +87,10 @@ func (o *outcome) omitParameters() {
 // omitTransports says how mail arrives without the name of a protocol or a server. The details of the page still have those.
 func (o *outcome) omitTransports() {
 	for i, to := range o.Destinations {
-		if to.Cause == route.CauseUnlistedRecipient && to.Reason != "" {
+		if to.Cause == route.CauseUnlistedRecipient {
 			o.Destinations[i].Reason = to.Address + " has no known mailbox"
-			o.Verdict = strings.Replace(o.Verdict, to.Reason, o.Destinations[i].Reason, 1)
 		}
-		transport, nextHop, _ := strings.Cut(to.Transport, ":")
+		transport, _, _ := strings.Cut(to.Transport, ":")
 		if to.Status != route.StatusDelivered || transport == "" || transport == "local" {
 			continue // The reason says in plain words what local(8) does.
 		}
@@ -114,7 +101,7 @@ func (o *outcome) omitTransports() {
 		for j, step := range o.MainSteps {
 			if step.Found && step.Value == to.Transport {
 				o.MainSteps[j].Why = "An entry for " + step.Key + " chooses the server that gets this mail."
-			} else if step.Table == "" && nextHop != "" && strings.Contains(step.Why, to.Address) && strings.Contains(step.Why, " "+nextHop) {
+			} else if step.HandsOver == (route.Recipient{Address: to.Address, Transport: to.Transport}) {
 				o.MainSteps[j].Why = "Mail for " + to.Address + " is " + arrival + "."
 			}
 		}

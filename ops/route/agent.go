@@ -251,7 +251,8 @@ func (a *agent) handToNextHop(d delivery) []Destination {
 	if d.toFilter {
 		return []Destination{delivered(d, reason+", a filter for which master.cf has no re-injection service")}
 	}
-	a.recorder.explain(d.parameter, "Mail for %s goes by %s to %s.", d.address, d.transport, d.nexthop)
+	why := newFinding(d.parameter, "Mail for %s goes by %s to %s.", d.address, d.transport, d.nexthop)
+	a.recorder.recordRoutine(Step{HandsOver: Recipient{Address: d.address, Transport: d.hop()}}, why)
 	return []Destination{a.handOver(d, reason)}
 }
 
@@ -302,6 +303,7 @@ func (a *agent) handOver(d delivery, reason string) Destination {
 		a.recorder.explainCause(CauseUnlistedRecipient, parameter, "%s is not a known address, so its delivery may fail.", d.resolved)
 		dest.Cause = CauseUnlistedRecipient
 		dest.Reason = parameter + " does not list " + d.resolved
+		dest.plainReason = dest.Address + " has no known mailbox"
 	}
 	return dest
 }

@@ -110,14 +110,14 @@ func (c *checker) evaluateAll(text string, sc scope) verdict {
 
 func (c *checker) evaluate(r rule) verdict {
 	if r.LacksArgument() {
-		c.recorder.explainCause(r.faultCause(), r.list.Parameter, "%s is not followed by type:name.", r.Name)
+		c.recorder.explainCause(r.faultCause(), r.list.Parameter, "%s is not followed by type:name.", restrictionName(r.Name))
 		return c.serverConfigError()
 	}
 
 	// Postfix ignores a restriction on the recipient before RCPT TO, even a removed one.
 	isIgnored := r.Kind == restriction.Recipient && !c.session.sawRcptTo
 	if c.service.Replacement(r.Name) != "" && !isIgnored {
-		c.recorder.explainCause(r.faultCause(), r.list.Parameter, "%s was removed in Postfix 3.9.", r.Name)
+		c.recorder.explainCause(r.faultCause(), r.list.Parameter, "%s was removed in Postfix 3.9.", restrictionName(r.Name))
 		return c.serverConfigError()
 	}
 
@@ -158,12 +158,12 @@ func (c *checker) evaluateGeneric(r rule) verdict {
 		code := c.config.number("defer_code")
 		return c.reject(r.scope, r.subject.Rejection(code, smtp.StatusNotAccepting, "Try again later"))
 	case "defer_if_permit":
-		c.explain(r.scope, "The message reaches defer_if_permit in %s.", r.list.Parameter)
+		c.explain(r.scope, "The message reaches %s in %s.", restrictionName("defer_if_permit"), r.list.Parameter)
 		deferral := r.subject.Rejection(smtp.CodeTryAgainLater, smtp.StatusPolicy, "defer_if_permit requested")
 		c.session.requestDeferIfPermit(r.scope, c.refusal(deferral))
 		return dunno
 	case "defer_if_reject":
-		c.explain(r.scope, "The message reaches defer_if_reject in %s.", r.list.Parameter)
+		c.explain(r.scope, "The message reaches %s in %s.", restrictionName("defer_if_reject"), r.list.Parameter)
 		deferral := r.subject.Rejection(smtp.CodeTryAgainLater, smtp.StatusPolicy, "defer_if_reject requested")
 		c.session.requestDeferIfReject(c.refusal(deferral))
 		return dunno
@@ -193,7 +193,7 @@ func (c *checker) evaluateClass(r rule) verdict {
 // been taken into account (smtpd_check_reject).
 func (c *checker) reject(sc scope, reply *smtp.Reply) verdict {
 	if sc.warnOnly {
-		c.explain(sc, "Because of warn_if_reject, Postfix only logs %q.", reply)
+		c.explain(sc, "Because of %s, Postfix only logs %q.", restrictionName("warn_if_reject"), reply)
 		return dunno
 	}
 	if reply.IsPermanent() && c.session.deferIfReject != nil {

@@ -139,7 +139,7 @@ func (c *checker) rejectNonFQDN(r rule) verdict {
 		return dunno
 	}
 
-	c.explain(r.scope, "%s has no fully qualified domain, so %s refuses it.", r.subject.Name, r.Name)
+	c.explain(r.scope, "%s has no fully qualified domain, so %s refuses it.", r.subject.Name, restrictionName(r.Name))
 	code := c.config.number("non_fqdn_reject_code")
 	return c.reject(r.scope, r.subject.Rejection(code, smtp.StatusSyntaxError, "need fully-qualified address"))
 }
@@ -165,7 +165,7 @@ func (c *checker) checkRelayDomains(r rule, recipient resolvedAddress) verdict {
 	if trusted || c.isAuthorized(recipient) {
 		return permit
 	}
-	c.explain(r.scope, "%s does not let this client send mail to %s.", r.Name, recipient.domain())
+	c.explain(r.scope, "%s does not let this client send mail to %s.", restrictionName(r.Name), recipient.domain())
 	code := c.config.number("relay_domains_reject_code")
 	return c.reject(r.scope, r.subject.Rejection(code, smtp.StatusNotAuthorized, "Relay access denied"))
 }
@@ -189,7 +189,7 @@ func (c *checker) rejectUnauthDestination(r rule, recipient resolvedAddress) ver
 	if r.Name == "defer_unauth_destination" {
 		code -= smtp.PermanentCodeOffset
 	}
-	c.explain(r.scope, "%s does not let this client send mail to %s.", r.Name, recipient.domain())
+	c.explain(r.scope, "%s does not let this client send mail to %s.", restrictionName(r.Name), recipient.domain())
 	return c.reject(r.scope, smtp.NewReply(code, smtp.StatusNotAuthorized, "<"+r.subject.Name+">: Relay access denied"))
 }
 
@@ -240,7 +240,7 @@ func (c *checker) rejectLoginMismatch(r rule, sender resolvedAddress) verdict {
 
 	text := "not logged in"
 	if login == "" {
-		c.explain(r.scope, "%s refuses the sender %s without a login.", r.Name, r.subject.Name)
+		c.explain(r.scope, "%s refuses the sender %s without a login.", restrictionName(r.Name), r.subject.Name)
 	} else if slices.Contains(dict.Words(c.config.fold(owners.value)), c.config.fold(login)) {
 		return dunno
 	} else {

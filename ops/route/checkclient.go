@@ -55,11 +55,11 @@ func (c *checker) permitMynetworks(r rule) verdict {
 		return c.lookupFailed(r.subject)
 	}
 	if listed {
-		c.explain(r.scope, "%s is in mynetworks, so the rest of this list is skipped.", client.addr)
+		c.explain(r.scope, "%s is in %s, so the rest of this list is skipped.", client.addr, parameterName("mynetworks"))
 		return permit
 	}
 
-	c.recorder.explainDetail("mynetworks", "The address %s is not in mynetworks.", client.addr)
+	c.recorder.explainDetail("mynetworks", "The address %s is not in %s.", client.addr, parameterName("mynetworks"))
 	if client.name == "" && c.lists.canMatchHostname("mynetworks") {
 		c.skipClientName("mynetworks", r)
 	}
@@ -106,7 +106,7 @@ func (c *checker) rejectUnknownClient(r rule) verdict {
 		return c.skipExternal(r)
 	}
 
-	c.explain(r.scope, "%s refuses %s, which has no verified hostname.", r.Name, client.addr)
+	c.explain(r.scope, "%s refuses %s, which has no verified hostname.", restrictionName(r.Name), client.addr)
 	text := "Client host rejected: cannot find your hostname, [" + client.addr.String() + "]"
 	return c.reject(r.scope, smtp.NewReply(c.config.number("unknown_client_reject_code"), smtp.StatusUnverifiedClient, text))
 }
@@ -192,6 +192,6 @@ func (c *checker) rejectHeloSyntax(r rule) verdict {
 		return dunno
 	}
 
-	c.explain(r.scope, "%s refuses the HELO name %s.", r.Name, r.subject.Name)
+	c.explain(r.scope, "%s refuses the HELO name %s.", restrictionName(r.Name), r.subject.Name)
 	return c.reject(r.scope, r.subject.Rejection(c.config.number(codeParameter), smtp.StatusSyntaxError, text))
 }

@@ -168,7 +168,7 @@ func (s *services) finish(refusal *rejection, client smtpClient) *rejection {
 		finished.reply = finished.reply.WithFooter(footer)
 	}
 	if finished.isPermanent() && s.config.enabled("soft_bounce") {
-		s.recorder.explain("soft_bounce", "Every rejection is temporary, because soft_bounce is on.")
+		s.recorder.explain("soft_bounce", "Every rejection is temporary, because %s is on.", parameterName("soft_bounce"))
 		finished.reply = finished.reply.AsTemporary()
 	}
 	return &finished

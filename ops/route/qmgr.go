@@ -248,6 +248,7 @@ func explainedDestination(address, hop string, status Status, why finding) Desti
 		Reason:       clause(sentence),
 		Cause:        why.cause,
 		SharedReason: clause(why.without(address).sentence()),
+		plainReason:  clause(why.plainSentence()),
 		stoppedBy:    sentence,
 	}
 }

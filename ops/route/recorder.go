@@ -127,6 +127,8 @@ func (r *recorder) record(step Step, why finding) {
 
 	step.Parameter = why.parameter
 	step.Why = why.sentence()
+	step.PlainWhy = why.plainSentence()
+	step.NamesParameter = why.namesParameter()
 	id := stepID{
 		parameter: step.Parameter,
 		table:     step.Table,

@@ -71,6 +71,10 @@ type Result struct {
 	// Verdict states Result and the fate of the copies in one sentence, with the reason.
 	Verdict string `json:"verdict"`
 
+	// PlainVerdict is Verdict for a reader who does not know Postfix. It is empty unless the reason is a restriction or an
+	// unlisted recipient.
+	PlainVerdict string `json:"plain_verdict,omitempty"`
+
 	// Reason is the clause in Verdict that says why a message is rejected or deferred. It is empty for any other message.
 	Reason string `json:"-"`
 
@@ -157,6 +161,9 @@ type Destination struct {
 	// is empty if the copy is delivered.
 	SharedReason string `json:"-"`
 
+	// plainReason replaces Reason in Result.PlainVerdict. It is empty if Reason needs no other words.
+	plainReason string
+
 	// stoppedBy is the Why of the step that has bounced, deferred or discarded the copy. It is empty if the copy is delivered.
 	stoppedBy string
 }
@@ -165,6 +172,9 @@ type Destination struct {
 func (d *Destination) extendReason(more string) {
 	d.Reason += ", and " + more
 	d.SharedReason += ", and " + more
+	if d.plainReason != "" {
+		d.plainReason += ", and " + more
+	}
 }
 
 // A Condition is a check that was not evaluated.
@@ -184,6 +194,15 @@ type Step struct {
 	Found     bool   `json:"found"`             // the lookup found Key
 	Unknown   bool   `json:"unknown,omitempty"` // Postfix's result for this step is unknown
 	Entry     *Entry `json:"entry,omitempty"`   // nil unless Key was found in a raft table
+
+	// PlainWhy is Why without the name of an SMTP restriction. It is empty if Why names none.
+	PlainWhy string `json:"plain_why,omitempty"`
+
+	// NamesParameter is true if Why names Parameter or mynetworks.
+	NamesParameter bool `json:"names_parameter,omitempty"`
+
+	// HandsOver is the recipient whose copy the step sends to another SMTP or LMTP server. It is zero for any other step.
+	HandsOver Recipient `json:"hands_over,omitzero"`
 
 	// Detail is true for a step that a reader can do without: a lookup that found nothing, a check that is listed in
 	// Result.Conditions, or one of many similar steps for a large alias.
@@ -248,6 +267,7 @@ func newResult(disp disposition, rec *recorder) Result {
 		result.Result = Unknown
 	}
 	result.Verdict = disp.verdict()
+	result.PlainVerdict = disp.plainVerdict()
 	markDecisive(result.Steps, disp.stoppedBy())
 	result.Destinations = append(result.Destinations, disp.destinations...)
 	if disp.rejection != nil {
@@ -290,18 +310,11 @@ func (d disposition) replyLine() string {
 }
 
 func (d disposition) verdict() string {
-	switch d.outcome() {
-	case Rejected:
-		return "Rejected: " + d.rejection.reason() + "."
-	case Deferred:
-		return "Deferred: " + d.rejection.reason() + "."
+	if d.rejection != nil {
+		return d.failureVerdict(d.rejection.reason())
 	}
-
-	if phrase, affected := d.worstFate(); len(affected) > 0 {
-		if len(d.destinations) > 1 {
-			phrase += fmt.Sprintf(" for %d of %d copies", len(affected), len(d.destinations))
-		}
-		return phrase + ": " + affected[0].Reason + "."
+	if _, affected := d.worstFate(); len(affected) > 0 {
+		return d.failureVerdict(affected[0].Reason)
 	}
 
 	switch len(d.destinations) {
@@ -312,6 +325,22 @@ func (d disposition) verdict() string {
 	default:
 		return fmt.Sprintf("Accepted and delivered in %d copies, to %s.", len(d.destinations), joinSome(addressesOf(d.destinations), "and"))
 	}
+}
+
+// failureVerdict returns the verdict of a message that is refused, or of which a copy is not delivered as usual. The reason is a clause.
+func (d disposition) failureVerdict(reason string) string {
+	switch d.outcome() {
+	case Rejected:
+		return "Rejected: " + reason + "."
+	case Deferred:
+		return "Deferred: " + reason + "."
+	}
+
+	phrase, affected := d.worstFate()
+	if len(d.destinations) > 1 {
+		phrase += fmt.Sprintf(" for %d of %d copies", len(affected), len(d.destinations))
+	}
+	return phrase + ": " + reason + "."
 }
 
 // stoppedBy returns the Why of the step on which the verdict rests. It returns "" if every copy is delivered.

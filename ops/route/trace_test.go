@@ -89,8 +89,9 @@ func TestTrace_Steps(t *testing.T) {
 				Why:       "alias.test is a domain that has only aliases.",
 			},
 			{
-				Parameter: "smtpd_relay_restrictions",
-				Why:       "192.0.2.1 is in mynetworks, so the rest of this list is skipped.",
+				Parameter:      "smtpd_relay_restrictions",
+				Why:            "192.0.2.1 is in mynetworks, so the rest of this list is skipped.",
+				NamesParameter: true,
 			},
 			{
 				Parameter: "virtual_alias_maps",
@@ -116,6 +117,7 @@ func TestTrace_Steps(t *testing.T) {
 			{
 				Parameter: "virtual_transport",
 				Why:       "Mail for ann@box.test goes by lmtp to store.",
+				HandsOver: route.Recipient{Address: "ann@box.test", Transport: "lmtp:store"},
 			},
 		},
 	}
