@@ -23,7 +23,6 @@ import (
 	"testing"
 
 	"postraft/dict/base/testkit"
-	"postraft/ops/opstest"
 	"postraft/proxy/master"
 )
 
@@ -86,16 +85,20 @@ func FindProgram(t testing.TB, pattern string) string {
 // Start starts the server, and waits until Ping succeeds.
 func (s *Server) Start() {
 	s.T.Helper()
-	var output opstest.Log
+	output, err := os.CreateTemp("", "server")
+	s.must(err)
+	defer os.Remove(output.Name()) // Only the messages of the start are of interest.
+	defer output.Close()
 	cmd := s.command(s.Program, s.Args)
-	cmd.Stdout = &output
-	cmd.Stderr = &output
+	cmd.Stdout = output
+	cmd.Stderr = output
 	s.must(cmd.Start())
 	s.cmd = cmd
 
 	testkit.Eventually(s.T, s.Program+" answers", func() error {
 		if err := s.Ping(); err != nil {
-			return fmt.Errorf("%w: %s", err, output.String())
+			messages, _ := os.ReadFile(output.Name())
+			return fmt.Errorf("%w: %s", err, messages)
 		}
 		return nil
 	})
