@@ -23,6 +23,7 @@ type nodeError struct {
 }
 
 func (e *nodeError) Error() string { return e.err.Error() }
+func (e *nodeError) Unwrap() error { return e.err }
 
 // attributedError returns the error of a sync, as a *nodeError if the source has not caused it.
 func (t *tableSync) attributedError() error {
