@@ -39,8 +39,6 @@ type segment struct {
 	first   uint64
 	offsets []int64 // where each entry begins, and where the last one ends
 	stamps  []Stamp // of each entry
-
-	allocatedEnd int64 // where the zeros end that appendDurably has written; guarded by Log.writing
 }
 
 func (s *segment) last() uint64 { return s.first + uint64(len(s.offsets)) - 2 } // first-1 if there is no entry
@@ -122,7 +120,6 @@ func (l *Log) openSegment(name string) error {
 // trim deletes what follows the last entry of a segment. It then gives the file its full size, because a write that does not
 // change the size is synced faster.
 func (l *Log) trim(s *segment) error {
-	s.allocatedEnd = s.end()
 	return errors.Join(s.Truncate(s.end()), s.Truncate(max(s.end(), l.opts.segmentSize)), s.Sync())
 }
 
@@ -239,7 +236,12 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 		stamps = append(stamps, Stamp{log.Term, [4]byte(b[start:])})
 		offsets = append(offsets, s.end()+int64(len(b)))
 	}
-	if err := l.retry("write log", func() error { return s.appendDurably(b, l.opts.segmentSize) }); err != nil {
+	if err := l.retry("write log", func() error {
+		if _, err := s.WriteAt(b, s.end()); err != nil {
+			return err
+		}
+		return s.Sync()
+	}); err != nil {
 		return err
 	}
 	l.mu.Lock()
