@@ -119,7 +119,6 @@
       register: adopted
       check_mode: false
       changed_when: adopted.rc == 0 and (adopted.stdout | from_json)['pending' if ansible_check_mode else 'changed']
-    # adopt merges no edit into a table that step 5 deploys. It warns instead, until the edited lines are in the directory "tables" too.
     - name: Show its warnings, and its merges of edited files with their keys and their undo
       vars:
         result: "{{ adopted.stdout | from_json }}"
