@@ -61,6 +61,9 @@ func (n *node) start() error {
 	if n.process != nil {
 		return nil
 	}
+	if n.disk != nil {
+		n.disk.dropCache()
+	}
 	cmd := exec.Command(n.binary, n.args...)
 	cmd.Stderr = n.log
 	cmd.Env = append(os.Environ(), clockVariable+"="+n.clock.path, "GOTRACEBACK=all", "GORACE=halt_on_error=1")

@@ -42,6 +42,7 @@ type disk struct {
 	image   *image
 	sandbox *kit.Thread
 	server  *fuse.Server
+	root    *diskNode
 	reads   atomic.Int64 // how many reads the page cache could not serve
 
 	mu       sync.Mutex
@@ -68,7 +69,8 @@ func (d *disk) mount() error {
 		if err != nil {
 			return err
 		}
-		d.server, err = fs.Mount(d.dir, &diskNode{root.(*fs.LoopbackNode), d}, &fs.Options{
+		d.root = &diskNode{LoopbackNode: root.(*fs.LoopbackNode), disk: d}
+		d.server, err = fs.Mount(d.dir, d.root, &fs.Options{
 			EntryTimeout: &second, AttrTimeout: &second,
 			MountOptions: fuse.MountOptions{
 				DirectMountStrict: true, DisableXAttrs: true, FsName: "chaos", Name: "chaos",
@@ -94,6 +96,24 @@ func (d *disk) unmount() error {
 		return fmt.Errorf("unmount %s: %w", d.dir, err)
 	}
 	return nil
+}
+
+// dropCache makes the kernel read all files again. No process may use the disk meanwhile.
+//
+// With FUSE, Linux can keep the data of a write in its page cache although the write has failed, or its process was killed first. A real
+// file system never shows such data, and then takes it back.
+func (d *disk) dropCache() {
+	dropCacheBelow(d.root.EmbeddedInode())
+}
+
+func dropCacheBelow(dir *fs.Inode) {
+	for _, child := range dir.Children() {
+		if child.IsDir() {
+			dropCacheBelow(child)
+			continue
+		}
+		child.NotifyContent(0, 0) // The size 0 means the whole file. The call fails only if the kernel has forgotten the file.
+	}
 }
 
 // setBehavior sets the behavior. It ends the wait of fsyncs that hang.

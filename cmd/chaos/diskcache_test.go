@@ -2,10 +2,12 @@ package chaos
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -61,6 +63,33 @@ func TestDisk_ReadsDuringWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 		offsets <- offset
+	}
+}
+
+// TestDisk_FailedWrite ensures that the next agent cannot read the data of a refused write, as on a real disk. It would find an entry in
+// its log, and take the log for damaged when that entry vanishes.
+func TestDisk_FailedWrite(t *testing.T) {
+	d := mountedDisk(t)
+	log := createLog(t, d)
+	entry := bytes.Repeat([]byte("x"), logEntrySize)
+	zeros := make([]byte, logEntrySize)
+
+	for offset := int64(0); offset < 100*logEntrySize && !t.Failed(); offset += logEntrySize {
+		if err := checkEntry(log, offset, zeros); err != nil { // This puts the page into the cache.
+			t.Fatal(err)
+		}
+		d.setBehavior(diskBehavior{write: syscall.ENOSPC})
+		if _, err := log.WriteAt(entry, offset); !errors.Is(err, syscall.ENOSPC) {
+			t.Fatalf("the write has ended with %v", err)
+		}
+		d.setBehavior(diskBehavior{})
+		d.dropCache()
+		if err := checkEntry(log, offset, zeros); err != nil {
+			t.Error(err)
+		}
+		if _, err := log.WriteAt(entry, offset); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 
