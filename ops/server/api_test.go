@@ -37,6 +37,9 @@ type remote struct {
 // serveRemote starts a server for a node, and returns a client on its host and one elsewhere.
 func serveRemote(t testing.TB, n tables.Node, edit func(*serverOptions)) (*localClient, *remote) {
 	t.Helper()
+	if testkit.IsSimulated() {
+		return serveInMemory(t, n, edit)
+	}
 	files := testkit.NewCA(t).Issue("n1", nil)
 	certificate := apicert.Certificate{Cert: files.Cert, Key: files.Key}
 	ln, err := ListenTLS(t.Context(), "127.0.0.1:0", certificate)
@@ -89,7 +92,11 @@ func (r *remote) wants(status int, text, method, path, body string, header ...st
 
 func token(t testing.TB, c *localClient, want api.Token) string {
 	t.Helper()
-	text, err := c.CreateToken(t.Context(), want)
+	create := c.operator.CreateToken
+	if c.Client != nil {
+		create = c.CreateToken
+	}
+	text, err := create(t.Context(), want)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -185,7 +192,10 @@ func TestAPI_Tables(t *testing.T) {
 // error. Taken for an empty one, it would remove all entries.
 func TestConsole_LargeImport(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
+	simulate(t, testConsoleLargeImport)
+}
+
+func testConsoleLargeImport(t *testing.T) {
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
 	r.token = token(t, local, api.Token{Name: "writer", Write: true})
 	text := "a 2\n" + strings.Repeat("# "+strings.Repeat("@", 126)+"\n", maxForm/2/129)

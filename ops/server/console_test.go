@@ -91,7 +91,10 @@ func newDesk(t testing.TB, lines string) (*localClient, *remote) {
 
 // TestConsole_CatchAll ensures that the page of an address without an entry says where its mail goes.
 func TestConsole_CatchAll(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleCatchAll)
+}
+
+func testConsoleCatchAll(t *testing.T) {
 	_, r := newDesk(t, "")
 	r.wants(200, "", "PUT", "/v1/tables/virtual/entries/@example.com", `{"value":"rest@example.org"}`)
 	r.wants(200, "rest@example.org", "GET", "/tables/virtual/entry?key=nobody@example.com", "")
@@ -99,7 +102,10 @@ func TestConsole_CatchAll(t *testing.T) {
 
 // TestConsole_Import ensures that pasted lines remove nothing, that removals come first, and that a table can be downloaded.
 func TestConsole_Import(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleImport)
+}
+
+func testConsoleImport(t *testing.T) {
 	_, r := newDesk(t, "")
 	const path, text = "/tables/virtual/import", "abe@example.com abe@example.org\n"
 	stale := r.send(200, "add 1, change 0 and remove 0", path, "text", text)
@@ -143,7 +149,10 @@ func TestConsole_NoMajority(t *testing.T) {
 
 // TestConsole_ExpiredSession ensures that a form outlives the session, and a wrong token after that.
 func TestConsole_ExpiredSession(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleExpiredSession)
+}
+
+func testConsoleExpiredSession(t *testing.T) {
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
 	desk := token(t, local, api.Token{Name: "desk", Write: true})
 	page := r.send(403, "my words", "/tables/t/entry", "key", "k", "value", "my words")
@@ -167,7 +176,10 @@ func TestConsole_ExpiredSession(t *testing.T) {
 
 // TestConsole_Purposes ensures that a form checks a value as what main.cf uses the table for, or else as what the table holds.
 func TestConsole_Purposes(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsolePurposes)
+}
+
+func testConsolePurposes(t *testing.T) {
 	_, r := newDesk(t, "smtpd_restriction_classes = strict\nsmtpd_helo_restrictions = check_helo_access proxy:raft:t\n"+
 		"alias_maps = proxy:raft:local")
 	for name, value := range map[string]string{"local": "x", "lists": "a@example.com", "blocks": "REJECT", "ways": "smtp:",
@@ -213,7 +225,10 @@ func TestConsole_Purposes(t *testing.T) {
 
 // TestConsole_Rights ensures that a reader is offered no change and can make none, and that no page shows text as markup.
 func TestConsole_Rights(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleRights)
+}
+
+func testConsoleRights(t *testing.T) {
 	local, r := newDesk(t, "")
 	doubtful := r.send(422, "looks wrong", "/tables/virtual/entry", "key", "<i>@example.com", "value", "<i>, ann@example.org")
 	r.send(303, "Undo", "/tables/virtual/entry", hidden(doubtful, "sure", "on", "problems", "on")...)
@@ -241,7 +256,10 @@ func TestConsole_Rights(t *testing.T) {
 
 // TestConsole_Rules ensures that rules are changed as one text, and that the change can be seen and undone.
 func TestConsole_Rules(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleRules)
+}
+
+func testConsoleRules(t *testing.T) {
 	_, r := newDesk(t, "")
 	r.wants(200, "", "PUT", "/v1/tables/rules?type=regexp", "/a/ OK\n")
 	editor := r.shows(true, "/a/ OK\n</textarea>", "/tables/rules/import")
@@ -257,7 +275,10 @@ func TestConsole_Rules(t *testing.T) {
 
 // TestConsole_WholeChange ensures that the page of an import shows what the import did, whatever has happened since.
 func TestConsole_WholeChange(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleWholeChange)
+}
+
+func testConsoleWholeChange(t *testing.T) {
 	_, r := newDesk(t, "")
 	_, reply, _ := r.do("PUT", "/v1/tables/t", "a first\nb 2\nc second\n")
 	for _, x := range [][2]string{{"a", "later"}, {"a", "1"}, {"b", "later"}, {"d", "later"}} {

@@ -15,7 +15,10 @@ func unfoldedText(page string) string {
 
 // TestConsole_ChangedKeys ensures that the row of a change names its first keys, and only those that the reader may see.
 func TestConsole_ChangedKeys(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleChangedKeys)
+}
+
+func testConsoleChangedKeys(t *testing.T) {
 	local, r := newSiteDesk(t)
 	changes := `{"table":"aliases","key":"info@example.com","value":"` + anna + `"}, {"table":"recipients","key":"bob@example.com","delete":true}`
 	for _, key := range []string{"a@example.com", "b@example.com", "c@example.com", "d@example.com", "e@other.example", "f@other.example"} {
@@ -38,7 +41,10 @@ func TestConsole_ChangedKeys(t *testing.T) {
 
 // TestConsole_RenameLosesNothing ensures that a change of name does not present the forwarded mail as a loss.
 func TestConsole_RenameLosesNothing(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleRenameLosesNothing)
+}
+
+func testConsoleRenameLosesNothing(t *testing.T) {
 	_, r := newSiteDesk(t)
 	addAnna(r)
 	for _, address := range []string{anna, "bob@example.com"} {
@@ -51,7 +57,10 @@ func TestConsole_RenameLosesNothing(t *testing.T) {
 
 // TestConsole_HandOverInWarning ensures that an address can be handed over from within the warning that it would end.
 func TestConsole_HandOverInWarning(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleHandOverInWarning)
+}
+
+func testConsoleHandOverInWarning(t *testing.T) {
 	_, r := newSiteDesk(t)
 	r.put("aliases", "jobs@example.com", anna)
 	r.put("aliases", "postmaster@example.com", anna)
@@ -74,7 +83,10 @@ func TestConsole_HandOverInWarning(t *testing.T) {
 
 // TestConsole_HandOverChoices ensures that a departure has one checkbox for each address about which there is a choice, and no others.
 func TestConsole_HandOverChoices(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleHandOverChoices)
+}
+
+func testConsoleHandOverChoices(t *testing.T) {
 	_, r := newSiteDesk(t)
 	r.put("aliases", "jobs@example.com", anna)
 	r.put("aliases", "careers@example.com", "jobs@example.com")
@@ -102,7 +114,10 @@ func TestConsole_HandOverChoices(t *testing.T) {
 
 // TestConsole_TraceOfDeleted ensures that a trace links to the deletion of its address, as long as that matters and the reader may see it.
 func TestConsole_TraceOfDeleted(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleTraceOfDeleted)
+}
+
+func testConsoleTraceOfDeleted(t *testing.T) {
 	local, r := newSiteDesk(t)
 	const trace, link = "/?address=Info@example.com", "Show the deletion"
 	r.shows(false, link, trace)

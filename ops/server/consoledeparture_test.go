@@ -69,7 +69,7 @@ func TestConsole_EndDeparture(t *testing.T) {
 			key:     "a@example.com",
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		simulateSubtest(t, name, func(t *testing.T) {
 			_, r := newDepartedDesk(t)
 			if test.prepare != nil {
 				test.prepare(r)
@@ -85,7 +85,10 @@ func TestConsole_EndDeparture(t *testing.T) {
 
 // TestConsole_DepartureWithoutHistory ensures that the notes alone link the forwards, and that one which leads elsewhere has its own box.
 func TestConsole_DepartureWithoutHistory(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDepartureWithoutHistory)
+}
+
+func testConsoleDepartureWithoutHistory(t *testing.T) {
 	_, r := newSiteDesk(t)
 	for address, successor := range map[string]string{"kim": "bob", "k": "bob", "press": "anna.berg"} {
 		forward := `{"value":"` + successor + `@example.com","expires":"7d","note":"Departure of kim@example.com"}`
@@ -98,7 +101,10 @@ func TestConsole_DepartureWithoutHistory(t *testing.T) {
 
 // TestConsole_ChangeDeparture ensures that each form which can change the end or the successor does so for all addresses.
 func TestConsole_ChangeDeparture(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleChangeDeparture)
+}
+
+func testConsoleChangeDeparture(t *testing.T) {
 	_, r := newDepartedDesk(t)
 	edit := func(path string, fields ...string) {
 		r.send(303, "Saved.", path, hidden(r.shows(true, "", path), fields...)...)
@@ -121,7 +127,10 @@ func TestConsole_ChangeDeparture(t *testing.T) {
 
 // TestConsole_ForwardBox ensures that the box tells a holiday from a departure, and says what happens afterwards, also to a reader.
 func TestConsole_ForwardBox(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleForwardBox)
+}
+
+func testConsoleForwardBox(t *testing.T) {
 	local, r := newSiteDesk(t)
 	addAnna(r)
 	reader := r.as(local, api.Token{Name: "reader"})
@@ -137,7 +146,10 @@ func TestConsole_ForwardBox(t *testing.T) {
 
 // TestConsole_UndoneDepartureNamesLists ensures that the confirmation names each list that was edited since, and no other.
 func TestConsole_UndoneDepartureNamesLists(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleUndoneDepartureNamesLists)
+}
+
+func testConsoleUndoneDepartureNamesLists(t *testing.T) {
 	_, r := newSiteDesk(t)
 	for _, list := range []string{"edited", "rejoined", "untouched"} {
 		r.put("aliases", list+"@example.com", "bob@example.com, "+anna)
@@ -152,7 +164,10 @@ func TestConsole_UndoneDepartureNamesLists(t *testing.T) {
 
 // TestConsole_HistoryOfWorkingAddress ensures that no page reports an address as deleted while it works.
 func TestConsole_HistoryOfWorkingAddress(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleHistoryOfWorkingAddress)
+}
+
+func testConsoleHistoryOfWorkingAddress(t *testing.T) {
 	_, r := newSiteDesk(t)
 	const kim, entry = "kim@example.com", "/tables/aliases/entry?exact&key=kim@example.com"
 	r.put("transport", kim, "error:5.1.1 User unknown")
@@ -174,7 +189,10 @@ func TestConsole_HistoryOfWorkingAddress(t *testing.T) {
 
 // TestConsole_HistoryOfOutsideMailbox ensures that the end of a forward is no deletion if a table outside postraft has the mailbox.
 func TestConsole_HistoryOfOutsideMailbox(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleHistoryOfOutsideMailbox)
+}
+
+func testConsoleHistoryOfOutsideMailbox(t *testing.T) {
 	const kim, lea = "kim@example.com", "lea@example.com"
 	_, r := newSiteDeskWith(t, "relay_recipient_maps = proxy:raft:recipients inline:{"+kim+"=OK}")
 	for _, address := range []string{kim, lea} {

@@ -26,7 +26,10 @@ func shownSecret(page string) string {
 
 // TestConsole_SentTwice ensures that a form which is sent twice is confirmed twice, and that the same input from a new page is refused.
 func TestConsole_SentTwice(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleSentTwice)
+}
+
+func testConsoleSentTwice(t *testing.T) {
 	_, r := newSiteDesk(t)
 	arrival := hidden(r.send(200, "", "/arrival", "address", "kim@example.com"))
 	for _, test := range []struct {
@@ -54,7 +57,10 @@ func TestConsole_SentTwice(t *testing.T) {
 // TestConsole_SentAgainAfterRevert ensures that a form is saved again if its first change has been reverted, as after the Back button.
 // The first confirmation would claim something that is no longer true.
 func TestConsole_SentAgainAfterRevert(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleSentAgainAfterRevert)
+}
+
+func testConsoleSentAgainAfterRevert(t *testing.T) {
 	local, r := newSiteDesk(t)
 	joining := append(r.pageID(), "address", anna, "list", "info@example.com")
 	for range 3 {
@@ -81,7 +87,10 @@ func TestConsole_SentAgainAfterRevert(t *testing.T) {
 
 // TestConsole_OwnTokenRevokedTwice ensures that the second click does not claim that nothing was saved, although its session has ended.
 func TestConsole_OwnTokenRevokedTwice(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleOwnTokenRevokedTwice)
+}
+
+func testConsoleOwnTokenRevokedTwice(t *testing.T) {
 	_, r := newSiteDesk(t)
 	id := r.pageID()
 	otherID := r.pageID()
@@ -144,7 +153,10 @@ func TestConsole_AbandonedForm(t *testing.T) {
 
 // TestConsole_EveryFormHasPageID ensures that no page has a form for changes whose repetition would go unnoticed.
 func TestConsole_EveryFormHasPageID(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleEveryFormHasPageID)
+}
+
+func testConsoleEveryFormHasPageID(t *testing.T) {
 	m := newMatrix(t)
 	for pattern, row := range permissionMatrix {
 		if strings.HasPrefix(row.target, "/v1/") {

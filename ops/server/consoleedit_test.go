@@ -48,7 +48,10 @@ func undoLink(t *testing.T, page string) string {
 
 // TestConsole_OneCheckboxPerWarning ensures that no confirmation stands in for another one.
 func TestConsole_OneCheckboxPerWarning(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleOneCheckboxPerWarning)
+}
+
+func testConsoleOneCheckboxPerWarning(t *testing.T) {
 	_, r := newDesk(t, "")
 	const path = "/tables/virtual/import"
 	// The last line looks wrong without causing a problem. Otherwise the question about the problems would include that flaw.
@@ -79,7 +82,10 @@ func TestConsole_OneCheckboxPerWarning(t *testing.T) {
 
 // TestConsole_UnrelatedChange ensures that only a change of the previewed entries voids a preview.
 func TestConsole_UnrelatedChange(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleUnrelatedChange)
+}
+
+func testConsoleUnrelatedChange(t *testing.T) {
 	_, r := newDesk(t, "")
 	const path = "/tables/virtual/import"
 	preview := r.send(200, "add 1", path, "text", "a@example.com a@example.org\n")
@@ -97,7 +103,10 @@ func TestConsole_UnrelatedChange(t *testing.T) {
 
 // TestConsole_ReplaceAfterDownload ensures that what colleagues have changed since a download is shown separately, and can be kept.
 func TestConsole_ReplaceAfterDownload(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleReplaceAfterDownload)
+}
+
+func testConsoleReplaceAfterDownload(t *testing.T) {
 	local, r := newDesk(t, "")
 	colleague := local.raw(t)
 	_, downloaded, header := r.do("GET", "/tables/virtual/download", "")
@@ -125,7 +134,10 @@ func TestConsole_ReplaceAfterDownload(t *testing.T) {
 
 // TestConsole_UndoTheRest ensures that a later edit keeps its entry, and does not block the undo of an import.
 func TestConsole_UndoTheRest(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleUndoTheRest)
+}
+
+func testConsoleUndoTheRest(t *testing.T) {
 	_, r := newDesk(t, "")
 	const path = "/tables/virtual/import"
 	preview := r.send(200, "add 2, change 1", path, "text", "a@example.com a@x.org\nb@example.com b@x.org\nann@example.com c@x.org\n")
@@ -142,7 +154,10 @@ func TestConsole_UndoTheRest(t *testing.T) {
 
 // TestConsole_UndoShowsLostValue ensures that the preview of an undo has the value that a kept entry does not get back.
 func TestConsole_UndoShowsLostValue(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleUndoShowsLostValue)
+}
+
+func testConsoleUndoShowsLostValue(t *testing.T) {
 	_, r := newDesk(t, "")
 	r.put("virtual", "b@example.com", "earlier@x.org")
 	const path = "/tables/virtual/import"
@@ -158,7 +173,10 @@ func TestConsole_UndoShowsLostValue(t *testing.T) {
 
 // TestConsole_RevokeListsCreatedTokens ensures that the page after a revocation names the tokens that stay valid.
 func TestConsole_RevokeListsCreatedTokens(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleRevokeListsCreatedTokens)
+}
+
+func testConsoleRevokeListsCreatedTokens(t *testing.T) {
 	local, r := newDesk(t, "")
 	r.as(local, api.Token{Name: "maria", Admin: true}).wants(200, "", "POST", "/v1/tokens", `{"name":"script"}`)
 	r.send(200, ">Revoke script</a>", "/people/revoke?name=maria", "name", "maria")
@@ -167,7 +185,10 @@ func TestConsole_RevokeListsCreatedTokens(t *testing.T) {
 // TestConsole_ProblemBeforeSaving ensures that a typo is caught before it is saved, and that both the form and the problem list
 // offer the correction.
 func TestConsole_ProblemBeforeSaving(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleProblemBeforeSaving)
+}
+
+func testConsoleProblemBeforeSaving(t *testing.T) {
 	_, r := newSiteDesk(t)
 	const path, typo, meant = "/tables/aliases/entry", "anna.breg@example.com", "anna.berg@example.com"
 	page := r.send(422, "Did you mean "+meant, path, "key", "a@example.com", "value", "bob@example.com\n"+typo)
@@ -193,7 +214,10 @@ func TestConsole_ProblemBeforeSaving(t *testing.T) {
 
 // TestConsole_Domains ensures that a domain is added with all of its entries, and removed as one change that can be undone.
 func TestConsole_Domains(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDomains)
+}
+
+func testConsoleDomains(t *testing.T) {
 	local, r := newSiteDesk(t)
 	relayDomain := []string{"class", "relay_domains", "postmaster", "bob@example.com", "nexthop", "mail.shop.example:2525"}
 	r.send(422, "is not a domain", "/domains/new", append(relayDomain, "name", "shop example")...)
@@ -238,7 +262,10 @@ func TestConsole_Domains(t *testing.T) {
 
 // TestConsole_DeleteSelection ensures that exactly the ticked rows, or the matches that the preview has shown, are deleted.
 func TestConsole_DeleteSelection(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDeleteSelection)
+}
+
+func testConsoleDeleteSelection(t *testing.T) {
 	_, r := newDesk(t, "")
 	var text strings.Builder
 	for i := range 3 * pageSize {
@@ -263,7 +290,10 @@ func TestConsole_DeleteSelection(t *testing.T) {
 
 // TestConsole_CSV ensures that pasted cells are read with the columns that the preview shows, and that a download has the filter.
 func TestConsole_CSV(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleCSV)
+}
+
+func testConsoleCSV(t *testing.T) {
 	_, r := newDesk(t, "")
 	const path = "/tables/virtual/import"
 	const cells = "Alias\tTarget\tBackup\tNote\nfair@example.com\ta@example.org\tb@example.org\t=HYPERLINK(1)\n"
@@ -282,7 +312,10 @@ func TestConsole_CSV(t *testing.T) {
 
 // TestConsole_CSVOptions ensures that the import form names the choice that settles a refusal, and has each of them.
 func TestConsole_CSVOptions(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleCSVOptions)
+}
+
+func testConsoleCSVOptions(t *testing.T) {
 	local, r := newDesk(t, "")
 	const path = "/tables/virtual/import"
 	const cells = "Alias,Member 1,Member 2,Until\n" +
@@ -298,7 +331,7 @@ func TestConsole_CSVOptions(t *testing.T) {
 	r.hasValue("virtual", "fair@example.com", "a@example.org, b@example.org, c@example.org")
 
 	emptyRules := tables.ImportOptions{Type: dict.TypeCIDR, MayBeEmpty: true}
-	if _, err := local.Import(t.Context(), "nets", emptyRules, opstest.Pairs()); err != nil {
+	if _, err := local.operator.Import(t.Context(), "nets", emptyRules, opstest.Pairs()); err != nil {
 		t.Fatal(err)
 	}
 	r.send(422, "Enter the result for all networks", "/tables/nets/import", "text", "192.0.2.0/24\n")
@@ -307,7 +340,10 @@ func TestConsole_CSVOptions(t *testing.T) {
 
 // TestConsole_HolidayForward ensures that a forward covers the alias until its last day has ended, with or without a copy.
 func TestConsole_HolidayForward(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleHolidayForward)
+}
+
+func testConsoleHolidayForward(t *testing.T) {
 	_, r := newSiteDesk(t)
 	const path, deputy = "/tables/aliases/forward", "anna.berg@example.com"
 	lastDay := time.Now().Add(7 * dict.Day)
@@ -335,7 +371,10 @@ func TestConsole_HolidayForward(t *testing.T) {
 
 // TestConsole_ChangeLog ensures that the log and its export have tokens for administrators only, and never a token's hash.
 func TestConsole_ChangeLog(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleChangeLog)
+}
+
+func testConsoleChangeLog(t *testing.T) {
 	local, r := newDesk(t, "")
 	r.send(303, "Saved.", "/tables/t/entry", "key", "k", "value", "=1+1", "note", "why")
 	r.send(200, "ada", "/people", "name", "ada")

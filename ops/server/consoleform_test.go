@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -29,7 +30,10 @@ func (r *remote) shows(want bool, text, path string) (page string) {
 
 // TestConsole_RulesConflict ensures that a colleague's change of the rules is overwritten by choice alone.
 func TestConsole_RulesConflict(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleRulesConflict)
+}
+
+func testConsoleRulesConflict(t *testing.T) {
 	_, r := newDesk(t, "")
 	const path, mine, conflict = "/tables/rules/import", "/a/ OK\n/mine/ OK\n", "since you opened them"
 	r.wants(200, "", "PUT", "/v1/tables/rules?type=regexp", "/a/ OK\n")
@@ -46,7 +50,10 @@ func TestConsole_RulesConflict(t *testing.T) {
 
 // TestConsole_EditedAfterPreview ensures that input that differs from the preview is previewed, and neither lost nor saved.
 func TestConsole_EditedAfterPreview(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleEditedAfterPreview)
+}
+
+func testConsoleEditedAfterPreview(t *testing.T) {
 	_, r := newDesk(t, "")
 	const path, edited = "/tables/virtual/import", "edited the form since its preview"
 	preview := r.send(200, "add 1", path, "text", "abe@example.com typo@example.org\n")
@@ -68,7 +75,10 @@ func TestConsole_EditedAfterPreview(t *testing.T) {
 
 // TestConsole_NotUTF8 ensures that no form has text that a browser would send back changed.
 func TestConsole_NotUTF8(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleNotUTF8)
+}
+
+func testConsoleNotUTF8(t *testing.T) {
 	local, r := newDesk(t, "")
 	r.wants(200, "", "PUT", "/v1/tables/rules?type=regexp", "/caf\xe9/ OK\n")
 	r.shows(true, "not UTF-8", "/tables/rules/import")
@@ -87,7 +97,10 @@ func TestConsole_NotUTF8(t *testing.T) {
 
 // TestConsole_GuessedSenders ensures that the form for blocking warns unless main.cf checks senders with the table.
 func TestConsole_GuessedSenders(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleGuessedSenders)
+}
+
+func testConsoleGuessedSenders(t *testing.T) {
 	_, r := newDesk(t, "smtpd_sender_restrictions = check_sender_access proxy:raft:known")
 	for _, name := range []string{"known", "guessed"} {
 		r.wants(200, "", "PUT", "/v1/tables/"+name, "example.net REJECT")
@@ -97,7 +110,10 @@ func TestConsole_GuessedSenders(t *testing.T) {
 
 // TestConsole_OnlyAliases ensures that a departing user stays in tables with another use. The command changes those that get mail.
 func TestConsole_OnlyAliases(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleOnlyAliases)
+}
+
+func testConsoleOnlyAliases(t *testing.T) {
 	local, r := newDesk(t, "smtpd_sender_login_maps = proxy:raft:logins proxy:raft:virtual\nsender_bcc_maps = proxy:raft:bcc\n"+
 		"canonical_maps = proxy:raft:canonical")
 	for _, name := range []string{"logins", "bcc", "canonical", "unnamed"} {
@@ -106,15 +122,19 @@ func TestConsole_OnlyAliases(t *testing.T) {
 	const path = "/replace?old=ann@example.org&new=eve@example.org"
 	r.shows(true, "entries of logins: Postfix does not use", path)
 	r.send(303, "Saved.", "/replace", hidden(r.shows(true, "change 2 entries", path))...)
-	rest, err := local.Replace(t.Context(), tables.Replacement{Old: "ann@example.org", New: "eve@example.org"})
-	if err != nil || len(rest.Changes) != 2 {
-		t.Errorf("the command changes %v, %v; want bcc and canonical", rest.Changes, err)
+	status, reply, _ := local.raw(t).do("POST", "/v1/replace", `{"old":"ann@example.org","new":"eve@example.org"}`)
+	var rest tables.Replaced
+	if err := json.Unmarshal([]byte(reply), &rest); err != nil || status != 200 || len(rest.Changes) != 2 {
+		t.Errorf("the command gets %d %s, %v; want changes of bcc and canonical", status, reply, err)
 	}
 }
 
 // TestConsole_OfferAlias ensures that an alias is offered only where it would end the rejection.
 func TestConsole_OfferAlias(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleOfferAlias)
+}
+
+func testConsoleOfferAlias(t *testing.T) {
 	_, r := newDesk(t, "smtpd_recipient_restrictions = check_recipient_access inline:{{ann@example.com = REJECT User unknown}}\n"+
 		" reject_unauth_destination\nsmtpd_relay_restrictions =")
 	for address, want := range map[string]bool{"no@example.com": true, "no.such@localhost": true, "ann@example.com": false,
@@ -127,7 +147,10 @@ func TestConsole_OfferAlias(t *testing.T) {
 
 // TestConsole_TokenField ensures that no page repeats the token of a form, whose sender has logged in elsewhere meanwhile.
 func TestConsole_TokenField(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleTokenField)
+}
+
+func testConsoleTokenField(t *testing.T) {
 	_, r := newDesk(t, "")
 	if page := r.send(409, "my words", "/tables/t/block", "reason", "my words", "token", r.token); strings.Contains(page, r.token) {
 		t.Error("the page has the token")

@@ -38,7 +38,10 @@ func (r *remote) reads(path string, phrases ...string) string {
 
 // TestConsole_HistoryOfDeparture ensures that each page says who has left, who gets the mail and until when, as far as its reader may know.
 func TestConsole_HistoryOfDeparture(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleHistoryOfDeparture)
+}
+
+func testConsoleHistoryOfDeparture(t *testing.T) {
 	local, r := newSiteDesk(t)
 	addAnna(r)
 	change := strings.Replace(undoLink(t, r.departWithForward()), "undo", "change", 1)
@@ -56,7 +59,10 @@ func TestConsole_HistoryOfDeparture(t *testing.T) {
 
 // TestConsole_HistoryOfRename ensures that a change of name reads as one, and that its undo does not.
 func TestConsole_HistoryOfRename(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleHistoryOfRename)
+}
+
+func testConsoleHistoryOfRename(t *testing.T) {
 	_, r := newSiteDesk(t)
 	addAnna(r)
 	const renamed = "desk renamed " + anna + " to anna.lind@example.com"
@@ -75,7 +81,10 @@ func TestConsole_HistoryOfRename(t *testing.T) {
 
 // TestConsole_TraceAfterExpiry ensures that the trace names the decision that has ended an address, and not the expiry of its forward.
 func TestConsole_TraceAfterExpiry(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleTraceAfterExpiry)
+}
+
+func testConsoleTraceAfterExpiry(t *testing.T) {
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)})
 	n := opstest.NewNode(t, nil)
@@ -108,7 +117,10 @@ func TestConsole_TraceAfterExpiry(t *testing.T) {
 
 // TestConsole_TraceUnderCatchAll ensures that the trace names a departure although a catch-all makes Postfix accept the mail at first.
 func TestConsole_TraceUnderCatchAll(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleTraceUnderCatchAll)
+}
+
+func testConsoleTraceUnderCatchAll(t *testing.T) {
 	_, r := newSiteDesk(t)
 	addAnna(r)
 	r.put("aliases", "@example.com", "bob@example.com")
@@ -128,7 +140,10 @@ func expireAliases(t *testing.T, n tables.Node) {
 
 // TestConsole_UndoOfPart ensures that the undo of one entry of a departure asks first, also somebody who sees only that entry.
 func TestConsole_UndoOfPart(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleUndoOfPart)
+}
+
+func testConsoleUndoOfPart(t *testing.T) {
 	local, r := newSiteDesk(t)
 	fields := []string{"address", anna, "outcome", "forward", "successor", "bob@example.com", "until", "2099-01-08"}
 	r.send(303, "Saved.", "/departure", hidden(r.send(200, "", "/departure", fields...), fields...)...)
@@ -150,7 +165,10 @@ func TestConsole_UndoOfPart(t *testing.T) {
 
 // TestConsole_EndHolidayNow ensures that one click ends the holiday forward of a mailbox, on its own page and on the person's.
 func TestConsole_EndHolidayNow(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleEndHolidayNow)
+}
+
+func testConsoleEndHolidayNow(t *testing.T) {
 	local, r := newSiteDesk(t)
 	r.put("aliases", "team@example.com", anna+", eve@far.example")
 	const entry, person = "/tables/aliases/entry?exact&key=" + anna, "/person?address=" + anna
@@ -169,7 +187,10 @@ func TestConsole_EndHolidayNow(t *testing.T) {
 
 // TestConsole_ArrivalDuringForward ensures that the refusal of a departed person's address names the forward, whose end lifts it.
 func TestConsole_ArrivalDuringForward(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleArrivalDuringForward)
+}
+
+func testConsoleArrivalDuringForward(t *testing.T) {
 	_, r := newSiteDesk(t)
 	addAnna(r)
 	page := r.departWithForward()
@@ -184,7 +205,10 @@ func TestConsole_ArrivalDuringForward(t *testing.T) {
 // TestConsole_TasksSkipLastTables ensures that the tasks for people and domains write nothing into the empty tables that a migration
 // appends, even if the caller may change no other table of that parameter.
 func TestConsole_TasksSkipLastTables(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleTasksSkipLastTables)
+}
+
+func testConsoleTasksSkipLastTables(t *testing.T) {
 	const mainCF = `virtual_alias_maps = inline:{x@example.com=bob@example.com}, proxy:raft:last_virtual_alias
 relay_recipient_maps = inline:{bob@example.com=OK}, proxy:raft:last_relay_recipient`
 	_, r := newSiteDeskWith(t, mainCF, "last_virtual_alias", "last_relay_recipient")

@@ -11,7 +11,10 @@ const membershipPath = "/person/lists"
 
 // TestConsole_LastMember ensures that the only member of a list stays on it, and that the page says why and offers to delete the list.
 func TestConsole_LastMember(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleLastMember)
+}
+
+func testConsoleLastMember(t *testing.T) {
 	r := newTwinDesk(t)
 	const list = "legal@example.com"
 	page := r.send(409, "is the last member", membershipPath, "list", list, "address", "dora@example.com", "leave", "aliases", "from_list", "on")
@@ -27,7 +30,10 @@ func TestConsole_LastMember(t *testing.T) {
 
 // TestConsole_MistypedMember ensures that whatever was typed returns in a field, where it can be corrected.
 func TestConsole_MistypedMember(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleMistypedMember)
+}
+
+func testConsoleMistypedMember(t *testing.T) {
 	r := newTwinDesk(t)
 	for _, typed := range []string{"", "eve", "eve@example.com, carl@example.com", "evve@example.com"} {
 		field := `<input id="address" name="address" value="` + typed + `"`
@@ -38,7 +44,10 @@ func TestConsole_MistypedMember(t *testing.T) {
 
 // TestConsole_InternalList ensures that a list is marked as rejected only if the site's own users cannot write to it either.
 func TestConsole_InternalList(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleInternalList)
+}
+
+func testConsoleInternalList(t *testing.T) {
 	const mainCF = `mynetworks = 192.0.2.0/24
 proxy_read_maps = $virtual_alias_maps $relay_domains $relay_recipient_maps $transport_maps $header_checks
   proxy:raft:clients proxy:raft:access proxy:raft:inhouse
@@ -63,7 +72,10 @@ members = check_sender_access inline:{bob@example.com=OK}, reject`
 
 // TestConsole_ListWithExpiry ensures that a temporary list has the page of a list, and keeps its expiry when its members change.
 func TestConsole_ListWithExpiry(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleListWithExpiry)
+}
+
+func testConsoleListWithExpiry(t *testing.T) {
 	r := newTwinDesk(t)
 	const list = "fair@example.com"
 	const temporary = `{"value":"bob@example.com, dora@example.com","expires":"2099-01-31T12:00:00Z"}`
@@ -81,7 +93,10 @@ func TestConsole_ListWithExpiry(t *testing.T) {
 
 // TestConsole_SearchTellsPeopleFromLists ensures that the search shows neither a list nor an unknown address as a person.
 func TestConsole_SearchTellsPeopleFromLists(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleSearchTellsPeopleFromLists)
+}
+
+func testConsoleSearchTellsPeopleFromLists(t *testing.T) {
 	r := newTwinDesk(t)
 	r.shows(true, "<span>List</span>", "/search?q=sales")
 	r.shows(false, "<span>List</span>", "/search?q=dora")
@@ -92,7 +107,10 @@ func TestConsole_SearchTellsPeopleFromLists(t *testing.T) {
 
 // TestConsole_PersonAsList ensures that every caller is asked before somebody joins a person whose mailbox is elsewhere, or her alias.
 func TestConsole_PersonAsList(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsolePersonAsList)
+}
+
+func testConsolePersonAsList(t *testing.T) {
 	local, r := newSiteDesk(t)
 	r.put("aliases", "jane@example.com", "u17@far.example")
 	r.put("aliases", "sunny@example.com", "jane@example.com")
@@ -114,7 +132,10 @@ func TestConsole_PersonAsList(t *testing.T) {
 
 // TestConsole_PersonAsListUntraced ensures that the question is also asked if a table that cannot be read keeps the mail from being traced.
 func TestConsole_PersonAsListUntraced(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsolePersonAsListUntraced)
+}
+
+func testConsolePersonAsListUntraced(t *testing.T) {
 	local, r := newSiteDeskWith(t, "virtual_alias_maps = proxy:raft:aliases, proxy:raft:hidden", "hidden")
 	r.put("aliases", "jane@example.com", "u17@far.example")
 	r.put("hidden", "u17@far.example", "u17@store.example")

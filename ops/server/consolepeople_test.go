@@ -13,7 +13,10 @@ import (
 
 // TestConsole_Roster ensures that the list of people has mailboxes and personal aliases, but neither nicknames nor lists.
 func TestConsole_Roster(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleRoster)
+}
+
+func testConsoleRoster(t *testing.T) {
 	local, r := newSiteDesk(t)
 	addAnna(r)
 	r.wants(200, "", "PUT", entryPath("recipients", "u4711@example.com"), `{"value":"OK","note":"Eva Lind"}`)
@@ -44,7 +47,10 @@ func TestConsole_Roster(t *testing.T) {
 
 // TestConsole_Memberships ensures that a person's page shows nested lists, and that joining and leaving take one click.
 func TestConsole_Memberships(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleMemberships)
+}
+
+func testConsoleMemberships(t *testing.T) {
 	r := newTwinDesk(t)
 	const path, carl = "/person/lists", "carl.stone@example.com"
 	r.put("aliases", "world@example.com", "All@old.example, chair@far.example")
@@ -67,7 +73,10 @@ func TestConsole_Memberships(t *testing.T) {
 
 // TestConsole_DomainAlias ensures that a hosted domain can become an alias, without opening a protected list.
 func TestConsole_DomainAlias(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDomainAlias)
+}
+
+func testConsoleDomainAlias(t *testing.T) {
 	r := newTwinDesk(t)
 	const path = "/domains/alias?name=spare.example"
 	r.shows(true, "domains/alias?name=spare.example", "/domain?name=spare.example")
@@ -80,7 +89,10 @@ func TestConsole_DomainAlias(t *testing.T) {
 
 // TestConsole_UnsearchableLists ensures that each form says once what it could not check, and only if that may matter.
 func TestConsole_UnsearchableLists(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleUnsearchableLists)
+}
+
+func testConsoleUnsearchableLists(t *testing.T) {
 	_, r := newSiteDeskWith(t, "virtual_alias_maps = proxy:raft:aliases, regexp:{{/^payroll@/ "+anna+"}}")
 	const forward = "/tables/aliases/forward"
 	holiday := []string{"address", anna, "to", "bob@example.com", "until", "7d"}
@@ -101,7 +113,10 @@ func TestConsole_UnsearchableLists(t *testing.T) {
 
 // TestConsole_HiddenNetwork ensures that a network which hides a rule with another effect is a problem, at every door.
 func TestConsole_HiddenNetwork(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleHiddenNetwork)
+}
+
+func testConsoleHiddenNetwork(t *testing.T) {
 	_, r := newSiteDeskWith(t, "smtpd_client_restrictions = check_client_access proxy:raft:networks")
 	r.wants(200, "", "PUT", "/v1/tables/networks?type=cidr", "192.0.2.7 OK\n2001:db8::7 OK\n203.0.113.9 REJECT\n")
 	r.put("networks", "198.51.100.7", "OK")
@@ -131,7 +146,10 @@ func TestConsole_HiddenNetwork(t *testing.T) {
 
 // TestConsole_FoldedDetails ensures that the parts of a page which are not folded speak of mail, and not of protocols or keys.
 func TestConsole_FoldedDetails(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleFoldedDetails)
+}
+
+func testConsoleFoldedDetails(t *testing.T) {
 	_, r := newSiteDeskWith(t, "relay_transport = smtp:[store.example]")
 	r.put("transport", anna, "smtp:[other.example]")
 	folded := regexp.MustCompile(`(?s)<details.*?</details>`)

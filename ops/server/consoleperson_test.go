@@ -38,7 +38,10 @@ func (r *remote) depart(fields ...string) string {
 
 // TestConsole_Person ensures that a name leads to a person, whose page sorts each alias into the right section.
 func TestConsole_Person(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsolePerson)
+}
+
+func testConsolePerson(t *testing.T) {
 	local, r := newSiteDesk(t)
 	addAnna(r)
 	r.put("recipients", "joerg.mueller@example.com", "OK")
@@ -76,7 +79,10 @@ func TestConsole_Person(t *testing.T) {
 
 // TestConsole_DepartureRejects ensures that a departure ends all addresses, forwards and memberships, as one change that can be undone.
 func TestConsole_DepartureRejects(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDepartureRejects)
+}
+
+func testConsoleDepartureRejects(t *testing.T) {
 	_, r := newSiteDesk(t)
 	addAnna(r)
 	_, before, _ := r.do("GET", "/tables/aliases/download?format=csv", "")
@@ -118,7 +124,7 @@ func TestConsole_DepartureOutcomes(t *testing.T) {
 		"moved":         {fields: moved, verdict: "User has moved to anna@new.example"},
 		"relocated":     {mainCF: "relocated_maps = proxy:raft:relocated", fields: moved, verdict: "has moved: anna@new.example"},
 	} {
-		t.Run(name, func(t *testing.T) {
+		simulateSubtest(t, name, func(t *testing.T) {
 			_, r := newSiteDeskWith(t, test.mainCF, "relocated")
 			addAnna(r)
 			if test.entry != nil {
@@ -138,7 +144,10 @@ func TestConsole_DepartureOutcomes(t *testing.T) {
 
 // TestConsole_DepartureWithFewRights ensures that a departure says what it cannot end, and spares the mailbox of a colleague.
 func TestConsole_DepartureWithFewRights(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDepartureWithFewRights)
+}
+
+func testConsoleDepartureWithFewRights(t *testing.T) {
 	local, r := newSiteDesk(t)
 	addAnna(r)
 	limited := r.as(local, api.Token{Name: "limited", Write: true, Tables: []string{"aliases"}})
@@ -185,7 +194,10 @@ func newDepartureDesk(t *testing.T, lines string, synchronized ...string) *remot
 
 // TestConsole_DepartureWithoutDelivery ensures that a preview opens with a sentence and folds its entries, even if all mail is discarded.
 func TestConsole_DepartureWithoutDelivery(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDepartureWithoutDelivery)
+}
+
+func testConsoleDepartureWithoutDelivery(t *testing.T) {
 	r := newDepartureDesk(t, "relay_transport = discard\n")
 	preview := r.send(200, "This would remove "+anna, "/departure", "address", anna, "outcome", "reject")
 	if !strings.Contains(preview, `<details class="entries">`) {
@@ -195,7 +207,10 @@ func TestConsole_DepartureWithoutDelivery(t *testing.T) {
 
 // TestConsole_DepartureWithAliasFromSource ensures that an alias which the console cannot change is not offered for a handover.
 func TestConsole_DepartureWithAliasFromSource(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDepartureWithAliasFromSource)
+}
+
+func testConsoleDepartureWithAliasFromSource(t *testing.T) {
 	for want, synchronized := range map[string][]string{
 		"jobs@example.com in aliases</ul>":                            {"aliases"},
 		"jobs@example.com in aliases (the address ends nevertheless)": {"aliases", "recipients"},

@@ -14,7 +14,10 @@ import (
 
 // TestConsole_StaleTable ensures that the pages name a stale table and the reason, only while it is stale, and only to those who may read it.
 func TestConsole_StaleTable(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleStaleTable)
+}
+
+func testConsoleStaleTable(t *testing.T) {
 	const reason = "its source fails"
 	node := opstest.NewNode(t, nil)
 	for _, table := range []string{"users", "other"} {
@@ -55,7 +58,10 @@ func TestConsole_StaleTable(t *testing.T) {
 
 // TestConsole_Verdict ensures that the overview opens with the verdict, without the tables and fallback copies that a token may not see.
 func TestConsole_Verdict(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleVerdict)
+}
+
+func testConsoleVerdict(t *testing.T) {
 	local, r := serveRemote(t, opstest.NewNode(t, nil), func(opts *serverOptions) {
 		opts.Status = func() api.Status {
 			var status api.Status
@@ -83,7 +89,10 @@ func TestConsole_Verdict(t *testing.T) {
 
 // TestConsole_PostfixInstances ensures that the page of the relays has a line for each Postfix instance of the host.
 func TestConsole_PostfixInstances(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsolePostfixInstances)
+}
+
+func testConsolePostfixInstances(t *testing.T) {
 	local, r := serveRemote(t, opstest.NewNode(t, nil), func(opts *serverOptions) {
 		opts.Status = func() api.Status {
 			return api.Status{Postfix: []api.PostfixState{
@@ -110,7 +119,10 @@ func (revertedRelay) IgnoredChangeWarnings(changed []string) []api.Warning {
 
 // TestConsole_ChangeWithoutEffect ensures that a confirmation does not stop at "Saved" if a relay ignores the table.
 func TestConsole_ChangeWithoutEffect(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleChangeWithoutEffect)
+}
+
+func testConsoleChangeWithoutEffect(t *testing.T) {
 	node := opstest.NewNode(t, nil)
 	opstest.Import(t, node, "virtual", opstest.Pairs("old@example.com", "old@example.org"))
 	local, r := serveRemote(t, node, func(opts *serverOptions) { opts.Adopted = revertedRelay{} })

@@ -50,7 +50,10 @@ func linkNamed(t *testing.T, page, label string) string {
 
 // TestConsole_UndoIsPreviewed ensures that only the undo of a single entry takes one click.
 func TestConsole_UndoIsPreviewed(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleUndoIsPreviewed)
+}
+
+func testConsoleUndoIsPreviewed(t *testing.T) {
 	_, r := newSiteDesk(t)
 	var text strings.Builder
 	for i := range 40 {
@@ -69,7 +72,10 @@ func TestConsole_UndoIsPreviewed(t *testing.T) {
 
 // TestConsole_DelegateUndo ensures that a delegate is offered exactly the undos that the delegate may make.
 func TestConsole_DelegateUndo(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDelegateUndo)
+}
+
+func testConsoleDelegateUndo(t *testing.T) {
 	local, r := newSiteDesk(t)
 	delegate := r.as(local, api.Token{Name: "shop", Write: true, Domains: []string{"shop.example"}})
 	for table, text := range map[string]string{
@@ -89,7 +95,10 @@ func TestConsole_DelegateUndo(t *testing.T) {
 
 // TestConsole_KeepCopy ensures that a holiday forward keeps the recipients from any table, or is refused.
 func TestConsole_KeepCopy(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleKeepCopy)
+}
+
+func testConsoleKeepCopy(t *testing.T) {
 	local, r := newSiteDeskWith(t, "virtual_alias_maps = inline:{first@example.com=bob@example.com}, proxy:raft:aliases, proxy:raft:later,\n"+
 		" inline:{ {anna.berg@example.com = anna.berg@example.com, bob@example.com}, {@example.net = @example.com} }\n"+
 		"virtual_alias_domains = example.net", "later")
@@ -119,7 +128,10 @@ func TestConsole_KeepCopy(t *testing.T) {
 
 // TestConsole_EditDuringHoliday ensures that a change of a list with a forward asks whether it should last.
 func TestConsole_EditDuringHoliday(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleEditDuringHoliday)
+}
+
+func testConsoleEditDuringHoliday(t *testing.T) {
 	_, r := newSiteDesk(t)
 	const path, anna, bob, eve = "/tables/aliases/entry?exact&key=hr@example.com", "anna.berg@example.com", "bob@example.com", "eve@x.example"
 	r.put("aliases", "hr@example.com", anna+", "+bob)
@@ -139,7 +151,10 @@ func TestConsole_EditDuringHoliday(t *testing.T) {
 
 // TestConsole_RemovalEndsDelegation ensures that no token keeps a removed domain, and that none gains or loses another.
 func TestConsole_RemovalEndsDelegation(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleRemovalEndsDelegation)
+}
+
+func testConsoleRemovalEndsDelegation(t *testing.T) {
 	local, r := newSiteDesk(t)
 	r.put("domains", "gone.example", "OK")
 	only := r.as(local, api.Token{Name: "only", Write: true, Domains: []string{"gone.example"}, Tables: []string{"aliases"}})
@@ -162,7 +177,10 @@ func TestConsole_RemovalEndsDelegation(t *testing.T) {
 
 // TestConsole_BothSpellings ensures that a domain with an umlaut is added, blocked and removed in both forms, whichever is typed.
 func TestConsole_BothSpellings(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleBothSpellings)
+}
+
+func testConsoleBothSpellings(t *testing.T) {
 	local, r := newSiteDesk(t)
 	spellings := []string{"bücher.example", "xn--bcher-kva.example"}
 	for i, typed := range []string{"Bücher.example", spellings[1]} {
@@ -191,7 +209,10 @@ func TestConsole_BothSpellings(t *testing.T) {
 
 // TestConsole_ForwardForm ensures that a suggestion for either address is filled in, and that the last day ends in the chosen zone.
 func TestConsole_ForwardForm(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleForwardForm)
+}
+
+func testConsoleForwardForm(t *testing.T) {
 	_, r := newSiteDesk(t)
 	const path = "/tables/aliases/forward"
 	r.put("aliases", "info@example.com", anna)
@@ -207,7 +228,10 @@ func TestConsole_ForwardForm(t *testing.T) {
 
 // TestConsole_PreviewEqualsCommit ensures that a preview has the same rows as the history will, also for entries with two values.
 func TestConsole_PreviewEqualsCommit(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsolePreviewEqualsCommit)
+}
+
+func testConsolePreviewEqualsCommit(t *testing.T) {
 	_, r := newSiteDesk(t)
 	for key, values := range map[string][2]string{
 		"both":   {"a@x.example, b@x.example", "a@x.example, c@x.example"},
@@ -231,7 +255,10 @@ func TestConsole_PreviewEqualsCommit(t *testing.T) {
 
 // TestConsole_FixLeadsToRename ensures that a key that never matches can be corrected, with both of its values.
 func TestConsole_FixLeadsToRename(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleFixLeadsToRename)
+}
+
+func testConsoleFixLeadsToRename(t *testing.T) {
 	_, r := newSiteDesk(t)
 	const wrong, meant = "help@example.com:", "help@example.com"
 	r.wants(200, "", "PUT", entryPath("aliases", wrong), `{"value":"bob@example.com","note":"usual"}`)
@@ -250,7 +277,10 @@ func TestConsole_FixLeadsToRename(t *testing.T) {
 
 // TestConsole_DomainPage ensures that a domain shows its next hop despite a catch-all, and completes the address of a new alias.
 func TestConsole_DomainPage(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDomainPage)
+}
+
+func testConsoleDomainPage(t *testing.T) {
 	_, r := newSiteDesk(t)
 	r.put("transport", "example.com", "relay:[inside.example]:2525")
 	r.put("aliases", "@example.com", "rest@elsewhere.example")
@@ -264,7 +294,10 @@ func TestConsole_DomainPage(t *testing.T) {
 // TestConsole_Unchecked ensures that what could not be checked is shown, and needs no confirmation.
 func TestConsole_Unchecked(t *testing.T) {
 	testkit.Long(t)
-	t.Parallel()
+	simulate(t, testConsoleUnchecked)
+}
+
+func testConsoleUnchecked(t *testing.T) {
 	_, r := newSiteDeskWith(t, "virtual_mailbox_domains = boxes.example\nvirtual_mailbox_maps = hash:/nonexistent/boxes\n"+
 		"virtual_transport = relay")
 	r.send(303, "Not everything could be checked", "/tables/aliases/entry", "key", "a@example.com", "value", "a@boxes.example")
@@ -275,7 +308,10 @@ func TestConsole_Unchecked(t *testing.T) {
 
 // TestConsole_PlainWords ensures that parameters are named only in the details.
 func TestConsole_PlainWords(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsolePlainWords)
+}
+
+func testConsolePlainWords(t *testing.T) {
 	for _, lines := range []string{
 		"virtual_alias_domains = example.com\nsmtpd_helo_restrictions = check_helo_access proxy:raft:missing",
 		"smtpd_recipient_restrictions = reject_rbl_client list.example, reject",
@@ -302,7 +338,10 @@ func (r *remote) namesNoParameters(paths ...string) {
 
 // TestConsole_DelegateAlias ensures that a correct alias gets no warning, although the delegate may not see its transport.
 func TestConsole_DelegateAlias(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDelegateAlias)
+}
+
+func testConsoleDelegateAlias(t *testing.T) {
 	local, r := newSiteDesk(t)
 	r.put("transport", "example.com", "relay:[inside.example]")
 	delegate := r.as(local, api.Token{Name: "own", Write: true, Domains: []string{"example.com"}, Tables: []string{"aliases", "recipients"}})

@@ -7,7 +7,10 @@ import (
 
 // TestConsole_ForwardInDecidingTable ensures that a holiday forward takes effect whichever table of aliases has the address.
 func TestConsole_ForwardInDecidingTable(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleForwardInDecidingTable)
+}
+
+func testConsoleForwardInDecidingTable(t *testing.T) {
 	_, r := newDesk(t, "virtual_alias_maps = proxy:raft:virtual, proxy:raft:later")
 	r.wants(200, "", "PUT", "/v1/tables/later", "abuse@example.com desk@example.org\n")
 	for table, address := range map[string]string{"later": "ann@example.com", "virtual": "abuse@example.com"} {
@@ -21,7 +24,10 @@ func TestConsole_ForwardInDecidingTable(t *testing.T) {
 // TestConsole_DeleteTemporary ensures that deleting from the list of temporary entries spares the permanent values, and that an
 // entry counts once.
 func TestConsole_DeleteTemporary(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDeleteTemporary)
+}
+
+func testConsoleDeleteTemporary(t *testing.T) {
 	_, r := newDesk(t, "")
 	r.wants(200, "", "PUT", entryPath("virtual", "ann@example.com"), `{"value":"eve@example.org","expires":"1h"}`)
 	const path = "/tables/virtual/delete"
@@ -33,7 +39,10 @@ func TestConsole_DeleteTemporary(t *testing.T) {
 
 // TestConsole_EndDate ensures that an expiry on an unchanged entry can end that entry, and is never saved without effect.
 func TestConsole_EndDate(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleEndDate)
+}
+
+func testConsoleEndDate(t *testing.T) {
 	_, r := newDesk(t, "")
 	r.wants(200, "", "PUT", "/v1/tables/nets?type=cidr", "192.0.2.0/24 OK\n10.0.0.0/8 OK\n")
 	for path, afterwards := range map[string]string{
@@ -51,7 +60,10 @@ func TestConsole_EndDate(t *testing.T) {
 
 // TestConsole_NewerDetails ensures that an import warns before it reverts a colleague's note or brings back a forward.
 func TestConsole_NewerDetails(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleNewerDetails)
+}
+
+func testConsoleNewerDetails(t *testing.T) {
 	_, r := newDesk(t, "")
 	ann, bob := entryPath("virtual", "ann@example.com"), entryPath("virtual", "bob@example.com")
 	r.wants(200, "", "PUT", ann, `{"value":"eve@example.org","expires":"1h"}`)
@@ -68,7 +80,10 @@ func TestConsole_NewerDetails(t *testing.T) {
 
 // TestConsole_TwoDoubts ensures that the form for one entry confirms an implausible key and a problem separately.
 func TestConsole_TwoDoubts(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleTwoDoubts)
+}
+
+func testConsoleTwoDoubts(t *testing.T) {
 	_, r := newSiteDesk(t)
 	const path = "/tables/aliases/entry"
 	page := r.send(422, "I accept these problems", path, "key", "w w@example.com", "value", "nobody@example.com")

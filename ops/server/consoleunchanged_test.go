@@ -57,11 +57,14 @@ func addAwkwardContent(local *localClient, r *remote) {
 // TestConsole_UnchangedForms ensures that no form changes an entry, its note, its expiry or a token unless somebody has edited it.
 func TestConsole_UnchangedForms(t *testing.T) {
 	testkit.Slow(t)
-	t.Parallel()
+	simulate(t, testConsoleUnchangedForms)
+}
+
+func testConsoleUnchangedForms(t *testing.T) {
 	local, r := newSiteDesk(t)
 	addAwkwardContent(local, r)
 	state := func() string {
-		infos, err := local.Tables(t.Context())
+		infos, err := local.operator.Tables(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,7 +18,10 @@ import (
 //	rules      /saved/           /unsaved/            /later/        /later/
 //	t, key z   missing           unsaved              no             unsaved
 func TestConsole_UndoRestore(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleUndoRestore)
+}
+
+func testConsoleUndoRestore(t *testing.T) {
 	node := opstest.NewNode(t, nil)
 	admin, browser := serveRemote(t, node, nil)
 	browser.token = token(t, admin, api.Token{Name: "desk", Write: true})
@@ -59,7 +62,10 @@ func TestConsole_UndoRestore(t *testing.T) {
 // TestConsole_RestoreNamesChangedTables ensures that the log names only the tables that a restore has changed, and that its undo asks
 // before it reverts an entry which has got a temporary value since.
 func TestConsole_RestoreNamesChangedTables(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleRestoreNamesChangedTables)
+}
+
+func testConsoleRestoreNamesChangedTables(t *testing.T) {
 	node := opstest.NewNode(t, nil)
 	admin, browser := serveRemote(t, node, nil)
 	browser.token = token(t, admin, api.Token{Name: "desk", Write: true})

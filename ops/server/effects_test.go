@@ -127,7 +127,7 @@ func TestEffects_EqualVerdicts(t *testing.T) {
 		},
 	}
 	for _, table := range []string{"plain", "synchronized", "watched"} {
-		t.Run(table, func(t *testing.T) {
+		simulateSubtest(t, table, func(t *testing.T) {
 			node, r := serveEffects(t, table)
 			for name, e := range effects {
 				for _, way := range []string{"put", "batch", "import", "apply", "undo", "console"} {
@@ -159,7 +159,10 @@ func TestEffects_EqualVerdicts(t *testing.T) {
 
 // TestConsole_ForwardInSynchronizedTable ensures that the console offers to make, undo and end what a sync leaves in place.
 func TestConsole_ForwardInSynchronizedTable(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleForwardInSynchronizedTable)
+}
+
+func testConsoleForwardInSynchronizedTable(t *testing.T) {
 	const table, path = "synchronized", "/tables/synchronized"
 	_, r := serveEffects(t, table)
 	r.deploy(table, alias{value: "ann@example.org"})

@@ -59,8 +59,11 @@ type serverOptions struct {
 
 // A localClient is a client on the admin socket.
 type localClient struct {
-	*client.Client
-	path string
+	*client.Client // nil on the simulated clock, because it needs a real socket
+
+	path     string
+	dial     func(ctx context.Context, network, address string) (net.Conn, error)
+	operator *service.Session // has the same rights, but needs no connection
 }
 
 // serverConfig returns the configuration of a server for a node. edit may be nil.
@@ -163,17 +166,17 @@ func serveWith(t testing.TB, n tables.Node, remote net.Listener, edit func(*serv
 			t.Errorf("serve: %v", err)
 		}
 	})
-	return &localClient{Client: client.New(config.SocketPath, testkit.LongPatience), path: config.SocketPath}
+	return &localClient{
+		Client:   client.New(config.SocketPath, testkit.LongPatience),
+		path:     config.SocketPath,
+		dial:     func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", config.SocketPath) },
+		operator: config.Service.Session(auth.Operator()),
+	}
 }
 
 // raw returns a script that sends plain HTTP requests to the admin socket.
 func (c *localClient) raw(t *testing.T) *remote {
-	transport := &http.Transport{
-		DisableKeepAlives: true,
-		DialContext: func(context.Context, string, string) (net.Conn, error) {
-			return net.Dial("unix", c.path)
-		},
-	}
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: c.dial}
 	return &remote{t: t, url: "http://agent", http: &http.Client{Transport: transport}}
 }
 

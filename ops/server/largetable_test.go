@@ -17,7 +17,10 @@ import (
 
 // TestConsole_LargeTable ensures that each page of a large table has its entries.
 func TestConsole_LargeTable(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleLargeTable)
+}
+
+func testConsoleLargeTable(t *testing.T) {
 	for _, page := range serveLargeTable(t, testkit.Size(2000, 1_000_000)) {
 		page.visit(t)
 	}
@@ -74,7 +77,7 @@ func serveLargeTable(t testing.TB, size int) (pages []sitePage) {
 			}
 		}
 	}
-	imported, err := local.Import(t.Context(), "virtual", tables.ImportOptions{Force: true}, aliases)
+	imported, err := local.operator.Import(t.Context(), "virtual", tables.ImportOptions{Force: true}, aliases)
 	if err != nil {
 		t.Fatal(err)
 	}

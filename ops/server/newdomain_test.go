@@ -9,7 +9,10 @@ import (
 
 // TestAPI_NewDomainMentionsReload ensures that exactly the changes that add a hosted domain warn of the cache of smtpd(8).
 func TestAPI_NewDomainMentionsReload(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAPINewDomainMentionsReload)
+}
+
+func testAPINewDomainMentionsReload(t *testing.T) {
 	_, r := newSiteDeskWith(t, "virtual_alias_domains = $virtual_alias_maps")
 	for _, test := range []struct {
 		table, key, value string

@@ -10,7 +10,10 @@ import (
 
 // TestConsole_ArrivalAndNameChange ensures that each is one change without a warning, and that the old address keeps working.
 func TestConsole_ArrivalAndNameChange(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleArrivalAndNameChange)
+}
+
+func testConsoleArrivalAndNameChange(t *testing.T) {
 	_, r := newSiteDesk(t)
 	r.shows(true, "Add this person", "/person?address=kim@example.com")
 	r.shows(false, "Add this person", "/person?address="+anna)
@@ -26,7 +29,10 @@ func TestConsole_ArrivalAndNameChange(t *testing.T) {
 
 // TestConsole_AsksAboutSurprises ensures that a likely mistake is saved only after its own confirmation.
 func TestConsole_AsksAboutSurprises(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleAsksAboutSurprises)
+}
+
+func testConsoleAsksAboutSurprises(t *testing.T) {
 	_, r := newSiteDesk(t)
 	for checkbox, form := range map[string][]string{
 		"takeover":        {"/tables/aliases/entry", "key", anna, "value", "bob@example.com"},
@@ -41,7 +47,10 @@ func TestConsole_AsksAboutSurprises(t *testing.T) {
 // TestConsole_DepartureEndsToken ensures that everybody sees the person's token, that only an administrator ends it, and that an undo
 // mentions the cache of smtpd(8).
 func TestConsole_DepartureEndsToken(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleDepartureEndsToken)
+}
+
+func testConsoleDepartureEndsToken(t *testing.T) {
 	local, r := newSiteDesk(t)
 	own := r.as(local, api.Token{Name: anna, Write: true})
 	fields := []string{"address", anna, "outcome", "moved", "successor", "anna@new.example"}
@@ -58,7 +67,10 @@ func TestConsole_DepartureEndsToken(t *testing.T) {
 
 // TestAPI_DepartureAsPreviewed ensures that the digest of a dry run stands for exactly its changes.
 func TestAPI_DepartureAsPreviewed(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAPIDepartureAsPreviewed)
+}
+
+func testAPIDepartureAsPreviewed(t *testing.T) {
 	_, r := newSiteDesk(t)
 	const path = "/v1/people/departure"
 	const body = `{"address":"` + anna + `","outcome":"forward","successor":"bob@example.com","until":"30d"}`
@@ -79,7 +91,10 @@ func TestAPI_DepartureAsPreviewed(t *testing.T) {
 
 // TestAPI_LoginNameOfDelegate ensures that the administrator of a domain cannot take the login of somebody in another.
 func TestAPI_LoginNameOfDelegate(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAPILoginNameOfDelegate)
+}
+
+func testAPILoginNameOfDelegate(t *testing.T) {
 	local, r := newSiteDesk(t)
 	delegate := r.as(local, api.Token{Name: "shop", Admin: true, Domains: []string{"shop.example"}})
 	for name, status := range map[string]int{anna: 403, "a@shop.example@example.com": 403, "Kim@Shop.example": 200, "script": 200} {
@@ -89,7 +104,10 @@ func TestAPI_LoginNameOfDelegate(t *testing.T) {
 
 // TestAPI_ReplaceWarnsOfOtherTables ensures a warning for each changed table that is not one of aliases.
 func TestAPI_ReplaceWarnsOfOtherTables(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAPIReplaceWarnsOfOtherTables)
+}
+
+func testAPIReplaceWarnsOfOtherTables(t *testing.T) {
 	_, r := newSiteDeskWith(t, "smtpd_sender_login_maps = proxy:raft:logins\nrelocated_maps = proxy:raft:moved\n"+
 		"recipient_bcc_maps = proxy:raft:logins", "logins", "moved")
 	r.put("logins", "ceo@example.com", "bob@example.com")
@@ -105,7 +123,10 @@ func TestAPI_ReplaceWarnsOfOtherTables(t *testing.T) {
 
 // TestAPI_MisspeltParameters ensures that a misspelling stops a change, and that another unknown parameter gets a warning.
 func TestAPI_MisspeltParameters(t *testing.T) {
-	t.Parallel()
+	simulate(t, testAPIMisspeltParameters)
+}
+
+func testAPIMisspeltParameters(t *testing.T) {
 	_, r := newSiteDesk(t)
 	path := entryPath("t", "a") + "?"
 	for query := range strings.FieldsSeq("dry-run dryRun=true DRY_RUN dyr_run dry dry_run=%zz force;dry_run ?dry_run mrege forced temporay") {
@@ -121,7 +142,10 @@ func TestAPI_MisspeltParameters(t *testing.T) {
 
 // TestValidation_ConsoleAndAPI ensures that the API warns of the flaw about which the console asks, and still makes the change.
 func TestValidation_ConsoleAndAPI(t *testing.T) {
-	t.Parallel()
+	simulate(t, testValidationConsoleAndAPI)
+}
+
+func testValidationConsoleAndAPI(t *testing.T) {
 	_, r := newSiteDesk(t)
 	const complaint = "is not an email address"
 	r.send(422, complaint, "/tables/aliases/entry", "key", "a@example.com", "value", "kim@elsewhere")
@@ -145,7 +169,10 @@ func TestValidation_ConsoleAndAPI(t *testing.T) {
 
 // TestConsole_HolidaySparesNamesake ensures that the forward for bob@ does not apply to his colleague bob-lee@.
 func TestConsole_HolidaySparesNamesake(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleHolidaySparesNamesake)
+}
+
+func testConsoleHolidaySparesNamesake(t *testing.T) {
 	_, r := newSiteDeskWith(t, "recipient_delimiter = -")
 	r.put("recipients", "bob-lee@example.com", "OK")
 	r.put("aliases", "info@example.com", anna)

@@ -11,6 +11,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/opstest"
 	"postraft/ops/relays/mta"
+	"postraft/ops/service"
 	"postraft/ops/tables"
 )
 
@@ -21,7 +22,10 @@ func refusePolicy(table string) *fsm.Set {
 
 // TestProblems_ConsoleAndAPI ensures that the console and the API show the problems of a saved, a previewed and a refused change.
 func TestProblems_ConsoleAndAPI(t *testing.T) {
-	t.Parallel()
+	simulate(t, testProblemsConsoleAndAPI)
+}
+
+func testProblemsConsoleAndAPI(t *testing.T) {
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)})
 	n := opstest.NewNode(t, nil)
@@ -73,9 +77,12 @@ func TestProblems_PolicyNeedsUpgrade(t *testing.T) {
 
 // TestProblems_CoveredValue ensures that a permanent value is checked although a temporary one still covers it.
 func TestProblems_CoveredValue(t *testing.T) {
-	t.Parallel()
+	simulate(t, testProblemsCoveredValue)
+}
+
+func testProblemsCoveredValue(t *testing.T) {
 	local, r := newSiteDesk(t)
-	if err := local.ChangeTable(t.Context(), refusePolicy("aliases")); err != nil {
+	if _, err := local.operator.AlterTable(t.Context(), refusePolicy("aliases"), service.WriteOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	r.wants(200, "", "PUT", entryPath("aliases", "info@example.com"), `{"value":"anna.berg@example.com","expires":"1h"}`)

@@ -23,7 +23,10 @@ func questionsOf(page string) string {
 
 // TestConsole_BlockedParentDomain ensures that the console asks before a block of "com" stops the site's own users.
 func TestConsole_BlockedParentDomain(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleBlockedParentDomain)
+}
+
+func testConsoleBlockedParentDomain(t *testing.T) {
 	_, r := newSiteDeskWith(t, "mynetworks = 192.0.2.0/24")
 	page := r.send(200, "example.com", "/tables/access/entry", "key", "com", "value", "REJECT", "preview", "")
 	if !strings.Contains(questionsOf(page), "own_domain") || strings.Contains(page, "Not everything could be checked") {
@@ -33,7 +36,10 @@ func TestConsole_BlockedParentDomain(t *testing.T) {
 
 // TestNearMiss_DomainInFile ensures that a domain in a list file counts as hosted, and that a token for another domain does not learn of it.
 func TestNearMiss_DomainInFile(t *testing.T) {
-	t.Parallel()
+	simulate(t, testNearMissDomainInFile)
+}
+
+func testNearMissDomainInFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "relay_domains")
 	opstest.WriteOldFile(t, file, "subsidiary.example\n", 0o644)
 	local, operator := newSiteDeskWith(t, "relay_domains = proxy:raft:domains, "+file)
@@ -54,7 +60,10 @@ func TestNearMiss_DomainInFile(t *testing.T) {
 
 // TestNearMiss_AllDoors ensures that each form asks about a mistyped own domain, and that the API warns of it but saves.
 func TestNearMiss_AllDoors(t *testing.T) {
-	t.Parallel()
+	simulate(t, testNearMissAllDoors)
+}
+
+func testNearMissAllDoors(t *testing.T) {
 	_, r := newSiteDesk(t)
 	const typo, meant = "bob@exmaple.com", "bob@example.com"
 	for path, fields := range map[string][]string{
@@ -91,7 +100,10 @@ func TestNearMiss_AllDoors(t *testing.T) {
 
 // TestConsole_SameQuestions ensures which questions a change gets, whatever form makes it, and that they precede the rest of its preview.
 func TestConsole_SameQuestions(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleSameQuestions)
+}
+
+func testConsoleSameQuestions(t *testing.T) {
 	_, r := newSiteDeskWith(t, "smtpd_recipient_restrictions = check_recipient_access proxy:raft:inhouse\n"+
 		"smtpd_sender_restrictions = check_sender_access inline:{friend@far.example=OK}, check_sender_access proxy:raft:access\n"+
 		"virtual_alias_maps = inline:{fixed@example.com=bob@example.com}, proxy:raft:aliases", "inhouse")
@@ -131,7 +143,10 @@ func TestConsole_SameQuestions(t *testing.T) {
 
 // TestConsole_ConfirmsMail ensures that a change without a preview says afterwards where the mail goes.
 func TestConsole_ConfirmsMail(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleConfirmsMail)
+}
+
+func testConsoleConfirmsMail(t *testing.T) {
 	_, r := newSiteDesk(t)
 	r.send(303, "Mail for "+anna+" now goes to bob@example.com until 8 Jan 2099.</p>", "/tables/aliases/forward",
 		"address", anna, "to", "bob@example.com", "until", "2099-01-08")
@@ -142,7 +157,10 @@ func TestConsole_ConfirmsMail(t *testing.T) {
 
 // TestReplace_Spellings ensures that the API names the spellings that it leaves, and that the console removes them.
 func TestReplace_Spellings(t *testing.T) {
-	t.Parallel()
+	simulate(t, testReplaceSpellings)
+}
+
+func testReplaceSpellings(t *testing.T) {
 	_, r := newSiteDeskWith(t, "myorigin = example.com\nrecipient_delimiter = +\nvirtual_alias_domains = old.example")
 	r.put("aliases", "@old.example", "@example.com")
 	members := map[string]string{"bare": "bob", "extended": "bob+x@example.com", "old": "Bob@old.example", "nick": "info@example.com"}
@@ -163,7 +181,10 @@ func TestReplace_Spellings(t *testing.T) {
 
 // TestCheck_ClosedMailbox ensures that a mailbox which bounces on the transport of an earlier departure is named, and that the advice helps.
 func TestCheck_ClosedMailbox(t *testing.T) {
-	t.Parallel()
+	simulate(t, testCheckClosedMailbox)
+}
+
+func testCheckClosedMailbox(t *testing.T) {
 	_, r := newSiteDesk(t)
 	r.put("transport", anna, "error:5.1.1 User unknown")
 	r.wants(200, `"problems":[],"remarks":[{"kind":"mail-lost"`, "GET", "/v1/check?table=transport", "")
@@ -203,7 +224,10 @@ func newTwinDesk(t *testing.T) *remote {
 
 // TestConsole_OnlySurprises ensures that the console asks about what a person cannot have expected, and about nothing else.
 func TestConsole_OnlySurprises(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleOnlySurprises)
+}
+
+func testConsoleOnlySurprises(t *testing.T) {
 	r := newTwinDesk(t)
 	const entry, forward = "/tables/aliases/entry", "/tables/aliases/forward"
 	for _, test := range []struct{ path, fields, want, text string }{
@@ -230,7 +254,10 @@ func TestConsole_OnlySurprises(t *testing.T) {
 // TestConsole_OneQuestionPerMistake ensures that the consequences of a mistake are shown in its question, that two mistakes get two
 // questions, and that questions precede the fields.
 func TestConsole_OneQuestionPerMistake(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleOneQuestionPerMistake)
+}
+
+func testConsoleOneQuestionPerMistake(t *testing.T) {
 	r := newTwinDesk(t)
 	const entry, forward, imports = "/tables/aliases/entry", "/tables/aliases/forward", "/tables/aliases/import"
 	for _, test := range []struct{ path, fields, want, text string }{
@@ -267,7 +294,10 @@ func TestConsole_OneQuestionPerMistake(t *testing.T) {
 
 // TestConsole_ListPage ensures that a list has its members and its own forms, and that those lead back to it.
 func TestConsole_ListPage(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleListPage)
+}
+
+func testConsoleListPage(t *testing.T) {
 	r := newTwinDesk(t)
 	const list = "sales@example.com"
 	page := r.shows(false, "person…", "/person?address="+list)
@@ -300,7 +330,10 @@ func TestConsole_ListPage(t *testing.T) {
 
 // TestConsole_UndoQuestions ensures that an undo asks only if the tables have changed since, and never whether people may get their mail back.
 func TestConsole_UndoQuestions(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleUndoQuestions)
+}
+
+func testConsoleUndoQuestions(t *testing.T) {
 	r := newTwinDesk(t)
 	const undoRule = "/tables/inhouse/undo?key=board@older.example"
 	if got := questionsOf(r.send(200, "", undoRule, "preview", "")); got != "" {
@@ -317,7 +350,10 @@ func TestConsole_UndoQuestions(t *testing.T) {
 
 // TestNearMiss_AcceptedOnce ensures that a partner's domain is questioned only until an entry names it.
 func TestNearMiss_AcceptedOnce(t *testing.T) {
-	t.Parallel()
+	simulate(t, testNearMissAcceptedOnce)
+}
+
+func testNearMissAcceptedOnce(t *testing.T) {
 	_, r := newSiteDesk(t)
 	const entry = "/tables/aliases/entry"
 	r.put("aliases", "z@example.com", "x@exmaple.com.far.example")
@@ -330,7 +366,10 @@ func TestNearMiss_AcceptedOnce(t *testing.T) {
 
 // TestPreview_AboutPeople ensures that a preview opens with a summary, names each address once, and folds the entries.
 func TestPreview_AboutPeople(t *testing.T) {
-	t.Parallel()
+	simulate(t, testPreviewAboutPeople)
+}
+
+func testPreviewAboutPeople(t *testing.T) {
 	r := newTwinDesk(t)
 	page := r.send(200, "", "/departure", "address", "carl.stone@example.com", "outcome", "forward", "successor", "eve@example.com",
 		"until", "2099-01-08", "preview", "")

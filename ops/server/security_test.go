@@ -34,7 +34,10 @@ func form(session string, more ...string) []string {
 // TestConsole_OtherSites ensures that pages of other sites can neither log a browser in, nor change a table with its cookie, nor
 // show the console in a frame.
 func TestConsole_OtherSites(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleOtherSites)
+}
+
+func testConsoleOtherSites(t *testing.T) {
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
 	secret := token(t, local, api.Token{Name: "person", Write: true})
 	cookie := r.logIn(secret)

@@ -124,7 +124,10 @@ func TestSession_SecretRotation(t *testing.T) {
 
 // TestConsole_BelowPath ensures that every link, form and redirect stays below the path at which a proxy has mounted the console.
 func TestConsole_BelowPath(t *testing.T) {
-	t.Parallel()
+	simulate(t, testConsoleBelowPath)
+}
+
+func testConsoleBelowPath(t *testing.T) {
 	const mount = "/mail/postraft"
 	links := regexp.MustCompile(` (?:href|action|formaction|src)="([^"]*)"`)
 	m := newMatrix(t)

@@ -2,14 +2,18 @@ package server
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
+	"os"
+	"sync"
 	"testing"
 	"time"
 
 	"postraft/cluster/clustertest"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
+	"postraft/ops/server/gate"
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
 )
@@ -18,6 +22,10 @@ import (
 type pipeListener struct {
 	connCh   chan net.Conn
 	closedCh chan struct{}
+}
+
+func newPipeListener() pipeListener {
+	return pipeListener{connCh: make(chan net.Conn), closedCh: make(chan struct{})}
 }
 
 func (l pipeListener) Accept() (net.Conn, error) {
@@ -55,29 +63,62 @@ func serveSimulated(t *testing.T, n tables.Node, rights api.Token) *remote {
 // serveSimulatedWith is serveSimulated with other options.
 func serveSimulatedWith(t *testing.T, n tables.Node, rights api.Token, edit func(*serverOptions)) *remote {
 	t.Helper()
+	local, r := serveInMemory(t, n, edit)
+	r.token = token(t, local, rights)
+	return r
+}
+
+// serveInMemory is serveRemote for the simulated clock.
+func serveInMemory(t testing.TB, n tables.Node, edit func(*serverOptions)) (*localClient, *remote) {
+	t.Helper()
 	config := serverConfig(t, n, edit)
-	secret, err := config.Service.Session(auth.Operator()).CreateToken(t.Context(), rights)
-	if err != nil {
-		t.Fatal(err)
-	}
 	s := listenValidated(t, config)
-	listener := pipeListener{connCh: make(chan net.Conn), closedCh: make(chan struct{})}
-	servedCh := make(chan error, 1)
-	go func() { servedCh <- s.ServeRemote(listener) }()
+
+	// The kernel cannot tell who is at the other end of a pipe.
+	s.local.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
+		return gate.WithLocalUser(ctx, gate.LocalUser{UID: os.Geteuid(), PID: os.Getpid()})
+	}
+	localListener, remoteListener := newPipeListener(), newPipeListener()
+	var localErr, remoteErr error
+	var serving sync.WaitGroup
+	serving.Go(func() { localErr = serve(s.local, localListener) })
+	serving.Go(func() { remoteErr = s.ServeRemote(remoteListener) })
 	t.Cleanup(func() {
 		if err := s.Shutdown(context.Background()); err != nil {
 			t.Errorf("shutdown: %v", err)
 		}
-		if err := <-servedCh; err != nil {
+		serving.Wait()
+		if err := errors.Join(localErr, remoteErr); err != nil {
 			t.Errorf("serve: %v", err)
 		}
 	})
-	return &remote{
-		t:     t,
-		url:   "http://relay.test",
-		token: secret,
-		http:  &http.Client{Transport: &http.Transport{DialContext: listener.dial}},
+	browser := &http.Client{
+		Transport:     &http.Transport{DialContext: remoteListener.dial},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+	local := &localClient{dial: localListener.dial, operator: config.Service.Session(auth.Operator())}
+	return local, &remote{t: t, url: "http://relay.test", http: browser}
+}
+
+// simulate runs a test on the simulated clock. That clock stands still while postconf(1) or postmap(1) runs. So the time limits of the
+// console and the help desk do not expire on a slow machine, and neither do the answers that the host remembers.
+//
+// The test is parallel. It waits for those programs rather than for timers, so it computes no more than it would on the real clock.
+func simulate(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	t.Parallel()
+	now := time.Now()
+	testkit.Simulate(t, func(t *testing.T) {
+		// The simulated clock starts in the year 2000, when /etc/passwd would seem too new for the host to remember its accounts.
+		time.Sleep(time.Until(now))
+		test(t)
+	})
+}
+
+// simulateSubtest gives a subtest a simulation of its own, because a simulation cannot have subtests.
+func simulateSubtest(t *testing.T, name string, test func(*testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { simulate(t, test) })
 }
 
 // TestSteps_Latency ensures that a cluster which copies a table is sent each change within half a second.
