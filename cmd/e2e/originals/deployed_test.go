@@ -1,6 +1,7 @@
 package originals
 
-// This file has the steps in which "postraft apply" deploys a table. The rules for a deployed table are those for any other.
+// This file has the steps in which "postraft apply" deploys a table. The rules for a deployed table are those for any other,
+// except that adopt merges an edit only after postmap.
 
 import (
 	"testing/fstest"
@@ -51,5 +52,19 @@ func (rt *relayTable) deployEntries(content entries) {
 	// The deployment is forced, because a history also has steps such as "put".
 	_, err := rt.relay.admin.Apply(rt.t.Context(), fstest.MapFS{name: {Data: []byte(text)}}, []string{name}, true)
 	kit.Must(rt.t, err)
+	rt.isDeployed = true
 	rt.recordWrites(byApply)
+}
+
+// finishDeployedEdits runs postmap on the texts of a relay's deployed tables.
+func (s *site) finishDeployedEdits(r *relay) {
+	if !s.hasDeployments {
+		return
+	}
+	for _, rt := range r.tables {
+		if rt.isDeployed && canBuild(rt) {
+			rt.takeNamedStep("postmap")
+		}
+	}
+	s.observeStatus(r)
 }

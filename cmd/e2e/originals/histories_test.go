@@ -258,6 +258,7 @@ func (s *site) adopt(r *relay, flags ...string) (output string, wasKilled bool) 
 
 // merge runs adopt as a playbook does.
 func (s *site) merge(r *relay, flags ...string) {
+	s.finishDeployedEdits(r)
 	output, wasKilled := s.adopt(r, flags...)
 	for _, rt := range r.tables {
 		after := r.raftTable(rt.history)

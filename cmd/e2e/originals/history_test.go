@@ -24,6 +24,7 @@ type history struct {
 	log      []string // the steps so far
 
 	mayBeDeployed bool // the history may have steps that run "postraft apply"
+	isDeployed    bool // it has had such a step
 
 	lastNumber int      // makes each new key and value unique
 	keys       []string // all keys that the history has used

@@ -272,6 +272,21 @@ func TestCommit_DeployedTable(t *testing.T) {
 	r.wantTable("t", "ann=1 kim=1")
 }
 
+// TestCommit_DeployedTableWithoutPostmap ensures that a playbook does not publish an edit on which nobody has run postmap.
+func TestCommit_DeployedTableWithoutPostmap(t *testing.T) {
+	t.Parallel()
+	r := newEditedRelay(t)
+	r.addTable("t", dict.TypeHash, "ann 1\nbob 1\nkim 1\n", "ann 1\nkim 1\n")
+	r.originals[0].IndexedAs = "hash:" + r.originals[0].Path
+	_, err := r.agent.Apply(t.Context(), fstest.MapFS{"t": {Data: []byte("ann 1\nbob 1\nkim 1\n")}}, []string{"t"}, false)
+	adopttest.Must(t, err)
+
+	r.run(plan.Options{}, `nobody has run postmap on it (deleted: "bob")`)
+	r.wantTable("t", "ann=1 bob=1 kim=1")
+	r.run(plan.Options{Repair: true}, "1 deleted", `"bob"`)
+	r.wantTable("t", "ann=1 kim=1")
+}
+
 // TestCommit_TableWatchedElsewhere ensures that no run merges an edit which the file of another relay would revert, or forgets that edit.
 func TestCommit_TableWatchedElsewhere(t *testing.T) {
 	t.Parallel()

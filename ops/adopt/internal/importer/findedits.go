@@ -100,6 +100,7 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 		hasLocalAliases: original.Type == dict.TypeAliases || p.HasLocalAliasesIn(original.Table),
 		allowsCommands:  p.IsNamedByOnly(original.Table),
 		isHidden:        isHiddenFromAgent(p, original),
+		isDeployed:      table.Base() != nil,
 		otherWatchers:   p.DescribeOtherWatchers(original.Table),
 	}
 	edit.facts.Table = table.Permanent()
@@ -107,6 +108,7 @@ func (o *OriginalEdits) examineFile(ctx context.Context, p *plan.Plan, original 
 	// With --watch, the operator asks to publish the text. No mail can be lost by a dormant edit that only adds entries.
 	isPublished := p.IsNewlyWatched(original.Table)
 	edit.facts.IsRepair = p.Options.Repair || (isPublished && dormantEditsOnlyAdd(edit.facts))
+	edit.awaitsPostmap = original.IndexedAs != "" && !original.WasRebuilt && !isPublished
 	o.planMerge(ctx, p, edit)
 	return nil
 }
@@ -136,6 +138,12 @@ func (o *OriginalEdits) planMerge(ctx context.Context, p *plan.Plan, edit fileEd
 	if isWatchedElsewhere && !edit.changes().IsEmpty() {
 		o.warnf("the edit of %s is NOT merged, because %s (%s); copy the edited lines into the watched file; to discard the edit, rename %[1]s",
 			file.Path, edit.otherWatchers, o.summarizeKeys(edit))
+		return
+	}
+	if edit.isDeployed && edit.awaitsPostmap && !edit.facts.IsRepair && !edit.changes().IsEmpty() {
+		// A playbook runs adopt before each deployment, when nobody reviews the plan. It must not publish an edit that is unfinished.
+		o.warnf("the edit of %s is NOT merged, because nobody has run postmap on it (%s); to merge it, run postmap, or repeat the command "+
+			"with --repair; to discard it, rename the file", file.Path, o.summarizeKeys(edit))
 		return
 	}
 	needsImport := edit.changesTable() && !isWatchedElsewhere // A table keeps the comments of its owner.
