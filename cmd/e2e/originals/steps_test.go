@@ -168,8 +168,15 @@ func copyNewerDatabase(rt *relayTable) {
 	rt.copyDatabase(newer.with(rt.pickKey(newer), rt.newValue()))
 }
 
+// restoreDatabase brings an old database back. That can confirm a deletion that is waiting in the text, which the agent may then set aside
+// as outdated. adopt must name such a key, as it does after a repeated put.
 func restoreDatabase(rt *relayTable) {
 	rt.copyDatabase(rt.atMigration)
+	for key := range rt.lastMerged {
+		if rt.source()[key] == "" && rt.atMigration[key] == "" {
+			rt.repeatedEdits[entry{key: key}] = byCommand
+		}
+	}
 }
 
 func renameText(rt *relayTable) {
