@@ -35,7 +35,10 @@ func startLagSite(t *testing.T, kind string, voters int) *lagSite {
 	s.relay = startHostingRelay(t, "relay_domains = proxy:"+s.table("domains")+"\nrelay_recipient_maps = proxy:"+s.table("boxes")+"\n")
 	s.agents = startAgentsFor(t, voters, []*mailRelay{s.relay})
 	s.relay.Adopt()
-	s.copies = map[string]int{"mysql": 1, "pgsql": 2}[kind]
+	s.copies = 1
+	if kind == "pgsql" && kit.PostfixIsBefore(t, 3, 8) {
+		s.copies = 2 // Such a Postfix asks in LATIN1, so the table "boxes" cannot become a source either.
+	}
 	awaitCurrentCopies(t, s.relay.Agent, s.copies)
 	s.known = s.data.addressOf(s.data.users[0])
 	s.relay.wantOutcome(kit.Delivered, s.known)
