@@ -18,6 +18,7 @@ import (
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
 	"postraft/fsm/standby"
+	"postraft/ops/api"
 )
 
 // copiedPanelQueries returns the panelQueries in a form that cannot become a source, so that each table gets a fallback copy.
@@ -118,6 +119,18 @@ func (s *outageSite) changeAndStopServer(changes []func() string) map[string]kit
 	return inOutage
 }
 
+// awaitCutOff waits until the relay no longer takes the loss of its leader for an ordinary election. That some table is stale does not show
+// this, because the status may still list it for the previous outage of the database.
+func (s *outageSite) awaitCutOff() {
+	isCutOff := func(table api.StaleTable) bool { return table.Reason == "this node has no contact with a leader" }
+	s.relay.Agent.AwaitStatus("the relay is cut off", func(status api.Status) error {
+		if !slices.ContainsFunc(status.StaleTables, isCutOff) {
+			return fmt.Errorf("the stale tables are %v", status.StaleTables)
+		}
+		return nil
+	})
+}
+
 // TestPanel_ChangesBeforeOutage changes domains and aliases and then stops the database, with and without a quorum. The invariants are:
 //
 //   - While the database is up, each message fares as with plain Postfix.
@@ -146,8 +159,7 @@ func TestPanel_ChangesBeforeOutage(t *testing.T) {
 			changes = s.prepareChanges()
 			s.synchronize()
 			s.agents[1].Kill()
-			awaitNoLeader(s.relay.Agent)
-			awaitStaleTables(s.relay.Agent) // Until then, the relay takes the loss of its leader for an ordinary election.
+			s.awaitCutOff()
 			wantUnchanged(s.changeAndStopServer(changes), kit.Deferred)
 		})
 	}
