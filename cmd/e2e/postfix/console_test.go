@@ -21,6 +21,7 @@ type desk struct {
 	postfix      *postfix
 	token, other string // of this person, and of the colleague kim
 	statusPage   string // its URL
+	round        int    // how often the test has been through all tasks
 }
 
 // A task is something that a help desk does.
@@ -89,6 +90,7 @@ func TestConsole(t *testing.T) {
 		n.ReportTo(t)
 	}
 	for round := range testkit.Size(1, len(screens)) {
+		d.round = round
 		for i, task := range append(d.tasks(), d.mishaps()...) {
 			// A browser is expensive, so "make test" has every third task. The tests of package server have all, without one.
 			if i%testkit.Size(3, 1) != 0 && i < len(d.tasks()) {

@@ -68,17 +68,22 @@ func (d desk) mistakePersonForList() {
 
 // undoDeparture undoes a departure after a colleague has edited one of the person's lists, and reads the history.
 func (d desk) undoDeparture() {
-	d.open("/arrival").keys("Address", "lea@alias.test").keys("Deliver to", "lea@corp.test").keys("Lists", "sales@alias.test, info@alias.test")
-	d.press("Preview changes").press("Add lea").wants("help-desk added a new person, lea@alias.test")
+	// The person's page also shows the changes of earlier rounds, so each round needs another person.
+	name := []string{"lea", "mia", "pia", "zoe"}[d.round]
+	address := name + "@alias.test"
+	mailbox := name + "@corp.test"
+
+	d.open("/arrival").keys("Address", address).keys("Deliver to", mailbox).keys("Lists", "sales@alias.test, info@alias.test")
+	d.press("Preview changes").press("Add " + name).wants("help-desk added a new person, " + address)
 	d.press("Holiday forward").keys("Forward to", "eve@corp.test").keys("Last day", "01012099").press("Save the forward")
 	d.keys("They may read", " ").press("Save the forward").press("Show this address")
-	d.wants("Holiday forward. The mail for lea@", "goes to lea@corp.test")
-	d.press("End it now").wants("help-desk ended a forward in virtual: lea@alias.test").lacks("deleted", "Deleted")
+	d.wants("Holiday forward. The mail for "+name+"@", "goes to "+mailbox)
+	d.press("End it now").wants("help-desk ended a forward in virtual: "+address).lacks("deleted", "Deleted")
 
-	d.press("This person is leaving").press("Preview changes").press("Remove lea")
+	d.press("This person is leaving").press("Preview changes").press("Remove " + name)
 	d.kimWrites("sales", "ann@corp.test, eve@corp.test")
-	d.press("Undo").press("Undo the rest").wants("Undone.", "lea@alias.test has not rejoined sales@alias.test.")
-	d.postfixGets("info", "ann@corp.test, lea@alias.test")
+	d.press("Undo").press("Undo the rest").wants("Undone.", address+" has not rejoined sales@alias.test.")
+	d.postfixGets("info", "ann@corp.test, "+address)
 }
 
 // A slowBalancer sends each request to the next of some relays, as nginx does. It can withhold a reply until the browser gives up.
