@@ -83,6 +83,13 @@ func versionsOfBareDatabase(database databaseFile, base, raftTable *packed.Table
 	}
 }
 
+// withDatabaseAsBase returns the versions of a file whose raft table has received the entries that the database has now.
+func (v fileVersions) withDatabaseAsBase() fileVersions {
+	v.base = v.database.entries
+	v.mergeInput.MergeState = adoptedfile.MergeState{Base: v.base, PreviousFile: v.base}
+	return v
+}
+
 // readPreviousDatabase reads the copy of a database that the agent keeps in its data directory. It returns nil if there is none.
 func (e *Export) readPreviousDatabase(fileRecord adoptedfile.Original) *packed.Table {
 	store := adoptedfile.Store(e.revert.Observed.AgentDataDir())
@@ -93,7 +100,7 @@ func (e *Export) readPreviousDatabase(fileRecord adoptedfile.Original) *packed.T
 func (e *Export) readDatabase(ctx context.Context, name dict.Name, fileRecord adoptedfile.Original) databaseFile {
 	database := databaseFile{
 		entries:            new(packed.Table),
-		isSeparateFromText: dict.DatabaseSuffix(name.Type) != "",
+		isSeparateFromText: hasDatabase(name),
 		isNewerThanText:    !isTextNewer(name),
 		hasAliases:         fileRecord.Type == dict.TypeAliases,
 	}

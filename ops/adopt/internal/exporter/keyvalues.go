@@ -78,10 +78,12 @@ func (e entryValue) matches(stored entryValue) bool {
 	return e.isAlias && load.IsStoredAs(e.text, stored.text)
 }
 
+// agreesWith is like matches, but two versions that lack a key also agree.
+func (e entryValue) agreesWith(stored entryValue) bool {
+	return e.matches(stored) || !e.exists && !stored.exists
+}
+
 // hasTableChanged reports whether the raft table has added, changed or deleted the key since the last merge of the file.
 func (k keyValues) hasTableChanged() bool {
-	if !k.base.exists {
-		return k.table.exists
-	}
-	return !k.table.matches(k.base)
+	return !k.table.agreesWith(k.base)
 }

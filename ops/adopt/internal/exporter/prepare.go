@@ -1,21 +1,16 @@
 package exporter
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/dict/tablefile"
-	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
-	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
@@ -29,7 +24,7 @@ import (
 // exceptions are files that Postfix reads at present, because mail may depend on what they have now:
 //
 //   - main.cf may name the file again already, for example because configuration management has overwritten the migrated main.cf. The
-//     plan calls that a Drift. Such a file keeps the edits that it has had since the migration.
+//     plan calls that a Drift. Such a file keeps the edits that Postfix obeys (inuse.go).
 //   - A file that the agent watches stays as it is if its latest version has not been imported, for example because that was refused. The
 //     program that writes it knows best which entries exist.
 //   - An alias file that local(8) never stopped reading is not overwritten. The entries of the raft table go to a new file beside it,
@@ -52,8 +47,9 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 		entries = e.mergeFileEdits(ctx, t, raftTable)
 	}
 
-	// The raft table receives all lines of a watched file, and an alias file that is in use is not written.
-	mayLoseLines := !isWatched && !e.isAliasFileInUse(t)
+	// The raft table receives all lines of a watched text, and an alias file that is in use is not written.
+	isWatchedText := isWatched && !hasDatabase(t.Name)
+	mayLoseLines := !isWatchedText && !e.isAliasFileInUse(t)
 	if mayLoseLines && dict.IsPattern(raftTable.Type) {
 		entries = e.withUnmergedRules(t, raftTable, entries)
 	}
@@ -72,11 +68,6 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 // savedMergeState returns the versions of an original file that the agent has saved. Those that it lacks are nil.
 func (e *Export) savedMergeState(original adoptedfile.Original) adoptedfile.MergeState {
 	return adoptedfile.Store(e.revert.Observed.AgentDataDir()).MergeState(original)
-}
-
-// isBackInUse reports whether main.cf or master.cf already names an original table again, in place of its raft table.
-func (e *Export) isBackInUse(t *plan.Table) bool {
-	return slices.ContainsFunc(e.revert.Drifts, func(drift baseline.Drift) bool { return drift.Table.Name == t.Name })
 }
 
 // trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.
@@ -106,34 +97,6 @@ func isFileOf(original adoptedfile.Original, t *plan.Table) bool {
 	return original.Path == t.Name.Map
 }
 
-// mergeFileEdits returns the entries of a raft table, with the edits that its original file has had since the migration.
-func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *fsm.Table) *packed.Table {
-	current, err := load.Table(ctx, e.postfix, t.Name, e.revert.Settings.UTF8())
-	if err != nil {
-		return raftTable.Permanent() // Postfix cannot read the file either, so no mail depends on its edits.
-	}
-	inUse := tableOfSource(current)
-	if e.awaitsImport(t, inUse) && inUse.Digest() != raftTable.Permanent().Digest() {
-		t.AddAdvice(fmt.Sprintf("its watched file is newer than the raft table, and keeps its entries; to see what it lacks, run: "+
-			"postraft table diff %s %s", t.RaftTable, tablefile.ShellQuote(t.Name.Map)))
-		return inUse
-	}
-
-	original := e.trackedOriginal(t)
-	var saved adoptedfile.MergeState
-	if !original.WasRemoved {
-		saved = e.savedMergeState(original)
-	}
-	facts := adoptedfile.MergeInput{MergeState: adoptedfile.MergeState{Base: saved.Base, PreviousFile: saved.Base}, File: inUse}
-	if text, err := adoptedfile.ReadEntries(original.AdoptedFile); err == nil && isTextNewer(t.Name) {
-		// The database lacks the lines that were merged without postmap, which must not count as deleted.
-		facts = original.MergeInput(saved, text)
-	}
-	facts.Table = raftTable.Permanent()
-	facts.TableType = raftTable.Type
-	return adoptedfile.Decide(facts).Entries
-}
-
 func tableOfSource(source *load.Source) *packed.Table {
 	editor := new(packed.Table).Edit()
 	for key, value := range source.All {
@@ -147,17 +110,6 @@ func isTextNewer(table dict.Name) bool {
 	text, textErr := os.Stat(table.Map)
 	database, databaseErr := os.Stat(dbfile.FindFile(table.String()))
 	return textErr == nil && databaseErr == nil && text.ModTime().After(database.ModTime())
-}
-
-// awaitsImport reports whether the agent watches the file of a table, and has not imported these entries of it. If another node watches a
-// file too, the raft table may be the newer one.
-func (e *Export) awaitsImport(t *plan.Table, file *packed.Table) bool {
-	if !e.revert.IsWatchedHere(t.RaftTable) || len(e.revert.Observed.Agent.OtherWatchers(t.RaftTable)) > 0 {
-		return false
-	}
-	imported := adoptedfile.Store(e.revert.Observed.AgentDataDir()).ImportedDigest(t.RaftTable)
-	lastKnown := cmp.Or(imported, e.trackedOriginal(t).Digest)
-	return lastKnown != "" && lastKnown != file.Digest().String()
 }
 
 // compareFile compares an original table with the contents that it should get, and stores the outcome in t; see compareEntries. If it is

@@ -10,7 +10,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"postraft/dict"
 	"postraft/ops/adopt/adoptedfile"
@@ -246,34 +245,4 @@ func TestExport_PublicCopyOfDatabase(t *testing.T) {
 
 	adopttest.WantEqual(t, "the mode of the text", adoptedfile.PermissionsOf(table.text).Mode, 0o600)
 	adopttest.WantEqual(t, "the mode of the database", adoptedfile.PermissionsOf(table.database).Mode, 0o600)
-}
-
-// TestExport_DatabaseBehindText covers a file that main.cf names again. Its line for bob has reached the raft table without postmap, so
-// the database lacks it. That must not count as a deletion.
-func TestExport_DatabaseBehindText(t *testing.T) {
-	t.Parallel()
-	inTable := map[string]string{"ann": "1", "bob": "1"}
-	agent := adopttest.Agent(t)
-	importTable(t, agent, inTable)
-	table := newMigratedTable(t, "virtual_alias_maps", 0o644)
-	table.postfix.Write("table", "ann 1\nbob 1\n")
-	longAgo := time.Now().Add(-24 * time.Hour)
-	adopttest.Must(t, os.Chtimes(table.database, longAgo, longAgo))
-
-	name := "hash:" + table.text
-	host := adopttest.Host(t, "virtual_alias_maps "+name+"=t\nmigrated\n", "virtual_alias_maps = "+name)
-	adopttest.AddAgent(t, host, "t")
-	saved := adoptedfile.MergeState{Base: tableOf(inTable), PreviousFile: tableOf(inTable)}
-	adopttest.Must(t, adoptedfile.Store(host.Agent.DataDir).Save("t", saved))
-	table.original.AdoptedFile = saved.Describe(table.original.AdoptedFile)
-	adopttest.TrackOriginals(t, host, table.original)
-	revert, err := plan.ForRevert(host, plan.Options{Apply: true})
-	adopttest.Must(t, err)
-	export, err := Prepare(t.Context(), revert, table.postfix.Run, agent)
-	adopttest.Must(t, err)
-	adopttest.Must(t, export.Write(t.Context(), table.postfix.Dir))
-
-	value, _, err := table.postfix.Run.Lookup(t.Context(), name, "bob")
-	adopttest.Must(t, err)
-	adopttest.WantEqual(t, "the value of bob", value, "1")
 }

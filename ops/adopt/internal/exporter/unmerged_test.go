@@ -27,6 +27,7 @@ type editedFile struct {
 	table     string // the raft table
 
 	isBuiltLast bool // the database is newer than the text
+	isInUse     bool // main.cf names the file again
 }
 
 // planRevert creates the file, the raft table and what the agent has saved, and plans their revert.
@@ -54,6 +55,9 @@ func (f editedFile) planRevert(t *testing.T, agent *client.Client, postfix *adop
 	}
 
 	p := revert(t, tableType+":"+file.Path)
+	if f.isInUse {
+		p = revertOfFileInUse(t, tableType+":"+file.Path)
+	}
 	adopttest.AddAgent(t, p.Observed)
 	if f.received != "" {
 		saved := parse(f.received)

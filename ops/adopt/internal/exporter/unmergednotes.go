@@ -23,6 +23,9 @@ func (e *Export) findUnmergedLines(ctx context.Context, t *plan.Table, entries *
 	if err != nil {
 		return unmergedLines{} // A text that is missing or unreadable has no lines to keep.
 	}
+	if e.revert.IsWatchedHere(t.RaftTable) {
+		versions = versions.withDatabaseAsBase() // The agent imports each version of a watched database, and saves no merge base for it.
+	}
 	lines := classifyLines(versions)
 	keptEntries, outdatedKeys := entriesOnlyInDatabase(versions)
 	maps.Copy(lines.effective, keptEntries)
