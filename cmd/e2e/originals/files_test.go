@@ -3,7 +3,7 @@ package originals
 // This file has the original files of one table on one relay. Each method changes the disk as an operator's command would, and keeps a copy
 // of the entries in memory, so that the rules need not parse the files.
 //
-// Invariant: a file is replaced atomically, and gets a later time than all previous ones. The agent's periodic check therefore sees nothing
+// Invariant: a file is written atomically, and gets a later time than all previous ones. The agent's periodic check therefore sees nothing
 // that the test does not know, and no history depends on the resolution of file times.
 
 import (

@@ -13,8 +13,9 @@ package originals
 //
 // Some sites end after step 2 by handing their tables back to the files; see handback_test.go.
 //
-// The agent examines the files after each step, so its periodic check changes nothing, and a seed always has the same result. It merges
-// nothing, because a group can write the directory of the files. agentmerge_test.go has the histories in which it does.
+// The agent examines the files after each step, so its periodic check changes nothing. It merges nothing, because a group can write the
+// directory of the files; agentmerge_test.go has the histories in which it does. But it still sets some edits aside, at a moment that
+// depends on the speed of the machine. The rules allow for either order; see repeated_test.go and outdated_test.go.
 
 import (
 	"cmp"
@@ -281,6 +282,7 @@ func (s *site) repair(r *relay) {
 	warningsAfter := r.fileWarnings()
 	for _, rt := range r.tables {
 		after := r.raftTable(rt.history)
+		clear(rt.outdatedEdits)
 		rt.checkEditsMerged(after)
 		rt.checkRepairApplied(after)
 		rt.checkNotWoken(after)

@@ -53,6 +53,7 @@ type relayTable struct {
 
 	old           oldEntries       // for the revert; see received_test.go
 	repeatedEdits map[entry]writer // with the earlier writer of each; see repeated_test.go
+	outdatedEdits map[entry]bool   // until the next repair; see outdated_test.go
 
 	isWoken    bool            // the source has been edited, or the database has been rebuilt from it
 	conflicts  entries         // the lines of the source that a run has left out because of the raft table, by key; "" is a removed line
@@ -148,6 +149,7 @@ func (rt *relayTable) markMigrated() {
 	rt.conflicts = entries{}
 	rt.wasLeftOut = map[string]bool{}
 	rt.repeatedEdits = map[entry]writer{}
+	rt.outdatedEdits = map[entry]bool{}
 	rt.isDatabaseOnly = rt.text == nil
 	rt.atMigration = rt.text
 	if rt.builder != "" {

@@ -68,6 +68,9 @@ func (rt *relayTable) mayLookReplaced() bool {
 
 // mustMerge reports whether adopt has to merge the edit of a key.
 func (rt *relayTable) mustMerge(key string) bool {
+	if rt.mayAwaitRepair(key) {
+		return false
+	}
 	isNewKey := rt.source()[key] != "" && !rt.isKnownKey[key]
 	if isNewKey {
 		return true

@@ -189,6 +189,7 @@ func renameTextBack(rt *relayTable) {
 	kit.Must(rt.t, os.Rename(rt.path+".old", rt.path))
 	rt.text = rt.renamed
 	rt.renamed = nil
+	rt.markOutdatedEdits()
 }
 
 func deleteText(rt *relayTable) {
