@@ -41,6 +41,7 @@ type databaseFile struct {
 	entries            *packed.Table
 	isSeparateFromText bool // false for the type texthash, for which Postfix reads the text itself
 	isNewerThanText    bool // as after "postmap -i"
+	hasUnmergedKeys    bool // the agent has seen a change that it does not merge, such as one by "postmap -d"
 	hasAliases         bool // postalias(1) builds it, and not postmap(1)
 }
 
@@ -102,6 +103,7 @@ func (e *Export) readDatabase(ctx context.Context, name dict.Name, fileRecord ad
 		entries:            new(packed.Table),
 		isSeparateFromText: hasDatabase(name),
 		isNewerThanText:    !isTextNewer(name),
+		hasUnmergedKeys:    fileRecord.LastMerge.HasUnmergedKeys,
 		hasAliases:         fileRecord.Type == dict.TypeAliases,
 	}
 	loaded, err := load.Table(ctx, e.postfix, name, e.revert.Settings.UTF8())
@@ -111,6 +113,11 @@ func (e *Export) readDatabase(ctx context.Context, name dict.Name, fileRecord ad
 	database.entries = tableOfSource(loaded)
 	database.hasAliases = loaded.Aliases
 	return database
+}
+
+// hasDatabase reports whether Postfix reads a table from the output of postmap(1), and not from its text.
+func hasDatabase(table dict.Name) bool {
+	return dict.DatabaseSuffix(table.Type) != ""
 }
 
 // readText reads the text of a table, in the format from which its database is built.

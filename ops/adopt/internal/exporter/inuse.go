@@ -1,16 +1,13 @@
 package exporter
 
-// Postfix may already read a file that a revert is about to write: the agent watches the file, or a template or an interrupted revert has
-// put it back into main.cf. Mail may depend on the edits of such a file, so this file merges them into the entries of the raft table.
+// A revert writes each raft table into its original file, such as /etc/postfix/virtual. Usually Postfix does not read that file until the
+// revert has ended. But it already does in two cases:
 //
-// Postfix obeys the database, such as virtual.db, and not the text. But "postraft adopt" merges a text without running postmap(1), so the
-// database can also be behind the merge base, which has the entries that the raft table has received from the file:
+//   - The agent watches the file, and imports each new version of it into the raft table.
+//   - main.cf names the file again, because a template or an interrupted revert has put it back.
 //
-//	merge base   text   database   database at the last merge   the edit that counts
-//	ann          bob    bob        ann                          bob
-//	ann          bob    ann        ann                          none, because the line awaits postmap
-//	ann          ann    bob        ann                          bob, which stems from "postmap -i"
-//	bob          bob    ann        ann                          none, because the database is behind
+// Mail may then depend on recent edits of the file, so the revert must not overwrite them. It makes a three-way merge instead, as git does.
+// The merge base has the entries that the raft table has received from the file so far.
 
 import (
 	"cmp"
@@ -18,7 +15,6 @@ import (
 	"fmt"
 	"slices"
 
-	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -28,68 +24,53 @@ import (
 	"postraft/ops/adopt/internal/plan"
 )
 
-// isBackInUse reports whether main.cf or master.cf already names an original table again, in place of its raft table.
+// isBackInUse reports whether main.cf or master.cf names an original table again. The plan lists each such place as a Drift.
 func (e *Export) isBackInUse(t *plan.Table) bool {
 	return slices.ContainsFunc(e.revert.Drifts, func(drift baseline.Drift) bool { return drift.Table.Name == t.Name })
 }
 
-// mergeFileEdits returns the entries of a raft table, with those edits of its original file that Postfix obeys.
-func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *fsm.Table) *packed.Table {
-	current, err := load.Table(ctx, e.postfix, t.Name, e.revert.Settings.UTF8())
+// entriesForFileInUse chooses what a file gets that Postfix already reads: the entries of the raft table, its own, or a merge of both.
+func (e *Export) entriesForFileInUse(ctx context.Context, t *plan.Table, raftTable *fsm.Table) *packed.Table {
+	inRaft := raftTable.Permanent() // Entries that expire are left out.
+	loaded, err := load.Table(ctx, e.postfix, t.Name, e.revert.Settings.UTF8())
 	if err != nil {
-		return raftTable.Permanent() // Postfix cannot read the file either, so no mail depends on its edits.
+		return inRaft // Postfix cannot read the file either, so no mail depends on its edits.
 	}
-	inUse := tableOfSource(current)
-	if e.awaitsImport(t, inUse) && inUse.Digest() != raftTable.Permanent().Digest() {
+	inFile := tableOfSource(loaded)
+	if e.awaitsImport(t, inFile) && inFile.Digest() != inRaft.Digest() {
 		t.AddAdvice(fmt.Sprintf("its watched file is newer than the raft table, and keeps its entries; to see what it lacks, run: "+
 			"postraft table diff %s %s", t.RaftTable, tablefile.ShellQuote(t.Name.Map)))
-		return inUse
+		return inFile
 	}
+	return e.mergeFileEdits(ctx, t, raftTable, inFile)
+}
 
-	input := adoptedfile.MergeInput{File: inUse, Table: raftTable.Permanent(), TableType: raftTable.Type}
-	if original := e.trackedOriginal(t); !original.WasRemoved {
-		input.Base = e.savedMergeState(original).Base
-		input.PreviousFile = input.Base // An edit that is in effect cannot be dormant.
+// mergeFileEdits returns the entries of a raft table, plus the edits of its file. inFile has the entries that Postfix finds in the file.
+func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *fsm.Table, inFile *packed.Table) *packed.Table {
+	base := e.mergeBaseOf(t)
+	input := adoptedfile.MergeInput{
+		Base:         base,
+		PreviousFile: base, // The merge would skip an edit that PreviousFile already has, as too old.
+		File:         inFile,
+		Table:        raftTable.Permanent(),
+		TableType:    raftTable.Type,
 	}
-	if input.Base != nil && hasDatabase(t.Name) {
-		// Without a readable text, nothing shows that the database is behind.
+	if base != nil && hasDatabase(t.Name) {
+		// A database such as virtual.db can be older than the merge base. If its text is readable, the old entries can be recognized.
 		if versions, err := e.readVersions(ctx, t, input.Table); err == nil {
-			input.File = withEditsInEffect(input.Base, versions)
+			input.File = withDatabaseEdits(base, versions)
 		}
 	}
 	return adoptedfile.Decide(input).Entries
 }
 
-// withEditsInEffect returns a merge base, plus those differences of the database that count as edits in the examples above.
-func withEditsInEffect(base *packed.Table, versions fileVersions) *packed.Table {
-	editor := base.Edit()
-	for difference := range fsm.Diff(base, versions.database.entries) {
-		values := versions.valuesOf(string(difference.Key))
-		switch {
-		case !isEditInEffect(values):
-			// The key keeps the value of the merge base.
-		case values.database.exists:
-			editor.Put(difference.Key, difference.New)
-		default:
-			editor.Delete(difference.Key)
-		}
+// mergeBaseOf returns the merge base that the agent has saved for a table, or nil if there is none.
+func (e *Export) mergeBaseOf(t *plan.Table) *packed.Table {
+	fileRecord := e.trackedOriginal(t)
+	if fileRecord.WasRemoved {
+		return nil // The file has been created anew, so the entries that it lacks are no deletions.
 	}
-	return editor.Table()
-}
-
-// isEditInEffect reports whether the database has moved away from the merge base in one key, rather than lagging behind it.
-func isEditInEffect(values keyValues) bool {
-	if values.base.agreesWith(values.database) {
-		return false // The two only spell an alias differently.
-	}
-	isBuiltFromText := values.text.agreesWith(values.database)
-	wasUpToDate := values.base.agreesWith(values.previousDatabase)
-	return isBuiltFromText || wasUpToDate
-}
-
-// hasDatabase reports whether Postfix reads a table from the output of postmap(1), and not from its text.
-func hasDatabase(table dict.Name) bool {
-	return dict.DatabaseSuffix(table.Type) != ""
+	return e.savedMergeState(fileRecord).Base
 }
 
 // awaitsImport reports whether the agent watches the file of a table, and has not imported these entries of it. If another node watches a

@@ -74,6 +74,34 @@ func TestExport_DatabaseInUse(t *testing.T) {
 			wantText:   "a 1\nb 1\nk\t1\n",
 			wantValue:  "1",
 		},
+		"postmap -d": {
+			editedFile: editedFile{received: "a 1\nk 1\n", lastBuilt: "a 1\nk 1\n", built: "a 1\n", text: "a 1\nk 1\n", table: "a 1\nk 1\n"},
+			wantText:   "a 1\n",
+		},
+		"postmap -d that the agent has seen": {
+			editedFile: editedFile{
+				received:        "a 1\nk 1\n",
+				lastBuilt:       "a 1\n",
+				hasUnmergedKeys: true,
+				built:           "a 1\n",
+				isBuiltLast:     true,
+				text:            "a 1\nk 1\n",
+				table:           "a 1\nk 1\n",
+			},
+			wantText: "a 1\n",
+		},
+		"merged without postmap after postmap -d of another key": {
+			editedFile: editedFile{
+				received:        "a 1\nb 1\nk 1\n",
+				lastBuilt:       "a 1\n",
+				hasUnmergedKeys: true,
+				built:           "a 1\n",
+				text:            "a 1\nb 1\nk 1\n",
+				table:           "a 1\nb 1\nk 1\n",
+			},
+			wantText:  "a 1\nb 1\nk 1\n",
+			wantValue: "1",
+		},
 		"merged without postmap": {
 			editedFile: editedFile{received: "a 1\nk 1\n", built: "a 1\n", text: "a 1\nk 1\n", table: "a 1\nk 1\n"},
 			wantText:   "a 1\nk 1\n",
@@ -110,6 +138,18 @@ func TestExport_DatabaseInUse(t *testing.T) {
 			test.check(t, p, exportTwice(t, p, agent, postfix), postfix)
 		})
 	}
+}
+
+// TestExport_TemporaryEntryOverEdit ensures that a temporary entry does not replace an address which only the file in use has.
+func TestExport_TemporaryEntryOverEdit(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	postfix := adopttest.NewPostfix(t)
+	file := editedFile{received: "a 1\n", text: "a 1\nk@x.test own@y.test\n", table: "a 1\n", isInUse: true}
+	p := file.planRevert(t, agent, postfix)
+	adopttest.Must(t, agent.PutWithDetails(t.Context(), "t", []byte("k@x.test"), []byte("eve@y.test"), api.EntryDetails{Expires: "1d"}, true))
+
+	adopttest.WantEqual(t, "the text", exportTwice(t, p, agent, postfix), file.text)
 }
 
 // TestExport_WatchedDatabase ensures that the text of a watched database keeps the lines which await postmap, and that they still do.

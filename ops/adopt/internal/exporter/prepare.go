@@ -44,7 +44,7 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 	entries := raftTable.Permanent()
 	isWatched := e.revert.IsWatchedHere(t.RaftTable)
 	if e.isBackInUse(t) || isWatched {
-		entries = e.mergeFileEdits(ctx, t, raftTable)
+		entries = e.entriesForFileInUse(ctx, t, raftTable)
 	}
 
 	// The raft table receives all lines of a watched text, and an alias file that is in use is not written.
@@ -54,7 +54,7 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 		entries = e.withUnmergedRules(t, raftTable, entries)
 	}
 	wanted := newContents(t.RaftTable, raftTable, entries)
-	wanted.keep(e.findNeededEntries(ctx, t.RaftTable, raftTable))
+	wanted.keep(e.findNeededEntries(ctx, t.RaftTable, raftTable, entries))
 	for _, note := range wanted.describeTemporaryEntries() {
 		t.AddNote(note)
 	}

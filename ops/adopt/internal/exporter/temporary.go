@@ -38,8 +38,8 @@ const (
 	lostAnyway                  // the mail is lost even with them
 )
 
-// findNeededEntries returns the temporary entries of a raft table that its file must get.
-func (e *Export) findNeededEntries(ctx context.Context, name string, table *fsm.Table) []load.KeptEntry {
+// findNeededEntries returns the temporary entries of a raft table that its file must get. permanent has the other entries that the file gets.
+func (e *Export) findNeededEntries(ctx context.Context, name string, table *fsm.Table, permanent *packed.Table) []load.KeptEntry {
 	// Postfix on this host already reads a watched file, so it has never seen the temporary entries of that table.
 	if table.TemporaryLen() == 0 || e.revert.IsWatchedHere(name) {
 		return nil
@@ -49,7 +49,9 @@ func (e *Export) findNeededEntries(ctx context.Context, name string, table *fsm.
 		exported = append(exported, t.RaftTable)
 	}
 	simulator := newSimulation(e.revert, e.cluster.State, e.postfix)
-	return selectNeeded(ctx, simulator, findCandidates(table, simulator.usesOf(name)), exported)
+	simulator.permanent[name] = permanent
+	candidates := withPermanentValues(findCandidates(table, simulator.usesOf(name)), permanent)
+	return selectNeeded(ctx, simulator, candidates, exported)
 }
 
 // FindKeptEntries returns the temporary entries of a raft table that its file must get in a hand-back. permanent has the other entries that
@@ -69,15 +71,21 @@ func FindKeptEntries(ctx context.Context, p *plan.Plan, agent *client.Client, na
 	revert := &plan.Revert{Baseline: *baseline.ForRevert(p.Observed, baseline.Options{})}
 	simulator := newSimulation(revert, state, postcmd.Commands(p.Settings.Dir()))
 	simulator.permanent[name] = permanent
-	candidates := findCandidates(table, simulator.usesOf(name))
-	for i, entry := range candidates {
-		candidates[i].item.Permanent.Value, _ = permanent.Get([]byte(entry.key))
-	}
+	candidates := withPermanentValues(findCandidates(table, simulator.usesOf(name)), permanent)
 	var allTables []string
 	for other := range state.Each() {
 		allTables = append(allTables, other)
 	}
 	return selectNeeded(ctx, simulator, candidates, allTables), nil
+}
+
+// withPermanentValues returns candidates that have the permanent values of their file, in place of those of their raft table.
+func withPermanentValues(candidates []temporaryEntry, permanent *packed.Table) []temporaryEntry {
+	changed := slices.Clone(candidates)
+	for i, entry := range changed {
+		changed[i].item.Permanent.Value, _ = permanent.Get([]byte(entry.key))
+	}
+	return changed
 }
 
 // selectNeeded returns the candidates on which mail depends, given the raft tables whose temporary values Postfix may find too.

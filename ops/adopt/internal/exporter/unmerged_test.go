@@ -28,6 +28,8 @@ type editedFile struct {
 
 	isBuiltLast bool // the database is newer than the text
 	isInUse     bool // main.cf names the file again
+
+	hasUnmergedKeys bool // the agent's last merge has left out a change that only the database has
 }
 
 // planRevert creates the file, the raft table and what the agent has saved, and plans their revert.
@@ -69,6 +71,7 @@ func (f editedFile) planRevert(t *testing.T, agent *client.Client, postfix *adop
 			database := parse(f.lastBuilt).Base
 			adopttest.Must(t, store.SaveVersion("t", database.All()))
 			original.LastMerge.Digest = database.Digest().String()
+			original.LastMerge.HasUnmergedKeys = f.hasUnmergedKeys
 		}
 		adopttest.TrackOriginals(t, p.Observed, original)
 	}
@@ -131,6 +134,12 @@ func TestExport_UnmergedLines(t *testing.T) {
 			editedFile: editedFile{received: "k 1\n", built: "k 1\n", text: "k  2\n", table: "k 1\n"},
 			wantText:   "k  2\n",
 			wantValue:  "1",
+		},
+		"deleted without postmap": {
+			editedFile: editedFile{received: "a 1\nk 1\n", built: "a 1\nk 1\n", text: "a 1\n", table: "a 1\nk 1\n"},
+			wantText:   "a 1\nk\t1\n",
+			wantValue:  "1",
+			wantNote:   `gets them again: "k"`,
 		},
 		"dormant change": {
 			editedFile: editedFile{received: "k 1\n", previous: "k 2\n", text: "k 2\n", table: "k 1\n"},

@@ -50,7 +50,8 @@ func unmergedDeletions(versions fileVersions) []string {
 		_, isInText := versions.text.Get(key)
 		_, isInDatabase := versions.database.entries.Get(key)
 		_, isInTable := versions.raftTable.Get(key)
-		if isInTable && !isInText && !isInDatabase {
+		wasInText := versions.valueIn(versions.mergeInput.PreviousFile, string(key)).exists // A key from "postmap -i" never was.
+		if isInTable && !isInText && (wasInText || !isInDatabase) {
 			keys = append(keys, string(key))
 		}
 	}
