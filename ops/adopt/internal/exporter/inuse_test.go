@@ -50,6 +50,11 @@ func TestExport_DatabaseInUse(t *testing.T) {
 			editedFile: editedFile{received: "a 1\nk 1\n", text: "a 1\n", table: "a 2\nk 1\n"},
 			wantText:   "a 2\n",
 		},
+		"created anew without a line": {
+			editedFile: editedFile{received: "a 1\nk 1\n", wasRemoved: true, text: "a 1\n", table: "a 1\nk 1\n"},
+			wantText:   "a 1\nk\t1\n",
+			wantValue:  "1",
+		},
 		"added without postmap": {
 			editedFile: editedFile{received: "a 1\n", built: "a 1\n", text: "a 1\nk 1\n", table: "a 2\n"},
 			wantText:   "a 2\nk 1\n",
@@ -92,14 +97,14 @@ func TestExport_DatabaseInUse(t *testing.T) {
 		},
 		"merged without postmap after postmap -d of another key": {
 			editedFile: editedFile{
-				received:        "a 1\nb 1\nk 1\n",
-				lastBuilt:       "a 1\n",
+				received:        "a 1\nc 1\nb 1\nk 1\n",
+				lastBuilt:       "a 1\nc 1\n",
 				hasUnmergedKeys: true,
-				built:           "a 1\n",
-				text:            "a 1\nb 1\nk 1\n",
-				table:           "a 1\nb 1\nk 1\n",
+				built:           "a 1\nc 1\n",
+				text:            "a 1\nc 1\nb 1\nk 1\n",
+				table:           "a 1\nc 1\nb 1\nk 1\n",
 			},
-			wantText:  "a 1\nb 1\nk 1\n",
+			wantText:  "a 1\nc 1\nb 1\nk 1\n",
 			wantValue: "1",
 		},
 		"merged without postmap": {
@@ -138,6 +143,15 @@ func TestExport_DatabaseInUse(t *testing.T) {
 			test.check(t, p, exportTwice(t, p, agent, postfix), postfix)
 		})
 	}
+}
+
+// TestIsDatabaseEdit_AliasSpelling ensures that the blank which postalias(1) adds after a comma is no edit.
+func TestIsDatabaseEdit_AliasSpelling(t *testing.T) {
+	t.Parallel()
+	typed := entryValue{exists: true, text: "ann,bob", isAlias: true}
+	stored := entryValue{exists: true, text: "ann, bob", isAlias: true}
+	values := keyValues{base: typed, text: typed, database: stored, previousDatabase: stored}
+	adopttest.WantEqual(t, "whether the database has an edit", isDatabaseEdit(values), false)
 }
 
 // TestExport_TemporaryEntryOverEdit ensures that a temporary entry does not replace an address which only the file in use has.

@@ -28,6 +28,7 @@ type editedFile struct {
 
 	isBuiltLast bool // the database is newer than the text
 	isInUse     bool // main.cf names the file again
+	wasRemoved  bool // the file has been missing since the last merge
 
 	hasUnmergedKeys bool // the agent's last merge has left out a change that only the database has
 }
@@ -66,7 +67,7 @@ func (f editedFile) planRevert(t *testing.T, agent *client.Client, postfix *adop
 		saved.PreviousFile = parse(cmp.Or(f.previous, f.received)).PreviousFile
 		store := adoptedfile.Store(p.Observed.Agent.DataDir)
 		adopttest.Must(t, store.Save("t", saved))
-		original := adoptedfile.Original{AdoptedFile: saved.Describe(file)}
+		original := adoptedfile.Original{AdoptedFile: saved.Describe(file), WasRemoved: f.wasRemoved}
 		if f.lastBuilt != "" {
 			database := parse(f.lastBuilt).Base
 			adopttest.Must(t, store.SaveVersion("t", database.All()))
