@@ -8,7 +8,7 @@ services:
     volumes:
       - config:/config
   postraft:
-    image: localhost/postraft:2.0.0
+    image: localhost/postraft:3.0.0
     user: "7950:${POSTFIX_GID:?}"
     network_mode: host
     read_only: true

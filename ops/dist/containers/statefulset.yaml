@@ -47,7 +47,7 @@ spec:
         - {name: config, mountPath: /config}
       # As a sidecar, the agent starts before Postfix and stops after it.
       - name: postraft
-        image: localhost/postraft:2.0.0 # yours
+        image: localhost/postraft:3.0.0 # yours
         restartPolicy: Always
         env:
         - {name: POSTRAFT_JOIN, value: "relays"}
