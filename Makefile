@@ -5,7 +5,7 @@ GO          ?= go
 BIN         ?= bin
 VERSION     ?= $(shell sh .ci/version)
 COMMIT      ?= $(shell git describe --always --exclude '*' --abbrev=12 --dirty 2>/dev/null || echo unknown)
-LAST_RELEASE = 16fcbf8e
+LAST_RELEASE = 8801172f
 STATICCHECK  = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ETCD         = go.etcd.io/etcd/server/v3@v3.7.5
 DEADCODE     = golang.org/x/tools/cmd/deadcode@v0.54.0

@@ -121,11 +121,11 @@ func (l *leader) faultOf(id string, unheard bool) Fault {
 	case s.err != nil:
 		return Fault{}
 	case s.status.Disk != "":
-		return receivedFault(s.status.Disk, s.status.DiskParts)
+		return s.status.DiskParts
 	case s.stalled || !s.status.Led:
 		return l.peers.describeLink(l.peers.address(id), peer.ErrStalled).causing("%s is not receiving log entries", name)
 	case s.status.LeaderFault != "":
-		return receivedFault(s.status.LeaderFault, s.status.LeaderFaultParts)
+		return s.status.LeaderFaultParts
 	case s.status.LeaderSilent:
 		return describeLeaderFault(id, l.id, describeBlockedPort(l.peers.port.Address()))
 	case unheard && m.Gossip != "":

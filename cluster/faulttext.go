@@ -1,8 +1,8 @@
 package cluster
 
 // This file has the Fault of a member, and its two forms between nodes. Every node sends a fault as one sentence, such as "mx2 is not
-// receiving gossip: its port 7951 is unreachable at 192.0.2.2; check the firewall". It also sends the parts of that sentence, unless it
-// is too old. A node that receives only the sentence shows all of it as the fault's text, and does not try to split it.
+// receiving gossip: its port 7951 is unreachable at 192.0.2.2; check the firewall". It also sends the parts of that sentence, so that
+// no receiver has to split it.
 
 import (
 	"errors"
@@ -31,14 +31,6 @@ func (f Fault) causing(format string, args ...any) Fault {
 	return Fault{Text: fmt.Sprintf(format, args...) + ": " + f.Text, Advice: f.Advice}
 }
 
-// receivedFault returns the fault that another node has sent. parts is zero if that node sends only sentences.
-func receivedFault(sentence string, parts Fault) Fault {
-	if parts == (Fault{}) {
-		return Fault{Text: sentence}
-	}
-	return parts
-}
-
 // faultFromError returns the fault that a non-nil error describes, with the advice of the error if it has any.
 func faultFromError(err error) Fault {
 	if full, ok := errors.AsType[disk.FullError](err); ok {
@@ -52,7 +44,11 @@ func faultFromError(err error) Fault {
 
 // FaultOf returns the parts of the sentence that Status.Faults has for a server.
 func (s Status) FaultOf(id string) Fault {
-	return receivedFault(s.Faults[id], s.faultParts[id])
+	parts, hasParts := s.faultParts[id]
+	if !hasParts {
+		return Fault{Text: s.Faults[id]} // Another package has made this Status, and could set only the sentence.
+	}
+	return parts
 }
 
 // setFault adds the fault of a server to a report, in both forms.

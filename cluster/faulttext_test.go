@@ -13,7 +13,7 @@ const (
 	fullSentence    = "disk is full on n2: no space left in /data: free some space; no restart is needed"
 )
 
-// A sentenceStatus has the faults in the status of a node that sends and reads only sentences.
+// A sentenceStatus has the faults in the status of a node, as sentences.
 type sentenceStatus struct {
 	Disk        string            `json:"disk"`
 	LeaderFault string            `json:"leader_fault"`
@@ -38,23 +38,7 @@ func transmit[T any](t *testing.T, sent any) T {
 	return received
 }
 
-// TestFault_FromOlderNode ensures that the faults of a node that sends only sentences are shown whole.
-func TestFault_FromOlderNode(t *testing.T) {
-	received := transmit[peerStatus](t, statusInSentences())
-	status := Status{Faults: received.Faults, faultParts: received.FaultParts}
-
-	got := []Fault{
-		status.FaultOf("n2/1"),
-		receivedFault(received.LeaderFault, received.LeaderFaultParts),
-		receivedFault(received.Disk, received.DiskParts),
-	}
-	want := []Fault{{Text: blockedSentence}, {Text: blockedSentence}, {Text: fullSentence}}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-// TestFault_ToOtherNodes ensures that an older node gets each fault as the sentence that it expects, and a current one gets the parts.
+// TestFault_ToOtherNodes ensures that another node gets each fault both as a sentence and in parts.
 func TestFault_ToOtherNodes(t *testing.T) {
 	blocked := describeLeaderFault("n2/1", "n1/1", describeBlockedPort("192.0.2.1:7950"))
 	var sent peerStatus
@@ -63,14 +47,14 @@ func TestFault_ToOtherNodes(t *testing.T) {
 	sent.setDiskError(disk.FullError{Facts: "disk is full on n2: no space left in /data"})
 
 	if got, want := transmit[sentenceStatus](t, sent), statusInSentences(); !reflect.DeepEqual(got, want) {
-		t.Errorf("an older node gets %q, want %q", got, want)
+		t.Errorf("the sentences are %q, want %q", got, want)
 	}
 	received := transmit[peerStatus](t, sent)
 	status := Status{Faults: received.Faults, faultParts: received.FaultParts}
 	if got := status.FaultOf("n2/1"); got != blocked || got.Advice != "check the firewall" {
-		t.Errorf("a current node gets %#v", got)
+		t.Errorf("a node gets %#v", got)
 	}
 	if received.LeaderFaultParts != blocked || received.DiskParts.Advice != "no restart is needed" {
-		t.Errorf("a current leader gets %#v and %#v", received.LeaderFaultParts, received.DiskParts)
+		t.Errorf("the leader gets %#v and %#v", received.LeaderFaultParts, received.DiskParts)
 	}
 }

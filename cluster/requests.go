@@ -158,7 +158,7 @@ type peerStatus struct {
 	Now         time.Time          `json:"now,omitzero"`    // the node's wall clock
 	Agreed      time.Time          `json:"agreed,omitzero"` // the agreed time; zero if no leader has told the node
 
-	// These are Disk and LeaderFault in parts. An older node does not send them; see receivedFault.
+	// These are Disk and LeaderFault in parts.
 	DiskParts        Fault `json:"disk_parts,omitzero"`
 	LeaderFaultParts Fault `json:"leader_fault_parts,omitzero"`
 

@@ -9,11 +9,11 @@ import (
 
 // A member must run at least this release, because nodes understand only the messages that it and later ones send.
 const (
-	oldestMajor = 2
+	oldestMajor = 3
 	oldestMinor = 0
 )
 
-// isTooOld reports whether a version precedes the oldest one that can be a member. It compares numbers, so 1.13.0 is too old, and
+// isTooOld reports whether a version precedes the oldest one that can be a member. It compares numbers, so 2.13.0 is too old, and
 // 10.0.0+git20270105 is not. A version of another form, such as "dev", counts as recent.
 func isTooOld(version string) bool {
 	var major, minor int

@@ -15,13 +15,13 @@ func TestStatus_OldMember(t *testing.T) {
 		version  string
 		isTooOld bool
 	}{
-		{version: "1.13.0", isTooOld: true},
-		{version: "2.0.0"},
-		{version: "1.13.0+git20270105120000.72fe08e", isTooOld: true},
-		{version: "2.0.0+git20270108120000.16fcbf8"},
+		{version: "2.0.0", isTooOld: true},
+		{version: "3.0.0"},
+		{version: "2.0.0+git20270108120000.16fcbf8", isTooOld: true},
+		{version: "3.0.0+git20270109120000.8801172"},
 		{version: "0.14", isTooOld: true},
 		{version: "10.0.0"},
-		{version: "2.100.0"},
+		{version: "3.100.0"},
 		{version: "0ee4112"},
 		{version: ""},
 	}
@@ -44,7 +44,7 @@ func TestStatus_OldMember(t *testing.T) {
 				}
 				conditions := fmt.Sprint(observer.Status().Conditions)
 				isNamed := strings.Contains(conditions, member.Name()+" runs version "+step.version+", which is too old")
-				if isNamed != step.isTooOld || strings.Contains(conditions, "install 2.0.0") != step.isTooOld {
+				if isNamed != step.isTooOld || strings.Contains(conditions, "install 3.0.0") != step.isTooOld {
 					return fmt.Errorf("its conditions are %s", conditions)
 				}
 				return nil

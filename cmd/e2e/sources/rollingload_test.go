@@ -99,16 +99,9 @@ func (s *rollingSite) wantCommandsToWork(programs string, agent *kit.Agent) {
 	}
 }
 
-// downgrade returns the first node and its front end to other programs, with the data that it has now. As the changelog says, it first
-// removes the defer lookup, which 2.0.0 cannot answer.
+// downgrade returns the first node and its front end to other programs, with the data that it has now.
 func (s *rollingSite) downgrade(programs string) {
 	agent, relay := s.agents[0], s.relays[0]
-	const removeDeferLookup = "s/check_recipient_access[ ,]+proxy:raft:postraft[.]defer[ ,]*//"
-	if output, code := kit.Command(s.t, "", "sed", "-i", "-E", removeDeferLookup, relay.File("main.cf"), relay.File("master.cf")); code != 0 {
-		s.t.Fatalf("sed: exit code %d\n%s", code, output)
-	}
-	relay.Reload()
-
 	agent.End(syscall.SIGTERM)
 	agent.Program = filepath.Join(programs, "postraft")
 	relay.installFrontEnd(programs)
