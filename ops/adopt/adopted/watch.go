@@ -9,12 +9,11 @@ package adopted
 import (
 	"context"
 	"maps"
-	"runtime"
+	"slices"
 	"time"
 
-	"github.com/fsnotify/fsnotify"
-
 	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/host/dirwatch"
 )
 
 const (
@@ -26,23 +25,24 @@ const (
 
 // WatchOriginals notices the changes of the original files until ctx ends. It reads none of them.
 func (m *Monitor) WatchOriginals(ctx context.Context) {
-	var notifier notifier
-	defer notifier.close()
+	var notifier dirwatch.Notifier
+	defer notifier.Close()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 
 	for {
 		select {
 		case <-ticker.C:
-			if notifier.watch(m.edits.directories()) {
+			directories := slices.Collect(maps.Keys(m.edits.directories()))
+			if err := notifier.Watch(directories...); err == nil {
 				m.edits.pollNext(maxPolledFiles, time.Now())
 			} else {
 				m.edits.poll(time.Now())
 			}
-		case event := <-notifier.events:
+		case event := <-notifier.Events():
 			m.edits.pollPath(event.Name, time.Now())
-		case <-notifier.errors:
-			m.edits.poll(time.Now()) // The kernel may have dropped events.
+		case <-notifier.Missed():
+			m.edits.poll(time.Now())
 		case <-ctx.Done():
 			return
 		}
@@ -65,42 +65,4 @@ func (m *Monitor) updateQueueLocked(settings Settings) {
 		}
 	}
 	m.edits.setFiles(originals, time.Now())
-}
-
-// A notifier reports the changes in some directories. The zero value watches none, and its channels block.
-type notifier struct {
-	watcher *fsnotify.Watcher
-	events  <-chan fsnotify.Event
-	errors  <-chan error
-}
-
-// watch adds the directories that are not watched yet. It reports whether all are watched now.
-func (n *notifier) watch(directories map[string]bool) bool {
-	if runtime.GOOS != "linux" || len(directories) == 0 {
-		return false // With kqueue, a watch would open every file in /etc.
-	}
-	if n.watcher == nil {
-		watcher, err := fsnotify.NewWatcher()
-		if err != nil {
-			return false
-		}
-		*n = notifier{watcher: watcher, events: watcher.Events, errors: watcher.Errors}
-	}
-	missing := maps.Clone(directories)
-	for _, dir := range n.watcher.WatchList() {
-		delete(missing, dir)
-	}
-	watchesAll := true
-	for dir := range missing {
-		if err := n.watcher.Add(dir); err != nil {
-			watchesAll = false
-		}
-	}
-	return watchesAll
-}
-
-func (n *notifier) close() {
-	if n.watcher != nil {
-		n.watcher.Close()
-	}
 }

@@ -11,16 +11,17 @@ package filewatch
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
 
 	"postraft/dict"
+	"postraft/ops/host/dirwatch"
 	"postraft/ops/postfix/dbfile"
 )
 
@@ -29,13 +30,7 @@ const settleTime = 100 * time.Millisecond
 
 // notifyOfReplacements sends the description of a watched file after each such change, until ctx ends.
 func notifyOfReplacements(ctx context.Context, watched string, replacedCh chan<- fs.FileInfo) error {
-	if runtime.GOOS != "linux" {
-		return nil // With kqueue, the first writes to a new file go unnoticed, so it would seem to be renamed.
-	}
-	notifier, err := fsnotify.NewWatcher()
-	if err != nil {
-		return err
-	}
+	var notifier dirwatch.Notifier
 	defer notifier.Close()
 	retry := time.NewTicker(defaultPollInterval)
 	defer retry.Stop()
@@ -44,21 +39,27 @@ func notifyOfReplacements(ctx context.Context, watched string, replacedCh chan<-
 	var candidate fs.FileInfo // is sent, unless a notification arrives before settledCh fires
 	var settledCh <-chan time.Time
 	for {
-		if len(notifier.WatchList()) == 0 {
-			notifier.Add(filepath.Dir(paths[0])) // The directory may be missing or unreadable until a later attempt.
+		// After any other error, the directory is missing or unreadable, and a later attempt may succeed.
+		err := notifier.Watch(filepath.Dir(paths[0]))
+		if errors.Is(err, dirwatch.ErrNoInstance) {
+			return err
 		}
+		if errors.Is(err, errors.ErrUnsupported) {
+			return nil
+		}
+
 		var sendCh chan<- fs.FileInfo
 		if candidate != nil && settledCh == nil {
 			sendCh = replacedCh
 		}
 
 		select {
-		case event := <-notifier.Events:
+		case event := <-notifier.Events():
 			if slices.Contains(paths, filepath.Clean(event.Name)) {
 				candidate = candidateAfter(event, watched, candidate)
 				settledCh = time.After(settleTime)
 			}
-		case <-notifier.Errors:
+		case <-notifier.Missed():
 			candidate = nil // The notification of a write may have been lost.
 		case <-settledCh:
 			settledCh = nil
