@@ -63,6 +63,7 @@ const (
 	WarnUnknownParameter // the query has a parameter that was ignored
 	WarnFlawedEntry      // a change writes an entry whose syntax does not suit the use of Table, or whose recipient looks mistyped
 	WarnRecipientStays   // after a replacement, aliases that it cannot change still lead to the old recipient
+	WarnRevertedEdit     // a restore of Table reverts edits of a migrated file on Nodes
 
 	WarnFallback // the fallback copy in Table is in use or unusable, or Table fails without one; the text may include advice
 	WarnSettings // a line of postraft.cf probably does not do what was meant; the text includes advice
@@ -227,6 +228,7 @@ var warningSpecs = map[WarningKind]warningSpec{
 	WarnUnknownParameter: {},
 	WarnFlawedEntry:      {},
 	WarnRecipientStays:   {},
+	WarnRevertedEdit:     {},
 }
 
 // fixed returns a text that is the same for every warning of a kind.

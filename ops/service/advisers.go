@@ -52,6 +52,7 @@ func (s *Session) newAdvisers(opts WriteOptions) []Adviser {
 		&planWarner{find: s.cachedRejectionsOf},
 		Reporter(s.reportOverwrites),
 		Reporter(reportEvictions),
+		&revertedEditWarner{relays: s.service.config.Relays},
 	}
 	for _, newAdviser := range s.service.config.Advisers {
 		advisers = append(advisers, newAdviser(s, opts))

@@ -34,7 +34,7 @@ func adviceCases() map[string]adviceCase {
 func kindsOutsideStatus() []string {
 	return []string{
 		"WarnStale", "WarnWatchedFile", "WarnSourceOwned", "WarnReloadNeeded", "WarnEviction", "WarnCachedRejection",
-		"WarnNotOnlyAliases", "WarnUnknownParameter", "WarnFlawedEntry", "WarnRecipientStays",
+		"WarnNotOnlyAliases", "WarnUnknownParameter", "WarnFlawedEntry", "WarnRecipientStays", "WarnRevertedEdit",
 	}
 }
 
