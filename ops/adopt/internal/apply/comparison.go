@@ -13,14 +13,13 @@ package apply
 
 import (
 	"context"
-	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/verify"
-	"postraft/ops/api"
 )
 
 // A comparison says how much of Postfix's answers must equal those of a raft table.
@@ -41,7 +40,7 @@ const (
 )
 
 // verifyName fails unless Postfix gets the answers of a table's raft table under the given name.
-func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, name string, sample *load.Source) error {
+func (r *Relay) verifyName(ctx context.Context, causes deferralCauses, t *plan.Table, name string, sample *load.Source) error {
 	raftTable := t.AnsweredBy()
 	askRaft := func(keys []string) ([]load.Answer, error) {
 		return load.Raft(ctx, r.config.Agent, raftTable, keys, r.Host.Settings.UTF8())
@@ -49,7 +48,7 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 	askPostfix := verify.AskPostfix(ctx, r.postfix, name)
 
 	var actual verify.Lookup
-	switch r.chooseComparison(ctx, p, raftTable, name) {
+	switch causes.chooseComparison(raftTable, name) {
 	case compareAllKeys:
 		actual = askPostfix
 	case compareExistingKeys:
@@ -65,36 +64,43 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 	return compareAnswers(name, sample, actual, askRaft)
 }
 
+// deferralCauses are the facts that decide which of the reasons above apply.
+type deferralCauses struct {
+	originalsOnServers map[string]dict.Name // by raft table, including those of earlier migrations
+	isStale            map[string]bool      // by raft table; for example, an import was refused
+	hasFallbackCopies  bool
+}
+
+// findDeferralCauses queries the agent. Its status describes every table, so one call for each table would take quadratic time.
+func (r *Relay) findDeferralCauses(ctx context.Context, p *plan.Plan) deferralCauses {
+	causes := deferralCauses{originalsOnServers: p.Originals(p.Shared()), isStale: map[string]bool{}}
+	status, err := r.config.Agent.Status(ctx)
+	if err != nil {
+		return causes // The lookups that follow report the failure of the agent.
+	}
+	for _, stale := range status.StaleTables {
+		causes.isStale[stale.Table] = true
+	}
+	causes.hasFallbackCopies = len(status.Fallbacks) > 0
+	return causes
+}
+
 // chooseComparison returns the strictest comparison that a healthy relay passes when Postfix looks up a raft table under the given name.
-func (r *Relay) chooseComparison(ctx context.Context, p *plan.Plan, raftTable, name string) comparison {
-	tablesToMigrate := p.Shared()
-	originalsOnServers := p.Originals(tablesToMigrate) // by raft table, including those of earlier migrations
-	_, hasOriginalOnServer := originalsOnServers[raftTable]
+func (c deferralCauses) chooseComparison(raftTable, name string) comparison {
+	_, hasOriginalOnServer := c.originalsOnServers[raftTable]
 	namesRaftTable := strings.HasPrefix(name, observe.RaftPrefix)
-	isStale, hasFallbackCopies := r.causesOfDeferral(ctx, raftTable)
-	relayUsesServers := len(originalsOnServers) > 0 || hasFallbackCopies
+	relayUsesServers := len(c.originalsOnServers) > 0 || c.hasFallbackCopies
 
 	switch {
 	case hasOriginalOnServer && namesRaftTable:
 		return lookUpExistingKeys // The answers may come from the original.
-	case hasOriginalOnServer || isStale:
+	case hasOriginalOnServer || c.isStale[raftTable]:
 		return compareExistingKeys // A missing key may be found in the original, or be deferred.
 	case relayUsesServers:
 		return probeAndCompareExistingKeys // A missing key may be deferred because of an outage.
 	default:
 		return compareAllKeys
 	}
-}
-
-// causesOfDeferral queries the agent for two reasons why a missing key may be deferred. The raft table may be stale, for example because an
-// import was refused. Or the relay may have fallback copies.
-func (r *Relay) causesOfDeferral(ctx context.Context, raftTable string) (isStale, hasFallbackCopies bool) {
-	status, err := r.config.Agent.Status(ctx)
-	if err != nil {
-		return false, false // The lookups that follow report the failure of the agent.
-	}
-	isStale = slices.ContainsFunc(status.StaleTables, func(stale api.StaleTable) bool { return stale.Table == raftTable })
-	return isStale, len(status.Fallbacks) > 0
 }
 
 // askPostfixForExistingKeys returns a lookup that gives Postfix's answer for each key that exists in the raft table, and "not found" for

@@ -1,11 +1,18 @@
 package apply
 
 import (
+	"encoding/json"
 	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 
+	"postraft/dict"
 	"postraft/dict/base/testkit"
+	"postraft/fsm"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 )
@@ -43,8 +50,44 @@ func TestRelay_CausesOfDeferral(t *testing.T) {
 		"beside a copy":          {status: api.Status{Fallbacks: []api.FallbackState{{Table: "mysql:/etc/postfix/aliases.cf"}}}, wantCopies: true},
 	} {
 		relay := &Relay{config: Config{Agent: adopttest.ScriptedAgent(t, func(string) any { return test.status })}}
-		isStale, hasCopies := relay.causesOfDeferral(t.Context(), "virtual")
-		adopttest.WantEqual(t, name+": isStale", isStale, test.wantStale)
-		adopttest.WantEqual(t, name+": hasCopies", hasCopies, test.wantCopies)
+		causes := relay.findDeferralCauses(t.Context(), planFor(t))
+		adopttest.WantEqual(t, name+": isStale", causes.isStale["virtual"], test.wantStale)
+		adopttest.WantEqual(t, name+": hasCopies", causes.hasFallbackCopies, test.wantCopies)
 	}
+}
+
+// TestRelay_VerifyRaftLookupsQueriesStatusRarely ensures that the status, which describes all tables, is not queried for each of them. It
+// must be queried again after a failure, because a table may become stale during the test.
+func TestRelay_VerifyRaftLookupsQueriesStatusRarely(t *testing.T) {
+	var queries atomic.Int64
+	agent := adopttest.ScriptedAgentWithBodies(t, func(request string, body []byte) any {
+		if strings.HasPrefix(request, "GET tables/") {
+			return fsm.TableInfo{Type: dict.TypeHash}
+		}
+		if request != "GET status" {
+			var keys [][]byte
+			if err := json.Unmarshal(body, &keys); err != nil {
+				t.Errorf("%s: %v", request, err)
+			}
+			return make([]api.Value, len(keys))
+		}
+		if queries.Add(1) == 1 {
+			return api.Status{}
+		}
+		return api.Status{StaleTables: []api.StaleTable{{Table: "c"}}}
+	})
+	postfix := adopttest.Scripted(func(_ string, args []string, input string) (string, string, error) {
+		if slices.Contains(args, "proxy:raft:c") && input != "" {
+			return "", "postmap: fatal: query error\n", errors.New("exit status 1")
+		}
+		return "", "", nil
+	})
+	p := planFor(t, "transport_maps = hash:/a hash:/b hash:/c hash:/d hash:/e")
+	for _, table := range p.Tables {
+		table.Source = load.OnlyKeys(nil)
+	}
+	relay := &Relay{Host: p.Observed, config: Config{Agent: agent}, postfix: postfix}
+
+	adopttest.Must(t, relay.verifyRaftLookups(t.Context(), p))
+	adopttest.WantEqual(t, "queries of the status", queries.Load(), 2)
 }

@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -20,12 +19,13 @@ func (p *Plan) nameRaftTables() error {
 			names = append(names, t.Name)
 		}
 	}
+	shortest := shortestUniqueNames(names)
 	taken := map[string]*Table{}
 	for _, t := range p.Tables {
 		if t.StaysBecause != "" {
 			continue
 		}
-		derived := p.Options.Prefix + shortestUniqueName(t.Name, names)
+		derived := p.Options.Prefix + shortest[t.Name]
 		t.RaftTable = cmp.Or(p.Options.Names[t.Name.String()], p.recordedName(t), derived)
 		if err := dict.CheckTableName(t.RaftTable); err != nil {
 			return api.Errorf(api.Usage, "%s: %v", t.Name, err).Advise("give it another name with --name")
@@ -52,16 +52,33 @@ func (p *Plan) checkChosenNames() error {
 	return nil
 }
 
-// shortestUniqueName returns the first of a table's candidateNames that no other table has in the same position.
-func shortestUniqueName(table dict.Name, all []dict.Name) string {
-	candidates := candidateNames(table)
-	for i, name := range candidates {
-		isTaken := slices.ContainsFunc(all, func(other dict.Name) bool { return other != table && candidateNames(other)[i] == name })
-		if !isTaken {
-			return name
+// shortestUniqueNames returns, for each table, the first of its candidateNames that no other table has in the same position.
+func shortestUniqueNames(tables []dict.Name) map[dict.Name]string {
+	type candidate struct {
+		position int
+		name     string
+	}
+	candidatesOf := map[dict.Name][]string{}
+	for _, table := range tables {
+		candidatesOf[table] = candidateNames(table)
+	}
+	tablesWith := map[candidate]int{}
+	for _, names := range candidatesOf {
+		for position, name := range names {
+			tablesWith[candidate{position: position, name: name}]++
 		}
 	}
-	return candidates[len(candidates)-1]
+
+	shortest := map[dict.Name]string{}
+	for table, names := range candidatesOf {
+		for position, name := range names {
+			shortest[table] = name // The longest name remains if none is unique.
+			if tablesWith[candidate{position: position, name: name}] == 1 {
+				break
+			}
+		}
+	}
+	return shortest
 }
 
 // candidateNames returns the possible names of a raft table, the shortest first. For hash:/etc/postfix/virtual these are virtual,

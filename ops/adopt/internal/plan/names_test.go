@@ -1,8 +1,10 @@
 package plan
 
 import (
+	"fmt"
 	"testing"
 
+	"postraft/dict"
 	"postraft/ops/adopt/internal/adopttest"
 )
 
@@ -24,5 +26,23 @@ func TestNew_NamesByHand(t *testing.T) {
 		adopttest.Must(t, err)
 		adopttest.WantEqual(t, "the raft table", findTable(p.Tables, "hash:/a/peers").RaftTable, "a_peers")
 		adopttest.WantEqual(t, "the namesake is migrated", findTable(p.Tables, "hash:/b/peers").RaftTable != "", options.Apply)
+	}
+}
+
+// TestShortestUniqueNames_ManyTables ensures that the work for a table does not grow with the number of tables.
+func TestShortestUniqueNames_ManyTables(t *testing.T) {
+	allocationsFor := func(count int) float64 {
+		var tables []dict.Name
+		for i := range count {
+			tables = append(tables, dict.Name{Type: "hash", Map: fmt.Sprintf("/etc/postfix/customer%d/virtual", i)})
+		}
+		return testing.AllocsPerRun(1, func() {
+			adopttest.WantEqual(t, "the first name", shortestUniqueNames(tables)[tables[0]], "customer0_virtual")
+		})
+	}
+	few := allocationsFor(100)
+	many := allocationsFor(400)
+	if many > 6*few {
+		t.Errorf("%v allocations for 100 tables, and %v for 400", few, many)
 	}
 }
