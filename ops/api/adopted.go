@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // An AdoptedFile is the file from which "postraft adopt" has filled a table on this relay.
 type AdoptedFile struct {
 	Table  string `json:"table"`
@@ -14,15 +16,13 @@ type AdoptedFile struct {
 
 	// A request may omit any of the following fields.
 
-	// TextDigest is the digest of the entries in the file, or empty if they are unknown. It differs from Digest
-	// if the file already differed from its database at the migration.
+	// IndexedAs is the maptype:mapname of the indexed file that postmap(1) builds from Path. It is empty for a type such as cidr.
+	IndexedAs string `json:"indexed_as,omitempty"`
+
+	// TextDigest is the digest of the entries in the text, or empty if they are unknown. It differs from Digest
+	// if the text already differed from its database at the migration.
 	TextDigest string `json:"text_digest,omitempty"`
 
-	// IsPartlyMerged is true if a merge has left out that old difference, or a conflict. The agent then keeps
-	// reporting the file.
-	IsPartlyMerged bool `json:"partly_merged,omitempty"`
-
-	// IsEmptied says that the operator knows that the file has lost all its entries. The agent stops reporting
-	// that, and ignores the digests of the request.
-	IsEmptied bool `json:"emptied,omitempty"`
+	// ReadAt is when the caller began to read the entries. The agent compares a file that has changed since then.
+	ReadAt time.Time `json:"read_at,omitzero"`
 }

@@ -71,6 +71,9 @@ type Problem struct {
 	BlamedKey string `json:"-"` // see BlamedOn
 	ConfigDir string `json:"-"` // of the Postfix instance
 
+	// IsLoop says that the next hop of the entry is a relay that uses the entry. It is known only inside the agent.
+	IsLoop bool `json:"-"`
+
 	// Mistake is a recipient in the entry's value that looks mistyped, and Suggestion the address that was probably meant. Both may
 	// be empty.
 	Mistake    string `json:"mistake,omitempty"`

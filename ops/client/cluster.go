@@ -121,9 +121,16 @@ func (c *Client) CheckFileAccess(ctx context.Context, files []api.AdoptedFile) (
 	return call[map[string]string](ctx, c, req)
 }
 
-// RecordAdoptedFiles makes the agent warn when one of the files changes. For each file that the agent
+// RecordAdoptedFiles makes the agent merge the edits of the files. For each file that the agent
 // cannot see, it returns the reason under the name of the table.
 func (c *Client) RecordAdoptedFiles(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
 	req := request{method: http.MethodPost, path: apiPath("adopted"), document: files}
 	return call[map[string]string](ctx, c, req)
+}
+
+// MergeFiles waits until the agent has merged the edits of migrated files, and reports what has become of them. It can also force or
+// discard a version that is held.
+func (c *Client) MergeFiles(ctx context.Context, merge api.MergeRequest) ([]api.FileMerge, error) {
+	req := request{method: http.MethodPost, path: apiPath("adopted", "merge"), document: merge}
+	return call[[]api.FileMerge](ctx, c, req)
 }

@@ -37,6 +37,9 @@ type ImportTable struct {
 	// table would be taken for a complete one.
 	Entries iter.Seq2[[]byte, []byte]
 
+	// Content, if not nil, takes the place of Entries. It saves a copy of a large table that the caller has in memory.
+	Content *packed.Table
+
 	// ReadAt, if not nil, holds the tables as they were when the entries were read from their source. A key whose permanent value has
 	// changed since then keeps that newer value.
 	ReadAt *fsm.State
@@ -97,7 +100,10 @@ func (op *ImportTable) load(ctx context.Context, n Node) error {
 		return err
 	}
 
-	op.loaded, err = n.build(ctx, entries)
+	op.loaded = op.Content
+	if op.loaded == nil {
+		op.loaded, err = n.build(ctx, entries)
+	}
 	if err != nil {
 		return err
 	}

@@ -74,14 +74,14 @@ func checkMaxChange(merge *adoptedfile.Merge, percent float64) error {
 		return nil
 	}
 	before := merge.Table.Permanent()
-	changes := adoptedfile.Compare(merge.Table.Type, before, merge.Entries)
+	changes := filemerge.Compare(merge.Table.Type, before, merge.Entries)
 	return api.CheckChangeLimit(percent, before.Len(), len(changes.Changed), len(changes.Deleted))
 }
 
 func (m *Monitor) logMerge(merge *adoptedfile.Merge, index uint64) {
 	logger := m.config.Logger.With("file", merge.File.Path, "table", merge.File.Table)
 	if merge.ChangesTable() {
-		changes := adoptedfile.Compare(merge.Table.Type, merge.Table.Permanent(), merge.Entries)
+		changes := filemerge.Compare(merge.Table.Type, merge.Table.Permanent(), merge.Entries)
 		logger.Info("edit merged", "added", len(changes.Added), "changed", len(changes.Changed), "removed", len(changes.Deleted), "index", index)
 	}
 	if len(merge.RepeatedKeys) > 0 {

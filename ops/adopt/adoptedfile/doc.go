@@ -1,26 +1,18 @@
 // Package adoptedfile follows the original files of migrated tables, such as /etc/postfix/virtual. Postfix no longer reads them, but
-// people keep editing them. The agent merges such an edit into the raft table, and reports what it cannot merge (Tracker). "postraft adopt"
-// merges the rest. Both call Decide.
+// people keep editing them. This package reads each new version, stores the base, and says whether the version is to be written or held.
+// Package filemerge computes the merge and defines those terms, and package adopted writes it to the cluster.
 //
-// The package uses these terms:
-//
-//	file, text          the file that people edit, such as /etc/postfix/virtual
-//	database            the file that postmap(1) builds from the text, such as virtual.db; without a text, it takes the place of one
-//	effective entries   those that plain Postfix would find: the entries of the database, or of the text for a type such as cidr
-//	table               the raft table that has replaced both files
-//	merge base          the entries that the table has got from this relay; at the migration, the effective ones
-//	previous version    the entries that the text had at the migration, or at its last merge
-//	dormant edit        a line of the previous version that has never reached the table, for example because postmap was forgotten
-//	repair              a merge with "postraft adopt --repair", whose plan an operator reviews
-//	stat                the size and the modification time of a file, which reveal a change without reading the file
+// The text is the file that people edit. The indexed file is the one that postmap(1) builds from it, such as virtual.db. A table of a type
+// such as cidr has only a text, and one that a program fills may have only an indexed file.
 //
 // # Where to read
 //
-//	decide.go     chooses the merge: keys.go for fixed keys, rules.go for patterns, with the safeguard of replaced.go
-//	nextstate.go  what is remembered for the next merge, which versions.go stores
-//	edit.go       the part of an edit that the agent merges by itself, with the help of the table's history (edithistory.go)
-//	merge.go      plans that merge, between mergeread.go and mergesave.go
-//	mergeable.go  the files that the agent leaves alone; scope.go, writers.go and ownwrite.go have its other safeguards
-//	tracker.go    the files of a host; for each, observe.go gathers facts, filestate.go names its state, and record.go saves the result
-//	report.go     the warning about a file
+//	tracker.go      the list of files on this host; original.go has what is stored about each
+//	locate.go       finds the file that has the present version, which read.go and readindexed.go read
+//	examine.go      the steps from a new version to a merge that can be written, or to a hold
+//	record.go       stores the new base, so that a crash at any point loses no edit; versions.go has its files
+//	unbuilt.go      notices a forgotten postmap
+//	inherited.go    finds a base where none was stored in this form
+//	ownwrite.go     recognizes a version that "postraft adopt" has written
+//	writers.go      says whether only root can write a file
 package adoptedfile

@@ -1,128 +1,87 @@
 package adoptedfile
 
-// This file has what is remembered about a migrated file between two checks, and the events that change it. For example, somebody runs
-// "touch /etc/postfix/virtual". The next check reads the file, finds the same entries, and calls markOnlyTouched. That stores the new
-// modification time, so later checks need not read the file, even after a restart.
-//
-// An Original is stored as JSON, which other releases read too, so its JSON names must not change.
+// This file has what the agent stores about a migrated file. An Original is stored as JSON, which other releases read too, so its JSON names
+// must not change.
 
 import (
-	"postraft/fsm/packed"
+	"slices"
+
+	"postraft/ops/adopt/filemerge"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
 )
 
 // An Original is the file from which a table was migrated.
 type Original struct {
-	// AdoptedFile has the path, and two digests of entries. Digest is of those that the table has got from the file. TextDigest is of
-	// those that the file had at its last merge, or at the migration. An empty digest is unknown.
+	// AdoptedFile has the path. Its Digest is that of the base, and its TextDigest that of filemerge.Input.OldText. The two are equal if
+	// there is no old text. An empty digest is unknown.
 	api.AdoptedFile
 
-	// Stat is the size and the modification time of the file when it last had the entries of TextDigest. It is zero if stat(2) is denied.
+	// Stat is the size and the modification time of the text at the migration. It is zero if stat(2) was denied.
 	fsutil.Stat
 
-	IsEdited  bool `json:"edited,omitempty"`  // the operator is warned about the file
 	IsRetired bool `json:"retired,omitempty"` // Postfix reads the file again, on purpose
 
-	// Permissions are those that the file and its database had at the last check that found them. They may be zero.
+	// Permissions are those that the text and its indexed file had at the last check that found them. They may be zero.
 	Permissions TablePermissions `json:"permissions,omitzero"`
 
-	// WasRemoved is true if the file has been missing since it last had the entries of TextDigest.
-	WasRemoved bool `json:"removed,omitempty"`
+	// HasBase is false until Digest is that of a whole version; see inherited.go.
+	HasBase bool `json:"has_base,omitempty"`
 
-	// WasRebuilt is true if Postfix's postmap(1) has built a database, such as virtual.db, from the file while it had dormant edits.
-	WasRebuilt bool `json:"rebuilt,omitempty"`
+	// BaseStamp is the stamp of the file that has the base. It is zero if the file must be read to find that out.
+	BaseStamp fsutil.Stamp `json:"base_stamp,omitzero"`
 
-	// DatabaseStat is the stat of that database at the last check.
-	DatabaseStat fsutil.Stat `json:"database_stamp,omitzero"`
+	Index   IndexChoice     `json:"index,omitzero"`
+	Trail   filemerge.Trail `json:"trail,omitempty"` // the last bases
+	Pending PendingWrite    `json:"pending,omitzero"`
+	Report  Report          `json:"report,omitzero"`
 
-	// IndexedAs is Postfix's name for that database, such as hash:/etc/postfix/virtual. It is empty if there is none, or it is unknown.
-	IndexedAs string `json:"indexed_as,omitempty"`
+	// Seen describes the version that the agent has examined last, whether it was merged or held.
+	Seen SeenVersion `json:"last_merge,omitzero"`
 
-	// EmptiedStat is zero unless the file has no entries, and the operator has acknowledged that. It is then the stat of the empty file.
-	EmptiedStat fsutil.Stat `json:"emptied_stamp,omitzero"`
-
-	// LastMerge is zero until the agent knows a version with which it can compare the next one, as after an upgrade.
-	LastMerge LastMerge `json:"last_merge,omitzero"`
+	// WasReported is only set without HasBase. It says that the agent has warned of an edit which it had not merged.
+	WasReported bool `json:"edited,omitempty"`
 }
 
-// A LastMerge describes the version of a file that the agent has last merged, or else the version of the migration.
-type LastMerge struct {
-	Stats  Stats  `json:"stats"`
-	Digest string `json:"digest"` // of its effective entries
-
-	// NewestTime is the latest modification time of any merged version, in nanoseconds since 1970. It is zero before the first merge.
-	NewestTime int64 `json:"newest_time,omitempty"`
-
-	// Index is a place in the history of the table. The table's changes up to that place are older than the next edit of the file.
-	Index uint64 `json:"index"`
-
-	// HasUnmergedKeys is true if the merge has left out changes that only the database has, such as those of "postmap -d".
-	HasUnmergedKeys bool `json:"unmerged_keys,omitempty"`
+// A PendingWrite is a version whose write to the cluster has begun. The zero value means that there is none.
+type PendingWrite struct {
+	Digest       string `json:"digest"`
+	TableVersion uint64 `json:"table_version"` // before the write
 }
 
-func (m LastMerge) isKnown() bool {
-	return m.Digest != ""
+// A SeenVersion identifies a version by its size and modification time. The previous release merges no version that it finds here, so a
+// downgrade changes no entry.
+type SeenVersion struct {
+	Stats  SeenStats `json:"stats"`
+	Digest string    `json:"digest"` // of the version with which the next one is compared
 }
 
-// versionDigests returns the digests of the versions that the store must keep.
-func (o Original) versionDigests() []string {
-	return []string{o.Digest, o.TextDigest, o.LastMerge.Digest}
+// SeenStats are the stats of both files of a table.
+type SeenStats struct {
+	Text     fsutil.Stat `json:"text"`
+	Database fsutil.Stat `json:"database,omitzero"`
 }
 
-// HasDormantEdits reports whether the file, at its last merge or at the migration, had edits that have never reached the table.
-func (o Original) HasDormantEdits() bool {
+// A Report is what the merges of a file have to tell the operator.
+type Report struct {
+	Last    *api.LastMerge  `json:"last,omitempty"`
+	LeftOut api.LeftOutKeys `json:"left_out,omitzero"`
+
+	// Bounces are the problems of merged edits that make mail bounce, until they are corrected or have been shown.
+	Bounces api.Problems `json:"bounces,omitempty"`
+}
+
+// IsTextTable reports whether Postfix has read the text itself, as it does for the type cidr.
+func (o Original) IsTextTable() bool {
+	return o.IndexedAs == "" && o.Database == ""
+}
+
+// hasOldText reports whether some key of the text has differed from the indexed file since the migration.
+func (o Original) hasOldText() bool {
 	return o.TextDigest != "" && o.TextDigest != o.Digest
 }
 
-// hasPendingEdits reports whether the file has edits that somebody expects to take effect, and that wait for an operator.
-func (o Original) hasPendingEdits() bool {
-	return o.WasRebuilt || o.IsPartlyMerged
-}
-
-func (o *Original) markMissing() {
-	o.WasRemoved = true
-}
-
-// markInaccessible leaves the file to "postraft adopt", which runs as root, and examines every file whose Stat is zero.
-func (o *Original) markInaccessible() {
-	o.Stat = fsutil.Stat{}
-}
-
-// markOnlyTouched records that the file has a new stat, but the same entries.
-func (o *Original) markOnlyTouched(entries *packed.Table, stat fsutil.Stat) {
-	o.Stat = stat
-	o.TextDigest = entries.Digest().String()
-}
-
-// markUnchanged records that the file is as it was at its last merge. It may have been moved back, after it was missing or empty.
-func (o *Original) markUnchanged() {
-	o.WasRemoved = false
-	if o.EmptiedStat != o.Stat {
-		o.EmptiedStat = fsutil.Stat{}
-	}
-}
-
-// markStillEmpty extends the operator's acknowledgement, if there is one, to another empty version. A deployment may write one every day.
-func (o *Original) markStillEmpty(stat fsutil.Stat) {
-	if o.EmptiedStat != (fsutil.Stat{}) {
-		o.EmptiedStat = stat
-	}
-}
-
-// markNotEmpty ends the acknowledgement, so that the operator is warned if the file is emptied again.
-func (o *Original) markNotEmpty() {
-	o.EmptiedStat = fsutil.Stat{}
-}
-
-// markSaved records that the store has got a new state for the next merge. entries and stat are those that the file has now.
-func (o *Original) markSaved(state MergeState, entries *packed.Table, stat fsutil.Stat) {
-	o.AdoptedFile = state.Describe(o.AdoptedFile)
-	if !o.HasDormantEdits() {
-		o.WasRebuilt = false
-	}
-	if hasDigest(entries, o.TextDigest) {
-		o.Stat = stat
-		o.WasRemoved = false
-	}
+// needsVersion reports whether the store must keep the entries with a digest.
+func (o Original) needsVersion(digest string) bool {
+	return slices.Contains([]string{o.Digest, o.TextDigest, o.Pending.Digest, o.Seen.Digest}, digest)
 }

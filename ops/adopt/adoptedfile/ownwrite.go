@@ -4,7 +4,8 @@ package adoptedfile
 // version as an edit. It may contain a temporary forward, for example, which a merge would make permanent on all relays.
 //
 // The agent may be down at that time, and adopt may be killed at any moment. So adopt first creates a marker, an empty file in the agent's
-// data directory. The agent skips a version of the original if the marker is newer than the last version that it has processed.
+// data directory. The first version after the marker becomes the base without a merge. It may be somebody's edit after all, if adopt was
+// killed before its write, so the operator is told the keys.
 
 import (
 	"errors"
@@ -30,13 +31,21 @@ func (s Store) AnnounceOwnWrite(table string) error {
 	return err
 }
 
-// expectsOwnWrite reports whether a file's marker exists, and is newer than every merged version of the file.
-func (s Store) expectsOwnWrite(o Original) bool {
+// isOwnWrite reports whether the marker of a file was created between its base and its present version.
+func (s Store) isOwnWrite(o Original, files Files) bool {
 	marker, err := fsutil.StatOf(s.path(markerName(o.Table)))
-	return err == nil && marker.Modified > o.newestMergedTime()
+	return err == nil && o.BaseStamp.Changed < marker.Modified && marker.Modified <= files.Version.Changed
 }
 
-// forgetOwnWrite removes the marker when a file is migrated again.
+// forgetOwnWrite removes the marker when a file gets a base in another way.
 func (s Store) forgetOwnWrite(table string) {
-	os.Remove(s.path(markerName(table))) // After an error, at worst one edit waits for a repair.
+	os.Remove(s.path(markerName(table))) // After an error, at worst one edit is left out, and reported.
+}
+
+// forgetOwnWriteBefore removes a marker that is older than a version which the agent has seen, and so has served its purpose.
+func (s Store) forgetOwnWriteBefore(table string, seen SeenStats) {
+	marker, err := fsutil.StatOf(s.path(markerName(table)))
+	if err == nil && marker.Modified <= max(seen.Text.Modified, seen.Database.Modified) {
+		s.forgetOwnWrite(table)
+	}
 }

@@ -2,12 +2,14 @@ package adoptedfile
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"os"
 	"syscall"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -35,6 +37,36 @@ func ReadOriginal(ctx context.Context, postfix postcmd.Postfix, file api.Adopted
 
 // ReadEntries returns the entries that Postfix would get from the text of a file.
 func ReadEntries(file api.AdoptedFile) (*packed.Table, error) {
+	return Reader{}.readText(file)
+}
+
+// A Reader reads the versions of files. The zero value uses the default instance of Postfix, and any amount of memory.
+type Reader struct {
+	ConfigDir string
+	Memory    *budget.Reservation
+}
+
+// ReadVersion returns the entries that plain Postfix would find in some files. base may be nil. Otherwise the result shares its memory, and
+// a small edit of a large indexed file needs little more.
+func (r Reader) ReadVersion(ctx context.Context, o Original, files Files, base *packed.Table) (*packed.Table, error) {
+	// postmap(1) would report this error too, but it sleeps for a second after each.
+	if err := CheckReadable(files.Path); err != nil {
+		return nil, err
+	}
+	var version *packed.Table
+	var err error
+	if o.IsTextTable() {
+		version, err = r.readText(o.AdoptedFile)
+	} else {
+		version, err = r.readIndexed(ctx, o, files, cmp.Or(base, new(packed.Table)))
+	}
+	if changedErr := files.checkUnchanged(); changedErr != nil {
+		return nil, changedErr
+	}
+	return version, err
+}
+
+func (r Reader) readText(file api.AdoptedFile) (*packed.Table, error) {
 	if file.Database != "" {
 		return nil, errors.New("it is a database without source text")
 	}
@@ -43,16 +75,34 @@ func ReadEntries(file api.AdoptedFile) (*packed.Table, error) {
 		return nil, err
 	}
 	defer text.Close()
-	typ, options := dict.SourceOptions{Lenient: true, Verbatim: true, NoUTF8: file.NoUTF8}.ForType(file.Type)
+	typ, options := dict.SourceOptions{Lenient: true, Verbatim: true, NoUTF8: file.NoUTF8, Memory: r.Memory}.ForType(file.Type)
 	content, _, err := pattern.Load(text, typ, options)
 	if err != nil {
 		return nil, err
 	}
-	return packed.Build(content.All())
+	entries, err := packed.Build(r.Memory.Entries(content.All()))
+	if memoryErr := r.Memory.Err(); memoryErr != nil {
+		return nil, memoryErr
+	}
+	return entries, err
 }
 
-// describeFile describes the text of a Postfix table as if a raft table had just been migrated from it. ok is false if there is no text,
-// or it cannot be opened.
+// endsWithNewline reports whether a file of the given size is empty, or ends with a complete line.
+func endsWithNewline(path string, size int64) bool {
+	if size == 0 {
+		return true
+	}
+	file, err := openRegular(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	last := make([]byte, 1)
+	_, err = file.ReadAt(last, size-1)
+	return err == nil && last[0] == '\n'
+}
+
+// describeFile describes the text of a Postfix table, without its digests. ok is false if there is no text, or it cannot be opened.
 func describeFile(tableName string, table *fsm.Table, postfixTable dict.Name) (file api.AdoptedFile, ok bool) {
 	if !HasSourceText(postfixTable.Type) {
 		return api.AdoptedFile{}, false
@@ -66,8 +116,8 @@ func describeFile(tableName string, table *fsm.Table, postfixTable dict.Name) (f
 	if table.Type == dict.TypeHash && dict.IsAliasText(text) {
 		file.Type = dict.TypeAliases
 	}
-	if entries, err := ReadEntries(file); err == nil {
-		file.Digest = entries.Digest().String()
+	if dict.DatabaseSuffix(postfixTable.Type) != "" {
+		file.IndexedAs = postfixTable.String()
 	}
 	return file, true
 }

@@ -1,72 +1,172 @@
 package adoptedfile
 
-// This file remembers what the check of a migrated file has found, for later checks and merges. A merge may come much later than the edit,
-// and so cannot notice everything itself. For example:
+// This file makes a version the base. The write to the cluster and the write to the disk cannot be atomic, so their order matters:
 //
-//  1. Somebody adds jobs@example.com to both the file and the table. A check sees that they agree, and records the line as merged.
-//  2. Somebody deletes the address from the table.
-//  3. Somebody runs postmap. Without the record, the merge would take the line for a new edit, and add the address again.
+//  1. BeginWrite stores the version, and marks it as pending. If the disk is full, nothing is written to the cluster.
+//  2. The caller writes the merged table to the cluster.
+//  3. FinishWrite makes the version the base.
 //
-// A check changes no table, so an edit that a merge would give to the table must never be recorded as merged.
+// After a crash between 1 and 3, settlePendingWrite finds out whether step 2 has happened. Without that, a file that was reverted
+// meanwhile would equal the old base, and the table would keep the edit for ever.
 
-import "postraft/fsm"
+import (
+	"slices"
+	"time"
 
-// record updates what is known about a file that a check has found in the given state. The states that it omits teach nothing new.
-func (t *Tracker) record(f *TrackedFile, state fileState) error {
-	switch state {
-	case stateMissing:
-		f.markMissing()
-		f.cache = fileCache{}
-	case stateInaccessible:
-		f.markInaccessible()
-		f.cache = fileCache{}
-	case stateUnchanged:
-		f.cache = fileCache{} // The entries can take much memory.
-	case stateKnownEmpty:
-		f.markStillEmpty(f.cache.stat)
-	case stateDiffers, stateInSync:
-		f.markNotEmpty()
-		return t.recordComparison(f, state)
+	"postraft/fsm"
+	"postraft/ops/adopt/filemerge"
+	"postraft/ops/api"
+)
+
+// BeginWrite is step 1. After an error, the version is held, and must not be written.
+func (t *Tracker) BeginWrite(merge *Merge) error {
+	f := merge.File
+	err := t.storeVersions(merge)
+	if err == nil {
+		f.Pending = PendingWrite{Digest: merge.digest(), TableVersion: merge.Table.Version}
+		err = t.Save()
 	}
-	return nil
+	if err != nil {
+		f.Pending = PendingWrite{}
+		merge.Hold(api.HeldRefused, cannotStore(err), "")
+	}
+	return err
 }
 
-// recordComparison saves which edits of a file need no merge any more. It does so once for each comparison with the table.
-func (t *Tracker) recordComparison(f *TrackedFile, state fileState) error {
-	if f.cache.isRecorded {
-		return nil
-	}
-	if state == stateDiffers && f.cache.facts.Base == nil {
-		return nil // The merge base is lost. A partial one would hide that from "postraft adopt", which has to tell the operator.
-	}
-
-	next := nextMergeState(state, f.cache)
-	if err := t.store.replaceVersions(f.Original, next); err != nil {
-		f.cache = fileCache{} // The next check starts again.
+// FinishWrite is step 3. last describes the write, except for its keys. The caller saves the list.
+func (t *Tracker) FinishWrite(merge *Merge, last api.LastMerge) error {
+	if err := t.advance(merge, merge.result.LeftOut); err != nil {
 		return err
 	}
-	f.markSaved(next, f.cache.facts.File, f.cache.stat)
-	f.cache.facts.MergeState = next
-	f.cache.isRecorded = true
+	last.KeyChanges = merge.Changes().Abridged()
+	report := &merge.File.Report
+	report.Last = &last
+	for _, problem := range last.Problems {
+		if makesMailBounce(problem) && len(report.Bounces) < api.MaxListedKeys {
+			report.Bounces = append(report.Bounces, problem)
+		}
+	}
 	return nil
 }
 
-// nextMergeState returns what the next merge of a file starts from.
-func nextMergeState(state fileState, cache fileCache) MergeState {
-	if state == stateDiffers {
-		return cache.repair.StateWithoutMerge
-	}
-	// A merge would not change the table, so it counts as done. It does not count as a repair, because no operator has reviewed it.
-	return Decide(cache.facts).StateAfterMerge
+func makesMailBounce(problem api.Problem) bool {
+	isUndeliverable := problem.Kind == api.InvalidAddress || problem.Kind == api.InvalidNextHop
+	return isUndeliverable || api.Problems{problem}.Impact() == api.ImpactRejected
 }
 
-// saveBase makes sure that the store has the merge base of a file, which is the entries that the table has got from the file.
-func (t *Tracker) saveBase(f *TrackedFile, table *fsm.Table) error {
-	if f.mayLackBase {
-		if err := t.store.recoverBase(f.Original, table, t.Read); err != nil {
-			return err
-		}
-		f.mayLackBase = false
+// Discard makes a version the base without writing it, so that only later edits are merged. The caller saves the list.
+func (t *Tracker) Discard(merge *Merge) error {
+	return t.advance(merge, nil)
+}
+
+// leaveOutAll is Discard for a version that nobody has decided about. The operator is told each key that its merge would have changed.
+func (t *Tracker) leaveOutAll(merge *Merge, reason api.LeftOutReason) error {
+	merged := merge.forcedResult()
+	values := filemerge.KeysOf(merge.input.TableType, merged.Entries)
+	leftOut := merged.LeftOut
+	for _, key := range filemerge.Compare(merge.input.TableType, merge.input.Table, merged.Entries).Keys() {
+		leftOut = append(leftOut, filemerge.LeftOut{Key: key, Value: filemerge.ValueOf(values, key), Reason: reason})
 	}
-	return t.store.renameToBase(f.Original)
+	return t.advance(merge, leftOut)
+}
+
+// advance makes a version the base, and adds some of its keys to the report.
+func (t *Tracker) advance(merge *Merge, leftOut []filemerge.LeftOut) error {
+	if err := t.storeVersions(merge); err != nil {
+		return err
+	}
+	f := merge.File
+	f.replaceLeftOut(merge, leftOut)
+	f.HasBase = true
+	f.WasReported = false
+	f.Pending = PendingWrite{}
+	f.Digest = merge.digest()
+	f.TextDigest = f.Digest
+	if oldText := merge.result.OldText; oldText != nil {
+		f.TextDigest = oldText.Digest().String()
+	}
+	f.Trail = f.Trail.With(f.Digest)
+	f.BaseStamp = merge.files.Version
+	if indexType := merge.files.Indexed.Type; indexType != "" && indexType != f.Index.Type {
+		f.Index = IndexChoice{Type: indexType, Since: merge.files.Version.Modified}
+	}
+	f.markSeen(merge.files)
+
+	f.Held = nil
+	f.HeldHasNewKeys = false
+	f.NeedsRoot = false
+	f.lastRead.base = merge.input.Version
+	return nil
+}
+
+func (t *Tracker) storeVersions(merge *Merge) error {
+	if err := t.store.keepVersion(merge.File.Table, merge.input.Version); err != nil {
+		return err
+	}
+	return t.store.keepVersion(merge.File.Table, merge.result.OldText)
+}
+
+func (o *Original) markSeen(files Files) {
+	o.Seen = SeenVersion{Stats: o.seenStats(files), Digest: o.Digest}
+}
+
+// settlePendingWrite finishes a write whose outcome was not recorded, or forgets it if the table has not got it.
+func (t *Tracker) settlePendingWrite(f *TrackedFile, request Request) error {
+	if f.Pending.Digest == "" {
+		return nil
+	}
+	version := t.store.version(f.Table, f.Pending.Digest)
+	if version == nil {
+		f.Pending = PendingWrite{}
+		return nil
+	}
+	merge := t.newMerge(f, request, Files{}, version)
+	index := request.Log.OwnEditAfter(f.Pending.TableVersion)
+
+	// The history may have evicted the write. The table then shows it, unless somebody has changed the same keys since.
+	if index == 0 && (merge.ChangesTable() || len(merge.result.Unordered) > 0) {
+		f.Pending = PendingWrite{}
+		return nil
+	}
+	if err := t.advance(merge, merge.result.LeftOut); err != nil {
+		return err
+	}
+	edited := filemerge.Compare(merge.input.TableType, merge.input.Base, version)
+	f.Report.Last = &api.LastMerge{Time: time.Now(), Index: index, KeyChanges: edited.Abridged()}
+	return nil
+}
+
+// replaceLeftOut adds keys to the report. It drops those that the version has edited again, because their advice is outdated.
+func (f *TrackedFile) replaceLeftOut(merge *Merge, leftOut []filemerge.LeftOut) {
+	report := &f.Report.LeftOut
+	if len(report.Keys) > 0 {
+		before := filemerge.KeysOf(merge.input.TableType, merge.input.Base)
+		after := filemerge.KeysOf(merge.input.TableType, merge.input.Version)
+		report.Keys = slices.DeleteFunc(slices.Clone(report.Keys), func(left api.LeftOutKey) bool {
+			return filemerge.ValueOf(before, left.Key) != filemerge.ValueOf(after, left.Key)
+		})
+	}
+	for _, left := range leftOut {
+		if len(report.Keys) == api.MaxListedKeys {
+			report.Unlisted++
+			continue
+		}
+		key := api.LeftOutKey{Key: left.Key, Reason: left.Reason, Value: left.Value.Text, IsDeleted: !left.Value.Exists}
+		report.Keys = append(report.Keys, key)
+	}
+}
+
+// forgetResolvedKeys drops the left-out keys that the table has got in another way.
+func (f *TrackedFile) forgetResolvedKeys(table *fsm.Table) {
+	report := &f.Report.LeftOut
+	if len(report.Keys) == 0 {
+		return
+	}
+	values := filemerge.KeysOf(table.Type, table.Permanent())
+	report.Keys = slices.DeleteFunc(slices.Clone(report.Keys), func(left api.LeftOutKey) bool {
+		return filemerge.ValueOf(values, left.Key) == filemerge.Value{Exists: !left.IsDeleted, Text: left.Value}
+	})
+	if len(report.Keys) == 0 {
+		report.Keys = nil
+	}
 }

@@ -52,14 +52,6 @@ func (s Store) Originals() ([]Original, error) {
 	return originals, nil
 }
 
-func (s Store) saveOriginals(originals []Original) error {
-	data, err := json.Marshal(originals)
-	if err != nil {
-		return err
-	}
-	return private.WriteFile(s.path(originalsFile), data)
-}
-
 // Instances returns the configuration directories of the Postfix instances that were migrated when the agent last looked. The agent
 // finds most instances without this list, so one that cannot be read counts as empty.
 func (s Store) Instances() []string {

@@ -1,110 +1,106 @@
 package adoptedfile
 
-// The agent merges most edits of a migrated file. Any other edit has no effect, and its author gets no error. So each host tracks its
-// migrated files, and warns of such an edit.
-//
-// This file keeps the list of those files, checks each in turn, and saves the list so that it survives a restart. The warning about a
-// file must last exactly as long as the file has an edit that its table lacks. A check never changes the file or the table.
+// This file keeps the list of the migrated files on this host, and saves it so that it survives a restart.
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"maps"
 	"slices"
+	"time"
 
 	"postraft/dict"
+	"postraft/dict/base/private"
 	"postraft/fsm"
-	"postraft/fsm/packed"
+	"postraft/ops/adopt/filemerge"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
 	"postraft/ops/postfix/dbfile"
 )
 
-// A Tracker notices the edits of migrated files. It is not safe for concurrent use.
+// A Tracker follows the migrated files of a host. It is not safe for concurrent use.
 type Tracker struct {
 	// Files has the tracked files, by the name of their table. A caller may set IsRetired, for a file that Postfix reads again.
 	Files map[string]*TrackedFile
-
-	// Read returns the entries that a file has now. A caller may replace it.
-	Read func(api.AdoptedFile) (*packed.Table, error)
 
 	// CheckWriters returns an error unless only root can write some files. A caller may replace it.
 	CheckWriters func(paths ...string) error
 
 	findTable func(name string) *fsm.Table // returns nil if this host does not have the table yet
 	store     Store
-	lastSaved []Original // the list as the store has it
+	lastSaved []byte // the list as the store has it
 }
 
 // A TrackedFile is one migrated file.
 type TrackedFile struct {
 	Original // the part that is saved
+	Status   // what its last examination has found
 
-	cache       fileCache // spares a check the work of the previous one
-	mayLackBase bool      // the store may not have the file's merge base yet, which is a copy of its entries as they were imported
+	isMigrated bool // the record of a migrated Postfix instance names the file
 
-	isMigrated bool         // a migrated Postfix instance has used the file, so it is known whether it is a text table
-	lastRead   fileContents // the files as the last merge has read them; it is kept while that merge must be tried again
-	mergeErr   error        // why the last merge has not been made; nil if it has
-}
-
-// IsMigrated reports whether SetOriginal has named the file since the agent has started.
-func (f *TrackedFile) IsMigrated() bool {
-	return f.isMigrated
+	// These spare a retry from reading the files again. They are kept only while something waits.
+	lastRead versionCache
+	lastText textCache
 }
 
 // OpenTracker returns a tracker with the files that the store has. After an error, the tracker is usable but empty.
 func OpenTracker(store Store, findTable func(name string) *fsm.Table) (*Tracker, error) {
 	originals, err := store.Originals()
-	files := map[string]*TrackedFile{}
-	for _, original := range originals {
-		files[original.Table] = &TrackedFile{Original: original, mayLackBase: !store.hasBase(original.Table)}
-	}
 	tracker := &Tracker{
-		Files:        files,
-		Read:         ReadEntries,
+		Files:        map[string]*TrackedFile{},
 		CheckWriters: checkOnlyRootWrites,
 		findTable:    findTable,
 		store:        store,
-		lastSaved:    originals,
+	}
+	tracker.lastSaved, _ = json.Marshal(originals) // They have just been decoded.
+	for _, original := range originals {
+		if !original.HasBase {
+			original.inheritWithoutReading(store)
+		}
+		tracker.Files[original.Table] = &TrackedFile{Original: original}
 	}
 	return tracker, err
 }
 
-// Track starts to follow the changes that a file gets from now on. It replaces any other file of the same table.
+// Track makes the entries that a migration has read from a file its base. It replaces any other file of the same table.
 //
-// After a permission error, the file is tracked nevertheless, because "postraft adopt" runs as root and can still examine it.
+// After a permission error, the file is tracked nevertheless, because "postraft merge" runs as root and can still examine it.
 func (t *Tracker) Track(file api.AdoptedFile) error {
 	stat, err := fsutil.StatOf(file.Path)
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	original := Original{AdoptedFile: file, Stat: stat}
-	previous := t.Files[file.Table]
-	if previous != nil && previous.Path == file.Path && !previous.IsRetired {
-		original.Permissions = previous.Permissions // The file that is there now may be a copy with looser permissions.
-		original.LastMerge = previous.LastMerge
-	} else {
-		original.LastMerge = t.versionOfMigration(original)
-		t.store.forgetOwnWrite(file.Table)
+	readAt := file.ReadAt
+	file.ReadAt = time.Time{}
+	tracked := &TrackedFile{Original: Original{AdoptedFile: file, Stat: stat, HasBase: true}}
+	if previous := t.Files[file.Table]; previous != nil && previous.Path == file.Path && !previous.IsRetired {
+		tracked.Permissions = previous.Permissions // The file that is there now may be a copy with looser permissions.
+		tracked.Trail = previous.Trail
+		tracked.isMigrated = previous.isMigrated
 	}
-	t.Files[file.Table] = &TrackedFile{Original: original, mayLackBase: true}
+	tracked.Trail = tracked.Trail.With(file.Digest)
+	tracked.chooseIndex(time.Now())
+	t.store.forgetOwnWrite(file.Table)
+	t.Files[file.Table] = tracked
+
+	// A user other than root cannot store the base. The agent then takes it from the table, or else reads the file.
+	if table := t.findTable(file.Table); table != nil && hasDigest(table.Permanent(), file.Digest) {
+		t.store.keepVersion(file.Table, table.Permanent()) // The next step notices a failure.
+	}
+	files, _ := tracked.Locate() // Without files, the stamp is zero.
+	hasChangedSinceRead := !readAt.IsZero() && files.Version.Changed >= readAt.UnixNano()
+	needsRead := hasChangedSinceRead || !t.store.hasVersion(file.Table, file.Digest)
+	if !needsRead || CheckReadable(files.Path) != nil {
+		tracked.BaseStamp = files.Version
+	}
+	tracked.markSeen(files)
 	return err
 }
 
-// versionOfMigration describes a file whose effective entries have just been imported.
-func (t *Tracker) versionOfMigration(o Original) LastMerge {
-	// The type of the database is not known yet. This name finds one of any usual type.
-	database, _ := statOfDatabase("hash:" + o.Path)
-	version := LastMerge{Stats: Stats{Text: o.Stat, Database: database}, Digest: o.Digest}
-	if table := t.findTable(o.Table); table != nil {
-		version.Index = table.Version
-	}
-	return version
-}
-
 // SetOriginal tells the tracker which Postfix table, such as hash:/etc/postfix/virtual, a raft table has replaced. The type says whether
-// Postfix has read the text or a database.
+// Postfix has read the text or an indexed file.
 func (t *Tracker) SetOriginal(raftTable string, original dict.Name) {
 	file := t.Files[raftTable]
 	if file == nil {
@@ -118,20 +114,25 @@ func (t *Tracker) SetOriginal(raftTable string, original dict.Name) {
 		return
 	}
 	file.isMigrated = true
-	if dict.DatabaseSuffix(original.Type) != "" {
+	if file.IndexedAs == "" && dict.DatabaseSuffix(original.Type) != "" {
+		// The stamp of the base was that of the text.
 		file.IndexedAs = original.String()
+		file.HasBase = false
+		file.BaseStamp = fsutil.Stamp{}
+		file.Seen = SeenVersion{}
+		file.inheritWithoutReading(t.store)
 	}
 }
 
-// SetUnnamedOriginal is SetOriginal for a Postfix table whose name can no longer be found out. It relies on the type that an earlier call
-// of SetOriginal has stored. Without one, the file must be a text table, unless it has a database.
+// SetUnnamedOriginal is SetOriginal for a Postfix table whose name can no longer be found out. It relies on the type that has been stored.
+// Without one, the file must be a text table, unless it has an indexed file.
 func (t *Tracker) SetUnnamedOriginal(raftTable string) {
 	file := t.Files[raftTable]
 	if file == nil {
 		return
 	}
-	_, hasDatabase := statOfDatabase("hash:" + file.Path) // This name finds a database of any usual type.
-	if !file.IsTextTable() || !hasDatabase {
+	hasIndexedFile := dbfile.FindFile("hash:"+file.Path) != "" // This name finds one of any usual type.
+	if !file.IsTextTable() || !hasIndexedFile {
 		file.isMigrated = true
 	}
 }
@@ -147,26 +148,10 @@ func (t *Tracker) Discover(tableName string, postfixTable dict.Name) {
 	if !ok {
 		return
 	}
-	if err := t.Track(file); err == nil { // It fails only if the file has just been removed.
-		t.Files[tableName].LastMerge = LastMerge{} // The database may have other entries than the text.
-	}
-}
-
-// AcknowledgeEmptied ends the warning that the file of a table has lost all its entries.
-func (t *Tracker) AcknowledgeEmptied(tableName string) error {
-	f := t.Files[tableName]
-	if f == nil {
-		return errors.New("the file is not tracked")
-	}
-	stat, err := fsutil.StatOf(f.Path)
-	if err != nil {
-		return err
-	}
-	f.EmptiedStat = stat
-
-	// The next check reads the file again, in case it has just got new entries.
-	f.cache = fileCache{}
-	return nil
+	original := Original{AdoptedFile: file}
+	original.Stat, _ = fsutil.StatOf(file.Path) // It has just been opened.
+	original.inheritWithoutReading(t.store)
+	t.Files[tableName] = &TrackedFile{Original: original}
 }
 
 // Sorted returns the files, sorted by the name of their table.
@@ -178,45 +163,62 @@ func (t *Tracker) Sorted() []*TrackedFile {
 	return files
 }
 
-// Check sets IsEdited of every file that needs a warning, clears it for the others, and saves the list. An error does not stop the
-// check of the other files. isManaged reports the files that are kept in sync with their tables in another way.
-func (t *Tracker) Check(isManaged func(api.AdoptedFile) bool) error {
-	var errs []error
-	for _, f := range t.Sorted() {
+// NotePermissions updates the permissions of all files. The caller saves the list.
+func (t *Tracker) NotePermissions() {
+	for _, f := range t.Files {
 		f.Permissions = f.CurrentPermissions()
-		state, err := t.checkFile(f, isManaged)
-		f.IsEdited = state.needsWarning()
-		errs = append(errs, err)
 	}
-	errs = append(errs, t.saveList())
-	return errors.Join(errs...)
 }
 
-// checkFile returns the state of one file. Its errors are failed writes to the store, so the state is valid even then.
-func (t *Tracker) checkFile(f *TrackedFile, isManaged func(api.AdoptedFile) bool) (fileState, error) {
-	table := t.findTable(f.Table)
-	if table == nil || f.IsRetired || isManaged(f.AdoptedFile) {
-		return stateNotChecked, nil
-	}
-	baseErr := t.saveBase(f, table)
-	observed, observeErr := t.observe(f, table)
-	state := stateOf(observed)
-	recordErr := t.record(f, state)
-	return state, errors.Join(baseErr, observeErr, recordErr)
-}
-
-// saveList writes the list to the store, if it has changed. After a failure, the next check tries again.
-func (t *Tracker) saveList() error {
+// Save writes the list to the store, if it has changed. After a failure, the next call tries again.
+func (t *Tracker) Save() error {
 	var originals []Original
 	for _, f := range t.Sorted() {
 		originals = append(originals, f.Original)
 	}
-	if slices.Equal(originals, t.lastSaved) {
-		return nil
-	}
-	if err := t.store.saveOriginals(originals); err != nil {
+	data, err := json.Marshal(originals)
+	if err != nil {
 		return err
 	}
-	t.lastSaved = originals
+	if bytes.Equal(data, t.lastSaved) {
+		return nil
+	}
+	if err := private.WriteFile(t.store.path(originalsFile), data); err != nil {
+		return err
+	}
+	t.lastSaved = data
 	return nil
+}
+
+// SaveAndTidy is like Save, and then deletes the stored versions that the files of some tables no longer need. It leaves those of other
+// tables, because "postraft adopt" may just have stored them.
+func (t *Tracker) SaveAndTidy(tables ...string) error {
+	if err := t.Save(); err != nil {
+		return err
+	}
+	var originals []Original
+	for _, table := range tables {
+		if f := t.Files[table]; f != nil {
+			originals = append(originals, f.Original)
+		}
+	}
+	if len(originals) == 0 {
+		return nil
+	}
+	return t.store.deleteObsoleteVersions(originals...)
+}
+
+// PublishedTrail returns the versions that the file has had, for the other relays. It ends with the present version even if that is held,
+// or two relays would wait for each other. It is nil if the present version is unknown, so that nobody waits for this relay.
+func (f *TrackedFile) PublishedTrail() filemerge.Trail {
+	switch {
+	case f.IsMissing, f.NeedsRoot:
+		return nil
+	case f.Held == nil:
+		return f.Trail
+	case f.Held.Digest == "":
+		return nil
+	default:
+		return f.Trail.With(f.Held.Digest)
+	}
 }

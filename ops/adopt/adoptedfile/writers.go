@@ -12,12 +12,18 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"syscall"
+
+	"postraft/ops/host/acl"
 )
 
-// writableByOthers are the bits of a mode that let the group or all users write. An access control list that grants the right sets the
-// group's bit too.
-const writableByOthers fs.FileMode = 0o022
+// The bits of a mode that let users other than the owner write.
+const (
+	groupMayWrite  fs.FileMode = 0o020
+	othersMayWrite fs.FileMode = 0o002
+)
 
 var errOtherWriters = errors.New("a user other than root can write")
 
@@ -66,7 +72,7 @@ func checkPath(path string) error {
 
 	// In a sticky directory, such as /tmp, nobody else can replace what belongs to root.
 	isSticky := info.IsDir() && info.Mode()&fs.ModeSticky != 0
-	if info.Mode()&writableByOthers != 0 && !isSticky {
+	if isWritableByOthers(path, info) && !isSticky {
 		return fmt.Errorf("%w %s", errOtherWriters, path)
 	}
 	return nil
@@ -94,8 +100,49 @@ func checkOwnDirectory(path string) error {
 	if err != nil {
 		return err
 	}
-	if info.Mode()&writableByOthers != 0 {
+	if isWritableByOthers(dir, info) {
 		return fmt.Errorf("%w %s", errOtherWriters, dir)
 	}
 	return nil
+}
+
+// isWritableByOthers reports whether a user other than root and the owner can write a file or a directory.
+func isWritableByOthers(path string, info fs.FileInfo) bool {
+	if info.Mode()&othersMayWrite != 0 {
+		return true
+	}
+	if info.Mode()&groupMayWrite == 0 {
+		return false // This bit also limits the rights in an access control list.
+	}
+	if acl.GrantsWrite(path, info.Mode()) {
+		return true
+	}
+	groups, groupErr := os.ReadFile("/etc/group")
+	users, userErr := os.ReadFile("/etc/passwd")
+	gid := info.Sys().(*syscall.Stat_t).Gid
+	return groupErr != nil || userErr != nil || !hasOnlyRoot(gid, string(groups), string(users))
+}
+
+// hasOnlyRoot reports whether no user but root belongs to a group, given the texts of group(5) and passwd(5). A group that those do not
+// list may come from a directory server, and so counts as having others.
+func hasOnlyRoot(gid uint32, groups, users string) bool {
+	id := strconv.FormatUint(uint64(gid), 10)
+	for line := range strings.Lines(users) {
+		fields := strings.Split(line, ":") // name:password:UID:GID:...
+		if len(fields) > 3 && fields[3] == id && fields[2] != "0" {
+			return false
+		}
+	}
+	isListed := false
+	for line := range strings.Lines(groups) {
+		fields := strings.Split(strings.TrimSpace(line), ":") // name:password:GID:members
+		if len(fields) < 4 || fields[2] != id {
+			continue
+		}
+		if members := fields[3]; members != "" && members != "root" {
+			return false
+		}
+		isListed = true
+	}
+	return isListed
 }

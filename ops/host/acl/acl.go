@@ -168,6 +168,19 @@ func BaseMode(path string, mode fs.FileMode) fs.FileMode {
 	return mode.Perm()&^groupBits | fs.FileMode(ofGroup)<<3
 }
 
+// GrantsWrite reports whether the list of a file lets a named user or group write it. It is true if the list cannot be parsed.
+func GrantsWrite(path string, mode fs.FileMode) bool {
+	stored, _ := getAttributeAt(path, accessAttribute) // A file system that fails here has no lists.
+	entries, err := parse(stored, mode)
+	if err != nil {
+		return true
+	}
+	return slices.ContainsFunc(entries, func(e entry) bool {
+		isNamed := e.Tag == tagUser || e.Tag == tagGroup
+		return isNamed && e.Rights&entries.rightsOf(tagMask)&write != 0
+	})
+}
+
 // FindObstacle returns the file, or the directory on the way to it, that keeps an account from reading that file. It returns "" if there
 // is none, or if the caller cannot tell.
 func FindObstacle(path string, account *user.User) string {

@@ -10,9 +10,12 @@ package dbfile
 // A listing needs only the records, which end where the first hash table begins.
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"io"
+	"slices"
 )
 
 const (
@@ -24,49 +27,63 @@ var errDamagedCDB = errors.New("the cdb database is damaged or incomplete")
 
 // listCDB calls visit for each entry of a database, as Postfix would find it. After an error, the caller must discard those entries.
 func listCDB(database []byte, visit func(key, value []byte)) error {
-	records, err := cdbRecords(database)
-	if err != nil {
-		return err
-	}
 	isListed := map[string]bool{}
-	for len(records) > 0 {
-		if len(records) < cdbPairSize {
-			return errDamagedCDB
-		}
-		keyLength, valueLength := cdbPair(records)
-		records = records[cdbPairSize:]
-		if keyLength+valueLength > uint64(len(records)) {
-			return errDamagedCDB
-		}
-		key := withoutTerminator(records[:keyLength])
-		value := withoutTerminator(records[keyLength : keyLength+valueLength])
-		records = records[keyLength+valueLength:]
-
+	return scanCDB(bytes.NewReader(database), int64(len(database)), func(key, value []byte) error {
 		// The format allows several records with one key, and a lookup finds the first.
 		if !isListed[string(key)] {
 			isListed[string(key)] = true
 			visit(key, value)
 		}
+		return nil
+	})
+}
+
+// scanCDB visits each record of a database that has the given size in bytes.
+func scanCDB(database io.Reader, size int64, visit Visitor) error {
+	reader := bufio.NewReader(database)
+	remaining, err := readCDBHeader(reader, uint64(size))
+	if err != nil {
+		return err
+	}
+	lengths := make([]byte, cdbPairSize)
+	var record []byte
+	for remaining > 0 {
+		if _, err := io.ReadFull(reader, lengths); err != nil {
+			return errDamagedCDB
+		}
+		keyLength, valueLength := cdbPair(lengths)
+		recordLength := keyLength + valueLength
+		if cdbPairSize+recordLength > remaining {
+			return errDamagedCDB
+		}
+		remaining -= cdbPairSize + recordLength
+		record = slices.Grow(record[:0], int(recordLength))[:recordLength]
+		if _, err := io.ReadFull(reader, record); err != nil {
+			return errDamagedCDB
+		}
+		if err := visit(withoutTerminator(record[:keyLength]), withoutTerminator(record[keyLength:])); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// cdbRecords returns the part of a database that contains the records. It fails unless all hash tables are present, which shows that the
-// file was written to its end.
-func cdbRecords(database []byte) ([]byte, error) {
-	size := uint64(len(database))
-	if size < cdbHeaderSize {
-		return nil, errDamagedCDB
+// readCDBHeader returns the number of bytes that the records take. It fails unless all hash tables are present, which shows that the file
+// was written to its end.
+func readCDBHeader(database io.Reader, size uint64) (uint64, error) {
+	header := make([]byte, cdbHeaderSize)
+	if _, err := io.ReadFull(database, header); err != nil {
+		return 0, errDamagedCDB
 	}
 	recordsEnd := size
 	for position := 0; position < cdbHeaderSize; position += cdbPairSize {
-		offset, slots := cdbPair(database[position:])
+		offset, slots := cdbPair(header[position:])
 		if offset < cdbHeaderSize || offset+slots*cdbPairSize > size {
-			return nil, errDamagedCDB
+			return 0, errDamagedCDB
 		}
 		recordsEnd = min(recordsEnd, offset)
 	}
-	return database[cdbHeaderSize:recordsEnd], nil
+	return recordsEnd - cdbHeaderSize, nil
 }
 
 // cdbPair decodes the pair of numbers at the start of data. The results have 64 bits, so that their sums cannot overflow.

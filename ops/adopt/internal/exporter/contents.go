@@ -135,7 +135,7 @@ func withValues(entries *packed.Table, values map[string][]byte) *packed.Table {
 }
 
 // explains reports whether a text differs from its database in exactly the lines that wait for postmap(1). mismatch may be nil.
-func (c *contents) explains(mismatch *adoptedfile.Changes) bool {
+func (c *contents) explains(mismatch *filemerge.Changes) bool {
 	if mismatch == nil || len(mismatch.Deleted) > 0 {
 		return false
 	}

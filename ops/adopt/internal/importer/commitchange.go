@@ -30,7 +30,7 @@ type Merge struct {
 	Path  string
 	Table string
 	Index uint64 // of the change in the Raft log; edits that were committed together share it
-	adoptedfile.Changes
+	filemerge.Changes
 
 	KeyLines []string // the Changes as lines for the operator, such as: added: "ann", "bob"
 }

@@ -193,7 +193,7 @@ func (o *OriginalEdits) planEmptiedFile(edit fileEdit, keptKeys []string) {
 func dormantEditsOnlyAdd(facts adoptedfile.MergeInput) bool {
 	withoutRepair := adoptedfile.Decide(facts)
 	facts.IsRepair = true
-	changes := adoptedfile.Compare(facts.TableType, withoutRepair.Entries, adoptedfile.Decide(facts).Entries)
+	changes := filemerge.Compare(facts.TableType, withoutRepair.Entries, adoptedfile.Decide(facts).Entries)
 	return len(changes.Added) > 0 && len(changes.Added) == len(withoutRepair.DormantEdits)
 }
 

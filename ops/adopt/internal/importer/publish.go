@@ -23,11 +23,11 @@ import (
 )
 
 // compareWithTable returns what a file would do to its raft table. The comments of a pattern table do not count.
-func compareWithTable(tableType string, inTable, inFile *packed.Table) adoptedfile.Changes {
+func compareWithTable(tableType string, inTable, inFile *packed.Table) filemerge.Changes {
 	if dict.IsPattern(tableType) {
-		return adoptedfile.CompareLines(rulesOf(inTable.All()), rulesOf(inFile.All()))
+		return filemerge.CompareLines(rulesOf(inTable.All()), rulesOf(inFile.All()))
 	}
-	return adoptedfile.Compare(tableType, inTable, inFile)
+	return filemerge.Compare(tableType, inTable, inFile)
 }
 
 // rulesOf returns the lines of a pattern table, without comments and empty lines.

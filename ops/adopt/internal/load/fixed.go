@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"postraft/dict"
-	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/filemerge"
 	"postraft/ops/postfix/dbfile"
 	"postraft/proxy/postcmd"
 )
@@ -66,7 +66,7 @@ func preferText(fromText, fromDatabase *Source) *Source {
 	if fromDatabase.table.Digest() == fromText.table.Digest() {
 		return fromText
 	}
-	mismatch := adoptedfile.Compare(dict.TypeHash, fromDatabase.table, fromText.table)
+	mismatch := filemerge.Compare(dict.TypeHash, fromDatabase.table, fromText.table)
 	fromDatabase.TextMismatch = &mismatch
 	fromDatabase.ExtraKeys = slices.Concat(fromText.ExtraKeys, mismatch.Added)
 	fromDatabase.Comments = fromText.Comments

@@ -14,7 +14,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm/packed"
-	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/filemerge"
 	"postraft/ops/source"
 	"postraft/proxy/postcmd"
 )
@@ -46,7 +46,7 @@ type Source struct {
 	Warnings []dict.Problem // the lines that Postfix ignores
 
 	// TextMismatch has the changes from the database to the text. It is nil unless the table has both, and their entries differ.
-	TextMismatch *adoptedfile.Changes
+	TextMismatch *filemerge.Changes
 
 	// These are set only for a table in a file.
 	Private   bool   // it has passwords, or not all users can read it

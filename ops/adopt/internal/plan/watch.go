@@ -38,6 +38,8 @@ func (t *Table) Original() api.AdoptedFile {
 	if _, err := os.Stat(t.Name.Map); err != nil {
 		file.Path = t.Source.File
 		file.Database = t.Name.String()
+	} else if dict.DatabaseSuffix(t.Name.Type) != "" {
+		file.IndexedAs = t.Name.String()
 	}
 	return file
 }

@@ -130,6 +130,7 @@ func (c *Checker) checkLoop(e model.Entry, u *model.Use, value string) {
 		Kind:    api.InvalidNextHop,
 		Message: fmt.Sprintf("the next hop %s for %s is the relay itself, so mail bounces", findings.Shorten(nexthop), findings.Shorten(e.Key)),
 		Hint:    "name the server that is to get the mail",
+		IsLoop:  true,
 	}
 	problem = findings.WithCause(problem, "the next hop "+findings.Shorten(nexthop)+" is the relay itself, so mail bounces", problem.Hint)
 	c.ReportOn(looping, e, problem, nexthop)

@@ -1,0 +1,145 @@
+package filemerge
+
+// This file writes each edit of a version into the table. Two kinds of edits are left out:
+//
+//   - A late deployment; see history.go.
+//   - An edit that only repeats the old text. Suppose that somebody added bob@ with "postmap -i" years before the migration, so that only
+//     virtual.db had him. The next postmap would delete him on all relays, although nobody has edited his line.
+
+import (
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/api"
+)
+
+// An Input has what a merge needs. Base, Version and Table must not be nil.
+type Input struct {
+	TableType string // Postfix's name for the type, such as hash or cidr
+	HasLists  bool   // the values are lists of recipients, as in virtual_alias_maps
+
+	Base    *packed.Table
+	Version *packed.Table
+	Table   *packed.Table // the permanent entries of the raft table
+
+	// OldText equals Base, except for the keys in which the text differed from the indexed file at the migration, and that have had no edit
+	// since. For those it has what the text had. It is nil if there is no such key.
+	OldText *packed.Table
+
+	// ReadHistory returns the past changes of some keys of the table. It may be nil.
+	ReadHistory func(keys []string) History
+}
+
+// A Result is the outcome of a merge. The caller decides with Hold whether to write it.
+type Result struct {
+	Entries *packed.Table // the merged table
+	OldText *packed.Table // for the next merge, whose base is this version
+	LeftOut []LeftOut
+
+	// Unordered has the patterns of the rules for which no certain place was found. If there are any, Entries is the unchanged table.
+	Unordered []string
+
+	loss loss
+}
+
+// A LeftOut is an edit that a merge has not written.
+type LeftOut struct {
+	Key    string
+	Value  Value // what the merge would have written
+	Reason api.LeftOutReason
+}
+
+// An edit is a key in which a version differs from the base.
+type edit struct {
+	key     string
+	before  Value // in the base
+	after   Value // in the version
+	inTable Value
+}
+
+// Merge merges a version of a file into its table.
+func Merge(in Input) Result {
+	if dict.IsPattern(in.TableType) {
+		return mergeRules(in)
+	}
+	edits := editsOf(in.Base, in.Version, in.Table)
+	history := in.historyOf(edits)
+	result := Result{OldText: nextOldText(in), loss: lossOfKeys(in, edits)}
+	table := in.Table.Edit()
+	for _, e := range edits {
+		wanted := in.mergedValue(e)
+		written := history.withoutLateParts(in, e)
+		reason := api.LeftOutLate
+		if in.repeatsOldText(e) {
+			written = e.inTable
+			reason = api.LeftOutOldText
+		}
+		if written != wanted {
+			result.LeftOut = append(result.LeftOut, LeftOut{Key: e.key, Value: wanted, Reason: reason})
+		}
+		if written != e.inTable {
+			write(table, e.key, written)
+		}
+	}
+	result.Entries = table.Table()
+	return result
+}
+
+// editsOf returns the edits that the table does not have yet, sorted by key.
+func editsOf(base, version, table *packed.Table) []edit {
+	var edits []edit
+	for change := range fsm.Diff(base, version) {
+		key := string(change.Key)
+		e := edit{
+			key:     key,
+			before:  valueFromBytes(change.Old),
+			after:   valueFromBytes(change.New),
+			inTable: ValueOf(table, key),
+		}
+		if e.after != e.inTable {
+			edits = append(edits, e)
+		}
+	}
+	return edits
+}
+
+func (in Input) historyOf(edits []edit) History {
+	if in.ReadHistory == nil || len(edits) == 0 {
+		return nil
+	}
+	keys := make([]string, 0, len(edits))
+	for _, e := range edits {
+		keys = append(keys, e.key)
+	}
+	return in.ReadHistory(keys)
+}
+
+// mergedValue returns the value that an edit gives its key.
+func (in Input) mergedValue(e edit) Value {
+	if list, isList := in.listEditOf(e); isList {
+		return list.apply()
+	}
+	return e.after
+}
+
+// repeatsOldText reports whether an edit deletes or changes a key only because the text has differed since before the migration. An addition
+// does not count, because it overwrites nothing that Postfix has obeyed.
+func (in Input) repeatsOldText(e edit) bool {
+	return in.OldText != nil && e.before.Exists && e.after == ValueOf(in.OldText, e.key)
+}
+
+// nextOldText returns Input.OldText for the next merge. Only the first edit of a key is in doubt.
+func nextOldText(in Input) *packed.Table {
+	if in.OldText == nil {
+		return nil
+	}
+	editor := in.OldText.Edit()
+	for change := range fsm.Diff(in.Base, in.Version) {
+		write(editor, string(change.Key), valueFromBytes(change.New))
+	}
+	oldText := editor.Table()
+	if oldText.Digest() == in.Version.Digest() {
+		return nil
+	}
+	return oldText
+}
