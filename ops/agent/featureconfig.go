@@ -5,9 +5,7 @@ package agent
 
 import (
 	"path/filepath"
-	"strings"
 
-	"postraft/cluster"
 	"postraft/fsm"
 	"postraft/ops/adopt/adopted"
 	"postraft/ops/adopt/adoptedfile"
@@ -77,22 +75,8 @@ func openMigrationMonitor(core *agent, databases *database.Manager) *adopted.Mon
 		Peers:       core.relays.OtherRelays,
 		FailedEdits: databases.FailedEdits,
 		Unwatched:   func() []string { return filestate.TablesWithFiles(databases.Syncer().Vanished()) },
-
-		WatchedElsewhere: func(table string) string {
-			return describeOtherFiles(databases.Syncer().WatchedFiles(), table, core.node.Name())
-		},
+		Usage:       core.relays.Usage,
 	})
-}
-
-// describeOtherFiles names the files from which nodes other than ownNode import a table.
-func describeOtherFiles(files []cluster.WatchedFile, table, ownNode string) string {
-	var descriptions []string
-	for _, file := range files {
-		if file.Table == table && file.Node != ownNode {
-			descriptions = append(descriptions, file.Path+" on "+file.Node)
-		}
-	}
-	return strings.Join(descriptions, " and ")
 }
 
 // newWatchedFiles returns what imports local files into raft tables. It needs the service, and attached databases.

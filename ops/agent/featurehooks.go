@@ -41,7 +41,7 @@ func (f *features) jobs() []func(context.Context) {
 		f.commitBans,
 		f.checkMigrations,
 		f.migrations.WatchOriginals,
-		f.mergeEdits,
+		f.migrations.MergeEdits,
 		f.createLastTables,
 		f.watchedFiles.Run,
 		f.standby.Run,
@@ -66,11 +66,6 @@ func (f *features) checkMigrations(ctx context.Context) {
 func (f *features) createLastTables(ctx context.Context) {
 	interval := cmp.Or(f.core.options.WatchPoll, migrationCheckInterval)
 	task.Every(ctx, interval, func() { f.migrations.CreateLastTables(ctx, f.core.service) })
-}
-
-// mergeEdits keeps merging the edits of migrated files into their tables, until ctx ends.
-func (f *features) mergeEdits(ctx context.Context) {
-	f.migrations.MergeEdits(ctx, f.core.service)
 }
 
 // prepareOwnSockets waits briefly until the agent knows which lookups on its own sockets can reject a recipient.

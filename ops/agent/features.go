@@ -107,7 +107,7 @@ func (f *features) newService(serviceConfig service.Config) server.Config {
 	serviceConfig.IsFileMissingOrRefused = f.databases.Syncer().IsFileMissingOrRefused
 	serviceConfig.StaleTable = f.staleness.Of
 	serviceConfig.Configuration = configuration{current: core.current, reloadCh: core.reloadCh, unusableSources: f.databases.UnusableSources}
-	serverConfig, relayHandler := newServiceWithRoutes(serviceConfig, requestParts{
+	serverConfig, reviewer := newServiceWithRoutes(serviceConfig, requestParts{
 		relays:        core.relays,
 		postfix:       &core.postfix,
 		staleness:     f.staleness,
@@ -118,7 +118,8 @@ func (f *features) newService(serviceConfig service.Config) server.Config {
 		forms:         f.forms,
 		checkSettings: func() []error { return preflight.CheckRunning(core.current) },
 	})
-	f.relayHandler = relayHandler
+	f.relayHandler = reviewer.RelayHandler()
+	f.migrations.Attach(adopted.Cluster{Service: serverConfig.Service, Reviewer: reviewer})
 	return serverConfig
 }
 

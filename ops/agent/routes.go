@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 
-	"postraft/cluster"
 	"postraft/cluster/board"
 	"postraft/ops/adopt/adopted"
 	"postraft/ops/bans"
@@ -52,8 +51,8 @@ type requestFeatures struct {
 }
 
 // newServiceWithRoutes builds the service with the advisers of all features. It returns the configuration of an HTTP server with that
-// service and their routes, and the handler for the questions of other relays.
-func newServiceWithRoutes(serviceConfig service.Config, parts requestParts) (server.Config, cluster.Handler) {
+// service and their routes, and the reviewer, which also answers the questions of other relays.
+func newServiceWithRoutes(serviceConfig service.Config, parts requestParts) (server.Config, *review.Reviewer) {
 	r := newRequestFeatures(serviceConfig, parts)
 	serviceConfig.Advisers = r.advisers(serviceConfig.Logger)
 	serverConfig := server.Config{
@@ -62,7 +61,7 @@ func newServiceWithRoutes(serviceConfig service.Config, parts requestParts) (ser
 		Endpoints: r.endpoints(),
 		Pages:     func(g *gate.Gate) http.Handler { return r.consolePages(g, serviceConfig) },
 	}
-	return serverConfig, r.reviewer.RelayHandler()
+	return serverConfig, r.reviewer
 }
 
 func newRequestFeatures(serviceConfig service.Config, parts requestParts) requestFeatures {

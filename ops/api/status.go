@@ -181,7 +181,7 @@ type StaleTable struct {
 	// IsImporterDown says that the node which reads the source or watches the file is unreachable.
 	IsImporterDown bool `json:"-"`
 
-	// IsEdited says that this node is about to merge an edit of the table's original file.
+	// IsEdited says that the table lacks an edit of its original file on this node, which plain Postfix would obey.
 	IsEdited bool `json:"-"`
 }
 

@@ -39,9 +39,6 @@ type Warning struct {
 	// Advice replaces the usual advice for the kind, unless it is empty. It is as confidential as Cause.
 	Advice string
 
-	// For WarnAdoptedFile, if somebody has edited the original file of Table. It is as confidential as Cause.
-	Edit FileEdit
-
 	Origin Origin
 	Impact Impact // empty if it follows from the kind
 	Mail   string // a clause that describes the impact; empty if the usual one fits

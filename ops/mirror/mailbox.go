@@ -104,7 +104,7 @@ func mayBeOnServer(ctx context.Context, instance *mta.Instance, tableName string
 //
 // Unlike mayHaveAddress, it does not defer merely because the table is stale, which can last for hours. An alias such as
 // "staff: ann, bob" delivers to nobody for as long as the mail for one of its members is deferred. The exception is an edit of the
-// aliases, whose merge takes only a moment.
+// aliases that has not been merged yet, because plain Postfix would deliver to its new alias.
 func (s *Set) mayHaveUser(ctx context.Context, configDir, tableName, user string) bool {
 	if state, isStale := s.staleness.Of(tableName); isStale && state.IsEdited {
 		return true

@@ -71,7 +71,6 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 		}
 		warning.Cause = ""
 		warning.Advice = ""
-		warning.Edit = api.FileEdit{}
 		if warning.Origin.Kind == api.OriginDatabase {
 			warning.Origin.Name = ""
 		}

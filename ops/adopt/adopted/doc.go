@@ -9,12 +9,12 @@
 //
 // Suppose that somebody edits /etc/postfix/virtual, and runs postmap:
 //
-//  1. The Monitor notices the new time of virtual.db. Until step 4 has ended, the table is stale on this relay, and its lookups wait
-//     for up to two seconds.
-//  2. Package adoptedfile finds the keys that plain Postfix would have obeyed, and leaves out the edits that the table's history
-//     already has.
-//  3. adoptedfile.Decide compares each key of the file and the table with their merge base, and returns what to merge and to report.
-//  4. The Monitor submits the result as one write, and then saves the new merge base.
+//  1. The Monitor notices the new stamp of virtual.db (editqueue.go). Until step 4 has ended, the table is stale on this relay, and its
+//     lookups wait for up to two seconds.
+//  2. Package adoptedfile reads the new version, and package filemerge merges it in memory.
+//  3. Either may hold the version, and so may the cluster (mergewrite.go). The status then says why (editfindings.go), and
+//     "postraft merge" decides (mergerequest.go).
+//  4. Otherwise the Monitor submits the result as one write, and the version becomes the base.
 //
 // Package adopt defines the terms, such as mirror, front end, record and fallback copy.
 package adopted

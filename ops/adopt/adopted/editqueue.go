@@ -1,15 +1,13 @@
 package adopted
 
 // Somebody who runs "postmap virtual && sendmail jobs" expects the new alias to work at once, but its merge takes a moment. So this file
-// keeps a queue of the files that have changed, and says when the merge of each is due:
+// keeps a queue of the files that have changed, and says when each is due to be examined:
 //
-//	state      event                                            next state
-//	any        a poll finds a new size or modification time     waiting
-//	waiting    the merge has ended, and needs no retry          idle
-//	waiting    the merge has failed, or has left something out  retrying
-//	retrying   the merge has ended, and needs no retry          idle
-//
-// Invariant: a table is stale only while its file is waiting (pendingedits.go). An edit that cannot be merged must not defer mail for weeks.
+//	state      event                                                  next state
+//	any        a poll finds a new stamp on the text or indexed file   waiting
+//	waiting    the file was examined, and nothing is left to do       idle
+//	waiting    it was examined, and is held or has a warning          retrying
+//	retrying   it was examined again, and nothing is left to do       idle
 
 import (
 	"path/filepath"
@@ -25,34 +23,39 @@ import (
 
 const (
 	// A file has settled, and is taken to be complete, once it has stayed unchanged for one of these times.
-	databaseSettleTime = 200 * time.Millisecond
-	textSettleTime     = 5 * time.Second // No event says that a script has finished writing a text.
+	indexedSettleTime = 200 * time.Millisecond
+	textSettleTime    = 5 * time.Second // No event says that a script has finished writing a text.
 
-	// maxSettleWait is how long a file may keep changing before it is merged as far as that is safe.
+	// postmapTime is how long after an edit of a text its postmap may start, before it counts as forgotten.
+	postmapTime = time.Second
+
+	// maxSettleWait is how long a file may keep changing before it is merged nevertheless. If it has lost several keys, it may be half
+	// written, and waits for maxWriteTime.
 	maxSettleWait = 10 * time.Second
+	maxWriteTime  = time.Minute
 
-	// retryInterval is how often a merge is tried again after it has failed.
-	retryInterval = 10 * time.Second
+	// A retry is due after minRetryInterval if its table or the board has changed, and otherwise after maxRetryInterval.
+	minRetryInterval = time.Second
+	maxRetryInterval = 10 * time.Second
 )
 
-// An editQueue knows which original files wait for their merge. It is safe for concurrent use, and never waits for a merge.
+// An editQueue knows which original files wait to be examined. It is safe for concurrent use, and never waits for a merge.
 type editQueue struct {
-	mayMerge  func(adoptedfile.Original) bool // reports whether a new version could change the table
 	published atomic.Pointer[pendingEdits]
 
 	mu    sync.Mutex // guards the fields below, and those of each file
 	files map[string]*queuedFile
-	order []*queuedFile // the same files, in the order in which pollNext visits them
+	order []*queuedFile // the same files, sorted by table
 	last  int           // the position in order of the file that pollNext has visited last
 }
 
-// A queueState says whether a file needs a merge.
+// A queueState says whether a file needs to be examined.
 type queueState int
 
 const (
 	idle     queueState = iota
-	waiting             // the file has changed, and is merged once it has settled
-	retrying            // the file is merged again at a set time
+	waiting             // the file has changed, and is examined once it has settled
+	retrying            // the file is examined again from time to time
 )
 
 // A queuedFile is the state of the original file of one table.
@@ -60,30 +63,45 @@ type queuedFile struct {
 	original  adoptedfile.Original
 	directory string // of original.Path
 
-	stat      fsutil.Stat // at the last poll; zero before the first
-	changedAt time.Time   // when stat was first seen
+	isPolled  bool
+	files     adoptedfile.Files // at the last poll; zero if they were missing
+	settlesAt time.Time
 
 	state        queueState
 	waitingSince time.Time // valid in the state waiting
-	isStale      bool      // the file is waiting, and its merge could change the table
-	retryAt      time.Time // valid in the state retrying
+	isMerging    bool      // the file is waiting with a new version
+	examinedAt   time.Time // of the last attempt
+	outcome      outcome   // of the last examination
+	staleSince   time.Time // valid while the outcome makes the table stale
 }
 
-// A dueMerge names a file that is to be merged now.
-type dueMerge struct {
-	table     string
-	stat      fsutil.Stat // the version that the queue has seen
-	isSettled bool
-	dueAt     time.Time
+// An outcome is what the queue must know about the examination of a file.
+type outcome struct {
+	status     adoptedfile.Status
+	hasLeftOut bool
+	cluster    clusterVersion
 }
 
-func newEditQueue(mayMerge func(adoptedfile.Original) bool) *editQueue {
-	q := &editQueue{mayMerge: mayMerge, files: map[string]*queuedFile{}}
+// A clusterVersion changes whenever something outside this host may have ended a hold.
+type clusterVersion struct {
+	table  uint64 // the version of the raft table
+	trails uint64 // changes with the trails of the other relays
+}
+
+// A dueFile names a file that is to be examined now.
+type dueFile struct {
+	table        string
+	completeness adoptedfile.Completeness
+	files        adoptedfile.Files // as the queue has seen them
+}
+
+func newEditQueue() *editQueue {
+	q := &editQueue{files: map[string]*queuedFile{}}
 	q.published.Store(&pendingEdits{replacedCh: make(chan struct{})})
 	return q
 }
 
-// setFiles replaces the list of files, and polls them.
+// setFiles replaces the list of files, which is sorted by table, and polls them.
 func (q *editQueue) setFiles(originals []adoptedfile.Original, now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -91,8 +109,7 @@ func (q *editQueue) setFiles(originals []adoptedfile.Original, now time.Time) {
 	var order []*queuedFile
 	for _, original := range originals {
 		file := q.files[original.Table]
-		isSameFile := file != nil && file.original.Path == original.Path && file.original.IndexedAs == original.IndexedAs
-		if !isSameFile {
+		if file == nil || file.original.Path != original.Path {
 			file = &queuedFile{directory: filepath.Dir(original.Path)}
 		}
 		file.original = original
@@ -103,6 +120,20 @@ func (q *editQueue) setFiles(originals []adoptedfile.Original, now time.Time) {
 	q.order = order
 	q.pollLocked(order, now)
 	q.publishLocked() // A stale file may have left the list.
+}
+
+// forget makes the next setFiles treat a file as new, because it has got another base.
+func (q *editQueue) forget(table string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	delete(q.files, table)
+}
+
+// has reports whether the agent merges the edits of a table's file.
+func (q *editQueue) has(table string) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.files[table] != nil
 }
 
 // directories returns the set of directories that have the files, such as /etc/postfix.
@@ -116,7 +147,7 @@ func (q *editQueue) directories() map[string]bool {
 	return directories
 }
 
-// poll looks for files with a new size or modification time. It reads none of them.
+// poll looks for files with a new stamp. It reads none of them.
 func (q *editQueue) poll(now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -135,7 +166,7 @@ func (q *editQueue) pollNext(count int, now time.Time) {
 	q.pollLocked(files, now)
 }
 
-// pollPath is like poll, but only for the files whose text or database may be at a path, such as /etc/postfix/virtual.db.
+// pollPath is like poll, but only for the files whose text or indexed file may be at a path, such as /etc/postfix/virtual.db.
 func (q *editQueue) pollPath(path string, now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -149,51 +180,65 @@ func (q *editQueue) pollPath(path string, now time.Time) {
 }
 
 func (q *editQueue) pollLocked(files []*queuedFile, now time.Time) {
-	hasNewEdit := false
+	hasChanged := false
 	for _, file := range files {
-		stat, err := file.original.EffectiveStat() // of virtual.db, or of the text if there is no database
-		if err != nil || stat == file.stat || stat == (fsutil.Stat{}) {
-			continue // A missing file counts as unchanged, because many programs remove a file for a moment while they write it.
+		if file.poll(now) {
+			hasChanged = true
 		}
-		isFirstPoll := file.stat == fsutil.Stat{}
-		file.stat = stat
-		if isFirstPoll && file.original.IsMerged(stat) {
-			// The file was merged before the agent started. The retries of that merge continue.
-			if file.original.LastMerge.HasUnmergedKeys {
-				file.state = retrying
-				file.retryAt = now
-			}
-			continue
-		}
-		file.changedAt = now
-		if file.state != waiting {
-			file.state = waiting
-			file.waitingSince = now
-		}
-		file.isStale = file.isStale || q.mayMerge(file.original)
-		hasNewEdit = true
 	}
-	if hasNewEdit {
+	if hasChanged {
 		q.publishLocked()
 	}
 }
 
-// due returns the files that are to be merged now. If there are any, it adds all retries, because one edit may make another one valid.
-func (q *editQueue) due(now time.Time) []dueMerge {
+// poll puts a file into the state waiting if it has changed, and reports whether it has.
+func (f *queuedFile) poll(now time.Time) bool {
+	files, _ := f.original.Locate() // The examination finds out why there are none.
+	if f.isPolled && files == f.files {
+		return false
+	}
+	isMissing := files.Version == fsutil.Stamp{}
+	hasNewVersion := !isMissing && files.Version != f.files.Version && f.original.HasNewVersion(files)
+	switch {
+	case hasNewVersion && f.original.IsTextTable():
+		f.settlesAt = now.Add(textSettleTime)
+	case hasNewVersion:
+		f.settlesAt = now.Add(indexedSettleTime)
+	case !f.isPolled:
+		f.settlesAt = now
+	case !f.isMerging:
+		f.settlesAt = now.Add(postmapTime) // Many programs also remove a file for a moment while they write it.
+	}
+
+	startsMerge := hasNewVersion && !f.isMerging && !f.original.IsInherited(files)
+	if f.state != waiting || startsMerge {
+		f.waitingSince = now
+	}
+	f.state = waiting
+	f.isMerging = f.isMerging || startsMerge
+	f.isPolled = true
+	f.files = files
+	return true
+}
+
+// due returns the files that are to be examined now. If there are any, it adds all retries, because one edit may make another one valid.
+func (q *editQueue) due(now time.Time, versionOf func(table string) clusterVersion) []dueFile {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	var edits, retries []dueMerge
+	var edits, retries []dueFile
 	isRetryDue := false
-	for _, file := range q.busyFilesLocked() {
-		merge := dueMerge{table: file.original.Table, stat: file.stat, isSettled: now.Sub(file.changedAt) >= file.settleTime(), dueAt: now}
+	for _, file := range q.order {
 		switch file.state {
 		case waiting:
-			if merge.isSettled || now.Sub(file.waitingSince) >= maxSettleWait {
-				edits = append(edits, merge)
+			if file.isReady(now) {
+				edits = append(edits, file.asDue(now))
 			}
 		case retrying:
-			retries = append(retries, merge)
-			isRetryDue = isRetryDue || !now.Before(file.retryAt)
+			retries = append(retries, file.asDue(now))
+			age := now.Sub(file.examinedAt)
+			if age >= maxRetryInterval || age >= minRetryInterval && versionOf(file.original.Table) != file.outcome.cluster {
+				isRetryDue = true
+			}
 		}
 	}
 	if len(edits) == 0 && !isRetryDue {
@@ -202,56 +247,89 @@ func (q *editQueue) due(now time.Time) []dueMerge {
 	return append(edits, retries...)
 }
 
-// busyFilesLocked returns the files that are not idle, sorted by table.
-func (q *editQueue) busyFilesLocked() []*queuedFile {
-	var busy []*queuedFile
-	for _, file := range q.order {
-		if file.state != idle {
-			busy = append(busy, file)
-		}
+// isReady reports whether a waiting file has settled, or has waited long enough.
+func (f *queuedFile) isReady(now time.Time) bool {
+	if !now.Before(f.settlesAt) {
+		return true
 	}
-	slices.SortFunc(busy, func(a, b *queuedFile) int { return strings.Compare(a.original.Table, b.original.Table) })
-	return busy
+	return now.Sub(f.waitingSince) >= maxSettleWait && now.Sub(f.examinedAt) >= minRetryInterval
 }
 
-func (f *queuedFile) settleTime() time.Duration {
-	if f.original.IsTextTable() {
-		return textSettleTime
+func (f *queuedFile) asDue(now time.Time) dueFile {
+	due := dueFile{table: f.original.Table, files: f.files}
+	switch {
+	case !now.Before(f.settlesAt):
+		due.completeness = adoptedfile.Settled
+	case now.Sub(f.waitingSince) >= maxWriteTime:
+		due.completeness = adoptedfile.Overdue
+	default:
+		due.completeness = adoptedfile.Changing
 	}
-	return databaseSettleTime
+	return due
 }
 
-// finish records that a merge has ended, with whatever result. retryAt is zero unless the merge must be tried again.
-func (q *editQueue) finish(merge dueMerge, now, retryAt time.Time) {
+// dueOnRequest returns some files, whether or not they need to be examined.
+func (q *editQueue) dueOnRequest(tables []string, now time.Time) []dueFile {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	file := q.files[merge.table]
+	var due []dueFile
+	for _, table := range tables {
+		if file := q.files[table]; file != nil {
+			due = append(due, file.asDue(now))
+		}
+	}
+	return due
+}
+
+// isAnyWaitingSince reports whether the file of one of some tables has been waiting since a time, or longer.
+func (q *editQueue) isAnyWaitingSince(tables []string, since time.Time) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.ContainsFunc(tables, func(table string) bool {
+		file := q.files[table]
+		return file != nil && file.state == waiting && !file.waitingSince.After(since)
+	})
+}
+
+// postpone records that a file was still being written when it was due.
+func (q *editQueue) postpone(table string, now time.Time) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if file := q.files[table]; file != nil {
+		file.examinedAt = now
+		q.pollLocked([]*queuedFile{file}, now)
+	}
+}
+
+// finish records that a file has been examined. original is the file with its new base.
+func (q *editQueue) finish(due dueFile, original adoptedfile.Original, result outcome, now time.Time) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	file := q.files[due.table]
 	if file == nil {
 		return
 	}
-	q.pollLocked([]*queuedFile{file}, now)
-	if !merge.isSettled || file.stat != merge.stat {
-		// The merge has not seen the final version of the file.
-		file.state = waiting
-		file.waitingSince = now
-		return
+	wasStale := file.isMerging || file.outcome.isStale()
+	if !file.outcome.isStale() {
+		file.staleSince = now
 	}
+	file.original = original
+	file.outcome = result
+	file.examinedAt = now
+	file.isMerging = false
 	file.state = idle
-	if !retryAt.IsZero() {
+	if result.status.Held != nil || result.status.Unbuilt != nil || result.hasLeftOut {
 		file.state = retrying
-		file.retryAt = retryAt
 	}
-	file.isStale = false
-	q.publishLocked()
+
+	// A change during the examination starts a new wait. Nothing is published before that, so the table is stale without a gap.
+	file.files = due.files
+	hasChanged := file.poll(now)
+	if hasChanged || wasStale || result.isStale() {
+		q.publishLocked()
+	}
 }
 
-// expediteRetries makes all retries due.
-func (q *editQueue) expediteRetries(now time.Time) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for _, file := range q.files {
-		if file.state == retrying {
-			file.retryAt = now
-		}
-	}
+func (o outcome) isStale() bool {
+	return o.status.HeldHasNewKeys || o.status.UnbuiltHasNewKeys
 }

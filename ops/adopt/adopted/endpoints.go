@@ -20,6 +20,9 @@ type Tracker interface {
 	// Record starts to track edits of imported files. failures has the reason for each file that it cannot track, by raft table.
 	Record(ctx context.Context, files []api.AdoptedFile) (failures map[string]string, err error)
 
+	// Merge finishes the merges of some files, and reports what has become of them.
+	Merge(ctx context.Context, request api.MergeRequest) ([]api.FileMerge, error)
+
 	// Warnings and Review describe the differences of all relays. The field Table is set for an edited file, and empty for a difference in
 	// main.cf or master.cf.
 	Warnings() []api.Warning
@@ -34,11 +37,13 @@ type Reporter struct {
 	Tracker Tracker // nil tracks no files
 }
 
-// Endpoints returns the endpoints with which a migration names the files that it has imported, and those that the agent is to watch.
+// Endpoints returns the endpoints with which a migration names the files that it has imported, and those that the agent is to watch. One
+// more serves "postraft merge".
 func (p Reporter) Endpoints() apiv1.Endpoints {
 	policy := gate.Policy{Needs: auth.OperatorOnly}
 	return apiv1.Endpoints{
 		"POST /v1/adopted":        apiv1.JSON(policy, p.recordFiles),
+		"POST /v1/adopted/merge":  apiv1.JSON(policy, p.mergeFiles),
 		"POST /v1/adopted/access": apiv1.JSON(policy, checkAccess),
 	}
 }
@@ -53,6 +58,34 @@ func (p Reporter) recordFiles(r *gate.Request) (map[string]string, error) {
 		return map[string]string{}, nil
 	}
 	return p.Tracker.Record(r.Context(), files)
+}
+
+func (p Reporter) mergeFiles(r *gate.Request) ([]api.FileMerge, error) {
+	request, err := gate.DecodeJSON[api.MergeRequest](r)
+	if err != nil {
+		return nil, err
+	}
+	actions := []api.MergeAction{api.MergeNothing, api.MergeForce, api.MergeDiscard, api.MergeRepair}
+	if !slices.Contains(actions, request.Action) {
+		return nil, api.Errorf(api.BadData, "unknown action %q", request.Action)
+	}
+	for table, supplied := range request.Supplied {
+		if err := checkDigests(table, supplied.Digest); err != nil {
+			return nil, err
+		}
+	}
+	if p.Tracker == nil {
+		return []api.FileMerge{}, nil
+	}
+	return p.Tracker.Merge(r.Context(), request)
+}
+
+// checkDigests returns an error unless each digest can be a part of a file name.
+func checkDigests(table string, digests ...string) error {
+	if strings.Contains(strings.Join(digests, ""), "/") {
+		return api.Errorf(api.BadData, "the file of table %s has an invalid digest", table)
+	}
+	return nil
 }
 
 // checkAccess returns the reason for each of the files in the body that the agent cannot open, by raft table.
@@ -79,8 +112,8 @@ func decodeFiles(r *gate.Request) ([]api.AdoptedFile, error) {
 		if err := dict.CheckTableName(file.Table); err != nil {
 			return nil, err
 		}
-		if strings.Contains(file.Digest+file.TextDigest, "/") { // A digest becomes a part of a file name.
-			return nil, api.Errorf(api.BadData, "the file of table %s has an invalid digest", file.Table)
+		if err := checkDigests(file.Table, file.Digest, file.TextDigest); err != nil {
+			return nil, err
 		}
 		if !filepath.IsAbs(file.Path) {
 			return nil, api.Errorf(api.BadData, "the file of table %s has no absolute path", file.Table)

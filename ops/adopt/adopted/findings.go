@@ -18,7 +18,7 @@ import (
 
 const subject board.Subject = "migration"
 
-// A finding is what a relay posts about one instance or one original file. It has no key or value of any table.
+// A finding is what a relay posts about one instance or one original file.
 type finding struct {
 	Table   string    `json:"table,omitempty"` // empty if it concerns the configuration
 	Summary string    `json:"summary"`         // identifies the finding among those of its relay
@@ -32,8 +32,11 @@ type finding struct {
 	// Unused lists the raft tables whose changes do not reach the relay's Postfix.
 	Unused []string `json:"unused,omitempty"`
 
-	// Edit is set if the finding is about an edited original file.
-	Edit api.FileEdit `json:"edit,omitzero"`
+	// Mail is a clause that describes the impact. It is empty if the usual one fits.
+	Mail string `json:"mail,omitempty"`
+
+	// quotesEntries says that Details and Advice may have keys and values of Table, and so must not be logged.
+	quotesEntries bool
 
 	// IsSuspicion is true if the relay may differ on purpose. Such a finding does not make "postraft check" fail.
 	IsSuspicion bool `json:"suspicion,omitempty"`
@@ -41,7 +44,7 @@ type finding struct {
 
 // adoptCommand returns a complete "postraft adopt --apply" for an instance. configDir may be empty.
 //
-// The flags may include --yes only together with --keep. Otherwise the command carries over the edits of all original files, as they
+// The flags may include --yes only together with --keep. Otherwise the command merges the held edits of all original files, as they
 // are when it runs, and so can delete entries on every relay. The operator must see that plan first.
 func (m *Monitor) adoptCommand(configDir string, flags ...string) string {
 	return migration.AdoptCommand(m.config.RunDir, configDir, flags)
@@ -158,7 +161,11 @@ func (m *Monitor) postLocked(findings []finding) error {
 			continue
 		}
 		findings[i].Since = time.Now()
-		m.config.Logger.Warn("this relay differs from its migration", "what", f.Summary, "details", f.Details, "advice", f.Advice)
+		if f.quotesEntries {
+			m.config.Logger.Warn("this relay differs from its migration", "what", f.Summary, "advice", "run: postraft status")
+		} else {
+			m.config.Logger.Warn("this relay differs from its migration", "what", f.Summary, "details", f.Details, "advice", f.Advice)
+		}
 	}
 	m.posted = findings
 	return board.Post(m.config.Board, subject, findings)
@@ -190,16 +197,13 @@ func (m *Monitor) Warnings() []api.Warning {
 				Cause:  f.Details,
 				Advice: f.Advice,
 				Origin: origin,
-				Edit:   f.Edit,
+				Mail:   f.Mail,
 			})
 		}
 		warning := &warnings[i]
 		warning.Nodes = append(warning.Nodes, relay)
 		warning.Text = fmt.Sprintf("on %s, %s", strings.Join(warning.Nodes, " and "), f.Summary)
 		warning.Impact = warning.Impact.Worse(f.Impact)
-		if f.Edit.Path != "" {
-			warning.Mail = describeMailAfterEdit(*warning)
-		}
 	}
 	return warnings
 }

@@ -18,6 +18,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
 	"postraft/ops/host/task"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/postfix/cfedit"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
@@ -47,8 +48,8 @@ type Config struct {
 	// Unwatched returns the raft tables that had a watched file on a node that has been removed, or migrated back.
 	Unwatched func() []string
 
-	// WatchedElsewhere names the files from which other nodes import a table, as in "/etc/postfix/virtual on mx1", or returns "".
-	WatchedElsewhere func(table string) string
+	// Usage returns what all relays do with the tables.
+	Usage func(ctx context.Context) catalog.Usage
 }
 
 // Settings are those of the agent that matter to a migration.
@@ -71,6 +72,7 @@ type Monitor struct {
 
 	watchedFiles watchedFiles
 	edits        *editQueue
+	cluster      Cluster // is set once, by Attach
 
 	mu        sync.Mutex // guards the fields below, and is held for a whole check
 	originals *adoptedfile.Tracker
@@ -81,7 +83,7 @@ type Monitor struct {
 	posted    []finding
 	isFailing bool // the previous Check has failed, so a further failure is not logged
 
-	areOriginalsKnown bool // a check has found out which of the tracked files are migrated
+	bounceChecks map[string]bounceCheck // by table
 }
 
 // An instance is a Postfix instance that this agent has a record for.
@@ -105,17 +107,18 @@ func Open(config Config) *Monitor {
 		peers:     newPeerComparer(config.Table),
 		routes:    map[string]*routeCache{},
 
+		edits:        newEditQueue(),
+		bounceChecks: map[string]bounceCheck{},
 		watchedFiles: watchedFiles{byTable: map[string]WatchedFile{}},
 	}
-	m.edits = newEditQueue(originals.MayMerge)
 	if len(originals.Files) > 0 {
 		m.updateQueueLocked(config.Settings()) // A file may have changed while the agent was down.
 	}
 	return m
 }
 
-// Record tracks each file from its present version on, or acknowledges that it is empty, and then does a Check. For each file that the
-// agent cannot see, it returns the reason under the name of the table.
+// Record makes the given entries of each file its base, and then does a Check. For each file that the agent cannot see, it returns the
+// reason under the name of the table.
 func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -123,32 +126,21 @@ func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[stri
 		return nil, err
 	}
 	failures := map[string]string{}
+	var tables []string
 	for _, file := range files {
-		var err error
-		if file.IsEmptied {
-			err = m.originals.AcknowledgeEmptied(file.Table)
-		} else {
-			err = m.originals.Track(file)
-		}
-		if err != nil {
+		if err := m.originals.Track(file); err != nil {
 			failures[file.Table] = err.Error()
 		}
+		m.edits.forget(file.Table)
+		tables = append(tables, file.Table)
 	}
 	if err := m.checkLocked(ctx); err != nil {
 		return failures, err
 	}
-	m.edits.expediteRetries(time.Now()) // An operator may have removed an obstacle.
-	for _, file := range files {
-		if tracked := m.originals.Files[file.Table]; tracked != nil {
-			if err := m.config.Store.DeleteObsoleteVersions(tracked.Original); err != nil {
-				return failures, err
-			}
-		}
-	}
-	return failures, nil
+	return failures, m.originals.SaveAndTidy(tables...)
 }
 
-// Digest returns the digest of the merge base of a table's original file, or "" if it was not adopted from that file.
+// Digest returns the digest of the base of a table's original file, or "" if it was not adopted from that file.
 func (m *Monitor) Digest(table, path string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -182,6 +174,7 @@ func (m *Monitor) CheckPeriodically(ctx context.Context, interval time.Duration)
 			intervalsToSkip--
 			return
 		}
+		m.recheckBounces(ctx)
 		m.Check(ctx)
 		intervalsToSkip = m.countOriginals() / filesPerInterval
 	})
@@ -217,10 +210,9 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 	dirByTable := m.dirsByTableLocked(instances)
 	m.discoverOriginalsLocked(instances)
 	m.retireOriginalsLocked(instances, dirByTable)
-	m.areOriginalsKnown = true
 	m.updateQueueLocked(settings)
-	m.originals.Read = readerOf(ctx, settings)
-	trackErr := m.originals.Check(settings.Manages)
+	m.originals.NotePermissions()
+	trackErr := m.originals.Save()
 	findings := slices.Concat(m.compareLocked(instances, settings), m.serverFileFindings(dirByTable))
 	findings = slices.Concat(findings, m.compareWithPeersLocked(ctx, settings), m.otherReaderFindingsLocked(ctx, dirByTable, settings))
 	findings = append(findings, m.differingFileFindings(settings.Watched)...)
@@ -228,8 +220,8 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 		findings = append(findings, unreadableMirrorFindings(in)...)
 		findings = append(findings, retypedMirrorFindings(in, m.adoptCommand(in.dir, "--repair", "--keep", "--yes"))...)
 	}
-	findings = append(findings, m.editFindingsLocked(dirByTable, settings)...)
-	return errors.Join(saveErr, trackErr, m.postLocked(findings), m.postPublished(instances))
+	findings = append(findings, m.editFindingsLocked(ctx)...)
+	return errors.Join(saveErr, trackErr, m.postLocked(findings), m.postPublished(instances), m.postTrailsLocked())
 }
 
 // readInstancesLocked returns the instances of this agent, and the directories of those that are migrated.

@@ -2,13 +2,13 @@ package adopted
 
 // While the edit of a file waits for its merge, the raft table is outdated. This file tells the lookups about that:
 //
-//   - The table is stale, so Postfix defers an unknown recipient instead of rejecting it.
+//   - The table is stale, so Postfix defers an unknown recipient instead of rejecting it. It stays so while a held version, or a text
+//     without its postmap, may have a key that the table lacks.
 //   - After postmap(1), a lookup first waits for a moment, because the merge is usually over by then.
 //
 // Invariant: a lookup never takes the lock of the editQueue. The queue publishes an immutable summary after each change.
 
 import (
-	"slices"
 	"time"
 
 	"postraft/ops/api"
@@ -25,7 +25,7 @@ type pendingEdits struct {
 	replacedCh  chan struct{}        // is closed when newer pendingEdits have been published
 }
 
-// EditedTables returns the tables that are stale because an edit of their file is about to be merged. It does not block. The caller must
+// EditedTables returns the tables that are stale because they may lack an edit of their file. It does not block. The caller must
 // not modify the result.
 func (m *Monitor) EditedTables() []api.StaleTable {
 	return m.edits.published.Load().staleTables
@@ -52,29 +52,34 @@ func (m *Monitor) AwaitMerge(table string) {
 	}
 }
 
-// isAboutToMerge reports whether a table is stale because of its file.
-func (q *editQueue) isAboutToMerge(table string) bool {
-	return slices.ContainsFunc(q.published.Load().staleTables, func(state api.StaleTable) bool { return state.Table == table })
-}
-
 // publishLocked replaces the pendingEdits, and wakes the lookups that wait.
 func (q *editQueue) publishLocked() {
 	next := &pendingEdits{waitUntil: map[string]time.Time{}, replacedCh: make(chan struct{})}
-	for table, file := range q.files {
-		if !file.isStale {
+	for _, file := range q.order {
+		if !file.isMerging && !file.outcome.isStale() {
 			continue
 		}
-		next.staleTables = append(next.staleTables, api.StaleTable{
-			Table:     table,
-			Reason:    "the edit of " + file.original.Path + " is being merged",
-			Since:     file.waitingSince,
-			Transient: true,
-			IsEdited:  true,
-		})
-		if !file.original.IsTextTable() {
-			next.waitUntil[table] = file.waitingSince.Add(maxLookupWait)
+		next.staleTables = append(next.staleTables, file.staleness())
+		if file.isMerging && !file.original.IsTextTable() {
+			next.waitUntil[file.original.Table] = file.waitingSince.Add(maxLookupWait)
 		}
 	}
 	previous := q.published.Swap(next)
 	close(previous.replacedCh)
+}
+
+// staleness says why the table of a file is stale. It counts as transient, because a lasting cause has its own warning.
+func (f *queuedFile) staleness() api.StaleTable {
+	state := api.StaleTable{Table: f.original.Table, Since: f.staleSince, Transient: true, IsEdited: true}
+	switch {
+	case f.isMerging:
+		state.Reason = "the edit of " + f.original.Path + " is being merged"
+		state.Since = f.waitingSince
+	case f.outcome.status.HeldHasNewKeys:
+		state.Reason = "the edit of " + f.original.Path + " is held"
+	default:
+		state.Reason = f.original.Path + " has a new key, and nobody has run postmap on it"
+		state.IsEdited = false // Plain Postfix would not know the key either.
+	}
+	return state
 }

@@ -59,10 +59,7 @@ func (m *Monitor) updateQueueLocked(settings Settings) {
 		if settings.Manages(f.AdoptedFile) {
 			continue // The agent already keeps this file and its table in sync, as for a watched file.
 		}
-		// Right after a start, the monitor has not yet found out which files are migrated. It assumes all, so that it misses no edit.
-		if f.IsMigrated() || !m.areOriginalsKnown {
-			originals = append(originals, f.Original)
-		}
+		originals = append(originals, f.Original)
 	}
 	m.edits.setFiles(originals, time.Now())
 }

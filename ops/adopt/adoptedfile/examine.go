@@ -37,6 +37,7 @@ type Request struct {
 
 	// Completeness says whether a text table is known to be complete. An indexed file always is, because postmap(1) locks it.
 	Completeness Completeness
+	SettledStamp fsutil.Stamp // of the version that is Settled
 
 	// Supplied is the version that root has read, if its Digest is not empty.
 	Supplied api.SuppliedVersion
@@ -77,10 +78,15 @@ func (t *Tracker) Examine(ctx context.Context, f *TrackedFile, request Request) 
 		f.Status = before
 		return nil, err
 	}
-	if merge == nil && f.Held == nil {
-		f.lastRead = versionCache{} // The entries can take much memory.
-	}
 	return merge, nil
+}
+
+// ReleaseMemory forgets the entries that an examination has read, unless a retry will need them.
+func (f *TrackedFile) ReleaseMemory() {
+	if f.Held == nil && f.Unbuilt == nil {
+		f.lastRead = versionCache{}
+		f.lastText = textCache{}
+	}
 }
 
 func (t *Tracker) examine(ctx context.Context, f *TrackedFile, request Request) (*Merge, error) {
@@ -118,6 +124,9 @@ func (t *Tracker) examine(ctx context.Context, f *TrackedFile, request Request) 
 }
 
 func (t *Tracker) examineNewVersion(ctx context.Context, f *TrackedFile, request Request, files Files) (*Merge, error) {
+	if f.IsTextTable() && request.Completeness == Settled && files.Version != request.SettledStamp {
+		return nil, ErrBeingWritten
+	}
 	version, err := t.readVersion(ctx, f, request, files)
 	if errors.Is(err, ErrBeingWritten) {
 		return nil, err
@@ -177,7 +186,7 @@ func (t *Tracker) mergeOrAdvance(f *TrackedFile, request Request, files Files, v
 		return merge
 	}
 	if err != nil {
-		merge.Hold(api.HeldRefused, cannotStore(err), "")
+		merge.HoldUnstored(err)
 	}
 	return nil
 }
@@ -203,7 +212,7 @@ func (t *Tracker) holdIfDoubtful(merge *Merge, request Request) {
 
 	around := filemerge.Surroundings{
 		ReadText: func() *packed.Table { return f.readText(request.Reader, merge.files) },
-		Awaited:  filemerge.AwaitedRelays(f.Digest, merge.digest(), f.Trail, request.OtherTrails),
+		Awaited:  filemerge.AwaitedRelays(f.Digest, merge.Digest(), f.Trail, request.OtherTrails),
 	}
 	switch reason := merge.result.Hold(around); reason {
 	case api.HeldUnordered:
@@ -233,6 +242,15 @@ func (f *TrackedFile) holdUnreadable(err error) {
 		f.Held.Remedy = "run newaliases"
 	default:
 		f.Held.Remedy = "correct the file"
+	}
+}
+
+// HoldWithoutTable takes the place of Examine if the raft table is missing. It holds any new version.
+func (f *TrackedFile) HoldWithoutTable() {
+	f.Status = Status{}
+	files, err := f.Locate()
+	if err == nil && f.HasNewVersion(files) && !f.IsInherited(files) {
+		f.holdUnknown(api.HeldRefused, "its table does not exist")
 	}
 }
 

@@ -49,15 +49,21 @@ func (m *Merge) Changes() filemerge.Changes {
 	return filemerge.Compare(m.input.TableType, m.input.Table, m.result.Entries)
 }
 
-func (m *Merge) digest() string {
+// Digest identifies the version.
+func (m *Merge) Digest() string {
 	return m.input.Version.Digest().String()
 }
 
 // Hold records that the version is not written. See api.HeldVersion for cause and remedy.
 func (m *Merge) Hold(reason api.HoldReason, cause, remedy string) {
 	changes := filemerge.Compare(m.input.TableType, m.input.Table, m.forcedResult().Entries)
-	m.File.Held = &api.HeldVersion{Reason: reason, Cause: cause, Remedy: remedy, Digest: m.digest(), KeyChanges: changes.Abridged()}
+	m.File.Held = &api.HeldVersion{Reason: reason, Cause: cause, Remedy: remedy, Digest: m.Digest(), KeyChanges: changes.Abridged()}
 	m.File.HeldHasNewKeys = len(changes.Added) > 0
+}
+
+// HoldUnstored is Hold for a version that the agent has failed to store.
+func (m *Merge) HoldUnstored(err error) {
+	m.Hold(api.HeldRefused, cannotStore(err), "make room in the agent's data directory")
 }
 
 // Force ends the hold. Rules whose place is in doubt get the order of the file.

@@ -31,6 +31,12 @@ func (s Store) AnnounceOwnWrite(table string) error {
 	return err
 }
 
+// HasOwnWrite reports whether "postraft adopt" has begun to write the original file of a table since its migration.
+func (s Store) HasOwnWrite(table string) bool {
+	_, err := s.read(markerName(table))
+	return err == nil
+}
+
 // isOwnWrite reports whether the marker of a file was created between its base and its present version.
 func (s Store) isOwnWrite(o Original, files Files) bool {
 	marker, err := fsutil.StatOf(s.path(markerName(o.Table)))

@@ -23,12 +23,12 @@ func (t *Tracker) BeginWrite(merge *Merge) error {
 	f := merge.File
 	err := t.storeVersions(merge)
 	if err == nil {
-		f.Pending = PendingWrite{Digest: merge.digest(), TableVersion: merge.Table.Version}
+		f.Pending = PendingWrite{Digest: merge.Digest(), TableVersion: merge.Table.Version}
 		err = t.Save()
 	}
 	if err != nil {
 		f.Pending = PendingWrite{}
-		merge.Hold(api.HeldRefused, cannotStore(err), "")
+		merge.HoldUnstored(err)
 	}
 	return err
 }
@@ -80,7 +80,7 @@ func (t *Tracker) advance(merge *Merge, leftOut []filemerge.LeftOut) error {
 	f.HasBase = true
 	f.WasReported = false
 	f.Pending = PendingWrite{}
-	f.Digest = merge.digest()
+	f.Digest = merge.Digest()
 	f.TextDigest = f.Digest
 	if oldText := merge.result.OldText; oldText != nil {
 		f.TextDigest = oldText.Digest().String()
@@ -108,6 +108,13 @@ func (t *Tracker) storeVersions(merge *Merge) error {
 
 func (o *Original) markSeen(files Files) {
 	o.Seen = SeenVersion{Stats: o.seenStats(files), Digest: o.Digest}
+}
+
+// MarkShown forgets what the status reports only until a person has seen it. It reports whether there was anything.
+func (f *TrackedFile) MarkShown() bool {
+	hadWarnings := len(f.Report.LeftOut.Keys)+f.Report.LeftOut.Unlisted+len(f.Report.Bounces) > 0
+	f.Report = Report{Last: f.Report.Last}
+	return hadWarnings
 }
 
 // settlePendingWrite finishes a write whose outcome was not recorded, or forgets it if the table has not got it.

@@ -37,9 +37,7 @@ func (t *Tracker) examineText(f *TrackedFile, request Request, files Files) {
 	if mayBeUnbuilt {
 		f.compareText(request, files, t.store.OldText(f.Original), t.presentVersion(f, request, files))
 	}
-	if f.Unbuilt == nil {
-		f.lastText = textCache{}
-	}
+	f.lastText.wasUnbuilt = f.Unbuilt != nil
 }
 
 // presentVersion returns the entries of the indexed file, or nil if they are unknown.
@@ -73,7 +71,6 @@ func (f *TrackedFile) compareText(request Request, files Files, oldText, version
 		return
 	}
 	f.Unbuilt = &api.UnbuiltText{KeyChanges: changes.Abridged(), Command: f.buildCommand(files)}
-	f.lastText.wasUnbuilt = true
 	for _, key := range changes.Added {
 		if !filemerge.ValueOf(version, key).Exists {
 			f.UnbuiltHasNewKeys = true

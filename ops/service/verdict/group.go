@@ -148,8 +148,6 @@ func (g *group) explains(warning api.Warning) bool {
 		return g.origin == api.Origin{Kind: api.OriginDisk, Name: warning.Nodes[0]} // A node that cannot write cannot synchronize a table.
 	case warning.Kind == api.WarnDeniedTable, warning.Kind == api.WarnFallback && warning.Impact == api.ImpactDeferred:
 		return g.has(func(w api.Warning) bool { return w.LacksPassthrough })
-	case isEditedFile(warning):
-		return g.has(func(w api.Warning) bool { return shareRemedy(w, warning) })
 	case isLostMigration(warning):
 		return g.has(func(w api.Warning) bool {
 			return w.Kind == api.WarnDisconnected && slices.Equal(w.Nodes, warning.Nodes)

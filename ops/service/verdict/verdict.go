@@ -68,9 +68,6 @@ func withoutPrematureReload(incidents []api.Incident, status api.Status) []api.I
 
 func (g *group) describe(status api.Status) api.Incident {
 	main := g.warnings[0]
-	if isEditedFile(main) && len(g.warnings) > 1 {
-		return describeEditedFiles(g.warnings)
-	}
 	incident := api.Incident{
 		Summary: g.summary(status),
 		Since:   main.Since,
