@@ -82,16 +82,10 @@ var operator = regexp.MustCompile(`\\.|\(\?[<=!:>]*|\{[0-9,]*\}|[][()|?*+^$.]`)
 // sampleOf returns a text that may match the regular expression at the beginning of a rule. If package regexp/syntax cannot
 // parse the expression, that is its literal text.
 func sampleOf(rule string) string {
-	end := 1
-	for ; end < len(rule) && rule[end] != rule[0]; end++ {
-		if rule[end] == '\\' {
-			end++
-		}
-	}
-	if end >= len(rule) {
+	expression, _, ok := cutExpression(rule)
+	if !ok {
 		return ""
 	}
-	expression := rule[1:end]
 	if re, err := syntax.Parse(expression, syntax.Perl); err == nil {
 		return sample(re)
 	}
@@ -101,6 +95,20 @@ func sampleOf(rule string) string {
 		}
 		return ""
 	})
+}
+
+// cutExpression returns the text between the delimiters at the beginning of a rule, and the text after them.
+func cutExpression(rule string) (expression, rest string, ok bool) {
+	end := 1
+	for ; end < len(rule) && rule[end] != rule[0]; end++ {
+		if rule[end] == '\\' {
+			end++
+		}
+	}
+	if end >= len(rule) {
+		return "", "", false
+	}
+	return rule[1:end], rule[end+1:], true
 }
 
 // sample returns a text that matches an expression, as far as it has no conditions on what is around it.

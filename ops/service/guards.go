@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -88,6 +89,12 @@ func guardDrift(r *inspection) error {
 	}
 	what := plural.Count(drift.Len(), "entry", "entries")
 	refusal := api.ReasonDrift.Errorf("both the files and others have changed %s since the last apply", what)
+	// A rule has no key. It is also listed if only its place is in doubt, which no put can settle.
+	if slices.ContainsFunc(drift.Reverts, func(reversal tables.Reversal) bool { return reversal.Key == "" }) {
+		refusal = api.ReasonDrift.Errorf("the files cannot be merged with %s that others have changed since the last apply: "+
+			"both sides have changed the same line, or the order of their rules is in doubt", what).
+			AdviseUnchanged("copy each change of the table into its file, with the narrower of two rules first")
+	}
 	if len(drift.UnknownBase) > 0 {
 		refusal = api.ReasonDrift.Errorf("it would overwrite %s that others may have changed: "+
 			"the state of %s after the last apply is unknown", what, strings.Join(drift.UnknownBase, ", ")).

@@ -58,6 +58,14 @@ func TestApplyDirectory_MergesRules(t *testing.T) {
 			want:   "# why\n/a/ REJECT\n/new/ HOLD\n/b/ OK\n/d/ OK\n",
 		},
 		"one rule": {typ: dict.TypeRegexp, base: "/a/ OK\n", theirs: "/a/ HOLD\n", file: "/a/ REJECT\n"},
+		"they widen the catch-all": {
+			typ:    dict.TypeRegexp,
+			base:   "/@x$/ office\n",
+			theirs: "/@(x|y)$/ office\n",
+			file:   "/^pay@x$/ pat\n/@x$/ office\n",
+			want:   "/^pay@x$/ pat\n/@(x|y)$/ office\n",
+		},
+		"an order in doubt": {typ: dict.TypeRegexp, base: "/a/ 1\n", theirs: "/./ 2\n/a/ 1\n", file: "/a/ 1\n/b/ 3\n"},
 		"their move": {
 			typ:    dict.TypeRegexp,
 			base:   "/a/ OK\n/b/ HOLD\n",
@@ -113,11 +121,61 @@ func TestApplyDirectory_KeepsPutNetwork(t *testing.T) {
 		execute(t, n, writeOp("10.0.0.0/24", "REJECT banned", tables.Details{Expires: time.Now().Add(time.Hour)}))
 		execute(t, n, writeOp("10.0.0.1", "OK", tables.Details{}))
 		mustDeploy(t, n, "t.cidr", "10.0.0.0/8 HOLD\n192.0.2.0/24 REJECT\n")
-		for address, want := range map[string]string{"10.0.0.1": "OK", "10.0.0.2": "REJECT banned", "10.1.0.1": "HOLD"} {
-			if got, _, err := n.FSM().State().Lookup("t", []byte(address)); err != nil || string(got) != want {
-				t.Errorf("%s gets %q, want %q: %v", address, got, want, err)
-			}
+		wantAnswers(t, n, map[string]string{"10.0.0.1": "OK", "10.0.0.2": "REJECT banned", "10.1.0.1": "HOLD"})
+	})
+}
+
+// wantAnswers compares the answers of the table t, by key.
+func wantAnswers(t *testing.T, n tables.Node, answers map[string]string) {
+	t.Helper()
+	for key, want := range answers {
+		if got, _, err := n.FSM().State().Lookup("t", []byte(key)); err != nil || string(got) != want {
+			t.Errorf("%s gets %q, want %q: %v", key, got, want, err)
 		}
+	}
+}
+
+// TestApplyDirectory_ExceptionForPutNetwork ensures that a new exception in the file precedes a ban of others, that their other networks
+// keep their effect, and that the file can then adopt the ban.
+func TestApplyDirectory_ExceptionForPutNetwork(t *testing.T) {
+	const (
+		old       = "192.0.2.0/24 REJECT\n"
+		exception = "10.0.0.7 OK\n"
+		ban       = "10.0.0.0/24 REJECT\n"
+	)
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		mustDeploy(t, n, "t.cidr", old)
+		execute(t, n, writeOp("10.0.0.8", "HOLD hidden", tables.Details{}))
+		execute(t, n, writeOp("10.0.0.0/24", "REJECT", tables.Details{Note: new("spam")}))
+		execute(t, n, writeOp("10.0.0.9", "HOLD", tables.Details{}))
+		answers := map[string]string{"10.0.0.7": "OK", "10.0.0.8": "REJECT", "10.0.0.9": "HOLD"}
+
+		applied := mustDeploy(t, n, "t.cidr", old+exception)
+		wantAnswers(t, n, answers)
+		if note := n.Item("t", []byte("10.0.0.0/24")).Permanent.Note; len(applied.Kept) != 3 || note != "spam" {
+			t.Errorf("the ban has the note %q, and kept are %+v", note, applied.Kept)
+		}
+		execute(t, n, &tables.UndoChange{Index: applied.Index, Guard: allowAll()})
+		wantAnswers(t, n, map[string]string{"10.0.0.7": "REJECT", "10.0.0.9": "HOLD"})
+
+		mustDeploy(t, n, "t.cidr", old+exception)
+		if kept := mustDeploy(t, n, "t.cidr", old+exception+ban).Kept; len(kept) != 2 {
+			t.Errorf("once the file has the ban, kept are %+v", kept)
+		}
+		wantAnswers(t, n, answers)
+	})
+}
+
+// TestApplyDirectory_AdoptsOnePutNetwork ensures that an exception still precedes a ban of others when the file adopts only the exception.
+func TestApplyDirectory_AdoptsOnePutNetwork(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		mustDeploy(t, n, "t.cidr", "192.0.2.0/24 REJECT\n")
+		execute(t, n, writeOp("10.0.0.0/24", "REJECT", tables.Details{}))
+		execute(t, n, writeOp("10.0.0.7", "OK", tables.Details{}))
+		mustDeploy(t, n, "t.cidr", "192.0.2.0/24 REJECT\n10.0.0.7 OK\n")
+		wantAnswers(t, n, map[string]string{"10.0.0.7": "OK", "10.0.0.8": "REJECT"})
 	})
 }
 

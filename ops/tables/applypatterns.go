@@ -10,7 +10,8 @@ package tables
 //
 // As a line of the text, a single network would lose that precedence. So the steps are:
 //
-//  1. Set aside the single networks that neither the old nor the new file mentions.
+//  1. Set aside the single networks that neither the old nor the new file mentions. One that would hide a new rule of the file, as a ban
+//     hides an exception, must follow that rule. It is not set aside, and so becomes a line of the text.
 //  2. Merge the three texts.
 //  3. Add the networks of step 1 to the result.
 
@@ -36,7 +37,10 @@ func (p *Plan) mergePatternTable(oldFile, current, newFile *fsm.Table) (*fsm.Tab
 		return newFile, nil // The table has no edit that the new file lacks.
 	}
 
-	setAside := singleNetworksNotIn(current, oldFile, newFile)
+	setAside, err := p.networksToSetAside(oldFile, current, newFile)
+	if err != nil {
+		return nil, err
+	}
 	currentRules := withoutNetworks(current, setAside).Permanent()
 	mergedRules, err := p.mergeRuleTexts(current.Type, oldRules, currentRules, newRules)
 	if err != nil {
@@ -45,6 +49,19 @@ func (p *Plan) mergePatternTable(oldFile, current, newFile *fsm.Table) (*fsm.Tab
 	merged := current.Reimported(mergedRules) // This replaces the permanent rules, and keeps the temporary ones.
 	merged = withRuleNotes(merged, current)
 	return withNetworksFrom(merged, current, setAside), nil
+}
+
+// networksToSetAside returns the single networks of the current table that can stay before the merged text.
+func (p *Plan) networksToSetAside(oldFile, current, newFile *fsm.Table) (map[netip.Prefix]bool, error) {
+	candidates := singleNetworksNotIn(current, oldFile, newFile)
+	if len(candidates) == 0 {
+		return nil, nil
+	}
+	versions, err := p.compareRules(current.Type, oldFile.Permanent(), current.Permanent(), newFile.Permanent())
+	if err != nil {
+		return nil, err
+	}
+	return versions.LeadingNetworks(candidates), nil
 }
 
 // mergeRuleTexts merges three versions of a text rule by rule. The new file wins a conflict. The merge fails if it would exceed the

@@ -15,7 +15,7 @@ import "slices"
 //	/a/ REJECT   /b/ OK             /a/ REJECT spam   /b/ HOLD
 //	/b/ OK       /c/ OK             /b/ HOLD          /c/ OK
 //
-// One side supplies the order, and the rules that only the other has are inserted after their predecessors.
+// order.go puts the merged rules into their order.
 
 // A Merge is the result of Rules.Merge.
 type Merge struct {
@@ -26,43 +26,48 @@ type Merge struct {
 	isRefused bool    // Text is the current version, because the changes cannot be combined
 }
 
-// Merge returns a text with the changes of both sides. If nobody can tell under which IF a rule belongs, the result is the current version,
-// and all our changes are conflicts.
+// Merge returns a text with the changes of both sides. If the order of two rules is in doubt, or the IF under which a rule belongs, the
+// result is the current version, and all our changes are conflicts.
 func (r *Rules) Merge() Merge {
-	ours, theirs := r.wanted, r.current
-	onlyWeHaveMoved := len(ours.movedSince(r.base)) > 0 && len(theirs.movedSince(r.base)) == 0
-	isOrderedAlike := len(theirs.movedSince(ours)) == 0
-	if onlyWeHaveMoved || isOrderedAlike {
-		return r.mergeInOrder(ours, theirs)
+	if r.wanted == r.base {
+		return Merge{Text: r.current.source()}
 	}
-	return r.mergeInOrder(theirs, ours)
-}
-
-// mergeInOrder is Merge with the order of the first version.
-func (r *Rules) mergeInOrder(first, second *text) Merge {
-	pending := r.ourPendingChanges()
-
-	// A rule that one side has put under another IF has a new ruleID, so a change that the other side has made to it would be lost.
-	haveBothChanged := len(pending) > 0 && r.haveTheyChangedAny()
-	hasNewConditions := r.wanted.changesConditionsOf(r.base) || r.current.changesConditionsOf(r.base)
-	if haveBothChanged && hasNewConditions {
-		return r.refuse(pending)
+	if r.hasConflictOfConditions() {
+		return r.refuse()
 	}
-
-	// An inserted rule may land inside an IF that only the other side has, and would then match other keys.
-	rules := interleave(first, second, r.winningRule)
-	merged := join(rules)
-	if !hasSameConditions(rules, parse(r.typ, merged)) {
-		return r.refuse(pending)
+	merged, ok := r.mergedText(r.winningRule)
+	if !ok {
+		return r.refuse()
 	}
-
-	conflicts := slices.DeleteFunc(pending, func(ours *rule) bool { return !r.haveTheyChanged(ours.ruleID) })
+	conflicts := slices.DeleteFunc(r.ourPendingChanges(), func(ours *rule) bool { return !r.haveTheyChanged(ours.ruleID) })
 	return Merge{Text: merged, Conflicts: patternsOf(conflicts), leftOut: conflicts}
 }
 
-// refuse returns the Merge that keeps the current version, and reports our pending changes as conflicts.
-func (r *Rules) refuse(pending []*rule) Merge {
-	return Merge{Text: r.current.source(), Conflicts: patternsOf(pending), leftOut: pending, isRefused: true}
+// hasConflictOfConditions reports whether one side has put a rule under another IF, and the other side has changed anything. Such a rule
+// has a new ruleID, so a change that the other side has made to it would be lost.
+func (r *Rules) hasConflictOfConditions() bool {
+	haveBothChanged := len(r.ourPendingChanges()) > 0 && r.haveTheyChangedAny()
+	hasNewConditions := r.wanted.changesConditionsOf(r.base) || r.current.changesConditionsOf(r.base)
+	return haveBothChanged && hasNewConditions
+}
+
+// refuse returns the Merge that keeps the current version. It reports our pending changes as conflicts, and also the rules that we have in
+// another place, because we may have changed nothing but the order.
+func (r *Rules) refuse() Merge {
+	leftOut := r.ourPendingChanges()
+	isListed := map[ruleID]bool{}
+	for _, ours := range leftOut {
+		isListed[ours.ruleID] = true
+	}
+	differsFromBase := r.wanted.movedSince(r.base)
+	differsFromCurrent := r.wanted.movedSince(r.current)
+	for i := range r.wanted.rules {
+		ours := &r.wanted.rules[i]
+		if !isListed[ours.ruleID] && (differsFromBase[ours.ruleID] || differsFromCurrent[ours.ruleID]) {
+			leftOut = append(leftOut, ours)
+		}
+	}
+	return Merge{Text: r.current.source(), Conflicts: patternsOf(leftOut), leftOut: leftOut, isRefused: true}
 }
 
 // winningRule returns their version of a rule if they have changed it, and otherwise ours. It returns nil if that side lacks the rule.
@@ -128,9 +133,21 @@ func (t *text) changesConditionsOf(earlier *text) bool {
 	return slices.ContainsFunc(t.rules, func(line rule) bool { return isRemoved[line.pattern] && earlier.find(line.ruleID) == nil })
 }
 
-// interleave returns the rules of two texts in the order of the first. A rule that only the second has follows its nearest predecessor that
-// both have. choose returns the version to take of each rule, or nil to leave it out.
+// interleave returns the rules of two texts in the order of interleavedIDs. choose returns the version to take of each rule, or nil to leave
+// it out.
 func interleave(first, second *text, choose func(ruleID) *rule) []*rule {
+	var rules []*rule
+	for _, id := range interleavedIDs(first, second) {
+		if chosen := choose(id); chosen != nil {
+			rules = append(rules, chosen)
+		}
+	}
+	return rules
+}
+
+// interleavedIDs lists the rules of two texts in the order of the first. A rule that only the second has follows its nearest predecessor
+// that both have.
+func interleavedIDs(first, second *text) []ruleID {
 	insertedBefore := map[int][]ruleID{} // by position in first
 	next := 0
 	for _, line := range second.rules {
@@ -138,7 +155,7 @@ func interleave(first, second *text, choose func(ruleID) *rule) []*rule {
 		switch {
 		case !isCommon:
 			insertedBefore[next] = append(insertedBefore[next], line.ruleID)
-		case !line.isBlank() && !line.isComment():
+		case line.affectsLookups():
 			next = position + 1
 		}
 	}
@@ -148,13 +165,7 @@ func interleave(first, second *text, choose func(ruleID) *rule) []*rule {
 		order = append(order, line.ruleID)
 		order = append(order, insertedBefore[position+1]...)
 	}
-	var rules []*rule
-	for _, id := range order {
-		if chosen := choose(id); chosen != nil {
-			rules = append(rules, chosen)
-		}
-	}
-	return rules
+	return order
 }
 
 // join returns the lines of some rules, as they were written.

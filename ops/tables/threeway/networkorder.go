@@ -11,8 +11,6 @@ package threeway
 //
 // The order of two networks matters only if one contains the other, and their results differ. So merely sorting a table does no harm.
 
-import "net/netip"
-
 // KeepsCurrentOrder reports whether the wanted text preserves every order that the current text has introduced, and that affects a lookup.
 func (r *Rules) KeepsCurrentOrder() bool {
 	// lostMoves judges texts that have negated rules or IF blocks. It is empty if every rule is for one network.
@@ -30,14 +28,23 @@ func (r *Rules) KeepsCurrentOrder() bool {
 	return true
 }
 
+// lostMoves reports which rules they have moved to a place that the wanted text does not give them. It is empty if all rules are networks.
+func (r *Rules) lostMoves() map[ruleID]bool {
+	if !r.current.hasOtherRules {
+		return nil
+	}
+	isWantedElsewhere := r.current.movedSince(r.wanted)
+	lost := map[ruleID]bool{}
+	for id := range r.current.movedSince(r.base) {
+		lost[id] = isWantedElsewhere[id]
+	}
+	return lost
+}
+
 // isSwappedWithLargerNetwork reports whether the wanted text loses the order between a network and any network that contains it.
 func (r *Rules) isSwappedWithLargerNetwork(inner ruleID) bool {
-	for _, prefixLength := range r.current.prefixLengths {
-		if prefixLength >= inner.network.Bits() {
-			continue
-		}
-		outer := ruleID{network: netip.PrefixFrom(inner.network.Addr(), prefixLength).Masked()}
-		if r.losesOrder(inner, outer) {
+	for outer := range r.current.largerNetworks(inner.network) {
+		if r.losesOrder(inner, outer.ruleID) {
 			return true
 		}
 	}
@@ -64,6 +71,7 @@ const (
 	oneIsMissing order = iota
 	aBeforeB
 	bBeforeA
+	inDoubt // only in a merge, which cannot tell where one of them belongs
 )
 
 func (t *text) orderOf(a, b ruleID) order {

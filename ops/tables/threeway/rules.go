@@ -13,11 +13,10 @@ import (
 //	192.0.2.0/24 REJECT   192.0.2.1 OK          192.0.2.0/24 REJECT
 //	                      192.0.2.0/24 REJECT   192.0.2.1 OK
 //
-// Among networks, the order matters only if one contains the other. Which other rules overlap is unknown, so in a table with such rules
-// every move counts. text.go says how a rule is recognized in another version.
+// lostplaces.go finds such rules, and text.go says how a rule is recognized in another version.
 
-// BytesPerLine estimates the memory that Rules take for one line of one version, besides its text.
-const BytesPerLine = 250
+// BytesPerLine estimates the memory that Rules take for one line of one version, besides its text. That includes its share of a merge.
+const BytesPerLine = 350
 
 // Rules are the three versions of a pattern table. Each is parsed once, so the cost of a comparison does not depend on the number of
 // differences.
@@ -48,13 +47,13 @@ type RuleChange struct {
 // Theirs yields their changes: first those of the current rules in their order, and then the removals.
 func (r *Rules) Theirs() iter.Seq[RuleChange] {
 	return func(yield func(RuleChange) bool) {
-		lostMoves := r.lostMoves()
+		lostPlaces := r.lostPlaces()
 		for candidate := range r.currentAndRemoved() {
 			isDuplicate := candidate.isNetwork() && candidate.repeat > 0 // A second rule for one network never matches.
 			if candidate.isBlank() || isDuplicate {
 				continue
 			}
-			change := r.compareRule(candidate.ruleID, lostMoves)
+			change := r.compareRule(candidate.ruleID, lostPlaces)
 			if change.Theirs && !yield(change) {
 				return
 			}
@@ -63,13 +62,12 @@ func (r *Rules) Theirs() iter.Seq[RuleChange] {
 }
 
 // compareRule compares the content and the place of one rule in the three versions.
-func (r *Rules) compareRule(id ruleID, lostMoves map[ruleID]bool) RuleChange {
+func (r *Rules) compareRule(id ruleID, lostPlaces map[ruleID]bool) RuleChange {
 	base := r.base.find(id)
 	current := r.current.find(id)
 	wanted := r.wanted.find(id)
 	verdict := compare(base, current, wanted, sameRule)
-	isKept := current != nil && wanted != nil
-	if isKept && (lostMoves[id] || r.losesTheirPrecedence(id)) {
+	if lostPlaces[id] {
 		verdict.Theirs = true
 		verdict.Overwrites = true
 	}
@@ -98,36 +96,9 @@ func (r *Rules) currentAndRemoved() iter.Seq[*rule] {
 	}
 }
 
-// lostMoves reports which rules they have moved to a place that the wanted text does not give them. It is empty if all rules are networks.
-func (r *Rules) lostMoves() map[ruleID]bool {
-	if !r.current.hasOtherRules {
-		return nil
-	}
-	isWantedElsewhere := r.current.movedSince(r.wanted)
-	lost := map[ruleID]bool{}
-	for id := range r.current.movedSince(r.base) {
-		lost[id] = isWantedElsewhere[id]
-	}
-	return lost
-}
-
-// losesTheirPrecedence reports whether they have put a network before or behind a larger one, and the wanted text has the opposite order.
-// The rule must be both current and wanted.
-func (r *Rules) losesTheirPrecedence(id ruleID) bool {
-	isShadowed := r.current.isShadowed(id, r.wanted)
-	willBeShadowed := r.wanted.isShadowed(id, r.current)
-	if isShadowed == willBeShadowed {
-		return false
-	}
-	if r.base.find(id) == nil {
-		return true // They have added the rule, and so have chosen its place.
-	}
-	wasShadowed := r.base.isShadowed(id, r.wanted)
-	return wasShadowed != isShadowed
-}
-
-// Merged is Merge for a caller that cannot show the result to anybody. ok is false unless they have only changed single networks, because
-// nobody can tell how a move or another kind of line combines with our change.
+// Merged returns a text with the changes of both sides, for an undo, which cannot show the result to anybody. Theirs are the later changes,
+// so they win a conflict, and their new rules come first. ok is false unless they have only changed single networks, because nobody
+// can tell how a move or another kind of line combines with our change.
 func (r *Rules) Merged() (merged []byte, ok bool) {
 	if len(r.current.movedSince(r.base)) > 0 {
 		return nil, false
@@ -138,8 +109,13 @@ func (r *Rules) Merged() (merged []byte, ok bool) {
 		}
 	}
 
-	merge := r.mergeInOrder(r.wanted, r.current)
-	return merge.Text, !merge.isRefused && r.keepsTheirs(parse(r.typ, merge.Text))
+	if r.hasConflictOfConditions() {
+		return nil, false
+	}
+	rules := interleave(r.wanted, r.current, r.winningRule)
+	merged = join(rules)
+	parsed := parse(r.typ, merged)
+	return merged, hasSameConditions(rules, parsed) && r.keepsTheirs(parsed)
 }
 
 // keepsTheirs reports whether a merged text has all their changes. An inserted rule may have landed inside an IF, for example.

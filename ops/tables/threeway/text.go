@@ -1,9 +1,8 @@
 package threeway
 
-// This file splits the text of a pattern table into rules that can be found again in another version of it.
-
 import (
 	"cmp"
+	"iter"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -32,11 +31,16 @@ type rule struct {
 	pattern string // as written; empty for a comment, an IF or an ENDIF
 	result  string
 	source  string // as written, with the final newline
+
+	scope *pattern.Scope // nil until scopeOf is called
 }
 
 func (r *rule) isNetwork() bool { return r.network.IsValid() }
 func (r *rule) isBlank() bool   { return !r.isNetwork() && r.words == "" }
 func (r *rule) isComment() bool { return strings.HasPrefix(r.words, "#") }
+
+// affectsLookups reports whether a line is a rule, an IF or an ENDIF.
+func (r *rule) affectsLookups() bool { return !r.isBlank() && !r.isComment() }
 
 // firstLine returns the line on which the rule starts, or "" if r is nil.
 func (r *rule) firstLine() string {
@@ -71,6 +75,10 @@ func (t *text) find(id ruleID) *rule {
 		return nil
 	}
 	return &t.rules[position]
+}
+
+func (t *text) has(id ruleID) bool {
+	return t.find(id) != nil
 }
 
 // parse reads the source of a table of the given type. Each of its lines must end with a newline.
@@ -174,21 +182,19 @@ func firstRule(source string) string {
 	return source[:ruleEnd]
 }
 
-// isShadowed reports whether the rule for a network never matches, because a larger network with another result precedes it. Only those
-// larger networks count that another text has too.
-func (t *text) isShadowed(id ruleID, other *text) bool {
-	for _, bits := range t.prefixLengths {
-		if bits >= id.network.Bits() {
-			continue
-		}
-		larger := ruleID{network: netip.PrefixFrom(id.network.Addr(), bits).Masked()}
-		position, found := t.positions[larger]
-		precedes := found && position < t.positions[id]
-		if precedes && t.rules[position].result != t.find(id).result && other.find(larger) != nil {
-			return true
+// largerNetworks yields the first rule of each network that contains a given one, and is larger.
+func (t *text) largerNetworks(network netip.Prefix) iter.Seq[*rule] {
+	return func(yield func(*rule) bool) {
+		for _, bits := range t.prefixLengths {
+			if bits >= network.Bits() {
+				continue
+			}
+			larger := t.find(ruleID{network: netip.PrefixFrom(network.Addr(), bits).Masked()})
+			if larger != nil && !yield(larger) {
+				return
+			}
 		}
 	}
-	return false
 }
 
 // movedSince returns the rules that an earlier text has too, but at another place among the rules that both have.
